@@ -23,6 +23,8 @@ import (
 type Config struct {
 	// Calibration is inspection.Crop.Calibration. It must not wait. nil: no camera is calibrated.
 	Calibration func(inspection.Optics) (*inspection.Calibration, error)
+	// Addons has the installed models that tools may name. nil: there are none.
+	Addons inspection.AddonSource
 	// Threads is the number of native threads that decode or infer at the same time. 0 means GOMAXPROCS.
 	Threads       int
 	Queue         int            // frames of each class that may wait for a thread; 0: 1024
@@ -47,6 +49,7 @@ func (c Config) orDefault() Config {
 type Engine struct {
 	node         string
 	runtime      Runtime
+	addons       inspection.AddonSource
 	calibration  func(inspection.Optics) (*inspection.Calibration, error)
 	models       *models.Repository
 	log          *slog.Logger
@@ -101,6 +104,7 @@ func New(
 ) (*Engine, error) {
 	config = config.orDefault()
 	e := &Engine{
+		addons:      config.Addons,
 		node:        node,
 		runtime:     rt,
 		calibration: config.Calibration,

@@ -70,8 +70,7 @@ func (e *Engine) prepare(ctx context.Context, r *inspection.Recipe, versions str
 	if err != nil {
 		return inspection.ModelRef{}, err
 	}
-	networks, _ := e.runtime.(inspection.NetworkRuntime)
-	if err := checkTools(r, sources, networks); err != nil {
+	if err := checkTools(r, sources, e.toolRuntime()); err != nil {
 		return inspection.ModelRef{}, err
 	}
 	key := instanceKey{r.Digest, ref.Digest}
@@ -311,4 +310,16 @@ func newLoadedModel(m *models.Model) (*loadedModel, error) {
 		l.agnosticIoU = m.Manifest.NMS.IoU
 	}
 	return l, nil
+}
+
+// toolRuntime returns the argument of inspection.Checker.Load, or nil if the engine's runtime runs no such networks.
+func (e *Engine) toolRuntime() inspection.NetworkRuntime {
+	networks, ok := e.runtime.(inspection.NetworkRuntime)
+	if !ok || e.addons == nil {
+		return networks
+	}
+	return struct {
+		inspection.NetworkRuntime
+		inspection.AddonSource
+	}{networks, e.addons}
 }

@@ -46,6 +46,8 @@ func (r Revision) auditAction() string {
 		return "model.add"
 	case r.Kind == RevisionActivation:
 		return "model." + string(r.Activation().Act)
+	case r.Kind == RevisionAddon:
+		return "model.install"
 	case r.Kind == RevisionBindingEpoch:
 		return "binding.reset"
 	case r.Rollback:

@@ -2,6 +2,7 @@ package inspection
 
 import (
 	"image"
+	"io/fs"
 	"time"
 )
 
@@ -30,6 +31,13 @@ type NetworkRuntime interface {
 	// OpenNetwork loads an ONNX graph with one input and one output, both float32, for the life of the process. It also
 	// returns the graph's metadata.
 	OpenNetwork(graph []byte) (Network, map[string]string, error)
+}
+
+// AddonSource is a NetworkRuntime that also has the pretrained models that an admin has installed.
+type AddonSource interface {
+	// Addon returns the files of an add-on, and does not wait. The error wraps ErrUnavailable if it is not installed,
+	// and ErrNotReady while the node fetches it.
+	Addon(id string) (fs.FS, error)
 }
 
 // Network runs on the calling thread. Several goroutines may call it at once.

@@ -28,6 +28,8 @@ const (
 	RevisionBinding RevisionKind = "binding"
 	// RevisionBindingEpoch records a restore, which ends all earlier bindings. Name is "plant", and Body is JSON.
 	RevisionBindingEpoch RevisionKind = "binding_epoch"
+	// RevisionAddon installs the text model or a backbone. Name is the add-on's ID, and Body lists its files.
+	RevisionAddon RevisionKind = "addon"
 	// RevisionPLC has the PLC ports of a station. Name is LINE/STATION, and Body is JSON.
 	RevisionPLC RevisionKind = "plc"
 )

@@ -111,6 +111,9 @@ func (s *Store) Load(ref inspection.ModelRef) (*Model, error) {
 	return m, nil
 }
 
+// Files returns the files under a digest. The caller must check what it reads.
+func (s *Store) Files(digest string) fs.FS { return s.folder(digest) }
+
 // Intact reports whether the store has exactly these files under a digest.
 func (s *Store) Intact(digest string, files []FileInfo) bool {
 	folder := s.folder(digest)

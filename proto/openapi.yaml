@@ -2458,6 +2458,11 @@ paths:
           schema:
             type: string
             format: date-time
+        - name: recipe
+          in: query
+          description: A recipe that is named here may be retired, and gives up to 10,000 images, as a lot report needs.
+          schema:
+            type: string
       responses:
         "200":
           description: OK
@@ -5698,6 +5703,73 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Import product
+  /v1/addons:
+    get:
+      tags:
+        - Models
+      description: Lists the plant's add-ons.
+      operationId: listAddons
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListAddonsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List addons
+    post:
+      tags:
+        - Models
+      description: Checks the text model or the backbone of grade fine, and installs it on all nodes. This changes no recipe.
+      operationId: installAddon
+      requestBody:
+        content:
+          multipart/form-data:
+            schema:
+              $ref: '#/components/schemas/InstallAddonForm'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/InstallAddonResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The download has failed.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Install addon
   /v1/models:
     get:
       tags:
@@ -8551,6 +8623,27 @@ components:
           nullable: true
       required:
         - addition
+    Addon:
+      type: object
+      properties:
+        kind:
+          type: string
+          description: text or backbone.
+        id:
+          type: string
+          description: The kind and the start of the files' digest, such as text-3fa4c1d29b7e. A text tool names it in its key model. Empty for a backbone that is in this node's models.dir or package.
+        by:
+          type: string
+          description: Who installed it, and when.
+        at:
+          type: string
+          format: date-time
+          nullable: true
+      required:
+        - kind
+        - id
+        - by
+        - at
     Agent:
       type: object
       properties:
@@ -12233,6 +12326,32 @@ components:
         - recipe
         - draft
         - notes
+    InstallAddonForm:
+      type: object
+      properties:
+        kind:
+          type: string
+          description: text or backbone.
+        file:
+          type: array
+          items:
+            type: string
+            format: byte
+          description: For the text model, its .onnx and .yml files. For the backbone, model.safetensors or dinov2-small.onnx; without a file, the node downloads the backbone.
+      description: A multipart form.
+    InstallAddonResponse:
+      type: object
+      properties:
+        id:
+          type: string
+        warnings:
+          type: array
+          items:
+            type: string
+          description: One for each running node that does not have the files yet. It keeps trying to fetch them.
+      required:
+        - id
+        - warnings
     InviteRequest:
       type: object
       properties: {}
@@ -12761,6 +12880,16 @@ components:
       required:
         - activations
         - nextPageToken
+    ListAddonsResponse:
+      type: object
+      properties:
+        addons:
+          type: array
+          items:
+            $ref: '#/components/schemas/Addon'
+          description: The newest first.
+      required:
+        - addons
     ListAgentsResponse:
       type: object
       properties:
@@ -12897,8 +13026,12 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/Characteristic'
+        truncated:
+          type: boolean
+          description: Older images match the request too, and were left out.
       required:
         - characteristics
+        - truncated
     ListContainmentItemsResponse:
       type: object
       properties:
@@ -14310,7 +14443,7 @@ components:
       properties:
         code:
           type: string
-          description: 'Of a station: SETUP, NO_CAMERA, CAMERA_FAULT, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE or HOLDER.'
+          description: 'Of a station: SETUP, NO_CAMERA, CAMERA_FAULT, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER or BACKLOG.'
         subject:
           type: string
           description: The camera, view or recipe that it is about. May be empty.

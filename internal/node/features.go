@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/addon"
 	"github.com/assay-vision/assay/internal/node/backup"
 	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
 	"github.com/assay-vision/assay/internal/quality/archive"
@@ -42,20 +43,27 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		Tap:     &n.liveFrames,
 		Log:     n.log,
 	})
-	learner := learn.New(learn.Deps{
-		Node:      n.cfg.Name(),
+	addons := addon.New(addon.Deps{
+		Plant:     n.plant,
+		Registry:  n.models,
+		Peers:     modelPeers{n},
+		Runtime:   n.runtime,
 		ModelsDir: n.cfg.Models.Dir,
-		NoRead:    n.noReadTexts,
-		Carriers:  func() []string { return n.settings.Current().Parts.CarrierStations },
-		Results:   learn.SQLStore{Store: n.store},
-		Images:    images,
-		TestSets:  sets,
-		Replays:   replays,
-		Catalog:   n.catalog,
-		Models:    n.models.Repository(),
-		Versions:  n.versions,
-		Worker:    worker.Runner{Config: TeachConfig(n.cfg)},
-		Log:       n.log,
+	})
+	learner := learn.New(learn.Deps{
+		Node:     n.cfg.Name(),
+		Backbone: addons.Backbone,
+		NoRead:   n.noReadTexts,
+		Carriers: func() []string { return n.settings.Current().Parts.CarrierStations },
+		Results:  learn.SQLStore{Store: n.store},
+		Images:   images,
+		TestSets: sets,
+		Replays:  replays,
+		Catalog:  n.catalog,
+		Models:   n.models.Repository(),
+		Versions: n.versions,
+		Worker:   worker.Runner{Config: TeachConfig(n.cfg)},
+		Log:      n.log,
 	})
 	trials := trial.New(trial.Deps{
 		Node:      n.cfg.Name(),
@@ -78,6 +86,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 	n.features = []api.Feature{
 		sets.Feature(n.log),
 		replays.Feature(),
+		addons.Feature(),
 		learner.Feature(),
 		trials.Feature(),
 		draftservice.Feature(n.store, n.catalog, n.versions),

@@ -210,6 +210,7 @@ func (n *Node) openEngine(context.Context) (err error) {
 	runtime := withSimulatedGPU(withSleep(n.runtime), &devices)
 	n.engine, err = inference.New(inference.Config{
 		Calibration:   n.calibrations.Find,
+		Addons:        n.models,
 		Threads:       c.Threads,
 		Queue:         c.Queue,
 		MaxBatchDelay: c.MaxBatchDelay,

@@ -200,6 +200,7 @@ var auditedRoutes = map[string][]string{
 	"calibration.change":     {"CalibrateCamera", "RemoveCalibration"},
 	"binding.change":         {"ConfirmTools"},
 	"binding.reset":          {}, // a node writes it after a restore
+	"model.install":          {"InstallAddon", "POST /v1/addons"},
 	"plc.change":             {"SetPlcPorts"},
 	"recipe.export":          {}, // it only reads
 	"study.create":           {"CreateStudy"},

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/addon"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/node/backup"
@@ -53,6 +54,7 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 	return []api.Feature{
 		sets.Feature(log),
 		replays.Feature(),
+		addon.New(addon.Deps{Plant: plant}).Feature(),
 		learn.New(learn.Deps{Models: noModels}).Feature(),
 		trial.New(trial.Deps{}).Feature(),
 		draftservice.Feature(st, nil, nil),

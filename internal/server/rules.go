@@ -78,7 +78,7 @@ var listedRules = map[rule][]string{
 		"GET /v1/recipes/{name}/archive",
 		"POST /v1/recipes/import",
 	},
-	{right: access.Administer, scope: scopeNode}: {"GET /v1/backup"},
+	{right: access.Administer, scope: scopeNode}: {"GET /v1/backup", "POST /v1/addons"},
 	{right: access.Audit, scope: scopeNode}: {
 		"GET /v1/audit/export",
 	},

@@ -14,12 +14,21 @@ import (
 const BackboneFile = "dinov2-small.onnx"
 
 // FineHint is for users whose model gets grade standard because BackboneFile is missing.
-const FineHint = "To get fine, install the package assayd, or run `make fine` and copy " + BackboneFile +
-	" into models.dir. Then teach again."
+const FineHint = "To get fine on a node, run `assay models install backbone`. " +
+	"For `assayd teach` in a source checkout, run `make fine`. Then teach again."
 
-// FindBackbone reads BackboneFile from the first folder that has it, or else from beside the program. Empty names are
-// skipped. The error wraps fs.ErrNotExist if none has it.
+// FindBackbone reads the file at BackbonePath.
 func FindBackbone(dirs ...string) ([]byte, error) {
+	path, err := BackbonePath(dirs...)
+	if err != nil {
+		return nil, err
+	}
+	return os.ReadFile(path)
+}
+
+// BackbonePath finds BackboneFile in the first folder that has it, or else beside the program. Empty names are
+// skipped. The error wraps fs.ErrNotExist if none has it.
+func BackbonePath(dirs ...string) (string, error) {
 	if program, err := os.Executable(); err == nil {
 		dirs = append(slices.Clip(dirs), filepath.Dir(program))
 	}
@@ -28,10 +37,11 @@ func FindBackbone(dirs ...string) ([]byte, error) {
 		if dir == "" {
 			continue
 		}
-		if file, err := os.ReadFile(filepath.Join(dir, BackboneFile)); !errors.Is(err, fs.ErrNotExist) {
-			return file, err
+		path := filepath.Join(dir, BackboneFile)
+		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+			return path, err
 		}
 		tried = append(tried, dir)
 	}
-	return nil, fmt.Errorf("%s in [%s]: %w", BackboneFile, strings.Join(tried, ", "), fs.ErrNotExist)
+	return "", fmt.Errorf("%s in [%s]: %w", BackboneFile, strings.Join(tried, ", "), fs.ErrNotExist)
 }

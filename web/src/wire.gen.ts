@@ -2138,6 +2138,30 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/addons": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List addons
+         * @description Lists the plant's add-ons.
+         */
+        get: operations["listAddons"];
+        put?: never;
+        /**
+         * Install addon
+         * @description Checks the text model or the backbone of grade fine, and installs it on all nodes. This changes no recipe.
+         */
+        post: operations["installAddon"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/models": {
         parameters: {
             query?: never;
@@ -3357,6 +3381,16 @@ export interface components {
         };
         AddTestResultsResponse: {
             addition: components["schemas"]["TestSetAddition"] | null;
+        };
+        Addon: {
+            /** @description text or backbone. */
+            kind: string;
+            /** @description The kind and the start of the files' digest, such as text-3fa4c1d29b7e. A text tool names it in its key model. Empty for a backbone that is in this node's models.dir or package. */
+            id: string;
+            /** @description Who installed it, and when. */
+            by: string;
+            /** Format: date-time */
+            at: string | null;
         };
         /** @description A running `assay cameras run`. */
         Agent: {
@@ -5352,6 +5386,18 @@ export interface components {
             /** @description What was changed, and what to do before the release. */
             notes: string[];
         };
+        /** @description A multipart form. */
+        InstallAddonForm: {
+            /** @description text or backbone. */
+            kind?: string;
+            /** @description For the text model, its .onnx and .yml files. For the backbone, model.safetensors or dinov2-small.onnx; without a file, the node downloads the backbone. */
+            file?: string[];
+        };
+        InstallAddonResponse: {
+            id: string;
+            /** @description One for each running node that does not have the files yet. It keeps trying to fetch them. */
+            warnings: string[];
+        };
         InviteRequest: Record<string, never>;
         InviteResponse: {
             key: string;
@@ -5623,6 +5669,10 @@ export interface components {
             /** @description Empty on the last page. */
             nextPageToken: string;
         };
+        ListAddonsResponse: {
+            /** @description The newest first. */
+            addons: components["schemas"]["Addon"][];
+        };
         ListAgentsResponse: {
             /** @description By host name. */
             agents: components["schemas"]["Agent"][];
@@ -5674,6 +5724,8 @@ export interface components {
         };
         ListCharacteristicsResponse: {
             characteristics: components["schemas"]["Characteristic"][];
+            /** @description Older images match the request too, and were left out. */
+            truncated: boolean;
         };
         ListContainmentItemsResponse: {
             items: components["schemas"]["ContainmentItem"][];
@@ -6422,7 +6474,7 @@ export interface components {
         };
         /** @description A message that a client words in its own language. */
         Problem: {
-            /** @description Of a station: SETUP, NO_CAMERA, CAMERA_FAULT, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE or HOLDER. */
+            /** @description Of a station: SETUP, NO_CAMERA, CAMERA_FAULT, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER or BACKLOG. */
             code: string;
             /** @description The camera, view or recipe that it is about. May be empty. */
             subject: string;
@@ -8825,6 +8877,7 @@ export type AddStudySampleRequest = components['schemas']['AddStudySampleRequest
 export type AddTestFilesResponse = components['schemas']['AddTestFilesResponse'];
 export type AddTestResultsRequest = components['schemas']['AddTestResultsRequest'];
 export type AddTestResultsResponse = components['schemas']['AddTestResultsResponse'];
+export type Addon = components['schemas']['Addon'];
 export type Agent = components['schemas']['Agent'];
 export type AgentCamera = components['schemas']['AgentCamera'];
 export type Alarm = components['schemas']['Alarm'];
@@ -8969,6 +9022,8 @@ export type ImportModelForm = components['schemas']['ImportModelForm'];
 export type ImportModelResponse = components['schemas']['ImportModelResponse'];
 export type ImportProductForm = components['schemas']['ImportProductForm'];
 export type ImportProductResponse = components['schemas']['ImportProductResponse'];
+export type InstallAddonForm = components['schemas']['InstallAddonForm'];
+export type InstallAddonResponse = components['schemas']['InstallAddonResponse'];
 export type InviteRequest = components['schemas']['InviteRequest'];
 export type InviteResponse = components['schemas']['InviteResponse'];
 export type IssueCertificateRequest = components['schemas']['IssueCertificateRequest'];
@@ -8985,6 +9040,7 @@ export type LineEvent = components['schemas']['LineEvent'];
 export type LineRates = components['schemas']['LineRates'];
 export type ListAccountsResponse = components['schemas']['ListAccountsResponse'];
 export type ListActivationsResponse = components['schemas']['ListActivationsResponse'];
+export type ListAddonsResponse = components['schemas']['ListAddonsResponse'];
 export type ListAgentsResponse = components['schemas']['ListAgentsResponse'];
 export type ListAlarmEventsResponse = components['schemas']['ListAlarmEventsResponse'];
 export type ListAlarmsResponse = components['schemas']['ListAlarmsResponse'];
@@ -11037,6 +11093,8 @@ export interface operations {
                 /** @description By time of receipt; from is inclusive, to exclusive. */
                 from?: string;
                 to?: string;
+                /** @description A recipe that is named here may be retired, and gives up to 10,000 images, as a lot report needs. */
+                recipe?: string;
             };
             header?: never;
             path?: never;
@@ -13710,6 +13768,73 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
             409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    listAddons: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListAddonsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    installAddon: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "multipart/form-data": components["schemas"]["InstallAddonForm"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["InstallAddonResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The download has failed. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];

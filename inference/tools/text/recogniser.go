@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"math"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -18,8 +19,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-const modelRemedy = "put inference.onnx and inference.yml from huggingface.co/PaddlePaddle/PP-OCRv6_small_rec_onnx " +
-	"into a folder on each node, and name it in model_dir"
+const modelRemedy = "have an admin install huggingface.co/PaddlePaddle/PP-OCRv6_small_rec_onnx under System > Add-ons, " +
+	"and choose it as the tool's model"
 
 const (
 	inputHeight   = 48
@@ -36,31 +37,51 @@ type recogniser struct {
 }
 
 var (
-	recognisers sync.Map // by folder
+	recognisers sync.Map // by checker.model
 	loading     sync.Mutex
 )
 
-// loadRecogniser returns the model in a folder. Without a runtime, it must be loaded already.
-func loadRecogniser(dir string, runtime inspection.NetworkRuntime) (*recogniser, error) {
+// loadRecogniser returns the model with an add-on's ID or in a folder. Without a runtime, it must be loaded already.
+func loadRecogniser(model string, runtime inspection.NetworkRuntime) (_ *recogniser, err error) {
+	files := os.DirFS(model)
+	if runtime != nil && !path.IsAbs(model) {
+		addons, ok := runtime.(inspection.AddonSource)
+		if !ok {
+			return nil, fmt.Errorf("%w: only a node has the text model %s: run this through the node, or use model_dir",
+				inspection.ErrUnavailable, model)
+		}
+		if files, err = addons.Addon(model); err != nil {
+			return nil, err
+		}
+	}
+	r, err := openOnce(model, files, runtime)
+	if err != nil {
+		return nil, fmt.Errorf("%w: no text model in %s (%s): %s",
+			inspection.ErrUnavailable, model, err.Error(), modelRemedy)
+	}
+	return r, nil
+}
+
+// CheckModel returns an error unless inference.onnx, with the dictionary in its metadata or in inference.yml, runs as a
+// recogniser. The model then stays loaded under id, which must identify the files' content.
+func CheckModel(id string, files fs.FS, runtime inspection.NetworkRuntime) error {
+	_, err := openOnce(id, files, runtime)
+	return err
+}
+
+func openOnce(model string, files fs.FS, runtime inspection.NetworkRuntime) (*recogniser, error) {
 	if runtime != nil { // frames do not wait for another model to load
 		loading.Lock()
 		defer loading.Unlock()
 	}
-	if known, ok := recognisers.Load(dir); ok {
+	if known, ok := recognisers.Load(model); ok {
 		return known.(*recogniser), nil
 	}
-	r, err := openRecogniser(os.DirFS(dir), runtime)
-	if err != nil {
-		return nil, fmt.Errorf(
-			"%w: no text model in %s (%s): %s",
-			inspection.ErrUnavailable,
-			dir,
-			err.Error(),
-			modelRemedy,
-		)
+	r, err := openRecogniser(files, runtime)
+	if err == nil {
+		recognisers.Store(model, r)
 	}
-	recognisers.Store(dir, r)
-	return r, nil
+	return r, err
 }
 
 func openRecogniser(dir fs.FS, runtime inspection.NetworkRuntime) (*recogniser, error) {

@@ -32,9 +32,11 @@ type textKeys struct {
 	// stands for any three digits, and `{time}` for any four, as in 14:05. A line with a character that the model does not
 	// know is refused, and such a lot or serial is UNDETERMINED. Required.
 	Expect string `yaml:"expect"`
-	// The folder on each node with PP-OCR's recogniser: `inference.onnx` and `inference.yml` from
-	// huggingface.co/PaddlePaddle/PP-OCRv6_small_rec_onnx. It is read once, so give another model another folder.
-	// Values: a full path. Required.
+	// The installed text model. The page fills it in, and `assay models install text` prints it. Values: an ID such as
+	// `text-3fa4c1d29b7e`. Required without `model_dir`.
+	Model string `yaml:"model"`
+	// In place of `model`, a folder on each node with PP-OCR's recogniser: `inference.onnx` and `inference.yml`. It is
+	// read once, so give another model another folder. Values: a full path.
 	ModelDir string `yaml:"model_dir"`
 	// How `{date}` is printed. With a week, the year is that of the week. Values: `YYYY`, `YY`, `Y` (last digit), `MM`,
 	// `MMM` (JAN), `DD`, `DDD` (day of the year), `WW` (ISO week), and punctuation. Required with `{date}`.
@@ -64,7 +66,7 @@ const reviewAt = 0.5
 
 type checker struct {
 	template
-	modelDir     string
+	model        string // the ID of an add-on, or the full path of a folder
 	quarterTurns int
 	passAt       float64
 }
@@ -73,13 +75,9 @@ func parse(tool recipe.Settings) inspection.Tool {
 	const example = `write the line in quotes, as in "LOT {lot}"`
 	s := tool.Mapping("text", textKeys{})
 	c := checker{
-		modelDir: s.Text("model_dir", "write a full path"),
-		passAt:   cmp.Or(s.Number("pass_at", reviewAt, 1), 0.9),
+		model:  parseModel(s),
+		passAt: cmp.Or(s.Number("pass_at", reviewAt, 1), 0.9),
 	}
-	if s.Require("model_dir", modelRemedy) && !path.IsAbs(c.modelDir) {
-		s.Fail("model_dir", "write a full path", "%q is relative", c.modelDir)
-	}
-	c.modelDir = path.Clean(c.modelDir)
 	c.line = s.Text("expect", example)
 	switch {
 	case !s.Require("expect", example):
@@ -98,6 +96,24 @@ func parse(tool recipe.Settings) inspection.Tool {
 
 // dateKeys have a meaning only in a line with {date}.
 var dateKeys = []string{"date_format", "offset_months", "offset_days", "midnight_minutes"}
+
+func parseModel(s recipe.Settings) string {
+	if !s.Has("model_dir") {
+		id := s.Text("model", modelRemedy)
+		if s.Require("model", modelRemedy) && !strings.HasPrefix(id, "text-") {
+			s.Fail("model", modelRemedy, "%q is not the ID of a text model", id)
+		}
+		return id
+	}
+	if s.Has("model") {
+		s.Fail("model_dir", "remove one of the two", "the tool also names an installed model")
+	}
+	dir := s.Text("model_dir", "write a full path")
+	if !path.IsAbs(dir) {
+		s.Fail("model_dir", "write a full path", "%q is relative", dir)
+	}
+	return path.Clean(dir)
+}
 
 func (t *template) parseDate(s recipe.Settings) {
 	const remedy = "write it with YYYY, YY, Y, MM, MMM, DD, DDD or WW, as in DD.MM.YYYY"
@@ -135,20 +151,20 @@ func parseOffset(s recipe.Settings, unit string, limit float64) int {
 
 // Load also refuses a line that the model cannot read, because no good print would ever pass.
 func (c checker) Load(runtime inspection.NetworkRuntime) error {
-	model, err := loadRecogniser(c.modelDir, runtime)
+	model, err := loadRecogniser(c.model, runtime)
 	if err != nil {
 		return err
 	}
 	if unknown := model.alphabet.lacks(field.ReplaceAllString(c.line, "") + c.date(time.Time{})); unknown != "" {
 		return fmt.Errorf("%w: the text model cannot read %q: leave these characters out of the line and its region, "+
-			"or name a model for this script in model_dir", inspection.ErrInvalid, unknown)
+			"or choose a text model for this script", inspection.ErrInvalid, unknown)
 	}
 	return nil
 }
 
 // Run returns the region's lattice.
 func (c checker) Run(crop inspection.Crop) (any, error) {
-	model, err := loadRecogniser(c.modelDir, nil)
+	model, err := loadRecogniser(c.model, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -197,7 +213,7 @@ func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	}
 	if unknown := seen.alphabet.lacks(right[0].text); unknown != "" {
 		r.Undetermined = fmt.Sprintf("the text model cannot read %q in %q: "+
-			"correct the lot or serial, or name a model for this script in model_dir", unknown, right[0].text)
+			"correct the lot or serial, or choose a text model for this script", unknown, right[0].text)
 		return r
 	}
 	expected := right[0].text
@@ -239,5 +255,8 @@ var _ inspection.FileUser = checker{}
 
 // Files implements inspection.FileUser.
 func (c checker) Files() []string {
-	return []string{path.Join(c.modelDir, "inference.onnx"), path.Join(c.modelDir, "inference.yml")}
+	if !path.IsAbs(c.model) {
+		return nil // an add-on is in the data directory
+	}
+	return []string{path.Join(c.model, "inference.onnx"), path.Join(c.model, "inference.yml")}
 }

@@ -155,7 +155,7 @@ func TestRefusals(t *testing.T) {
 	} {
 		tooltest.WantRefused(t, fmt.Sprintf("text: {model_dir: /m, %s}", keys), want)
 	}
-	err := checker{modelDir: t.TempDir()}.Load(constant{})
+	err := checker{model: t.TempDir()}.Load(constant{})
 	if !errors.Is(err, inspection.ErrUnavailable) || !strings.Contains(err.Error(), "huggingface.co/PaddlePaddle") {
 		t.Errorf("without a model: got %v", err)
 	}

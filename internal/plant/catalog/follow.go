@@ -185,6 +185,9 @@ func (v *Versions) preload(ctx context.Context, ref inspection.ModelRef) error {
 // would follow it. The error wraps inspection.ErrRefused if recipes that judge now would stop, and else ErrNotReady.
 // With forRecipe it only loads the version, and returns any error as it is.
 func (v *Versions) Warm(ctx context.Context, ref inspection.ModelRef, forRecipe bool) error {
+	if ref.Version == "" { // an add-on, which no recipe follows
+		return retryUnready(ctx, sourceRetry, func() error { return v.registry.ObtainAddon(ctx, ref.Name) })
+	}
 	err := retryUnready(ctx, sourceRetry, func() error { // this node may have just joined, and not know the holder yet
 		_, err := v.registry.Obtain(ctx, ref.Name, ref.Version)
 		return err

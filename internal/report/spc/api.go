@@ -51,12 +51,20 @@ func (s handlers) ListCharacteristics(
 	r *assayv1.ListCharacteristicsRequest,
 ) (*assayv1.ListCharacteristicsResponse, error) {
 	resp := &assayv1.ListCharacteristicsResponse{}
+	var recipes []string
 	for _, status := range s.catalog.Recipes() {
-		if status.Recipe == nil || !status.Recipe.HasValues() {
-			continue
+		if status.Recipe != nil && status.Recipe.HasValues() {
+			recipes = append(recipes, status.Recipe.Name)
 		}
-		results, err := s.latestMeasurements(ctx, inspection.Query{
-			Recipe:   status.Recipe.Name,
+	}
+	limit := imagesOfRecipe
+	if r.GetRecipe() != "" {
+		recipes = []string{r.GetRecipe()}
+		limit *= maxPages
+	}
+	for _, name := range recipes {
+		results, truncated, err := s.latestMeasurements(ctx, limit, inspection.Query{
+			Recipe:   name,
 			Line:     r.GetLine(),
 			Station:  r.GetStation(),
 			Lot:      r.GetLot(),
@@ -68,28 +76,34 @@ func (s handlers) ListCharacteristics(
 		if err != nil {
 			return nil, err
 		}
+		resp.Truncated = resp.Truncated || truncated
 		resp.Characteristics = append(resp.Characteristics, characteristics(results)...)
 	}
 	return resp, nil
 }
 
-// latestMeasurements returns the latest results that count, the newest first.
-func (s handlers) latestMeasurements(ctx context.Context, q inspection.Query) (all []inspection.Result, _ error) {
+// latestMeasurements returns up to limit of the latest results that count and have values, the newest first.
+func (s handlers) latestMeasurements(
+	ctx context.Context,
+	limit int,
+	q inspection.Query,
+) (all []inspection.Result, truncated bool, _ error) {
+	lacksValues := func(r inspection.Result) bool { return len(r.MeasuredRegions()) == 0 }
 	for range maxPages {
 		page, err := api.ScopeResults(s.results).List(ctx, q)
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
 		first, err := s.results.FirstMeasurements(ctx, page.Results)
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
-		all = append(all, first...)
-		if q.Cursor = page.Next; q.Cursor == "" || len(all) >= imagesOfRecipe {
+		all = append(all, slices.DeleteFunc(first, lacksValues)...)
+		if q.Cursor = page.Next; q.Cursor == "" || len(all) >= limit {
 			break
 		}
 	}
-	return all[:min(len(all), imagesOfRecipe)], nil
+	return all[:min(len(all), limit)], q.Cursor != "" || len(all) > limit, nil
 }
 
 // characteristics describes the results of one recipe, which come with the newest first.

@@ -131,11 +131,11 @@ func (s *Service) backbone(grade taught.Grade) ([]byte, error) {
 	if grade != taught.Fine {
 		return nil, fmt.Errorf("%w: grade %.40q: use standard or fine", inspection.ErrInvalid, grade)
 	}
-	file, err := teach.FindBackbone(s.deps.ModelsDir)
+	file, err := s.deps.Backbone()
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, refusal(
-			"grade fine is not installed: install the package assayd, " +
-				"copy the file that 'make fine' writes into models.dir, or use standard",
+			"grade fine is not installed: have an admin install it under System > Add-ons " +
+				"or with 'assay models install backbone', or use standard",
 		)
 	}
 	return file, err

@@ -75,19 +75,19 @@ type Worker interface {
 
 // Deps holds the dependencies of a Service.
 type Deps struct {
-	Node      string
-	ModelsDir string          // where the backbone of grade fine may be
-	NoRead    func() []string // see inspection.IsNoRead; may be nil
-	Carriers  func() []string // the setting parts.carrier_stations; may be nil
-	Results   Results
-	Images    testset.Images
-	TestSets  TestSets
-	Replays   Replays
-	Catalog   Catalog
-	Models    *models.Repository
-	Versions  Versions
-	Worker    Worker
-	Log       *slog.Logger
+	Node     string
+	Backbone func() ([]byte, error) // of grade fine; fs.ErrNotExist if none is installed
+	NoRead   func() []string        // see inspection.IsNoRead; may be nil
+	Carriers func() []string        // the setting parts.carrier_stations; may be nil
+	Results  Results
+	Images   testset.Images
+	TestSets TestSets
+	Replays  Replays
+	Catalog  Catalog
+	Models   *models.Repository
+	Versions Versions
+	Worker   Worker
+	Log      *slog.Logger
 }
 
 // Service is safe for concurrent use. Requests that compute run one after another.

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"log/slog"
 	"maps"
+	"os"
 	"path"
 	"slices"
 	"strconv"
@@ -64,6 +65,7 @@ func newServiceFixture(t *testing.T) *serviceFixture {
 	versions := fakeVersions{plant, deps.Plant}
 	p.catalog.versions = versions
 	p.Service = New(Deps{
+		Backbone: func() ([]byte, error) { return nil, os.ErrNotExist },
 		Results:  p,
 		Images:   p,
 		TestSets: p,

@@ -84,6 +84,7 @@ var fixedSizeRoutes = []string{
 	"POST /v1/recipes/check", "POST /v1/recipes/teach", "POST /v1/try", "POST /v1/models/golden",
 	"/assay.v1.ProductArchiveService/ExportProduct", "/assay.v1.ProductArchiveService/ImportProduct",
 	"POST /v1/recipes/import",
+	"/assay.v1.AddonService/InstallAddon", "POST /v1/addons",
 	// These write in small transactions, and mostly in the background.
 	"/assay.v1.ReplayService/StartReplay",
 	"/assay.v1.ReplayService/PreviewReplay",

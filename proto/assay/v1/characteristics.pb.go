@@ -30,8 +30,10 @@ type ListCharacteristicsRequest struct {
 	Station string                 `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
 	Lot     string                 `protobuf:"bytes,3,opt,name=lot,proto3" json:"lot,omitempty"`
 	// By time of receipt; from is inclusive, to exclusive.
-	From          *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
-	To            *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=to,proto3" json:"to,omitempty"`
+	From *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
+	To   *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=to,proto3" json:"to,omitempty"`
+	// A recipe that is named here may be retired, and gives up to 10,000 images, as a lot report needs.
+	Recipe        string `protobuf:"bytes,6,opt,name=recipe,proto3" json:"recipe,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -101,11 +103,20 @@ func (x *ListCharacteristicsRequest) GetTo() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *ListCharacteristicsRequest) GetRecipe() string {
+	if x != nil {
+		return x.Recipe
+	}
+	return ""
+}
+
 type ListCharacteristicsResponse struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Characteristics []*Characteristic      `protobuf:"bytes,1,rep,name=characteristics,proto3" json:"characteristics,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Older images match the request too, and were left out.
+	Truncated     bool `protobuf:"varint,2,opt,name=truncated,proto3" json:"truncated,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListCharacteristicsResponse) Reset() {
@@ -143,6 +154,13 @@ func (x *ListCharacteristicsResponse) GetCharacteristics() []*Characteristic {
 		return x.Characteristics
 	}
 	return nil
+}
+
+func (x *ListCharacteristicsResponse) GetTruncated() bool {
+	if x != nil {
+		return x.Truncated
+	}
+	return false
 }
 
 // One number of one camera. Other limits make another characteristic. See docs/reference/statistics.md.
@@ -363,15 +381,17 @@ var File_assay_v1_characteristics_proto protoreflect.FileDescriptor
 
 const file_assay_v1_characteristics_proto_rawDesc = "" +
 	"\n" +
-	"\x1eassay/v1/characteristics.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb8\x01\n" +
+	"\x1eassay/v1/characteristics.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd0\x01\n" +
 	"\x1aListCharacteristicsRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x10\n" +
 	"\x03lot\x18\x03 \x01(\tR\x03lot\x12.\n" +
 	"\x04from\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
-	"\x02to\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\"a\n" +
+	"\x02to\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12\x16\n" +
+	"\x06recipe\x18\x06 \x01(\tR\x06recipe\"\x7f\n" +
 	"\x1bListCharacteristicsResponse\x12B\n" +
-	"\x0fcharacteristics\x18\x01 \x03(\v2\x18.assay.v1.CharacteristicR\x0fcharacteristics\"\xa1\x05\n" +
+	"\x0fcharacteristics\x18\x01 \x03(\v2\x18.assay.v1.CharacteristicR\x0fcharacteristics\x12\x1c\n" +
+	"\ttruncated\x18\x02 \x01(\bR\ttruncated\"\xa1\x05\n" +
 	"\x0eCharacteristic\x12\x16\n" +
 	"\x06camera\x18\x01 \x01(\tR\x06camera\x12\x16\n" +
 	"\x06recipe\x18\x02 \x01(\tR\x06recipe\x12\x12\n" +

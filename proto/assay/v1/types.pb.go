@@ -2259,7 +2259,8 @@ func (x *Rate) GetOf() int32 {
 // A message that a client words in its own language.
 type Problem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of a station: SETUP, NO_CAMERA, CAMERA_FAULT, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE or HOLDER.
+	// Of a station: SETUP, NO_CAMERA, CAMERA_FAULT, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER
+	// or BACKLOG.
 	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
 	// The camera, view or recipe that it is about. May be empty.
 	Subject       string `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`

@@ -6,8 +6,6 @@ import (
 	"image"
 	"image/jpeg"
 	"math"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,7 +13,6 @@ import (
 	"golang.org/x/image/draw"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/taught/taughttest"
@@ -205,7 +202,7 @@ func TestDoubtfulImagesAreNamedBeforeTheyAreLearned(t *testing.T) {
 		"ignore=5,5,1,9":                    "whole px",
 		"ignore=0,0,481,9":                  "outside",
 		"line=l":                            "name both",
-		"grade=fine":                        "make fine",
+		"grade=fine":                        "models install backbone",
 		"review_share=5":                    "at most 50 %",
 		`label={"image":3}`:                 "0 to 2",
 		`label={"boxes":[{"x2":9,"y2":9}]}`: "only with defective",
@@ -249,10 +246,9 @@ func TestIgnoredRegionHasNoEffectOnScores(t *testing.T) {
 
 func TestLearnChangesTheGradeAndAddsFiles(t *testing.T) {
 	t.Parallel()
-	l := startLine(t, func(c *config.Config) {
-		c.Models.Dir = t.TempDir()
-		check(os.WriteFile(filepath.Join(c.Models.Dir, teach.BackboneFile), taughttest.Backbone(t), 0o600))
-	})
+	l := startLine(t)
+	backbone := testutil.TempFile(t, teach.BackboneFile, string(taughttest.Backbone(t)))
+	l.MustAssay("--addr", l.ControlAddr(), "models", "install", "backbone", backbone)
 	// The test's backbone sees little. So that it loses no defect, the first version finds none.
 	text := must(l.create(goodCovers(4), "size=128", "ignore=0,0,40,40")).GetRecipe()
 	check(l.apply(strings.Replace(text, "review_at: 0.5", "review_at: 1", 1)))

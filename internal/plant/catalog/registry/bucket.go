@@ -78,9 +78,9 @@ func (r *Registry) uploadAll(ctx context.Context, uploaded map[string]bool) (fai
 	if r.deps.Bucket == nil {
 		return nil
 	}
-	for _, v := range r.versions() {
+	for _, v := range append(r.versions(), r.addons()...) {
 		local := r.localCopy(v.ref())
-		if local.model == nil || uploaded[v.Digest] {
+		if !local.canSend() || uploaded[v.Digest] {
 			continue
 		}
 		if err := r.upload(ctx, v.Digest, local.files); err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"slices"
 	"strings"
 	"time"
@@ -85,7 +86,7 @@ func (r *Registry) runFetcher(ctx context.Context) {
 // fetchMissing tries once to get all that is missing, the active versions first. It reports whether nothing is left.
 func (r *Registry) fetchMissing(ctx context.Context) (done bool) {
 	done = r.submitFound(ctx)
-	all := r.versions()
+	all := append(r.versions(), r.addons()...)
 	for _, active := range []bool{true, false} {
 		for _, v := range all {
 			ref := v.ref()
@@ -105,7 +106,7 @@ func (r *Registry) localCopy(ref inspection.ModelRef) localCopy {
 
 func (r *Registry) isStored(ref inspection.ModelRef) bool {
 	local := r.localCopy(ref)
-	return local.fault == nil && (local.model != nil || local.broken != nil)
+	return local.fault == nil && (local.canSend() || local.broken != nil)
 }
 
 // Obtain returns one of the plant's versions once its files are on this node. It checks them, and fetches them if they
@@ -151,9 +152,11 @@ func (r *Registry) load(v version) bool {
 	if err != nil || !r.deps.Store.Has(v.Digest) {
 		return false
 	}
-	local := localCopy{files: body.Files}
-	local.model, local.broken = r.deps.Store.Load(v.ref())
-	if local.broken != nil && !r.deps.Store.Intact(v.Digest, body.Files) {
+	local := localCopy{files: body.Files, addon: v.Kind == inspection.RevisionAddon}
+	if !local.addon {
+		local.model, local.broken = r.deps.Store.Load(v.ref())
+	}
+	if local.model == nil && !r.deps.Store.Intact(v.Digest, body.Files) {
 		return false
 	}
 	stored := r.isStored(v.ref())
@@ -224,13 +227,9 @@ func readFromAny(ctx context.Context, sources []source, f models.FileInfo) ([]by
 // SendFile writes one file of the version with this digest to w. The error wraps inspection.ErrNotFound, or ErrRefused
 // if the file turns out to be damaged. The node then repairs its copy.
 func (r *Registry) SendFile(digest, name string, w io.Writer) error {
-	m, f := r.findFile(digest, name)
-	if m == nil {
-		return fmt.Errorf("%w: this node has no such model file", inspection.ErrNotFound)
-	}
-	data, err := m.Chunk(name)
-	if err != nil || models.Describe(name, data) != f {
-		return r.reportDamage(m.Ref, name)
+	data, err := r.readFile(digest, name)
+	if err != nil {
+		return err
 	}
 	for part := range slices.Chunk(data, messageBytes) {
 		if _, err := w.Write(part); err != nil {
@@ -240,19 +239,36 @@ func (r *Registry) SendFile(digest, name string, w io.Writer) error {
 	return nil
 }
 
-func (r *Registry) findFile(digest, name string) (*models.Model, models.FileInfo) {
+// readFile returns a verified file of a version or an add-on. Errors are those of SendFile.
+func (r *Registry) readFile(digest, name string) (data []byte, err error) {
+	ref, f, found := r.findFile(digest, name)
+	if !found {
+		return nil, fmt.Errorf("%w: this node has no such model file", inspection.ErrNotFound)
+	}
+	if m := r.localCopy(ref).model; m != nil {
+		data, err = m.Chunk(name)
+	} else {
+		data, err = fs.ReadFile(r.deps.Store.Files(digest), name)
+	}
+	if err != nil || models.Describe(name, data) != f {
+		return nil, r.reportDamage(ref, name)
+	}
+	return data, nil
+}
+
+func (r *Registry) findFile(digest, name string) (_ inspection.ModelRef, _ models.FileInfo, found bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for ref, local := range r.local {
-		if ref.Digest != digest || local.model == nil {
+		if ref.Digest != digest || !local.canSend() {
 			continue
 		}
 		hasName := func(f models.FileInfo) bool { return f.Name == name }
 		if i := slices.IndexFunc(local.files, hasName); i >= 0 {
-			return local.model, local.files[i]
+			return ref, local.files[i], true
 		}
 	}
-	return nil, models.FileInfo{}
+	return inspection.ModelRef{}, models.FileInfo{}, false
 }
 
 // reportDamage has the fetcher repair a copy, and returns the error for whoever asked for the file.

@@ -40,18 +40,23 @@ type Registry struct {
 
 	mu          sync.Mutex
 	local       map[inspection.ModelRef]localCopy
-	entries     []models.Entry // as last published
-	submitFault error          // why found versions are not in the database yet
+	entries     []models.Entry  // as last published
+	addonStored map[string]bool // by ID, as last published
+	submitFault error           // why found versions are not in the database yet
 	bucketFault error
 }
 
 // localCopy is what this node has of a version.
 type localCopy struct {
 	model  *models.Model // nil: it cannot be loaded
+	addon  bool          // the store has the files of an add-on, which has no model
 	files  []models.FileInfo
 	broken error // the files are intact, but this program cannot read them
 	fault  error // why the store has no intact copy; the node keeps trying
 }
+
+// canSend reports whether the node can give the files to a peer or to the bucket.
+func (c localCopy) canSend() bool { return c.model != nil || c.addon }
 
 // New submits the found versions that the plant lacks, and reads the versions that are on this node. Run fetches the
 // others.
@@ -68,7 +73,7 @@ func New(ctx context.Context, deps Deps) (*Registry, error) {
 	}
 	r.found = r.checkFound()
 	r.submitFound(ctx)
-	for _, v := range r.versions() {
+	for _, v := range append(r.versions(), r.addons()...) {
 		if sources := r.foundSources(v); !r.load(v) && len(sources) > 0 {
 			_ = r.fetch(ctx, v, sources) // Run tries again, and Warnings has the error
 		}
@@ -119,6 +124,11 @@ func (r *Registry) Refresh() {
 		entries = append(entries, r.entry(v.ref()))
 	}
 	entries = append(entries, r.unsubmittedEntries()...)
+	addonStored := map[string]bool{}
+	for _, v := range r.addons() {
+		wanted[v.ref()] = true
+		addonStored[v.Name] = r.local[v.ref()].addon
+	}
 	maps.DeleteFunc(r.local, func(ref inspection.ModelRef, _ localCopy) bool {
 		return !wanted[ref]
 	})
@@ -126,10 +136,11 @@ func (r *Registry) Refresh() {
 	sameEntry := func(a, b models.Entry) bool {
 		return a.Ref() == b.Ref() && a.Active == b.Active && a.Model == b.Model
 	}
-	if !slices.EqualFunc(entries, r.entries, sameEntry) {
+	if !slices.EqualFunc(entries, r.entries, sameEntry) || !maps.Equal(addonStored, r.addonStored) {
 		r.changed.Notify()
 	}
 	r.entries = entries
+	r.addonStored = addonStored
 }
 
 // entry describes one of the plant's versions. mu is held.
@@ -181,5 +192,5 @@ func (r *Registry) Warnings() (warnings []string) {
 			warnings = append(warnings, fault.Error())
 		}
 	}
-	return append(warnings, r.foundWarnings()...)
+	return slices.Concat(warnings, r.addonWarnings(), r.foundWarnings())
 }

@@ -191,7 +191,7 @@ tags:
     description: >-
       A recipe holds a product's settings: model, thresholds and regions.
   - name: Models
-    services: [ModelService]
+    services: [ModelService, AddonService]
     description: The model repository.
   - name: Trials
     description: For editing a recipe. Nothing here changes what judges on the line.
@@ -382,6 +382,13 @@ operations:
       content:
         application/json: null
         multipart/form-data: { schema: { $ref: "#/components/schemas/ImportProductForm" } }
+  installAddon:
+    requestBody:
+      content:
+        application/json: null
+        multipart/form-data: { schema: { $ref: "#/components/schemas/InstallAddonForm" } }
+    responses:
+      "409": { description: The download has failed., content: *error }
   recordGolden:
     requestBody:
       content:

@@ -1,0 +1,92 @@
+package addon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/catalog/registry"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/models/onnx"
+)
+
+const downloadTimeout = 30 * time.Minute
+
+// pinnedFile is a file on the internet whose content is known.
+type pinnedFile struct {
+	url    string
+	size   int64 // bytes
+	sha256 string
+}
+
+// dinoCheckpoint is the only file that a node downloads. scripts/fine.sh pins the same one.
+var dinoCheckpoint = pinnedFile{
+	url:    "https://huggingface.co/facebook/dinov2-small/resolve/main/model.safetensors",
+	size:   88_249_960,
+	sha256: "ae1e99fcefd534ed978cdeb8326f08030c96e28b7a81ffcbc98a857c84d14be1",
+}
+
+func (f pinnedFile) matches(data []byte) bool { return models.Describe("", data).SHA256 == f.sha256 }
+
+func (f pinnedFile) download(ctx context.Context) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, f.url, http.NoBody)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("the server answers %s", resp.Status)
+	}
+	data, err := io.ReadAll(io.LimitReader(resp.Body, f.size+1))
+	if err != nil {
+		return nil, err
+	}
+	if !f.matches(data) {
+		return nil, errors.New("the file does not have the expected SHA-256")
+	}
+	return data, nil
+}
+
+func downloadBackbone(ctx context.Context) (registry.AddonFiles, error) {
+	checkpoint, err := dinoCheckpoint.download(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("%w: the download has failed (%s): download %s on another computer, and upload it",
+			inspection.ErrRefused, err.Error(), dinoCheckpoint.url)
+	}
+	return backboneFiles(checkpoint)
+}
+
+// backboneFiles takes only the weights from a file, and writes the graph itself.
+func backboneFiles(sent ...[]byte) (registry.AddonFiles, error) {
+	dino, err := readBackbone(sent[0])
+	if err != nil || len(sent) > 1 {
+		return nil, fmt.Errorf("%w: this is not DINOv2-small, or it is damaged: give only the file %s",
+			inspection.ErrInvalid, dinoCheckpoint.url)
+	}
+	graph, err := dino.File()
+	return registry.AddonFiles{teach.BackboneFile: graph}, err
+}
+
+// readBackbone reads the pinned checkpoint, or else teach.BackboneFile, which carries a checksum of its weights.
+func readBackbone(file []byte) (*taught.DINO, error) {
+	if !dinoCheckpoint.matches(file) {
+		return taught.ReadDINO(file)
+	}
+	weights, err := onnx.ReadSafetensors(file)
+	if err != nil {
+		return nil, err
+	}
+	return taught.NewDINO(weights)
+}
