@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import type { Page } from '@playwright/test'
 import { allFaults, auditConsole } from './support/audit.ts'
+import { drawCircles } from './support/circles.ts'
 import { waitTimeout } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
 import { notJudged } from './support/node.ts'
@@ -25,21 +26,6 @@ test.use({
     },
   },
 })
-
-/** Runs in the page. Each circle is x, y and diameter in mm, and a millimetre has 10 px. */
-function drawCircles(circles: number[][]): string {
-  const canvas = Object.assign(document.createElement('canvas'), { width: 320, height: 240 })
-  const pen = canvas.getContext('2d')!
-  pen.fillStyle = 'gainsboro'
-  pen.fillRect(0, 0, canvas.width, canvas.height)
-  pen.fillStyle = '#222'
-  for (const [x, y, diameter] of circles) {
-    pen.beginPath()
-    pen.arc(10 * x, 10 * y, 5 * diameter, 0, 2 * Math.PI)
-    pen.fill()
-  }
-  return canvas.toDataURL().split(',')[1]
-}
 
 const dots = Array.from({ length: 16 * 12 }, (_, i) => [1 + 2 * (i % 16), 1 + 2 * (i >> 4), 0.8])
 
@@ -172,7 +158,11 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
         await review.button('Record this image').click()
       }
       await expect(card(page, 'Result')).toContainText(outcome)
-      await review.screenshot(`gauging-${kind}`)
+      await expect(card(page, 'Conclusion')).toContainText(
+        kind === 'GRR' ? /takes [\d.]+ % of the tolerance/ : 'is not fit',
+      )
+      await expect(card(page, 'Charts').getByRole('figure')).toHaveCount(kind === 'GRR' ? 6 : 0)
+      await auditConsole(review, `gauging-${kind}`, { quick: true })
     }
   })
 
@@ -184,7 +174,7 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
     }
     await take(files)
     await review.navigate(`line?from=${new Date(Date.now() - 3600_000).toISOString()}`)
-    const row = card(page, 'Measured values').getByRole('row', { name: /^rim diameter/ })
+    const row = card(page, 'Measured values').getByRole('row', { name: /^Diameter \(rim\)/ })
     const index = /^\d\.\d\d$/
     await expect(row.getByRole('cell')).toHaveText([
       /washer/,

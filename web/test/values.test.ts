@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest'
-import { formatValues } from '../src/details/values.ts'
+import { templateOf } from '../src/api/images.ts'
+import { controlCharts, weakestPoint } from '../src/console/gauging/grr.ts'
+import { explainVerdict } from '../src/details/explanation.ts'
+import { barLayout, formatValues, isOutside } from '../src/details/values.ts'
 import { builtInLabel, textsFor } from '../src/i18n/index.ts'
 import { toReviewItem } from '../src/state/item.ts'
 import { kindOf } from '../src/state/kind.ts'
@@ -44,4 +47,56 @@ test('a bar of the Pareto chart lists only its own value', () => {
   expect(queryOf({ list: 'results', filter }).get('defect_class')).toBe('above_limit')
   expect(matchesLocalFilter(failing('diameter'), filter)).toBe(true)
   expect(matchesLocalFilter(failing('deviation'), filter)).toBe(false)
+})
+
+test('a failed value is explained by its name, and by no threshold', () => {
+  expect(explainVerdict(failing('deviation'), t)).toBe('Outside the limits: Edge deviation (rim).')
+})
+
+test('a mark is outside the passing range exactly if its value is, and stays on the bar', () => {
+  for (const limits of [
+    { min: -1, max: 2 },
+    { min: 2, max: 2 },
+    { min: 2 },
+    { max: 0 },
+    { max: -1 },
+  ]) {
+    for (const number of [-1e9, -1.0001, -1, 0, 1e-9, 2, 2.0001, 1e9]) {
+      const shown = value({ number, ...limits })
+      const { from, to, at } = barLayout(shown)
+      expect(at < from || at > to, JSON.stringify(shown)).toBe(isOutside(shown))
+      expect(Math.abs(at - 50)).toBeLessThan(50)
+    }
+  }
+})
+
+test('the only template serves a view of another name', () => {
+  const seen = failing('diameter').result
+  seen.frame = { ...seen.frame!, view: 'top', reference: '' }
+  seen.judgements[0].recipe = { name: 'washer', revision: 1, digest: '' }
+  expect(templateOf(seen, ['part'])?.url).toMatch(/part$/)
+  expect(templateOf(seen, ['side', 'bottom'])).toBeUndefined()
+  seen.judgements[0].reason = 'REFERENCE'
+  expect(templateOf(seen, ['bottom'])).toBeUndefined()
+})
+
+test('the control limits of a Gauge R&R are those of the tables', () => {
+  const three = controlCharts([
+    [1, 2, 3],
+    [4, 6, 8],
+  ])
+  expect(three.spreads.upper).toBeCloseTo(2.574 * 3)
+  expect(three.means.lower).toBeCloseTo(4 - 1.023 * 3)
+  // For 15 trials, A3 is 0.789, B3 is 0.428 and B4 is 1.572. These values have a standard deviation of 1.
+  const many = controlCharts([Array.from({ length: 15 }, (_, i) => Math.sign(i - 7))])
+  expect(many.means.upper).toBeCloseTo(0.789)
+  expect(many.spreads.lower).toBeCloseTo(0.428)
+  expect(many.spreads.upper).toBeCloseTo(1.572)
+})
+
+test('a Gauge R&R names what to improve', () => {
+  const figures = { grr_of_total: 0.5, ev: 4, av: 3, interaction: 0 }
+  expect(weakestPoint(figures)).toBe('repeatability')
+  expect(weakestPoint({ ...figures, interaction: 4 })).toBe('reproducibility')
+  expect(weakestPoint({ ...figures, grr_of_tolerance: 0.05 })).toBe('categories')
 })

@@ -30,5 +30,8 @@ export const photoDir = pathFrom('E2E_PHOTOS')
 /** The folder with teach/solar_mono, for teach-photos.spec.ts. */
 export const dataDir = pathFrom('INSPECTION_DATA')
 
+/** The text model that scripts/text-model.sh has installed. */
+export const textModel = resolve(root, '.tools/text-model/inference.onnx')
+
 /** The output of `make fine MODELS=DIR`. With it, teach-photos.spec.ts teaches grade fine. */
 export const fineModelsDir = pathFrom('E2E_FINE_MODELS')

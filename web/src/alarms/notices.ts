@@ -1,6 +1,6 @@
 // What the alarm bar shows, and in which order.
 import { formatProblem, type Texts } from '../i18n/index.ts'
-import type { Alarm, StoppedStation } from '../wire.gen.ts'
+import type { Alarm, Problem, StoppedStation } from '../wire.gen.ts'
 
 /** The most urgent first. */
 export const levels = ['new', 'stopped', 'acknowledged', 'setup'] as const
@@ -43,6 +43,9 @@ export function alarmNotice(alarm: Alarm, t: Texts, classLabel: (name: string) =
   }
 }
 
+/** The station is sound, and its folder camera is working through waiting files. Nobody has to act. */
+export const hasBacklog = ({ problem }: { problem?: Problem | null }) => problem?.code === 'BACKLOG'
+
 function stationNotice(station: StoppedStation, t: Texts): Notice {
   const inSetup = station.cause === 'SETUP'
   return {
@@ -65,6 +68,8 @@ export function noticesOf(
 ): Notice[] {
   return [
     ...alarms.toReversed().map((alarm) => alarmNotice(alarm, t, classLabel)),
-    ...stations.map((station) => stationNotice(station, t)),
+    ...stations
+      .filter((station) => !hasBacklog(station))
+      .map((station) => stationNotice(station, t)),
   ].sort((a, b) => levels.indexOf(a.level) - levels.indexOf(b.level))
 }

@@ -65,7 +65,9 @@ export function templateOf(result: Result, keys: string[]): ImageSource | undefi
   const recipe = result.judgements.find((j) => j.recipe?.name)?.recipe
   const isLocated = locatedPose(result) || isLost(result)
   const named = result.frame?.reference || result.frame?.view
-  const key = named && !(isLocated && keys.length === 1) ? named : keys[0]
+  // A product's only template serves every view, unless a model has refused the frame for lack of its own template.
+  const lacksOwn = result.judgements.some((j) => j.reason === 'REFERENCE')
+  const key = !named || (keys.length === 1 && !lacksOwn) ? keys[0] : named
   if (!recipe || !key || !keys.includes(key)) return
   const path = { ...recipe, key }
   const thumbnailURL = templatePreviewURL(recipe, key, thumbnailWidth)

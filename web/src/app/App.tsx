@@ -89,6 +89,7 @@ export function App({ store }: { store: ReviewStore }) {
       snapshot,
       t,
       language,
+      role: identity?.role,
       isEngineer: hasEngineerRole(identity),
       canDecide: hasReviewerRole(identity),
       operator,
@@ -103,8 +104,13 @@ export function App({ store }: { store: ReviewStore }) {
   )
 
   const closeDialog = () => setDialog(undefined)
+  const opensAdminLink = identity?.role === 'local' && Boolean(route.params.token)
   const asksForName =
-    identity && !showsRun && !identity.name && (dialog === 'operator' || !operator)
+    identity &&
+    !opensAdminLink &&
+    !showsRun &&
+    !identity.name &&
+    (dialog === 'operator' || !operator)
   const closeOperatorDialog = (name: string) => {
     if (name) {
       saveOperator(name)
@@ -157,6 +163,13 @@ export function App({ store }: { store: ReviewStore }) {
       {barrier && <BarrierDialog barrier={barrier} />}
       {identity === null && !barrier && dialog !== 'password' && (
         <EntryDialog token={route.params.token} onLoggedIn={setIdentity} />
+      )}
+      {opensAdminLink && (
+        <EntryDialog
+          token={route.params.token}
+          onLoggedIn={setIdentity}
+          onClose={() => navigate('start', {}, true)}
+        />
       )}
       {dialog === 'password' && <PasswordDialog name={operator} onClose={closeDialog} />}
       {asksForName && <OperatorDialog onClose={closeOperatorDialog} />}

@@ -10,6 +10,8 @@ export interface AppContextValue {
   snapshot: Snapshot
   t: Texts
   language: Language
+  /** Undefined until the node has said who the user is. */
+  role?: string
   isEngineer: boolean
   canDecide: boolean
   /** The operator's name. Empty until it is known. */

@@ -30,10 +30,12 @@ interface LoginProps {
   /** The node waits for its first account. */
   noAccount: boolean
   onLoggedIn(identity: Identity): void
+  /** Lets the user dismiss the dialog, on a page that needs no login. */
+  onClose?(): void
 }
 
-/** It cannot be dismissed: after Esc it opens again. */
-export function LoginDialog({ noAccount, onLoggedIn }: LoginProps) {
+/** Without onClose it cannot be dismissed: after Esc it opens again. */
+export function LoginDialog({ noAccount, onLoggedIn, onClose }: LoginProps) {
   const { t } = useApp()
   const [dismissals, setDismissals] = useState(0)
   const [name, setName] = useState('')
@@ -55,10 +57,10 @@ export function LoginDialog({ noAccount, onLoggedIn }: LoginProps) {
     <Dialog
       key={dismissals}
       title={t.login}
-      onClose={() => setDismissals((n) => n + 1)}
+      onClose={onClose ?? (() => setDismissals((n) => n + 1))}
       className="small"
     >
-      <p className="muted">{noAccount ? t.firstStart.noAccount : t.loginHint}</p>
+      {!onClose && <p className="muted">{noAccount ? t.firstStart.noAccount : t.loginHint}</p>}
       <form className="login" onSubmit={(event) => void submit(event)}>
         <input
           aria-label={t.userName}
@@ -81,6 +83,11 @@ export function LoginDialog({ noAccount, onLoggedIn }: LoginProps) {
         <button className="button-primary" disabled={busy}>
           {t.login}
         </button>
+        {onClose && (
+          <button type="button" className="button-secondary" onClick={onClose}>
+            {t.cancel}
+          </button>
+        )}
       </form>
       <p role="alert">{error}</p>
     </Dialog>

@@ -10,21 +10,28 @@ interface Props {
   /** Of the node's one-time link. */
   token?: string
   onLoggedIn(identity: Identity): void
+  /** Lets the user dismiss the dialog, on a page that needs no login. */
+  onClose?(): void
 }
 
 /** The login. While the node has no account, the holder of its one-time link creates one instead. */
-export function EntryDialog({ token, onLoggedIn }: Props) {
+export function EntryDialog({ token, onLoggedIn, onClose }: Props) {
   const [needed, setNeeded] = useState(Boolean(token))
   const check = () => void needsFirstAdmin().then(setNeeded, () => {})
   useEffect(check, [token])
   return needed && token ? (
-    <FirstAdminDialog token={token} onLoggedIn={onLoggedIn} onFailed={check} />
+    <FirstAdminDialog token={token} onLoggedIn={onLoggedIn} onClose={onClose} onFailed={check} />
   ) : (
-    <LoginDialog noAccount={needed} onLoggedIn={onLoggedIn} />
+    <LoginDialog noAccount={needed} onLoggedIn={onLoggedIn} onClose={onClose} />
   )
 }
 
-function FirstAdminDialog({ token, onLoggedIn, onFailed }: Required<Props> & { onFailed(): void }) {
+function FirstAdminDialog({
+  token,
+  onLoggedIn,
+  onClose,
+  onFailed,
+}: Props & { token: string; onFailed(): void }) {
   const { t } = useApp()
   const [dismissals, setDismissals] = useState(0)
   const [busy, setBusy] = useState(false)
@@ -68,7 +75,7 @@ function FirstAdminDialog({ token, onLoggedIn, onFailed }: Required<Props> & { o
     <Dialog
       key={dismissals}
       title={t.firstStart.welcome}
-      onClose={() => setDismissals((n) => n + 1)}
+      onClose={onClose ?? (() => setDismissals((n) => n + 1))}
       className="small"
       persistent
     >
@@ -87,6 +94,11 @@ function FirstAdminDialog({ token, onLoggedIn, onFailed }: Required<Props> & { o
         <button className="button-primary" disabled={busy}>
           {t.firstStart.createAdmin}
         </button>
+        {onClose && (
+          <button type="button" className="button-secondary" onClick={onClose}>
+            {t.firstStart.later}
+          </button>
+        )}
       </form>
       <p role="alert">{error}</p>
     </Dialog>

@@ -21,9 +21,8 @@ import { DispositionList } from './DispositionList.tsx'
 import { explainVerdict } from './explanation.ts'
 import { withoutLightingNote } from './lighting.ts'
 import { LightingWarning } from './LightingWarning.tsx'
-import { RegionList } from './RegionList.tsx'
+import { RegionList, ValueBars } from './RegionList.tsx'
 import { Repairs } from './Repairs.tsx'
-import { formatValue, formatValues, valuesTitle } from './values.ts'
 
 /** The selected defect against the recipe, the part, the announced verdict, and the dispositions so far. */
 export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIndex: number }) {
@@ -101,11 +100,7 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
     <div>
       <VerdictBadge verdict={defect.verdict} />
       <h1>{classLabel(item, kindOf(defect), defect.tool)}</h1>
-      {value && (
-        <p>
-          <strong>{formatValue(value, t)}</strong>
-        </p>
-      )}
+      <ValueBars values={value ? [value] : defect.values} />
       {wrongCount && <p className="wrong-count">{wrongCount}</p>}
       {defect.hasScore && (
         <div className="score-gauge" role="img" aria-label={score}>
@@ -116,7 +111,6 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
       <DefinitionList
         rows={[
           [t.size, defect.hasScore ? formatSize(defect) : ''],
-          [valuesTitle(defect.values, t), value ? '' : formatValues(defect.values, t)],
           [t.code, defect.code],
           [t.severity, defect.severity ? t.severityOutOfFive(defect.severity) : ''],
           [t.region, [regionLabel(t, defect.region), defect.unit].filter(Boolean).join(', ')],
@@ -182,13 +176,13 @@ function VerdictSection({ item }: { item: ReviewItem }) {
       <LightingWarning key={item.id} result={result} />
       <DefinitionList
         rows={[
-          [t.recipe, recipe && t.recipeRevision(recipe.name, recipe.revision)],
+          [t.product, recipe && t.recipeRevision(recipe.name, recipe.revision)],
           [t.model, model?.name && formatModels(model)],
           [t.calibration, String(result.frame?.calibration || '')],
           [t.turnedBy, pose && `${pose.angle.toFixed(1)}°`],
           [t.judgedOn, device && `${node}, ${device}`],
           [t.verdictAfter, formatLatency(result, announced?.at ?? judgement?.at, t)],
-          [t.budget, budget && formatDuration(1000 * parseFloat(budget), t)],
+          [t.budget, budget && formatBudget(1000 * parseFloat(budget), t)],
         ]}
       />
       <EngineerDetails messages={[withoutLightingNote(detail)]} />
@@ -234,6 +228,10 @@ function formatSize({ box: inFrame, templateBox, boxMm }: CalledDefect): string 
   if (boxMm) return `${(boxMm.x2 - boxMm.x1).toFixed(2)} × ${(boxMm.y2 - boxMm.y1).toFixed(2)} mm`
   return `${Math.round(box.x2 - box.x1)} × ${Math.round(box.y2 - box.y1)} px`
 }
+
+/** A folder of samples allows each file an hour in place of the recipe's budget, because no part waits for the verdict. */
+const formatBudget = (milliseconds: number, t: Texts) =>
+  milliseconds > 59 * 60_000 ? t.budgetWaived : formatDuration(milliseconds, t)
 
 /** The time from the frame's arrival to its verdict. */
 function formatLatency({ received }: Result, verdictAt: string | null | undefined, t: Texts) {

@@ -2,12 +2,16 @@ import { useApp } from '../app/context.ts'
 import { regionLabel } from '../i18n/index.ts'
 import { parseVerdict, regionResults, type ReviewItem } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
-import { formatValues } from './values.ts'
+import { ValueBar } from '../ui/ValueBar.tsx'
+import type { RegionResult, ToolValue } from '../wire.gen.ts'
+import { failingFirst, isMainValue } from './values.ts'
 
-/** What each tool found in its regions, with the values. */
+const passes = ({ verdict }: RegionResult) => Number(verdict === 'VERDICT_PASS')
+
+/** What each tool found in its regions. Failing regions and values come first. */
 export function RegionList({ item }: { item: ReviewItem }) {
   const { t } = useApp()
-  const regions = regionResults(item.result)
+  const regions = regionResults(item.result).toSorted((a, b) => passes(a) - passes(b))
   if (regions.length === 0) return null
   return (
     <section>
@@ -15,12 +19,17 @@ export function RegionList({ item }: { item: ReviewItem }) {
       <ul className="region-list">
         {regions.map(({ name, tool, verdict, values }) => (
           <li key={name} title={`${t.tool}: ${tool}`}>
-            <span>{regionLabel(t, name)}</span>
-            <bdi className="muted">{formatValues(values, t)}</bdi>
+            <b>{regionLabel(t, name)}</b>
             <VerdictBadge verdict={parseVerdict(verdict)} />
+            <ValueBars values={values} />
           </li>
         ))}
       </ul>
     </section>
   )
 }
+
+export const ValueBars = ({ values }: { values: ToolValue[] }) =>
+  failingFirst(values.filter(isMainValue)).map((value) => (
+    <ValueBar key={value.name} value={value} />
+  ))

@@ -1,5 +1,5 @@
 // The values of any kind of tool, as people read them.
-import { valueName, type Texts } from '../i18n/index.ts'
+import { regionLabel, valueName, type Texts } from '../i18n/index.ts'
 import type { ToolValue } from '../wire.gen.ts'
 
 export { valueName }
@@ -37,8 +37,9 @@ export const formatValues = (values: ToolValue[], t: Texts, separator = ', ') =>
     .map((it) => (values.length > 1 ? `${valueName(it.name, t)} ` : '') + formatValue(it, t))
     .join(separator)
 
-export const valuesTitle = (values: ToolValue[], t: Texts) =>
-  values.some((it) => it.number !== undefined) ? t.measured : t.textRead
+/** "Diameter (rim)". */
+export const characteristicName = (region: string, value: string, t: Texts) =>
+  t.valueIn(valueName(value, t), regionLabel(t, region))
 
 /**
  * Where a bar shows the passing range and the number, in percent of its width. The limits have fixed places, so that the

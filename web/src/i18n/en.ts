@@ -59,9 +59,9 @@ export const en = (part: string) => ({
       .filter(Boolean)
       .join(' '),
   notJudgedInTime: 'No model judged it in time.',
-  rejectAt: (at: string) => `rejected from ${at}`,
+  rejectAt: (at: string) => `fails from ${at}`,
   reviewAt: (at: string) => `reviewed from ${at}`,
-  neverFails: 'never rejected automatically',
+  neverFails: 'never fails automatically',
   score: 'Score',
   size: 'Size',
   code: 'Code',
@@ -71,11 +71,14 @@ export const en = (part: string) => ({
   tool: 'Tool',
   cell: (region: string, row: number, column: number) => `${region}, row ${row}, column ${column}`,
   checkedRegions: 'Regions checked',
-  textRead: 'Text read',
-  measured: 'Measured',
   calibration: 'Calibration',
   unsigned: 'A mirror image would get the same value. Choose the side of a good part.',
   overexposed: 'The edges are overexposed, so they move with the light.',
+  product: 'Product',
+  budgetWaived: 'Waived by the camera',
+  valueIn: (value: string, region: string) => `${value} (${region})`,
+  valuesOutside: (names: string) => `Outside the limits: ${names}.`,
+  toolsFound: (names: string) => `Found: ${names}.`,
   valueLimits: {
     min: (min: number) => `(minimum ${min})`,
     max: (max: number) => `(maximum ${max})`,
@@ -168,6 +171,7 @@ export const en = (part: string) => ({
     adminHint: (n: number) =>
       `Create the admin account. Its password needs ${n} characters or more.`,
     passwordAgain: 'Password again',
+    later: 'Not now',
     createAdmin: 'Create account',
     noAccount:
       'This node has no account yet. To create one, open the link in its log, or in the file first-admin.url in its data directory.',
@@ -440,7 +444,7 @@ export const en = (part: string) => ({
     'Check the lamp and the lens, or notify an engineer.',
   checkPart: `Check the ${part} yourself. If this repeats, notify an engineer.`,
   causes: {
-    none: 'The model found no defect.',
+    none: 'Every check passed.',
     quality: 'The image does not have the expected brightness, sharpness or size.',
     unconfirmed: 'An engineer must confirm this camera with a known part, on the station’s page.',
     frozen: 'The camera sent the same image twice.',
@@ -459,6 +463,12 @@ export const en = (part: string) => ({
     mean: 'Mean',
     basis: (count: number, since: string) => `Figures from the ${count} values since ${since}.`,
     individuals: (count: number) => `Individuals: the last ${count}, with control limits`,
+    capabilityHint: (least: number) =>
+      `A process counts as capable from a Cpk of ${least}. Ppk also includes drift. Both assume a normal distribution.`,
+    truncated:
+      'The lot is too large, so these figures cover only its latest parts. The export has all values.',
+    tooFew: (least: number) => `A Cpk needs at least ${least} parts.`,
+    noSpread: 'All parts have the same value, so there is no Cpk.',
     movingRange: 'Moving range',
     histogram: 'Histogram, with the tolerance',
   },
@@ -670,6 +680,8 @@ export const en = (part: string) => ({
     NO_CAMERA: 'A camera gives no images. Check its power and its cable, or notify an engineer.',
     CAMERA_FAULT: (camera: string) =>
       `Camera ${camera} gives no current images. Check its power and its cable, or notify an engineer.`,
+    BACKLOG: (camera: string) =>
+      `Camera ${camera} is working through the files in its folder. A PLC waits until it has finished.`,
     NO_VIEW: (view: string) => `No camera takes the view ${view}. Notify an engineer.`,
     WRONG_RECIPE: (camera: string) =>
       `Camera ${camera} asks for another recipe than the job order. Notify an engineer.`,
@@ -721,7 +733,8 @@ export const en = (part: string) => ({
     noImage: 'No image is kept',
     shift: 'This shift',
     total: 'Total',
-    rejects: 'Last rejects',
+    rejects: 'Last NG parts',
+    someValues: (shown: number, all: number) => `${shown} of ${all} values`,
     noRejects: 'None in this shift',
   },
   changes: {
@@ -750,10 +763,9 @@ export const en = (part: string) => ({
     lot: 'Lot',
     open: 'Open',
     counts: 'Counts',
-    revisions: 'Recipes and models',
-    recipe: 'Recipe',
+    revisions: 'Products and models',
     model: 'Model',
-    frames: 'Frames',
+    frames: 'Images',
     time: 'Time',
     checks: 'Checks with challenge parts',
     noChecks: 'No check with challenge parts covers this lot.',
@@ -767,8 +779,11 @@ export const en = (part: string) => ({
       moved: 'Station moved to another node',
     }),
     suspect: 'Suspect parts',
-    held: (n: number) => `Frames on hold: ${n}`,
-    waiting: (n: number) => `Frames that await a decision: ${n}`,
+    held: (n: number) => `Images on hold: ${n}`,
+    waiting: (n: number) => `Images to review: ${n}`,
+    waitingHint:
+      'This includes failed parts to confirm and spot checks of passed parts. The counts above already have their verdicts.',
+    neither: 'Neither yet',
     serial: 'Serial',
     contained: 'Held by a containment',
     shown: (n: number) => `The latest ${n} are listed.`,

@@ -2,22 +2,29 @@ import { useState } from 'react'
 import { call, nonEmpty } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
-import { formatLimits } from '../details/values.ts'
+import { characteristicName, formatLimits } from '../details/values.ts'
+import type { Texts } from '../i18n/index.ts'
 import { usePolled } from '../ui/hooks.ts'
 import { formatterFor, Histogram, RunChart, type Level } from '../ui/RunChart.tsx'
 import type { Characteristic } from '../wire.gen.ts'
 import type { LineData } from './api.ts'
+import { PlainTable } from './PlainTable.tsx'
 
 /** Each request reads up to 1000 results of a recipe. Milliseconds. */
 const pollInterval = 30_000
 const indices = { cp: 'Cp', cpk: 'Cpk', pp: 'Pp', ppk: 'Ppk' } as const
 const capableFrom = 1.33
+/** The node gives no capability for fewer values. */
+const minForCapability = 20
 
 const hasLimits = ({ value }: Characteristic) => (value!.min ?? value!.max) !== undefined
-const nameOf = ({ region, value }: Characteristic) => `${region} ${value!.name}`
+const nameOf = ({ region, value }: Characteristic, t: Texts) =>
+  characteristicName(region, value!.name, t)
 const placeOf = (c: Characteristic) => [c.camera, c.recipe, c.view].filter(Boolean).join(' · ')
+const meanOf = (c: Characteristic) =>
+  `${formatterFor(10 * c.meanMovingRange)(c.mean)} ${c.value!.unit}`
 const keyOf = (c: Characteristic) =>
-  [placeOf(c), nameOf(c), c.value!.unit, c.value!.min, c.value!.max].join()
+  [placeOf(c), c.region, c.value!.name, c.value!.unit, c.value!.min, c.value!.max].join()
 
 /** What tools have measured: a row for each number, and the charts of the chosen one. */
 export function Characteristics({ data }: { data: LineData }) {
@@ -57,13 +64,13 @@ export function Characteristics({ data }: { data: LineData }) {
               <tr key={keyOf(c)}>
                 <td>
                   <button aria-pressed={c === chosen} onClick={() => setChosenKey(keyOf(c))}>
-                    <b>{nameOf(c)}</b> {formatLimits(c.value!, t)}
+                    <b>{nameOf(c, t)}</b> {formatLimits(c.value!, t)}
                     <small>{placeOf(c)}</small>
                   </button>
                 </td>
                 <td>{c.count}</td>
                 <td className={c.outside ? 'line-poor' : ''}>{hasLimits(c) ? c.outside : '–'}</td>
-                <td>{`${formatterFor(10 * c.meanMovingRange)(c.mean)} ${c.value!.unit}`}</td>
+                <td>{meanOf(c)}</td>
                 {names.map((name) => (
                   <td key={name} className={(c[name] ?? Infinity) < capableFrom ? 'line-poor' : ''}>
                     {c[name]?.toFixed(2) ?? '–'}
@@ -79,12 +86,13 @@ export function Characteristics({ data }: { data: LineData }) {
 }
 
 function Charts({ of: c }: { of: Characteristic }) {
-  const text = useApp().t.characteristics
+  const { t } = useApp()
+  const text = t.characteristics
   const mean: Level = { at: c.mean, kind: 'centre' }
   return (
     <>
       <p>
-        <b>{nameOf(c)}</b>{' '}
+        <b>{nameOf(c, t)}</b>{' '}
         <span className="muted">{text.basis(c.count, c.since.slice(0, 16))}</span>
       </p>
       <div className="line-value-charts">
@@ -108,13 +116,62 @@ function Charts({ of: c }: { of: Characteristic }) {
           ]}
           isUnusual={(x) => x > c.movingRangeLimit}
         />
-        <Histogram
-          title={text.histogram}
-          counts={c.histogram}
-          values={[c.histogramFrom, c.histogramTo]}
-          levels={[{ at: c.value!.min, kind: 'limit' }, { at: c.value!.max, kind: 'limit' }, mean]}
-        />
+        <ToleranceHistogram of={c} />
       </div>
     </>
+  )
+}
+
+function ToleranceHistogram({ of: c }: { of: Characteristic }) {
+  const { min, max } = c.value!
+  return (
+    <Histogram
+      title={useApp().t.characteristics.histogram}
+      counts={c.histogram}
+      values={[c.histogramFrom, c.histogramTo]}
+      levels={[
+        { at: min, kind: 'limit' },
+        { at: max, kind: 'limit' },
+        { at: c.mean, kind: 'centre' },
+      ]}
+    />
+  )
+}
+
+/** The histogram and the capability of each value that has limits, for a lot report. */
+export function Capabilities({ of, truncated }: { of: Characteristic[]; truncated: boolean }) {
+  const { t } = useApp()
+  const text = t.characteristics
+  const limited = of.filter(hasLimits)
+  if (limited.length === 0) return null
+  const index = (x?: number) => (
+    <b className={(x ?? Infinity) < capableFrom ? 'line-poor' : ''}>{x?.toFixed(2) ?? '–'}</b>
+  )
+  return (
+    <section className="line-card" aria-label={text.title}>
+      <h2>{text.title}</h2>
+      <p className="muted">{text.capabilityHint(capableFrom)}</p>
+      {truncated && <p className="line-note">{text.truncated}</p>}
+      <div className="line-capabilities">
+        {limited.map((c) => (
+          <article key={keyOf(c)} aria-label={nameOf(c, t)}>
+            <p>
+              <b>{nameOf(c, t)}</b> {formatLimits(c.value!, t)}
+            </p>
+            <p className="muted">{placeOf(c)}</p>
+            <PlainTable
+              titles={[text.count, text.outside, text.mean, indices.cpk, indices.ppk]}
+              rows={[[c.count, c.outside, meanOf(c), index(c.cpk), index(c.ppk)]]}
+            />
+            {c.cpk === undefined && (
+              <p className="muted">
+                {c.count < minForCapability ? text.tooFew(minForCapability) : text.noSpread}
+              </p>
+            )}
+            <ToleranceHistogram of={c} />
+          </article>
+        ))}
+      </div>
+    </section>
   )
 }

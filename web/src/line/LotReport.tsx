@@ -10,6 +10,7 @@ import { usePolled } from '../ui/hooks.ts'
 import { TextPrompt } from '../ui/TextPrompt.tsx'
 import type { ListResultsResponse } from '../wire.gen.ts'
 import { stats } from './api.ts'
+import { Capabilities } from './Characteristics.tsx'
 import { Pareto } from './Defects.tsx'
 import {
   formatCount,
@@ -32,6 +33,18 @@ interface LotName {
   lot: string
 }
 
+/** Asks for one product after the other, because each request may read 10,000 results. */
+async function loadValues(filter: LotName, products: string[]) {
+  const answers = []
+  for (const recipe of products) {
+    answers.push(await call('GET /v1/characteristics', { query: { ...filter, recipe } }))
+  }
+  return {
+    of: answers.flatMap((it) => it.characteristics),
+    truncated: answers.some((it) => it.truncated),
+  }
+}
+
 async function loadLot(filter: LotName) {
   const lot = await call('GET /v1/lot', { query: filter })
   const times = lot.revisions.flatMap(({ first, last }) => [Date.parse(first!), Date.parse(last!)])
@@ -44,14 +57,26 @@ async function loadLot(filter: LotName) {
     to: quarter(Math.max(...times), 1),
   }
   const query = { ...filter, page_size: listedFrames }
-  const [counts, classes, { recipes }, held, waiting] = await Promise.all([
+  const products = [...new Set(lot.revisions.flatMap(({ recipe }) => recipe?.name || []))]
+  const [counts, classes, { recipes }, held, waiting, measured] = await Promise.all([
     stats({ ...all, by: 'station' }),
     stats({ ...all, by: 'class' }),
     call('GET /v1/recipes'),
     call('GET /v1/results', { query: { ...query, held: true } }),
     call('GET /v1/results', { query: { ...query, open: true } }),
+    loadValues(filter, products),
   ])
-  return { ...lot, filter: { ...filter }, counts, classes: classes.groups, recipes, held, waiting }
+  return {
+    ...lot,
+    filter: { ...filter },
+    counts,
+    classes: classes.groups,
+    recipes,
+    held,
+    waiting,
+    products,
+    measured,
+  }
 }
 
 export function LotReport(name: LotName) {
@@ -63,6 +88,11 @@ export function LotReport(name: LotName) {
       <div className="line-head">
         <div className="grow">
           <h1>{t.lotReport.titleOf(name.lot, name.line)}</h1>
+          {value && (
+            <p>
+              {t.product} <b>{value.products.join(', ')}</b>
+            </p>
+          )}
           <p className="muted">
             {now
               ? `${t.statistics.asOf(formatDateAndClock(now))} (UTC${value.counts.to.slice(19).replace('Z', '')})`
@@ -96,8 +126,13 @@ function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
   const { lotReport: text, statistics, verdicts } = t
   const when = (...times: (string | null | undefined)[]) =>
     times.flatMap((time) => (time ? inZoneOf(lot.counts.to, time) : [])).join(' – ')
-  const frames = (title: (n: number) => string, { results, totalSize }: ListResultsResponse) => (
+  const frames = (
+    title: (n: number) => string,
+    { results, totalSize }: ListResultsResponse,
+    hint?: string,
+  ) => (
     <Section title={title(totalSize)}>
+      {hint && totalSize > 0 && <p className="muted">{hint}</p>}
       <PlainTable
         titles={[text.serial, statistics.station, text.time, text.outcome]}
         rows={results.map(({ frame, key, received, effective }) => [
@@ -121,7 +156,7 @@ function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
             statistics.parts,
             verdicts.PASS,
             verdicts.FAIL,
-            statistics.undecidedParts,
+            text.neither,
             statistics.firstPass,
             statistics.afterReview,
           ]}
@@ -135,10 +170,11 @@ function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
           ])}
         />
       </Section>
+      <Capabilities {...lot.measured} />
       <Pareto data={lot} />
       <Section title={text.revisions}>
         <PlainTable
-          titles={[statistics.station, text.recipe, text.model, text.frames, text.time]}
+          titles={[statistics.station, t.product, text.model, text.frames, text.time]}
           rows={lot.revisions.map(({ station, recipe, model, frames: count, first, last }) => [
             station,
             recipe?.name ? `${recipe.name}, ${t.changes.revision(String(recipe.revision))}` : '–',
@@ -161,7 +197,7 @@ function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
         />
       </Section>
       {frames(text.held, lot.held)}
-      {frames(text.waiting, lot.waiting)}
+      {frames(text.waiting, lot.waiting, text.waitingHint)}
     </>
   )
 }

@@ -5,7 +5,7 @@ import { call } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
 import { href, path, type Route } from '../app/route.ts'
 import { explainVerdict } from '../details/explanation.ts'
-import { formatValue } from '../details/values.ts'
+import { formatReading, valueName } from '../details/values.ts'
 import { formatDateTime, formatProblem, formatTime } from '../i18n/index.ts'
 import { formatCount, partCount } from '../line/format.ts'
 import { useClassLabel } from '../line/useClassLabel.ts'
@@ -15,6 +15,7 @@ import { useElapsed, usePolled } from '../ui/hooks.ts'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 import { identity, poseOf, toFrame } from '../viewer/pose.ts'
 import type { LastPart, Recipe, Result } from '../wire.gen.ts'
+import { rankValues, RunValues } from './RunValues.tsx'
 import './style.css'
 
 /** Milliseconds. */
@@ -112,6 +113,7 @@ export function RunScreen(place: Place) {
   const part = last.error || age > maxAnswerAge ? undefined : last.value?.part
   const state = stateOf(part, !last.value && !last.error)
   const frame = part?.frame
+  const values = frame ? rankValues(regionResults(frame)) : []
   const ref = last.value?.part.frame?.judgements[0]?.recipe
   const recipes =
     usePolled(() => call('GET /v1/recipes'), intervals.recipes, ref?.digest).value?.recipes ?? []
@@ -119,15 +121,7 @@ export function RunScreen(place: Place) {
 
   const explain = (result: Result) => {
     const item = toReviewItem(result)
-    const classes = new Set(
-      item.defects.map((defect) => {
-        const label = classLabel(kindOf(defect))
-        // The large type has room for one number.
-        return defect.value && item.defects.length === 1
-          ? `${label}: ${formatValue(defect.value, t)}`
-          : label
-      }),
-    )
+    const classes = new Set(item.defects.map((defect) => classLabel(kindOf(defect))))
     return [...classes].join(', ') || explainVerdict(item, t)
   }
   const reason = () => {
@@ -147,6 +141,12 @@ export function RunScreen(place: Place) {
 
   return (
     <section className="run-screen" aria-label={t.run.title}>
+      <dl className="run-job">
+        <dt>{t.product}</dt>
+        <dd>{frame?.frame?.recipe || '–'}</dd>
+        <dt>{t.lot}</dt>
+        <dd>{frame?.frame?.lot || '–'}</dd>
+      </dl>
       <div className="run-image">
         {hasImage(frame) ? (
           <LastImage
@@ -158,6 +158,7 @@ export function RunScreen(place: Place) {
           frame && <p>{t.run.noImage}</p>
         )}
       </div>
+      {values.length > 0 && <RunValues values={values} />}
       <div className={`run-answer run-${state}`} title={part?.detail ?? last.error}>
         <b data-testid="answer" translate="no">
           {t.run[state]}
@@ -192,13 +193,14 @@ export function RunScreen(place: Place) {
 }
 
 function Reject({ result, reason }: { result: Result; reason: string }) {
-  const { language } = useApp()
+  const { t, language } = useApp()
   const item = toReviewItem(result)
+  const value = item.defects.at(0)?.value
   return (
     <li>
       <a href={href('results', { id: result.id })} title={reason}>
         <Thumbnail item={item} box={item.defects[0]?.box} width={256} />
-        <b>{reason}</b>
+        <b>{value ? `${valueName(value.name, t)} ${formatReading(value)}` : reason}</b>
         <span>{formatTime(result.received!, language)}</span>
       </a>
     </li>

@@ -185,7 +185,9 @@ function mergeCalledDefects(result: wire.Result, active: Disposition[]): CalledD
       }
     }
   }
-  return merged.sort((a, b) => b.score - a.score)
+  return merged.sort(
+    (a, b) => Number(Boolean(b.value)) - Number(Boolean(a.value)) || b.score - a.score,
+  )
 }
 
 /** One decision must not clear a region, a value or a number that the operator was not shown. */

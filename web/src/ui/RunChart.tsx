@@ -4,7 +4,7 @@ import type { ReactNode } from 'react'
 /** A horizontal line. Without a value it is left out. */
 export interface Level {
   at: number | undefined
-  kind: 'centre' | 'control' | 'limit'
+  kind: 'centre' | 'control' | 'limit' | 'axis'
 }
 
 /** Formats numbers so that a hundredth of a span shows. */
@@ -20,11 +20,14 @@ interface FrameProps {
   values: number[]
   /** Of two labels that would overlap, the earlier one is shown. */
   levels: Level[]
+  /** Names of equally wide sections of the horizontal axis. */
+  labels?: string[]
+  legend?: ReactNode
   /** y gives percent from the top. */
   children(y: (value: number) => number): ReactNode
 }
 
-function Frame({ title, values, levels, children }: FrameProps) {
+export function Frame({ title, values, levels, labels, legend, children }: FrameProps) {
   const lines = levels.flatMap(({ at, kind }) => (at === undefined ? [] : [{ at, kind }]))
   const all = [...values, ...lines.map(({ at }) => at)]
   const high = Math.max(...all)
@@ -48,6 +51,14 @@ function Frame({ title, values, levels, children }: FrameProps) {
           </g>
         ))}
       </svg>
+      {labels && (
+        <p className="chart-labels">
+          {labels.map((label, i) => (
+            <span key={i}>{label}</span>
+          ))}
+        </p>
+      )}
+      {legend}
     </figure>
   )
 }

@@ -1,8 +1,9 @@
+import { failingFirst, formatReading, hasLimits } from '../details/values.ts'
 import type { RegionResult } from '../wire.gen.ts'
 import { imageToPane, type Point } from './geometry.ts'
 import type { Viewport } from './useViewport.ts'
 
-/** What tools have measured from, and each region's first value with limits. It belongs in an svg.overlay. */
+/** What tools have measured from, and each region's failing or first value. It belongs in an svg.overlay. */
 export function FoundEdges({ regions, viewport }: { regions: RegionResult[]; viewport: Viewport }) {
   const { transform, paneSize } = viewport
   const toPane = ({ x, y }: Point) =>
@@ -18,14 +19,16 @@ export function FoundEdges({ regions, viewport }: { regions: RegionResult[]; vie
         return `M${a.x},${a.y}L${b.x},${b.y}`
       })
       .join('')
-    const value = values.find(({ min, max }) => (min ?? max) !== undefined)
+    const value = failingFirst(values).find(hasLimits)
     const below = box && toPane({ x: (box.x1 + box.x2) / 2, y: box.y2 })
     return (
       <g key={name} className="found-edges">
         {outline && <path d={outline} className="halo" />}
         {outline && <path d={outline} className="edge" data-testid="edge" />}
         {value && below && (
-          <text x={below.x} y={below.y - 6}>{`${value.number} ${value.unit}`}</text>
+          <text x={below.x} y={below.y - 6}>
+            {formatReading(value)}
+          </text>
         )}
       </g>
     )

@@ -11,14 +11,14 @@ import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
-import { Progress, subjectOf } from './StudyReport.tsx'
+import { Progress, subjectTitle } from './StudyReport.tsx'
 import { useChosenFrame } from './useChosenFrame.tsx'
 
 const linkToStudy = (study: Study) => `${linkTo(study)}?study=${study.id}`
 
 /** A station's studies. In production, a station without any shows nothing. */
 export function Studies({ station }: { station: Station }) {
-  const { isEngineer } = useApp()
+  const { t, isEngineer } = useApp()
   const text = useTexts(texts).study
   const { page, pager } = usePages(
     apiURL('/v1/studies', { query: { ...nameOf(station), page_size: 10 } }),
@@ -50,7 +50,8 @@ export function Studies({ station }: { station: Station }) {
           },
           {
             title: text.subject,
-            cell: (study) => `${study.recipe!.name}: ${subjectOf(study.plan!) || text.wholeImage}`,
+            cell: (study) =>
+              `${study.recipe!.name}: ${subjectTitle(study.plan!, t) || text.wholeImage}`,
           },
           { title: text.begun, cell: ({ at, by }) => `${formatDateTime(at!)}, ${by}` },
           { title: text.result, cell: (study) => <Progress study={study} /> },
@@ -72,7 +73,7 @@ const usualPlans = {
 type Numbers = Partial<Record<'reference' | 'parts' | 'goodParts' | 'trials', string>>
 
 function NewStudy({ station, onClose }: { station: Station; onClose(): void }) {
-  const { operator } = useApp()
+  const { t, operator } = useApp()
   const text = useTexts(texts).study
   const { frame, chooser } = useChosenFrame(station)
   const [kind, setKind] = useState<keyof typeof usualPlans>('STUDY_KIND_TYPE1')
@@ -126,9 +127,9 @@ function NewStudy({ station, onClose }: { station: Station; onClose(): void }) {
       {subject && (
         <Field label={text.subject}>
           <select value={subjectOf(subject)} onChange={(e) => setChosen(e.target.value)}>
-            {subjects.map(subjectOf).map((name) => (
-              <option key={name} value={name}>
-                {name || text.wholeImage}
+            {subjects.map((it) => (
+              <option key={subjectOf(it)} value={subjectOf(it)}>
+                {subjectTitle(it, t) || text.wholeImage}
               </option>
             ))}
           </select>
@@ -156,3 +157,5 @@ function NewStudy({ station, onClose }: { station: Station; onClose(): void }) {
     </FormDialog>
   )
 }
+
+const subjectOf = (plan: { region: string; value: string }) => `${plan.region} ${plan.value}`.trim()

@@ -11,7 +11,7 @@ import { Card, ErrorText, Loaded, Page } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
-import { Conditions, Progress, Report, subjectOf } from './StudyReport.tsx'
+import { Conditions, Progress, Report, subjectTitle } from './StudyReport.tsx'
 import './style.css'
 import { useLatestFrames } from './useLatestFrames.ts'
 
@@ -39,7 +39,7 @@ export function StudyPage({ id, station }: { id: string; station: StationName })
     </>
   )
   const title = study
-    ? `${text.kinds[study.plan!.kind]}: ${subjectOf(study.plan!) || text.wholeImage}`
+    ? `${text.kinds[study.plan!.kind]}: ${subjectTitle(study.plan!, t) || text.wholeImage}`
     : text.title
   return (
     <Page
@@ -53,8 +53,7 @@ export function StudyPage({ id, station }: { id: string; station: StationName })
             {!study.report && isEngineer && (
               <NextSample study={study} onChanged={setChanged} onFailed={polled.reload} />
             )}
-            <Conditions study={study} />
-            {study.report && <Report study={study} />}
+            {study.report ? <Report study={study} /> : <Conditions study={study} />}
           </>
         )}
       </Loaded>

@@ -1,6 +1,7 @@
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
-import { formatLimits } from '../../details/values.ts'
+import { characteristicName, formatLimits, valueName } from '../../details/values.ts'
+import type { Texts } from '../../i18n/index.ts'
 import { formatPercent } from '../../line/format.ts'
 import { parseVerdict } from '../../state/item.ts'
 import { formatterFor, RunChart } from '../../ui/RunChart.tsx'
@@ -8,10 +9,13 @@ import type { Study, StudySample } from '../../wire.gen.ts'
 import { Card, Note, Status, type Tone } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useTexts } from '../ui/useTexts.ts'
+import { weakestPoint } from './grr.ts'
+import { GrrCharts } from './GrrCharts.tsx'
 import { texts } from './i18n/index.ts'
 
-export const subjectOf = (plan: { region: string; value: string }) =>
-  `${plan.region} ${plan.value}`.trim()
+/** The subject in words. It is empty for the whole image. */
+export const subjectTitle = ({ region, value }: { region: string; value: string }, t: Texts) =>
+  value ? characteristicName(region, value, t) : region
 
 const tones: Record<string, Tone | undefined> = {
   STUDY_RATING_ACCEPTABLE: 'good',
@@ -57,7 +61,7 @@ export function Conditions({ study }: { study: Study }) {
     <Card title={text.conditions}>
       <Facts
         rows={[
-          [t.recipe, t.recipeRevision(study.recipe!.name, study.recipe!.revision)],
+          [t.product, t.recipeRevision(study.recipe!.name, study.recipe!.revision)],
           [t.model, model?.name && `${model.name} ${model.version}`],
           [camera, [optics.camera, study.view].filter(Boolean).join(', ')],
           [calibration.sensor, optics.sensor],
@@ -70,7 +74,7 @@ export function Conditions({ study }: { study: Study }) {
           [
             text.subject,
             value.name &&
-              `${[value.name, value.unit].filter(Boolean).join(', ')} ${formatLimits(value, t)}`,
+              `${[valueName(value.name, t), value.unit].filter(Boolean).join(', ')} ${formatLimits(value, t)}`,
           ],
           [text.reference, plan.reference !== undefined && `${plan.reference} ${value.unit}`],
           [text.goodParts, plan.goodParts > 0 && `1 – ${plan.goodParts}`],
@@ -84,12 +88,36 @@ export function Conditions({ study }: { study: Study }) {
   )
 }
 
+/** Whether the station may be used. For a Gauge R&R, also the figure that decides this, and what to improve. */
+function Conclusion({ study }: { study: Study }) {
+  const text = useTexts(texts).study
+  const { figures, rating } = study.report!
+  const reasons = []
+  if (rating === 'STUDY_RATING_UNSPECIFIED') {
+    reasons.push(text.noSpread)
+  } else if (study.plan!.kind === 'STUDY_KIND_GRR') {
+    reasons.push(
+      'grr_of_tolerance' in figures
+        ? text.shareOfTolerance(formatPercent(figures.grr_of_tolerance))
+        : text.shareOfTotal(formatPercent(figures.grr_of_total)),
+    )
+    if (rating !== 'STUDY_RATING_ACCEPTABLE') reasons.push(text.remedies[weakestPoint(figures)])
+  }
+  return (
+    <section aria-label={text.conclusion}>
+      <Note tone={tones[rating] ?? 'warning'}>
+        <b className="study-conclusion">{text.conclusions[rating]}</b> {reasons.join(' ')}
+      </Note>
+    </section>
+  )
+}
+
 const inUnit = ['mean', 'bias', 'sd', 'ev', 'av', 'interaction', 'grr', 'pv', 'tv']
 const ratios = ['cg', 'cgk', 'kappa', 'interaction_p']
 
 export function Report({ study }: { study: Study }) {
   const text = useTexts(texts).study
-  const { figures, rating } = study.report!
+  const { figures } = study.report!
   const { kind, reference = 0 } = study.plan!
   const { unit, min = 0, max = 0 } = study.value!
   const format = (name: string, x: number) => {
@@ -107,8 +135,9 @@ export function Report({ study }: { study: Study }) {
   )
   return (
     <>
+      <Conclusion study={study} />
+      {kind === 'STUDY_KIND_GRR' && <GrrCharts study={study} />}
       <Card title={text.result}>
-        {rating === 'STUDY_RATING_UNSPECIFIED' && <Note tone="warning">{text.noSpread}</Note>}
         <Facts
           rows={Object.entries(text.figures).map(([name, title]) => [
             title,
@@ -129,6 +158,7 @@ export function Report({ study }: { study: Study }) {
           />
         )}
       </Card>
+      <Conditions study={study} />
       <Card title={text.samples}>
         <Table
           label={text.samples}

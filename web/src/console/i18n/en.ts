@@ -13,6 +13,10 @@ export const en = {
   reasonHint: 'It is kept in the audit log.',
   uploading: 'Upload',
   checking: 'Check the files',
-  onlyAdmin:
-    'Only an admin can do this. A node without logins has none: start it with access.require set to always.',
+  onlyAdmin: 'Only an admin can do this.',
+  createAdmin: 'Create an admin account first.',
+  createAdminHint:
+    'Open the one-time link that Assay printed when it started. The link is also in the file first-admin.url in the data directory.',
+  logInAsAdmin: 'Log in as admin',
+  lostAdminHint: 'Without a password, add an account with:',
 }

@@ -13,6 +13,10 @@ export const zh: typeof en = {
   reasonHint: '将记入审计日志。',
   uploading: '上传',
   checking: '检查文件',
-  onlyAdmin:
-    '只有管理员可以执行此操作。无需登录的节点没有管理员：请将 access.require 设为 always 后启动。',
+  onlyAdmin: '只有管理员可以执行此操作。',
+  createAdmin: '请先创建管理员账户。',
+  createAdminHint:
+    '请打开 Assay 启动时输出的一次性链接。该链接也保存在数据目录的 first-admin.url 文件中。',
+  logInAsAdmin: '以管理员身份登录',
+  lostAdminHint: '如果没有密码，可用以下命令添加账户：',
 }

@@ -2,9 +2,9 @@
 import { useState } from 'react'
 import { apiURL, call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
-import { texts as consoleTexts } from '../i18n/index.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Card, Field, Loaded, Note } from '../ui/layout.tsx'
+import { NeedsAdmin } from '../ui/NeedsAdmin.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { inSetup, nameOf, stationQuery } from './api.ts'
@@ -24,7 +24,6 @@ export function PlcPorts(props: { station: Station; isAdmin: boolean; onChanged(
   const { station, isAdmin } = props
   const { operator } = useApp()
   const text = useTexts(texts).ports
-  const { onlyAdmin } = useTexts(consoleTexts)
   const ports = useResource(apiURL('/v1/stations/plc', { query: stationQuery(station) }))
   const [change, setChange] = useState<Change>()
   const close = () => setChange(undefined)
@@ -91,7 +90,7 @@ export function PlcPorts(props: { station: Station; isAdmin: boolean; onChanged(
             >
               {text.add}
             </button>
-            {!isAdmin && <p className="muted">{onlyAdmin}</p>}
+            {!isAdmin && <NeedsAdmin />}
             {isAdmin && seen.ports.length === 0 && !inSetup(station) && (
               <p className="muted">{text.needsSetup}</p>
             )}

@@ -1,5 +1,6 @@
 import { Monitor, Play, Trash2, Wrench } from 'lucide-react'
 import { useState, type ReactNode } from 'react'
+import { hasBacklog } from '../../alarms/notices.ts'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { path } from '../../app/route.ts'
@@ -151,6 +152,7 @@ function Notes({ station }: { station: Station }) {
     )
   }
   if (station.cameras.length === 0) return <Note tone="warning">{text.noCamera}</Note>
+  if (hasBacklog(station)) return <Note tone="neutral">{formatProblem(station.problem, t)}</Note>
   return (
     station.reason && (
       <Note tone="bad">

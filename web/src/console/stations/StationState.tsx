@@ -1,3 +1,4 @@
+import { hasBacklog } from '../../alarms/notices.ts'
 import type { Station } from '../../wire.gen.ts'
 import { Status } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
@@ -10,6 +11,7 @@ export function StationState({ station }: { station: Station }) {
   if (inSetup(station)) return <Status tone="warning">{states.setup}</Status>
   if (station.stopped) return <Status tone="bad">{states.stopped}</Status>
   if (station.cameras.length === 0) return <Status tone="neutral">{states.noCamera}</Status>
+  if (hasBacklog(station)) return <Status tone="neutral">{states.backlog}</Status>
   if (station.cause) return <Status tone="bad">{states.notReady}</Status>
   return <Status tone="good">{states.production}</Status>
 }

@@ -6,6 +6,7 @@ import type { ViewProps } from '../../app/views.ts'
 import type { Account, Key } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Card, Loaded, Status } from '../ui/layout.tsx'
+import { NeedsAdmin } from '../ui/NeedsAdmin.tsx'
 import { Table, type Column } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -14,26 +15,12 @@ import { texts } from './i18n/index.ts'
 import { NewKey, NewUser } from './NewCredential.tsx'
 
 export function Access(props: ViewProps) {
-  const text = useTexts(texts).access
-  const { role } = props.identity
-  if (role === 'admin') {
-    return (
-      <>
-        <Users {...props} />
-        <Keys {...props} />
-      </>
-    )
-  }
+  if (props.identity.role !== 'admin') return <NeedsAdmin />
   return (
-    <p className="muted">
-      {role === 'local' ? (
-        <>
-          {text.local} <code>assay users</code>, <code>assay keys</code>
-        </>
-      ) : (
-        text.forAdmins
-      )}
-    </p>
+    <>
+      <Users {...props} />
+      <Keys {...props} />
+    </>
   )
 }
 

@@ -2,8 +2,8 @@ import { Download } from 'lucide-react'
 import { useState } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import type { ViewProps } from '../../app/views.ts'
-import { texts as consoleTexts } from '../i18n/index.ts'
 import { Card, Loaded, Note } from '../ui/layout.tsx'
+import { NeedsAdmin } from '../ui/NeedsAdmin.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
@@ -11,10 +11,9 @@ import { texts } from './i18n/index.ts'
 /** The browser's own download shows the progress, and can be cancelled. */
 export function Backup({ identity }: ViewProps) {
   const text = useTexts(texts).backup
-  const { onlyAdmin } = useTexts(consoleTexts)
   const [withImages, setWithImages] = useState(true)
   const status = useResource(identity.role === 'admin' ? apiURL('/v1/status') : undefined)
-  if (identity.role !== 'admin') return <Note tone="neutral">{onlyAdmin}</Note>
+  if (identity.role !== 'admin') return <NeedsAdmin />
   return (
     <Loaded from={status}>
       {({ storage }) =>

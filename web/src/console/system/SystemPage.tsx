@@ -1,5 +1,6 @@
 import type { ComponentType } from 'react'
 import type { ViewProps } from '../../app/views.ts'
+import { Addons } from '../addons/Addon.tsx'
 import { Page, Tabs } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { Access } from './Access.tsx'
@@ -17,6 +18,7 @@ const tabs = {
   deliveries: Deliveries,
   access: Access,
   audit: Audit,
+  addons: Addons,
   backup: Backup,
 } satisfies Record<string, ComponentType<ViewProps>>
 const names = Object.keys(tabs) as (keyof typeof tabs)[]

@@ -128,8 +128,7 @@ export const en = {
     'A new or empty folder on the agent’s computer. Judged files move to its subfolder “processed”.',
   purpose: 'It gets',
   samples: 'Samples',
-  samplesHint:
-    'Files are sent as fast as they can be judged. While some wait, the station is not ready.',
+  samplesHint: 'Files are sent as fast as they can be judged, so none of them is late.',
   production: 'A running line’s images',
   productionHint: 'Each file is sent at once, and must be judged within the recipe’s budget.',
 }

@@ -121,7 +121,7 @@ export const zh: typeof en = {
   pathHint: '采集程序所在计算机上的新文件夹或空文件夹。已判定的文件会移入其子文件夹“processed”。',
   purpose: '用途',
   samples: '样本',
-  samplesHint: '文件按判定速度依次发送。有文件等待时，工位处于未就绪状态。',
+  samplesHint: '文件按判定速度依次发送，因此不会超时。',
   production: '运行中产线的图像',
   productionHint: '每个文件立即发送，且必须在配方的时限内判定。',
 }

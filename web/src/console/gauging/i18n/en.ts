@@ -122,12 +122,50 @@ export const en = {
     }),
     noSpread:
       'All repeats gave the same value. Check that the part was really placed anew each time.',
+    conclusion: 'Conclusion',
+    conclusions: byValue({
+      STUDY_RATING_UNSPECIFIED: 'This study proves nothing. Repeat it.',
+      STUDY_RATING_ACCEPTABLE: 'This station is fit for this check.',
+      STUDY_RATING_MARGINAL: 'Use this station for this check only if your customer agrees.',
+      STUDY_RATING_UNACCEPTABLE: 'This station is not fit for this check.',
+    }),
+    shareOfTolerance: (share: string) =>
+      `Its own scatter takes ${share} of the tolerance, and should take at most 10 %.`,
+    shareOfTotal: (share: string) =>
+      `Its own scatter is ${share} of the total variation, and should be at most 10 %.`,
+    remedies: {
+      categories:
+        'However, it tells these parts apart too poorly. Check that it sees the part, and that the parts cover the spread of production.',
+      repeatability:
+        'Most of it comes from repeats by the same person, so improve the fixture, the light or the focus.',
+      reproducibility:
+        'Most of it comes from differences between the appraisers, so agree on one way to place the part.',
+    },
+    charts: {
+      title: 'Charts',
+      components: 'Components of variation',
+      source: 'Source',
+      ofVariance: 'Of variance',
+      ofTotal: 'Of total variation',
+      ofTolerance: 'Of tolerance',
+      gauge: 'Gauge R&R',
+      repeatability: 'Repeatability',
+      reproducibility: 'Reproducibility',
+      parts: 'Part to part',
+      byPart: 'Values by part',
+      byAppraiser: 'Values by appraiser',
+      ranges: 'Range chart: all points should lie within the limits',
+      deviations: 'Standard deviation chart: all points should lie within the limits',
+      means: 'Average chart: most points should lie outside the limits',
+      interaction: 'Interaction of part and appraiser: the lines should coincide',
+    },
     runChart: 'The samples in their order, with the true value ± 10 % of the tolerance',
     criteria: byValue({
       STUDY_KIND_TYPE1:
         'Cg and Cgk must be at least 1.33. They compare 20 % of the tolerance with 6 standard deviations.',
       STUDY_KIND_GRR:
-        'By ANOVA, as standard deviations; an interaction with p above 0.25 is pooled. GRR must be at most 10 % of the tolerance, or without one of the total variation, with at least 5 distinct categories. Up to 30 % with at least 2 categories is marginal. If there are too few categories, check that the gauge sees the part, and that the parts differ.',
+        'By ANOVA, as standard deviations; an interaction with p above 0.25 is pooled. GRR must be at most 10 % of the tolerance, ' +
+        'or without one of the total variation, with at least 5 distinct categories. Up to 30 % with at least 2 categories is marginal.',
       STUDY_KIND_ATTRIBUTE:
         'Only Pass accepts a part. The limits are: misses up to 2 %, false alarms up to 5 %, effectiveness from 90 %. The marginal limits are 5 %, 10 % and 80 %.',
     }),

@@ -15,6 +15,7 @@ export const en = {
     setup: 'Setup mode',
     stopped: 'Stopped',
     noCamera: 'No camera',
+    backlog: 'Inspecting files',
     notReady: 'Not ready',
   },
   noCamera: 'No camera is connected, so no part passes.',

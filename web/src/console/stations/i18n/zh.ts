@@ -14,6 +14,7 @@ export const zh: typeof en = {
     setup: '调试模式',
     stopped: '已停止放行',
     noCamera: '无相机',
+    backlog: '正在检测文件',
     notReady: '未就绪',
   },
   noCamera: '没有相机连接，因此不放行任何工件。',

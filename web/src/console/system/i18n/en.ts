@@ -159,9 +159,6 @@ export const en = {
   },
   access: {
     title: 'Users and keys',
-    forAdmins: 'Only an admin sees users and keys.',
-    local:
-      'This page needs no login on the node’s own computer, and so has no admin. Manage users and keys there with:',
     users: 'Users',
     noUsers: 'There are no users yet.',
     keys: 'Keys for cameras and programs',
@@ -257,6 +254,7 @@ export const en = {
       station: 'Stations',
     },
   },
+  addons: { title: 'Add-ons' },
   backup: {
     title: 'Backup',
     make: 'Make a backup',

@@ -148,8 +148,6 @@ export const zh: typeof en = {
   },
   access: {
     title: '用户与密钥',
-    forAdmins: '只有管理员可以查看用户与密钥。',
-    local: '在节点本机上打开本页无需登录，因此没有管理员身份。请在本机用以下命令管理用户与密钥：',
     users: '用户',
     noUsers: '还没有用户。',
     keys: '相机和程序的密钥',
@@ -243,6 +241,7 @@ export const zh: typeof en = {
       station: '工位',
     },
   },
+  addons: { title: '附加模型' },
   backup: {
     title: '备份',
     make: '创建备份',

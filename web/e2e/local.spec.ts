@@ -1,0 +1,135 @@
+// The node of `make run`, which needs no login and runs its own camera agent.
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import type { ListAgentsResponse } from '../src/wire.gen.ts'
+import { auditConsole, axeViolations } from './support/audit.ts'
+import { drawCircles } from './support/circles.ts'
+import { textModel } from './support/environment.ts'
+import { expect, test } from './support/fixtures.ts'
+import { password } from './support/node.ts'
+
+const recipe = `name: washer
+image: {size: [320, 240]}
+px_per_mm: 10
+reference: {folder: templates}
+keep: {pass: all}
+regions: [{name: rim, tool: outer, box: [60, 20, 260, 220]}]
+tools:
+  outer:
+    gauge: {measure: diameter, object: dark, unit: mm, nominal: 16, tolerance: 0.2, max_deviation: 0.2}
+budget: 40s
+`
+
+test.use({ viewport: { width: 1280, height: 800 }, nodeSetup: { cameras: true } })
+
+test('the values of a folder appear wherever its verdicts do', async ({ node, page, review }) => {
+  const draw = async (file: string, ...circles: number[][]) =>
+    writeFileSync(node.path(file), await page.evaluate(drawCircles, circles), 'base64')
+  const place = { line: 'L1', station: 'gauge', by: 'Li' }
+  const setJob = async (job: object) =>
+    expect(await page.request.put(`${node.url}v1/job`, { data: { ...place, ...job } })).toBeOK()
+  const burr = /^Edge deviation 0\.\d+ mm/
+
+  await test.step('a folder is inspected', async () => {
+    mkdirSync(node.path('templates'))
+    await draw('templates/part.png', [16, 12, 16])
+    writeFileSync(node.path('washer.yaml'), recipe)
+    await node.cli(['recipes', 'apply', 'washer.yaml', '--reason=new'])
+    await node.post('v1/stations', place)
+    await setJob({ recipe: 'washer', lot: 'W-1' })
+    const agents = async () => (await node.get<ListAgentsResponse>('v1/agents')).agents
+    await expect.poll(agents).toHaveLength(1)
+    const [{ id }] = await agents()
+    const add = (device: string) =>
+      node.post(`v1/agents/${encodeURIComponent(id)}/cameras`, {
+        ...place,
+        name: 'top',
+        source: { kind: 'watch', device, paced: true },
+      })
+    await expect(add('../data/new')).rejects.toThrow('reads only folders in')
+    await add('samples')
+    await node.cli(['stations', 'live', 'L1/gauge', '--reason=ready'])
+    for (let i = 1; i <= 20; i++)
+      await draw(`assay-cameras/samples/W${i}.png`, [
+        15.9 + i / 100,
+        12,
+        16 + 0.03 * Math.sin(i * i),
+      ])
+    await expect.poll(() => node.results()).toHaveLength(20)
+    await draw('assay-cameras/samples/W21.png', [16, 12, 16], [24, 12, 0.8])
+  })
+
+  await test.step('the run screen', async () => {
+    await review.open(node, { hash: 'run/L1/gauge' })
+    const screen = page.getByRole('region', { name: 'Run screen' })
+    await expect(screen.getByRole('group')).toHaveText([burr, /^Diameter/])
+    await expect(screen).toContainText('ProductwasherLotW-1')
+    await expect(screen.getByRole('link')).toHaveText(burr)
+    await auditConsole(review, 'local-run', { quick: true })
+    await screen.getByRole('link').click()
+  })
+
+  await test.step('Review', async () => {
+    await expect(review.details.getByRole('group').first()).toHaveText(burr)
+    await expect(review.details).toContainText('Outside the limits: Edge deviation (rim).')
+    await expect(review.details).not.toContainText(/threshold|1 h/)
+    await expect(page.getByRole('figure').nth(1)).toContainText('Template')
+    await auditConsole(review, 'local-review', { quick: true })
+  })
+
+  await test.step('the lot report, also after the product was retired', async () => {
+    await setJob({})
+    await node.cli(['recipes', 'retire', 'washer', '--reason=sold out', '--force'])
+    await review.navigate('line?line=L1&lot=W-1')
+    const diameter = page.getByRole('article', { name: 'Diameter (rim)' })
+    await expect(diameter.getByRole('cell')).toHaveText(['21', '0', /mm/, /^\d\.\d\d$/, /\d/])
+    await expect(page.getByRole('figure', { name: /^Histogram/ })).toHaveCount(2)
+    await auditConsole(review, 'local-lot', { quick: true, findFaults: axeViolations })
+  })
+
+  await test.step('the agent ends with a node that is killed', async () => {
+    await node.stop('SIGKILL') // returns once the standard error that both share is closed
+  })
+})
+
+test('the one-time link makes an admin, who installs the text model', async ({
+  node,
+  page,
+  review,
+}) => {
+  await review.open(node, { hash: 'system/backup' })
+  await expect(page.getByText('Create an admin account first.')).toBeVisible()
+  await auditConsole(review, 'local-no-admin', { quick: true })
+  await expect(node.post('v1/first-admin', { name: 'eve', password })).rejects.toThrow('401')
+
+  const link = readFileSync(node.path('data/first-admin.url'), 'utf8').trim()
+  await expect.poll(() => node.log).toContain(link)
+  const tab = await page.context().newPage()
+  await tab.goto(link)
+  await tab.getByRole('dialog').getByLabel('Name').fill('ada')
+  await tab.getByLabel('Password', { exact: true }).fill(password)
+  await tab.getByLabel('Password again').fill(password)
+  await tab.getByRole('button', { name: 'Create account' }).click()
+  await expect(page.getByRole('link', { name: /^Download/ })).toBeVisible()
+  await tab.close()
+  await expect.poll(() => existsSync(node.path('data/first-admin.url'))).toBe(false)
+  await expect(node.get('v1/backup')).rejects.toThrow('403')
+
+  // A session that has ended leaves the page usable, and the login is offered where it is needed.
+  const [cookie] = await page.context().cookies()
+  await page.context().addCookies([{ ...cookie, value: 'ended' }])
+  await page.reload()
+  await page.getByRole('link', { name: 'Add-ons' }).click()
+  await review.button('Install the text model').click()
+  await review.button('Log in as admin').click()
+  await review.logIn('ada')
+
+  const files = page.getByLabel('Choose files')
+  await files.setInputFiles({ name: 'inference.onnx', mimeType: '', buffer: Buffer.from('<html>') })
+  await review.button('Upload and install').click()
+  await expect(review.dialog.getByRole('alert')).toContainText('no text model')
+  await auditConsole(review, 'local-install', { quick: true })
+  await files.setInputFiles(textModel)
+  await review.button('Upload and install').click()
+  await expect(page.getByText(/text-\w{12} · installed by ada/)).toBeVisible()
+  await auditConsole(review, 'local-addons', { quick: true })
+})
