@@ -5,6 +5,7 @@ import { auditConsole, axeViolations } from './support/audit.ts'
 import { drawCircles } from './support/circles.ts'
 import { textModel } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
+import { beginProduct, saveAndRelease } from './support/journey.ts'
 import { password } from './support/node.ts'
 
 const recipe = `name: washer
@@ -18,6 +19,17 @@ tools:
     gauge: {measure: diameter, object: dark, unit: mm, nominal: 16, tolerance: 0.2, max_deviation: 0.2}
 budget: 40s
 `
+
+/** Runs in the page. */
+function drawLabel(): string {
+  const canvas = Object.assign(document.createElement('canvas'), { width: 480, height: 160 })
+  const pen = canvas.getContext('2d')!
+  pen.fillStyle = 'gainsboro'
+  pen.fillRect(0, 0, canvas.width, canvas.height)
+  Object.assign(pen, { fillStyle: '#222', font: '36px sans-serif', textAlign: 'center' })
+  pen.fillText('KEEP DRY', 240, 93)
+  return canvas.toDataURL().split(',')[1]
+}
 
 test.use({ viewport: { width: 1280, height: 800 }, nodeSetup: { cameras: true } })
 
@@ -118,7 +130,9 @@ test('the one-time link makes an admin, who installs the text model', async ({
   const [cookie] = await page.context().cookies()
   await page.context().addCookies([{ ...cookie, value: 'ended' }])
   await page.reload()
-  await page.getByRole('link', { name: 'Add-ons' }).click()
+  await review.navigate('products?new')
+  writeFileSync(node.path('label.png'), await page.evaluate(drawLabel), 'base64')
+  await beginProduct(page, 'label', node.path('label.png'), /Must be installed first/)
   await review.button('Install the text model').click()
   await review.button('Log in as admin').click()
   await review.logIn('ada')
@@ -130,6 +144,18 @@ test('the one-time link makes an admin, who installs the text model', async ({
   await auditConsole(review, 'local-install', { quick: true })
   await files.setInputFiles(textModel)
   await review.button('Upload and install').click()
+  await expect(review.dialog).toBeHidden()
+  const pane = (await page.getByRole('application').boundingBox())!
+  const at = (right: number, down: number) => ({
+    x: pane.x + right * pane.width,
+    y: pane.y + pane.height / 2 + down * pane.width,
+  })
+  await review.drag(at(0.2, -0.05), at(0.8, 0.05))
+  await expect(page.getByRole('group', { name: 'Text read' })).toContainText(/KEEP ?DRY/)
+  await saveAndRelease(page)
+  expect(await node.cli(['recipes', 'label'])).toMatch(/model: text-\w{12}/)
+
+  await review.navigate('system/addons')
   await expect(page.getByText(/text-\w{12} · installed by ada/)).toBeVisible()
   await auditConsole(review, 'local-addons', { quick: true })
 })

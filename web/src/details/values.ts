@@ -11,7 +11,8 @@ export const isOutside = ({ number, min = -Infinity, max = Infinity }: ToolValue
   number !== undefined && (number < min || number > max)
 
 /** Whether a value decides a verdict or is a text. The others, such as a gauge's reading in px, only help to set a tool up. */
-export const isMainValue = (value: ToolValue) => hasLimits(value) || value.number === undefined
+export const isMainValue = (value: ToolValue) =>
+  hasLimits(value) || value.number === undefined || value.name === 'probability'
 
 /** The failing values first, and otherwise in the tool's order. */
 export const failingFirst = (values: ToolValue[]) =>

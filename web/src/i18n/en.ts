@@ -464,7 +464,7 @@ export const en = (part: string) => ({
     basis: (count: number, since: string) => `Figures from the ${count} values since ${since}.`,
     individuals: (count: number) => `Individuals: the last ${count}, with control limits`,
     capabilityHint: (least: number) =>
-      `A process counts as capable from a Cpk of ${least}. Ppk also includes drift. Both assume a normal distribution.`,
+      `A capable process has a Cpk and a Ppk of at least ${least}. Ppk also shows drift and outliers. Both assume a normal distribution.`,
     truncated:
       'The lot is too large, so these figures cover only its latest parts. The export has all values.',
     tooFew: (least: number) => `A Cpk needs at least ${least} parts.`,

@@ -431,7 +431,7 @@ export const zh = (part: string): Texts => ({
     basis: (count, since) => `根据 ${since} 以来的 ${count} 个值计算。`,
     individuals: (count) => `单值图：最近 ${count} 个值及控制限`,
     capabilityHint: (least) =>
-      `Cpk 不低于 ${least} 即视为过程能力充足。Ppk 还包含漂移。两者均假定正态分布。`,
+      `Cpk 和 Ppk 均不低于 ${least} 即视为过程能力充足。Ppk 还反映漂移和离群值。两者均假定正态分布。`,
     truncated: '批次过大，这些数据只涵盖最近的工件。导出文件包含全部测量值。',
     tooFew: (least) => `计算 Cpk 至少需要 ${least} 个工件。`,
     noSpread: '所有工件的值都相同，因此没有 Cpk。',

@@ -88,23 +88,54 @@ export function RunChart(props: Omit<FrameProps, 'children'> & { isUnusual(x: nu
   )
 }
 
-/** Counts of equal bins between two values. It lies on its side, like the chart beside it. */
-export function Histogram(props: Omit<FrameProps, 'children'> & { counts: number[] }) {
+/** Labels of a histogram that are closer than this would overlap. Percent of the width. */
+const labelWidth = 22
+
+/** Counts of equal bins between two values. The levels are vertical lines here. */
+export function Histogram(
+  props: Pick<FrameProps, 'title' | 'values' | 'levels'> & { counts: number[] },
+) {
   const { counts } = props
   const [from, to] = props.values
+  const lines = props.levels.flatMap(({ at, kind }) => (at === undefined ? [] : [{ at, kind }]))
+  const marks = [...lines.map(({ at }) => at), from, to]
+  const low = Math.min(...marks)
+  const span = Math.max(...marks) - low
+  const x = (value: number) => (span > 0 ? (100 * (value - low)) / span : 50)
+  const bin = (x(to) - x(from)) / counts.length
+  const width = Math.max(bin, 1)
+  const labelled = marks.filter((at, i) =>
+    marks.slice(0, i).every((other) => Math.abs(x(other) - x(at)) >= labelWidth),
+  )
+  // One outlier among thousands of parts must stay visible.
+  const heights = counts.map((count) => count && Math.max((100 * count) / Math.max(...counts), 2))
   return (
-    <Frame {...props}>
-      {(y) => {
-        const bin = (y(from) - y(to)) / counts.length
-        return counts.map((count, i) => (
+    <figure className="value-chart histogram">
+      <figcaption>{props.title}</figcaption>
+      <svg aria-hidden="true">
+        {heights.map((height, i) => (
           <rect
             key={i}
-            y={`${y(from) - (i + 1) * bin}%`}
-            height={`${Math.max(bin, 1)}%`}
-            width={`${(100 * count) / Math.max(...counts)}%`}
+            x={`${x(from) + (i + 0.5) * bin - width / 2}%`}
+            y={`${100 - height}%`}
+            width={`${width}%`}
+            height={`${height}%`}
           />
-        ))
-      }}
-    </Frame>
+        ))}
+        <g className="level-axis">
+          <line x2="100%" y1="100%" y2="100%" />
+        </g>
+        {lines.map(({ at, kind }, i) => (
+          <g key={i} className={`level-${kind}`}>
+            <line x1={`${x(at)}%`} x2={`${x(at)}%`} y2="100%" />
+          </g>
+        ))}
+        {labelled.map((at) => (
+          <text key={at} x={`${x(at)}%`} y="100%" dy={12}>
+            {formatterFor(span)(at)}
+          </text>
+        ))}
+      </svg>
+    </figure>
   )
 }

@@ -35,7 +35,8 @@ export default function SystemPage(props: ViewProps) {
   return (
     <Page title={text.title} className="system-page">
       <Tabs label={text.title} links={links} />
-      <Tab key={props.identity.name} {...props} />
+      {/* The add-ons are the same for everybody, and their dialog must outlast the admin's login. */}
+      <Tab key={current === 'addons' ? '' : props.identity.name} {...props} />
     </Page>
   )
 }

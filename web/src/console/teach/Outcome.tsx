@@ -1,6 +1,7 @@
 import { useEffect, useRef } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import type { TeachingCandidate, TeachingReport } from '../../wire.gen.ts'
+import { InstallAddon, useAddon } from '../addons/Addon.tsx'
 import { Card, Note, Status } from '../ui/layout.tsx'
 import { UploadSteps } from '../ui/Steps.tsx'
 import { Table } from '../ui/Table.tsx'
@@ -125,7 +126,7 @@ function Findings({ report, teaching }: { report: TeachingReport; teaching: Teac
           {fallback && (
             <Note tone="warning">
               {text.fallback}{' '}
-              {fallback === 'too_slow' ? text.fineTooSlow(cycleForFine) : text.noBackbone}
+              {fallback === 'too_slow' ? text.fineTooSlow(cycleForFine) : <MissingBackbone />}
             </Note>
           )}
           <details className="teach-advanced">
@@ -183,5 +184,15 @@ function Candidates({ candidates }: { candidates: TeachingCandidate[] }) {
         },
       ]}
     />
+  )
+}
+
+function MissingBackbone() {
+  const text = useTexts(texts)
+  const { installed } = useAddon('backbone')
+  return (
+    <>
+      {installed ? text.backboneArrived : text.noBackbone} <InstallAddon kind="backbone" />
+    </>
   )
 }

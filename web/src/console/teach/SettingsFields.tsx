@@ -1,3 +1,4 @@
+import { InstallAddon, useAddon } from '../addons/Addon.tsx'
 import { Field } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
@@ -7,6 +8,7 @@ import type { Teaching } from './useTeaching.ts'
 export function SettingsFields({ teaching, share = 10 }: { teaching: Teaching; share?: number }) {
   const text = useTexts(texts)
   const { settings, setSettings } = teaching
+  const hasBackbone = useAddon('backbone').installed
   const bind = (key: 'grade' | 'cycleTime' | 'reviewShare') => ({
     value: settings[key],
     onChange: ({ target }: { target: { value: string } }) =>
@@ -34,9 +36,10 @@ export function SettingsFields({ teaching, share = 10 }: { teaching: Teaching; s
             <option value="">{text.automatic}</option>
             <option value="standard">{text.grades.standard}</option>
             <option value="fast">{text.fast}</option>
-            <option value="fine">{text.fine}</option>
+            {hasBackbone && <option value="fine">{text.fine}</option>}
           </select>
         </Field>
+        <InstallAddon kind="backbone" />
       </details>
     </>
   )

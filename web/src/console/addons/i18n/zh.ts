@@ -8,9 +8,9 @@ export const zh: typeof en = {
     steps: '请从模型发布方下载 inference.onnx 和 inference.yml，然后在此选择这两个文件。',
   },
   backbone: {
-    title: '更精确的模型',
+    title: '更准确的模型',
     about: '它漏检的表面缺陷更少，但速度较慢。产品重新示教后才会使用它。',
-    install: '安装更精确的模型',
+    install: '安装更准确的模型',
     steps:
       'Assay 将从以下地址下载 88 MB 并校验文件。如果它无法访问互联网，请自行下载该文件并在此选择。',
   },

@@ -1,4 +1,5 @@
 import { useApp } from '../../../app/context.ts'
+import { InstallAddon } from '../../addons/Addon.tsx'
 import { Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { Reason } from '../try/TryResult.tsx'
@@ -25,6 +26,20 @@ export function AddPanel({ bench }: { bench: Bench }) {
             {text.draw.region}
           </button>
         )}
+      </>
+    )
+  }
+  if (bench.checks.lacksTextModel) {
+    return (
+      <>
+        <h2>{text.cards.print.title}</h2>
+        <p className="instruction">{text.print.needsModel}</p>
+        <div className="button-row">
+          <button className="button-secondary" onClick={() => bench.open('add')}>
+            {t.cancel}
+          </button>
+          <InstallAddon kind="text" />
+        </div>
       </>
     )
   }

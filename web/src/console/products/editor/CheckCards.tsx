@@ -1,4 +1,5 @@
 // The answers to "What do you want to check?", each with a small picture.
+import { useAddon } from '../../addons/Addon.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import './cards.css'
 import { texts } from './i18n/index.ts'
@@ -55,6 +56,9 @@ export const checkKinds = Object.keys(pictures) as CheckKind[]
 
 export function CheckCards({ onChosen }: { onChosen(kind: CheckKind): void }) {
   const text = useTexts(texts)
+  const { loaded, installed } = useAddon('text')
+  const hintOf = (kind: CheckKind) =>
+    kind === 'print' && loaded && !installed ? text.print.notInstalled : text.cards[kind].example
   return (
     <div className="check-cards">
       {checkKinds.map((kind) => (
@@ -64,7 +68,7 @@ export function CheckCards({ onChosen }: { onChosen(kind: CheckKind): void }) {
               <path key={role} data-role={role} d={path} />
             ))}
           </svg>
-          <b>{text.cards[kind].title}</b> <span className="muted">{text.cards[kind].example}</span>
+          <b>{text.cards[kind].title}</b> <span className="muted">{hintOf(kind)}</span>
         </button>
       ))}
     </div>

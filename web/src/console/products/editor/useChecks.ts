@@ -1,5 +1,6 @@
 // Adds checks to the recipe, and takes their settings from the template.
 import { useMemo, useRef, useState } from 'react'
+import { useAddon } from '../../addons/Addon.tsx'
 import { useAnswer } from '../try/useAnswer.ts'
 import type { CheckKind } from './CheckCards.tsx'
 import { useEditing } from './context.ts'
@@ -30,7 +31,16 @@ export function useChecks(onAdded: (id: string) => void) {
   const [retaking, setRetaking] = useState<{ id: string }>()
   /** The settings, as JSON, that this editor has written and nobody has edited since. */
   const untouched = useRef(new Set<string>())
-  const presetsOf = (kind: CheckKind) => toolPresets.filter(({ name }) => name === kind)
+  const textModel = useAddon('text')
+  const lacksTextModel = adding?.kind === 'print' && !textModel.installed
+  const withTextModel = (preset: NewTool): NewTool => ({
+    ...preset,
+    settings: (_, box) => preset.settings(textModel.id, box),
+  })
+  const presetsOf = (kind: CheckKind) => {
+    const presets = toolPresets.filter(({ name }) => name === kind)
+    return kind === 'print' ? presets.map(withTextModel) : presets
+  }
 
   const withProposal = (yaml: string, { path }: Shape, patch?: Recipe) => {
     const now = parseRecipe(yaml)!
@@ -79,7 +89,9 @@ export function useChecks(onAdded: (id: string) => void) {
       return isEdited ? yaml : withProposal(yaml, region, patch)
     }, region.id)
   }
-  const added = useAnswer(useMemo(() => adding?.outline && add, [adding]))
+  const added = useAnswer(
+    useMemo(() => (lacksTextModel ? undefined : adding?.outline && add), [adding, lacksTextModel]),
+  )
   const retaken = useAnswer(
     useMemo(() => retaking && retake, [retaking]),
     150,
@@ -88,6 +100,7 @@ export function useChecks(onAdded: (id: string) => void) {
   return {
     adding,
     added,
+    lacksTextModel,
     retaken,
     begin(kind: CheckKind) {
       // The whole template would leave the frame as soon as the part moves.

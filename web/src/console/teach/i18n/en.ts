@@ -107,6 +107,7 @@ export const en = {
   noClassifier: 'The model does not use them yet. More bad parts may change that.',
   fallback:
     'This is the simpler model, which can miss twice as many defects as the more accurate one.',
+  backboneArrived: 'The more accurate model is installed now. Teach again to use it.',
   noBackbone: 'The more accurate model is not installed.',
   fineTooSlow: (seconds: number) =>
     `The more accurate model needs over ${seconds} s from one part to the next.`,

@@ -96,6 +96,7 @@ export const zh: typeof en = {
   boxes: (n) => `缺陷框：${n} 个。`,
   noClassifier: '模型尚未用到它们。增加不良品后可能见效。',
   fallback: '当前使用较简单的模型，其漏检可能是更准确模型的两倍。',
+  backboneArrived: '更准确的模型现已安装。请重新示教以使用它。',
   noBackbone: '更准确的模型尚未安装。',
   fineTooSlow: (seconds) => `更准确的模型要求相邻工件间隔 ${seconds} 秒以上。`,
   helps: {

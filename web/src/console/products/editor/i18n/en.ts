@@ -162,6 +162,8 @@ export const en = {
     direction: 'Reads',
     directions: ['To the right', 'Down', 'Upside down', 'Up'],
     passAt: 'Passes from',
+    notInstalled: 'Must be installed first',
+    needsModel: 'Reading print needs the text model, which is not installed yet.',
     modelDir: 'Folder of the text model, on each node',
     notVerified: 'Not verified: punctuation, O against 0, I against 1, and print quality.',
   },

@@ -146,6 +146,8 @@ export const zh: typeof en = {
     direction: '阅读方向',
     directions: ['向右', '向下', '倒置', '向上'],
     passAt: '合格阈值',
+    notInstalled: '需要先安装',
+    needsModel: '读取印字需要文字模型，该模型尚未安装。',
     modelDir: '各节点上文字模型的文件夹',
     notVerified: '不校验：标点、O 与 0、I 与 1，以及印字质量。',
   },

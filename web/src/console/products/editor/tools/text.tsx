@@ -1,10 +1,12 @@
 // The form of a tool that verifies a printed line.
+import { TextModelChoice } from '../../../addons/Addon.tsx'
 import { useTexts } from '../../../ui/useTexts.ts'
 import { useEditing } from '../context.ts'
 import { ChoiceSetting, NumberSetting, TextSetting } from '../controls.tsx'
 import { texts } from '../i18n/index.ts'
 import { keysAt, textAt } from '../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
+import { removeValue, setValue } from '../yamlEdit.ts'
 
 /** The default of pass_at. */
 const passAt = 0.9
@@ -43,7 +45,10 @@ function PrintSettings({ path }: ToolFormProps) {
 
 function ReaderSettings({ path }: ToolFormProps) {
   const text = useTexts(texts).print
+  const { recipe, changeText } = useEditing()
   const at = (key: string) => [...path, 'text', key]
+  const chooseModel = (id: string) =>
+    changeText((yaml) => removeValue(setValue(yaml, at('model'), id), at('model_dir')))
   return (
     <>
       <ChoiceSetting
@@ -52,7 +57,10 @@ function ReaderSettings({ path }: ToolFormProps) {
         fallback="0"
         options={text.directions.map((title, i) => [String(90 * i), title])}
       />
-      <TextSetting label={text.modelDir} path={at('model_dir')} required />
+      {keysAt(recipe, [...path, 'text']).includes('model_dir') && (
+        <TextSetting label={text.modelDir} path={at('model_dir')} required />
+      )}
+      <TextModelChoice value={textAt(recipe, at('model'))} onChange={chooseModel} />
       <p className="muted">{text.notVerified}</p>
     </>
   )
@@ -72,7 +80,7 @@ export default {
   presets: [
     {
       name: 'print',
-      settings: () => ({ text: { expect: '{lot}', model_dir: '/opt/pp-ocr' } }),
+      settings: (model) => ({ text: { expect: '{lot}', model } }),
     },
   ],
 } satisfies ToolKind
