@@ -68,7 +68,8 @@ func statedCapacity(ctx context.Context, s *suite) error {
 	}
 	row := capacityRow(stated, held, failed)
 	row.note("load 1 is %.0f a minute; at load %g, frames used %.2f of their budget, and %d of %d were late; %s",
-		60*full, learningLoad, first.GetBudgetUsed(), first.GetLateFrames(), first.GetFrames(), strings.Join(notes, "; "))
+		60*full, learningLoad, first.GetBudgetUsed(), first.GetLateFrames(), first.GetFrames(),
+		strings.Join(notes, "; "))
 	s.add(row)
 	return nil
 }

@@ -13,7 +13,7 @@ const (
 	lateShare = 0.01
 	// headroom is the share of the computed rate that is stated. The rest is for cameras' drivers, other programs and
 	// the error of the estimate. The benchmark stated-capacity checks it.
-	headroom = 0.8
+	headroom = 0.7
 	// variability is the sum of the squared coefficients of variation of a conveyor's gaps and of the run times.
 	variability = 0.25
 	// A frame costs this much CPU time outside the engine, to receive, check and record it. See ADR 0121.
@@ -171,7 +171,7 @@ func (u *usage) utilisationLimit(others float64) float64 {
 	service := u.cost * u.views / u.speed
 	limit := u.slack / (u.slack - math.Log(lateShare)*service*(variability+others)/2)
 	if u.batched {
-		// The cost is that of full batches. A frame waits for one batch and runs in the next, so two must fit its budget.
+		// The cost is that of full batches. A frame waits for one batch and runs in the next, so two must fit.
 		limit = min(limit, 1-2*u.takes/(u.takes+u.slack))
 	}
 	// Whatever the slack, nothing queues if each frame is answered before the next one comes.

@@ -33,9 +33,9 @@ type Station struct {
 	Simulated          bool // the frames are from setup mode or a load test
 	Frames, LateFrames int
 	Budget             time.Duration // the median
-	BudgetUsed         float64       // the share of the budget within which 99 % of the frames were judged; 1 if more were late
+	BudgetUsed         float64       // the 99th percentile of answer time over budget; a late frame counts as 1
 	PartsPerMinute     float64       // now; 0 if the station has stopped
-	MaxPartsPerMinute  float64       // with 99 % in time, while the other stations keep their rates; 0: none can be stated
+	MaxPartsPerMinute  float64       // with 99 % in time, while the other stations keep their rates; 0: none
 	Load               float64       // the work of all stations, over the most at which this one stays in time
 	Nodes              int           // that can judge its frames
 
