@@ -107,7 +107,7 @@ test.describe('a node without configuration', () => {
     expect(await verdictsOnBadParts(node)).not.toContain('VERDICT_PASS')
     // The camera runs on, so the first page of all parts may have only good ones by now.
     expect(await parts('verdict=FAIL')).not.toEqual([])
-    await job.finish({ clicks: 18 })
+    await job.finish({ clicks: 16 })
 
     await test.step('the running plant opens on the review', async () => {
       await page.goto(node.url)

@@ -32,11 +32,12 @@ export function ProductQuality({ recipe, isTaught }: { recipe: Recipe; isTaught?
   const measured = lastMeasured(replays, recipe)
   if (measured?.isCurrent) return <QualityCounts counts={measured.counts} />
   if (isTaught) return <TaughtQuality product={name} />
-  if (measured)
+  if (measured) {
     return (
       <>
         <b>{text.beforeLastChange}</b> <QualityCounts counts={measured.counts} />
       </>
     )
+  }
   return isTaught === false && text.untested
 }

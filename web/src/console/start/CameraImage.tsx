@@ -93,12 +93,13 @@ export function CameraImage({ station, user, onStation, onImage }: Props) {
   const request = useRequest()
   const url = station && apiURL('/v1/stations', { query: stationQuery(station) })
   const state = useResource(url, 1500).value?.stations[0]
-  if (!station)
+  if (!station) {
     return (
       <Card title={text.title}>
         <StationChoice onChosen={onStation} />
       </Card>
     )
+  }
 
   const cameras = [...new Set(state?.cameras.map(({ name }) => name))]
   const take = (camera?: string) =>
@@ -106,7 +107,10 @@ export function CameraImage({ station, user, onStation, onImage }: Props) {
       const frames = await listFrames({ ...station, camera, full_size: true, page_size: 30 })
       const frame = frames.find(hasFullImage)
       if (!frame) throw new Error(text.noImage)
-      onImage(await frameAsFile(frame), await opticsOf(frame.id))
+      // If the image becomes the template of a model, its name must be the camera's view.
+      const copy = await frameAsFile(frame)
+      const name = `${frame.frame?.view || 'part'}.${copy.type === 'image/png' ? 'png' : 'jpg'}`
+      onImage(new File([copy], name, { type: copy.type }), await opticsOf(frame.id))
     })
   const actions = (
     <>

@@ -33,8 +33,9 @@ export function RunTab({ recipe: { name, active }, user, params, reload }: TabPr
   if (!active || !list.value) {
     return list.error ? <ErrorText error={list.error} /> : <p className="muted">{t.loading}</p>
   }
-  if (name === sampleProduct && user.canChange)
+  if (name === sampleProduct && user.canChange) {
     return <SampleTrial recipe={active} onChanged={reload} />
+  }
 
   // The folder's path is shown only once its station is live, because a file that came earlier would not count.
   const isUnfinishedFolder = (it: Station) => it.line === folderLine && inSetup(it)

@@ -78,8 +78,6 @@ export const words = {
     repeat: 'grid',
     rows: 'rows',
     columns: 'columns',
-    pitch_px: 'pitch',
-    overlap_px: 'overlap',
     review_at: 'review threshold',
     reject_at: 'reject threshold',
     min_size_px: 'smallest defect',
