@@ -28,7 +28,7 @@ function drawLabel(): string {
   pen.fillRect(0, 0, canvas.width, canvas.height)
   Object.assign(pen, { fillStyle: '#222', font: '36px sans-serif', textAlign: 'center' })
   pen.fillText('KEEP DRY', 240, 93)
-  return canvas.toDataURL().split(',')[1]
+  return canvas.toDataURL('image/jpeg').split(',')[1]
 }
 
 test.use({ viewport: { width: 1280, height: 800 }, nodeSetup: { cameras: true } })
@@ -60,12 +60,13 @@ test('the values of a folder appear wherever its verdicts do', async ({ node, pa
     await expect(add('../data/new')).rejects.toThrow('reads only folders in')
     await add('samples')
     await node.cli(['stations', 'live', 'L1/gauge', '--reason=ready'])
-    for (let i = 1; i <= 20; i++)
+    for (let i = 1; i <= 20; i++) {
       await draw(`assay-cameras/samples/W${i}.png`, [
         15.9 + i / 100,
         12,
         16 + 0.03 * Math.sin(i * i),
       ])
+    }
     await expect.poll(() => node.results()).toHaveLength(20)
     await draw('assay-cameras/samples/W21.png', [16, 12, 16], [24, 12, 0.8])
   })
@@ -131,8 +132,8 @@ test('the one-time link makes an admin, who installs the text model', async ({
   await page.context().addCookies([{ ...cookie, value: 'ended' }])
   await page.reload()
   await review.navigate('products?new')
-  writeFileSync(node.path('label.png'), await page.evaluate(drawLabel), 'base64')
-  await beginProduct(page, 'label', node.path('label.png'), /Must be installed first/)
+  writeFileSync(node.path('label.jpg'), await page.evaluate(drawLabel), 'base64')
+  await beginProduct(page, 'label', node.path('label.jpg'), /Must be installed first/)
   await review.button('Install the text model').click()
   await review.button('Log in as admin').click()
   await review.logIn('ada')

@@ -19,7 +19,19 @@ export const canChangeRecipes = (identity?: Identity | null) =>
 /** The name without the prefix that the node gives to the users of single sign-on. */
 export const displayName = (name: string) => name.replace(/^sso:/, '')
 
-export const fetchIdentity = () => call('GET /v1/me')
+let isLoginOptional = false
+
+export async function fetchIdentity() {
+  const identity = await call('GET /v1/me')
+  isLoginOptional = location.protocol === 'http:' && !identity.sso // only a loopback port has no TLS
+  return identity
+}
+
+/**
+ * Whose data and unsaved edits the console holds. Where the login is optional, they belong to the browser tab,
+ * so that logging in as the admin in the middle of a job resets nothing.
+ */
+export const ownerOf = (user: string) => (isLoginOptional ? '' : user)
 
 export const needsFirstAdmin = async () => (await call('GET /v1/first-admin')).needed
 

@@ -1,5 +1,6 @@
 import type { ComponentType } from 'react'
 import type { ViewProps } from '../../app/views.ts'
+import { ownerOf } from '../../auth/api.ts'
 import { Addons } from '../addons/Addon.tsx'
 import { Page, Tabs } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
@@ -35,8 +36,7 @@ export default function SystemPage(props: ViewProps) {
   return (
     <Page title={text.title} className="system-page">
       <Tabs label={text.title} links={links} />
-      {/* The add-ons are the same for everybody, and their dialog must outlast the admin's login. */}
-      <Tab key={current === 'addons' ? '' : props.identity.name} {...props} />
+      <Tab key={ownerOf(props.identity.name)} {...props} />
     </Page>
   )
 }

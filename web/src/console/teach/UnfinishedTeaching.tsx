@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'react'
 import { useApp } from '../../app/context.ts'
+import { ownerOf } from '../../auth/api.ts'
 import { Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
@@ -7,11 +8,11 @@ import { forget, unfinishedProducts } from './storage.ts'
 
 /** Offers to go on with each new product that this user has begun to teach in this browser. */
 export function UnfinishedTeaching({ onContinue }: { onContinue(name: string): void }) {
-  const { operator } = useApp()
+  const user = ownerOf(useApp().operator)
   const text = useTexts(texts)
   const [names, setNames] = useState<string[]>([])
-  const list = () => void unfinishedProducts(operator).then(setNames, () => setNames([]))
-  useEffect(list, [operator])
+  const list = () => void unfinishedProducts(user).then(setNames, () => setNames([]))
+  useEffect(list, [user])
   return names.map((name) => (
     <Note key={name} tone="neutral">
       <div className="button-row" role="group" aria-label={name}>
@@ -19,7 +20,7 @@ export function UnfinishedTeaching({ onContinue }: { onContinue(name: string): v
         <button
           type="button"
           className="button-secondary"
-          onClick={() => void forget([operator, name, '']).then(list, list)}
+          onClick={() => void forget([user, name, '']).then(list, list)}
         >
           {text.discard}
         </button>

@@ -1,6 +1,7 @@
 import { useEffect, useRef, useState } from 'react'
 import { call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { ownerOf } from '../../auth/api.ts'
 import { useRequest, type Work } from '../../ui/hooks.ts'
 import type { Box, Point, ScreenedImage, TeachingReport } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -93,7 +94,7 @@ export function useTeaching({ product, toolModel = '', context, send }: Options)
   const { operator } = useApp()
   const text = useTexts(texts)
   const request = useRequest()
-  const [owner] = useState<storage.Owner>([operator, product, toolModel])
+  const [owner] = useState<storage.Owner>([ownerOf(operator), product, toolModel])
   const [samples, setSamples] = useState<Sample[]>([])
   const [settings, setSettings] = useState(defaults)
   const [job, setJob] = useState<Job>()

@@ -21,12 +21,13 @@ export function NeedsAdmin() {
     if (link && !link.needed) reloadIdentity()
   }, [link])
   if (!link) return <Note tone="neutral">{text.onlyAdmin}</Note>
-  if (link.needed)
+  if (link.needed) {
     return (
       <Note tone="neutral">
         <b>{text.createAdmin}</b> {text.createAdminHint}
       </Note>
     )
+  }
   return (
     <Note tone="neutral">
       <div className="button-row">

@@ -1,5 +1,6 @@
 // The unsaved edits of this browser tab. They outlast every view, and a reload; closing the tab asks first.
 import { useSyncExternalStore } from 'react'
+import { ownerOf } from '../../../auth/api.ts'
 import type { Unsaved } from '../try/api.ts'
 
 /** A recipe as it is on the screen. */
@@ -62,7 +63,7 @@ export const useHistories = () => useSyncExternalStore(subscribe, () => historie
 
 /** Whose edit of what: a product's active revision, or a draft of it. */
 export const editKey = (user: string, product: string, draft = '') =>
-  JSON.stringify([user, product, draft])
+  JSON.stringify([ownerOf(user), product, draft])
 
 export const presentEdit = (key: string) => histories[key]?.present
 
