@@ -66,13 +66,33 @@ func (r ThresholdRise) Note() string {
 }
 
 // thresholdRise compares the cap for these good images with that of a single region. It needs no defects.
+//
+// In a divided area, the cell that varies most sets the threshold for all. The pooled distances hide that, so the
+// cap is also compared with what each cell would get alone, and the median cell counts.
 func (t *trainer) thresholdRise(e evidence, c *taught.Classifier, good []int) ThresholdRise {
-	distances := t.heldOut(e, c, good)
-	median := taught.Quantile(distances, 0.5)
+	limit := t.capOf(e, c, good)
 	// A large share would bring the reference down to the median, and the factor would grow as the threshold falls.
-	single := Threshold(distances, nil, min(t.share*float64(t.runs), DefaultReviewShare))
-	factor := (t.capOf(e, c, good) - median) / (single - median)
-	if single <= median || factor < notableRise {
+	share := min(t.share*float64(t.runs), DefaultReviewShare)
+	factorOf := func(images []int) float64 {
+		distances := t.heldOut(e, c, images)
+		median := taught.Quantile(distances, 0.5)
+		if single := Threshold(distances, nil, share); single > median {
+			return (limit - median) / (single - median)
+		}
+		return 1
+	}
+	var ofCells []float64
+	for _, images := range t.set.byCell {
+		learned := slices.DeleteFunc(slices.Clone(images), func(i int) bool { return !slices.Contains(good, i) })
+		if len(learned) >= minImages {
+			ofCells = append(ofCells, factorOf(learned))
+		}
+	}
+	factor := factorOf(good)
+	if len(ofCells) > 0 {
+		factor = max(factor, taught.Quantile(ofCells, 0.5))
+	}
+	if factor < notableRise {
 		return ThresholdRise{}
 	}
 	return ThresholdRise{Regions: t.runs, Factor: factor}

@@ -54,7 +54,7 @@ const worstFirst = ['FAIL', 'UNDETERMINED', 'REVIEW', 'PASS']
 /** The result that decides a region's verdict. */
 export function worstOf(results: RegionResult[], region: string): RegionResult | undefined {
   const rank = ({ verdict }: RegionResult) => worstFirst.indexOf(parseVerdict(verdict))
-  return resultsOf(results, region).toSorted((a, b) => rank(a) - rank(b))[0]
+  return resultsOf(results, region).toSorted((a, b) => rank(a) - rank(b) || b.score - a.score)[0]
 }
 
 export const describeProblem = ({ field, problem, remedy }: RecipeProblem, withField = true) =>

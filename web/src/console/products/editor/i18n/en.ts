@@ -56,7 +56,8 @@ export const en = {
     divide: 'Divide into rows and columns',
     hints: {
       copy: 'For a tray, a blister or a module. Put the box on the top left place.',
-      divide: 'For a large area. Let the cells overlap by more than the size of a defect.',
+      divide:
+        'For small defects on a large area. Cells can miss a large defect, so also keep a check of the whole area.',
     },
     rows: 'Rows',
     columns: 'Columns',
