@@ -46,7 +46,7 @@ func (c *backgroundTask) Fill(int, [][]byte) error {
 	c.started = true
 	c.err = errUnfinished
 	if c.parallel {
-		if !c.batcher.tryAcquireAllThreads(1, false) {
+		if !c.batcher.tryAcquireAllThreads(1, false, false) {
 			c.err = plan.ErrBusy
 			return c.err
 		}

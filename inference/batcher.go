@@ -48,6 +48,8 @@ type TaskOptions struct {
 	Bytes  int
 	// Following is the number of samples of the same frame that will be added later.
 	Following int
+	// Standing orders the frames of a node that cannot judge all of them in time.
+	Standing schedule.Standing
 	// Reservation is the reservation that counted this sample before it was queued, or nil.
 	Reservation *schedule.Reservation[Session]
 }
@@ -75,6 +77,8 @@ type Batcher struct {
 	// unanswered counts the requests that workers hold. It falls before each reply. So a caller who has its reply
 	// never finds the worker still busy, however late that thread gets the processor again.
 	unanswered int
+	// saturated is when there was last a request for every worker.
+	saturated time.Time
 }
 
 // request is a queued or running task.
@@ -227,6 +231,7 @@ func (o TaskOptions) toSample(session Session, arrival time.Time) schedule.Sampl
 		Source:    o.Source,
 		Bytes:     o.Bytes,
 		Following: o.Following,
+		Standing:  o.Standing,
 	}
 }
 
@@ -375,32 +380,39 @@ func (b *Batcher) expire(req *request, now time.Time) (retryAt time.Time, err er
 
 // assignment is what a worker does next. With no batch and no wait, the queue is empty.
 type assignment struct {
-	batch   []*request
-	dropped []*request    // to be answered as too late
-	wait    time.Duration // the batch should wait this long for more samples
-	alone   bool          // no other worker was busy, and the batch may take their threads
-	at      time.Time
+	batch     []*request
+	dropped   []*request           // to be answered as too late
+	wait      time.Duration        // the batch should wait this long for more samples
+	threads   schedule.Parallelism // Serial if another worker was busy
+	at        time.Time
+	saturated time.Time // as in Batcher
 }
 
 // nextBatch dequeues a worker's next batch. It blocks while another worker has all threads.
 func (b *Batcher) nextBatch(worker int) assignment {
 	b.mu.Lock()
+	defer b.mu.Unlock()
 	for b.allThreadsTaken {
 		b.threadsFreed.Wait()
 	}
 	now := time.Now()
 	d := b.queue.Next(worker, now)
 	taken := len(d.Batch) + len(d.Dropped)
-	alone := b.unanswered == 0 && !d.Confined
+	if b.unanswered > 0 {
+		d.Parallelism = schedule.Serial
+	}
 	b.unanswered += taken
 	b.metrics.depth.Sub(float64(taken))
-	b.mu.Unlock()
+	if b.isSaturated() {
+		b.saturated = now
+	}
 	return assignment{
-		batch:   requestsOf(d.Batch),
-		dropped: requestsOf(d.Dropped),
-		wait:    d.Wait,
-		alone:   alone,
-		at:      now,
+		batch:     requestsOf(d.Batch),
+		dropped:   requestsOf(d.Dropped),
+		wait:      d.Wait,
+		threads:   d.Parallelism,
+		at:        now,
+		saturated: b.saturated,
 	}
 }
 
@@ -423,15 +435,15 @@ func requestsOf(samples []*schedule.Sample[Session, *request]) (requests []*requ
 }
 
 // tryAcquireAllThreads gives all threads to a worker with own requests, if no other request is queued or running.
-// Queued requests that yield count only if its own do too.
-func (b *Batcher) tryAcquireAllThreads(own int, yields bool) bool {
+// Queued requests that yield count only if its own do too, and none counts if the threads are required.
+func (b *Batcher) tryAcquireAllThreads(own int, yields, required bool) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	waiting := b.queue.Len()
 	if !yields {
 		waiting -= b.queue.Yielding()
 	}
-	if waiting > 0 || b.unanswered > own {
+	if waiting > 0 && !required || b.unanswered > own {
 		return false
 	}
 	b.allThreadsTaken = true

@@ -59,6 +59,7 @@ type Engine struct {
 	workerStates []*workerState
 	limits       imaging.Limits
 	tileSlots    *classSemaphore // bounds the decoded frames that tiles or regions share
+	fairness     fairness
 	frameImages  imagePool
 
 	devices       []*device // in the configured order, with the CPU
@@ -162,14 +163,20 @@ func New(
 // finished. Errors wrap inspection.ErrImage, ErrModelOutput, ErrNotReady (see Prepare), ErrOverloaded, ErrDeadline,
 // ErrReduced, ErrClosed or ctx's error. A missing template gives a judgement by rule, not an error.
 func (e *Engine) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
-	j, err := e.inspect(ctx, job)
+	j, err := e.fairness.judge(&job, func(standing schedule.Standing) (inspection.Judgement, error) {
+		return e.inspect(ctx, job, standing)
+	})
 	if err != nil {
 		return inspection.Judgement{}, err // not wrapped: the record already names the frame
 	}
 	return j, nil
 }
 
-func (e *Engine) inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
+func (e *Engine) inspect(
+	ctx context.Context,
+	job inspection.Job,
+	standing schedule.Standing,
+) (inspection.Judgement, error) {
 	if job.Recipe == nil {
 		return inspection.Judgement{}, fmt.Errorf("%w: %q", inspection.ErrUnknownRecipe, job.Frame.Recipe)
 	}
@@ -187,15 +194,16 @@ func (e *Engine) inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 		e.releaseInstance(in)
 		return inspection.Judgement{}, err
 	}
+	opts := taskOptionsOf(&job)
+	opts.Standing = standing
 	if in.model == nil {
-		return e.inspectTools(ctx, &job, in, ref, reduction)
+		return e.inspectTools(ctx, &job, opts, in, ref, reduction)
 	}
 	grid, err := e.tileGrid(in, ref, job.Frame.Image)
 	if err != nil {
 		e.releaseInstance(in)
 		return inspection.Judgement{}, err
 	}
-	opts := taskOptionsOf(&job)
 	s := newFrameTask(e, in, in.model.newRoute(opts, followingTiles(opts, in, grid)), &job.Frame, ref)
 	s.reduction = reduction
 	if len(grid.Tiles) > 1 {

@@ -79,11 +79,17 @@ func play(
 	start := time.Now()
 	var mu sync.Mutex
 	var callers sync.WaitGroup
+	var fair fairness
 	for _, a := range trace {
 		time.Sleep(a.At - time.Since(start))
 		callers.Go(func() {
 			due := start.Add(a.Due())
-			err := b.Do(context.Background(), s, TaskOptions{Deadline: due}, noTask{})
+			err := fair.do("camera", due, func(opts TaskOptions) error {
+				if workers == 1 { // an accelerator, as in route.do
+					opts.Standing = schedule.Standing{}
+				}
+				return b.Do(context.Background(), s, opts, noTask{})
+			})
 			now := time.Now()
 			mu.Lock()
 			defer mu.Unlock()

@@ -35,3 +35,16 @@ func (b *Batcher) depth() int {
 	defer b.mu.Unlock()
 	return b.queue.Len() - b.queue.Yielding()
 }
+
+// Saturated reports whether every CPU worker has a sample, so that any other work would delay a frame.
+func (e *Engine) Saturated() bool {
+	b := e.batcher
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.allThreadsTaken || b.isSaturated()
+}
+
+// isSaturated reports whether there is a request for every worker. mu must be held.
+func (b *Batcher) isSaturated() bool {
+	return b.unanswered+b.queue.Len()-b.queue.Yielding() >= b.config.Workers
+}

@@ -123,6 +123,7 @@ func (t *route) do(ctx context.Context, opts TaskOptions, task Task) error {
 		return r.run(ctx, opts, task)
 	}
 	defer task.Release()
+	opts.Standing = schedule.Standing{} // an accelerator needs full batches more than fresh frames
 	if opts.Reservation == nil {
 		var release func()
 		one := schedule.Reservation[Session]{
@@ -135,7 +136,7 @@ func (t *route) do(ctx context.Context, opts TaskOptions, task Task) error {
 		defer release()
 	}
 	latest := func() (time.Time, bool) { return t.latestAdmission(opts) }
-	if err := r.stagingSlots.acquire(ctx, opts.slotClass(), latest); err != nil {
+	if err := r.stagingSlots.acquire(ctx, opts, latest); err != nil {
 		r.device.batcher.metrics.countRejection(opts.Class, err)
 		return err
 	}

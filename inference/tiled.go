@@ -57,14 +57,14 @@ func (e *Engine) tileGrid(in *instance, ref *reference, im inspection.Image) (ti
 
 // inspectTiled is route.do for a tiled frame. It stores the merged result in s. The first error cancels the tiles that
 // have not started. It releases s.
-func (e *Engine) inspectTiled(ctx context.Context, opts TaskOptions, s *frameTask, g tiling.Grid) error {
+func (e *Engine) inspectTiled(ctx context.Context, opts TaskOptions, s *frameTask, g tiling.Grid) (err error) {
 	tiles := followingTiles(opts, s.in, g)
 	opts.Following = tiles.Remaining
 	tiles.Remaining++
 	var cancelReservation func()
 	opts.Reservation, cancelReservation = s.route.reserve(tiles)
 	defer cancelReservation()
-	err := e.tileSlots.acquire(ctx, opts.slotClass(), func() (time.Time, bool) {
+	err = e.tileSlots.acquire(ctx, opts, func() (time.Time, bool) {
 		return s.route.latestAdmission(opts)
 	})
 	if err != nil {
@@ -72,6 +72,13 @@ func (e *Engine) inspectTiled(ctx context.Context, opts TaskOptions, s *frameTas
 		s.Release()
 		return err
 	}
+	admitted := time.Now()
+	defer func() {
+		if err == nil {
+			e.tileSlots.observe(opts, time.Since(admitted))
+		}
+	}()
+	opts.Standing = schedule.Standing{} // a frame that has begun is not passed over for a newer one
 	f := newTiledFrame(s, opts, g)
 	defer f.release()
 	if err := f.runTile(ctx, 0); err != nil {

@@ -209,9 +209,9 @@ func (e *Engine) checkIdle(t *testing.T) {
 			t.Errorf("%d frames are still counted as in flight", in.jobs)
 		}
 	}
-	for _, slot := range e.tileSlots.slots {
-		if len(slot) != 0 {
-			t.Errorf("%d decoded images are still held", len(slot))
+	for _, pool := range e.tileSlots.snapshot() {
+		if pool.used != 0 {
+			t.Errorf("%d decoded images are still held", pool.used)
 		}
 	}
 }
@@ -330,7 +330,7 @@ func startTiledFrame(t *testing.T, e *Engine, j inspection.Job) *tiledFrame {
 	mustSucceed(t, err)
 	g, err := e.tileGrid(in, noReference, j.Frame.Image)
 	mustSucceed(t, err)
-	mustSucceed(t, e.tileSlots.acquire(t.Context(), j.Class, nil))
+	mustSucceed(t, e.tileSlots.acquire(t.Context(), TaskOptions{Class: j.Class}, nil))
 	f := newTiledFrame(newFrameTask(e, in, &route{model: in.model, replica: in.model.cpu}, &j.Frame, noReference),
 		TaskOptions{}, g)
 	return f
@@ -555,7 +555,7 @@ func TestDecodedImagesAreBounded(t *testing.T) {
 		s.onRun = func() {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			most = max(most, len(e.tileSlots.slots[inspection.ClassLine]))
+			most = max(most, e.tileSlots.snapshot()[inspection.ClassLine].used)
 		}
 		var all sync.WaitGroup
 		errs := make([]error, 25)
@@ -588,10 +588,10 @@ func TestClassSemaphoreHonoursDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newClassSemaphore(1, 10, "to be cut into tiles")
 		never := func() (time.Time, bool) { return time.Time{}, false }
-		mustSucceed(t, g.acquire(t.Context(), inspection.ClassLine, never))
+		mustSucceed(t, g.acquire(t.Context(), TaskOptions{Class: inspection.ClassLine}, never))
 		start := time.Now()
 		last := start.Add(20 * ms)
-		err := g.acquire(t.Context(), inspection.ClassLine, func() (time.Time, bool) {
+		err := g.acquire(t.Context(), TaskOptions{Class: inspection.ClassLine}, func() (time.Time, bool) {
 			if time.Since(start) >= 20*ms {
 				last = start.Add(30 * ms) // it was measured meanwhile that there is more time
 			}
@@ -602,13 +602,13 @@ func TestClassSemaphoreHonoursDeadline(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 10*ms)
 		defer cancel()
-		if err := g.acquire(ctx, inspection.ClassLine, never); !errors.Is(err, context.DeadlineExceeded) {
+		if err := g.acquire(ctx, TaskOptions{Class: inspection.ClassLine}, never); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("a caller that left: got %v", err)
 		}
-		mustSucceed(t, g.acquire(t.Context(), inspection.ClassBulk, never)) // classes do not wait for each other
+		mustSucceed(t, g.acquire(t.Context(), TaskOptions{Class: inspection.ClassBulk}, never)) // classes do not wait for each other
 		g.release(inspection.ClassLine)
-		mustSucceed(t, g.acquire(t.Context(), inspection.ClassLine, never))
-		if n := g.waiting[inspection.ClassLine].Load(); n != 0 {
+		mustSucceed(t, g.acquire(t.Context(), TaskOptions{Class: inspection.ClassLine}, never))
+		if n := len(g.snapshot()[inspection.ClassLine].waiting); n != 0 {
 			t.Errorf("%d are counted as waiting", n)
 		}
 	})
@@ -640,15 +640,15 @@ func TestReplayHoldsUpNoFrameWithADeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newClassSemaphore(1, 1, "to be cut into tiles")
 		noDeadline := func() (time.Time, bool) { return time.Time{}, false }
-		replayed := TaskOptions{Class: inspection.ClassBulk}.slotClass()
+		replayed := TaskOptions{Class: inspection.ClassBulk}
 		mustSucceed(t, g.acquire(t.Context(), replayed, noDeadline))
 		go func() { _ = g.acquire(t.Context(), replayed, noDeadline) }()
 		synctest.Wait()
 
 		late := TaskOptions{Class: inspection.ClassBulk, Deadline: time.Now().Add(time.Second)}
 		latest := func() (time.Time, bool) { return late.Deadline, true }
-		mustSucceed(t, g.acquire(t.Context(), late.slotClass(), latest))
+		mustSucceed(t, g.acquire(t.Context(), late, latest))
 		time.AfterFunc(time.Millisecond, func() { g.release(late.slotClass()) })
-		mustSucceed(t, g.acquire(t.Context(), late.slotClass(), latest)) // it may also wait
+		mustSucceed(t, g.acquire(t.Context(), late, latest)) // it may also wait
 	})
 }

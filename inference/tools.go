@@ -110,23 +110,25 @@ func (e *Engine) forecastTools(in *instance, opts TaskOptions) inspection.Foreca
 func (e *Engine) inspectTools(
 	ctx context.Context,
 	job *inspection.Job,
+	opts TaskOptions,
 	in *instance,
 	ref *reference,
 	reduction reduction,
 ) (inspection.Judgement, error) {
 	enqueued := time.Now()
-	f := &toolFrame{engine: e, in: in, reference: ref, opts: taskOptionsOf(job), image: job.Frame.Image}
+	f := &toolFrame{engine: e, in: in, reference: ref, opts: opts, image: job.Frame.Image}
 	f.reduction = reduction
 	f.trial = job.Trial
 	f.optics = job.Frame.Optics()
 	f.regions, f.groups = planTools(in, f.opts)
 	endReservations := f.reserve()
 	defer endReservations()
-	if err := e.tileSlots.acquire(ctx, f.opts.slotClass(), f.latestAdmission); err != nil {
+	if err := e.tileSlots.acquire(ctx, f.opts, f.latestAdmission); err != nil {
 		e.metrics.countRejection(job.Class, err)
 		e.releaseInstance(in)
 		return inspection.Judgement{}, err
 	}
+	admitted := time.Now()
 	f.image.Data.Ref()
 	f.pixels = e.frameImages.get()
 	f.refs.Store(1)
@@ -146,7 +148,11 @@ func (e *Engine) inspectTools(
 	if err := f.checkKept(); err != nil {
 		return inspection.Judgement{}, err
 	}
-	return f.judge(job)
+	j, err := f.judge(job)
+	if !wasRefused(&j, err) {
+		e.tileSlots.observe(opts, time.Since(admitted))
+	}
+	return j, err
 }
 
 // reserve chooses each model's device, and reserves time there for its regions. The result ends the reservations.

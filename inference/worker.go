@@ -9,14 +9,17 @@ import (
 
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
 )
 
 // worker takes batches from the queue, fills and runs them, and replies.
 type worker struct {
-	batcher      *Batcher
-	id           int
-	startedAlone bool // no other worker was busy when this batch was taken
+	batcher *Batcher
+	id      int
+	threads schedule.Parallelism // of the current batch
+	core    *ownCore             // nil if the worker is never pinned
+	pinning pinning
 }
 
 // run works until the batcher is closed and its queue empty.
@@ -26,11 +29,12 @@ func (w *worker) run() {
 		if err := imaging.LowerThreadPriority(); err != nil {
 			b.log.Warn("cannot lower the priority of inference threads; replies may be late under load", "error", err)
 		}
+		w.core = newOwnCore(w.id, b.config.Workers)
 	}
 	quit := b.quit
 	for {
 		next := b.nextBatch(w.id)
-		w.startedAlone = next.alone
+		w.threads = next.threads
 		for _, req := range next.dropped {
 			_ = w.guard(func() error {
 				w.finish(req, b.deadlineError(req, next.at))
@@ -38,7 +42,7 @@ func (w *worker) run() {
 			})
 		}
 		if next.batch != nil {
-			w.serve(next.batch)
+			w.serveOnCore(next)
 			continue
 		}
 		if quit == nil && next.wait == 0 {
@@ -55,6 +59,22 @@ func (w *worker) run() {
 			quit = nil // drain the queue before returning
 		}
 	}
+}
+
+// serveOnCore is serve, on the worker's own core while the node is busy.
+func (w *worker) serveOnCore(next assignment) {
+	pinned := w.core != nil && w.pinning.wanted(next.saturated, next.at)
+	if w.core != nil {
+		w.core.pin(pinned)
+	}
+	if !pinned {
+		w.serve(next.batch)
+		return
+	}
+	before := threadCPUTime()
+	w.serve(next.batch)
+	now := time.Now()
+	w.pinning.observe(now.Sub(next.at), threadCPUTime()-before, now)
 }
 
 // serve processes a batch. Each request is answered and released exactly once, even after a panic.
@@ -208,15 +228,16 @@ func (w *worker) runSingle(req *request, sample [][]byte) error {
 	return req.task.Read(outs, 0, start, time.Now())
 }
 
-// runBatch runs a batch and reports its time to the queue. It uses intra-op parallelism if the node was idle when the
-// batch was taken and still is.
+// runBatch runs a batch and reports its time to the queue. It uses intra-op parallelism if the queue has allowed
+// that, and the other workers are still idle.
 func (w *worker) runBatch(batch Batch, size int, requests []*request) (outs []decode.Output, err error) {
 	start := time.Now()
 	ranParallel := false
 	err = w.guard(func() error {
 		parallel, ok := batch.(ParallelBatch)
-		mayRunParallel := ok && w.startedAlone
-		if mayRunParallel && w.batcher.tryAcquireAllThreads(len(requests), requests[0].opts.yields()) {
+		mayRunParallel := ok && w.threads != schedule.Serial
+		required := w.threads == schedule.ParallelRequired
+		if mayRunParallel && w.batcher.tryAcquireAllThreads(len(requests), requests[0].opts.yields(), required) {
 			ranParallel = true
 			defer w.batcher.releaseAllThreads()
 			w.batcher.beginParallel(requests[0].session)

@@ -45,9 +45,11 @@ func (p *cpuAffinity) pinCaller() (restore func()) {
 		return func() {}
 	}
 	runtime.LockOSThread()
+	before := p.all
+	_ = unix.SchedGetaffinity(0, &before) // a worker may be pinned to its own core
 	_ = unix.SchedSetaffinity(0, &p.first)
 	return func() {
-		_ = unix.SchedSetaffinity(0, &p.all)
+		_ = unix.SchedSetaffinity(0, &before)
 		runtime.UnlockOSThread()
 	}
 }

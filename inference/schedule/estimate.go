@@ -15,10 +15,14 @@ const (
 	// Percentiles are taken over the last ratioWindow runs. The 99th needs at least minRatios of them.
 	ratioWindow = 256
 	minRatios   = 64
+	// medianWindow is short, so that the median forgets a disturbance sooner than the mean does.
+	medianWindow = 9
 	// An unconfirmed estimate stays fresh for minTrustPeriod, or trustPeriodFactor times its own value if that is
 	// longer.
 	minTrustPeriod    = 250 * time.Millisecond
 	trustPeriodFactor = 4
+	// Beyond longTrustPeriod the factor falls to two, so that a line recovers within a second from runs of 300 ms.
+	longTrustPeriod = 600 * time.Millisecond
 )
 
 // freshness decides whether an estimate may reject samples. An estimate that is far too high would reject every
@@ -33,7 +37,7 @@ func (b *freshness) isFresh(now time.Duration) bool { return now <= b.freshUntil
 
 // refresh marks an estimate of the given duration as confirmed.
 func (b *freshness) refresh(duration, now time.Duration) {
-	b.freshUntil = now + max(minTrustPeriod, trustPeriodFactor*duration)
+	b.freshUntil = now + max(minTrustPeriod, min(trustPeriodFactor*duration, longTrustPeriod), 2*duration)
 }
 
 // finishProbe ends a probe, if there is one, and reports whether its measured time should replace the estimate.
@@ -56,6 +60,10 @@ type runEstimate struct {
 	parallel  time.Duration // EWMA of one sample with intra-op parallelism; 0 if unknown
 	freshness
 	smallest freshness // of the smallest batch on one executor; other runs do not confirm it
+	calm     calmness
+
+	recent []time.Duration // the last medianWindow runs of the smallest batch on one executor
+	median time.Duration   // of recent; 0 until it is full
 
 	current   Curve // baseline with the corrections applied
 	efficient []int // current.efficientSizes(), cached
@@ -116,9 +124,28 @@ func (e *runEstimate) observe(size int, took, now time.Duration) {
 	}
 	e.updateCurve()
 	if i == 0 {
+		e.updateMedian(took)
 		e.smallest.refresh(e.current[0].Expected, now)
 	}
 	e.refresh(e.current[0].Expected, now)
+}
+
+func (e *runEstimate) updateMedian(took time.Duration) {
+	if e.recent = append(e.recent, took); len(e.recent) >= medianWindow {
+		e.recent = e.recent[len(e.recent)-medianWindow:]
+		sorted := [medianWindow]time.Duration(e.recent)
+		slices.Sort(sorted[:])
+		e.median = sorted[medianWindow/2]
+	}
+}
+
+// typicalTime returns the time below which a run of the smallest batch will probably not end. Beside another program a
+// few runs take very long, so the mean alone would refuse frames that have a good chance.
+func (e *runEstimate) typicalTime() time.Duration {
+	if e.median == 0 {
+		return e.current[0].Expected
+	}
+	return min(e.median, e.current[0].Expected)
 }
 
 // rescale multiplies all expected times by a factor.
@@ -166,6 +193,9 @@ func (e *runEstimate) recordRatio(r float64, first bool) {
 // thread needs no more time than all threads together.
 func (e *runEstimate) observeParallel(took time.Duration, executors int, now time.Duration) {
 	took = max(took, time.Microsecond)
+	if !e.priorOnly {
+		e.calm.noteParallelRun(took, e.typicalTime(), now)
+	}
 	if e.parallel == 0 {
 		e.parallel = took
 	}

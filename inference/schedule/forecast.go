@@ -90,7 +90,8 @@ func (q *Queue[K, V]) forecast(
 		batchMates = max(batchMates, q.meanRunningBatch(e)-1)
 	}
 	f.Takes = e.batchTime(batchMates+1) + time.Duration(batchMates+1)*s.fill
-	if q.idleExecutors() == len(q.busyUntil) && f.Wait == 0 && batchMates == 0 {
+	alone := q.idleExecutors() == len(q.busyUntil) && f.Wait == 0 && batchMates == 0
+	if alone && e.parallelism(s.due-t-s.fill, t) != Serial {
 		f.Takes = e.minRunTime() + s.fill
 	}
 	f.Each = time.Duration(e.minTimePerSample(len(q.busyUntil))) + s.fill/time.Duration(len(q.busyUntil))

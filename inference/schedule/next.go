@@ -58,9 +58,14 @@ func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 		for _, s := range d.Batch {
 			q.noteLine(s, s.due-t-max(w.duration, s.fill+q.runTime(s, l.estimate)), t)
 		}
+		if class == line {
+			l.estimate.calm.noteStart(first.executors > 1)
+		}
+		if !yields || t >= q.history.runningUntil {
+			d.Parallelism = l.estimate.parallelism(first.due-t-first.fill, t)
+		}
 		if yields {
 			q.lastYielding = t
-			d.Confined = t < q.history.runningUntil
 		}
 		d.Size = w.size
 		d.Wait = 0

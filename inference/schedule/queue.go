@@ -24,9 +24,10 @@ type Sample[K comparable, V any] struct {
 	Class     inspection.Class
 	Deadline  time.Time // zero for none
 	Arrival   time.Time
-	Source    Source // with Bytes, predicts the decoding time
-	Bytes     int    // encoded size; 0: nothing is decoded
-	Following int    // samples of the same frame that will be added later, such as tiles
+	Source    Source   // with Bytes, predicts the decoding time
+	Bytes     int      // encoded size; 0: nothing is decoded
+	Following int      // samples of the same frame that will be added later, such as tiles
+	Standing  Standing // zero unless the sample is a whole frame on a CPU
 
 	due, arrived time.Duration // Deadline (or noDeadline) and Arrival on the queue's clock
 	rate         *fillRate     // of its source; nil where nothing is decoded
@@ -56,8 +57,8 @@ type Decision[K comparable, V any] struct {
 	Size    int
 	Wait    time.Duration
 	Dropped []*Sample[K, V]
-	// Confined is true if Batch yields to a line that is running. It must not take the threads of other executors.
-	Confined bool
+	// Parallelism is always Serial if Batch yields to a line that is running.
+	Parallelism Parallelism
 }
 
 // Queue holds the samples that wait and decides which run next. It must not be used by two goroutines at the same time.
@@ -267,9 +268,9 @@ func (q *Queue[K, V]) minLatency(s *Sample[K, V], e *runEstimate, t time.Duratio
 // runTime returns the shortest time in which a sample and those that follow it can run. Runs on all threads count only
 // while all executors are idle.
 func (q *Queue[K, V]) runTime(s *Sample[K, V], e *runEstimate) time.Duration {
-	least := e.current[0].Expected
+	least := e.typicalTime()
 	if q.idleExecutors() == len(q.busyUntil) {
-		least = e.minRunTime()
+		least = min(least, e.minRunTime())
 	}
 	if s.Following == 0 {
 		return least

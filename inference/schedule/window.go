@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"math"
 	"slices"
 	"time"
 )
@@ -36,15 +37,57 @@ func (q *Queue[K, V]) chooseBatch(l *lane[K, V], t time.Duration) window {
 	n := len(l.samples)
 	perExecutor := (n + q.idleExecutors() - 1) / q.idleExecutors() // leave some for the idle executors
 	for _, c := range []safetyMargin{marginSlack, marginP90, marginMean} {
+		if c == marginMean && l.samples[0].Standing.overloaded() && l.hasLongestBudget(l.samples[0]) {
+			break // an even chance is not worth a run while safer frames are being refused
+		}
 		if w, ok := q.simulateEDF(l, c, perExecutor, t); ok {
 			return w
 		}
 	}
-	if w, ok := maxThroughputBatch(l, t); ok {
+	w, ok := maxThroughputBatch(l, t)
+	if !ok {
+		// No sample is likely to be in time. The one with the latest deadline has the best chance.
+		w = l.window(n-1, 1, 0)
+	}
+	return l.preferredBatch(w, t)
+}
+
+// preferredBatch returns the batch with the highest Standing.Preference among those that are as large and as likely as w,
+// and have a similar budget.
+func (l *lane[K, V]) preferredBatch(w window, t time.Duration) window {
+	first := l.samples[w.from]
+	if !first.Standing.Contended() {
 		return w
 	}
-	// No sample is likely to be in time. The one with the latest deadline has the best chance.
-	return l.window(n-1, 1, 0)
+	size := slices.IndexFunc(l.estimate.current, func(p Point) bool { return p.Size == w.size })
+	safe := l.meetsDeadline(w, size, t, t, marginP90)
+	standing := first.Standing
+	if !l.hasLongestBudget(first) {
+		standing.MissRate = contendedRate // frames with longer budgets bear the overload
+	}
+	best := w
+	highest := math.Inf(-1)
+	for from := range min(len(l.samples), lookahead) - w.count + 1 {
+		s := l.samples[from]
+		other := l.window(from, w.count, size)
+		likely := l.meetsDeadline(other, size, t, t, marginP90) || !safe && s.due-t >= s.fill+l.estimate.typicalTime()
+		if !likely || !SimilarBudgets(s.budget(), first.budget()) {
+			continue
+		}
+		deficit := 0.0
+		for _, member := range l.samples[from : from+w.count] {
+			deficit += member.Standing.Deficit / float64(w.count)
+		}
+		if p := standing.Preference(deficit, s.due-t, first.due-t, w.duration); p > highest {
+			best, highest = other, p
+		}
+	}
+	return best
+}
+
+// hasLongestBudget reports whether a sample's budget is similar to that of the sample with the latest deadline.
+func (l *lane[K, V]) hasLongestBudget(s *Sample[K, V]) bool {
+	return SimilarBudgets(s.budget(), l.samples[len(l.samples)-1].budget())
 }
 
 // window returns the batch of count samples beginning at from. size is an index into the curve.
@@ -88,12 +131,23 @@ func (l *lane[K, V]) meetsDeadline(w window, size int, t, begin time.Duration, c
 func maxThroughputBatch[K comparable, V any](l *lane[K, V], t time.Duration) (best window, ok bool) {
 	n := min(len(l.samples), lookahead)
 	for _, i := range l.estimate.efficient {
+		if !l.worthBatching(i) {
+			continue
+		}
 		w, found := l.firstFeasible(i, n, t)
 		if found && (!ok || w.rate > best.rate) {
 			best, ok = w, true
 		}
 	}
 	return best, ok
+}
+
+// worthBatching reports whether the batch size at an index may be used. While a CPU misses deadlines that are only a
+// few runs long, a batch that gains a few per cent only makes the next frames wait longer for an executor.
+func (l *lane[K, V]) worthBatching(size int) bool {
+	first := l.samples[0]
+	short := first.budget() < 2*ampleRuns*l.estimate.current[0].Expected
+	return !short || !first.Standing.Contended() || l.estimate.lowersMeanLatency(size, 1)
 }
 
 // firstFeasible returns the first batch of a size, among the first n samples, that is in time in nine runs of ten.
@@ -173,7 +227,7 @@ func (l *lane[K, V]) bestBatchFrom(
 	t, begin time.Duration,
 ) (best window, ok bool) {
 	for _, i := range l.estimate.efficient {
-		if c == marginSlack && !l.estimate.lowersMeanLatency(i, perExecutor) {
+		if !l.worthBatching(i) || c == marginSlack && !l.estimate.lowersMeanLatency(i, perExecutor) {
 			continue
 		}
 		w := l.window(from, min(l.estimate.current[i].Size, limit), i)

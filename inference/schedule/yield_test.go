@@ -149,7 +149,7 @@ func lineBeside(t *testing.T) (q *queue, now time.Time) {
 
 func TestReplayLeavesLineItsExecutorUntilItStops(t *testing.T) {
 	q, now := lineBeside(t)
-	if d := q.Next(0, now); len(d.Batch) != 1 || !d.Confined {
+	if d := q.Next(0, now); len(d.Batch) != 1 || d.Parallelism != schedule.Serial {
 		t.Fatalf("the executor that the line does not need: got %+v, want a batch on one thread", d)
 	}
 	if d := q.Next(1, now); len(d.Batch) != 0 || d.Wait == 0 {
@@ -157,7 +157,7 @@ func TestReplayLeavesLineItsExecutorUntilItStops(t *testing.T) {
 	}
 	now = now.Add(11 * time.Second)
 	for executor := range 2 {
-		if d := q.Next(executor, now); len(d.Batch) != 1 || d.Confined {
+		if d := q.Next(executor, now); len(d.Batch) != 1 || d.Parallelism == schedule.Serial {
 			t.Errorf("executor %d after the line has stopped: got %+v, want a batch", executor, d)
 		}
 	}

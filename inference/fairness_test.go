@@ -1,0 +1,121 @@
+package inference
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/assay-vision/assay/inference/schedule"
+	st "github.com/assay-vision/assay/inference/schedule/scheduletest"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// do passes a camera's frame through the accounts, as Engine.Inspect does.
+func (f *fairness) do(camera string, due time.Time, run func(TaskOptions) error) error {
+	job := inspection.Job{Deadline: due}
+	job.Frame.Key.Camera = camera
+	_, err := f.judge(&job, func(s schedule.Standing) (inspection.Judgement, error) {
+		return inspection.Judgement{}, run(TaskOptions{Deadline: due, Standing: s})
+	})
+	return err
+}
+
+func (g *classSemaphore) snapshot() []slotPool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.Clone(g.pools[:])
+}
+
+// twoCores returns a function that judges a frame in 14 ms. A frame with tools holds a slot during two runs of 7 ms.
+func twoCores(t *testing.T, withTools bool) func(TaskOptions) error {
+	t.Helper()
+	takes := 14*ms + 26 // an odd time, so that no two events coincide
+	if withTools {
+		takes /= 2
+	}
+	d := st.Device{Sizes: []int{1}, Takes: func(int) time.Duration { return takes }}
+	s := &simulatedSession{device: d, kind: CPU}
+	b, err := startBatcher(BatcherConfig{Workers: 2, Queue: 100})
+	mustSucceed(t, err)
+	t.Cleanup(b.Close)
+	mustSucceed(t, b.SetCurve(s, curveOf(d)))
+	run := func(opts TaskOptions) error { return b.Do(t.Context(), s, opts, noTask{}) }
+	if !withTools {
+		return run
+	}
+	slots := newClassSemaphore(2, 100, "")
+	slots.observe(TaskOptions{}, 2*takes)
+	return func(opts TaskOptions) error {
+		latest := func() (time.Time, bool) { return b.LatestAdmission(s, opts) }
+		if err := slots.acquire(t.Context(), opts, latest); err != nil {
+			return err
+		}
+		defer slots.release(opts.Class)
+		if err := run(opts); err != nil {
+			return err
+		}
+		return run(TaskOptions{Deadline: opts.Deadline})
+	}
+}
+
+// Each camera sends a frame every 100 ms, with a budget of 50 ms, and the cameras always arrive in the same order.
+func TestCamerasShareRefusalsEvenly(t *testing.T) {
+	const triggers = 150
+	for _, c := range []struct {
+		name    string
+		cameras int
+		apart   time.Duration
+		fit     float64 // frames that two cores can judge in time in each period
+	}{
+		{"triggered together, and all fit", 6, ms / 5, 6},
+		{"triggered together, one too many", 7, ms / 5, 6},
+		{"triggered together", 10, ms / 5, 6},
+		{"one after the other", 25, 4*ms + 1009, 200.0 / 14},
+	} {
+		for _, withTools := range []bool{false, true} {
+			inTime := make([]float64, c.cameras)
+			synctest.Test(t, func(t *testing.T) {
+				judge := twoCores(t, withTools)
+				var fair fairness
+				var cameras sync.WaitGroup
+				for i := range c.cameras {
+					next := time.Now().Add(time.Duration(i) * c.apart)
+					cameras.Go(func() {
+						for range triggers {
+							time.Sleep(time.Until(next))
+							due := next.Add(50 * ms)
+							if fair.do(fmt.Sprint(i), due, judge) == nil && !time.Now().After(due) {
+								inTime[i] += 1.0 / triggers
+							}
+							next = next.Add(100 * ms)
+						}
+					})
+				}
+				cameras.Wait()
+			})
+			t.Logf("%s, tools %t: %.2f to %.2f", c.name, withTools, slices.Min(inTime), slices.Max(inTime))
+			if even := c.fit / float64(c.cameras); slices.Min(inTime) < even-0.05 {
+				t.Errorf("%s, tools %t: got shares in time of %.2f, want %.2f each", c.name, withTools, inTime, even)
+			}
+		}
+	}
+}
+
+func TestWorkerIsPinnedWhileBusyAndNotStarved(t *testing.T) {
+	var p pinning
+	now := time.Unix(1000, 0)
+	if p.wanted(now.Add(-pinFor), now) {
+		t.Error("a worker of a quiet node is pinned")
+	}
+	p.observe(time.Second, 700*ms, now)
+	if !p.wanted(now, now) {
+		t.Error("a busy worker that gets 70 % of its core is not pinned")
+	}
+	p.observe(time.Second, 250*ms, now)
+	if later := now.Add(starvedPause); p.wanted(now, now) || !p.wanted(later, later) {
+		t.Error("a worker that gets 25 % of its core must leave it, and try again later")
+	}
+}

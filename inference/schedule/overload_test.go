@@ -1,0 +1,110 @@
+package schedule_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inference/schedule"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// tenMilliseconds returns a queue whose runs take 10 ms, 12 ms at the 90th percentile, and 14 ms at the 99th. A batch
+// of two gains 5 %.
+func tenMilliseconds(t *testing.T, executors int) *queue {
+	t.Helper()
+	q := newQueue(t, executors)
+	curve := schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 14 * ms}, {Size: 2, Expected: 19 * ms, P99: 19 * ms}}
+	if err := q.SetCurve(0, curve, epoch); err != nil {
+		t.Fatal(err)
+	}
+	return q
+}
+
+func TestOverloadPrefersTheFrameWithMostTimeLeft(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		missRate float64
+		left     []int // in ms, of a budget of 75 ms
+		want     int
+	}{
+		{"overloaded", 0.5, []int{13, 15, 25, 35}, 35},
+		{"few frames are missed", 0.05, []int{13, 15, 25, 35}, 15},
+		{"all can be in time", 0.5, []int{15, 25, 35}, 15},
+		{"ample time is enough", 0.5, []int{13, 15, 45, 75}, 45},
+		{"an even chance under overload", 0.5, []int{11, 35}, 35},
+		{"an even chance that costs no other frame", 0.05, []int{11, 35}, 11},
+	} {
+		q := tenMilliseconds(t, 1)
+		for _, left := range c.left {
+			due := epoch.Add(time.Duration(left) * ms)
+			s := &sample{Arrival: due.Add(-75 * ms), Deadline: due, Standing: schedule.Standing{MissRate: c.missRate}}
+			if err := q.Add(s, epoch); err != nil {
+				t.Fatal(err)
+			}
+		}
+		batch := q.Next(0, epoch).Batch
+		if got := batch[0].Deadline.Sub(epoch); len(batch) != 1 || got != time.Duration(c.want)*ms {
+			t.Errorf("%s: got a batch of %d with %v left, want one frame with %d ms", c.name, len(batch), got, c.want)
+		}
+	}
+}
+
+func TestAllThreadsOnlyWhileCalmOrRequired(t *testing.T) {
+	q := tenMilliseconds(t, 2)
+	q.ObserveParallel(0, 6*ms, epoch)
+	var at time.Duration
+	start := func(executor int, left time.Duration) schedule.Parallelism {
+		if _, err := offer(q, at, left); err != nil {
+			t.Fatal(err)
+		}
+		return q.Next(executor, epoch.Add(at)).Parallelism
+	}
+	expect := func(when string, left time.Duration, want schedule.Parallelism) {
+		q.FinishAll(epoch.Add(at))
+		if got := start(0, left); got != want {
+			t.Errorf("%s, with %v left: got parallelism %d, want %d", when, left, got, want)
+		}
+	}
+	expect("calm", 50*ms, schedule.ParallelIfAlone)
+	q.ObserveParallel(0, 20*ms, epoch)
+	expect("after a stall", 50*ms, schedule.Serial)
+	expect("after a stall", 9*ms, schedule.ParallelRequired)
+	at += 300 * ms
+	expect("after the pause", 50*ms, schedule.ParallelIfAlone)
+	q.ObserveParallel(0, 20*ms, epoch.Add(at))
+	at += 300 * ms
+	expect("after a second stall", 50*ms, schedule.Serial)
+	at += time.Second
+	for range 20 {
+		start(1, 50*ms)
+	}
+	expect("crowded", 50*ms, schedule.Serial)
+	expect("crowded", 9*ms, schedule.ParallelRequired)
+}
+
+// A camera whose budget is too short for the model must not make the node count as overloaded.
+func TestHopelessFramesDoNotCount(t *testing.T) {
+	var f schedule.Fairness
+	for range 10 {
+		ticket := f.Arrive(inspection.CameraName{}, epoch.Add(ms), epoch)
+		if ticket.Contended() {
+			t.Fatalf("got %+v after frames that were refused at their arrival", ticket.Standing)
+		}
+		f.Finish(ticket, true, epoch)
+	}
+}
+
+func TestAFewSlowRunsRefuseNoLikelyFrame(t *testing.T) {
+	q := tenMilliseconds(t, 1)
+	for range 20 {
+		for _, took := range []time.Duration{10 * ms, 10 * ms, 40 * ms} {
+			q.Observe(0, 1, took, epoch)
+		}
+	}
+	if _, err := offer(q, 0, 11*ms); err != nil {
+		t.Errorf("11 ms left, where two runs of three take 10: got %v", err)
+	}
+	if _, err := offer(q, 0, 9*ms); err == nil {
+		t.Error("9 ms left, where no run takes less than 10: the frame was admitted")
+	}
+}
