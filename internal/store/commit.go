@@ -34,8 +34,10 @@ func (s *Store) Commit(ctx context.Context, entries []inspection.Entry) error {
 		err = s.w.transactFirst(ctx, func(t *Tx) {
 			t.prefetchFrames(items)
 		}, func(t *Tx) error {
-			if err := t.readGaps(items); err != nil {
-				return err
+			if s.seqs.mayBeInGap(items) {
+				if err := t.readGaps(items); err != nil {
+					return err
+				}
 			}
 			return t.applyAll(items, now)
 		})

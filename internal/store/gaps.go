@@ -31,7 +31,7 @@ func selectGap(id string) string {
 	return "SELECT entry FROM gaps WHERE " + gapContains(id) + " ORDER BY first_id LIMIT 1"
 }
 
-// gapsQuery selects a recorded gap for each item that is in one. Every commit of frames runs it, and usually finds
+// gapsQuery selects a recorded gap for each item that is in one. Many commits run it, and it usually finds
 // none. So it looks first without an order, for which SQLite would open a temporary table.
 func gapsQuery(d Dialect, items []preparedEntry) Query[*inspection.Entry] {
 	ids := make([]inspection.ResultID, len(items))

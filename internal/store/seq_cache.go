@@ -25,10 +25,11 @@ type seqCache struct {
 
 // sessionSeq is what is known of one session.
 type sessionSeq struct {
-	state  seqState
-	writes int    // running transactions; the session is not evicted meanwhile
-	used   uint64 // tick of the last use
-	last   uint64 // there is no row above it, once known
+	state   seqState
+	writes  int    // running transactions; the session is not evicted meanwhile
+	used    uint64 // tick of the last use
+	last    uint64 // there is no row above it, once known
+	gapsEnd uint64 // no gap reaches above it, once known
 }
 
 type seqState uint8
@@ -86,6 +87,9 @@ func (s *seqCache) beginWrite(items []preparedEntry) (done func()) {
 		}
 		k := s.session(key)
 		k.last = max(k.last, last)
+		if items[i].Drop != nil {
+			k.gapsEnd = max(k.gapsEnd, last)
+		}
 		if !slices.Contains(touched, k) {
 			k.writes++
 			touched = append(touched, k)
@@ -116,12 +120,27 @@ func (s *seqCache) isAbove(key inspection.FrameKey) (above, load bool) {
 	return false, false
 }
 
+// mayBeInGap reports whether a recorded gap could hold one of the items. With a shared database it always could, because
+// no mark is ever loaded there.
+func (s *seqCache) mayBeInGap(items []preparedEntry) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(items, func(it preparedEntry) bool {
+		if it.Drop != nil {
+			return true
+		}
+		k := s.session(it.Key)
+		return k.state != seqKnown || it.Key.Seq <= k.gapsEnd
+	})
+}
+
 // finishLoad stores the mark that above asked for.
 func (s *seqCache) finishLoad(key inspection.FrameKey, last uint64, state seqState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	k := s.session(key) // exists: a loading session is not evicted
 	k.last = max(k.last, last)
+	k.gapsEnd = max(k.gapsEnd, last) // the last frame of each gap has a row
 	k.state = state
 }
 

@@ -37,6 +37,28 @@ func passEntry(key inspection.FrameKey) inspection.Entry {
 	}
 }
 
+// A commit skips the search for gaps only above the last gap of a session, also after a restart.
+func TestFrameInAGapNeverPasses(t *testing.T) {
+	dir := t.TempDir()
+	for start := range uint64(2) {
+		s, err := Open(t.Context(), Config{Dir: dir}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+		if err != nil {
+			t.Fatal(err)
+		}
+		key := sessionKey(1, 3+3*start)
+		s.isNew(t.Context(), key) // loads the session's marks
+		if start == 0 {
+			drop := &inspection.Drop{Key: sessionKey(1, 1), First: 1, Last: 9, Reason: "lost"}
+			err = s.Commit(t.Context(), []inspection.Entry{{Key: drop.Key, Drop: drop}})
+		}
+		err = errors.Join(err, s.Commit(t.Context(), []inspection.Entry{passEntry(key)}))
+		r, errGet := s.Get(t.Context(), key.ID())
+		if err = errors.Join(err, errGet, s.Close()); err != nil || r.Effective.Verdict == inspection.Pass {
+			t.Errorf("frame %d of the gap: got %v, %v; want no PASS", key.Seq, r.Effective.Verdict, err)
+		}
+	}
+}
+
 // TestSeqCacheAgreesWithTheDatabase: whatever is recorded, refused, forgotten and restarted in whatever order, a
 // look-up says what the database says, and what is remembered never calls a row new.
 func TestSeqCacheAgreesWithTheDatabase(t *testing.T) {
