@@ -65,6 +65,7 @@ func (c *Coordinator) findOrAdd(job inspection.Job, checksum string) (f *inFligh
 
 // supervise runs the steps of an admitted frame, and then frees what it holds. After a panic the frame is abandoned.
 func (c *Coordinator) supervise(f *inFlightFrame, steps func()) {
+	growStack()
 	defer c.work.Done()
 	defer c.release(f)
 	err := inspection.CatchPanic(func() error {

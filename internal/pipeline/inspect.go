@@ -16,6 +16,7 @@ import (
 // An error means that there is no answer: ErrInvalid for invalid frame metadata, ErrClosed after Close, or the cause of
 // ctx. Cancelling ctx stops the wait; the frame is still judged and recorded.
 func (c *Coordinator) Inspect(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
+	growStack()
 	if err := job.Frame.Validate(); err != nil && !errors.Is(err, inspection.ErrImage) {
 		return inspection.Answer{}, err // the reply to the camera names the frame
 	}

@@ -88,6 +88,7 @@ func (c *Coordinator) startInspect(f *inFlightFrame, class inspection.Class, dea
 	answered := make(chan struct{})
 	f.engineDone = answered
 	go func() {
+		growStack()
 		defer close(answered)
 		f.engineResult.err = inspection.CatchPanic(func() error {
 			job := f.job
