@@ -59,10 +59,16 @@ func (p *Peers) liveMembers() []Member {
 // Open returns a result's image from the node that holds it. ErrNotReady names that node while it is away.
 func (p *Peers) Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error) {
 	content, info, err := p.images.Open(ctx, id)
-	if !errors.Is(err, inspection.ErrNotFound) || info.State != inspection.ImageKept || info.Node == p.name {
+	pending := info.State == inspection.ImagePending && info.Size > 0 // its node writes it when it is asked for it
+	stored := info.State == inspection.ImageKept || pending
+	if !errors.Is(err, inspection.ErrNotFound) || !stored || info.Node == p.name {
 		return content, info, err
 	}
+	notFound := err
 	resp, err := p.fetchResult(ctx, info.Node, id)
+	if pending && len(resp.GetImage()) == 0 {
+		return nil, info, notFound
+	}
 	if err != nil {
 		return nil, info, fmt.Errorf(
 			"%w: the image is on node %s, which does not answer (%s): start that node, and ask again",

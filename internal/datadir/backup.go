@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/klauspost/compress/zstd"
 	_ "modernc.org/sqlite" // the driver for CopyDatabase
@@ -25,6 +26,9 @@ import (
 
 // lostAndFound is in the root of a file system that is otherwise empty.
 const lostAndFound = "lost+found"
+
+// MaxImageDelay is how long after its result an image is on disk at the latest, if the disk keeps up.
+const MaxImageDelay = 2 * time.Second
 
 // BackupOptions says what a backup has.
 type BackupOptions struct {
@@ -41,6 +45,13 @@ func Backup(ctx context.Context, dir string, out io.Writer, o BackupOptions) err
 	defer func() { _ = os.Remove(o.Snapshot) }()
 	if err := snapshot(ctx, dir, o.Snapshot); err != nil {
 		return err
+	}
+	if !o.WithoutImages && hasPendingImages(ctx, o.Snapshot) {
+		select {
+		case <-time.After(MaxImageDelay):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
 	compressed, err := zstd.NewWriter(out, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
 	if err != nil {
@@ -85,6 +96,17 @@ func snapshot(ctx context.Context, dir, to string) error {
 			"run 'assayd backup' with a file on another disk", inspection.ErrRefused, need/1e6, free/1e6)
 	}
 	return CopyDatabase(ctx, filepath.Join(dir, DatabaseFile), to)
+}
+
+// hasPendingImages reports whether a snapshot may have results whose images the node has yet to write.
+func hasPendingImages(ctx context.Context, snapshot string) bool {
+	db, err := sql.Open("sqlite", "file:"+(&url.URL{Path: snapshot}).EscapedPath()+"?immutable=1")
+	if err != nil {
+		return true
+	}
+	defer db.Close()
+	const query = "SELECT 1 FROM result_counts WHERE image_state = 'pending' AND results > 0"
+	return !errors.Is(db.QueryRowContext(ctx, query).Scan(new(int)), sql.ErrNoRows)
 }
 
 func addFile(w *tar.Writer, name, path string) error {

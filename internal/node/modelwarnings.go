@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inspection"
@@ -21,15 +22,12 @@ func (n *Node) unvalidatedModelWarnings(ctx context.Context) (warnings []string)
 	if len(unvalidated) == 0 {
 		return nil
 	}
-	digests, err := n.store.ConfirmedModels(ctx)
+	err := n.readConfirmedModels(ctx)
 	if errors.Is(err, inspection.ErrNotReady) { // the journal warns of that
 		return nil
 	}
 	if err != nil {
 		return []string{err.Error()}
-	}
-	for _, digest := range digests {
-		n.confirmedModels.Store(digest, true)
 	}
 	for _, m := range slices.DeleteFunc(unvalidated, confirmed) {
 		warnings = append(warnings, fmt.Sprintf("model %s@%s has never called a known defect: "+
@@ -37,6 +35,24 @@ func (n *Node) unvalidatedModelWarnings(ctx context.Context) (warnings []string)
 			"or put such an image into the golden set of a new version (assayd golden)", m.Name, m.Version))
 	}
 	return warnings
+}
+
+// readConfirmedModels updates confirmedModels. The query reads thousands of dispositions, and every status call asks for
+// it. So it rests for a hundred times its own duration, but at most for five seconds.
+func (n *Node) readConfirmedModels(ctx context.Context) error {
+	began := time.Now()
+	if until := n.confirmedUntil.Load(); until != nil && began.Before(*until) {
+		return nil
+	}
+	digests, err := n.store.ConfirmedModels(ctx)
+	if err != nil {
+		return err
+	}
+	for _, digest := range digests {
+		n.confirmedModels.Store(digest, true)
+	}
+	n.confirmedUntil.Store(new(began.Add(min(100*time.Since(began), 5*time.Second))))
+	return nil
 }
 
 // goldenSetWarnings names the models that run on a GPU, and whose golden set has shown only defective parts there.

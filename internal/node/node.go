@@ -110,6 +110,8 @@ type Node struct {
 
 	started         atomic.Bool // see hasStarted
 	confirmedModels sync.Map    // digests of the models that have called a confirmed defect
+	// confirmedUntil is when confirmedModels may be read again.
+	confirmedUntil atomic.Pointer[time.Time]
 }
 
 // New opens the data directory, loads ONNX Runtime and listens. Run loads the recipes. The node answers once their
@@ -188,6 +190,10 @@ func (n *Node) openStore(ctx context.Context) error {
 		Retention: n.retention,
 		Bucket:    c.BucketConfig(),
 
+		// The engine opens later, but before the first image comes.
+		Busy: func() bool { return n.engine.Saturated() },
+		// Waiting images count as in flight, and must never make a camera wait.
+		DeferBytes:     int64(n.cfg.Limits.InFlightBytes) / 4,
 		BeforeEviction: n.copyTestImages,
 	}, st.ImageIndex(), n.log, n.reg)
 	if err != nil {

@@ -86,6 +86,7 @@ func (c *Coordinator) commit(
 			Received:  received,
 			Verdict:   effect.Verdict,
 			SpotCheck: j.SpotCheck || master,
+			Unjudged:  isUnjudged(j),
 			Simulated: frame.Simulated,
 			Info:      info,
 			Data:      data,

@@ -44,6 +44,7 @@ type PendingImage struct {
 	Received  time.Time // wall clock, as in the result
 	Verdict   inspection.Verdict
 	SpotCheck bool
+	Unjudged  bool // the verdict is only the fallback
 	Simulated bool
 	Info      inspection.ImageInfo
 	Data      *inspection.Buffer

@@ -22,6 +22,7 @@ func (c *Coordinator) answerFromRecord(f *inFlightFrame, rec inspection.Result) 
 				Received:  rec.Received,
 				Verdict:   rec.Effective.Verdict,
 				SpotCheck: rec.Primary().SpotCheck || rec.Master,
+				Unjudged:  isUnjudged(rec.Primary()),
 				Simulated: rec.Frame.Simulated,
 				Info:      rec.Image,
 				Data:      f.image,

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -125,4 +126,10 @@ func (f *inFlightFrame) reduce(
 	info.Height = facts.Height
 	info.Size = int64(len(reduced))
 	return info, inspection.NewBuffer(nil, reduced)
+}
+
+// isUnjudged reports whether a judgement says nothing about its image. The fallback's verdict may still be FAIL.
+func isUnjudged(j inspection.Judgement) bool {
+	unseen := j.Source == inspection.SourceFallback || j.Reason == inspection.ReasonDeadline
+	return unseen && !slices.ContainsFunc(j.Defects, func(d inspection.Defect) bool { return d.Called })
 }

@@ -99,6 +99,10 @@ func (s *ResultService) GetResult(
 	resp := &assayv1.GetResultResponse{Result: fromResult(s.Node, res)}
 	if r.GetWithImage() {
 		resp.Image, err = readImage(ctx, s.Images, id)
+		if err == nil && resp.Image != nil && res.Image.State == inspection.ImagePending { // it was written meanwhile
+			res, err = s.Results.Get(ctx, id)
+			resp.Result = fromResult(s.Node, res)
+		}
 		if err == nil && resp.Image != nil && res.Image.Format == inspection.FormatReduced && !r.GetAsStored() {
 			resp.Image, err = s.Viewer.reducedAsPNG(ctx, resp.Image)
 		}

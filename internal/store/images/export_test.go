@@ -2,24 +2,25 @@ package images
 
 import (
 	"context"
+	"slices"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 )
 
 // QueueForTest is the images' queue without its writer.
 type QueueForTest struct {
-	q     queue
-	limit int64
+	q queue
 }
 
 // NewQueueForTest returns an empty queue for limit bytes.
-func NewQueueForTest(limit int64) *QueueForTest { return &QueueForTest{limit: limit} }
+func NewQueueForTest(limit int64) *QueueForTest { return &QueueForTest{queue{limit: limit}} }
 
 // Add is Keep.
-func (q *QueueForTest) Add(p Pending) { q.q.add(p, q.limit) }
+func (q *QueueForTest) Add(p Pending) { q.q.add(p, time.Time{}) }
 
 // Waiting returns the seqs in the order in which they will be written.
-func (q *QueueForTest) Waiting() []uint64 { return append(seqs(q.q.high), seqs(q.q.low)...) }
+func (q *QueueForTest) Waiting() []uint64 { return seqs(slices.Concat(q.q.ready[:]...)) }
 
 // Shed returns the seqs that were shed since the last call.
 func (q *QueueForTest) Shed() []uint64 {

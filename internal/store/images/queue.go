@@ -1,32 +1,88 @@
 package images
 
-// queue holds the images that wait to be written, in two priorities.
-type queue struct {
-	high, low []Pending
-	bytes     int64
-	shed      []Pending // without their bytes: no space for them
+import (
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/datadir"
+)
+
+// maxDeferral is how long an image gives way to frames. It leaves the writer half a second of datadir.MaxImageDelay.
+const maxDeferral = datadir.MaxImageDelay - 500*time.Millisecond
+
+// priority orders the writes. A full queue sheds images in the reverse order.
+type priority int
+
+const (
+	priorityEvidence priority = iota // defects, spot checks, masters, and images that a rule has refused
+	priorityUnjudged
+	priorityOrdinary // passed and simulated frames
+	numPriorities
+)
+
+func (p Pending) priority() priority {
+	switch {
+	case p.Simulated:
+		return priorityOrdinary
+	case p.SpotCheck:
+		return priorityEvidence
+	case p.Unjudged:
+		return priorityUnjudged
+	case p.Verdict == inspection.Pass:
+		return priorityOrdinary
+	}
+	return priorityEvidence
 }
 
-// add queues an image, shedding low-priority ones if needed.
-func (q *queue) add(p Pending, limit int64) {
+// mayWait is false for a simulated frame, because that may be the live image of somebody who sets up a camera.
+func (p Pending) mayWait() bool { return p.priority() != priorityEvidence && !p.Simulated }
+
+// queue holds the images that are not written yet. See docs/adr/0119.
+type queue struct {
+	limit      int64 // of bytes
+	deferLimit int64 // no image is deferred while bytes is above this
+
+	ready    [numPriorities][]Pending
+	deferred []deferredImage // the oldest first
+	bytes    int64           // of ready, deferred, and the image that is being written
+	shed     []Pending       // without their bytes: no space for them
+}
+
+// deferredImage is an image that gives way to frames.
+type deferredImage struct {
+	Pending
+	until time.Time
+}
+
+// add queues an image, and sheds images of a lower priority if it needs their space. It reports whether the writer must
+// be woken, which is not so for an image that is deferred behind another.
+func (q *queue) add(p Pending, now time.Time) (wake bool) {
 	size := int64(p.Data.Len())
-	space := func() bool { return q.bytes == 0 || q.bytes+size <= limit }
-	for p.highPriority() && !space() && len(q.low) > 0 {
-		q.drop(q.low[0])
-		q.low = q.low[1:]
+	// Deferred images must not cost a huge image the place that it would have had in an empty queue.
+	space := func() bool { return q.bytes <= q.deferLimit || q.bytes+size <= q.limit }
+	for !space() && len(q.deferred) > 0 {
+		q.undefer(0)
+	}
+	for lower := priorityOrdinary; lower > p.priority(); lower-- {
+		for !space() && len(q.ready[lower]) > 0 {
+			q.drop(q.ready[lower][0])
+			q.ready[lower] = q.ready[lower][1:]
+		}
 	}
 	if !space() {
 		p.Data = nil
 		q.shed = append(q.shed, p)
-		return
+		return true
 	}
 	p.Data = p.Data.Ref()
 	q.bytes += size
-	if p.highPriority() {
-		q.high = append(q.high, p)
-	} else {
-		q.low = append(q.low, p)
+	if !p.mayWait() {
+		q.ready[p.priority()] = append(q.ready[p.priority()], p)
+		return true
 	}
+	q.deferred = append(q.deferred, deferredImage{p, now.Add(maxDeferral)})
+	return len(q.deferred) == 1 || q.bytes > q.deferLimit
 }
 
 func (q *queue) drop(p Pending) {
@@ -36,16 +92,36 @@ func (q *queue) drop(p Pending) {
 	q.shed = append(q.shed, p)
 }
 
-// take returns the next image and those shed since the last call. The caller subtracts the image from bytes after
-// writing it.
-func (q *queue) take() (p Pending, ok bool, shed []Pending) {
+// undefer makes the deferred image at an index ready.
+func (q *queue) undefer(at int) {
+	p := q.deferred[at].Pending
+	q.ready[p.priority()] = append(q.ready[p.priority()], p)
+	copy(q.deferred[1:], q.deferred[:at]) // nothing moves for the oldest image, which is the usual case
+	q.deferred[0] = deferredImage{}
+	q.deferred = q.deferred[1:]
+}
+
+// hurry makes a result's deferred image ready, and reports whether there was one.
+func (q *queue) hurry(id inspection.ResultID) bool {
+	at := slices.IndexFunc(q.deferred, func(d deferredImage) bool { return d.ID == id })
+	if at >= 0 {
+		q.undefer(at)
+	}
+	return at >= 0
+}
+
+// take returns the next image to write, and those shed since the last call. busy says that frames need the processors.
+// The caller subtracts the image from bytes after writing it.
+func (q *queue) take(busy bool, now time.Time) (p Pending, ok bool, shed []Pending) {
 	shed = q.shed
 	q.shed = nil
-	for _, from := range []*[]Pending{&q.high, &q.low} {
-		if len(*from) > 0 {
-			p = (*from)[0]
-			*from = (*from)[1:]
-			return p, true, shed
+	if len(q.deferred) > 0 && (!busy || q.bytes > q.deferLimit || !now.Before(q.deferred[0].until)) {
+		q.undefer(0)
+	}
+	for i, images := range q.ready {
+		if len(images) > 0 {
+			q.ready[i] = images[1:]
+			return images[0], true, shed
 		}
 	}
 	return Pending{}, false, shed

@@ -35,6 +35,12 @@ type Config struct {
 	ReserveSize int64
 	RetainEvery time.Duration // how often retention runs; 0 means a minute
 
+	// Busy reports whether frames need all processors now. The images of unjudged frames and of ordinary passes then
+	// wait, for datadir.MaxImageDelay at most. It must not block. nil means never.
+	Busy func() bool
+	// DeferBytes lowers the limit on the bytes that may wait so, which is a quarter of QueueBytes. 0 leaves it.
+	DeferBytes int64
+
 	// Retention returns the periods that apply now. It is called before anything is deleted for its age, which an error
 	// prevents. nil means no limits.
 	Retention func(context.Context) (Retention, error)
@@ -61,6 +67,12 @@ func (c Config) withDefaults() Config {
 	}
 	if c.QueueBytes == 0 {
 		c.QueueBytes = 64 << 20
+	}
+	if c.DeferBytes <= 0 || c.DeferBytes > c.QueueBytes/4 {
+		c.DeferBytes = c.QueueBytes / 4
+	}
+	if c.Busy == nil {
+		c.Busy = func() bool { return false }
 	}
 	if c.SyncEvery == 0 {
 		c.SyncEvery = 50 * time.Millisecond
@@ -103,14 +115,10 @@ type Pending struct {
 	Received  time.Time // wall clock, as in the result
 	Verdict   inspection.Verdict
 	SpotCheck bool // it passed, and an operator will look at it, or it shows a master
+	Unjudged  bool // the verdict is only the fallback, for example for lack of time
 	Simulated bool
 	Info      inspection.ImageInfo // Size and XXH128 are what the bytes must have
 	Data      *inspection.Buffer
-}
-
-// highPriority reports whether the image displaces PASS and simulated ones when the queue is full.
-func (p Pending) highPriority() bool {
-	return (p.Verdict != inspection.Pass || p.SpotCheck) && !p.Simulated
 }
 
 // Store stores frame bytes unchanged as files, in the background. Files are synced in groups, and only then marked as
@@ -125,9 +133,11 @@ type Store struct {
 	reserveFile *reserveFile
 	dir         string
 
-	mu     sync.Mutex
-	queue  queue
-	closed bool
+	mu    sync.Mutex
+	queue queue
+	// unmarked has a channel for each image from Keep until the writer has finished its group, which closes the channel.
+	unmarked map[inspection.ResultID]chan struct{}
+	closed   bool
 
 	work      chan struct{} // one token: there is something in the queue
 	retainNow chan struct{} // one token: run retention now
@@ -173,11 +183,13 @@ func New(
 		owner:     owner,
 		log:       log,
 		dir:       filepath.Join(owner.DataDir, datadir.ImagesDir),
+		unmarked:  map[inspection.ResultID]chan struct{}{},
 		work:      make(chan struct{}, 1),
 		retainNow: make(chan struct{}, 1),
 		retaining: make(chan struct{}, 1),
 		done:      make(chan struct{}),
 	}
+	im.queue = queue{limit: im.cfg.QueueBytes, deferLimit: im.cfg.DeferBytes}
 	im.budgetEnd.Store(math.MaxInt64) // until the first retention run
 	var err error
 	if cfg.Bucket.URL != "" {
@@ -211,14 +223,24 @@ func New(
 }
 
 // Keep queues an image without blocking, and takes its own reference to the bytes. If the queue is full, PASS and
-// simulated images are shed first, then the new one. After Close it does nothing; the next start reconciles the row.
+// simulated images are shed first, then those of unjudged frames, and defects last. After Close it does nothing; the
+// next start reconciles the row.
 func (im *Store) Keep(p Pending) {
 	im.mu.Lock()
 	defer im.mu.Unlock()
 	if im.closed {
 		return
 	}
-	im.queue.add(p, im.cfg.QueueBytes)
+	if im.unmarked[p.ID] != nil { // the frame was delivered again
+		return
+	}
+	im.unmarked[p.ID] = make(chan struct{})
+	if im.queue.add(p, time.Now()) {
+		im.wakeWriter()
+	}
+}
+
+func (im *Store) wakeWriter() {
 	select {
 	case im.work <- struct{}{}:
 	default:
@@ -246,8 +268,10 @@ func (im *Store) Close() error {
 }
 
 // Open opens a result's image, to be closed by the caller. ErrNotFound when there is no such result or its bytes are
-// not kept on this node or in the bucket; the ImageInfo then says why, or where they are.
+// not kept on this node or in the bucket; the ImageInfo then says why, or where they are. An image that is still
+// queued is written now, and Open waits for that.
 func (im *Store) Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error) {
+	im.awaitWrite(ctx, id)
 	var content io.ReadSeekCloser
 	info, err := im.readLocalInfo(ctx, id)
 	if err == nil {
@@ -257,6 +281,24 @@ func (im *Store) Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekC
 		content, err = im.openObject(ctx, id, info, err)
 	}
 	return content, info, err
+}
+
+// awaitWrite ends the deferral of a result's image, and waits until it is stored. It gives up on a slow disk.
+func (im *Store) awaitWrite(ctx context.Context, id inspection.ResultID) {
+	im.mu.Lock()
+	marked := im.unmarked[id]
+	if marked != nil && im.queue.hurry(id) {
+		im.wakeWriter()
+	}
+	im.mu.Unlock()
+	if marked == nil {
+		return
+	}
+	select {
+	case <-marked:
+	case <-ctx.Done():
+	case <-time.After(datadir.MaxImageDelay):
+	}
 }
 
 // readLocalInfo returns a result's ImageInfo, with an error unless this node has the file.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -56,6 +57,32 @@ func TestImagesKeepsBytesAsTheyCame(t *testing.T) {
 	if got := storetest.ImageFiles(t, dir); len(got) != 1 {
 		t.Errorf("files are %v, want the one image", got)
 	}
+}
+
+func TestWaitingImagesAreWrittenForAReaderAndAtAStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := storetest.Open(t, t.TempDir())
+		im := storetest.OpenImages(t, s, images.Config{Busy: func() bool { return true }})
+		keep := func(seq uint64) { im.Keep(storetest.CommitWithImage(t, s, seq, inspection.Pass, 100, nil)) }
+		expect := func(when string, seq uint64, want inspection.ImageState) {
+			if got := storetest.ImageState(t, s, seq); got != want {
+				t.Errorf("%s: image %d is %s, want %s", when, seq, got, want)
+			}
+		}
+		start := time.Now()
+		keep(1)
+		keep(2)
+		f, _, err := im.Open(t.Context(), storetest.Key(2).ID())
+		noError(t, err)
+		noError(t, f.Close())
+		time.Sleep(time.Second - time.Since(start))
+		expect("after a second", 1, inspection.ImagePending)
+		time.Sleep(time.Second)
+		expect("after two seconds", 1, inspection.ImageKept)
+		keep(3)
+		noError(t, im.Close())
+		expect("after a stop", 3, inspection.ImageKept)
+	})
 }
 
 func TestImagesWrongBytesAreLost(t *testing.T) {

@@ -18,9 +18,10 @@ import (
 )
 
 const (
-	groupFiles        = 64          // files that are open at the same time, waiting for their sync
-	maxPendingChanges = 100_000     // further state changes are left to the reconciliation at the next start
-	changeRetryEvery  = time.Second // how often state changes that failed are tried again
+	groupFiles        = 64                    // files that are open at the same time, waiting for their sync
+	maxPendingChanges = 100_000               // further state changes are left to the reconciliation at the next start
+	changeRetryEvery  = time.Second           // how often state changes that failed are tried again
+	deferredPollEvery = 50 * time.Millisecond // how often the writer looks whether deferred images may go
 )
 
 // Values of the metric label for why an image was not kept.
@@ -55,6 +56,9 @@ func (im *Store) runWriter() {
 			g.finish()
 		case <-im.done:
 			for g.writeNext() {
+				if len(g.files) >= groupFiles {
+					g.finish()
+				}
 			}
 			g.finish()
 			return
@@ -67,6 +71,8 @@ func (im *Store) runWriter() {
 		switch {
 		case len(g.files) > 0 || len(g.newChanges) > 0:
 			timer.Reset(max(0, im.cfg.SyncEvery-time.Since(g.began)))
+		case g.deferring:
+			timer.Reset(deferredPollEvery)
 		case len(g.changes) > 0:
 			timer.Reset(changeRetryEvery)
 		}
@@ -77,26 +83,32 @@ func (im *Store) runWriter() {
 type writeGroup struct {
 	im         *Store
 	files      []unsyncedFile
-	began      time.Time     // when its first file was written
-	newChanges []StateChange // of this group
-	changes    []StateChange // all that wait for the database, the fresh ones after finish
+	began      time.Time             // when its first file was written
+	newChanges []StateChange         // of this group
+	changes    []StateChange         // all that wait for the database, the fresh ones after finish
+	taken      []inspection.ResultID // all images of this group, also those that are not kept
+	deferring  bool                  // the queue had deferred images at the last look
 }
 
-// writeNext writes one queued image. It returns false if the queue is empty.
+// writeNext writes one queued image. It returns false if none is to be written now.
 func (g *writeGroup) writeNext() bool {
 	im := g.im
 	im.mu.Lock()
-	p, ok, shed := im.queue.take()
+	busy := len(im.queue.deferred) > 0 && !im.closed && im.cfg.Busy()
+	p, ok, shed := im.queue.take(busy, time.Now())
+	g.deferring = len(im.queue.deferred) > 0
 	im.mu.Unlock()
 	if len(g.files) == 0 && len(g.newChanges) == 0 {
 		g.began = time.Now()
 	}
 	for _, s := range shed {
+		g.taken = append(g.taken, s.ID)
 		g.discard(s, inspection.ImageShed, causeQueue)
 	}
 	if !ok {
 		return false
 	}
+	g.taken = append(g.taken, p.ID)
 	g.put(p)
 	size := int64(p.Data.Len())
 	p.Data.Release()
@@ -185,10 +197,11 @@ func (im *Store) writeFile(p Pending) (_ unsyncedFile, err error) {
 }
 
 // isBehind reports whether so many images wait behind p that compressing it could cost one of them its place.
+// Deferred images alone stay below this limit.
 func (im *Store) isBehind(p Pending) bool {
 	im.mu.Lock()
 	defer im.mu.Unlock()
-	return im.queue.bytes-p.Info.Size > im.cfg.QueueBytes/4
+	return im.queue.bytes-p.Info.Size > im.cfg.QueueBytes/3
 }
 
 // writeImage writes data into a new file.
@@ -202,6 +215,7 @@ func writeImage(f *os.File, data []byte) error {
 
 // finish syncs and renames the group's files, and records the new state of each image.
 func (g *writeGroup) finish() {
+	defer g.notifyReaders()
 	dirs := map[string][]StateChange{}
 	for _, w := range g.files {
 		ref := Path(w.image.ID, w.image.Received, w.image.Info.Format)
@@ -262,6 +276,17 @@ func (g *writeGroup) finish() {
 	if g.im.keptBytes.Load() > g.im.budgetEnd.Load() {
 		g.im.triggerRetention()
 	}
+}
+
+// notifyReaders ends the wait of those who have asked for an image of this group.
+func (g *writeGroup) notifyReaders() {
+	g.im.mu.Lock()
+	defer g.im.mu.Unlock()
+	for _, id := range g.taken {
+		close(g.im.unmarked[id])
+		delete(g.im.unmarked, id)
+	}
+	g.taken = g.taken[:0]
 }
 
 // syncAndRename makes a written file durable under its name. The file is closed in any case.

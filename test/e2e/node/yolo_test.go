@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -58,9 +59,15 @@ func TestStatusWarnsUntilAModelHasCalledAConfirmedDefect(t *testing.T) {
 		Operator:     "Wang",
 		Dispositions: []*assayv1.NewDisposition{{Id: "1", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_BAD}},
 	})
-	if got := n.Status().GetWarnings(); err != nil || testutil.AnyContains(got, never) {
-		t.Errorf("got %q, %v after an operator's bad; want no such warning", got, err)
+	if err != nil {
+		t.Fatal(err)
 	}
+	testutil.Eventually(t, "the warning ends after an operator's bad", func() error {
+		if got := n.Status().GetWarnings(); testutil.AnyContains(got, never) {
+			return fmt.Errorf("got %q", got)
+		}
+		return nil
+	})
 }
 
 func TestCoarselyQuantizedVariantIsNotUsed(t *testing.T) {
