@@ -602,10 +602,11 @@ func TestClassSemaphoreHonoursDeadline(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 10*ms)
 		defer cancel()
-		if err := g.acquire(ctx, TaskOptions{Class: inspection.ClassLine}, never); !errors.Is(err, context.DeadlineExceeded) {
+		if err := g.acquire(ctx, TaskOptions{}, never); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("a caller that left: got %v", err)
 		}
-		mustSucceed(t, g.acquire(t.Context(), TaskOptions{Class: inspection.ClassBulk}, never)) // classes do not wait for each other
+		// Classes do not wait for each other.
+		mustSucceed(t, g.acquire(t.Context(), TaskOptions{Class: inspection.ClassBulk}, never))
 		g.release(inspection.ClassLine)
 		mustSucceed(t, g.acquire(t.Context(), TaskOptions{Class: inspection.ClassLine}, never))
 		if n := len(g.snapshot()[inspection.ClassLine].waiting); n != 0 {

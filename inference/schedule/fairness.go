@@ -19,7 +19,7 @@ const (
 	// minDeficit keeps a camera that was lucky for a long time from being refused many times in a row.
 	minDeficit = -3
 	// deficitWorth is what a deficit of one frame counts for in Standing.Preference, in run times.
-	deficitWorth = 0.25
+	deficitWorth = 0.5
 	// ampleRuns is the time left, in run times, beyond which more time makes a frame no safer. Without this limit, a
 	// long queue of frames with long budgets would expire behind each new arrival.
 	ampleRuns = 4
@@ -63,11 +63,8 @@ func SimilarBudgets(a, b time.Duration) bool { return a > b/2 && b > a/2 }
 // is ready for use. It must not be used by two goroutines at the same time. See docs/adr/0120.
 type Fairness struct {
 	missRate float64
-	// fairShare is missRate smoothed once more. missRate swings with the period of the line, which would favour the
-	// cameras at one phase.
-	fairShare float64
-	cameras   map[inspection.CameraName]*cameraAccount
-	inFlight  int
+	cameras  map[inspection.CameraName]*cameraAccount
+	inFlight int
 
 	// The current busy period, which began when a frame of leader found the node idle.
 	leader           *cameraAccount
@@ -88,10 +85,9 @@ type Ticket struct {
 	// the same order, so the first ones would always find an idle executor and never be refused.
 	Hold time.Duration
 
-	camera    *cameraAccount
-	fairShare float64
-	arrived   time.Time
-	window    time.Duration // in which the frames of one trigger arrive
+	camera  *cameraAccount
+	arrived time.Time
+	window  time.Duration // in which the frames of one trigger arrive
 }
 
 // Arrive registers a frame with a deadline. The caller must pass the ticket to Finish.
@@ -112,11 +108,10 @@ func (f *Fairness) Arrive(camera inspection.CameraName, deadline, now time.Time)
 	}
 	f.inFlight++
 	t := Ticket{
-		Standing:  Standing{MissRate: f.missRate, Deficit: account.deficit},
-		camera:    account,
-		fairShare: f.fairShare,
-		arrived:   now,
-		window:    min(time.Duration(triggerShare*float64(deadline.Sub(now))), maxSpread),
+		Standing: Standing{MissRate: f.missRate, Deficit: account.deficit},
+		camera:   account,
+		arrived:  now,
+		window:   min(time.Duration(triggerShare*float64(deadline.Sub(now))), maxSpread),
 	}
 	if account.deficit < -1 {
 		t.Hold = max(0, min(f.holdUntil.Sub(now), t.window))
@@ -137,9 +132,8 @@ func (f *Fairness) Finish(t Ticket, missed bool, now time.Time) {
 			f.leader.spread = max(f.leader.spread, offset)
 		}
 	}
-	// The share at the arrival is the same for all frames of a trigger, whichever of them finishes first.
-	t.camera.deficit += miss - t.fairShare - deficitDecay*t.camera.deficit
+	// The rate at the arrival is the same for all frames of a trigger, whichever of them finishes first.
+	t.camera.deficit += miss - t.MissRate - deficitDecay*t.camera.deficit
 	t.camera.deficit = max(t.camera.deficit, minDeficit)
 	f.missRate += missWeight * (miss - f.missRate)
-	f.fairShare += ewmaWeight * (f.missRate - f.fairShare)
 }

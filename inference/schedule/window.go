@@ -52,8 +52,8 @@ func (q *Queue[K, V]) chooseBatch(l *lane[K, V], t time.Duration) window {
 	return l.preferredBatch(w, t)
 }
 
-// preferredBatch returns the batch with the highest Standing.Preference among those that are as large and as likely as w,
-// and have a similar budget.
+// preferredBatch returns the batch with the highest Standing.Preference among those that are as large and as likely
+// as w, and have a similar budget.
 func (l *lane[K, V]) preferredBatch(w window, t time.Duration) window {
 	first := l.samples[w.from]
 	if !first.Standing.Contended() {

@@ -37,8 +37,8 @@ func (n *Node) unvalidatedModelWarnings(ctx context.Context) (warnings []string)
 	return warnings
 }
 
-// readConfirmedModels updates confirmedModels. The query reads thousands of dispositions, and every status call asks for
-// it. So it rests for a hundred times its own duration, but at most for five seconds.
+// readConfirmedModels updates confirmedModels. The query reads thousands of dispositions, and every status call
+// asks for it. So it rests for a hundred times its own duration, but at most for five seconds.
 func (n *Node) readConfirmedModels(ctx context.Context) error {
 	began := time.Now()
 	if until := n.confirmedUntil.Load(); until != nil && began.Before(*until) {

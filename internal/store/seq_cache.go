@@ -120,8 +120,8 @@ func (s *seqCache) isAbove(key inspection.FrameKey) (above, load bool) {
 	return false, false
 }
 
-// mayBeInGap reports whether a recorded gap could hold one of the items. With a shared database it always could, because
-// no mark is ever loaded there.
+// mayBeInGap reports whether a recorded gap could hold one of the items. With a shared database it always could,
+// because no mark is ever loaded there.
 func (s *seqCache) mayBeInGap(items []preparedEntry) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

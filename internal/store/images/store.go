@@ -135,7 +135,7 @@ type Store struct {
 
 	mu    sync.Mutex
 	queue queue
-	// unmarked has a channel for each image from Keep until the writer has finished its group, which closes the channel.
+	// unmarked has a channel for each image from Keep until the writer finishes its group and closes the channel.
 	unmarked map[inspection.ResultID]chan struct{}
 	closed   bool
 
