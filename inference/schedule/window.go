@@ -145,9 +145,9 @@ func maxThroughputBatch[K comparable, V any](l *lane[K, V], t time.Duration) (be
 // worthBatching reports whether the batch size at an index may be used. While a CPU misses deadlines that are only a
 // few runs long, a batch that gains a few per cent only makes the next frames wait longer for an executor.
 func (l *lane[K, V]) worthBatching(size int) bool {
-	first := l.samples[0]
-	short := first.budget() < 2*ampleRuns*l.estimate.current[0].Expected
-	return !short || !first.Standing.Contended() || l.estimate.lowersMeanLatency(size, 1)
+	last := l.samples[len(l.samples)-1]
+	short := last.budget() < 2*ampleRuns*l.estimate.current[0].Expected
+	return !short || !last.Standing.Contended() || l.estimate.lowersMeanLatency(size, 1)
 }
 
 // firstFeasible returns the first batch of a size, among the first n samples, that is in time in nine runs of ten.
