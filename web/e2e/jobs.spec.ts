@@ -161,11 +161,11 @@ test.describe('with a taught product', () => {
       await expect.poll(async () => (await node.results()).length).toBe(sent)
     }
     const setLot = async (lot: string) => {
-      await review.button('Set recipe and lot').click()
-      await review.dialog.getByLabel('Recipe').selectOption('cover')
+      await review.button('Set product and lot').click()
+      await review.dialog.getByRole('combobox', { name: 'Product' }).selectOption('cover')
       await review.dialog.getByLabel('Lot').fill(lot)
       await review.button('Save').click()
-      await expect(card(page, 'Recipe and lot')).toContainText(lot)
+      await expect(card(page, 'Product and lot')).toContainText(lot)
     }
 
     await test.step('a folder of samples is a camera', async () => {

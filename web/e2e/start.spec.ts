@@ -70,6 +70,7 @@ test.describe('a node without configuration', () => {
     await test.step('teach', async () => {
       await page.getByLabel('Product name').fill('cover')
       await review.button(/^Surface/).click()
+      await expect(page.getByText('1 of 1 chosen')).toBeVisible()
       await review.button(/^Take the next 20/).click()
       await expect(page.getByText('21 of 21 chosen')).toBeVisible()
       await submit(review, 'Teach')
@@ -128,6 +129,7 @@ const images = (folder: string, n: number) => filesIn(castings, folder).slice(0,
     const [first, ...good] = images('train/good', 20)
     const job = await Journey.start(page, node.url)
     await beginProduct(page, 'casting', first, /^Surface/)
+    await expect(page.getByText('1 of 1 chosen')).toBeVisible()
     await page.getByLabel('Images of good parts').setInputFiles(good)
     await page.getByLabel('Images of bad parts').setInputFiles(images('train/defect', 10))
     await expect(page.getByText('30 of 30 chosen')).toBeVisible()

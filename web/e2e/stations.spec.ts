@@ -34,11 +34,11 @@ test.describe('on a node with a product', () => {
     await review.button('Create station').click()
     await expect(card(page, 'Setup frames')).toBeVisible()
 
-    await review.button('Set recipe and lot').click()
-    await review.dialog.getByLabel('Recipe').selectOption(recipe)
+    await review.button('Set product and lot').click()
+    await review.dialog.getByRole('combobox', { name: 'Product' }).selectOption(recipe)
     await review.dialog.getByLabel('Lot').fill('L-0427')
     await review.button('Save').click()
-    await expect(card(page, 'Recipe and lot')).toContainText('L-0427')
+    await expect(card(page, 'Product and lot')).toContainText('L-0427')
 
     // Each image is sent once. The node may take a repeated one for a frozen camera.
     const boards = readBoards(node)

@@ -1,5 +1,5 @@
 // The last frames of a station in setup mode, with what its recipe would make of them.
-import { GraduationCap } from 'lucide-react'
+import { Plus } from 'lucide-react'
 import { useState } from 'react'
 import { previewURL } from '../../api/images.ts'
 import { apiURL } from '../../api/routes.ts'
@@ -32,7 +32,7 @@ export function SetupFrames({ station, canTeach }: { station: Station; canTeach:
 
   const teach = canTeach && Boolean(list.value?.frames.length) && (
     <a className="button-secondary" href={href('products', { new: 'true', ...nameOf(station) })}>
-      <GraduationCap size={17} aria-hidden /> {text.teach}
+      <Plus size={17} aria-hidden /> {text.teach}
     </a>
   )
   return (

@@ -18,7 +18,7 @@ import { useCameras } from './useCameras.ts'
 import { useTeaching } from './useTeaching.ts'
 
 const renderedBadParts = 8
-/** The guide tries parts with lower numbers. */
+/** SampleTrial tries parts with lower numbers. */
 const firstBadPart = 1000
 
 interface Props {

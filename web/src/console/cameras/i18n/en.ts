@@ -130,5 +130,5 @@ export const en = {
   samples: 'Samples',
   samplesHint: 'Files are sent as fast as they can be judged, so none of them is late.',
   production: 'A running line’s images',
-  productionHint: 'Each file is sent at once, and must be judged within the recipe’s budget.',
+  productionHint: 'Each file is sent at once, and must be judged within the product’s budget.',
 }

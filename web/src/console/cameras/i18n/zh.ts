@@ -123,5 +123,5 @@ export const zh: typeof en = {
   samples: '样本',
   samplesHint: '文件按判定速度依次发送，因此不会超时。',
   production: '运行中产线的图像',
-  productionHint: '每个文件立即发送，且必须在配方的时限内判定。',
+  productionHint: '每个文件立即发送，且必须在产品的时限内判定。',
 }

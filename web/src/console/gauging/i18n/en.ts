@@ -7,7 +7,7 @@ export const en = {
   noImage: 'There is no image yet. Trigger the camera.',
   calibration: {
     title: 'Calibration',
-    none: 'To measure in millimetres, calibrate the camera. A telecentric lens needs only a scale in the recipe.',
+    none: 'To measure in millimetres, calibrate the camera. A telecentric lens needs only a scale, which you type in the product’s check.',
     calibrate: 'Calibrate a camera',
     revision: 'Revision',
     active: 'In use',
@@ -89,7 +89,7 @@ export const en = {
     subject: 'Characteristic',
     wholeImage: 'whole image',
     nothingMeasured:
-      'The latest image has no such value. Set the recipe, place a part, and trigger the camera.',
+      'The latest image has no such value. Set the product, place a part, and trigger the camera.',
     reference: 'True value',
     parts: 'Parts',
     part: 'Part',

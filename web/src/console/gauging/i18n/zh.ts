@@ -6,7 +6,7 @@ export const zh: typeof en = {
   noImage: '还没有图像。请触发相机。',
   calibration: {
     title: '标定',
-    none: '要以毫米测量，请先标定相机。远心镜头只需在配方中填写比例。',
+    none: '要以毫米测量，请先标定相机。远心镜头只需在产品中填写比例。',
     calibrate: '标定相机',
     revision: '版本',
     active: '使用中',
@@ -79,7 +79,7 @@ export const zh: typeof en = {
     },
     subject: '特性',
     wholeImage: '整幅图像',
-    nothingMeasured: '最新图像没有此测量值。请设置配方，放置零件并触发相机。',
+    nothingMeasured: '最新图像没有此测量值。请设置产品，放置零件并触发相机。',
     reference: '参考值',
     parts: '零件数',
     part: '零件',

@@ -67,7 +67,7 @@ export const en = {
       'The samples all pass, or none does. Check the classes, and try both good and bad parts.',
     create: 'Create product',
     record: 'Record the golden set',
-    release: 'Release the recipe',
+    release: 'Release the product',
     reason: (label: string) => `New product from ${label}`,
   },
   archive: {

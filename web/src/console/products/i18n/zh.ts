@@ -59,7 +59,7 @@ export const zh: typeof en = {
     oneSided: '样本全部通过或全部未通过。请检查类别，并同时试检良品和不良品。',
     create: '创建产品',
     record: '记录基准集',
-    release: '发布配方',
+    release: '发布产品',
     reason: (label) => `由 ${label} 创建的新产品`,
   },
   archive: {

@@ -21,7 +21,7 @@ export const en = {
   noCamera: 'No camera is connected, so no part passes.',
   causes: byValue({
     CAMERA: 'No part passes until the cameras work.',
-    RECIPE: 'No part passes until the recipe is ready.',
+    RECIPE: 'No part passes until the product is ready.',
     NODE: 'No part passes until the node can record.',
   }),
   capacity: {
@@ -54,7 +54,7 @@ export const en = {
     lineHint: 'For example line-1.',
     stationHint: 'For example final-check. The PLC and the MES use both names.',
     startsInSetup:
-      'It starts in setup mode. You can aim its cameras and teach a product before any part counts.',
+      'It starts in setup mode. You can aim its cameras and create a product before any part counts.',
   },
   remove: {
     title: (name: string) => `Remove ${name}?`,
@@ -79,13 +79,13 @@ export const en = {
     since: (time: string, by: string, reason: string) => `live since ${time}, by ${by}: ${reason}`,
     notYet: 'Good parts cannot pass yet.',
     noCamera: 'No camera is connected.',
-    noRecipe: 'The station has no recipe.',
+    noRecipe: 'The station has no product.',
   },
   job: {
-    title: 'Recipe and lot',
-    change: 'Set recipe and lot',
+    title: 'Product and lot',
+    change: 'Set product and lot',
     save: 'Save',
-    recipe: 'Recipe',
+    recipe: 'Product',
     noRecipe: 'None',
     end: 'None: end the job order',
     teachFirst: 'There is no product yet. Create one on the Products page.',
@@ -114,14 +114,14 @@ export const en = {
     kept: (n: number, hours: number) =>
       `Setup frames are not reviewed, counted or delivered. The last ${n} frames of each camera are kept for ${hours} hours.`,
     verdicts: 'Each shows the verdict that it would get in production.',
-    teach: 'Teach a product',
+    teach: 'New product',
     image: 'The setup frame',
   },
   checks: {
     title: 'Checks with challenge parts',
     stopped: 'A check with challenge parts has stopped this station.',
     remedy:
-      'Check lens, light and recipe. Then run all challenge parts again, which ends the stop.',
+      'Check the lens, the light and the product’s settings. Then run all challenge parts again, which ends the stop.',
     suspect: (from: string, to: string) =>
       `The parts from ${from} to ${to} may have been judged wrongly.`,
     suspectRemedy: 'They are refused until an engineer holds or frees them.',

@@ -205,7 +205,7 @@ export const en = {
       infer: { name: 'Inference', hint: 'Runs models over the Open Inference Protocol.' },
       viewer: { name: 'Viewer', hint: 'Sees results and images, and changes nothing.' },
       reviewer: { name: 'Reviewer', hint: 'Decides parts, and acknowledges alarms.' },
-      engineer: { name: 'Engineer', hint: 'Also changes stations, recipes and alarm rules.' },
+      engineer: { name: 'Engineer', hint: 'Also changes stations, products and alarm rules.' },
       admin: { name: 'Admin', hint: 'May do everything, and manages users and keys.' },
     },
   },
@@ -248,7 +248,7 @@ export const en = {
       key: 'Keys',
       model: 'Models',
       part: 'Parts',
-      recipe: 'Recipes',
+      recipe: 'Products',
       session: 'Logins',
       settings: 'Settings',
       station: 'Stations',
@@ -259,7 +259,7 @@ export const en = {
     title: 'Backup',
     make: 'Make a backup',
     contents:
-      'One file has this node’s results, recipes, models, settings and accounts. The line keeps running.',
+      'One file has this node’s results, products, models, settings and accounts. The line keeps running.',
     withImages: (mb: number) => `With the images of results (${mb} MB)`,
     secret:
       'It also has keys and certificates, so keep it secret. The audit log records the download.',

@@ -6,7 +6,7 @@ export const en = {
   last: 'Last parts',
   reload: 'Reload',
   wildcard: '* (classes without a rule)',
-  noClass: 'This recipe has no class with a threshold.',
+  noClass: 'This product has no class with a threshold.',
   basis: (revision: number, model: string, parts: number) =>
     `Revision ${revision}, model ${model}, parts read: ${parts}.`,
   leftOut: (reason: string[]) => `Left out: ${reason.join(', ')}.`,

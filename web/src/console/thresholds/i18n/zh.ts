@@ -5,7 +5,7 @@ export const zh: typeof en = {
   last: '最近工件数',
   reload: '刷新',
   wildcard: '*（无单独规则的类别）',
-  noClass: '本配方没有带阈值的类别。',
+  noClass: '本产品没有带阈值的类别。',
   basis: (revision, model, parts) => `修订版 ${revision}，模型 ${model}，已读取 ${parts} 件。`,
   leftOut: (reason) => `未计入：${reason.join('，')}。`,
   notJudged: (n) => `未判定 ${n} 件`,

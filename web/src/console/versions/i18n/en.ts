@@ -151,7 +151,7 @@ export const en = {
       too_slow: () =>
         'It takes longer than the budget allows, so good parts would not pass. Make it faster, or raise the budget.',
       drops_test_sets: () =>
-        'It would lose the test sets of the recipe that it replaces. Keep the line “replaces”.',
+        'It would lose the test sets of the product that it replaces. Keep the line “replaces”.',
       no_identity: () =>
         'The release rule needs two people, each with their own account. You are not logged in.',
     }),
@@ -186,7 +186,7 @@ export const en = {
       testSet:
         'Images that are known to be good or defective. Only these count for a release rule.',
       recorded:
-        'What the line has inspected. Passed parts count as far as the recipe keeps their images.',
+        'What the line has inspected. Passed parts count as far as the product keeps their images.',
       live: 'The draft also sees the images that arrive from now on. Its verdicts are only recorded.',
     },
     counting: 'Counting the reduced images…',
@@ -213,7 +213,7 @@ export const en = {
     gaps: (missing: number, unjudged: number) =>
       `The rates leave out images that are not kept (${missing}) or could not be judged (${unjudged}).`,
     emptySet: 'The test set has no image to replay.',
-    noFrames: 'There is no matching image of this recipe.',
+    noFrames: 'There is no matching image of this product.',
     images: 'Images',
     unseen: 'Images that are new to the model',
     learned: 'Images that the model was taught from',
@@ -319,11 +319,11 @@ export const en = {
     effects: {
       activate:
         'Every product that follows this model switches to this version. ' +
-        'A learned version brings its proposed thresholds. With any other, the recipe keeps its own. ' +
+        'A learned version brings its proposed thresholds. With any other, the product keeps its own. ' +
         'The version is loaded and checked first, which can take minutes. If the gate objects, it is kept as a draft.',
       rollback:
         'Every product that follows this model switches back. ' +
-        'A recipe that was released together with the present version goes back too.',
+        'A product revision that was released together with the present version goes back too.',
       remove: 'Its files are deleted on all nodes. To use it again, you must upload it again.',
     },
   },

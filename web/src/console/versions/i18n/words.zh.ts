@@ -48,7 +48,7 @@ export const words: typeof en = {
     spot_check: '抽检',
     review_share: '良品复判比例',
     noun: '工件名称',
-    replaces: '替代的配方',
+    replaces: '替代的产品',
     reference: '定位',
     folder: '文件夹',
     align: '方式',

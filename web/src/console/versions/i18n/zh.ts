@@ -75,9 +75,9 @@ export const zh: typeof en = {
     saved: (by, at) => `${by} 保存于 ${at}`,
     released: (by, at) => `${by} 已于 ${at} 将此草稿发布到所有工位。`,
     discarded: (by, at) => `${by} 已于 ${at} 放弃此草稿。`,
-    alsoChanges: (names) => `发布还会更改这些配方：${names}。`,
+    alsoChanges: (names) => `发布还会更改这些产品：${names}。`,
     refused: '发布检查未通过，更改已保存为此草稿。产线未作任何更改。',
-    stale: '此草稿保存后配方已有更改，因此无法发布。请打开产品，重新修改。',
+    stale: '此草稿保存后产品已有更改，因此无法发布。请打开产品，重新修改。',
     cannotJudge: '此草稿无法检测图像。',
     edit: '编辑',
     discard: '放弃',
@@ -126,7 +126,7 @@ export const zh: typeof en = {
       calls_elsewhere: (n) => `在 ${n} 张图像中，它虽报出其他缺陷，却漏掉了已确认的缺陷。`,
       refuses_images: (n) => `它拒绝判定 ${n} 张有已确认缺陷的图像，例如因为尺寸不符。`,
       too_slow: () => '耗时超过时限，良品将无法通过。请缩短耗时，或放宽时限。',
-      drops_test_sets: () => '它将失去被替代配方的测试集。请保留配方中的“replaces”一行。',
+      drops_test_sets: () => '它将失去被替代产品的测试集。请保留“replaces”一行。',
       no_identity: () => '发布规则要求两人各用自己的账户操作。您尚未登录。',
     },
     unsafeTool: (detail) => `某个工具的设置可能放过不良品。请在产品页面打开该工具（${detail}）。`,
@@ -153,7 +153,7 @@ export const zh: typeof en = {
     sources: { testSet: '测试集', recorded: '已记录的图像', live: '实时图像' },
     sourceHints: {
       testSet: '已知为良品或有缺陷的图像。只有测试集的回放计入发布规则。',
-      recorded: '产线检测过的图像。合格工件以配方保留的图像为限。',
+      recorded: '产线检测过的图像。合格工件以产品保留的图像为限。',
       live: '草稿同时判定从现在起到达的图像，其结果仅作记录。',
     },
     counting: '正在统计缩减图像…',
@@ -220,7 +220,7 @@ export const zh: typeof en = {
     wholeImage: '整幅图像',
   },
   tests: {
-    own: '此测试集随操作员的判定自动增加。配方的每次更改都会用其中的缺陷来检查。',
+    own: '此测试集随操作员的判定自动增加。产品的每次更改都会用其中的缺陷来检查。',
     other: '此测试集只包含人工添加的图像。',
     empty: '这里还没有图像。',
     kind: '类别',
@@ -257,14 +257,14 @@ export const zh: typeof en = {
   },
   models: {
     createProduct: '创建产品',
-    summary: '每个模型有多个版本。除非配方指定了版本，否则都使用当前版本。',
+    summary: '每个模型有多个版本。除非产品指定了版本，否则都使用当前版本。',
     none: '此产品不使用模型。',
     version: '版本',
     manifest: '显示模型清单',
     lastChange: '最近添加或启用',
     classes: (n) => `${n} 个类别`,
     usedBy: (names) => `用于 ${names}`,
-    unused: '没有配方使用',
+    unused: '没有产品使用',
     pinned: '配方指定了此模型的版本。如需使用其他版本，请编辑配方。',
     failed: '无法加载',
     loading: '加载中',
@@ -281,10 +281,10 @@ export const zh: typeof en = {
     },
     effects: {
       activate:
-        '跟随此模型的所有配方都会切换到该版本。' +
-        '学习得到的版本会带上其建议阈值；其他版本沿用配方现有的阈值。' +
+        '跟随此模型的所有产品都会切换到该版本。' +
+        '学习得到的版本会带上其建议阈值；其他版本沿用产品现有的阈值。' +
         '系统会先加载并检查该版本，可能需要几分钟。若发布检查不通过，将保存为草稿。',
-      rollback: '跟随此模型的所有配方都会切换回去。与当前版本一同发布的配方也会回退。',
+      rollback: '跟随此模型的所有产品都会切换回去。与当前版本一同发布的产品也会回退。',
       remove: '所有节点上的文件都将被删除。如需再次使用，必须重新上传。',
     },
   },

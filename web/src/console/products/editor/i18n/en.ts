@@ -73,7 +73,7 @@ export const en = {
   polygonHint: 'Drag a small dot to add a corner. Double-click a corner to remove it.',
   tool: 'Tool',
   chooseTool: 'Choose…',
-  ownTools: 'Tools of this recipe',
+  ownTools: 'Tools of this product',
   object: 'The object is',
   objects: { dark: 'Dark', bright: 'Bright' },
   automatic: 'automatic',
@@ -261,9 +261,9 @@ export const en = {
   keepRate: 'All, up to 1 MB/s',
   yaml: 'Recipe as YAML',
   noYaml: 'The text is no valid YAML. Mend it, or undo the last edit.',
-  keepName: (name: string) => `it must stay ${name}: another name is another recipe`,
+  keepName: (name: string) => `it must stay ${name}: another name is another product`,
   onlyEngineers:
-    'An engineer with access to all lines can change this recipe, and try images with it.',
+    'An engineer with access to all lines can change this product, and try images with it.',
   overtaken: (active: number, base: number) =>
     `Revision ${active} is active now, and your edits are based on revision ${base}.`,
   merge: (n: number) => `Apply my edits to revision ${n}`,

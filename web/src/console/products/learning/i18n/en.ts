@@ -6,9 +6,9 @@ export const en = {
   model: 'Model',
   activeVersion: 'Active version',
   trainingImages: 'Training images',
-  recipes: 'Recipe',
+  recipes: 'Product',
   latestVerdicts: 'Latest verdicts',
-  noFrames: (recipe: string) => `No frame has arrived for the recipe “${recipe}” yet.`,
+  noFrames: (recipe: string) => `No frame has arrived for the product “${recipe}” yet.`,
   learning: 'Learning',
   learn: 'Learn from today’s decisions',
   decisions: (good: number, bad: number) =>
@@ -71,7 +71,7 @@ export const en = {
   hasClassifier: 'It has a classifier.',
   namesClasses: (names: string) => `It names these classes: ${names}.`,
   change: (recipe: string, rule: string, to: string, from: string) =>
-    `Activation changes recipe ${recipe}, ${rule}: ${to}, was ${from}.`,
+    `Activation changes product ${recipe}, ${rule}: ${to}, was ${from}.`,
   doubtful:
     'The model disagrees with these labels, and may well be wrong. Look at each part, and change a label only if the part shows that you should.',
   doubtfulImage: 'A label that the model contradicts',
@@ -98,8 +98,8 @@ export const en = {
   lost: 'A confirmed defect that would pass',
   activate: (v: string) => `Activate version ${v}`,
   activated: (v: string) => `Version ${v} is active.`,
-  nothingTaught: 'No model of this recipe was taught, so none can learn from decisions.',
+  nothingTaught: 'No model of this product was taught, so none can learn from decisions.',
   onlyEngineers:
-    'An engineer with access to all lines can let this recipe’s models learn from decisions.',
+    'An engineer with access to all lines can let this product’s models learn from decisions.',
   step: 'Learn, and compare with the active version',
 }

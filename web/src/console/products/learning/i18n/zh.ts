@@ -7,9 +7,9 @@ export const zh: typeof en = {
   model: '模型',
   activeVersion: '当前版本',
   trainingImages: '训练图像',
-  recipes: '配方',
+  recipes: '产品',
   latestVerdicts: '最新判定',
-  noFrames: (recipe) => `配方“${recipe}”尚未收到图像。`,
+  noFrames: (recipe) => `产品“${recipe}”尚未收到图像。`,
   learning: '学习',
   learn: '从今天的复判中学习',
   decisions: (good, bad) => `此版本生成后的复判：良品 ${good}，不良 ${bad}。`,
@@ -60,7 +60,7 @@ export const zh: typeof en = {
   hasClassifier: '包含分类器。',
   namesClasses: (names) => `可识别的类别：${names}。`,
   change: (recipe, rule, to, from) =>
-    `启用时将修改配方 ${recipe} 的 ${rule}：${to}，原为 ${from}。`,
+    `启用时将修改产品 ${recipe} 的 ${rule}：${to}，原为 ${from}。`,
   doubtful:
     '模型与这些标签不一致，但很可能是模型错了。请逐一查看工件，只有工件本身表明标签有误时才更改。',
   doubtfulImage: '与模型不一致的标签',
@@ -85,7 +85,7 @@ export const zh: typeof en = {
   lost: '会漏检的已确认缺陷',
   activate: (v) => `启用版本 ${v}`,
   activated: (v) => `版本 ${v} 已启用。`,
-  nothingTaught: '本配方没有通过示教生成的模型，因此无法从判定中学习。',
-  onlyEngineers: '拥有所有产线权限的工程师可以让本配方的模型从判定中学习。',
+  nothingTaught: '本产品没有通过示教生成的模型，因此无法从判定中学习。',
+  onlyEngineers: '拥有所有产线权限的工程师可以让本产品的模型从判定中学习。',
   step: '学习并与当前版本比较',
 }
