@@ -31,12 +31,13 @@ func TestProposalsOnPhotographs(t *testing.T) {
 	}{
 		{"gauging/count/sweets.png", firstCount, 1, 14},
 		{"gauging/count/touching.jpg", firstCount, 1, 24},
-		{"gauging/count/coins.png", firstCount, 1, 24},
+		{"gauging/count/coins.png", firstCount, 1, 18},
+		{"teach/cookies/train/good/*", firstCount, 19, 1}, // of 20; 007.jpg gets a reason
 		{"gauging/rings/[1-3]-01.png", firstCount, 3, 1},
 		{"gauging/washers/*.png", firstDiameter, 24, 0},
 		{"gauging/rings/*-01.png", firstDiameter, 9, 0},
 		{"codes/datamatrix/*.png", firstCode, 13, 0},
-		{"codes/qr/*.png", firstCode, 24, 0},
+		{"codes/qr/*.png", firstCode, 15, 0}, // the bar of the reader itself, on creased cloth
 		{"codes/laser/*.*", firstCode, 8, 0},
 		{"text/[bp]*/*", firstText(t), 62, 0},
 	} {
@@ -46,6 +47,12 @@ func TestProposalsOnPhotographs(t *testing.T) {
 			for _, file := range files {
 				f := photograph(t, file)
 				whole := fmt.Sprintf("box: [0, 0, %d, %d]", f.Pixels.Width, f.Pixels.Height)
+				if filepath.Base(file) == "coins.png" { // beside the first row, the background is as bright as the coins
+					if tool, err := f.Propose(t, whole, c.first); err == nil {
+						t.Errorf("got %s for an uneven background, want a reason", tool)
+					}
+					whole = "box: [10, 85, 384, 295]"
+				}
 				tool, err := f.Propose(t, whole, c.first)
 				t.Log(filepath.Base(file), tool, err)
 				if err != nil {

@@ -40,8 +40,9 @@ choice_tools() { # Real parts, dot grids and prints, through a node
   make -s setup
   scripts/text-model.sh
   INSPECTION_DATA=$(realpath -m "${INSPECTION_DATA:-../shared/data}") \
-    go_acceptance -p 1 -run '^(TestToolBars|TestCirclesOfNIST|TestExampleOfAIAG|TestCapabilityOfWashers)$' \
-    ./inference/tools/gauge ./internal/quality/study ./internal/report/spc ./test/acceptance
+    go_acceptance -p 1 \
+    -run '^(TestToolBars|TestProposalsOnPhotographs|TestCirclesOfNIST|TestExampleOfAIAG|TestCapabilityOfWashers)$' \
+    ./inference/tools ./inference/tools/gauge ./internal/quality/study ./internal/report/spc ./test/acceptance
 }
 
 choose SUITE "$1"

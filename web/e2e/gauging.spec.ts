@@ -3,8 +3,10 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import type { Page } from '@playwright/test'
 import { allFaults, auditConsole } from './support/audit.ts'
 import { drawCircles } from './support/circles.ts'
+import { addCheck, bar, expectVerdict, field } from './support/editor.ts'
 import { waitTimeout } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
+import { saveAndRelease } from './support/journey.ts'
 import { notJudged } from './support/node.ts'
 
 const recipe = `name: washer
@@ -88,21 +90,24 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
     await take([await part(16)], notJudged)
     await latestIsStored()
     await review.navigate('products/washer')
-    await review.button(/^rim/).click()
-    await card(page, 'Try an image')
+    // A new gauge on a calibrated camera starts in millimetres, even if its template is a file.
+    await page.getByLabel('Template file').setInputFiles(node.path(`${count}.png`))
+    await addCheck(review, /^A dimension/, [320, 240])
+    await expect(field(page, 'Nominal, mm')).toHaveValue(/^15\.[89]/)
+    await expectVerdict(page, 'PASS')
+    await field(page, 'True size').fill('16')
+    await expect(review.button('Use this size'), 'a file confirms no camera').toBeDisabled()
+    await review.button('Discard edits').click()
+
+    await card(page, 'Filmstrip')
       .getByRole('button', { name: /camera/ })
       .click()
     await review.dialog.locator('.frames button').first().click()
-    const row = page.getByRole('row', { name: /^rim / })
-    await expect(row).toContainText(/diameter 15\.[89]/)
-    await page.getByLabel('True size').fill('16')
-    await review.button('Add as master').click()
-    await expect(row).toContainText('diameter 16 mm')
-    await review.button('Save as draft').click()
-    await review.dialog.getByLabel('Reason').fill('a master')
-    await review.button('Save and review').click()
-    await expect(page).toHaveURL(/draft=[0-9a-f]{12}$/)
-    await node.cli(['recipes', 'release', page.url().slice(-12), '--reason=tried'])
+    await expect(bar(page, 'Diameter')).toContainText(/Diameter 15\.[89]/)
+    await field(page, 'True size').fill('16')
+    await review.button('Use this size').click()
+    await expect(bar(page, 'Diameter')).toContainText('Diameter 16 mm')
+    await saveAndRelease(page, 'a master')
     expect(await node.cli(['recipes', 'washer'])).toContain('calibration: 1')
   })
 

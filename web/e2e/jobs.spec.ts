@@ -9,6 +9,7 @@ import { Kind } from './support/api.ts'
 import { audit, auditConsole, axeViolations } from './support/audit.ts'
 import { inspectBoards, readBoards, renderBoards } from './support/boards.ts'
 import { startAgent } from './support/cameras.ts'
+import { expectNoScrolling, expectVerdict } from './support/editor.ts'
 import { photoDir } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
 import { beginProduct, openTab } from './support/journey.ts'
@@ -40,6 +41,7 @@ async function withEmptyNode(work: (node: AssayNode) => Promise<void>): Promise<
 
 /** Tries a file on the product that is shown, and returns the model's scores. */
 async function scoresOf(page: Page, file: string): Promise<number[]> {
+  await expectVerdict(page, 'PASS') // of the template
   const answered = page.waitForResponse('**/v1/try')
   await page.getByLabel('Test image', { exact: true }).setInputFiles(file)
   const { judgement }: TryImageResponse = await (await answered).json()
@@ -89,30 +91,23 @@ test.describe('with a taught product', () => {
     review,
   }) => {
     await review.open(node, { hash: 'products/cover' })
-    await page.getByLabel('Choose a folder').setInputFiles(node.path('mine'))
+    await page.getByLabel('Folder of images').setInputFiles(node.path('mine'))
     const strip = card(page, 'Filmstrip')
     await expect(strip).toContainText('10 of 10 judged')
     await expect(page.getByText('neither JPEG nor PNG: 1.')).toBeVisible()
-    await strip.getByRole('button', { name: /^Review \d/i }).click()
+    await strip.getByRole('combobox').selectOption('REVIEW')
     await expect(strip.getByRole('button', { name: 'G-' })).not.toHaveCount(6)
     await strip.getByRole('button', { name: 'B-' }).last().click()
     await expect(page.getByTestId('try-verdict')).toHaveAttribute('data-verdict', 'REVIEW')
     expect(await node.results('simulated=include')).toEqual([])
     await auditConsole(review, 'jobs-filmstrip')
 
-    await review.button('Region').click()
+    await review.button('Add a check').click()
+    await review.button(/^Presence/).click()
     await page.keyboard.press('Enter')
-    await expect(page.getByText('Choose a tool for region-1.')).toBeVisible()
+    await expect(review.button(/^presence/)).toContainText('Pass')
     await expect(page.locator('.error:visible')).toHaveCount(0)
-    await card(page, 'Region').getByLabel('Tool').selectOption('new:brightness')
-    await expect(page.getByRole('table')).toContainText('region-1')
-    await page.getByLabel('Test image', { exact: true }).setInputFiles(bad(node)[0])
-    await page.getByRole('heading', { level: 1 }).scrollIntoViewIfNeeded()
-    await expect(page.locator('.shape-list .badge').last()).toBeInViewport()
-    await auditConsole(review, 'jobs-regions', { quick: true })
-    for (const pane of await page.getByRole('application').all()) {
-      await expect(pane).toBeInViewport({ ratio: 0.9 })
-    }
+    await expectNoScrolling(page)
     await review.button(/^Discard/).click()
   })
 
@@ -285,7 +280,7 @@ test.describe('with boards', () => {
     await confirm(review, 'Upload')
 
     await expect(review.button('Create product')).toBeDisabled()
-    await page.getByLabel('Test image').setInputFiles(samples)
+    await page.getByLabel('Test image', { exact: true }).setInputFiles(samples)
     await expect(review.button('Create product')).toBeEnabled()
     await expect(page.getByTestId('try-verdict')).toBeVisible()
     await auditConsole(review, 'jobs-own-model')

@@ -2,7 +2,10 @@
 import { appendFileSync, cpSync, writeFileSync } from 'node:fs'
 import type { Page } from '@playwright/test'
 import { auditConsole } from './support/audit.ts'
+import { addCheck, bar, canvas, expectNoScrolling, expectVerdict } from './support/editor.ts'
+import { field, marks, panel, placeOf, tryFiles } from './support/editor.ts'
 import { expect, test } from './support/fixtures.ts'
+import { openTab, saveAndRelease, saveDraft } from './support/journey.ts'
 import type { AssayNode } from './support/node.ts'
 import { Program } from './support/program.ts'
 import type { ReviewPage } from './support/review-page.ts'
@@ -10,6 +13,7 @@ import { filesIn } from './support/teaching.ts'
 
 /** Of a rendered cover, in pixels. */
 const side = 480
+const size = [side, side]
 
 const lid = `name: lid
 model: cover
@@ -25,7 +29,7 @@ fallback: REVIEW
 
 test.use({
   operator: '',
-  viewport: { width: 1280, height: 900 },
+  viewport: { width: 1280, height: 800 },
   nodeSetup: {
     settings: { 'access.require': 'always', 'models.dir': 'my-models' },
     async prepare(node) {
@@ -53,26 +57,25 @@ test.use({
 
 const goodCovers = (node: AssayNode) => filesIn(node.path('covers/good')).slice(0, 8)
 const blockedBore = (node: AssayNode) => node.path('covers/defective/cover-303.jpg')
-const reference = (page: Page) => page.getByRole('application', { name: /^Template/ })
-const tab = (page: Page, name: string) =>
-  page.getByRole('navigation', { name: 'Sections' }).getByRole('link', { name })
-const verdict = (page: Page) => page.getByTestId('try-verdict')
+const onScreen = (page: Page, x: number, y: number) => placeOf(page, size, x, y)
+const unfold = (page: Page) => page.getByText('Advanced settings').click()
+
+async function openYaml(review: ReviewPage) {
+  await review.button('Advanced').click()
+  await review.button('Recipe as YAML').click()
+  return review.page.getByRole('textbox', { name: 'Recipe as YAML' })
+}
+
+async function replaceTemplate(review: ReviewPage, file: string) {
+  await panel(review.page).getByRole('button', { name: 'Template', exact: true }).click()
+  await review.page.getByLabel('Template file').setInputFiles(file)
+  await expect(review.button('Discard edits')).toBeEnabled()
+}
 
 async function open(review: ReviewPage, node: AssayNode, user: string, hash: string) {
   await review.open(node, { hash })
   await review.logIn(user)
-  await expect(tab(review.page, 'YAML')).toBeVisible()
-}
-
-/** Where a pixel of the template is on the screen, while all of it is shown. */
-async function onScreen(page: Page, x: number, y: number) {
-  await reference(page).scrollIntoViewIfNeeded()
-  const pane = (await reference(page).boundingBox())!
-  const zoom = (0.96 * Math.min(pane.width, pane.height)) / side
-  return {
-    x: pane.x + pane.width / 2 + (x - side / 2) * zoom,
-    y: pane.y + pane.height / 2 + (y - side / 2) * zoom,
-  }
+  await expect(canvas(review.page)).toBeVisible()
 }
 
 /** The box of the selected shape must be within two pixels of this one. */
@@ -90,19 +93,18 @@ test('a product gets a template and a taught tool, is tried after each edit, and
   page,
   review,
 }) => {
-  const save = review.button('Save as draft')
+  const save = review.button('Save')
   await open(review, node, 'eva', 'products/cover')
 
   await test.step('draw and teach', async () => {
-    await review.button('Replace the template').click()
-    await page.getByLabel('Template file').setInputFiles(goodCovers(node)[0])
-    await expect(review.dialog).toBeHidden()
-    await review.button('Region').click()
-    await review.drag(await onScreen(page, 176, 176), await onScreen(page, 304, 304))
+    await replaceTemplate(review, goodCovers(node)[0])
+    await addCheck(review, /^Presence/, size, [176, 176, 304, 304])
+    await unfold(page)
     await expectBox(page, [176, 176, 304, 304])
-    await page.getByLabel('Region name').fill('bore')
-    await page.getByRole('combobox', { name: 'Tool', exact: true }).selectOption('new:presence')
-    await expect(page.getByText('Still to teach: presence')).toBeVisible()
+    await page.getByLabel('Name of the check').fill('bore')
+    await unfold(page)
+    await review.button(/^Teach it from/).click()
+    await expect(page.getByText('Still to teach: item')).toBeVisible()
     await expect(save).toBeDisabled()
 
     await review.button('Teach').click()
@@ -113,12 +115,13 @@ test('a product gets a template and a taught tool, is tried after each edit, and
     await expect(page.getByText('9 of 9 chosen')).toBeVisible()
     await review.dialog.getByRole('button', { name: 'Teach' }).click()
     await review.button('Accept the guess').click()
-    await expect(page.getByText(/Taught from [789] crops/)).toBeVisible()
+    await expect(page.getByText(/Taught from [789] examples/)).toBeVisible()
     await expect(review.dialog).toContainText(
-      /Found 1 of 1 bad parts.*had already called 1.*Boxes: 1/,
+      /Found 1 of 1 bad parts.*had already flagged 1.*Boxes: 1/,
     )
     await auditConsole(review, 'teach-tool', { quick: true })
     await review.button('Done').click()
+    await expect(review.dialog).toBeHidden()
     await expect(save).toBeEnabled()
     await expect(page.getByText('Teach again: ')).toHaveCount(0)
   })
@@ -126,28 +129,28 @@ test('a product gets a template and a taught tool, is tried after each edit, and
   await test.step('try', async () => {
     await review.button('From a camera').click()
     await review.dialog.getByRole('button', { name: 'cover-303' }).click()
-    await expect(verdict(page)).toHaveAttribute('data-verdict', 'FAIL')
-    await expect(page.getByRole('row', { name: /^bore presence/ })).toContainText('Missing')
-    await expect(page.getByRole('row', { name: /^whole surface/ })).toContainText('Review')
-    await tab(page, 'YAML').scrollIntoViewIfNeeded()
+    await expectVerdict(page, 'FAIL')
+    await expect(bar(page, 'Result of bore')).toContainText('Missing')
+    await expect(review.button(/^whole/)).toContainText('Review')
+    await expect(marks(page, 'defect').filter({ hasText: /anomaly \d\.\d\d/i })).not.toHaveCount(0)
     await auditConsole(review, 'product')
 
-    await page.getByLabel('Test image', { exact: true }).setInputFiles(goodCovers(node)[0])
-    await expect(verdict(page)).toHaveAttribute('data-verdict', 'PASS')
-    await tab(page, 'Budget and limits').click()
+    await tryFiles(page, goodCovers(node)[0])
+    await expectVerdict(page, 'PASS')
+    await review.button('Advanced').click()
     await page.getByLabel('Highest brightness').fill('255')
     await page.getByLabel('Lowest brightness').fill('250')
-    await expect(verdict(page)).toHaveAttribute('data-verdict', 'UNDETERMINED')
+    await expectVerdict(page, 'UNDETERMINED')
+    await expect(panel(page)).toContainText(/This image was not judged.*250/)
     await auditConsole(review, 'product-limits')
     await review.button('Undo').click()
     await expect(page.getByLabel('Lowest brightness')).not.toHaveValue('250')
-    await expect(verdict(page)).toHaveAttribute('data-verdict', 'PASS')
+    await expectVerdict(page, 'PASS')
     await page.getByLabel('Budget, ms').fill('900')
   })
 
   await test.step('edit the text', async () => {
-    await tab(page, 'YAML').click()
-    const text = page.getByRole('textbox', { name: 'Recipe as YAML' })
+    const text = await openYaml(review)
     await expect(text).toContainText('budget: 900ms')
     await text.press('Control+Home')
     await page.keyboard.insertText('\nmax_defect: 3\n')
@@ -158,15 +161,13 @@ test('a product gets a template and a taught tool, is tried after each edit, and
     await review.button('Line 2').click()
     await page.keyboard.press('Shift+End')
     await page.keyboard.insertText('max_defects: 3')
-    await expect(verdict(page)).toHaveAttribute('data-verdict', 'PASS')
+    await expectVerdict(page, 'PASS')
   })
 
   await test.step('save', async () => {
     expect(await node.resultsFromCli(), 'trying records nothing').toHaveLength(1)
-    await save.click()
-    await review.dialog.getByLabel('Reason').fill('check the bore')
-    await review.button('Save and review').click()
-    await expect(page).toHaveURL(/#versions\/cover\?draft=[0-9a-f]{12}$/)
+    await saveDraft(page, 'check the bore')
+    await expect(page).toHaveURL(/draft=[0-9a-f]{12}$/)
     expect(await node.cli(['recipes', 'cover'])).not.toContain('bore')
 
     await node.cli(['recipes', 'release', page.url().slice(-12), '--reason=tried'])
@@ -182,123 +183,155 @@ test('a brightness tool is set in its form, and an operator sees its value', asy
   review,
 }) => {
   await open(review, node, 'eva', 'products/lid')
-  await review.button(/^plate/).click()
-  await page.getByRole('combobox', { name: 'Tool', exact: true }).selectOption('new:brightness')
-  await page.getByLabel('Highest brightness').fill('')
-  await page.getByLabel('Lowest brightness').fill('250')
-  await page.getByLabel('Test image', { exact: true }).setInputFiles(goodCovers(node)[0])
-  const measured = /\d+(\.\d)? \(minimum 250\)/
-  await expect(page.getByRole('row', { name: /^plate brightness/ })).toContainText(measured)
-  await expect(verdict(page)).toHaveAttribute('data-verdict', 'FAIL')
+  await addCheck(review, /^Presence/, size, [200, 300, 280, 340])
+  await expect(review.button(/^presence/)).toContainText('Pass')
+  await field(page, 'Brightest').fill('')
+  await field(page, 'Darkest').fill('250')
+  await expectVerdict(page, 'FAIL')
+  await expect(bar(page, 'Brightness').getByRole('img')).toHaveAccessibleName('Fail (minimum 250)')
 
-  await review.button('Save as draft').click()
-  await review.dialog.getByLabel('Reason').fill('check the plate')
-  await review.button('Save and review').click()
-  await expect(page).toHaveURL(/draft=[0-9a-f]{12}$/)
-  await node.cli(['recipes', 'release', page.url().slice(-12), '--reason=tried'])
+  await saveAndRelease(page, 'check the plate')
   await node.stream([goodCovers(node)[0]], { line: 'L2', station: 'lids', recipe: 'lid' })
   const [{ id }] = await node.resultsFromCli('--line=L2')
   await page.goto(`${node.url}#results?id=${id}`)
   await expect(
-    page.getByRole('heading', { name: 'Brightness below the limit (plate)' }),
+    page.getByRole('heading', { name: 'Brightness below the limit (presence)' }),
   ).toBeVisible()
-  await expect(page.getByRole('strong').filter({ hasText: measured })).toBeVisible()
+  await expect(page.getByRole('img', { name: 'Fail (minimum 250)' }).first()).toBeVisible()
   await expect(page.getByRole('img', { name: /^Score/ })).toHaveCount(0)
 })
 
-test('a gauge is set from a master, a colour from a good part, and objects are counted', async ({
+/** Runs in the page. Draws a disc, a bar and a printed line on 600 x 400 px, and returns the PNG in base64. */
+function drawKit({ radius = 40, colour = 'navy', burr = 0 }): string {
+  const image = Object.assign(document.createElement('canvas'), { width: 600, height: 400 })
+  const pen = image.getContext('2d')!
+  pen.fillStyle = 'gainsboro'
+  pen.fillRect(0, 0, image.width, image.height)
+  pen.fillStyle = colour
+  pen.arc(120, 140, radius, 0, 2 * Math.PI)
+  pen.fill()
+  if (burr) pen.fillRect(116, 178, 8, burr + 2)
+  pen.fillStyle = 'black'
+  pen.fillRect(400, 20, 80, 240)
+  pen.font = '32px sans-serif'
+  pen.fillText('LOT A4711', 60, 340)
+  return image.toDataURL().split(',')[1]
+}
+
+test('each kind of check passes the template at once, and shows why a bad part fails', async ({
   node,
   page,
   review,
 }) => {
-  await open(review, node, 'eva', 'products/lid')
-  const tryDisc = async (radius: number, colour: string) => {
-    const url = await page.evaluate(
-      (disc) => {
-        const canvas = document.createElement('canvas')
-        canvas.width = canvas.height = disc.side
-        const pen = canvas.getContext('2d')!
-        pen.fillStyle = 'gainsboro'
-        pen.fillRect(0, 0, disc.side, disc.side)
-        pen.fillStyle = disc.colour
-        pen.arc(240, 320, disc.radius, 0, 2 * Math.PI)
-        pen.fill()
-        return canvas.toDataURL('image/jpeg', 1)
-      },
-      { radius, colour, side },
-    )
-    const file = node.path(`${colour}-${radius}.jpg`)
-    writeFileSync(file, url.split(',')[1], 'base64')
-    await page.getByLabel('Test image', { exact: true }).setInputFiles(file)
+  await node.addUser('root', '--role=admin')
+  await open(review, node, 'root', 'products/lid')
+  const kit = async (fault: Parameters<typeof drawKit>[0]) => {
+    const file = node.path(`kit${Object.values(fault)}.png`)
+    writeFileSync(file, await page.evaluate(drawKit, fault), 'base64')
+    return file
   }
-  const tool = page.getByRole('combobox', { name: 'Tool', exact: true })
-  const row = page.getByRole('row', { name: /^plate / })
-  await tab(page, 'Budget and limits').click()
-  await page.getByLabel('Budget, ms').fill('30000')
-  await page.getByLabel(/per m/).fill('10')
-  await tab(page, 'Regions').click()
-  await review.button(/^plate/).click()
+  const add = async (card: RegExp, box: number[]) => {
+    await addCheck(review, card, [600, 400], box)
+    await expectVerdict(page, 'PASS')
+    await expectNoScrolling(page)
+  }
+  const reject = async (fault: Parameters<typeof drawKit>[0]) => {
+    await tryFiles(page, await kit(fault))
+    await expectVerdict(page, 'FAIL')
+  }
+  const aroundDisc = [50, 70, 190, 210]
 
-  await tool.selectOption('new:diameter')
-  await page.getByRole('combobox', { name: 'Unit', exact: true }).selectOption('mm')
-  await page.getByLabel('Nominal').fill('2.5')
-  await page.getByLabel('Tolerance').fill('0.05')
-  await tryDisc(12, 'navy')
-  await expect(row).toContainText('below the limit')
-  await page.getByLabel('True size').fill('2.5')
-  await review.button('Add as master').click()
-  await expect(row).toContainText('diameter 2.5 mm (limits 2.45 to 2.55)')
-  await auditConsole(review, 'product-gauge')
-  await tryDisc(13, 'navy')
-  await expect(row).toContainText('above the limit')
+  await test.step('a template of another size', async () => {
+    await replaceTemplate(review, await kit({}))
+    await expect(panel(page)).toContainText('must now have 600 × 400 px')
+    const text = await openYaml(review)
+    await expect(text).toContainText(/size: \[600, 400\].*box: \[250, 250, 350, 283\]/s)
+    await text.fill('name: lid\nreference: {folder: lid-template}\nbudget: 1m\n')
+    await review.button('Checks').click()
+    await expect(panel(page)).toContainText('What do you want to check?')
+    await auditConsole(review, 'product-cards', { quick: true })
+  })
 
-  await tool.selectOption('new:distance')
-  await review.button(/^Box 1/).click()
-  await reference(page).press('ArrowRight')
-  await page.getByLabel('Box 2: Shape').selectOption('circle')
-  await page.getByLabel('Box 2: Which edge').selectOption('inner')
-  await page.getByLabel('Side of a good part').selectOption('behind')
-  await auditConsole(review, 'product-distance', { quick: true })
-  await tab(page, 'YAML').click()
-  await expect(page.locator('.cm-content')).toContainText('[205, 310, 237, 330]')
-  await expect(page.locator('.cm-content')).toContainText(/edge: inner.*side: behind/s)
-  await tab(page, 'Regions').click()
-  await review.button(/^plate/).click()
+  await test.step('count', async () => {
+    await add(/^A count/, aroundDisc)
+    const largest = await field(page, 'Largest object').inputValue()
+    const smallest = Number(await field(page, 'Smallest object').inputValue())
+    const { x, y } = (await page.locator('[data-limit="smallest_area min"]').boundingBox())!
+    await review.drag({ x: x + 16, y: y + 18 }, { x: x + 4, y: y + 18 })
+    expect(Number(await field(page, 'Smallest object').inputValue())).toBeLessThan(smallest)
+    await expect(field(page, 'Largest object')).toHaveValue(largest)
+    await reject({ radius: 33 })
+    await expect(marks(page, 'rejected')).toHaveText('Too small')
+    await reject({ colour: 'darkgray' })
+    await expect(bar(page, 'Count')).toContainText('Count 0')
+  })
 
-  await tool.selectOption('new:text')
-  await page.getByLabel('Folder of the text model').fill(node.path('no-model'))
-  await expect(page.getByText(/no text model in .*no-model.*huggingface/)).toBeVisible()
-  await page.getByLabel('Folder of the text model').fill(process.env.ASSAY_TEST_TEXT_MODEL!)
-  await page.getByLabel('Expected line').fill('EXP {date}')
-  await page.getByLabel('Date format').fill('YYYY')
-  await expect(row).toContainText(/expected EXP 20\d\d.*Wrong or missing print/s)
-  await auditConsole(review, 'product-text', { quick: true })
+  await test.step('colour, also beside a failing count', async () => {
+    await add(/^Colour/, [105, 125, 135, 155])
+    await page.getByLabel('Tone curve').selectOption('linear')
+    await expectVerdict(page, 'PASS')
+    await reject({ colour: 'darkgray' })
+    await expect(bar(page, 'Result of colour')).toContainText('Not judged. The frame has no colour')
+    await reject({ colour: 'firebrick' })
+    await expect(marks(page, 'taught_colour')).toBeVisible()
+    await review.screenshot('product-colour')
+    await review.button('Take the colour of this image').click()
+    await expect(review.button(/^colour/)).toContainText('Pass')
+    await review.button('Undo').click()
+  })
 
-  await tool.selectOption('new:count')
-  await page.getByLabel('Diameter if round').fill('26')
-  await expect(row).toContainText('count 1 ')
-  // The test image shows the disc, but the grey levels come only from a template that does.
-  await expect(page.getByText('once the template passes this tool')).toBeVisible()
-  await expect(page.getByText('an empty pocket can be counted')).toBeVisible()
-  await review.button('Replace the template').click()
-  await page.getByLabel('Template file').setInputFiles(node.path('navy-13.jpg'))
-  await expect(page.getByLabel('Brightest grey level')).toHaveValue(/^2\d$/)
-  await page.getByLabel('Brightest grey level').fill('40')
-  await expect(review.button('Take the grey levels of the template')).toBeEnabled()
-  await tryDisc(13, 'darkgray')
-  await expect(row).toContainText('0 (limits 1 to 1)')
-  await review.screenshot('product-count')
-  await tryDisc(13, 'navy')
+  await test.step('a diameter, whose true size gives the scale', async () => {
+    await add(/^A dimension/, aroundDisc)
+    await field(page, 'True size').fill('8')
+    await review.button('Use this size').click()
+    await expect(bar(page, 'Diameter')).toContainText('Diameter 8 mm')
+    await reject({ radius: 41 })
+    await expect(bar(page, 'Diameter').getByRole('img')).toHaveAccessibleName(
+      'Fail (limits 7.9 to 8.1)',
+    )
+    await reject({ burr: 9 })
+    await expect(marks(page, 'value')).toHaveText(/0\.9\d* mm$/)
+    await auditConsole(review, 'editor', { quick: true })
+  })
 
-  await tool.selectOption('new:colour')
-  await expect(row).toContainText('above the limit')
-  await expect(review.button('Take the colour of the test image')).toBeDisabled()
-  await page.getByLabel('Tone curve').selectOption('linear')
-  await review.screenshot('product-colour')
-  await review.button('Take the colour of the test image').click()
-  await expect(row).toContainText('Pass')
-  await tryDisc(19, 'firebrick')
-  await expect(row).toContainText('above the limit')
+  await test.step('a width, and then a distance', async () => {
+    await add(/^A dimension/, [360, 80, 520, 200])
+    await expect(bar(page, 'Width')).toContainText(/Width (8|7\.9).* mm/)
+    await page.getByLabel('What to measure').selectOption('distance')
+    await expect(bar(page, 'Distance')).toContainText(' mm')
+    await expectVerdict(page, 'PASS')
+    await expectNoScrolling(page)
+    await unfold(page)
+    await review.button('Box 1').click()
+    await canvas(page).press('Shift+ArrowRight')
+    await page.getByLabel('Box 2: Which edge').selectOption('inner')
+    await page.getByLabel('Side of a good part').selectOption('behind')
+    await expect(bar(page, 'Distance')).toContainText('Distance -')
+    await auditConsole(review, 'product-distance', { quick: true })
+    await expect(await openYaml(review)).toContainText(
+      /box: \[37[789], .*edge: inner.*side: behind/s,
+    )
+    await review.button('Undo').click()
+  })
+
+  await test.step('print', async () => {
+    await review.button('Add a check').click()
+    await review.button(/^Print/).click()
+    await review.button('Install the text model').click()
+    await review.dialog
+      .locator('[type=file]')
+      .setInputFiles(`${process.env.ASSAY_TEST_TEXT_MODEL}/inference.onnx`)
+    await review.button('Upload and install').click()
+    await expect(review.dialog).toBeHidden()
+    await add(/^Print/, [50, 305, 250, 352])
+    await expect(page.getByLabel('Expected line')).toHaveValue('LOT {lot}')
+    await expect(marks(page, 'text')).toHaveText([...'LOTA4711'])
+    await page.getByLabel('Expected line').fill('EXP {date}')
+    await page.getByLabel('Date format').fill('YYYY')
+    await expect(bar(page, 'Result of print')).toContainText(/EXP 20\d\d.*Wrong or missing print/s)
+    await expectNoScrolling(page)
+    await auditConsole(review, 'product-text', { quick: true })
+  })
 })
 
 test('shapes follow mouse, keyboard and fingers, and no edit is lost', async ({
@@ -309,19 +342,20 @@ test('shapes follow mouse, keyboard and fingers, and no edit is lost', async ({
   await open(review, node, 'eva', 'products/lid')
   const plate = await onScreen(page, 240, 320)
   await page.mouse.click(plate.x, plate.y)
+  await unfold(page)
   await review.drag(plate, await onScreen(page, 260, 330))
   await expectBox(page, [220, 310, 300, 350])
   await review.drag(await onScreen(page, 300, 350), await onScreen(page, 320, 380))
   await expectBox(page, [220, 310, 320, 380])
-  for (const key of ['Shift+ArrowLeft', 'Control+Shift+ArrowUp']) await reference(page).press(key)
+  for (const key of ['Shift+ArrowLeft', 'Control+Shift+ArrowUp']) await canvas(page).press(key)
   await expectBox(page, [210, 310, 310, 370])
 
   await test.step('zoom', async () => {
     const width = async () => (await page.locator('.shape .body').boundingBox())!.width
     const whole = await width()
-    await reference(page).press('+')
+    await canvas(page).press('+')
     await expect.poll(width).toBeGreaterThan(1.4 * whole)
-    await reference(page).press('0')
+    await canvas(page).press('0')
     await expect.poll(width).toBeLessThan(1.1 * whole)
 
     const { x, y } = await onScreen(page, 240, 120)
@@ -335,11 +369,12 @@ test('shapes follow mouse, keyboard and fingers, and no edit is lost', async ({
   })
 
   await test.step('locate', async () => {
-    await review.button('Locator pattern').click()
+    await panel(page).getByRole('button', { name: 'Template', exact: true }).click()
+    await review.button('Draw a pattern').click()
     await page.keyboard.press('Enter')
     await expect(page.getByLabel('Position of the part')).toHaveValue('rigid')
     // The pattern shows only the round bore. The node notices when it loads the recipe.
-    await expect(page.locator('.save-bar')).toContainText('symmetry')
+    await expect(page.locator('.panel-foot')).toContainText('symmetry')
     await page.setViewportSize({ width: 820, height: 1100 })
     await auditConsole(review, 'product-locator')
     await review.button('Undo').click()
@@ -349,11 +384,10 @@ test('shapes follow mouse, keyboard and fingers, and no edit is lost', async ({
     const asked = page.waitForEvent('dialog').then((question) => question.accept())
     await page.reload()
     await asked
-    await expect(page.getByText('Unsaved edits')).toBeVisible()
+    await expect(review.button('Discard edits')).toBeEnabled()
     appendFileSync(node.path('recipes/lid.yaml'), 'max_defects: 7\n')
     await review.button(/^Apply my edits to revision/).click()
-    await tab(page, 'YAML').click()
-    await expect(page.getByRole('textbox', { name: 'Recipe as YAML' })).toContainText(
+    await expect(await openYaml(review)).toContainText(
       /box: \[2\d\d, 3\d\d, 3\d\d, 3[67]\d\]\} +# its print differs.*max_defects: 7/,
     )
   })
@@ -368,19 +402,18 @@ test('a viewer reads every tab, and is offered nothing that would be refused', a
   const refused: string[] = []
   page.on('response', (response) => response.status() === 403 && refused.push(response.url()))
   await review.button(/^plate/).click()
-  await expect(reference(page)).toBeVisible()
-  await expect(page.getByLabel('Region name')).toBeDisabled()
-  await expect(page.getByRole('button', { name: /Save|Teach|Delete|^Region$/ })).toHaveCount(0)
+  await unfold(page)
+  await expect(page.getByLabel('Name of the check')).toBeDisabled()
+  await expect(page.getByRole('button', { name: /Save|Teach|Delete|^Add/ })).toHaveCount(0)
   await expect(page.getByRole('link', { name: 'New product' })).toHaveCount(0)
   await auditConsole(review, 'product-viewer')
 
-  await tab(page, 'Budget and limits').click()
+  await review.button('Advanced').click()
   await expect(page.getByLabel('Budget, ms')).toHaveValue('2000')
-  await tab(page, 'YAML').click()
-  await expect(page.getByRole('textbox')).toHaveAttribute('aria-readonly', 'true')
-  await tab(page, 'Thresholds').click()
+  await expect(await openYaml(review)).toHaveAttribute('aria-readonly', 'true')
+  await openTab(page, 'Model', 'Thresholds')
   await expect(page.getByText('Only an engineer with access to all lines may save.')).toBeVisible()
-  await tab(page, 'Learning').click()
+  await openTab(page, 'Model', 'Learning')
   await expect(review.section('Latest verdicts')).toContainText('No frame has arrived')
   await expect(page.getByRole('main').getByRole('alert')).toHaveCount(0)
   expect(refused).toEqual([])

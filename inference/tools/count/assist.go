@@ -69,12 +69,10 @@ const (
 	// minRoundness is the share of the circle around its box's longer side that a round object fills. Two objects that
 	// touch fill at most 0.69, and an upright square fills 1.27.
 	minRoundness, maxRoundness = 0.72, 1.12
-	// maxSearchedArea is the largest region, in square px, for which fixed thresholds are tried too.
-	maxSearchedArea = 2 << 20
 )
 
-// Propose takes the shade at the region's border for the background. It prefers the automatic threshold, which follows
-// the light. On an uneven background it takes the fixed threshold that finds the most objects.
+// Propose takes the shade at the region's border for the background. It proposes only the automatic threshold, because
+// on an uneven background a fixed one splits or loses objects.
 func (checker) Propose(ctx context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
 	all, border := histogramsOf(good.SavedCrop)
 	threshold, darkMean, brightMean := all.otsu()
@@ -83,20 +81,12 @@ func (checker) Propose(ctx context.Context, good inspection.GoodPart) (inspectio
 	}
 	background := border.quantile(0.5)
 	s := search{crop: good.SavedCrop, bright: background <= threshold, background: float64(background)}
-	best, most := s.at(ctx, 0)
-	if most == 0 && len(good.Luma.Pix) <= maxSearchedArea {
-		for _, share := range []float64{0.5, 0.6, 0.4, 0.7, 0.3, 0.8, 0.2} {
-			if c, n := s.at(ctx, uint8(darkMean+share*(brightMean-darkMean))); n > most {
-				best = c
-				most = n
-			}
-		}
-	}
-	if most == 0 {
+	fitted, count := s.run(ctx)
+	if count == 0 {
 		return nil, errors.New("the objects are neither round, nor separate and of one size: " +
-			"draw the region around objects of one kind on an even background")
+			"draw the region around whole objects of one kind, on an even background")
 	}
-	return best.proposal(most), ctx.Err()
+	return fitted.proposal(count), nil
 }
 
 func (c checker) proposal(count int) inspection.Proposal {
@@ -116,9 +106,6 @@ func (c checker) proposal(count int) inspection.Proposal {
 	}
 	if c.radius > 0 {
 		p["diameter_px"] = 2 * c.radius
-	}
-	if c.threshold > 0 {
-		p["threshold"] = c.threshold
 	}
 	if c.fillHoles {
 		p["fill_holes"] = true
@@ -150,9 +137,9 @@ type search struct {
 	background float64 // grey level
 }
 
-// at returns the first settings with a threshold that suit the good part, and their count. That is 0 if none do.
-func (s search) at(ctx context.Context, threshold uint8) (checker, int) {
-	c := checker{bright: s.bright, threshold: threshold, grey: anyGrey, maxArea: maxArea}
+// run returns the first settings that suit the good part, and their count. That is 0 if none do.
+func (s search) run(ctx context.Context) (checker, int) {
+	c := checker{bright: s.bright, grey: anyGrey, maxArea: maxArea}
 	solid := c.segment(s.crop.Luma, s.crop.Of).foreground
 	plain, area := solid.typicalBlob()
 	if area < minProposedArea {

@@ -79,7 +79,9 @@ func (c *checker) Propose(ctx context.Context, good inspection.GoodPart) (inspec
 		}
 		m, _ := output.(measurement)
 		if err := tried.objection(m); err != nil {
-			firstRefusal = cmp.Or(firstRefusal, err)
+			if firstRefusal == nil || errors.Is(firstRefusal, errSeveralEdges) { // the search chooses an edge itself
+				firstRefusal = err
+			}
 			continue
 		}
 		return tried.proposalFrom(good, m)

@@ -15,6 +15,7 @@ import { parse, valueAt } from './editor/yamlEdit.ts'
 import { toForm } from './try/api.ts'
 import type { Judged } from './try/Filmstrip.tsx'
 import { ImageChooser } from './try/ImageChooser.tsx'
+import { opaque } from './try/opaque.ts'
 import { TrialView, useTrial } from './try/TryPanel.tsx'
 
 /** How far a part may lie from its reference, until the engineer changes the recipe. */
@@ -121,7 +122,7 @@ function Form({
     request.run(async (work) => {
       const { signal } = work
       setStep(0)
-      const images = golden.map((file) => ({ file }))
+      const images = (await Promise.all(golden.map(opaque))).map((file) => ({ file }))
       const added = await longCall('POST /v1/models/golden', {
         body: toForm({ name: model.ref.name, version: model.ref.version, by }, templates, images),
         ...work,

@@ -106,7 +106,9 @@ export function Editor({ name, editKey, saved, active, readOnly, notes, firstChe
   }
   const isTaught = (model: string) =>
     models.some((m) => m.ref.name === model && m.task === 'anomaly')
+  const isDirty = edit !== opened
   const editing: Editing = {
+    isDirty,
     ...{ name, edit: unsaved, recipe: recipe ?? {}, readOnly, problems, missing, models, change },
     template,
     response,
@@ -120,7 +122,6 @@ export function Editor({ name, editKey, saved, active, readOnly, notes, firstChe
     changeText: (to, source) => change(({ yaml }) => ({ yaml: to(yaml) }), source),
   }
 
-  const isDirty = edit !== opened
   const foot = (
     <div className="panel-foot">
       <Obstacles request={check.error || check.pending ? check : shown} />

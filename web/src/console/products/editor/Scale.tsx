@@ -63,14 +63,16 @@ export function Scale({ path, result }: ToolFormProps) {
     event.preventDefault()
     const stated = Object.entries(optics ?? {}).filter(([, value]) => value)
     const master = { size: Number(size), reading, ...Object.fromEntries(stated) }
-    const offset = master.size - (valueOf(measure) ?? master.size)
+    const numberAt = (key: string) => Number(textAt(recipe, at(key)))
+    // A proposed nominal is the template's size, which the first master corrects.
+    const corrects = masters.length === 0 && isProposed(recipe, at('nominal'))
+    const difference = numberAt('nominal') - (valueOf(measure) ?? master.size)
+    const isLikeTemplate = Math.abs(difference) < numberAt('tolerance') / 10
     changeText((yaml) => {
-      let next = yaml
-      if (givesScale) next = withScale(yaml, Number((reading! / master.size).toPrecision(6)))
-      else if (masters.length === 0 && isProposed(recipe, at('nominal'))) {
-        // The proposed nominal is the template's size, which the master has just corrected.
-        const nominal = Number(textAt(recipe, at('nominal'))) + offset
-        next = convertSetting(yaml, at('nominal'), Number(nominal.toPrecision(5)))
+      let next = givesScale ? withScale(yaml, Number((reading! / master.size).toPrecision(6))) : yaml
+      if (corrects && isLikeTemplate) next = convertSetting(next, at('nominal'), master.size)
+      else if (corrects && !givesScale) {
+        next = convertSetting(next, at('nominal'), Number((master.size + difference).toPrecision(5)))
       }
       return setValue(next, at('masters', masters.length), master)
     })

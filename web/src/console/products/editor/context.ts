@@ -19,6 +19,8 @@ export interface Editing {
   recipe: Recipe
   /** False while the text cannot be parsed. The recipe is then empty. */
   isYaml: boolean
+  /** It differs from what is saved. */
+  isDirty: boolean
   readOnly: boolean
   problems: RecipeProblem[]
   /** The models of the recipe that have no version to judge with. */

@@ -46,7 +46,7 @@ function Setting(props: Props & { problem?: string; children: ReactNode }) {
         {props.children}
         {proposed && (
           <small className="proposed" title={text.proposedHint}>
-            {text.proposed}
+            {` ${text.proposed}`}
           </small>
         )}
       </Field>

@@ -2,6 +2,7 @@
 import { apiURL, call } from '../../../api/routes.ts'
 import type { Size } from '../../../viewer/geometry.ts'
 import type { Template, TestImage } from '../try/api.ts'
+import { opaque } from '../try/opaque.ts'
 import { fetchImage } from '../try/Stage.tsx'
 import type { Edit } from './edits.ts'
 import { texts } from './i18n/index.ts'
@@ -21,7 +22,7 @@ export async function opticsOf(id: string) {
 export async function readTemplate(key: string, image: TestImage): Promise<[Template, Size]> {
   const blob =
     'file' in image
-      ? image.file
+      ? await opaque(image.file)
       : await fetchImage(apiURL('/v1/results/{id}/png', { path: { id: image.result } }))
   const [first, second] = new Uint8Array(await blob.slice(0, 2).arrayBuffer())
   const extension = extensions[(first << 8) | second]

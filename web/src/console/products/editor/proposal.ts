@@ -48,7 +48,9 @@ const noteOf = (setting: Path) => setting.with(2, 'proposed')
 export function applyProposal(yaml: string, path: Path, patch: Recipe, marked: string[]): string {
   const text = patched(yaml, path, patch)
   const settings = Object.entries(valueAt(parseRecipe(text), path) as Recipe)
-  const notes = settings.filter(([key]) => marked.includes(key))
+  // After the first proposal, a setting that the patch leaves alone may be a person's choice.
+  const isFirst = !valueAt(parseRecipe(yaml), noteOf(path))
+  const notes = settings.filter(([key]) => marked.includes(key) && (isFirst || key in patch))
   return setValue(text, noteOf(path), Object.fromEntries(notes))
 }
 

@@ -1,5 +1,5 @@
 // Adds checks to the recipe, and takes their settings from the template.
-import { useMemo, useRef, useState } from 'react'
+import { useEffect, useMemo, useRef, useState } from 'react'
 import { useAddon } from '../../addons/Addon.tsx'
 import { useAnswer } from '../try/useAnswer.ts'
 import type { CheckKind } from './CheckCards.tsx'
@@ -11,7 +11,7 @@ import { addShape, addTool, boundsOf, boxOutline, cropsOf, listAt, modelOf } fro
 import { parseRecipe, shapesOf, textAt, toTools } from './recipe.ts'
 import type { NewTool, Outline, Recipe, Shape } from './recipe.ts'
 import { kindOf, toolPresets } from './toolKinds.ts'
-import { valueAt } from './yamlEdit.ts'
+import { setValue, valueAt } from './yamlEdit.ts'
 
 /** These kinds are first tried on the whole image. The others need a box. */
 const findsItsPlace: CheckKind[] = ['dimension', 'count', 'code']
@@ -41,6 +41,9 @@ export function useChecks(onAdded: (id: string) => void) {
     const presets = toolPresets.filter(({ name }) => name === kind)
     return kind === 'print' ? presets.map(withTextModel) : presets
   }
+  const isFixed = ['', 'none'].includes(textAt(recipe, ['reference', 'align']))
+  const isSaved = !useEditing().isDirty
+  useEffect(() => void (isSaved && untouched.current.clear()), [isSaved])
 
   const withProposal = (yaml: string, { path }: Shape, patch?: Recipe) => {
     const now = parseRecipe(yaml)!
@@ -55,7 +58,12 @@ export function useChecks(onAdded: (id: string) => void) {
       const { key, keys, bitmap } = template
       const isView = keys.length > 1 && listAt(recipe, ['views']).map(String).includes(key)
       const entry = { name: preset.name, view: isView ? key : undefined }
-      const drawn = addShape(toTools(edit.yaml, bitmap!), 'region', outline, entry)
+      // A box in pixels needs the image's size, unless the part is located by the template.
+      const lacksSize = isFixed && keys.length === 1 && !valueAt(recipe, ['image', 'size'])
+      const sized = lacksSize
+        ? setValue(edit.yaml, ['image', 'size'], [bitmap!.width, bitmap!.height])
+        : edit.yaml
+      const drawn = addShape(toTools(sized, bitmap!), 'region', outline, entry)
       const region = shapesOf(parseRecipe(drawn)!).findLast(({ kind }) => kind === 'region')!
       const names = models.map(({ ref }) => ref.name)
       const yaml = withProposal(addTool(drawn, region.path, preset, names), region, patch)
@@ -103,10 +111,9 @@ export function useChecks(onAdded: (id: string) => void) {
     lacksTextModel,
     retaken,
     begin(kind: CheckKind) {
-      // The whole template would leave the frame as soon as the part moves.
-      const isFixed = ['', 'none'].includes(textAt(recipe, ['reference', 'align']))
       const isFirst = !listAt(recipe, ['regions']).some((it) => (it as Recipe)?.name === kind)
       const { width, height } = template.bitmap!
+      // The whole template would leave the frame as soon as the part moves.
       const triesWhole = isFixed && isFirst && findsItsPlace.includes(kind)
       setAdding({ kind, outline: triesWhole ? boxOutline([0, 0, width, height]) : undefined })
     },

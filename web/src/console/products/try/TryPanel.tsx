@@ -1,6 +1,5 @@
 import { useEffect, useMemo, useRef, useState, type DragEvent } from 'react'
 import { useApp } from '../../../app/context.ts'
-import type { TryImageResponse } from '../../../wire.gen.ts'
 import { ErrorText } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { tryImage, type FrameFacts, type Subject, type TestImage } from './api.ts'
@@ -34,10 +33,11 @@ export function useTrial(subject?: Subject, facts?: FrameFacts, delay = 0) {
   const [image, setImage] = useState<TestImage>()
   const [images, setImages] = useState<TestImage[]>([])
   const [leftOut, setLeftOut] = useState(0)
+  const factsText = JSON.stringify(facts)
   const judge = useMemo<Judge | undefined>(
     () =>
       subject && ((one, signal, sketch) => tryImage(subject, one, signal, { ...facts, sketch })),
-    [subject, JSON.stringify(facts)],
+    [subject, factsText],
   )
   return {
     ...useResponse(judge, image, delay),
@@ -95,25 +95,4 @@ export function TrialView({ recipe, trial }: { recipe?: string; trial: Trial }) 
       <Filmstrip samples={trial} recipe={recipe} />
     </div>
   )
-}
-
-interface Props {
-  recipe: string
-  /** Is tried at once, and again when it is another object. */
-  image?: TestImage
-  onResult?(response: TryImageResponse): void
-}
-
-/** Tries images with a recipe's active revision. */
-export function TryPanel({ recipe, image, onResult }: Props) {
-  const trial = useTrial(useMemo(() => ({ recipe }), [recipe]))
-  const [given, setGiven] = useState<TestImage>()
-  if (image && image !== given) {
-    setGiven(image)
-    trial.setImage(image)
-  }
-  useEffect(() => {
-    if (trial.response) onResult?.(trial.response)
-  }, [trial.response])
-  return <TrialView recipe={recipe} trial={trial} />
 }

@@ -1,6 +1,7 @@
 // The node's API for a recipe that is being edited. Names and meaning: proto/assay/v1/trials.proto.
 import { longCall, type Form } from '../../../api/routes.ts'
 import type { EditedRecipe, Optics, TryImageRequest, TryImageResponse } from '../../../wire.gen.ts'
+import { opaque } from './opaque.ts'
 
 /** A dropped file, or a recorded frame. A setup frame is a result too. */
 export type TestImage = { file: File } | { result: string; name?: string }
@@ -51,7 +52,7 @@ export function toForm<T>(
 /** What the frame of a file would state. A recorded frame has its own. */
 export type FrameFacts = Pick<TryImageRequest, 'view' | 'reference' | 'optics'>
 
-export function tryImage(
+export async function tryImage(
   subject: Subject,
   image: TestImage,
   signal?: AbortSignal,
@@ -65,5 +66,6 @@ export function tryImage(
     result: 'result' in image ? image.result : '',
   } satisfies TryImageRequest
   const templates = 'recipe' in subject ? [] : subject.templates
-  return longCall('POST /v1/try', { body: toForm(request, templates, [image]), signal })
+  const sent = 'file' in image ? { file: await opaque(image.file) } : image
+  return longCall('POST /v1/try', { body: toForm(request, templates, [sent]), signal })
 }

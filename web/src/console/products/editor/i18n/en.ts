@@ -83,7 +83,7 @@ export const en = {
     directionHint: '0 is to the right, 90 is down.',
     nominal: (unit: string) => `Nominal, ${unit}`,
     tolerance: (unit: string) => `Tolerance, ± ${unit}`,
-    maxDeviation: (unit: string) => `Largest burr, ${unit}`,
+    maxDeviation: (unit: string) => `Edge deviation, ${unit}`,
     profileHint: 'Allow for the depth of the thread or neck.',
     minContrast: 'Weakest step, grey levels',
     edge: 'Which edge',
@@ -111,7 +111,7 @@ export const en = {
     addMaster: 'Use this size',
     master: (size: string, reading: string) => `Known part: ${size} reads ${reading} px`,
     removeMaster: 'Remove the known part',
-    measure: 'What is measured',
+    measure: 'What to measure',
     bore: 'Inner diameter',
     scale: 'Scale, px/mm',
     scaleHint:
@@ -192,19 +192,6 @@ export const en = {
     'This tool was taught on other regions or another position. It may call good parts or miss defects.',
   teach: 'Teach',
   teachAgain: 'Teach again',
-  teachTitle: (tool: string) => `Teach ${tool}`,
-  teachIntro:
-    'Give one whole image each of 20 or more good parts. The tool learns from the crops of its regions.',
-  teachAnew:
-    'The new version knows only these images, and none of the decisions that were learned.',
-  badRegions:
-    'On a bad part, draw a box in each region that is bad. Its other regions are not learned.',
-  budgetRaised: (ms: number) => `The budget was too short for this model, and is now ${ms} ms.`,
-  teaching: 'Teaching. The line has priority, so this takes longer on a busy node.',
-  taught: (n: number) => `Taught from ${n} crops. Try a good and a bad part before you save.`,
-  leftOut: 'These were left out:',
-  outlier: 'It is unlike the others.',
-  done: 'Done',
   ruleFor: (label: string) => `Rule for ${label}`,
   allClasses: 'Every defect',
   otherClasses: 'Every other class',
@@ -272,10 +259,6 @@ export const en = {
   toTeachAgain: (tools: string) => `Regions or position have changed. Teach again: ${tools}`,
   undo: 'Undo',
   discard: 'Discard edits',
-  save: 'Save as draft',
-  saveAndReview: 'Save and review',
-  saveHint:
-    'Nothing changes on the line yet. Next, you compare the draft with the active revision, and release it.',
   cards: {
     surface: {
       title: 'Surface defects',
