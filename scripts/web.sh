@@ -52,7 +52,7 @@ screenshots() {
     echo "web: no font with Chinese characters. Install fonts-noto-cjk, then run this again." >&2
     exit 1
   fi
-  E2E_FULL=1 E2E_SCREENSHOTS=build/screenshots browser_tests screenshots jobs start stats teach.spec thresholds
+  E2E_FULL=1 E2E_SCREENSHOTS=build/screenshots browser_tests screenshots jobs product start stats teach.spec thresholds
   local file
   for file in docs/images/board.png docs/images/{,tutorial/}*-en.png; do
     cp "build/screenshots/$(basename "$file")" "$file"

@@ -109,6 +109,7 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
     await expect(bar(page, 'Diameter')).toContainText('Diameter 16 mm')
     await saveAndRelease(page, 'a master')
     expect(await node.cli(['recipes', 'washer'])).toContain('calibration: 1')
+    expect(await node.cli(['recipes', 'washer'])).not.toContain('px_per_mm')
   })
 
   await test.step('run a type 1 study', async () => {

@@ -291,7 +291,7 @@ test('each kind of check passes the template at once, and shows why a bad part f
     )
     await reject({ burr: 9 })
     await expect(marks(page, 'value')).toHaveText(/0\.9\d* mm$/)
-    await auditConsole(review, 'editor', { quick: true })
+    await review.screenshot('editor-en')
   })
 
   await test.step('a width, and then a distance', async () => {

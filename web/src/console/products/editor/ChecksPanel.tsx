@@ -51,7 +51,7 @@ function Row({ bench, shape }: { bench: Bench; shape?: ShownShape }) {
   const row = useRef<HTMLLIElement>(null)
   useEffect(() => {
     if (isCurrent) row.current!.scrollIntoView({ block: 'nearest' })
-  }, [isCurrent])
+  }, [isCurrent, result])
   const reason = verdict === 'UNDETERMINED' ? refusalOf(response!, result!.name) : undefined
   return (
     <li ref={row}>

@@ -98,6 +98,7 @@ export function Editor({ name, editKey, saved, active, readOnly, notes, firstChe
   const change: Editing['change'] = (to, source) => {
     const now = presentEdit(editKey) ?? opened
     const next = { ...now, ...to(now) }
+    if (JSON.stringify(next) === JSON.stringify(now)) return // Undo would seem to do nothing
     record(
       editKey,
       sameRecipe(next, opened) && next.base === opened.base ? undefined : next,

@@ -56,7 +56,8 @@ export function Scale({ path, result }: ToolFormProps) {
     setTypedScale(undefined)
   }
 
-  const givesScale = !template.scale && masters.length === 0 && !measure.startsWith('centre')
+  const lacksScale = unit === 'px' && !template.scale && !optics?.calibration
+  const givesScale = lacksScale && masters.length === 0 && !measure.startsWith('centre')
   // A file must not pose as the image of a camera, because a master confirms its camera.
   const needsCamera = !optics && (!!template.optics || masters.some((_, i) => of(i, 'camera')))
   const addMaster = (event: FormEvent) => {
@@ -69,10 +70,16 @@ export function Scale({ path, result }: ToolFormProps) {
     const difference = numberAt('nominal') - (valueOf(measure) ?? master.size)
     const isLikeTemplate = Math.abs(difference) < numberAt('tolerance') / 10
     changeText((yaml) => {
-      let next = givesScale ? withScale(yaml, Number((reading! / master.size).toPrecision(6))) : yaml
+      let next = givesScale
+        ? withScale(yaml, Number((reading! / master.size).toPrecision(6)))
+        : yaml
       if (corrects && isLikeTemplate) next = convertSetting(next, at('nominal'), master.size)
       else if (corrects && !givesScale) {
-        next = convertSetting(next, at('nominal'), Number((master.size + difference).toPrecision(5)))
+        next = convertSetting(
+          next,
+          at('nominal'),
+          Number((master.size + difference).toPrecision(5)),
+        )
       }
       return setValue(next, at('masters', masters.length), master)
     })

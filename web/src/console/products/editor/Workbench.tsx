@@ -14,7 +14,7 @@ import { AddPanel } from './AddPanel.tsx'
 import { Advanced } from './Advanced.tsx'
 import type { CheckKind } from './CheckCards.tsx'
 import { ChecksPanel } from './ChecksPanel.tsx'
-import { useEditing } from './context.ts'
+import { resultsOf, useEditing } from './context.ts'
 import { Drawing } from './Drawing.tsx'
 import { texts } from './i18n/index.ts'
 import { textAt, toolsOf } from './recipe.ts'
@@ -133,12 +133,21 @@ function Canvas({ trial, bench }: { trial: Trial; bench: Bench }) {
   // The size stays while the next image loads, so that the zoom does too.
   const size = stats?.width ? stats : (bitmap ?? template.bitmap)
   const moves = trial.image && !['', 'none'].includes(textAt(recipe, ['reference', 'align']))
+  // The details of several checks on one feature would hide each other.
+  const own = bench.tool
+    ? resultsOf(judgement?.regions ?? [], bench.selected!.label)
+    : judgement?.regions
+  const drawn = response && {
+    ...response,
+    sketches: response.sketches.filter(({ name }) => own?.some((it) => it.name === name)),
+  }
   const isLocated = stats?.pose || stats?.aligned
   return (
     <>
       {size ? (
         <Drawing
-          {...{ bitmap, size, response, isStale }}
+          {...{ bitmap, size, isStale }}
+          response={drawn}
           label={trial.image ? text.sampleShown : text.templateShown}
           pose={moves && judgement ? poseOf(judgement) : undefined}
           shapes={moves && !isLocated ? [] : [...bench.shapes, ...bench.boxes]}

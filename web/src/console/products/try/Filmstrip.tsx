@@ -52,6 +52,7 @@ export function useFilmstrip(images: TestImage[], judge?: Judge, delay = 0) {
         },
       )
       signal.throwIfAborted()
+      // oxlint-disable-next-line react/immutability -- a cache, whose growth setCount renders
       results.set(image, {
         image,
         verdict: parseVerdict(judgement?.verdict ?? ''),

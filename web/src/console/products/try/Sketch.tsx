@@ -61,7 +61,12 @@ export function Sketch({ response, viewport }: { response: TryImageResponse; vie
   )
   return (
     <g className="sketch">
-      <FoundEdges regions={judgement.regions} viewport={viewport} />
+      <FoundEdges
+        regions={judgement.regions
+          .filter(({ name }) => sketches.some((it) => it.name === name))
+          .map((region) => ({ ...region, values: [] }))}
+        viewport={viewport}
+      />
       {sketches.map(({ name, marks }) => {
         const region = judgement.regions.find((it) => it.name === name)
         return region && marks.map((mark, i) => <Mark key={i} {...{ mark, region, viewport }} />)
@@ -77,7 +82,7 @@ export function Sketch({ response, viewport }: { response: TryImageResponse; vie
             className={`verdict-${parseVerdict(defect.verdict)}`}
           >
             <Outline points={toPoints(viewport, corners)} />
-            <Label x={x} y={bottom + 16} viewport={viewport}>
+            <Label x={x} y={bottom + (defect.region && !score ? 36 : 16)} viewport={viewport}>
               {builtInLabel(defect.class, t) + score}
             </Label>
           </g>
@@ -154,12 +159,13 @@ function Mark(props: { mark: SketchMark; region: RegionResult; viewport: Viewpor
     case 'text': {
       const { x, y, top, bottom } = extentOf(points)
       const verdict = { object: 'PASS', rejected: 'FAIL', text: parseVerdict(region.verdict) }[role]
+      const isCharacter = role === 'text' && label.length === 1 // boxes would hide the print
       const hasRoom = role !== 'object' || bottom - top > 18
       return (
         <g data-mark={role} className={`verdict-${verdict}`}>
-          <Outline points={toPoints(viewport, mark.points)} />
+          {!isCharacter && <Outline points={toPoints(viewport, mark.points)} />}
           {hasRoom && (
-            <Label x={x} y={role === 'text' ? top - 7 : y + 5} viewport={viewport}>
+            <Label x={x} y={role === 'text' ? bottom + 22 : y + 5} viewport={viewport}>
               {role === 'rejected' ? (text.rejected[label] ?? label) : label}
             </Label>
           )}

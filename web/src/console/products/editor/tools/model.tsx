@@ -192,8 +192,9 @@ export default {
   values({ score, verdict }, tool) {
     const threshold = (key: string) => Number(textAt(tool, ['classes', '*', key]))
     const max = threshold('review_at') || threshold('reject_at')
-    if (!max || keysAt(tool, ['classes']).length > 1 || parseVerdict(verdict) === 'UNDETERMINED')
+    if (!max || keysAt(tool, ['classes']).length > 1 || parseVerdict(verdict) === 'UNDETERMINED') {
       return []
+    }
     return [{ name: 'score', number: Number(score.toFixed(3)), max, unit: '', text: '' }]
   },
   presets: [
