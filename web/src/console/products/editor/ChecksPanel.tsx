@@ -50,8 +50,18 @@ function Row({ bench, shape }: { bench: Bench; shape?: ShownShape }) {
   const isCurrent = shape?.id === bench.selected?.id
   const row = useRef<HTMLLIElement>(null)
   useEffect(() => {
-    if (isCurrent) row.current!.scrollIntoView({ block: 'nearest' })
-  }, [isCurrent, result])
+    if (!isCurrent) return
+    // The list shrinks when the result arrives. Only the list may scroll, because somebody may be typing below it.
+    const item = row.current!
+    const list = item.parentElement!
+    const observer = new ResizeObserver(() => {
+      const top = item.offsetTop - list.offsetTop
+      const least = top + item.offsetHeight - list.clientHeight
+      list.scrollTop = Math.min(top, Math.max(least, list.scrollTop))
+    })
+    observer.observe(list)
+    return () => observer.disconnect()
+  }, [isCurrent])
   const reason = verdict === 'UNDETERMINED' ? refusalOf(response!, result!.name) : undefined
   return (
     <li ref={row}>
