@@ -18,6 +18,13 @@ const MaxTrainingImages = 1500
 // maxTurns bounds Training.Turns, which multiplies the time and memory of the next training.
 const maxTurns = 64
 
+// Training.HeldOut is written as a YAML comment, which ParseManifest reads as the key. Release 0.1.0 refuses a manifest
+// with an unknown key, so learning during a rolling upgrade would otherwise stop the older nodes' line.
+const (
+	heldOutKey     = "\n  held_out: {"
+	heldOutComment = "\n  #+ held_out: {"
+)
+
 // Training records what a taught version was made from, and by whom. The next version starts from it.
 type Training struct {
 	// Who asked a node for the version.
@@ -32,7 +39,8 @@ type Training struct {
 	Turns int `yaml:"turns,omitempty"`
 	// The bad samples that teaching found while they were held out.
 	FoundHeldOut int `yaml:"found_held_out,omitempty"`
-	// How the version judged parts in cross-validation, at the threshold that it was taught with.
+	// How the version judged parts in cross-validation, at the threshold that it was taught with. Teaching writes
+	// this key behind `#+`, so that release 0.1.0 takes the line for a comment.
 	HeldOut HeldOut `yaml:"held_out,omitempty,flow"`
 	// Digest of the version that it was compared with.
 	BaseDigest string `yaml:"base_digest,omitempty"`
@@ -123,7 +131,7 @@ func WithTraining(manifest []byte, t Training) ([]byte, error) {
 	enc := yaml.NewEncoder(out)
 	enc.SetIndent(2)
 	err := errors.Join(enc.Encode(&doc), enc.Close())
-	return out.Bytes(), err
+	return bytes.Replace(out.Bytes(), []byte(heldOutKey), []byte(heldOutComment), 1), err
 }
 
 // quotePlaceholders keeps an operator whom the MES calls UNKNOWN from making the manifest invalid.
