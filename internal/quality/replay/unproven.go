@@ -68,13 +68,13 @@ func (s *Service) unproven() (all []unprovenRecipe) {
 }
 
 func (s *Service) unprovenWarnings(context.Context) (warnings []string) {
-	const format = "recipe %s has never found an independent defect%s, so it may miss many: " +
+	const format = "recipe %s is not yet tested with bad parts%s, so it may miss many defects: " +
 		"put images of bad parts that a person chose into FOLDER/defect, " +
 		"then run 'assay testsets add %[1]s FOLDER' and 'assay replay %[1]s'"
 	for _, u := range s.unproven() {
 		with := ""
 		if tools := u.namedTools(); tools != nil {
-			with = " with tool " + strings.Join(tools, " or ")
+			with = " for tool " + strings.Join(tools, " or ")
 		}
 		warnings = append(warnings, fmt.Sprintf(format, u.Recipe.Name, with))
 	}

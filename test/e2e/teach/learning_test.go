@@ -323,7 +323,7 @@ func TestSpotChecksMeasureEscapesAndHoldNoPart(t *testing.T) {
 	if got.GetPassed().GetWaiting() != 1 || got.GetRates().GetEscapes().GetCount() != 1 {
 		t.Errorf("got %v, want one escape, and one spot check that waits", got)
 	}
-	if got := l.Status().GetWarnings(); !testutil.AnyContains(got, "recipe cover has never found an independent") {
+	if got := l.Status().GetWarnings(); !testutil.AnyContains(got, "recipe cover is not yet tested with bad") {
 		t.Errorf("got the warnings %q, want one of the unproven product", got)
 	}
 }
