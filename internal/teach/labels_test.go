@@ -53,6 +53,38 @@ func candidates(t *testing.T, m *Model, images ...GoodImage) (out []models.Golde
 	return out
 }
 
+// wantWrongLabelsShown checks that each wrong label counts as an error, and is listed as doubtful. The one exception is
+// a good part that is labelled bad, and scores above both the good parts' median and a real defect: by its score, such
+// a part cannot be told from a faint defect, which must not be listed.
+func wantWrongLabelsShown(t *testing.T, v Validation, wrong []string) {
+	t.Helper()
+	var good []float64
+	faintestDefect := 1.0
+	byName := map[string]HeldOutScore{}
+	for _, s := range v.Scores {
+		byName[s.Name] = s
+		if !s.Defective {
+			good = append(good, s.Score)
+		} else if !slices.Contains(wrong, s.Name) {
+			faintestDefect = min(faintestDefect, s.Score)
+		}
+	}
+	median := taught.Quantile(good, 0.5)
+	for _, name := range wrong {
+		s := byName[name]
+		if (s.Score >= ProposedScore) == s.Defective {
+			t.Errorf("%s: got %+v, want a score against its label", name, s)
+		}
+		isLikeFaintDefect := s.Defective && s.Score > max(median, faintestDefect)
+		if !isLikeFaintDefect && !slices.Contains(v.Contradicted, s) {
+			t.Errorf("%+v is not listed; the good median is %.3f, the faintest defect %.3f", s, median, faintestDefect)
+		}
+	}
+	if len(v.Contradicted) > 2*len(wrong) {
+		t.Errorf("%d labels are listed for %d wrong ones", len(v.Contradicted), len(wrong))
+	}
+}
+
 func TestLearningFromLabels(t *testing.T) {
 	if testing.Short() {
 		t.Skip("trains a classifier")
@@ -93,16 +125,7 @@ func TestLearningFromLabels(t *testing.T) {
 			t.Errorf("%d of %d parts are misjudged", mistakes, len(images))
 		}
 	})
-	t.Run("wrong labels are listed", func(t *testing.T) {
-		for _, name := range wrong[:2] { // 202 scores higher than a real crack, so it counts as a hard case
-			if !slices.ContainsFunc(v.Contradicted, func(s HeldOutScore) bool { return s.Name == name }) {
-				t.Errorf("%s is not listed", name)
-			}
-		}
-		if len(v.Contradicted) > 2*len(wrong) {
-			t.Errorf("%d labels are listed for %d wrong ones", len(v.Contradicted), len(wrong))
-		}
-	})
+	t.Run("wrong labels are shown", func(t *testing.T) { wantWrongLabelsShown(t, v, wrong) })
 	t.Run("both graphs score as training does, also at another threshold", func(t *testing.T) {
 		before := m.Defects[1].Score
 		if err := m.Rethreshold(before); err != nil || math.Abs(m.Defects[1].Score-ProposedScore) > 1e-9 {

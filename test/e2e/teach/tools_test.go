@@ -45,7 +45,8 @@ func TestToolIsTaughtFromItsCropsAndLearnsFromDecisionsOnThem(t *testing.T) {
 	write("parts/missing/screw-r1c2/7.jpg", halfSize(assembly.New(7, assembly.MissingScrew)))
 	cmd := testutil.Command(t, "assayd", "teach", "--recipe", "recipes/cover.yaml", "parts")
 	cmd.Dir = dir
-	testutil.WantText(t, testutil.MustRun(t, cmd), "belt.jpg: the part was not located", "0 of 12", "0 of 1\n")
+	testutil.WantText(t, testutil.MustRun(t, cmd), "belt.jpg: the part was not located",
+		"flagged 0 of 6 good parts", "missed 0 of 1 bad parts")
 
 	l := startLine(t, func(c *config.Config) {
 		c.Models.Dir = filepath.Join(dir, "my-models")

@@ -69,8 +69,8 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 		return resp.GetJudgement()
 	}
 
-	if got := checkWith("2s", "soon").GetProblems(); len(got) != 1 || got[0].Line != 10 || got[0].Field != "budget" {
-		t.Errorf("got %v, want the fault of budget in line 10", got)
+	if got := checkWith("2s", "soon").GetProblems(); len(got) != 1 || got[0].Line != 9 || got[0].Field != "budget" {
+		t.Errorf("got %v, want the fault of budget in line 9", got)
 	}
 	if got := checkWith("", ""); len(got.Problems) > 0 || !slices.Equal(got.MissingModels, []string{"cover"}) {
 		t.Errorf("got %v, want only the model to be missing", got)
@@ -160,7 +160,8 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 	}
 }
 
-// teachScrewsWithBadParts adds two turned parts without screw-r1c2 to the files: a template, the belt and six good parts.
+// teachScrewsWithBadParts adds two turned parts without screw-r1c2 to the files, which are a template, the belt and six
+// good parts.
 func (l line) teachScrewsWithBadParts(files []formFile) {
 	bad := assembly.New(20, assembly.MissingScrew)
 	files = append(slices.Clone(files),
@@ -209,7 +210,8 @@ func (l line) teachScrewsWithBadParts(files []formFile) {
 	taught := resp.GetModel().GetVersion()
 	req.AddToTestSet = true
 	check(l.postForm("/v1/recipes/teach", req, resp, files...))
-	set := must(assayv1.NewTestSetServiceClient(l.Conn()).GetTestSet(l.Context(), &assayv1.GetTestSetRequest{Name: "housing"}))
+	sets := assayv1.NewTestSetServiceClient(l.Conn())
+	set := must(sets.GetTestSet(l.Context(), &assayv1.GetTestSetRequest{Name: "cover"}))
 	if resp.GetModel().GetVersion() != taught || len(set.GetItems()) != 7 {
 		l.t.Errorf("got %v and %v, want version %s again, and the 7 learned images", resp.GetModel(), set, taught)
 	}
