@@ -29,7 +29,7 @@ const (
 // inspection.ErrInvalid, ErrExists if the name is in use, or ErrRefused, also for warnings that were not accepted.
 // The learned images become the recipe's test set.
 func (s *Service) Create(ctx context.Context, req NewProduct) (TaughtProduct, error) {
-	return s.jobs.do(ctx, req, func(ctx context.Context) (TaughtProduct, error) { return s.create(ctx, req) })
+	return s.jobs.do(ctx, req, nil, func(ctx context.Context) (TaughtProduct, error) { return s.create(ctx, req) })
 }
 
 func (s *Service) create(ctx context.Context, req NewProduct) (out TaughtProduct, err error) {

@@ -2,6 +2,8 @@ package learn
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"sync"
@@ -16,17 +18,41 @@ const (
 	maxUnfinishedJobs = 8
 )
 
-// jobs makes teaching idempotent (ADR 0125): a request that repeats the key of an earlier one waits for the earlier
-// answer. A job that has failed is forgotten, so that it can be tried again. The zero value is ready.
+// jobs makes teaching idempotent (ADR 0125): a request that repeats the key and the content of an earlier one waits for
+// the earlier answer. A job that has failed is forgotten, so that it can be tried again. The zero value is ready.
 type jobs struct {
 	mu  sync.Mutex
 	all []*job // the oldest first
 }
 
-// jobKey includes the mode, so that the answer of an evaluation is never taken for a created product.
+// jobKey includes a hash of the request, so that an id that is reused for other images, settings or another mode starts
+// a new job.
 type jobKey struct {
-	model, id        string
-	dryRun, evaluate bool
+	model, id string
+	content   [sha256.Size]byte
+}
+
+// newJobKey reads the request's files. Whatever else the answer depends on is in settings, which is hashed as JSON.
+func newJobKey(req NewProduct, settings any) (jobKey, error) {
+	if err := inspection.ValidName("job", req.Job); err != nil {
+		return jobKey{}, err
+	}
+	content := []any{
+		settings, req.Grade, req.Size, req.Results, req.Labels, req.CycleTime, req.ReviewShare, req.Ignore, req.Outline,
+		req.DryRun, req.Evaluate,
+	}
+	for _, file := range req.Files {
+		data, err := file.Read()
+		if err != nil {
+			return jobKey{}, err
+		}
+		content = append(content, file.Name, sha256.Sum256(data))
+	}
+	text, err := json.Marshal(content)
+	if err != nil {
+		return jobKey{}, fmt.Errorf("%w: %w: give only finite numbers", inspection.ErrInvalid, err)
+	}
+	return jobKey{model: req.Name, id: req.Job, content: sha256.Sum256(text)}, nil
 }
 
 type job struct {
@@ -47,21 +73,24 @@ func (p NewProduct) Context(request context.Context) context.Context {
 	return context.WithoutCancel(request)
 }
 
-// do runs work on the calling goroutine, unless the request's job runs already or has an answer.
+// do runs work on the calling goroutine, unless the request's job runs already or has an answer. For settings, see
+// newJobKey.
 func (js *jobs) do(
 	ctx context.Context,
 	req NewProduct,
+	settings any,
 	work func(context.Context) (TaughtProduct, error),
 ) (none TaughtProduct, _ error) {
 	if req.Job == "" {
 		return work(ctx)
 	}
-	if err := inspection.ValidName("job", req.Job); err != nil {
+	key, err := newJobKey(req, settings)
+	if err != nil {
 		return none, err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	own := &job{key: jobKey{req.Name, req.Job, req.DryRun, req.Evaluate}, cancel: cancel, done: make(chan struct{})}
+	own := &job{key: key, cancel: cancel, done: make(chan struct{})}
 	j, err := js.join(own)
 	if err != nil {
 		return none, err

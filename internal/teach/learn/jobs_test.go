@@ -13,12 +13,14 @@ func TestAJobOutlivesItsRequestAndRunsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var js jobs
 		runs := 0
+		region := "left"
 		finish := make(chan struct{})
 		answers := make(chan error, 2)
 		send := func(req NewProduct) {
 			connection, disconnect := context.WithCancel(t.Context())
 			go func() {
-				_, err := js.do(req.Context(connection), req, func(ctx context.Context) (TaughtProduct, error) {
+				ctx := req.Context(connection)
+				_, err := js.do(ctx, req, region, func(ctx context.Context) (TaughtProduct, error) {
 					runs++
 					select {
 					case <-finish:
@@ -57,5 +59,22 @@ func TestAJobOutlivesItsRequestAndRunsOnce(t *testing.T) {
 
 		send(NewProduct{Name: "lid", Job: "a"})
 		want("created with the key of the evaluation", nil, 4)
+
+		for i, image := range []string{"one image", "another image"} {
+			read := func() ([]byte, error) { return []byte(image), nil }
+			req.Files = []inspection.ImageFile{{Name: "1.png", Read: read}}
+			send(req)
+			want("the same key with "+image, nil, 5+i)
+		}
+		req.Labels = []SampleLabel{{Defective: true}}
+		send(req)
+		want("the same key with another label", nil, 7)
+		region = "right"
+		send(req)
+		want("the same key with another region", nil, 8)
+		req.AddToTestSet = true
+		req.Peer = "another connection"
+		send(req)
+		want("accepted", nil, 8)
 	})
 }

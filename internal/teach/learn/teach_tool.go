@@ -22,7 +22,12 @@ func (s *Service) TeachTool(
 	req NewProduct,
 	files inspection.Frame,
 ) (TaughtProduct, error) {
-	out, err := s.jobs.do(ctx, req, func(ctx context.Context) (TaughtProduct, error) {
+	// The recipe's digest would not do, because the page may raise the budget before it accepts the result.
+	settings := []any{
+		r.Name, r.Reference, r.Regions, r.Image.Size, r.PxPerMM, r.ReviewShare, teach.RunsPerPart(r),
+		regionsOf(r, req.Name, files.View), files.View, files.Reference,
+	}
+	out, err := s.jobs.do(ctx, req, settings, func(ctx context.Context) (TaughtProduct, error) {
 		return s.teachTool(ctx, r, req, files)
 	})
 	if err != nil || !req.AddToTestSet || req.DryRun {

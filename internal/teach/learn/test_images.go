@@ -2,7 +2,6 @@ package learn
 
 import (
 	"context"
-	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/quality/testset"
@@ -14,8 +13,6 @@ const notAdded = "The images were not added to the test set, so add them yoursel
 
 // addToTestSet adds the learned images of a teaching to a recipe's own test set, where the gate protects their defects.
 // It returns a note for each image that the set already has under the other label.
-//
-// Images that teaching has left out are not added, because an empty fixture is no good part.
 func (s *Service) addToTestSet(
 	ctx context.Context,
 	recipe string,
@@ -29,7 +26,7 @@ func (s *Service) addToTestSet(
 	}
 	var items []inspection.TestItem
 	for i, f := range frames {
-		if !slices.ContainsFunc(screened, func(im worker.ScreenedImage) bool { return im.Image == i && im.Learned }) {
+		if !joinsTestSet(screened, i) {
 			continue
 		}
 		it := inspection.TestItem{Kind: inspection.TestGood, File: f.file, Frame: like, Boxes: f.boxes}
@@ -52,4 +49,19 @@ func (s *Service) addToTestSet(
 		return images(ctx, items[i].Name())
 	})
 	return added.Rejected, err
+}
+
+// joinsTestSet reports whether teaching has taken the label of the image with an index. A bad part needs one learned
+// crop. A good part needs all of its crops, because a crop that was left out may show an empty pocket or a defect.
+func joinsTestSet(screened []worker.ScreenedImage, index int) (learned bool) {
+	for _, crop := range screened {
+		if crop.Image != index {
+			continue
+		}
+		if !crop.Learned && !crop.Defective {
+			return false
+		}
+		learned = learned || crop.Learned
+	}
+	return learned
 }
