@@ -5,7 +5,7 @@
     make build && make fine MODELS=build/finetune
     models/training/finetune/experiment.py --tiles MAGNETIC_TILES --cells ELPV/src/elpv_dataset/data
 
-The experiment takes about an hour of one core, and downloads two checkpoints from Hugging Face. Each run's scores are
+The experiment takes over an hour of one core, and downloads two checkpoints from Hugging Face. Each run's scores are
 kept in --out, so the same command resumes, or prints the tables again. Delete them after changing a method.
 """
 

@@ -74,7 +74,9 @@ def train_lora(learner, steps=300):
         return crop_around(random.choice(patches.tolist()), read_image(samples[i], grid), backbone.positions, counted)
 
     def next_logits():
-        images, positions, counted = map(torch.stack, zip(good_crop(), good_crop(), bad_crop(), bad_crop(), strict=True))
+        images, positions, counted = map(
+            torch.stack, zip(good_crop(), good_crop(), bad_crop(), bad_crop(), strict=True)
+        )
         crops = zip(head(backbone(images, positions)), counted, strict=True)
         return torch.stack([crop[mask].sort().values[-WITNESSES:].mean() for crop, mask in crops])
 
