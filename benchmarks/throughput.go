@@ -24,7 +24,7 @@ func throughputCases(pairs int) []throughputCase {
 	return []throughputCase{
 		{"conv9", "conv9", Bar{Goal: 0.93}, pairs, false},
 		{"conv1", "conv1", Bar{Goal: 0.80}, pairs, false},
-		{"pcb-pair", "pcb-pair", Bar{}, max(1, pairs/2), false},
+		{"pcb-pair", "pcb-pair", Bar{}, min(pairs, costPairs), false},
 		{"conv9", "conv9 over TCP", Bar{Goal: 0.93}, pairs, true},
 	}
 }

@@ -38,7 +38,7 @@ func (n *Node) unvalidatedModelWarnings(ctx context.Context) (warnings []string)
 }
 
 // readConfirmedModels updates confirmedModels. The query reads thousands of dispositions, and every status call
-// asks for it. So it rests for a hundred times its own duration, but at most for five seconds.
+// needs the result. So the result is cached for a hundred times the query's duration, but at most for five seconds.
 func (n *Node) readConfirmedModels(ctx context.Context) error {
 	began := time.Now()
 	if until := n.confirmedUntil.Load(); until != nil && began.Before(*until) {

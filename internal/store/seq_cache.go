@@ -29,7 +29,7 @@ type sessionSeq struct {
 	writes  int    // running transactions; the session is not evicted meanwhile
 	used    uint64 // tick of the last use
 	last    uint64 // there is no row above it, once known
-	gapsEnd uint64 // no gap reaches above it, once known
+	gapsEnd uint64 // no gap has a higher sequence number; valid in state seqKnown
 }
 
 type seqState uint8

@@ -38,7 +38,7 @@ type Config struct {
 	// Busy reports whether frames need all processors now. The images of unjudged frames and of ordinary passes then
 	// wait, for datadir.MaxImageDelay at most. It must not block. nil means never.
 	Busy func() bool
-	// DeferBytes lowers the limit on the bytes that may wait so, which is a quarter of QueueBytes. 0 leaves it.
+	// DeferBytes limits the bytes that wait while Busy is true. Its default and its maximum are QueueBytes / 4.
 	DeferBytes int64
 
 	// Retention returns the periods that apply now. It is called before anything is deleted for its age, which an error
