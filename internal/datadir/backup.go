@@ -27,6 +27,10 @@ import (
 // lostAndFound is in the root of a file system that is otherwise empty.
 const lostAndFound = "lost+found"
 
+// FirstAdminFile has the link that creates the first account, while that link is valid. A backup leaves the file out,
+// because whoever reads the backup could otherwise become the admin of the running node.
+const FirstAdminFile = "first-admin.url"
+
 // MaxImageDelay is how long after its result an image is on disk at the latest, if the disk keeps up.
 const MaxImageDelay = 2 * time.Second
 
@@ -230,6 +234,7 @@ func isExcluded(name string) bool {
 		formatFile,
 		lockFile,
 		addressfile.Name,
+		FirstAdminFile,
 		ReserveFile,
 		RestoredDir,
 		lostAndFound,

@@ -13,13 +13,11 @@ import (
 
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/access/certs"
+	"github.com/assay-vision/assay/internal/datadir"
 )
 
-// firstAdminFile, in the data directory, has the link that creates the first account, while that link is valid.
-const firstAdminFile = "first-admin.url"
-
 func (n *Node) newFirstAdmin() *access.FirstAdmin {
-	return access.NewFirstAdmin(n.access, filepath.Join(n.cfg.Node.DataDir, firstAdminFile), n.hasOtherAdmin)
+	return access.NewFirstAdmin(n.access, filepath.Join(n.cfg.Node.DataDir, datadir.FirstAdminFile), n.hasOtherAdmin)
 }
 
 // hasOtherAdmin reports whether somebody can be an admin without an account or a key of the database.
@@ -53,7 +51,7 @@ func (n *Node) welcome(ctx context.Context, work *sync.WaitGroup) {
 func (n *Node) withdrawFirstAdmin(ctx context.Context) {
 	ctx, done := context.WithCancel(ctx)
 	defer done()
-	n.runEverySecond(ctx, firstAdminFile+" is void, and cannot be removed", func(context.Context) error {
+	n.runEverySecond(ctx, datadir.FirstAdminFile+" is void, and cannot be removed", func(context.Context) error {
 		if n.firstAdmin.Open() {
 			return nil
 		}
