@@ -193,6 +193,7 @@ func (n *Node) openStore(ctx context.Context) error {
 		// The engine opens later, but before the first image comes.
 		Busy: func() bool { return n.engine.Saturated() },
 		// Waiting images count as in flight, and must never make a camera wait.
+		QueueBytes:     imageQueueBytes(int64(n.cfg.Limits.InFlightBytes)),
 		DeferBytes:     int64(n.cfg.Limits.InFlightBytes) / 4,
 		BeforeEviction: n.copyTestImages,
 	}, st.ImageIndex(), n.log, n.reg)
