@@ -151,7 +151,11 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 	printFallbacks(out, model.Choice)
 	t.printNextSteps(out, version)
 	if len(model.Defects) > 0 {
-		fmt.Fprintf(out, "Then protect these defects against later changes with 'assay testsets add %s FOLDER'.\n", t.name)
+		fmt.Fprintf(
+			out,
+			"Then protect these defects against later changes with 'assay testsets add %s FOLDER'.\n",
+			t.name,
+		)
 	}
 	return nil
 }

@@ -152,7 +152,8 @@ func TestSketchesShowWhatWasFound(t *testing.T) {
 	wantMark(t, refused[inspection.MarkStrayPoints], "", 80, 60)
 
 	colours := painted(200, 40, 40).Sketch(t, outline, firstColour)
-	if colours[inspection.MarkSeenColour][0].Label != "#c82828" || colours[inspection.MarkTaughtColour][0].Label != "#777777" {
+	if colours[inspection.MarkSeenColour][0].Label != "#c82828" ||
+		colours[inspection.MarkTaughtColour][0].Label != "#777777" {
 		t.Errorf("got %v, want red beside grey", colours)
 	}
 }
@@ -161,7 +162,12 @@ func TestProposedCodeAcceptsAnotherSerial(t *testing.T) {
 	testenv.Need(t, code.Load())
 	marked := func(text string) tooltest.Frame {
 		f := dark()
-		f.Pixels.Bytes = codetest.Draw(t, 160, 120, codetest.Mark{Format: "qr", Text: text, X: 90, Y: 60, ModulePx: 3}).Pix
+		f.Pixels.Bytes = codetest.Draw(
+			t,
+			160,
+			120,
+			codetest.Mark{Format: "qr", Text: text, X: 90, Y: 60, ModulePx: 3},
+		).Pix
 		return f
 	}
 	tool, err := marked("SN4711").Propose(t, outline, firstCode)

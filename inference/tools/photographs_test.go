@@ -47,7 +47,9 @@ func TestProposalsOnPhotographs(t *testing.T) {
 			for _, file := range files {
 				f := photograph(t, file)
 				whole := fmt.Sprintf("box: [0, 0, %d, %d]", f.Pixels.Width, f.Pixels.Height)
-				if filepath.Base(file) == "coins.png" { // beside the first row, the background is as bright as the coins
+				if filepath.Base(
+					file,
+				) == "coins.png" { // beside the first row, the background is as bright as the coins
 					if tool, err := f.Propose(t, whole, c.first); err == nil {
 						t.Errorf("got %s for an uneven background, want a reason", tool)
 					}

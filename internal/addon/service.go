@@ -104,8 +104,14 @@ func (s *Service) install(ctx context.Context, sent upload, author string) (*ass
 	ctx, cancel := context.WithTimeout(ctx, peerWait)
 	defer cancel()
 	for node, err := range s.deps.Peers.WarmModel(ctx, ref, true) {
-		resp.Warnings = append(resp.Warnings,
-			fmt.Sprintf("node %s does not have the model yet (%v): check its status before you use the model", node, err))
+		resp.Warnings = append(
+			resp.Warnings,
+			fmt.Sprintf(
+				"node %s does not have the model yet (%v): check its status before you use the model",
+				node,
+				err,
+			),
+		)
 	}
 	slices.Sort(resp.Warnings)
 	return resp, nil

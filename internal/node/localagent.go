@@ -54,8 +54,20 @@ func (n *Node) runWithAgent(ctx context.Context, dir string) error {
 
 // runAgent ends the agent by closing its standard input, because that also happens when the node is killed.
 func (n *Node) runAgent(ctx context.Context, program, dir string) error {
-	agent := exec.CommandContext(ctx, program, "--addr", n.GRPCAddr(), fmt.Sprint("--json=", n.cfg.Log.Format == "json"),
-		"cameras", "run", "--managed", "--listen", "127.0.0.1:0", "--config", filepath.Join(dir, "cameras.yaml"))
+	agent := exec.CommandContext(
+		ctx,
+		program,
+		"--addr",
+		n.GRPCAddr(),
+		fmt.Sprint("--json=", n.cfg.Log.Format == "json"),
+		"cameras",
+		"run",
+		"--managed",
+		"--listen",
+		"127.0.0.1:0",
+		"--config",
+		filepath.Join(dir, "cameras.yaml"),
+	)
 	agent.Env = append(os.Environ(), "ASSAY_CREDENTIAL=") // a credential would be for another node
 	agent.Stderr = os.Stderr
 	agent.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C reaches only the node

@@ -62,7 +62,10 @@ func TestAnOutlineHidesTheBackgroundAndNothingInside(t *testing.T) {
 	for range 40 {
 		var outline []inspection.Point
 		for range 8 { // a coarse grid gives corners on the border, and sides that are parallel to it
-			outline = append(outline, inspection.Point{X: float64(50 * random.IntN(7)), Y: float64(50 * random.IntN(5))})
+			outline = append(
+				outline,
+				inspection.Point{X: float64(50 * random.IntN(7)), Y: float64(50 * random.IntN(5))},
+			)
 		}
 		hull := inspection.ConvexHull(outline)
 		var regions []inspection.Region
@@ -79,7 +82,10 @@ func TestAnOutlineHidesTheBackgroundAndNothingInside(t *testing.T) {
 			around := inspection.Box{X1: p.X - 10, Y1: p.Y - 10, X2: p.X + 10, Y2: p.Y + 10}
 			isFar := len(hull.Clip(around.Polygon())) == 0
 			isInside := inspection.Area{Polygon: hull}.Contains(p)
-			isHidden := slices.ContainsFunc(boxes, func(b inspection.Box) bool { return inspection.BoxArea(b).Contains(p) })
+			isHidden := slices.ContainsFunc(
+				boxes,
+				func(b inspection.Box) bool { return inspection.BoxArea(b).Contains(p) },
+			)
 			if isHidden && isInside || isFar && !isHidden {
 				t.Fatalf("outline %v: %v is hidden: %t", hull, p, isHidden)
 			}

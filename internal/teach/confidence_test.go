@@ -49,10 +49,18 @@ func TestHardCasesAreNoDoubtfulLabels(t *testing.T) {
 		return images
 	}
 	good := scored(false, 0.38, 0.40, 0.42, 0.44, 0.46, 0.48, 0.49, 0.505)
-	if got := contradicted(good, scored(true, 0.41, 0.47, 0.51, 0.55, 0.6, 0.7)); len(got) != 1 || got[0].Score != 0.41 {
+	if got := contradicted(
+		good,
+		scored(true, 0.41, 0.47, 0.51, 0.55, 0.6, 0.7),
+	); len(got) != 1 ||
+		got[0].Score != 0.41 {
 		t.Errorf("labels that overlap: got %v, want only the bad image below the good ones' median", got)
 	}
-	if got := contradicted(good, scored(true, 0.47, 0.7, 0.71, 0.72, 0.73, 0.74)); len(got) != 1 || got[0].Score != 0.47 {
+	if got := contradicted(
+		good,
+		scored(true, 0.47, 0.7, 0.71, 0.72, 0.73, 0.74),
+	); len(got) != 1 ||
+		got[0].Score != 0.47 {
 		t.Errorf("labels that lie apart: got %v, want only the bad image among the good ones", got)
 	}
 }

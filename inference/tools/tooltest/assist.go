@@ -47,7 +47,10 @@ func (f Frame) Sketch(t testing.TB, outline, tool string) map[inspection.MarkRol
 func (f Frame) Propose(t testing.TB, outline, tool string) (string, error) {
 	t.Helper()
 	checker, crop := f.assistant(t, outline, tool)
-	proposal, err := checker.Propose(t.Context(), inspection.GoodPart{SavedCrop: crop, PxPerMM: f.PxPerMM, Time: f.Time})
+	proposal, err := checker.Propose(
+		t.Context(),
+		inspection.GoodPart{SavedCrop: crop, PxPerMM: f.PxPerMM, Time: f.Time},
+	)
 	if err != nil {
 		return "", err
 	}

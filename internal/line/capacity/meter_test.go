@@ -26,7 +26,12 @@ type line struct {
 }
 
 func newLine() *line {
-	l := &line{supply: Supply{Each: 9 * ms, Nodes: 1, Speed: 1}, perMinute: 600, length: 70 * time.Second, budget: time.Second}
+	l := &line{
+		supply:    Supply{Each: 9 * ms, Nodes: 1, Speed: 1},
+		perMinute: 600,
+		length:    70 * time.Second,
+		budget:    time.Second,
+	}
 	l.job.Frame.Key = inspection.FrameKey{Line: "l", Station: "a"}
 	l.job.Recipe = &inspection.Recipe{Digest: "1", Views: []string{"top"}}
 	l.answer.Judgement.Source = inspection.SourceModel
@@ -49,7 +54,10 @@ func (l *line) run(m *Meter) (s Station) {
 		time.Sleep(period)
 		answer := l.answer
 		if l.lateEvery > 0 && part%l.lateEvery == 0 {
-			answer.Judgement = inspection.Judgement{Source: inspection.SourceFallback, Reason: inspection.ReasonDeadline}
+			answer.Judgement = inspection.Judgement{
+				Source: inspection.SourceFallback,
+				Reason: inspection.ReasonDeadline,
+			}
 		}
 		for _, l.job.Frame.View = range l.job.Recipe.Views {
 			l.job.Received = time.Now().Add(-20 * ms)
@@ -131,7 +139,8 @@ func TestEstimate(t *testing.T) {
 				c.change(l)
 				got := l.run(l.newMeter())
 				near := func(got, want float64) bool { return math.Abs(got-want) <= 0.05*want }
-				if !near(got.MaxPartsPerMinute, c.most) || !near(got.PartsPerMinute, float64(l.perMinute)) || got.State != c.state {
+				if !near(got.MaxPartsPerMinute, c.most) || !near(got.PartsPerMinute, float64(l.perMinute)) ||
+					got.State != c.state {
 					t.Errorf("got %+v, want %d of %.0f parts a minute in state %d", got, l.perMinute, c.most, c.state)
 				}
 				if w := got.Warning(); (w == "") != (c.warning == "") || !strings.Contains(w, c.warning) {
