@@ -111,7 +111,7 @@ const Outline = ({ points }: { points: string }) => (
 function Label({ x, y, viewport, children }: Point & { viewport: Viewport; children: string }) {
   const { width, height } = viewport.paneSize
   const reach = 30
-  const half = Math.min(4.5 * children.length, width / 2)
+  const half = Math.min(5.5 * children.length, width / 2)
   if (x < 0 || x > width || y < -reach || y > height + reach) return null
   return (
     <text x={Math.max(half, Math.min(x, width - half))} y={Math.max(14, Math.min(y, height - 5))}>
