@@ -161,7 +161,15 @@ test('a product is taught from the next 20 frames of a camera', async ({ node, p
   const captureButton = review.button('Take the next 20 images')
   await sendUnjudged(node, covers(node, 'empty'))
   await review.open(node, { hash: teachingHash('lid') })
+  const calibration = { camera: 'top', name: 'default', width: 480, height: 480, pxPerMm: 10 }
+  await page.route(/\/v1\/calibrations/, (route) =>
+    route.fulfill({ json: { calibrations: [calibration] } }),
+  )
   await fillProductForm(review)
+  await review.button('Install the more accurate model').click()
+  await expect(review.dialog).toContainText('admin')
+  await review.screenshot('teach-install')
+  await review.button('Close').click()
   await captureButton.click()
   // The button is disabled until the page knows which frames are old.
   await expect(review.button('Stop (0 of 20)')).toBeEnabled()
@@ -192,6 +200,7 @@ test('a product is taught from the next 20 frames of a camera', async ({ node, p
   await auditConsole(review, 'hidden-part', { findFaults: axeViolations })
   await page.getByLabel('I accept that no defect is found there').check()
   await submit(review, 'Teach')
+  await expect(review.section('What the model finds')).toContainText('0.19 mm')
   await submit(review, 'Create product')
 
   expect(readdirSync(node.modelPath('lid@1', 'good'))).toHaveLength(19)
@@ -246,7 +255,11 @@ test('bad parts get boxes, and the engineer sees what is missed before the produ
 
   await test.step('leave the page while it teaches, and come back', async () => {
     await expect(page.getByText('You can close this page').or(result)).toBeVisible()
-    await page.reload()
+    await page.goto('about:blank')
+    await review.open(node, { hash: 'products?new' })
+    await expect(review.button('Go on teaching')).toBeVisible()
+    await review.screenshot('teach-unfinished')
+    await review.button('Go on teaching').click()
     await expect(page.getByText('18 of 18 chosen')).toBeVisible()
   })
 

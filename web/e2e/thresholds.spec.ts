@@ -65,7 +65,7 @@ test('sliders move by pointer and keyboard, and a saved revision does what was f
     await valueOf(reviewAt),
     await valueOf(rejectAt),
     await forecast(page, 'Passed'),
-    await forecast(page, 'Called for review'),
+    await forecast(page, 'Flagged for review'),
     await forecast(page, 'Rejected'),
     0, // unknown
     await forecast(page, 'Defective, missed'),

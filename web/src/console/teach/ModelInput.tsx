@@ -32,12 +32,13 @@ function Pixels({ png, label }: { png: string; label: string }) {
 }
 
 /** An image as the model sees it, and the size of the defects that the model may not see. */
-export function ModelInput({ report, teaching }: Props) {
+export function ModelInput({ report, teaching, pxPerMm }: Props & { pxPerMm?: number }) {
   const text = useTexts(texts)
   const [isLarge, setLarge] = useState(false)
   const { inputImage, pixelSize, pixelSizeMm } = report
+  const mmPerPx = pxPerMm ? 1 / pxPerMm : pixelSizeMm / pixelSize
   const length = (px: number) =>
-    text.length(Number(px.toFixed(1)), Number(((px * pixelSizeMm) / pixelSize).toPrecision(2)))
+    text.length(Number(px.toFixed(1)), Number((px * mmPerPx).toPrecision(2)))
   const small = teaching.bad.filter((sample) => teaching.isTooSmall(sample))
   const image = <Pixels png={inputImage} label={text.asSeen} />
   const scale = (

@@ -18,8 +18,14 @@ import type { Teaching } from './useTeaching.ts'
 /** Milliseconds. */
 const pollInterval = 700
 
+interface Props {
+  teaching: Teaching
+  /** The scale of the images, if it is known, for example from a camera's calibration. */
+  pxPerMm?: number
+}
+
 /** The progress of teaching a model, and then what it finds and misses. */
-export function Outcome({ teaching }: { teaching: Teaching }) {
+export function Outcome({ teaching, pxPerMm }: Props) {
   const { running, answer, tour } = teaching
   const top = useRef<HTMLDivElement>(null)
   useEffect(() => {
@@ -32,7 +38,7 @@ export function Outcome({ teaching }: { teaching: Teaching }) {
           {running ? (
             <Progress teaching={teaching} />
           ) : (
-            <Findings report={answer!.report!} teaching={teaching} />
+            <Findings report={answer!.report!} teaching={teaching} pxPerMm={pxPerMm} />
           )}
         </div>
       )}
@@ -73,7 +79,7 @@ function Progress({ teaching }: { teaching: Teaching }) {
   )
 }
 
-function Findings({ report, teaching }: { report: TeachingReport; teaching: Teaching }) {
+function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingReport }) {
   const text = useTexts(texts)
   const { badParts, found, candidates, fallback, thresholdRise: rise } = report
   const { good, bad, selected, screened } = teaching
@@ -142,7 +148,7 @@ function Findings({ report, teaching }: { report: TeachingReport; teaching: Teac
           </details>
         </div>
         <div>
-          <ModelInput report={report} teaching={teaching} />
+          <ModelInput report={report} teaching={teaching} pxPerMm={pxPerMm} />
           <BackgroundAdvice report={report} teaching={teaching} />
           {teaching.answer?.notes?.map((note) => (
             <Note key={note} tone="warning">

@@ -14,7 +14,7 @@ import { sampleFromFile } from './samples.ts'
 import { SettingsFields } from './SettingsFields.tsx'
 import './style.css'
 import { advisedImages, Tiles } from './Tiles.tsx'
-import { useCameras } from './useCameras.ts'
+import { useCameras, useScale } from './useCameras.ts'
 import { useTeaching } from './useTeaching.ts'
 
 const renderedBadParts = 8
@@ -65,6 +65,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
   const acceptHidden = hidden > 0 && acceptedKey === teaching.key
   const mustAccept = hidden > 0 && !acceptHidden
   const complete = teaching.hasEnough
+  const pxPerMm = useScale(camera, good[0])
 
   const addRendered = (label: 'good' | 'bad', from: number, count: number) =>
     request.run(async () => {
@@ -76,9 +77,8 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
   useEffect(() => {
     if (!isRestored || filled.current || !(rendered || first)) return
     filled.current = true
-    if (samples.length > 0) return
-    if (rendered) addRendered('good', 0, advisedImages)
-    else void teaching.load([first!], sampleFromFile, 'good')
+    if (!rendered) teaching.addFirst(first!)
+    else if (!teaching.isResumed) addRendered('good', 0, advisedImages)
   }, [isRestored, rendered, first])
 
   const create = () =>
@@ -133,7 +133,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
         event.preventDefault()
       }}
     >
-      <Outcome teaching={teaching} />
+      <Outcome teaching={teaching} pxPerMm={pxPerMm} />
       {hidden > 0 && (
         <label className="check hint">
           <input

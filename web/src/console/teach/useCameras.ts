@@ -1,5 +1,7 @@
 import { useState } from 'react'
+import { apiURL } from '../../api/routes.ts'
 import { usePolled } from '../../ui/hooks.ts'
+import { useResource } from '../ui/useResource.ts'
 import { listFrames, type Camera, type StationKey } from './api.ts'
 
 /** The cameras whose frames were seen while the form is open, by label. With a station, only its own. */
@@ -17,4 +19,16 @@ export function useCameras(only?: StationKey): Map<string, Camera> {
   usePolled(poll, 2000, JSON.stringify(only))
   const isOwn = ({ line, station }: Camera) => line === only?.line && station === only.station
   return new Map([...known].filter(([, camera]) => !only || isOwn(camera)))
+}
+
+/** The px/mm of a camera's default calibration, if that calibration holds for images of this size. */
+export function useScale(camera?: Camera, size?: { width: number; height: number }) {
+  const query = camera && { line: camera.line, station: camera.station }
+  const list = useResource(query && apiURL('/v1/calibrations', { query }), 15_000).value
+  const latest = list?.calibrations.find(
+    (it) => it.camera === camera?.camera && it.name === 'default',
+  )
+  return latest?.width === size?.width && latest?.height === size?.height
+    ? latest?.pxPerMm
+    : undefined
 }

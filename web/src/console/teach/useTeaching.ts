@@ -7,7 +7,7 @@ import type { Box, Point, ScreenedImage, TeachingReport } from '../../wire.gen.t
 import { useTexts } from '../ui/useTexts.ts'
 import type { Lesson } from './api.ts'
 import { texts } from './i18n/index.ts'
-import { isSameImage, type Label, type Sample } from './samples.ts'
+import { isSameImage, sampleFromFile, type Label, type Sample } from './samples.ts'
 import * as storage from './storage.ts'
 
 const minGood = 3
@@ -104,6 +104,7 @@ export function useTeaching({ product, toolModel = '', context, send }: Options)
   const [running, setRunning] = useState<'check' | 'teach'>()
   const [loading, setLoading] = useState(0)
   const [isRestored, setRestored] = useState(false)
+  const [isResumed, setResumed] = useState(false)
   const [isUnstored, setUnstored] = useState(false)
   const model = toolModel || product
 
@@ -139,7 +140,11 @@ export function useTeaching({ product, toolModel = '', context, send }: Options)
   const restore = async () => {
     const saved = await storage.restore(owner)
     if (!saved) return
-    setSamples((added) => [...saved.samples, ...added])
+    setSamples((added) => [
+      ...saved.samples.filter((old) => !added.some((sample) => isSameImage(old, sample))),
+      ...added,
+    ])
+    setResumed(saved.samples.length > 0)
     setSettings(saved.settings)
     if (saved.lost.length > 0) setProblem(text.unreadable(saved.lost.join(', ')))
     const sent = select(saved.samples)
@@ -191,6 +196,8 @@ export function useTeaching({ product, toolModel = '', context, send }: Options)
   return {
     model,
     isRestored,
+    /** The browser had stored samples of this teaching. */
+    isResumed,
     isUnstored,
     request,
     running,
@@ -206,6 +213,16 @@ export function useTeaching({ product, toolModel = '', context, send }: Options)
     setSettings,
     setProblem,
     add,
+    /** Puts an image before the others, unless it is among them and so has its label already. */
+    addFirst(file: File) {
+      const arrived = expectImages()
+      void sampleFromFile(file)
+        .then((first) =>
+          setSamples((all) => (all.some((it) => isSameImage(it, first)) ? all : [first, ...all])),
+        )
+        .catch(() => setProblem(text.unreadable(file.name)))
+        .finally(arrived)
+    },
     expectImages,
     isLoading: loading > 0 || !isRestored,
     screened,

@@ -48,7 +48,7 @@ async function sampleOf(image: TestImage) {
 export function TeachDialog({ tool, shownKey, onClose }: Props) {
   const { t, operator } = useApp()
   const text = useTexts(texts)
-  const { name, edit, recipe, missing, change } = useEditing()
+  const { name, edit, recipe, missing, template, change } = useEditing()
   const model = modelOf(recipe, tool)
   const [isNew] = useState(missing.includes(model))
   const [raisedBudget, setRaisedBudget] = useState(0)
@@ -123,7 +123,7 @@ export function TeachDialog({ tool, shownKey, onClose }: Props) {
       persistent
       onClose={onClose}
     >
-      <Outcome teaching={teaching} />
+      <Outcome teaching={teaching} pxPerMm={template.scale} />
       {raisedBudget > 0 && <Note tone="warning">{text.budgetRaised(raisedBudget)}</Note>}
       {leftOut.length > 0 && (
         <>

@@ -36,15 +36,15 @@ export const en = {
   draft: 'New',
   figure: {
     pass: 'Passed',
-    review: 'Called for review',
+    review: 'Flagged for review',
     fail: 'Rejected',
     unknown: 'Unknown: score not recorded',
     missed: 'Defective, missed',
-    onlyByOthers: 'Defect missed, part called for another',
-    falseCalls: 'Good, called',
+    onlyByOthers: 'Defect missed, part flagged for another',
+    falseCalls: 'Good, wrongly flagged',
     falseRejects: 'Good, rejected',
-    saved: 'False calls saved',
-    undecidedReleased: 'Undecided, no longer called',
+    saved: 'Good, no longer flagged',
+    undecidedReleased: 'Undecided, no longer flagged',
   },
   escapes: {
     unknown: 'The escape rate is unknown. To find out, have operators decide spot checks.',
@@ -59,7 +59,8 @@ export const en = {
   accept: (risks: string[]) => `I accept: ${risks.join('; ')}`,
   save: 'Save as a new revision',
   saving: 'Saving…',
-  confirmedPasses: (score: string) => `a confirmed defect that scored ${score} is no longer called`,
+  confirmedPasses: (score: string) =>
+    `a confirmed defect that scored ${score} is no longer flagged`,
   cannotSave: (name: string) =>
     `Only an engineer with access to all lines may save. In the recipe, class ${name} needs:`,
   saved: (revision: number) => `Saved. Revision ${revision} is active for all nodes.`,

@@ -115,7 +115,7 @@ export const en = {
     waiting: 'Checking and loading. Beside a busy line, this can take minutes.',
     rule: (name: string, demands: string) => `Release rule of ${name}: ${demands}`,
     maxEscapes: (n: number) => (n === 0 ? 'no escapes' : `at most ${count(n, 'escape')}`),
-    maxFalseCalls: (percent: number) => `at most ${percent} % false calls`,
+    maxFalseCalls: (percent: number) => `at most ${percent} % of good images wrongly flagged`,
     secondPerson: 'released by a second person',
     ready: 'Ready to release',
     meetsRule: 'The draft meets the release rule, and still finds the confirmed defects.',
@@ -135,7 +135,7 @@ export const en = {
       escapes: (n, set) =>
         `It does not find ${count(n, 'defective image')} of test set ${set}. The release rule allows fewer.`,
       false_calls: (n, set) =>
-        `It calls ${count(n, 'good image')} of test set ${set} defective. The release rule allows fewer.`,
+        `It wrongly flags ${count(n, 'good image')} of test set ${set}. The release rule allows fewer.`,
       no_defects: () =>
         'The release rule needs a test set with a defective image. Add one under Tests.',
       no_good_images: () =>
@@ -145,7 +145,7 @@ export const en = {
       passes_defects: (n) =>
         `It would pass ${count(n, 'image')} with a confirmed defect that the active revision finds.`,
       calls_elsewhere: (n) =>
-        `In ${count(n, 'image')} it misses the confirmed defect, although it calls another.`,
+        `In ${count(n, 'image')} it misses the confirmed defect, although it flags another.`,
       refuses_images: (n) =>
         `It refuses ${count(n, 'image')} with a confirmed defect, for example because of the size.`,
       too_slow: () =>
@@ -226,7 +226,7 @@ export const en = {
     unknown: 'unknown',
     noIndependent:
       'The escape rate needs defects that no model has selected or learned. Add bad samples of your own to a test set.',
-    falseCalls: 'False calls (good, but not passed)',
+    falseCalls: 'Wrongly flagged (good, but not passed)',
     refused: 'Defective, not judged',
     passed: 'Passed',
     time: 'Time: median / p99',

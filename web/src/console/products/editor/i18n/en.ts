@@ -189,7 +189,7 @@ export const en = {
   notTaught: 'Not taught',
   needsTeaching: 'Draw all regions of this tool. Then teach it from good parts.',
   outdated:
-    'This tool was taught on other regions or another position. It may call good parts or miss defects.',
+    'This tool was taught on other regions or another position. It may wrongly flag good parts or miss defects.',
   teach: 'Teach',
   teachAgain: 'Teach again',
   ruleFor: (label: string) => `Rule for ${label}`,

@@ -23,7 +23,7 @@ export const en = {
     not_better: 'Not proposed: it is not better',
     loses_defects: 'Not proposed: confirmed defects would pass',
     recalibrated: 'The new threshold is nearer to the review share',
-    awaits_review: 'Not proposed yet: it calls parts that had passed',
+    awaits_review: 'Not proposed yet: it flags parts that had passed',
     too_few: 'Nothing is new',
   },
   next: {
@@ -32,11 +32,11 @@ export const en = {
     extended: 'It is not measurably better.',
     corrected: 'Next: activate it, because the active version may pass such defects.',
     not_better:
-      'Next: decide more parts and learn again. A kind of false call needs several examples.',
+      'Next: decide more parts and learn again. Each kind of wrongly flagged part needs several examples.',
     loses_defects:
       'Next: check the decisions below, and those on good parts that look like them. ' +
       'If all are right, confirm more such defects.',
-    recalibrated: 'Next: compare the share of called parts, and activate it.',
+    recalibrated: 'Next: compare the share of flagged parts, and activate it.',
     awaits_review: 'It may be right. Next: decide them in the review queue, and learn again.',
     too_few: 'Next: decide parts in the review queue.',
   },
@@ -44,30 +44,30 @@ export const en = {
   rate: 'Rate',
   interval: '95 % interval',
   seen: 'Seen',
-  falseCallRate: 'False calls, of good parts',
+  falseCallRate: 'Wrongly flagged, of good parts',
   escapeRate: 'Escapes, of defective parts',
   unknown: 'unknown',
   onTheLine: 'Measured on the line',
   lineBasis: (called: number, calls: number, passed: number, checks: number) =>
-    `Called frames: ${called}, decided: ${calls}. Passed frames: ${passed}, decided spot checks: ${checks}.`,
+    `Flagged frames: ${called}, decided: ${calls}. Passed frames: ${passed}, decided spot checks: ${checks}.`,
   checksWait: (n: number) => `Spot checks that wait for review: ${n}.`,
   atLeast: (percent: string, returned: number) =>
     `At least ${percent} % of the defects have passed. Parts that came back as defective: ${returned}.`,
   decideSpotChecks:
-    'Calls alone do not show escapes. To find out, decide more spot checks and calls.',
+    'Flagged parts alone do not show escapes. To find out, decide more spot checks and flagged parts.',
   noSpotChecks:
     'Nobody sees the parts that pass. To measure the rates, add spot_check: 1/20 to the recipe.',
   threshold: (score: string) =>
-    `Its threshold, ${score} in training, is built in: on the line this version calls a defect from a score of 0.5.`,
+    `Its threshold, ${score} in training, is built in: on the line this version flags a defect from a score of 0.5.`,
   reviewShare: (percent: number, parts: number) =>
     `The review share is ${percent} % of ${parts ? `the line’s last ${parts} parts` : 'the first version’s good parts'}.`,
   inReview: (n: number) =>
-    `Passed frames that it calls, and that wait for review: ${n}. No part is held.`,
+    `Passed frames that it flags, and that wait for review: ${n}. No part is held.`,
   onlyIndependent:
-    'Escapes count only defects that no model has selected: called ones are the easy ones.',
+    'Escapes count only defects that no model has selected, because flagged ones are the easy ones.',
   findEscapes:
     'To find out what it misses, decide spot checks, or give “assayd learn” a folder with bad parts that a person has chosen.',
-  callsFewer: 'It calls fewer parts, so it may miss more. To miss less, raise review_share.',
+  callsFewer: 'It flags fewer parts, so it may miss more. To miss less, raise review_share.',
   hasClassifier: 'It has a classifier.',
   namesClasses: (names: string) => `It names these classes: ${names}.`,
   change: (recipe: string, rule: string, to: string, from: string) =>
@@ -80,11 +80,11 @@ export const en = {
   active: (v: string) => `Version ${v} (active)`,
   candidate: 'Candidate',
   outOf: (n: number, total: number) => `${n} of ${total}`,
-  falseCalls: 'False calls on new good parts, held out',
+  falseCalls: 'New good parts wrongly flagged, held out',
   missed: 'New confirmed defects missed, held out',
   found: 'All confirmed defects found',
-  passedCalled: 'Calls on parts that had passed',
-  callRate: 'Parts called without a confirmed defect',
+  passedCalled: 'Parts flagged that had passed',
+  callRate: 'Parts flagged without a confirmed defect',
   added: (good: number, bad: number, operator: string) =>
     `Learned: ${good} good, ${bad} defective.${operator && ` Decided by ${operator}.`}`,
   unused: (disputed: number, unusable: number, retracted: number) =>
