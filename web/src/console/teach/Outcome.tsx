@@ -129,11 +129,12 @@ function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingRepor
               </ol>
             </>
           )}
-          {fallback && (
+          {fallback === 'too_slow' ? (
             <Note tone="warning">
-              {text.fallback}{' '}
-              {fallback === 'too_slow' ? text.fineTooSlow(cycleForFine) : <MissingBackbone />}
+              {text.fallback} {text.fineTooSlow(cycleForFine)}
             </Note>
+          ) : (
+            fallback && <MissingBackbone teaching={teaching} />
           )}
           <details className="teach-advanced">
             <summary>{text.advancedResult}</summary>
@@ -193,12 +194,24 @@ function Candidates({ candidates }: { candidates: TeachingCandidate[] }) {
   )
 }
 
-function MissingBackbone() {
+function MissingBackbone({ teaching }: { teaching: Teaching }) {
   const text = useTexts(texts)
   const { installed } = useAddon('backbone')
   return (
-    <>
-      {installed ? text.backboneArrived : text.noBackbone} <InstallAddon kind="backbone" />
-    </>
+    <Note tone="warning">
+      <p>
+        {text.fallback} {installed ? text.backboneArrived : text.noBackbone}
+      </p>
+      <InstallAddon kind="backbone" />
+      {installed && teaching.isCurrent && (
+        <button
+          className="button-secondary"
+          disabled={teaching.request.busy}
+          onClick={teaching.teach}
+        >
+          {text.teachAgain}
+        </button>
+      )}
+    </Note>
   )
 }

@@ -77,8 +77,9 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
   useEffect(() => {
     if (!isRestored || filled.current || !(rendered || first)) return
     filled.current = true
-    if (!rendered) teaching.addFirst(first!)
-    else if (!teaching.isResumed) addRendered('good', 0, advisedImages)
+    if (teaching.isResumed) return // the image may have been chosen for another product
+    if (rendered) addRendered('good', 0, advisedImages)
+    else teaching.addFirst(first!)
   }, [isRestored, rendered, first])
 
   const create = () =>

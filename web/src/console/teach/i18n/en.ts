@@ -156,7 +156,8 @@ export const en = {
   backgroundVaries: 'The background differs from image to image.',
   tighten: 'If good parts are flagged there, draw the checked area more tightly around the part.',
   outlineHint:
-    'The model can ignore what lies outside this outline. No defect is found there, so every part must lie inside.',
+    'The model can ignore what lies outside this outline. No defect is found there, so every part must lie inside. ' +
+    'An outline does not always help, so compare the results.',
   useOutline: 'Teach with this outline',
   removeOutline: 'Remove the outline',
   mayClose:
