@@ -14,7 +14,7 @@ const (
 	longRunTurns = 30
 	// longRunParts is how many parts of a long run give its confidence interval.
 	longRunParts = 12
-	// memoryBoundMiB is what a node may hold in images: limits.in_flight_bytes, and the image writer's queue.
+	// memoryBoundMiB is limits.in_flight_bytes, which includes the images that wait for the disk, and a margin.
 	memoryBoundMiB = 256 + 64
 )
 
