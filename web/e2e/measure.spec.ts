@@ -8,7 +8,7 @@ import { dataDir } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
 import { beginProduct, Journey, runFolder, saveAndRelease } from './support/journey.ts'
 
-const photos = join(dataDir ?? '', 'gauging')
+const photos = join(dataDir, 'gauging')
 test.skip(!existsSync(photos), 'set INSPECTION_DATA to the folder that has gauging/')
 test.use({
   operator: '',

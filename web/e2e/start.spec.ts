@@ -122,7 +122,7 @@ test.describe('a node without configuration', () => {
     page,
     review,
   }) => {
-    const castings = join(dataDir ?? '', 'labelled/casting')
+    const castings = join(dataDir, 'labelled/casting')
     test.skip(!existsSync(castings), 'set INSPECTION_DATA to the folder that has labelled/casting')
     test.slow()
 const images = (folder: string, n: number) => filesIn(castings, folder).slice(0, n)

@@ -1,5 +1,5 @@
 // Teaching with real images and logins. It is slow, so it runs only by name: scripts/web.sh e2e teach.
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import type { Result } from '../src/wire.gen.ts'
 import { auditConsole, axeViolations } from './support/audit.ts'
@@ -17,7 +17,7 @@ import {
   teachingHash,
 } from './support/teaching.ts'
 
-test.skip(!dataDir, 'set INSPECTION_DATA to the folder with teach/solar_mono')
+test.skip(!existsSync(dataDir), 'set INSPECTION_DATA to the folder with teach/solar_mono')
 
 test.use({
   nodeSetup: {
@@ -29,7 +29,7 @@ test.use({
 
 /** Every nth image, starting at an offset. Neighbouring images are cells of one solar module. */
 function cells(kind: string, offset: number, nth: number): string[] {
-  return filesIn(dataDir!, 'teach/solar_mono', kind).filter((_, index) => index % nth === offset)
+  return filesIn(dataDir, 'teach/solar_mono', kind).filter((_, index) => index % nth === offset)
 }
 
 const serialOf = (file: string) => basename(file, '.png')
@@ -104,7 +104,7 @@ test('castings on a table get an outline, and no guess on the table is accepted 
   review,
 }) => {
   const castings = (kind: string, count: number) =>
-    filesIn(dataDir!, 'labelled/casting/train', kind).slice(0, count)
+    filesIn(dataDir, 'labelled/casting/train', kind).slice(0, count)
   const result = review.section('What the model finds')
   await node.addUser('eve', '--role=engineer')
   await page.setViewportSize({ width: 1280, height: 800 })

@@ -92,6 +92,7 @@ const benchHelp = "Send simulated frames from memory, and report throughput and 
 	"writes the result as a self-contained HTML page.\n\n" +
 	"--pattern sets the arrival pattern for --sweep and --rate:\n" +
 	"  poisson    random arrivals (default of --sweep)\n" +
+	"  periodic   one after the other with a little jitter, as on a conveyor\n" +
 	"  cameras    periodic, each camera with its own phase\n" +
 	"  together   periodic, all cameras triggered at once\n" +
 	"  bursts     random bursts of --streams frames\n\n" +

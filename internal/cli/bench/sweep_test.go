@@ -31,7 +31,7 @@ func TestPatternsProduceTheirSchedules(t *testing.T) {
 	for name, want := range map[string]struct {
 		most    int  // frames due at one time
 		streams bool // each camera has its own
-	}{"poisson": {1, false}, "cameras": {1, true}, "together": {6, true}, "bursts": {6, false}} {
+	}{"poisson": {1, false}, "periodic": {1, false}, "cameras": {1, true}, "together": {6, true}, "bursts": {6, false}} {
 		s, err := patterns()[name].schedule(rate, cameras, duration, 1)
 		if err != nil {
 			t.Fatal(err)
@@ -49,7 +49,7 @@ func TestPatternsProduceTheirSchedules(t *testing.T) {
 				name, n, most, streams, want.most)
 		}
 	}
-	if len(patterns()) != 4 {
+	if len(patterns()) != 5 {
 		t.Errorf("patterns %v", patterns())
 	}
 }

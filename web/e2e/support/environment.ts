@@ -27,8 +27,8 @@ export const screenshotDir = pathFrom('E2E_SCREENSHOTS')
 /** A data set in MVTec AD's layout, which plant.spec.ts uses instead of rendered covers. */
 export const photoDir = pathFrom('E2E_PHOTOS')
 
-/** The folder with teach/solar_mono, for teach-photos.spec.ts. */
-export const dataDir = pathFrom('INSPECTION_DATA')
+/** The folder of the real images, which are not in the repository. It may not exist. */
+export const dataDir = pathFrom('INSPECTION_DATA') ?? resolve(root, '../shared/data')
 
 /** The text model that scripts/text-model.sh has installed. */
 export const textModel = resolve(root, '.tools/text-model/inference.onnx')
