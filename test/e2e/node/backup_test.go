@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/datadir"
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
@@ -33,6 +35,8 @@ func TestABackupRestoresAWorkingNodeOnAnEmptyMachine(t *testing.T) {
 		)
 		return stdout + stderr
 	}
+	// The test writes the link, because a node with an admin key offers none.
+	testutil.WriteFile(t, old.DataPath(datadir.FirstAdminFile), "a secret link")
 	file := filepath.Join(t.TempDir(), "backup.tar.zst")
 	testutil.WantText(t, assayd(old.DataPath(), "backup", file), "Backed up")
 	testutil.WantText(t, assayd(old.DataPath(), "backup", file), "nothing is overwritten")
@@ -50,6 +54,9 @@ func TestABackupRestoresAWorkingNodeOnAnEmptyMachine(t *testing.T) {
 
 	dir := testutil.ShortTempDir(t)
 	testutil.WantText(t, assayd(dir, "restore", file), "Restored", "needs "+hookSecret)
+	if _, err := os.Stat(filepath.Join(dir, datadir.FirstAdminFile)); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("%s: got %v, want the file left out of the backup", datadir.FirstAdminFile, err)
+	}
 	testutil.WantText(t, assayd(dir, "config"), "frame_pixels: 50000000", "threads: 0", `admin_key_file: "`+dir)
 	n := testutil.NewEmptyChildNode(t, "node.data_dir="+dir, "models.dir=").Start().WaitReady()
 	if got := n.MustAssay("--json", "results"); got != results {
