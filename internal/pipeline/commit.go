@@ -41,9 +41,7 @@ func (c *Coordinator) commit(
 		rec.Judgements = append(rec.Judgements, inspection.SetupJudgement(j, frame.Capture.Taken))
 	}
 	if cutOff != "" {
-		refusal := inspection.StoppedJudgement(j, cutOff)
-		refusal.Reason = inspection.ReasonCutOff
-		rec.Judgements = append(rec.Judgements, refusal)
+		rec.Judgements = append(rec.Judgements, cutOffJudgement(j, cutOff))
 	}
 	rec.Announced = append(slices.Clone(rec.Announced), announced...)
 	effect := effectForLine(rec)
@@ -93,6 +91,13 @@ func (c *Coordinator) commit(
 		})
 	}
 	return rec, nil
+}
+
+// cutOffJudgement returns the judgement that keeps a frame from passing while its node is cut off.
+func cutOffJudgement(j inspection.Judgement, detail string) inspection.Judgement {
+	refusal := inspection.StoppedJudgement(j, detail)
+	refusal.Reason = inspection.ReasonCutOff
+	return refusal
 }
 
 // challengeOf reports whether a frame shows a master part, or else why its station must not pass it.

@@ -125,7 +125,7 @@ test.describe('a node without configuration', () => {
     const castings = join(dataDir, 'labelled/casting')
     test.skip(!existsSync(castings), 'set INSPECTION_DATA to the folder that has labelled/casting')
     test.slow()
-const images = (folder: string, n: number) => filesIn(castings, folder).slice(0, n)
+    const images = (folder: string, n: number) => filesIn(castings, folder).slice(0, n)
     const [first, ...good] = images('train/good', 20)
     const job = await Journey.start(page, node.url)
     await beginProduct(page, 'casting', first, /^Surface/)
@@ -149,7 +149,7 @@ const images = (folder: string, n: number) => filesIn(castings, folder).slice(0,
     await auditConsole(review, 'start-sources')
 
     // The files of both folders have the same names.
-await runFolder(page, [...images('test/good', 12).slice(6), ...images('test/defect', 6)])
+    await runFolder(page, [...images('test/good', 12).slice(6), ...images('test/defect', 6)])
     await expect(page.getByRole('region', { name: 'Result' }).locator('rect').first()).toBeVisible()
     await job.finish({ clicks: 18, numbers: 0 })
     const verdicts = (await node.results()).map(({ effective }) => effective.verdict)

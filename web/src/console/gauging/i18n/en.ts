@@ -20,7 +20,8 @@ export const en = {
     removeOf: (camera: string) => `Remove the calibration of ${camera}`,
     voids: 'The products that use this calibration stop passing until a known part confirms them.',
     adds: (name: string) =>
-      `This adds the calibration ${name}, and changes no product that is already measured here. To use it, enter its name under “Advanced” on the product’s page.`,
+      `This adds the calibration ${name}, and changes no product that is already ` +
+      'measured here. To use it, enter its name under “Advanced” on the product’s page.',
     name: 'Name',
     nameHint: 'Give each height of product its own calibration.',
     steps: [
@@ -167,7 +168,8 @@ export const en = {
         'By ANOVA, as standard deviations; an interaction with p above 0.25 is pooled. GRR must be at most 10 % of the tolerance, ' +
         'or without one of the total variation, with at least 5 distinct categories. Up to 30 % with at least 2 categories is marginal.',
       STUDY_KIND_ATTRIBUTE:
-        'Only Pass accepts a part. The limits are: misses up to 2 %, false alarms up to 5 %, effectiveness from 90 %. The marginal limits are 5 %, 10 % and 80 %.',
+        'Only Pass accepts a part. The limits are: misses up to 2 %, false alarms up ' +
+        'to 5 %, effectiveness from 90 %. The marginal limits are 5 %, 10 % and 80 %.',
     }),
     figures: {
       cg: 'Cg',

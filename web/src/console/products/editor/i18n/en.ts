@@ -250,7 +250,7 @@ export const en = {
   noYaml: 'The text is no valid YAML. Mend it, or undo the last edit.',
   keepName: (name: string) => `it must stay ${name}: another name is another product`,
   onlyEngineers:
-    'An engineer with access to all lines can change this product, and try images with it.',
+    'An engineer with access to all lines can change these checks, and try images with it.',
   overtaken: (active: number, base: number) =>
     `Revision ${active} is active now, and your edits are based on revision ${base}.`,
   merge: (n: number) => `Apply my edits to revision ${n}`,
