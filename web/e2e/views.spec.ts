@@ -64,7 +64,10 @@ const views: View[] = [
   },
   {
     name: 'the login dialog',
-    mock: (page) => mockJson(page, '**/v1/me', { code: 16, message: 'no valid credential' }, 401),
+    async mock(page) {
+      await mockJson(page, '**/v1/me', { code: 16, message: 'no valid credential' }, 401)
+      await mockJson(page, '**/v1/first-admin', { needed: false })
+    },
     texts: [['This node requires a login.', '此节点需要登录。']],
   },
   {
