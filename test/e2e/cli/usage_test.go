@@ -45,7 +45,7 @@ func TestErrorsNameTheRemedyAndTheExitStatus(t *testing.T) {
 		{
 			[]string{"bench", "--boards", "2", "--rate", "5", "--pattern", "waves"},
 			2,
-			[]string{"--pattern", "bursts, cameras, poisson, together"},
+			[]string{"--pattern", "bursts, cameras, periodic, poisson, together"},
 		},
 		{[]string{"bench", "--boards", "2", "--pattern", "cameras"}, 2, []string{"--pattern", "--rate or --sweep"}},
 		{
