@@ -13,7 +13,7 @@ const (
 	lateShare = 0.01
 	// headroom is the share of the computed rate that is stated. The rest is for cameras' drivers, other programs and
 	// the error of the estimate. The benchmark stated-capacity checks it.
-	headroom = 0.7
+	headroom = 0.55
 	// variability is the sum of the squared coefficients of variation of a conveyor's gaps and of the run times.
 	variability = 0.25
 	// A frame costs this much CPU time outside the engine, to receive, check and record it. See ADR 0121.
