@@ -16,11 +16,13 @@ const (
 // ArmRequest tells a station that a part is about to be inspected. The station assigns its next frames to this part,
 // unless they already have a RunID.
 type ArmRequest struct {
-	Line, Station string
-	Serial        string // empty if the part has no serial
+	Line    string `json:"Line"`
+	Station string `json:"Station"`
+	Serial  string `json:"Serial"` // empty if the part has no serial
 	// Timeout is how long the station waits for the part's frames. If it is 0, the node's default applies.
-	Timeout time.Duration
-	Number  uint16 // Number is the PLC's request number, or 0 if the PLC does not number its requests.
+	Timeout time.Duration `json:"Timeout"`
+	// Number is the PLC's request number, or 0 if the PLC does not number its requests.
+	Number uint16 `json:"Number"`
 }
 
 // OpenRequest is an ArmRequest that is still waiting for its images. It is committed before the wait begins, and keeps
@@ -28,10 +30,11 @@ type ArmRequest struct {
 // reported lost.
 type OpenRequest struct {
 	ArmRequest
-	RunID  string
-	Recipe string // the recipe of the station's last frame, or empty if unknown
+	RunID string `json:"RunID"`
+	// Recipe is the recipe of the station's last frame, or empty if unknown.
+	Recipe string `json:"Recipe"`
 	// Lifetime is how long to wait for a frame. If none arrives in time, the store records a lost frame.
-	Lifetime time.Duration
+	Lifetime time.Duration `json:"Lifetime"`
 }
 
 // Key returns the frame key under which the request is stored. A failure of the request is recorded under the same key.

@@ -14,9 +14,10 @@ import (
 
 // Actor identifies the person or program that makes a change.
 type Actor struct {
-	Name string // the name in the actor's credential
-	Role string
-	From string // From is where the change came from: a network address, a socket or a file.
+	Name string `json:"Name"` // the name in the actor's credential
+	Role string `json:"Role"`
+	// From is where the change came from: a network address, a socket or a file.
+	From string `json:"From"`
 }
 
 // The roles of actors without a credential.
@@ -87,25 +88,35 @@ type Auditor interface {
 // AuditEntry is one record in the audit log. Most entries describe a change. Denied requests are also logged, with one
 // entry per caller and minute. An entry must not contain secrets. See docs/how-to/audit.md.
 type AuditEntry struct {
-	Action   string // "noun.verb", such as "recipe.change"
-	Subject  string // the name or id of what was changed
-	Before   string // Before shows the changed item as it was before the change. It is empty if the item is new.
-	After    string
-	Detail   string // Detail gives further information about the change, in one line.
-	Reason   string // Reason is the explanation that the actor gave for the change.
-	Override bool   // Override is true if the actor bypassed a check to make the change.
+	Action  string `json:"Action"`  // "noun.verb", such as "recipe.change"
+	Subject string `json:"Subject"` // the name or id of what was changed
+	// Before shows the changed item as it was before the change. It is empty if the item is new.
+	Before string `json:"Before"`
+	After  string `json:"After"`
+	// Detail gives further information about the change, in one line.
+	Detail string `json:"Detail"`
+	// Reason is the explanation that the actor gave for the change.
+	Reason string `json:"Reason"`
+	// Override is true if the actor bypassed a check to make the change.
+	Override bool `json:"Override"`
 
 	// The audit log fills in the following fields if they are zero.
-	Actor Actor     // Actor is who made the change. It defaults to the actor in the context; see Actor.Complete.
-	ID    string    // ID prevents duplicates. An entry is ignored if the log already contains its ID.
-	At    time.Time // At is the time of the event, by the node's clock.
-	Node  string
-	Count int // Count is the number of events that this entry stands for.
+	// Actor is who made the change. It defaults to the actor in the context; see Actor.Complete.
+	Actor Actor `json:"Actor"`
+	// ID prevents duplicates. An entry is ignored if the log already contains its ID.
+	ID   string    `json:"ID"`
+	At   time.Time `json:"At"` // At is the time of the event, by the node's clock.
+	Node string    `json:"Node"`
+	// Count is the number of events that this entry stands for.
+	Count int `json:"Count"`
 
 	// The audit log always sets the following fields.
-	Seq  uint64 // Seq numbers the entries consecutively, starting at 1.
-	Prev string // Prev is the Hash of the previous entry. It is empty in the first entry.
-	Hash string // Hash is the SHA-256 of all the other fields, as computed by Digest.
+	// Seq numbers the entries consecutively, starting at 1.
+	Seq uint64 `json:"Seq"`
+	// Prev is the Hash of the previous entry. It is empty in the first entry.
+	Prev string `json:"Prev"`
+	// Hash is the SHA-256 of all the other fields, as computed by Digest.
+	Hash string `json:"Hash"`
 }
 
 // AuditTime is the time layout used in digests and exports of audit entries. Times are in UTC.

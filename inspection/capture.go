@@ -21,24 +21,26 @@ const MaxAge = 60 * 365 * 24 * time.Hour
 
 // Capture records what the node knows about when an image was taken and who sent it.
 type Capture struct {
-	Received time.Time     // Received is when the image arrived, by the node's monotonic clock.
-	Age      time.Duration // the minimum age of the image when it was received
-	Doubt    time.Duration // Doubt is the uncertainty of Age. The image's true age is between Age and Age+Doubt.
-	Host     string        // the sender's network address, without port
-	Conflict Conflict
+	// Received is when the image arrived, by the node's monotonic clock.
+	Received time.Time     `json:"Received"`
+	Age      time.Duration `json:"Age"` // the minimum age of the image when it was received
+	// Doubt is the uncertainty of Age. The image's true age is between Age and Age+Doubt.
+	Doubt    time.Duration `json:"Doubt"`
+	Host     string        `json:"Host"` // the sender's network address, without port
+	Conflict Conflict      `json:"Conflict"`
 	// Order is the start time of the job order that applied to the frame. (A job order assigns a recipe and production
 	// lot to a station.) It is BeforeOrders if the node knew of no job order, and 0 if the frame is exempt from job
 	// orders.
-	Order Instant
+	Order Instant `json:"Order"`
 
 	// The following fields are set by Frame.SetTaken.
-	Taken Taken `json:",omitzero"`
+	Taken Taken `json:"Taken,omitzero"`
 	// Mode identifies the station mode (setup or production) that the node assumed for this image. It is the time at
 	// which that mode began: ModeChange.Since.
-	Mode Instant `json:",omitzero"`
+	Mode Instant `json:"Mode,omitzero"`
 	// Simulated preserves the sender's own Simulated flag for a frame taken in setup mode. It is needed because the
 	// node marks all setup frames as simulated.
-	Simulated bool `json:",omitzero"`
+	Simulated bool `json:"Simulated,omitzero"`
 }
 
 // BeforeOrders is the value of Capture.Order when the node knew of no job order for the frame.
@@ -58,11 +60,13 @@ const (
 
 // CaptureTime says when an image was taken and received, converted to the store's monotonic clock (see Instant).
 type CaptureTime struct {
-	Earliest, Latest Instant // The image was taken at some time between Earliest and Latest.
+	// The image was taken at some time between Earliest and Latest.
+	Earliest Instant `json:"Earliest"`
+	Latest   Instant `json:"Latest"`
 	// Taken is the best estimate of when the image was taken. It is used to group the frames of one inspection, but
 	// never to order them.
-	Taken    Instant
-	Received Instant
+	Taken    Instant `json:"Taken"`
+	Received Instant `json:"Received"`
 }
 
 // SendTime is the time at which a client sent a message, according to the client's clocks.

@@ -91,12 +91,12 @@ func (p PixelFormat) BytesPerPixel() int {
 // Image is an image as the camera sent it. FormatRaw requires Width, Height, Stride (bytes per row) and PixelFormat.
 // For other formats the file header is authoritative, and Width and Height must match it if set.
 type Image struct {
-	Format      ImageFormat
-	PixelFormat PixelFormat
-	Width       int
-	Height      int
-	Stride      int
-	Data        *Buffer
+	Format      ImageFormat `json:"Format"`
+	PixelFormat PixelFormat `json:"PixelFormat"`
+	Width       int         `json:"Width"`
+	Height      int         `json:"Height"`
+	Stride      int         `json:"Stride"`
+	Data        *Buffer     `json:"Data"`
 }
 
 // Validate checks the image without decoding it.
@@ -141,47 +141,49 @@ func (im Image) validateRaw() error {
 
 // Frame is one image of one part from one camera, with its production metadata.
 type Frame struct {
-	Key FrameKey
+	Key FrameKey `json:"Key"`
 	// Attempt is 1 for the first delivery, and increases each time the frame is resent for lack of an answer.
-	Attempt int
-	View    string // View names the side of the part that the frame shows, or the lighting that was used.
+	Attempt int `json:"Attempt"`
+	// View names the side of the part that the frame shows, or the lighting that was used.
+	View string `json:"View"`
 	// Reference selects the template (an image of a good part) to compare with. If it is empty, View is used.
-	Reference string
-	Serial    string // Serial is the part's serial number. It may be empty and be assigned later.
+	Reference string `json:"Reference"`
+	// Serial is the part's serial number. It may be empty and be assigned later.
+	Serial string `json:"Serial"`
 	// RunID groups the frames of one inspection of a part. Inspecting the part again uses a new ID.
-	RunID     string
-	Lot       string // production batch
-	WorkOrder string
-	Product   string
-	Recipe    string // the recipe's name
+	RunID     string `json:"RunID"`
+	Lot       string `json:"Lot"` // production batch
+	WorkOrder string `json:"WorkOrder"`
+	Product   string `json:"Product"`
+	Recipe    string `json:"Recipe"` // the recipe's name
 	// CapturedAt is when the image was taken, by the camera's wall clock. It is used to check that the Age field is
 	// plausible.
-	CapturedAt time.Time
+	CapturedAt time.Time `json:"CapturedAt"`
 	// Age is how old the image was when it was sent, by the sender's monotonic clock. It is 0 if unknown.
-	Age time.Duration
+	Age time.Duration `json:"Age"`
 	// Capture contains timing and sender details. The node that receives the frame fills it in.
-	Capture Capture
-	Encoder *int64 // encoder position at capture, if the line has one
+	Capture Capture `json:"Capture"`
+	Encoder *int64  `json:"Encoder"` // encoder position at capture, if the line has one
 	// Budget is the time allowed from receiving the frame to sending the verdict. If it is 0, the recipe's budget
 	// applies.
-	Budget time.Duration
+	Budget time.Duration `json:"Budget"`
 	// Simulated is true for frames from an evaluation, a benchmark or setup mode. They are recorded separately from
 	// production.
-	Simulated bool
-	Image     Image
+	Simulated bool  `json:"Simulated"`
+	Image     Image `json:"Image"`
 
 	// Sensor describes the camera's sensor region and binning, such as 1280x960+320+0. It is empty if the camera does
 	// not report them.
-	Sensor string `json:",omitzero"`
+	Sensor string `json:"Sensor,omitzero"`
 	// CameraSettings lists the recipe's camera settings, such as exposure, that were in effect when the image was
 	// taken. It is empty if the camera used its own settings.
-	CameraSettings CameraSettings `json:",omitzero"`
+	CameraSettings CameraSettings `json:"CameraSettings,omitzero"`
 	// Calibration is the revision number of the camera calibration to use, or 0 for none. The receiving node sets it,
 	// based on the frame's recipe and capture time.
-	Calibration int `json:",omitzero"`
+	Calibration int `json:"Calibration,omitzero"`
 	// LocalTime is the plant's local time of capture, to the second, stored as if it were UTC. It is set by the
 	// receiving node, which leaves it zero if the date is uncertain.
-	LocalTime time.Time `json:",omitzero"`
+	LocalTime time.Time `json:"LocalTime,omitzero"`
 
 	// Segments is the number of frames into which the camera split one long image, or 0 if the image was not split. The
 	// frames have the views NAME-1, NAME-2 and so on. The node checks the number against the recipe, but does not store

@@ -3,15 +3,18 @@ package inspection
 // StationTerm records that a node acquired or gave up a station's lease. Only the lease holder may answer the station's
 // PLC. Each record applies until the station's next record. See ADR 0063.
 type StationTerm struct {
-	Line, Station string
-	Since         Instant // Since is when the lease changed hands. A station's records are ordered by this field.
-	Node          string  // the lease holder, or empty if the station was given up
+	Line    string `json:"Line"`
+	Station string `json:"Station"`
+	// Since is when the lease changed hands. A station's records are ordered by this field.
+	Since Instant `json:"Since"`
+	// Node is the lease holder, or empty if the station was given up.
+	Node string `json:"Node"`
 	// Journal is the ID of the lease holder's journal. If that journal's lease expires, the station can fail over to
 	// another node.
-	Journal string
+	Journal string `json:"Journal"`
 	// Abrupt is true if the station failed over from a node whose lease had expired. That node's last requests may not
 	// have been recorded.
-	Abrupt bool
+	Abrupt bool `json:"Abrupt"`
 
 	Own    bool `json:"-"` // Own is true if Journal is this node's own journal.
 	Lapsed bool `json:"-"` // Lapsed is true if the journal's lease has expired.

@@ -9,22 +9,29 @@ import (
 // JobOrder is a station's current production order, as set by the plant's manufacturing execution system (MES). If a
 // frame lacks a lot, work order, product or recipe, the order supplies that value. The zero JobOrder supplies nothing.
 type JobOrder struct {
-	Line, Station           string
-	Lot, WorkOrder, Product string
-	Recipe                  string // Recipe is the recipe to use if the camera does not name one.
+	Line      string `json:"Line"`
+	Station   string `json:"Station"`
+	Lot       string `json:"Lot"`
+	WorkOrder string `json:"WorkOrder"`
+	Product   string `json:"Product"`
+	// Recipe is the recipe to use if the camera does not name one.
+	Recipe string `json:"Recipe"`
 	// RecipeKept is true if this order named no recipe, so Recipe was carried over from the previous order. A camera
 	// may override such a recipe.
-	RecipeKept bool
-	Expected   int // Expected is the planned number of parts in the lot, or 0 if unknown.
+	RecipeKept bool `json:"RecipeKept"`
+	// Expected is the planned number of parts in the lot, or 0 if unknown.
+	Expected int `json:"Expected"`
 	// Selection identifies the PLC's recipe selection that created this order. It is 0 if the order did not come from a
 	// PLC.
-	Selection int
+	Selection int `json:"Selection"`
 
 	// Count numbers the station's orders, starting at 1. It is 0 if the station has never had an order.
-	Count    int
-	At       time.Time
-	Since    Instant // Since is when the order takes effect.
-	By, Peer string  // the requester's name and network address
+	Count int       `json:"Count"`
+	At    time.Time `json:"At"`
+	Since Instant   `json:"Since"` // Since is when the order takes effect.
+	// By and Peer are the requester's name and network address.
+	By   string `json:"By"`
+	Peer string `json:"Peer"`
 }
 
 // Contradicts reports whether the job order forbids using the named recipe, because it requires another. It returns

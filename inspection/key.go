@@ -20,7 +20,11 @@ type FrameKey struct {
 }
 
 // CameraName identifies a camera. Unlike FrameKey.Session, it stays the same when the camera client restarts.
-type CameraName struct{ Line, Station, Camera string }
+type CameraName struct {
+	Line    string `json:"Line"`
+	Station string `json:"Station"`
+	Camera  string `json:"Camera"`
+}
 
 // String writes line/station/camera.
 func (c CameraName) String() string { return c.Line + "/" + c.Station + "/" + c.Camera }

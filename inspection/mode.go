@@ -32,12 +32,14 @@ const SetupRefusal = "the station is in setup mode: let it go live, and measure 
 
 // ModeChange switches a station's mode.
 type ModeChange struct {
-	Line, Station string
-	Mode          Mode
-	Created       bool    // Created is true if this change creates the station.
-	Since         Instant // Since is when the new mode takes effect.
-	At            time.Time
-	By, Reason    string
+	Line    string    `json:"Line"`
+	Station string    `json:"Station"`
+	Mode    Mode      `json:"Mode"`
+	Created bool      `json:"Created"` // Created is true if this change creates the station.
+	Since   Instant   `json:"Since"`   // Since is when the new mode takes effect.
+	At      time.Time `json:"At"`
+	By      string    `json:"By"`
+	Reason  string    `json:"Reason"`
 }
 
 // Validate returns an error that wraps ErrInvalid and names the first rule that c breaks, or nil.

@@ -3,9 +3,12 @@ package inspection
 // Placement records how a frame was scaled and shifted to form a model's input, so that the model's boxes can be mapped
 // back. A frame point p is at p*Scale+Offset in the input. Width and Height are the size of the frame, in pixels.
 type Placement struct {
-	ScaleX, ScaleY   float64
-	OffsetX, OffsetY float64
-	Width, Height    int
+	ScaleX  float64 `json:"ScaleX"`
+	ScaleY  float64 `json:"ScaleY"`
+	OffsetX float64 `json:"OffsetX"`
+	OffsetY float64 `json:"OffsetY"`
+	Width   int     `json:"Width"`
+	Height  int     `json:"Height"`
 }
 
 // ToFrame maps a box from input pixels to frame pixels, without clipping.

@@ -54,8 +54,8 @@ const MaxAreas = 64
 type Area struct {
 	// Template is the key of the template image that the area belongs to. If it is empty, the area applies to every
 	// template.
-	Template string
-	Polygon  []Point
+	Template string  `json:"Template"`
+	Polygon  []Point `json:"Polygon"`
 }
 
 // BoxArea converts a box to an Area that applies to every template.

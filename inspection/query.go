@@ -5,38 +5,51 @@ import "time"
 // Query selects results. A result must match every field that is set. Simulated results are left out unless Simulated
 // asks for them.
 type Query struct {
-	Serial, RunID, Lot, WorkOrder  string
-	Line, Station, Camera, Session string
-	Product, Recipe, Model         string
+	Serial       string `json:"Serial"`
+	RunID        string `json:"RunID"`
+	Lot          string `json:"Lot"`
+	WorkOrder    string `json:"WorkOrder"`
+	Line         string `json:"Line"`
+	Station      string `json:"Station"`
+	Camera       string `json:"Camera"`
+	Session      string `json:"Session"`
+	Product      string `json:"Product"`
+	Recipe       string `json:"Recipe"`
+	Model        string `json:"Model"`
+	ModelVersion string `json:"ModelVersion"`
 	// DefectClass matches a defect that any judgement reported, or a class that an operator chose.
-	ModelVersion, DefectClass string
+	DefectClass string `json:"DefectClass"`
 	// Verdicts is compared with the final verdict, after operators' decisions.
-	Verdicts []Verdict
+	Verdicts []Verdict `json:"Verdicts"`
 	// From and To select results that were received in the range [From, To).
-	From, To  time.Time
-	Simulated SimulatedFilter
-	Open      bool // Open selects only results that await an operator's review. See NeedsReview.
+	From      time.Time       `json:"From"`
+	To        time.Time       `json:"To"`
+	Simulated SimulatedFilter `json:"Simulated"`
+	// Open selects only results that await an operator's review. See NeedsReview.
+	Open bool `json:"Open"`
 	// Held selects only results that an operator has put on hold for an engineer. See IsHeld.
-	Held bool `json:",omitempty"`
+	Held bool `json:"Held,omitempty"`
 	// Decided selects only results with an operator's decision that has not been withdrawn.
-	Decided bool `json:",omitempty"`
+	Decided bool `json:"Decided,omitempty"`
 	// Flagged selects the results that drew attention: those that did not pass, those picked for a spot check, and
 	// those on which an operator has ever decided.
-	Flagged bool `json:",omitempty"`
+	Flagged bool `json:"Flagged,omitempty"`
 	// Products excludes the known parts that are used to test a station. See Result.Master.
-	Products bool `json:",omitempty"`
+	Products bool `json:"Products,omitempty"`
 	// FullSize excludes results whose image was stored only in part (see FormatReduced).
-	FullSize bool `json:",omitempty"`
+	FullSize bool `json:"FullSize,omitempty"`
 	// Lines restricts the query to the production lines that the caller may see. An empty list allows all lines.
-	Lines []string `json:",omitempty"`
+	Lines []string `json:"Lines,omitempty"`
 	// Search matches serials that begin or end with this text, ignoring ASCII case. The query returns one result per
 	// serial, its newest. There is no paging: if too many serials match, the most recently changed are returned. Search
 	// may be combined only with Lines and Limit.
-	Search string `json:",omitempty"`
+	Search string `json:"Search,omitempty"`
 
-	Ascending bool   // Ascending returns the oldest results first. By default the newest come first.
-	Limit     int    // page size, 1..1000; 0 means DefaultLimit
-	Cursor    string // Cursor continues an earlier query. Set it to the Next field of the previous Page.
+	// Ascending returns the oldest results first. By default the newest come first.
+	Ascending bool `json:"Ascending"`
+	Limit     int  `json:"Limit"` // page size, 1..1000; 0 means DefaultLimit
+	// Cursor continues an earlier query. Set it to the Next field of the previous Page.
+	Cursor string `json:"Cursor"`
 }
 
 // SimulatedFilter selects production results, simulated results or both.

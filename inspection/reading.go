@@ -56,7 +56,10 @@ type CodeReading struct {
 }
 
 // Identity is the serial and the lot of a part. An empty string is unknown.
-type Identity struct{ Serial, Lot string }
+type Identity struct {
+	Serial string `json:"Serial"`
+	Lot    string `json:"Lot"`
+}
 
 // Identity returns the serial and lot that were sent with the frame. A placeholder such as "NOREAD" is returned as an
 // empty serial.

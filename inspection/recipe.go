@@ -300,10 +300,10 @@ const DefaultPartTimeout = 30 * time.Second
 // PartSpec says which frames are needed to inspect a part completely, and how long to wait for them.
 type PartSpec struct {
 	// Views names the required images, such as "top" and "bottom". If it is empty, one frame is enough.
-	Views []string
+	Views []string `json:"Views"`
 	// Timeout is how long to wait for the remaining frames after the first has arrived. The value 0 means
 	// DefaultPartTimeout.
-	Timeout time.Duration
+	Timeout time.Duration `json:"Timeout"`
 }
 
 // PartSpec returns the recipe's requirements for a part, or the zero value for a nil recipe.

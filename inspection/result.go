@@ -99,22 +99,26 @@ const MaxDrop = 10_000
 // Drop reports consecutive frames that a camera discarded or never sent. Their sequence numbers run from First to Last,
 // inclusive.
 type Drop struct {
-	Key       FrameKey // Key identifies the camera and its session. Key.Seq is not used.
-	First     uint64
-	Last      uint64
-	Reason    string // Reason is the camera's explanation of why the frames were dropped.
-	Simulated bool
-	At        time.Time
-	Serial    string // the serial of the dropped frames, if known
-	RunID     string // RunID identifies the inspection that the dropped frames belonged to, if any.
-	Recipe    string // the recipe of the dropped frames, if known
-	Detail    string // Detail is an optional one-sentence explanation for the user.
+	// Key identifies the camera and its session. Key.Seq is not used.
+	Key   FrameKey `json:"Key"`
+	First uint64   `json:"First"`
+	Last  uint64   `json:"Last"`
+	// Reason is the camera's explanation of why the frames were dropped.
+	Reason    string    `json:"Reason"`
+	Simulated bool      `json:"Simulated"`
+	At        time.Time `json:"At"`
+	Serial    string    `json:"Serial"` // the serial of the dropped frames, if known
+	// RunID identifies the inspection that the dropped frames belonged to, if any.
+	RunID  string `json:"RunID"`
+	Recipe string `json:"Recipe"` // the recipe of the dropped frames, if known
+	// Detail is an optional one-sentence explanation for the user.
+	Detail string `json:"Detail"`
 	// Part specifies which views make up a complete part, and how long to wait for them. It comes from the recipe, and
 	// is nil if unknown.
-	Part *PartSpec
+	Part *PartSpec `json:"Part"`
 	// Setup is when the station entered setup mode, if that mode is the only reason for Simulated being true. Otherwise
 	// it is 0.
-	Setup Instant `json:",omitzero"`
+	Setup Instant `json:"Setup,omitzero"`
 }
 
 // KeyOf returns d.Key with the given sequence number.
@@ -211,22 +215,23 @@ type Effect struct {
 //   - Drop, to record lost frames.
 //   - Request, to record that a part is about to be inspected.
 type Entry struct {
-	Key FrameKey
+	Key FrameKey `json:"Key"`
 	// Frame is set to create a new result. The pixels in Frame.Image.Data are stored separately.
-	Frame    *Frame
-	Received time.Time
+	Frame    *Frame    `json:"Frame"`
+	Received time.Time `json:"Received"`
 	// At is when the image was taken. If it is zero, the store derives it from Frame.Capture.
-	At           CaptureTime
-	Image        ImageInfo
-	Judgement    *Judgement
-	Announcement *Announcement
-	Drop         *Drop
-	Request      *OpenRequest `json:",omitempty"`
+	At           CaptureTime   `json:"At"`
+	Image        ImageInfo     `json:"Image"`
+	Judgement    *Judgement    `json:"Judgement"`
+	Announcement *Announcement `json:"Announcement"`
+	Drop         *Drop         `json:"Drop"`
+	Request      *OpenRequest  `json:"Request,omitempty"`
 	// Simulated is true if the entry belongs to a simulated frame. The flag is needed because the entry may reach the
 	// store before the frame does.
-	Simulated  bool
-	Part       PartSpec // Part says which images of the part the recipe requires, and how long to wait for them.
-	SerialRead bool     `json:",omitempty"` // Frame.Serial was read from the image
+	Simulated bool `json:"Simulated"`
+	// Part says which images of the part the recipe requires, and how long to wait for them.
+	Part       PartSpec `json:"Part"`
+	SerialRead bool     `json:"SerialRead,omitempty"` // Frame.Serial was read from the image
 }
 
 // Answer is the node's reply to the camera for one frame.

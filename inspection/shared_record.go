@@ -9,12 +9,12 @@ import (
 // SharedRecord is the latest version of an administrative record that all nodes of a cluster share: an API key, a user
 // account or a certificate. It is a row of the table shared_records.
 type SharedRecord struct {
-	Kind  string // record type; determines the format of Body
-	Name  string // unique within Kind
-	Count int    // Count is the record's version number, starting at 1.
-	By    string // author of this version
-	At    time.Time
-	Body  []byte
+	Kind  string    `json:"Kind"`  // record type; determines the format of Body
+	Name  string    `json:"Name"`  // unique within Kind
+	Count int       `json:"Count"` // Count is the record's version number, starting at 1.
+	By    string    `json:"By"`    // author of this version
+	At    time.Time `json:"At"`
+	Body  []byte    `json:"Body"`
 	// Audit is an audit entry to save together with the record. It is set only on the node that made the change.
 	Audit *AuditEntry `json:"-"`
 }

@@ -10,7 +10,10 @@ import (
 )
 
 // Size is an image size in pixels. In a recipe the zero value means any size.
-type Size struct{ Width, Height int }
+type Size struct {
+	Width  int `json:"Width"`
+	Height int `json:"Height"`
+}
 
 // String formats the size with its unit.
 func (s Size) String() string { return fmt.Sprintf("%d x %d px", s.Width, s.Height) }

@@ -119,19 +119,21 @@ func (k FrameKey) uniforms() (a, b float64) {
 // Rate is an estimated proportion with its 95 % confidence interval, all from 0 to 1. Without data, the field Of is 0
 // and the interval is 0 to 1.
 type Rate struct {
-	Value float64 `yaml:"value"`
-	Low   float64 `yaml:"low"`
-	High  float64 `yaml:"high"`
+	Value float64 `json:"Value" yaml:"value"`
+	Low   float64 `json:"Low" yaml:"low"`
+	High  float64 `json:"High" yaml:"high"`
 	// Count is the number of errors observed, and the field Of is the number of frames checked. Value equals Count/Of
 	// only if all frames had the same chance of being checked.
-	Count int `yaml:"count"`
-	Of    int `yaml:"of"`
+	Count int `json:"Count" yaml:"count"`
+	Of    int `json:"Of" yaml:"of"`
 }
 
 // ErrorRates are the two ways in which a model can be wrong.
 type ErrorRates struct {
-	FalseCalls Rate `yaml:"false_calls"` // FalseCalls is the fraction of good frames that are wrongly flagged.
-	Escapes    Rate `yaml:"escapes"`     // Escapes is the fraction of defective frames that wrongly pass.
+	// FalseCalls is the fraction of good frames that are wrongly flagged.
+	FalseCalls Rate `json:"FalseCalls" yaml:"false_calls"`
+	// Escapes is the fraction of defective frames that wrongly pass.
+	Escapes Rate `json:"Escapes" yaml:"escapes"`
 }
 
 // ReviewedFrames summarises the operators' review of one group of frames, such as all passed frames. It counts the

@@ -2,8 +2,8 @@ package inspection
 
 // Thresholds are the minimum scores at which a defect gives REVIEW and FAIL. RejectAt may be NeverReject.
 type Thresholds struct {
-	ReviewAt float64 `yaml:"review_at"`
-	RejectAt float64 `yaml:"reject_at"`
+	ReviewAt float64 `json:"ReviewAt" yaml:"review_at"`
+	RejectAt float64 `json:"RejectAt" yaml:"reject_at"`
 }
 
 // Truth says whether a part really has a defect of a given class, according to the operators.

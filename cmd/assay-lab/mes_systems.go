@@ -84,9 +84,13 @@ func (l *mesLine) addMQTT(ctx context.Context) error {
 	in := l.newInbox("MQTT (mosquitto)")
 	stop, err := mosquitto.Subscribe(ctx, broker.URL(), "assay/demo/+/+", func(topic string, payload []byte) {
 		var m struct {
-			ID, State, Station, Serial, Verdict string
-			Run                                 int
-			Repairs                             []any
+			ID      string `json:"ID"`
+			State   string `json:"State"`
+			Station string `json:"Station"`
+			Serial  string `json:"Serial"`
+			Verdict string `json:"Verdict"`
+			Run     int    `json:"Run"`
+			Repairs []any  `json:"Repairs"`
 		}
 		// Ignore the error. Invalid JSON leaves m empty, so checkInboxes reports a mismatch later.
 		_ = json.Unmarshal(payload, &m)
@@ -160,12 +164,20 @@ func (l *mesLine) addCFX(ctx context.Context) error {
 
 func (in *inbox) addCFX(data []byte) error {
 	var m struct {
-		MessageName, Source string
-		MessageBody         struct {
-			InspectedUnits    []struct{ UnitIdentifier, OverallResult string }
-			RepairedUnits     []struct{ UnitIdentifier string }
-			Fault             struct{ FaultOccurrenceID string }
-			FaultOccurrenceID string
+		MessageName string `json:"MessageName"`
+		Source      string `json:"Source"`
+		MessageBody struct {
+			InspectedUnits []struct {
+				UnitIdentifier string `json:"UnitIdentifier"`
+				OverallResult  string `json:"OverallResult"`
+			} `json:"InspectedUnits"`
+			RepairedUnits []struct {
+				UnitIdentifier string `json:"UnitIdentifier"`
+			} `json:"RepairedUnits"`
+			Fault struct {
+				FaultOccurrenceID string `json:"FaultOccurrenceID"`
+			} `json:"Fault"`
+			FaultOccurrenceID string `json:"FaultOccurrenceID"`
 		}
 	}
 	err := json.Unmarshal(data, &m)

@@ -255,17 +255,24 @@ func later(a, b time.Time) time.Time {
 
 // RunQuery selects inspections of parts. An inspection must match every field that is set.
 type RunQuery struct {
-	Serial, Line, Station  string
-	Lot, WorkOrder         string
-	Product, Recipe, RunID string
-	Verdicts               []inspection.Verdict
+	Serial    string               `json:"Serial"`
+	Line      string               `json:"Line"`
+	Station   string               `json:"Station"`
+	Lot       string               `json:"Lot"`
+	WorkOrder string               `json:"WorkOrder"`
+	Product   string               `json:"Product"`
+	Recipe    string               `json:"Recipe"`
+	RunID     string               `json:"RunID"`
+	Verdicts  []inspection.Verdict `json:"Verdicts"`
 	// From and To select inspections by the arrival time of their first frame. From is inclusive and To is exclusive.
-	From, To time.Time
+	From time.Time `json:"From"`
+	To   time.Time `json:"To"`
 	// Lines lists the production lines that the caller may see. Empty means all lines.
-	Lines []string `json:",omitempty"`
+	Lines []string `json:"Lines,omitempty"`
 
-	Limit  int    // page size, 1..1000; 0 means 100
-	Cursor string // Cursor continues an earlier query. Set it to the Next field of the previous RunPage.
+	Limit int `json:"Limit"` // page size, 1..1000; 0 means 100
+	// Cursor continues an earlier query. Set it to the Next field of the previous RunPage.
+	Cursor string `json:"Cursor"`
 }
 
 // RunChanges describes a long poll for changed parts.

@@ -9,9 +9,10 @@ import (
 // on hold. The zero value means no veto. Even without a veto, the part may leave the station only if a Decision allows
 // it.
 type Veto struct {
-	Verdict inspection.Verdict
-	Reason  inspection.Reason
-	Detail  string // Detail tells the user what is wrong and how to fix it.
+	Verdict inspection.Verdict `json:"Verdict"`
+	Reason  inspection.Reason  `json:"Reason"`
+	// Detail tells the user what is wrong and how to fix it.
+	Detail string `json:"Detail"`
 }
 
 // cameraRules are the rules that can override a PASS in the answer to a camera. The first match wins. They are ordered

@@ -30,7 +30,10 @@ func (f *graphFacts) withLightlyMetadata(c hypothesis) hypothesis {
 	c.preprocessing = stretched("LightlyTrain", filterPillow)
 	c.preprocessing.mean = unknown("mean", "the model's image_normalize, usually "+imageNetMean+"; [0] for none")
 	c.preprocessing.std = unknown("std", "the model's image_normalize, usually "+imageNetStd+"; [1] for none")
-	var stated struct{ Mean, Std []float64 }
+	var stated struct {
+		Mean []float64 `json:"mean"`
+		Std  []float64 `json:"std"`
+	}
 	err := json.Unmarshal([]byte(f.model.Metadata[lightlyNormaliseKey]), &stated)
 	if err == nil && len(stated.Mean) > 0 && len(stated.Std) > 0 {
 		c.preprocessing = c.preprocessing.statedNormalisation(stated.Mean, stated.Std, lightlyNormaliseKey)

@@ -14,7 +14,11 @@ func (w *wiring) routeFirstAdmin(mux *router) {
 		transport.WriteJSON(w, http.StatusOK, map[string]bool{"needed": first.Open()})
 	})
 	mux.HandleFunc("POST /v1/first-admin", func(w http.ResponseWriter, r *http.Request) {
-		var body struct{ Token, Name, Password string }
+		var body struct {
+			Token    string `json:"token"`
+			Name     string `json:"name"`
+			Password string `json:"password"`
+		}
 		err := readLogin(w, r, &body, "token, name and password")
 		if err == nil {
 			err = first.Create(r.Context(), body.Token, body.Name, body.Password)

@@ -91,7 +91,11 @@ func (a *authenticator) handleIdentity(w http.ResponseWriter, r *http.Request) {
 // handlePassword changes a password. Because this ends all of the account's sessions, a caller who was logged in gets a
 // new session.
 func (a *authenticator) handlePassword(w http.ResponseWriter, r *http.Request) {
-	var change struct{ Name, OldPassword, NewPassword string }
+	var change struct {
+		Name        string `json:"name"`
+		OldPassword string `json:"oldPassword"`
+		NewPassword string `json:"newPassword"`
+	}
 	from := stripPort(r.RemoteAddr)
 	err := readLogin(w, r, &change, "name, oldPassword and newPassword")
 	if err == nil {
@@ -121,7 +125,10 @@ func readLogin(w http.ResponseWriter, r *http.Request, body any, fields string) 
 }
 
 func (a *authenticator) handleLogin(w http.ResponseWriter, r *http.Request) {
-	var login struct{ Name, Password string }
+	var login struct {
+		Name     string `json:"name"`
+		Password string `json:"password"`
+	}
 	if err := readLogin(w, r, &login, "name and password"); err != nil {
 		a.errs.WriteHTTP(w, r, err)
 		return

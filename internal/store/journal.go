@@ -129,8 +129,8 @@ type Journal struct {
 	closing         sync.Once
 }
 
-// journalRecord is one record of the journal. It is stored as JSON and read by later versions, so do not rename its
-// fields or the fields of nested types.
+// journalRecord is one record of the journal. It is stored as JSON and read by later versions, so its JSON keys
+// must never change. TestJSONEncodingIsStable pins them.
 type journalRecord struct {
 	// Epoch is the clock epoch in which the record was written. Each clock jump starts a new epoch, so this shows which
 	// jumps the record's times must still be corrected for.
@@ -146,10 +146,12 @@ type journalRecord struct {
 
 // journalImageState records the outcome of saving an image to disk.
 type journalImageState struct {
-	ID                  inspection.ResultID
-	To                  inspection.ImageState
-	Ref, SHA256, XXH128 string
-	Saved               int64 `json:",omitzero"`
+	ID     inspection.ResultID   `json:"ID"`
+	To     inspection.ImageState `json:"To"`
+	Ref    string                `json:"Ref"`
+	SHA256 string                `json:"SHA256"`
+	XXH128 string                `json:"XXH128"`
+	Saved  int64                 `json:"Saved,omitzero"`
 }
 
 // OpenJournal opens the journal in the store's data directory. The store must use a shared database. OpenJournal blocks

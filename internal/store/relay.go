@@ -30,31 +30,34 @@ type Relay func(ctx context.Context, request []byte) (reply []byte, err error)
 
 // relayRequest describes a transaction that one node asks another to commit. Both nodes run the same version of Assay.
 type relayRequest struct {
-	Node string
+	Node string `json:"Node"`
 	// Generation is an ID that changes when the database restarts or loses commits. The request fails if the sender and
 	// the receiver see different IDs.
-	Generation string
-	Shipment   *relayedShipment
-	Images     []images.StateChange
+	Generation string               `json:"Generation"`
+	Shipment   *relayedShipment     `json:"Shipment"`
+	Images     []images.StateChange `json:"Images"`
 }
 
 // relayedShipment is a batch of journal records that one node asks another to write to the database. Process, Renewed
 // and From guard against a stale request: the batch is written only if they still match the sender's row in the
 // journals table.
 type relayedShipment struct {
-	Journal, Process string
-	Renewed          inspection.Instant
-	From, To         int64
-	Entries          []inspection.Entry // the entries of all records, with their final capture times
-	Records          []journalRecord    // the records, with their entries removed
+	Journal string             `json:"Journal"`
+	Process string             `json:"Process"`
+	Renewed inspection.Instant `json:"Renewed"`
+	From    int64              `json:"From"`
+	To      int64              `json:"To"`
+	// Entries contains the entries of all records, with their final capture times.
+	Entries []inspection.Entry `json:"Entries"`
+	Records []journalRecord    `json:"Records"` // the records, with their entries removed
 }
 
 // relayedVeto says whether a frame may be answered with PASS. A node with a slow link to the database relays its writes
 // through another node, and gets these vetoes back in the reply. Querying them itself, once for every PASS, would use
 // up its connections at just a few frames per second.
 type relayedVeto struct {
-	Key  inspection.FrameKey
-	Veto interlock.Veto
+	Key  inspection.FrameKey `json:"Key"`
+	Veto interlock.Veto      `json:"Veto"`
 }
 
 // roundTrip is the shortest recent round trip to the shared database.

@@ -13,10 +13,11 @@ const BackboneKey = "assay.backbone"
 type Backbone struct {
 	// Inputs and Outputs are the backbone's input and output tensors. They are float32, and have fixed sizes except for
 	// the batch axis.
-	Inputs, Outputs []Tensor
+	Inputs  []Tensor `json:"Inputs"`
+	Outputs []Tensor `json:"Outputs"`
 	// Weights is the number of initialisers (weight tensors) that belong to the backbone. They come first in the file,
 	// and are byte-identical in all models with this backbone.
-	Weights int
+	Weights int `json:"Weights"`
 }
 
 // String encodes b as JSON, for storing under BackboneKey in a file's metadata.

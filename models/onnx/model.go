@@ -34,12 +34,12 @@ type Model struct {
 
 // Tensor is an input or output of the main graph.
 type Tensor struct {
-	Name string
+	Name string `json:"Name"`
 	// Type is the element type as written in a manifest, such as float32 or uint8. For a value that is not a tensor, it
 	// is a kind such as sequence, map or optional.
-	Type string
+	Type string `json:"Type"`
 	// Shape has -1 for a dynamic axis. It is nil if the file declares no shape, and empty for a scalar.
-	Shape []int64
+	Shape []int64 `json:"Shape"`
 }
 
 // Operator identifies an ONNX operator type, such as Conv.

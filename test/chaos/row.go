@@ -16,25 +16,38 @@ const (
 
 // Row is the result of a scenario. benchmarks/README.md explains the columns.
 type Row struct {
-	Scenario string
+	Scenario string `json:"Scenario"`
 	// Control marks a negative control: a scenario that disables a safety rule on purpose, to prove that the test
 	// notices. It succeeds only if a defective part is seen to pass.
-	Control bool
+	Control bool `json:"Control"`
 
-	Frames, Lost, LostWithDisk, Twice int
-	Questions, FalseYes, Missed       int
-	Fallbacks, Remeasured, Repairs    int
+	Frames       int `json:"Frames"`
+	Lost         int `json:"Lost"`
+	LostWithDisk int `json:"LostWithDisk"`
+	Twice        int `json:"Twice"`
+	Questions    int `json:"Questions"`
+	FalseYes     int `json:"FalseYes"`
+	Missed       int `json:"Missed"`
+	Fallbacks    int `json:"Fallbacks"`
+	Remeasured   int `json:"Remeasured"`
+	Repairs      int `json:"Repairs"`
 	// Timed is the number of good parts for which the test measured how long the interlock took to let them pass.
-	Timed         int
-	RecipeChanges int // RecipeChanges counts the recipe changes that a node acknowledged.
+	Timed int `json:"Timed"`
+	// RecipeChanges counts the recipe changes that a node acknowledged.
+	RecipeChanges int `json:"RecipeChanges"`
 	// BeltGood and BeltPassed count parts on the simulated conveyor belt. BeltGood counts the good parts that reached
 	// the ejector. BeltPassed counts the parts that were not ejected.
-	BeltGood, BeltPassed     int
-	SlowestYes, SlowestOther time.Duration
+	BeltGood     int           `json:"BeltGood"`
+	BeltPassed   int           `json:"BeltPassed"`
+	SlowestYes   time.Duration `json:"SlowestYes"`
+	SlowestOther time.Duration `json:"SlowestOther"`
 
-	Remark string   // Remark is optional text with a measurement that is specific to the scenario.
-	Error  string   // Error says why the scenario was aborted. It is empty if the scenario ran to its end.
-	Notes  []string // Notes describes the first maxNotes problems that were found.
+	// Remark is optional text with a measurement that is specific to the scenario.
+	Remark string `json:"Remark"`
+	// Error says why the scenario was aborted. It is empty if the scenario ran to its end.
+	Error string `json:"Error"`
+	// Notes describes the first maxNotes problems that were found.
+	Notes []string `json:"Notes"`
 }
 
 func (r *Row) notef(format string, args ...any) {

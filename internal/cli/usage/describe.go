@@ -13,17 +13,25 @@ const DescribeCommand = "__describe"
 
 // Command contains the help texts of a command and its subcommands.
 type Command struct {
-	Path, Usage, Short, Long, Example string
-	Aliases                           []string
-	Flags                             []Flag
-	Commands                          []Command
+	Path     string    `json:"Path"`
+	Usage    string    `json:"Usage"`
+	Short    string    `json:"Short"`
+	Long     string    `json:"Long"`
+	Example  string    `json:"Example"`
+	Aliases  []string  `json:"Aliases"`
+	Flags    []Flag    `json:"Flags"`
+	Commands []Command `json:"Commands"`
 }
 
 // Flag contains the help texts of one command-line flag.
 type Flag struct {
-	Name, Shorthand, Default, Usage string
-	Value                           string // placeholder for the flag's value; empty for a boolean flag
-	Inheritable                     bool   // whether subcommands inherit the flag
+	Name      string `json:"Name"`
+	Shorthand string `json:"Shorthand"`
+	Default   string `json:"Default"`
+	Usage     string `json:"Usage"`
+	// Value is the placeholder for the flag's value. It is empty for a boolean flag.
+	Value       string `json:"Value"`
+	Inheritable bool   `json:"Inheritable"` // whether subcommands inherit the flag
 }
 
 // AddDescribe adds DescribeCommand to a program.

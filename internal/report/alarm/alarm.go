@@ -50,10 +50,13 @@ func (k Kind) Bit() uint16 {
 
 // Key identifies the problem that an alarm is about. At most one alarm is active for a key.
 type Key struct {
-	Kind          Kind
-	Line, Station string // Line and Station are empty for an alarm about a disk or about message delivery.
-	Node          string // Node names the node whose disk the alarm is about. It is empty for other alarms.
-	Subject       string // what the alarm is about; see the Kind constants
+	Kind Kind `json:"Kind"`
+	// Line and Station are empty for an alarm about a disk or about message delivery.
+	Line    string `json:"Line"`
+	Station string `json:"Station"`
+	// Node names the node whose disk the alarm is about. It is empty for other alarms.
+	Node    string `json:"Node"`
+	Subject string `json:"Subject"` // what the alarm is about; see the Kind constants
 }
 
 // Concerns reports whether the alarm affects the given station. An empty line or station argument is a wildcard. An
@@ -65,18 +68,20 @@ func (k Key) Concerns(line, station string) bool {
 // Alarm is one occurrence of a condition that needs attention. It has two events: it is raised, and later cleared. It
 // never changes a verdict.
 type Alarm struct {
-	ID string // ID is a UUID. The events that raise and clear an alarm have the same ID.
+	// ID is a UUID. The events that raise and clear an alarm have the same ID.
+	ID string `json:"ID"`
 	Key
-	Message   string    // Message gives the cause and the remedy. It never contains a part's serial number.
-	RaisedAt  time.Time // wall clock; for display only
-	ClearedAt time.Time // zero while the alarm is active
+	// Message gives the cause and the remedy. It never contains a part's serial number.
+	Message   string    `json:"Message"`
+	RaisedAt  time.Time `json:"RaisedAt"`  // wall clock; for display only
+	ClearedAt time.Time `json:"ClearedAt"` // zero while the alarm is active
 	// Event is the sequence number of the event that raised or cleared the alarm, or 0 if that event is not stored yet.
-	Event uint64
+	Event uint64 `json:"Event"`
 
 	// AcknowledgedBy and AcknowledgedAt say who acknowledged the alarm, and when (ISA-18.2). Acknowledging neither
 	// creates a new event nor updates the event that raised the alarm.
-	AcknowledgedBy string
-	AcknowledgedAt time.Time
+	AcknowledgedBy string    `json:"AcknowledgedBy"`
+	AcknowledgedAt time.Time `json:"AcknowledgedAt"`
 }
 
 // Label returns a readable name for the condition, such as "camera_away L1/aoi top".

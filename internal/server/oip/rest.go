@@ -45,10 +45,11 @@ func (p restParameters) usesExtension() bool {
 }
 
 type restTensor struct {
-	Name, Datatype string
-	Shape          boundedList[int64]
-	Parameters     restParameters
-	Data           rawJSON
+	Name       string             `json:"name"`
+	Datatype   string             `json:"datatype"`
+	Shape      boundedList[int64] `json:"shape"`
+	Parameters restParameters     `json:"parameters"`
+	Data       rawJSON            `json:"data"`
 }
 
 // rawJSON is like json.RawMessage, but refers to the request body instead of copying it.
@@ -60,9 +61,10 @@ func (t *rawJSON) UnmarshalJSON(text []byte) error {
 }
 
 type restRequest struct {
-	ID              string
-	Parameters      restParameters
-	Inputs, Outputs boundedList[restTensor]
+	ID         string                  `json:"id"`
+	Parameters restParameters          `json:"parameters"`
+	Inputs     boundedList[restTensor] `json:"inputs"`
+	Outputs    boundedList[restTensor] `json:"outputs"`
 }
 
 // FromREST parses the body of a REST inference request. The argument headerLength is the value of the HTTP header

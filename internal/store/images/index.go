@@ -76,16 +76,18 @@ type File struct {
 
 // StateChange is a transition of an image's state.
 type StateChange struct {
-	ID       inspection.ResultID
-	From, To inspection.ImageState
-	Ref      string
-	Size     int64 // the file's size, if a file was written
-	Saved    int64 // Saved is the number of bytes saved by compression. It is set together with SHA256.
+	ID   inspection.ResultID   `json:"ID"`
+	From inspection.ImageState `json:"From"`
+	To   inspection.ImageState `json:"To"`
+	Ref  string                `json:"Ref"`
+	Size int64                 `json:"Size"` // the file's size, if a file was written
+	// Saved is the number of bytes saved by compression. It is set together with SHA256.
+	Saved int64 `json:"Saved"`
 	// SHA256 is the checksum of a newly written image. If it is empty, the stored checksum is left unchanged.
-	SHA256 string
+	SHA256 string `json:"SHA256"`
 	// XXH128 is the image's checksum. It is required if the database lists the image under another node, and this
 	// node's copy is to take its place.
-	XXH128 string
+	XXH128 string `json:"XXH128"`
 }
 
 // Rank decides which images are deleted first when space runs short. The lowest rank goes first.

@@ -20,9 +20,11 @@ const FakeCamera = "Aravis-Fake-GV01"
 
 // Outcome is one line of output from `assay stream --json`.
 type Outcome struct {
-	Name, Verdict, Error string
-	Seq                  int
-	Dropped              bool
+	Name    string `json:"Name"`
+	Verdict string `json:"Verdict"`
+	Error   string `json:"Error"`
+	Seq     int    `json:"Seq"`
+	Dropped bool   `json:"Dropped"`
 }
 
 // ID parses the frame ID from a name such as "frame 12". It returns 0 for any other name.

@@ -35,16 +35,19 @@ const (
 
 // Request configures the child.
 type Request struct {
-	Task Task
+	Task Task `json:"Task"`
 	// Path is the file or device to read. It is not a string, because JSON would corrupt a name that is not valid
 	// UTF-8.
-	Path     []byte
-	MaxBytes int64 // the size limit for one image
+	Path     []byte `json:"Path"`
+	MaxBytes int64  `json:"MaxBytes"` // the size limit for one image
 	// Matrix and Range override the conversion from YUV to RGB. See video.Colour for the values.
-	Matrix, Range string
-	Format        string // Format, Width, Height and FPS select a USB camera's capture mode, as in video.UVCConfig.
-	Width, Height int
-	FPS           float64
+	Matrix string `json:"Matrix"`
+	Range  string `json:"Range"`
+	// Format, Width, Height and FPS select a USB camera's capture mode, as in video.UVCConfig.
+	Format string  `json:"Format"`
+	Width  int     `json:"Width"`
+	Height int     `json:"Height"`
+	FPS    float64 `json:"FPS"`
 }
 
 // Kind says what a message is.
@@ -64,22 +67,28 @@ const (
 
 // Message is one message in either direction.
 type Message struct {
-	Kind     Kind
-	Request  *Request `json:",omitempty"`
-	ID       int64    // ID numbers the Packet messages. The child's Image or Lost reply carries the same ID.
-	PTS      int64    // a Packet's presentation timestamp
-	Key      bool     // Key is true if the Packet is a key frame (random access point).
-	Hole     bool     // Hole is true if video data was lost before this Packet.
-	Count    int
-	Text     string
-	TooLarge bool      // the image exceeded Request.MaxBytes
-	Missing  bool      // Missing is set in a Lost message if no data at all arrived for the frame.
-	Captured time.Time `json:",omitzero"`
+	Kind    Kind     `json:"Kind"`
+	Request *Request `json:"Request,omitempty"`
+	// ID numbers the Packet messages. The child's Image or Lost reply carries the same ID.
+	ID  int64 `json:"ID"`
+	PTS int64 `json:"PTS"` // a Packet's presentation timestamp
+	// Key is true if the Packet is a key frame (random access point).
+	Key bool `json:"Key"`
+	// Hole is true if video data was lost before this Packet.
+	Hole     bool   `json:"Hole"`
+	Count    int    `json:"Count"`
+	Text     string `json:"Text"`
+	TooLarge bool   `json:"TooLarge"` // the image exceeded Request.MaxBytes
+	// Missing is set in a Lost message if no data at all arrived for the frame.
+	Missing  bool      `json:"Missing"`
+	Captured time.Time `json:"Captured,omitzero"`
 
-	Format                inspection.ImageFormat `json:",omitzero"`
-	PixelFormat           inspection.PixelFormat
-	Width, Height, Stride int
-	Data                  []byte `json:"-"`
+	Format      inspection.ImageFormat `json:"Format,omitzero"`
+	PixelFormat inspection.PixelFormat `json:"PixelFormat"`
+	Width       int                    `json:"Width"`
+	Height      int                    `json:"Height"`
+	Stride      int                    `json:"Stride"`
+	Data        []byte                 `json:"-"`
 }
 
 // Image returns the picture in a message of kind Image. The result shares memory with m.Data.

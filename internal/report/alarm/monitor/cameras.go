@@ -22,10 +22,10 @@ type Cameras struct {
 // liveCamera is a camera that is expected to stay connected. It is saved in the database with the monitor's state, so
 // that a missing camera is noticed even after a node restarts.
 type liveCamera struct {
-	Key inspection.FrameKey // identifies the camera's last connection
+	Key inspection.FrameKey `json:"Key"` // identifies the camera's last connection
 	// Away is how long the camera has been missing or faulty. Counting stops when the alarm is raised.
-	Away   time.Duration `json:",omitempty"`
-	Raised bool          `json:",omitempty"`
+	Away   time.Duration `json:"Away,omitempty"`
+	Raised bool          `json:"Raised,omitempty"`
 }
 
 func awayKey(k inspection.FrameKey) alarm.Key {

@@ -14,17 +14,21 @@ const maxDefectLocations = 64
 
 // part is the summary of an inspected part that the defect alarms use.
 type part struct {
-	Number int64
-	Serial string `json:",omitempty"`
+	Number int64  `json:"Number"`
+	Serial string `json:"Serial,omitempty"`
 	// Classes lists the kinds of defect found on the part, without duplicates.
-	Classes []string         `json:",omitempty"`
-	Spots   []defectLocation `json:",omitempty"`
+	Classes []string         `json:"Classes,omitempty"`
+	Spots   []defectLocation `json:"Spots,omitempty"`
 }
 
 // defectLocation is the centre of a reported defect, in pixels.
 type defectLocation struct {
-	Class, Recipe, View, Reference string
-	X, Y                           float64
+	Class     string  `json:"Class"`
+	Recipe    string  `json:"Recipe"`
+	View      string  `json:"View"`
+	Reference string  `json:"Reference"`
+	X         float64 `json:"X"`
+	Y         float64 `json:"Y"`
 }
 
 func (p part) hasDefectAt(s defectLocation, radius float64) bool {

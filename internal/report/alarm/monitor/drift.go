@@ -19,12 +19,14 @@ const (
 
 // trend is the recent history of one measured value that has limits.
 type trend struct {
-	Limits string // Limits describes the value's tolerance limits. If the limits change, the history is discarded.
+	// Limits describes the value's tolerance limits. If the limits change, the history is discarded.
+	Limits string `json:"Limits"`
 	// Baseline is the value's initial level: the median of the first measurements within tolerance. It is nil until
 	// there are enough measurements.
-	Baseline *float64
-	Recent   []float64 // the most recent values, oldest first
-	Missed   int       // Missed counts the station's frames since this value was last measured.
+	Baseline *float64  `json:"Baseline"`
+	Recent   []float64 `json:"Recent"` // the most recent values, oldest first
+	// Missed counts the station's frames since this value was last measured.
+	Missed int `json:"Missed"`
 }
 
 // checkDrift raises an alarm if a measured value drifts towards its tolerance limit. It compares the median of the

@@ -23,20 +23,22 @@ const (
 // state is what an evaluator saves in the database, so that any node can continue the evaluation. Its durations are
 // sums of elapsed time, so changes to the wall clock do not affect them.
 type state struct {
-	Started bool
+	Started bool `json:"Started"`
 	// Start is the store's sequence number at the time when the alarm rules were enabled. Earlier results are ignored.
-	Start    int64
-	Cursor   uint64 // Cursor is the sequence number of the last change in the store that has been evaluated.
-	Stations map[string]*station
-	Cameras  map[string]*liveCamera // by LINE/STATION/CAMERA
+	Start int64 `json:"Start"`
+	// Cursor is the sequence number of the last change in the store that has been evaluated.
+	Cursor   uint64                 `json:"Cursor"`
+	Stations map[string]*station    `json:"Stations"`
+	Cameras  map[string]*liveCamera `json:"Cameras"` // by LINE/STATION/CAMERA
 	// Failing says how long delivery to each webhook, broker or folder has been failing.
-	Failing map[string]time.Duration
+	Failing map[string]time.Duration `json:"Failing"`
 	// Resolved tracks alarms that are still active although their cause has gone. It maps the alarm's ID to how long
 	// the cause has been gone.
-	Resolved map[string]time.Duration
+	Resolved map[string]time.Duration `json:"Resolved"`
 
 	// ImagesPerDay and DatabasePerDay are the growth rates, in bytes per day, that last triggered the disk alarm.
-	ImagesPerDay, DatabasePerDay int64
+	ImagesPerDay   int64 `json:"ImagesPerDay"`
+	DatabasePerDay int64 `json:"DatabasePerDay"`
 }
 
 func newState() state {

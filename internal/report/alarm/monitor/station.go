@@ -14,47 +14,50 @@ const maxMissedFrames = 1000
 
 // station is the recent history of one station. It is saved in the database with the evaluator's state.
 type station struct {
-	Line, Name string
+	Line string `json:"Line"`
+	Name string `json:"Name"`
 
-	SeenParts recentSet `json:",omitzero"`
-	Parts     []part    `json:",omitempty"` // the most recent parts, oldest first
+	SeenParts recentSet `json:"SeenParts,omitzero"`
+	Parts     []part    `json:"Parts,omitempty"` // the most recent parts, oldest first
 	// Repeated lists the positions at which recurring defects have triggered an alarm.
-	Repeated []defectLocation `json:",omitempty"`
+	Repeated []defectLocation `json:"Repeated,omitempty"`
 
-	Answers recentSet `json:",omitzero"`
+	Answers recentSet `json:"Answers,omitzero"`
 	// Late is the subset of Answers (the recent result numbers) whose verdict came too late.
-	Late []int64 `json:",omitempty"`
+	Late []int64 `json:"Late,omitempty"`
 
 	// Trends tracks the drift of each measured value. The key is RECIPE/CAMERA/VIEW/REGION/NAME.
-	Trends map[string]*trend `json:",omitempty"`
+	Trends map[string]*trend `json:"Trends,omitempty"`
 
-	Cameras map[string]*camera
+	Cameras map[string]*camera `json:"Cameras"`
 	// Gone is the highest result number of any camera that has been removed from Cameras. Only a newer result can add a
 	// camera, so that old results do not bring a removed camera back.
-	Gone int64
+	Gone int64 `json:"Gone"`
 
 	// Order is the sequence number (JobOrder.Count) of the station's job order. A new order resets Silent.
-	Order  int
-	Silent time.Duration // Silent is the time since the station's last frame. Counting stops at the alarm's limit.
+	Order int `json:"Order"`
+	// Silent is the time since the station's last frame. Counting stops at the alarm's limit.
+	Silent time.Duration `json:"Silent"`
 	// Checked is true once the monitor has dealt with the station's current silence, by raising an alarm or by finding
 	// that the production lot is complete.
-	Checked bool
+	Checked bool `json:"Checked"`
 }
 
 type camera struct {
-	Number int64  // the number of the camera's last result
-	Image  string // the XXH128 hash of the last image
+	Number int64  `json:"Number"` // the number of the camera's last result
+	Image  string `json:"Image"`  // the XXH128 hash of the last image
 	// Repeats counts consecutive repeated images, and Fresh counts consecutive new images. One of the two is always 0.
-	Repeats, Fresh int
+	Repeats int `json:"Repeats"`
+	Fresh   int `json:"Fresh"`
 	// Missed counts the frames from the station's other cameras since this camera's last frame.
-	Missed int
+	Missed int `json:"Missed"`
 }
 
 // recentSet is a bounded FIFO set of result numbers. The monitor reads a result again whenever the result changes, and
 // uses this set to avoid counting it twice.
 type recentSet struct {
-	Numbers []int64
-	Floor   int64 // the highest evicted number
+	Numbers []int64 `json:"Numbers"`
+	Floor   int64   `json:"Floor"` // the highest evicted number
 }
 
 // add inserts n and reports whether n is new. It evicts the oldest numbers so that at most `size` remain.

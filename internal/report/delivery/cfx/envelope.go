@@ -17,12 +17,14 @@ const version = "1.7"
 
 // Envelope is a CFX message, ready for encoding/json.
 type Envelope struct {
-	MessageName string
-	Version     string
-	TimeStamp   time.Time // TimeStamp is left for the sending code to set.
-	UniqueID    string    // UniqueID is a GUID that stays the same if the message is sent again.
-	Source      string    // Source is the sender's name, which CFX calls its handle.
-	MessageBody any
+	MessageName string    `json:"MessageName"`
+	Version     string    `json:"Version"`
+	TimeStamp   time.Time `json:"TimeStamp"` // TimeStamp is left for the sending code to set.
+	// UniqueID is a GUID that stays the same if the message is sent again.
+	UniqueID string `json:"UniqueID"`
+	// Source is the sender's name, which CFX calls its handle.
+	Source      string `json:"Source"`
+	MessageBody any    `json:"MessageBody"`
 }
 
 // Topic returns the namespace of the message.
@@ -45,10 +47,12 @@ func guid(name string) string {
 }
 
 type fault struct {
-	Cause, Severity, FaultCode string
-	ID                         string `json:"FaultOccurrenceId"`
-	Description                string
-	OccurredAt                 time.Time
+	Cause       string    `json:"Cause"`
+	Severity    string    `json:"Severity"`
+	FaultCode   string    `json:"FaultCode"`
+	ID          string    `json:"FaultOccurrenceId"`
+	Description string    `json:"Description"`
+	OccurredAt  time.Time `json:"OccurredAt"`
 }
 
 // Fault returns FaultOccurred for a raised alarm, and FaultCleared for a cleared one. The severity is Warning, because

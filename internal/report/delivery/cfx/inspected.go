@@ -28,41 +28,60 @@ const (
 )
 
 type unitsInspected struct {
-	TransactionID              string `json:"TransactionId"`
-	InspectionMethod           string
-	SamplingInformation        struct{ SamplingMethod string }
-	Inspector                  struct{ ActorType string }
-	RecipeName, RecipeRevision string
-	InspectedUnits             []unit
+	TransactionID       string `json:"TransactionId"`
+	InspectionMethod    string `json:"InspectionMethod"`
+	SamplingInformation struct {
+		SamplingMethod string `json:"SamplingMethod"`
+	} `json:"SamplingInformation"`
+	Inspector struct {
+		ActorType string `json:"ActorType"`
+	} `json:"Inspector"`
+	RecipeName     string `json:"RecipeName"`
+	RecipeRevision string `json:"RecipeRevision"`
+	InspectedUnits []unit `json:"InspectedUnits"`
 }
 
 type unit struct {
-	UnitIdentifier              string `json:",omitempty"`
-	OverallResult, Verification string
-	Inspections                 []step
+	UnitIdentifier string `json:"UnitIdentifier,omitempty"`
+	OverallResult  string `json:"OverallResult"`
+	Verification   string `json:"Verification"`
+	Inspections    []step `json:"Inspections"`
 }
 
 // step corresponds to the CFX class Inspection. A step usually describes one frame. It can also give another reason why
 // the part did not pass, such as a missing image.
 type step struct {
-	UniqueIdentifier, InspectionName       string
-	InspectionStartTime, InspectionEndTime time.Time `json:",omitzero"`
-	Result, Verification                   string
-	Comments, Error                        string   `json:",omitempty"`
-	DefectsFound                           []defect `json:",omitempty"`
+	UniqueIdentifier    string    `json:"UniqueIdentifier"`
+	InspectionName      string    `json:"InspectionName"`
+	InspectionStartTime time.Time `json:"InspectionStartTime,omitzero"`
+	InspectionEndTime   time.Time `json:"InspectionEndTime,omitzero"`
+	Result              string    `json:"Result"`
+	Verification        string    `json:"Verification"`
+	Comments            string    `json:"Comments,omitempty"`
+	Error               string    `json:"Error,omitempty"`
+	DefectsFound        []defect  `json:"DefectsFound,omitempty"`
 }
 
 type defect struct {
-	UniqueIdentifier, DefectCode, DefectCategory, Description string
-	RegionOfInterest                                          *region `json:",omitempty"`
-	Verification                                              string
-	VerificationDetail                                        string `json:",omitempty"`
+	UniqueIdentifier   string  `json:"UniqueIdentifier"`
+	DefectCode         string  `json:"DefectCode"`
+	DefectCategory     string  `json:"DefectCategory"`
+	Description        string  `json:"Description"`
+	RegionOfInterest   *region `json:"RegionOfInterest,omitempty"`
+	Verification       string  `json:"Verification"`
+	VerificationDetail string  `json:"VerificationDetail,omitempty"`
 }
 
 // region is a closed outline in millimetres.
 type region struct {
-	StartPointX, StartPointY float64
-	RegionSegments           []struct{ X, Y float64 }
+	StartPointX    float64 `json:"StartPointX"`
+	StartPointY    float64 `json:"StartPointY"`
+	RegionSegments []point `json:"RegionSegments"`
+}
+
+type point struct {
+	X float64 `json:"X"`
+	Y float64 `json:"Y"`
 }
 
 // UnitsInspected builds the CFX message for one inspection of a part. OverallResult is Passed only if all results are
@@ -201,7 +220,7 @@ func modelDefect(id inspection.ResultID, d truth.Defect) defect {
 		found.RegionOfInterest = &region{
 			b.X1,
 			b.Y1,
-			[]struct{ X, Y float64 }{{b.X2, b.Y1}, {b.X2, b.Y2}, {b.X1, b.Y2}, {b.X1, b.Y1}},
+			[]point{{b.X2, b.Y1}, {b.X2, b.Y2}, {b.X1, b.Y2}, {b.X1, b.Y1}},
 		}
 	}
 	if d.Decision != "" {

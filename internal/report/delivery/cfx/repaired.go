@@ -13,20 +13,25 @@ const repairSuccessful = "RepairSuccessful"
 
 type unitsRepaired struct {
 	TransactionID  string `json:"TransactionId"`
-	RepairOperator struct{ OperatorIdentifier, ActorType string }
-	RepairedUnits  []repairedUnit
+	RepairOperator struct {
+		OperatorIdentifier string `json:"OperatorIdentifier"`
+		ActorType          string `json:"ActorType"`
+	} `json:"RepairOperator"`
+	RepairedUnits []repairedUnit `json:"RepairedUnits"`
 }
 
 type repairedUnit struct {
-	UnitIdentifier, OverallResult string
-	Repairs                       []repair
+	UnitIdentifier string   `json:"UnitIdentifier"`
+	OverallResult  string   `json:"OverallResult"`
+	Repairs        []repair `json:"Repairs"`
 }
 
 type repair struct {
-	UniqueIdentifier, RepairName string
-	RepairEndTime                time.Time
-	Comments                     string `json:",omitempty"`
-	Result                       string
+	UniqueIdentifier string    `json:"UniqueIdentifier"`
+	RepairName       string    `json:"RepairName"`
+	RepairEndTime    time.Time `json:"RepairEndTime"`
+	Comments         string    `json:"Comments,omitempty"`
+	Result           string    `json:"Result"`
 }
 
 // UnitsRepaired returns one CFX message for each repair that followed the inspection p. The messages have the same

@@ -1,0 +1,12 @@
+package binding
+
+import (
+	"testing"
+
+	"github.com/assay-vision/assay/inspection/jsontest"
+)
+
+func TestJSONEncodingIsStable(t *testing.T) {
+	jsontest.Pin[epoch](t, "restore_period")
+	jsontest.Pin[ledger](t, "ledger")
+}

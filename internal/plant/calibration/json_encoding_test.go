@@ -1,0 +1,11 @@
+package calibration
+
+import (
+	"testing"
+
+	"github.com/assay-vision/assay/inspection/jsontest"
+)
+
+func TestJSONEncodingIsStable(t *testing.T) {
+	jsontest.Pin[body](t, "body")
+}

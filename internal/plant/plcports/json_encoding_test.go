@@ -1,0 +1,11 @@
+package plcports
+
+import (
+	"testing"
+
+	"github.com/assay-vision/assay/inspection/jsontest"
+)
+
+func TestJSONEncodingIsStable(t *testing.T) {
+	jsontest.Pin[port](t, "port")
+}

@@ -1,0 +1,11 @@
+package containment
+
+import (
+	"testing"
+
+	"github.com/assay-vision/assay/inspection/jsontest"
+)
+
+func TestJSONEncodingIsStable(t *testing.T) {
+	jsontest.Pin[Step](t, "step")
+}

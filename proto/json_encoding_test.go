@@ -1,0 +1,11 @@
+package proto
+
+import (
+	"testing"
+
+	"github.com/assay-vision/assay/inspection/jsontest"
+)
+
+func TestJSONEncodingIsStable(t *testing.T) {
+	jsontest.Pin[Credential](t, "credential")
+}
