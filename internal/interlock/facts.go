@@ -34,9 +34,9 @@ func ObjectsIf(condition bool) Fact {
 	return Clear()
 }
 
-// Objection returns a Fact that refuses the part with the given message. An empty message gives Clear(). Prefer
-// Objection to ObjectsIf when only the caller knows the details for the message, such as a node's name.
-func Objection(why string) Fact { return ObjectsIf(why != "").because(why) }
+// Refuse returns a Fact that refuses the part, even if the message is empty. Prefer Refuse to ObjectsIf when only the
+// caller knows the details for the message, such as a node's name.
+func Refuse(why string) Fact { return Fact{state: stateObjects, why: why} }
 
 // Objects reports whether the check found a reason to refuse the part. It returns false both when the check passed and
 // when the result is unknown.
@@ -49,7 +49,7 @@ func (f Fact) because(why string) Fact {
 	return f
 }
 
-func objectf(format string, args ...any) Fact { return Objection(fmt.Sprintf(format, args...)) }
+func objectf(format string, args ...any) Fact { return Refuse(fmt.Sprintf(format, args...)) }
 
 // Facts contains what the rules need to know from the database about one inspection and its station.
 type Facts struct {
@@ -75,7 +75,7 @@ type Facts struct {
 	// recorded yet.
 	RequestedAgain Fact
 
-	// The following facts carry their own message. Create them with Objection.
+	// The following facts carry their own message. Create them with Refuse.
 
 	// Stopped refuses a part if its station is stopped by a failed or overdue challenge, or was stopped when it
 	// inspected the part.

@@ -31,6 +31,16 @@ func wantInDoubt(t *testing.T, d Decision) {
 
 func TestZeroDecisionRefuses(t *testing.T) { wantInDoubt(t, Decision{}) }
 
+func TestRefuseWithoutAMessageStillRefuses(t *testing.T) {
+	for name := range factsOf(&Facts{}) {
+		e := goodPart()
+		*factsOf(&e.Facts)[name] = Refuse("")
+		if d := decide(e); d.Allowed() || d.Why() == "" {
+			t.Errorf("%s: got %+v, want a refusal with a reason", name, d)
+		}
+	}
+}
+
 func TestLeavingOutAnySourceRefuses(t *testing.T) {
 	if d, err := clearSources().Check(t.Context(), Question{}); err != nil || !d.Allowed() {
 		t.Fatalf("with all sources: got %+v, %v; want a yes", d, err)
@@ -139,7 +149,7 @@ func TestUnitOfARefusedPanelIsGoodOnlyWithoutOtherDoubts(t *testing.T) {
 		want   bool
 	}{
 		{"only the other unit is bad", func(*evidence) {}, true},
-		{"in doubt", func(e *evidence) { e.CutOffNode = Objection("node b") }, false},
+		{"in doubt", func(e *evidence) { e.CutOffNode = Refuse("node b") }, false},
 		{"restored", func(e *evidence) { e.Restored = ObjectsIf(true) }, false},
 		{"a fact is unknown", func(e *evidence) { e.pendingFrame = Fact{} }, false},
 		{"an earlier finding", func(e *evidence) { inherit(e, inspection.FindingCalled) }, false},

@@ -14,7 +14,7 @@ var incomplete = rule{
 			return objectf("the part is not complete: view %s is missing: send it, or measure the part again",
 				strings.Join(missing, ", "))
 		}
-		return Objection("the part is not complete: wait for its images, or measure it again")
+		return Refuse("the part is not complete: wait for its images, or measure it again")
 	}),
 	perUnit: true,
 }

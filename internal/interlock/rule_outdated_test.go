@@ -6,7 +6,7 @@ func TestRuleOutdated(t *testing.T) {
 	testRule(t, "IN_DOUBT", []ruleCase{
 		{
 			name:   "a replaced recipe",
-			change: func(e *evidence) { e.Outdated = Objection("revision 2") },
+			change: func(e *evidence) { e.Outdated = Refuse("revision 2") },
 			want:   "revision 2",
 		},
 	})

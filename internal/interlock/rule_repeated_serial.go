@@ -10,7 +10,7 @@ var repeatedSerial = rule{
 		"is inspected so often, raise `parts.max_runs`.",
 	check: withRun(func(e evidence) Fact {
 		if e.Run.SerialInDoubt {
-			return Objection(trace.SerialDoubt(e.Run.Serial))
+			return Refuse(trace.SerialDoubt(e.Run.Serial))
 		}
 		return Clear()
 	}),

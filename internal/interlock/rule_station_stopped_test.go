@@ -10,14 +10,14 @@ func TestRuleStationStopped(t *testing.T) {
 	testRule(t, "STOPPED", []ruleCase{
 		{
 			name:   "a check has failed",
-			change: func(e *evidence) { e.Stopped = Objection("the check has failed") },
+			change: func(e *evidence) { e.Stopped = Refuse("the check has failed") },
 			want:   "the check has failed",
 			veto:   Veto{Verdict: inspection.Undetermined, Reason: inspection.ReasonStationStopped},
 		},
 		{
 			name: "the stop is named before the suspicion",
 			change: func(e *evidence) {
-				e.Stopped = Objection("the check has failed")
+				e.Stopped = Refuse("the check has failed")
 				e.Suspect = ObjectsIf(true)
 			},
 			want: "the check has failed",

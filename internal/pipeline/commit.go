@@ -197,10 +197,13 @@ func (c *Coordinator) lateRefusal(f *inFlightFrame, rec inspection.Result, repea
 	}
 	facts := interlock.Facts{
 		Setup:      interlock.ObjectsIf(c.touchesSetup(&f.job.Frame)),
-		CutOffNode: interlock.Objection(c.cutOff(&rec.Frame)),
+		CutOffNode: interlock.Clear(),
+	}
+	if why := c.cutOff(&rec.Frame); why != "" {
+		facts.CutOffNode = interlock.Refuse(why)
 	}
 	if _, why := c.challengeOf(&f.job.Frame); why != "" && !repeated && !c.cfg.Challenges.IsMaster(rec.Frame.Serial) {
-		facts.Stopped = interlock.Objection(why)
+		facts.Stopped = interlock.Refuse(why)
 	}
 	return interlock.CameraVeto(facts)
 }

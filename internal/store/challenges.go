@@ -323,7 +323,10 @@ func (s *Store) readCheckFacts(
 ) (reads readBatch, done func(context.Context) error) {
 	suspect, suspectDone := s.readSuspect(q, p, &f.Suspect)
 	reads = readBatch{suspect, selectStop(&p.Run, true).then(func(found []storedStop) {
-		f.Stopped = interlock.Objection(firstOrZero(found).reason())
+		f.Stopped = interlock.Clear()
+		if why := firstOrZero(found).reason(); why != "" {
+			f.Stopped = interlock.Refuse(why)
+		}
 	})}
 
 	known := s.w.challenges.Load().challengeRules

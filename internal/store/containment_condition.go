@@ -109,7 +109,7 @@ func (s *Store) containmentFact(
 			}
 		}
 		if why, err := frameRefusal(ctx, q, f.frame); why != "" || err != nil {
-			return interlock.Objection(why), err
+			return interlock.Refuse(why), err
 		}
 	}
 	return interlock.Clear(), nil

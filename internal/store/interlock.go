@@ -138,7 +138,10 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 	var lost lostRecord
 	if s.cfg.shared() {
 		began, _ := p.Order.StartTimes()
-		f.CutOffNode = interlock.Objection(firstOrZero(nodes.listDoubts(began, stationName(p.Line, p.Station))))
+		f.CutOffNode = interlock.Clear()
+		if doubts := nodes.listDoubts(began, stationName(p.Line, p.Station)); len(doubts) > 0 {
+			f.CutOffNode = interlock.Refuse(doubts[0])
+		}
 		reads = append(reads, lastLostRecordQuery(p.Serial).firstInto(&lost), readOutdated(q.Dialect(), p, &f.Outdated))
 	} else {
 		// These two checks apply only to clusters. A single node on SQLite is never cut off from its database, and

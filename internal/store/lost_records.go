@@ -70,13 +70,13 @@ func (h lostRecord) fact(ctx context.Context, q Querier, p *partRow) (interlock.
 		return interlock.Clear(), nil
 	}
 	if began, _ := p.Order.StartTimes(); began <= h.since {
-		return interlock.Objection(h.reason), nil
+		return interlock.Refuse(h.reason), nil
 	}
 	runs, err := selectParts(currentRuns(q.Dialect(), "$1"), p.Serial).All(ctx, q)
 	ranBefore := slices.ContainsFunc(runs, func(r *partRow) bool { return r.Ordinal > 1 || r.Order.Start <= h.since })
 	repaired := slices.ContainsFunc(runs, func(r *partRow) bool { return r.RepairedSince(h.since) })
 	if ranBefore && !repaired && !p.Carrier {
-		return interlock.Objection(h.reason), err
+		return interlock.Refuse(h.reason), err
 	}
 	return interlock.Clear(), err
 }

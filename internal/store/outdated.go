@@ -117,7 +117,7 @@ func readOutdated(d Dialect, p *partRow, fact *interlock.Fact) batchedRead {
 		*fact = interlock.Clear()
 		for _, o := range found {
 			if o.recipeReplaced || o.recalibrated || o.followsReplacedModel() {
-				*fact = interlock.Objection(o.doubt())
+				*fact = interlock.Refuse(o.doubt())
 			}
 		}
 	})
