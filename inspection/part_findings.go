@@ -31,6 +31,8 @@ type PartFindings struct {
 	// Class and Code describe the part's worst defect, ranked by severity and then by score. They are empty if there is
 	// no defect.
 	Class, Code string
+	// Defects counts the called defects in the frames that did not pass.
+	Defects int
 	// FailedTools has a bit set for each tool that did not pass. Tool.Bit gives the bit's position.
 	FailedTools uint32
 	// ReadSerial is the serial from the part's barcode. It is empty if none was read or the images disagree.
@@ -45,6 +47,26 @@ type PartFindings struct {
 	disagree bool
 }
 
+// SummarizePart builds the summary of a run from the results of its frames. `recipe` is the run's recipe, and recipeOf
+// returns the recipe that made a judgement. A recipe that is unknown may be nil.
+func SummarizePart(frames []Result, recipe *Recipe, recipeOf func(RecipeRef) *Recipe) PartFindings {
+	summary := PartFindings{PLCValues: recipe.PLCValuesOf(frames)}
+	for _, frame := range frames {
+		summary.addValues(&frame)
+		// Each judgement of a frame lists the same defects again, so take the highest count rather than the sum.
+		called := 0
+		for _, j := range frame.Judgements {
+			summary.addSerial(&j)
+			if frame.Effective.Verdict != Pass && j.Role.Counts() {
+				summary.addDefects(&j, recipeOf(j.Recipe))
+				called = max(called, len(j.Called()))
+			}
+		}
+		summary.Defects += called
+	}
+	return summary
+}
+
 // DefectNumber returns the number of the worst defect's code, or 0 without a defect.
 func (f *PartFindings) DefectNumber() uint16 {
 	if f.Class == "" {
@@ -53,9 +75,9 @@ func (f *PartFindings) DefectNumber() uint16 {
 	return DefectNumber(f.Code)
 }
 
-// AddSerial records the serial number that j read from the part's barcode. If two images give different serials,
+// addSerial records the serial number that j read from the part's barcode. If two images give different serials,
 // f.ReadSerial is left empty.
-func (f *PartFindings) AddSerial(j *Judgement) {
+func (f *PartFindings) addSerial(j *Judgement) {
 	serial := j.ReadIdentity().Serial
 	f.ReadSerial = cmp.Or(f.ReadSerial, serial)
 	f.disagree = f.disagree || serial != "" && serial != f.ReadSerial
@@ -74,8 +96,8 @@ type PartValue struct {
 	Value
 }
 
-// AddValues appends a frame's measurements to f.Values, up to MaxPartValues.
-func (f *PartFindings) AddValues(r *Result) {
+// addValues appends a frame's measurements to f.Values, up to MaxPartValues.
+func (f *PartFindings) addValues(r *Result) {
 	for _, g := range r.MeasuredRegions() {
 		for _, v := range g.Values {
 			if f.Values = cmp.Or(f.Values, new([]PartValue)); len(*f.Values) < MaxPartValues {
@@ -86,12 +108,9 @@ func (f *PartFindings) AddValues(r *Result) {
 	}
 }
 
-// AddDefects merges j's defects into f, which keeps the worst defect and the set of failed tools. r is the recipe that
+// addDefects merges j's defects into f, which keeps the worst defect and the set of failed tools. r is the recipe that
 // produced j, or nil if unknown.
-func (f *PartFindings) AddDefects(j *Judgement, r *Recipe) {
-	if !j.Role.Counts() {
-		return
-	}
+func (f *PartFindings) addDefects(j *Judgement, r *Recipe) {
 	for _, d := range j.Called() {
 		f.FailedTools |= r.toolMask(d.Tool)
 		if f.Class == "" || cmp.Or(cmp.Compare(d.Severity, f.severity), cmp.Compare(d.Score, f.score)) > 0 {

@@ -19,25 +19,27 @@ func TestDefectNumberIsTheCodesLastDigits(t *testing.T) {
 
 func TestFindingsNameTheWorstDefectOfAllViews(t *testing.T) {
 	r := &inspection.Recipe{Tools: map[string]inspection.Tool{"a": {Bit: 0}, "b": {Bit: 17}, "c": {Bit: 2}}}
-	view := func(serial string, defects ...inspection.Defect) *inspection.Judgement {
-		return &inspection.Judgement{Defects: defects, Codes: []inspection.CodeReading{{Serial: serial}}}
+	view := func(serial string, defects ...inspection.Defect) inspection.Result {
+		j := inspection.Judgement{Defects: defects, Codes: []inspection.CodeReading{{Serial: serial}}}
+		return inspection.Result{Judgements: []inspection.Judgement{j, j}}
 	}
-	var f inspection.PartFindings
-	for _, j := range []*inspection.Judgement{
+	recipeOf := func(inspection.RecipeRef) *inspection.Recipe { return r }
+	cleared := view("", inspection.Defect{Class: "false call", Code: "E5", Severity: 9, Called: true, Tool: "c"})
+	cleared.Effective.Verdict = inspection.Pass
+	frames := []inspection.Result{
+		cleared,
 		view("", inspection.Defect{Class: "dust", Code: "E1", Severity: 1, Score: 0.99, Called: true, Tool: "a"}),
 		view("SN1",
 			inspection.Defect{Class: "dent", Code: "E2", Severity: 4, Score: 0.6, Called: true, Tool: "b"},
 			inspection.Defect{Class: "crack", Code: "E3", Severity: 4, Score: 0.7, Called: true, Tool: "b"},
 			inspection.Defect{Class: "uncalled", Code: "E4", Severity: 5, Score: 0.1, Tool: "c"}),
-	} {
-		f.AddDefects(j, r)
-		f.AddSerial(j)
 	}
-	if f.DefectNumber() != 3 || f.FailedTools != 1|1<<17 || f.ReadSerial != "SN1" {
-		t.Errorf("got %+v, want the crack, tools a and b, and SN1", f)
+	f := inspection.SummarizePart(frames, r, recipeOf)
+	if f.DefectNumber() != 3 || f.FailedTools != 1|1<<17 || f.ReadSerial != "SN1" || f.Defects != 3 {
+		t.Errorf("got %+v, want the crack, tools a and b, SN1, and 3 defects", f)
 	}
-	f.AddSerial(view("SN2"))
-	if f.AddSerial(view("SN1")); f.ReadSerial != "" {
+	f = inspection.SummarizePart(append(frames, view("SN2"), view("SN1")), r, recipeOf)
+	if f.ReadSerial != "" {
 		t.Errorf("views that disagree give the serial %q", f.ReadSerial)
 	}
 }

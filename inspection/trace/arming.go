@@ -12,7 +12,6 @@ type ArmState struct {
 	Verdict inspection.Verdict // Verdict is the part's verdict. It is never PASS while OK is false.
 	Why     string             // why the part may not pass
 	Part    *Run               // Part is the record of the inspection, or nil if nothing has been recorded yet.
-	Defects int                // Defects counts the reported defects in the frames that did not pass.
 	Fault   bool               // Fault is true if images are missing or may show another part.
 
 	Findings inspection.PartFindings

@@ -168,7 +168,6 @@ func (s *Station) decidedState(
 	}
 	if last.Part != nil && last.Part.Revision == part.Revision {
 		state.Part = last.Part
-		state.Defects = last.Defects
 		state.Fault = last.Fault
 		state.Findings = last.Findings
 	} else if err := s.readEvidence(ctx, &state); err != nil {
@@ -204,40 +203,14 @@ func (s *Station) readEvidence(ctx context.Context, state *trace.ArmState) error
 			if err != nil {
 				return err
 			}
-			s.addEvidence(ctx, state, &result)
+			if result.Effective.Verdict != inspection.Pass && result.Frame.Key.Camera == inspection.ArmingCamera {
+				state.Fault = true
+			}
 			frames = append(frames, result)
 		}
 	}
-	state.Findings.PLCValues = recipe.PLCValuesOf(frames)
+	state.Findings = inspection.SummarizePart(frames, recipe, func(ref inspection.RecipeRef) *inspection.Recipe {
+		return s.recipes(ctx, ref.Name, ref.Revision)
+	})
 	return nil
-}
-
-func (s *Station) addEvidence(ctx context.Context, state *trace.ArmState, result *inspection.Result) {
-	state.Findings.AddValues(result)
-	passed := result.Effective.Verdict == inspection.Pass
-	for _, j := range result.Judgements {
-		state.Findings.AddSerial(&j)
-		if !passed {
-			state.Findings.AddDefects(&j, s.recipes(ctx, j.Recipe.Name, j.Recipe.Revision))
-		}
-	}
-	if !passed {
-		state.Defects += countCalledDefects(result.Judgements)
-		state.Fault = state.Fault || result.Frame.Key.Camera == inspection.ArmingCamera
-	}
-}
-
-// countCalledDefects returns the number of defects reported for a frame. If the frame was judged several times, it
-// returns the highest count. A sum would count the same defects repeatedly.
-func countCalledDefects(judgements []inspection.Judgement) (maxCount int) {
-	for _, j := range judgements {
-		n := 0
-		for _, d := range j.Defects {
-			if d.Called && j.Role.Counts() {
-				n++
-			}
-		}
-		maxCount = max(maxCount, n)
-	}
-	return maxCount
 }

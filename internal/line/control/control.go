@@ -129,7 +129,7 @@ func fromState(state trace.ArmState) *assayv1.ArmResponse {
 		Ok:       state.OK,
 		Verdict:  proto.FromVerdict(state.Verdict),
 		Detail:   state.Why,
-		Defects:  uint32(state.Defects),
+		Defects:  uint32(state.Findings.Defects),
 		Fault:    state.Fault,
 		Findings: proto.FromFindings(state),
 	}

@@ -112,7 +112,7 @@ func fromSlot(p *partRequest, setup bool) *assayv1.HandshakeSlot {
 		Verdict:  proto.FromVerdict(s.Verdict),
 		Flags:    uint32(flags(s)),
 		Detail:   s.Why,
-		Defects:  uint32(s.Defects),
+		Defects:  uint32(s.Findings.Defects),
 		Findings: proto.FromFindings(s),
 	}
 	// Omit an invalid serial, because a serial from Modbus may contain arbitrary bytes.

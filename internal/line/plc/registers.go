@@ -165,7 +165,7 @@ func (r *registers) inputs(format plcdata.StringFormat, setup bool) (in [InputCo
 		}
 		s := p.shown(setup)
 		copy(in[InputSlots+i*SlotSize:],
-			[]uint16{p.number, uint16(s.Verdict), flags(s), uint16(min(s.Defects, math.MaxUint16))})
+			[]uint16{p.number, uint16(s.Verdict), flags(s), uint16(min(s.Findings.Defects, math.MaxUint16))})
 		findings := in[InputFindings+i*FindingsSize:][:FindingsSize]
 		findings[0] = p.number
 		findings[1] = s.Findings.DefectNumber()

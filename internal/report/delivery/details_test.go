@@ -102,8 +102,9 @@ func testDetailsExplainTheVerdict(t *testing.T, s delivery.SQLStore) {
 	first := commit(t, s, e)
 	d := detailsOf(t, r, first)
 	expectDefects(t, d, "short 1 UNSPECIFIED", "open 1 UNSPECIFIED", "dust 1 UNSPECIFIED")
-	var plc inspection.PartFindings
-	if plc.AddDefects(e.Judgement, nil); plc.Code != d.GetDefects()[0].GetCode() {
+	frames := []inspection.Result{{Judgements: []inspection.Judgement{*e.Judgement}}}
+	plc := inspection.SummarizePart(frames, nil, func(inspection.RecipeRef) *inspection.Recipe { return nil })
+	if plc.Code != d.GetDefects()[0].GetCode() {
 		t.Errorf("the PLC's worst defect is %s, the message's %v", plc.Code, d.GetDefects()[0])
 	}
 	if want := "https://aoi.plant/#results?id=" + string(first.ID()) + "&serial=A%201%2B"; d.GetLink() != want {

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -58,10 +59,8 @@ func (s *PartService) recipeRevision(ctx context.Context, name string, revision 
 	return st.Recipe, nil
 }
 
-// sumUp combines the defects, serial number and measured values from all frames of a part, and counts the defects. A
-// PLC receives the same summary.
+// sumUp loads the frames of a run, and returns the summary that a PLC receives, with the number of defects.
 func (s *PartService) sumUp(ctx context.Context, p *trace.Run) (*assayv1.PartFindings, uint32, error) {
-	sum := trace.ArmState{Phase: inspection.ArmDecided}
 	var frames []inspection.Result
 	for _, view := range p.Views {
 		for _, id := range view.Results {
@@ -70,31 +69,22 @@ func (s *PartService) sumUp(ctx context.Context, p *trace.Run) (*assayv1.PartFin
 				return nil, 0, fmt.Errorf("findings of part %q: %w", p.Serial, err)
 			}
 			frames = append(frames, frame)
-			sum.Findings.AddValues(&frame)
-			// Count the frame's reported defects. A frame that was judged several times lists the same defects again,
-			// so take the highest count rather than the sum.
-			called := 0
-			for _, j := range frame.Judgements {
-				sum.Findings.AddSerial(&j)
-				if frame.Effective.Verdict == inspection.Pass || !j.Role.Counts() {
-					continue
-				}
-				recipe, err := s.recipeRevision(ctx, j.Recipe.Name, j.Recipe.Revision)
-				if err != nil {
-					return nil, 0, err
-				}
-				sum.Findings.AddDefects(&j, recipe)
-				called = max(called, len(j.Called()))
-			}
-			sum.Defects += called
 		}
 	}
-	if sum.Findings.Values != nil {
-		recipe, err := s.recipeRevision(ctx, p.Recipe, p.RecipeRevision)
-		if err != nil {
-			return nil, 0, err
-		}
-		sum.Findings.PLCValues = recipe.PLCValuesOf(frames)
+	var firstErr error
+	recipeOf := func(ref inspection.RecipeRef) *inspection.Recipe {
+		recipe, err := s.recipeRevision(ctx, ref.Name, ref.Revision)
+		firstErr = cmp.Or(firstErr, err)
+		return recipe
 	}
-	return proto.FromFindings(sum), uint32(sum.Defects), nil
+	// The run's recipe only selects the PLC's values, so a part without values does not depend on finding it.
+	recipe, err := s.recipeRevision(ctx, p.Recipe, p.RecipeRevision)
+	summary := inspection.SummarizePart(frames, recipe, recipeOf)
+	if summary.Values == nil {
+		clear(summary.PLCValues[:])
+	} else {
+		firstErr = cmp.Or(firstErr, err)
+	}
+	state := trace.ArmState{Phase: inspection.ArmDecided, Findings: summary}
+	return proto.FromFindings(state), uint32(summary.Defects), firstErr
 }
