@@ -13,6 +13,8 @@ type ArmState struct {
 	Why     string             // why the part may not pass
 	Part    *Run               // Part is the record of the inspection, or nil if nothing has been recorded yet.
 	Fault   bool               // Fault is true if images are missing or may show another part.
+	// SetupMode is true if the part may not pass because it was requested in setup mode.
+	SetupMode bool
 
 	Findings inspection.PartFindings
 }

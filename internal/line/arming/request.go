@@ -119,7 +119,7 @@ func (r *Request) state(ctx context.Context, last trace.ArmState) trace.ArmState
 	case p.unrecorded, p.setup && p.fault != "":
 		return faultState(p.fault)
 	case p.setup:
-		return trace.ArmState{Phase: inspection.ArmDecided, Why: inspection.SetupRefusal}
+		return trace.ArmState{Phase: inspection.ArmDecided, Why: inspection.SetupRefusal, SetupMode: true}
 	}
 	question := interlock.Question{Line: s.name.Line, Station: s.name.Station, RunID: p.runID, Serial: p.serial}
 	answer, err := s.check(ctx, question)

@@ -31,8 +31,8 @@ func TestSetupModeLeavesNoPartAndHarmsNone(t *testing.T) {
 		setupImage() // Send an image that nobody requested, as a free-running camera does.
 		tried := l.arm("TRIED")
 		setupImage()
-		if l.want(tried(), undetermined); tried().Fault {
-			t.Errorf("a handshake that worked: got %+v, want no fault", tried())
+		if l.want(tried(), undetermined); tried().Fault || !tried().SetupMode {
+			t.Errorf("a handshake that worked: got %+v, want setup mode and no fault", tried())
 		}
 		missed := l.arm("MISSED")
 		time.Sleep(time.Minute)

@@ -124,14 +124,15 @@ func (r *Router) station(line, name string) (*arming.Station, error) {
 
 func fromState(state trace.ArmState) *assayv1.ArmResponse {
 	m := &assayv1.ArmResponse{
-		RunId:    state.RunID,
-		Phase:    assayv1.ArmPhase(state.Phase),
-		Ok:       state.OK,
-		Verdict:  proto.FromVerdict(state.Verdict),
-		Detail:   state.Why,
-		Defects:  uint32(state.Findings.Defects),
-		Fault:    state.Fault,
-		Findings: proto.FromFindings(state),
+		RunId:     state.RunID,
+		Phase:     assayv1.ArmPhase(state.Phase),
+		Ok:        state.OK,
+		Verdict:   proto.FromVerdict(state.Verdict),
+		Detail:    state.Why,
+		Defects:   uint32(state.Findings.Defects),
+		Fault:     state.Fault,
+		SetupMode: state.SetupMode,
+		Findings:  proto.FromFindings(state),
 	}
 	if state.Part != nil {
 		m.Part = proto.FromPart(*state.Part)

@@ -280,7 +280,10 @@ type ArmResponse struct {
 	// Images are missing or may show another part. A new request with new images can succeed.
 	Fault bool `protobuf:"varint,8,opt,name=fault,proto3" json:"fault,omitempty"`
 	// The part's defects and measurements. Absent until there is a verdict.
-	Findings      *PartFindings `protobuf:"bytes,9,opt,name=findings,proto3" json:"findings,omitempty"`
+	Findings *PartFindings `protobuf:"bytes,9,opt,name=findings,proto3" json:"findings,omitempty"`
+	// The part may not pass because it was requested in setup mode, which records no part. Request it again once the
+	// station has gone live. Nodes before 0.3.0 never set this field.
+	SetupMode     bool `protobuf:"varint,10,opt,name=setup_mode,json=setupMode,proto3" json:"setup_mode,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -378,6 +381,13 @@ func (x *ArmResponse) GetFindings() *PartFindings {
 	return nil
 }
 
+func (x *ArmResponse) GetSetupMode() bool {
+	if x != nil {
+		return x.SetupMode
+	}
+	return false
+}
+
 var File_assay_v1_stations_proto protoreflect.FileDescriptor
 
 const file_assay_v1_stations_proto_rawDesc = "" +
@@ -394,7 +404,7 @@ const file_assay_v1_stations_proto_rawDesc = "" +
 	"\x06serial\x18\x03 \x01(\tR\x06serial\x123\n" +
 	"\atimeout\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12\x15\n" +
 	"\x06run_id\x18\x05 \x01(\tR\x05runId\x12\x1a\n" +
-	"\bwithdraw\x18\x06 \x01(\bR\bwithdraw\"\xab\x02\n" +
+	"\bwithdraw\x18\x06 \x01(\bR\bwithdraw\"\xca\x02\n" +
 	"\vArmResponse\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12(\n" +
 	"\x05phase\x18\x02 \x01(\x0e2\x12.assay.v1.ArmPhaseR\x05phase\x12\x0e\n" +
@@ -404,7 +414,10 @@ const file_assay_v1_stations_proto_rawDesc = "" +
 	"\x04part\x18\x06 \x01(\v2\x0e.assay.v1.PartR\x04part\x12\x18\n" +
 	"\adefects\x18\a \x01(\rR\adefects\x12\x14\n" +
 	"\x05fault\x18\b \x01(\bR\x05fault\x122\n" +
-	"\bfindings\x18\t \x01(\v2\x16.assay.v1.PartFindingsR\bfindings*g\n" +
+	"\bfindings\x18\t \x01(\v2\x16.assay.v1.PartFindingsR\bfindings\x12\x1d\n" +
+	"\n" +
+	"setup_mode\x18\n" +
+	" \x01(\bR\tsetupMode*g\n" +
 	"\bArmPhase\x12\x15\n" +
 	"\x11ARM_PHASE_WAITING\x10\x00\x12\x13\n" +
 	"\x0fARM_PHASE_ARMED\x10\x01\x12\x18\n" +
