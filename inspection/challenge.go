@@ -24,12 +24,13 @@ type Challenge struct {
 	// StopOverdue says what happens if a challenge is still outstanding after Grace. If it is true, the station stops.
 	// Otherwise only an alarm is raised.
 	StopOverdue bool
-	// Masters lists the challenge parts: reference samples that are known to be good or bad. At least one must be bad.
-	Masters []Master
+	// Parts lists the challenge parts. At least one must be bad.
+	Parts []ChallengePart
 }
 
-// Master is a challenge part: a part that is known to be good or bad and is used to test a station.
-type Master struct {
+// ChallengePart is a part that is known to be good or bad and is used to test a station. The API, the exports and the
+// database call it a master.
+type ChallengePart struct {
 	Serial string
 	// Bad is true for a known bad part, whose expected verdict is FAIL or REVIEW. Otherwise the expected verdict is
 	// PASS.
@@ -42,19 +43,19 @@ type Master struct {
 	Value string
 }
 
-// HasMaster reports whether serial identifies one of the challenge's reference parts. c may be nil.
-func (c *Challenge) HasMaster(serial string) bool {
-	_, ok := c.master(serial)
+// HasPart reports whether serial identifies one of the challenge parts. c may be nil.
+func (c *Challenge) HasPart(serial string) bool {
+	_, ok := c.partBySerial(serial)
 	return ok
 }
 
-func (c *Challenge) master(serial string) (Master, bool) {
+func (c *Challenge) partBySerial(serial string) (ChallengePart, bool) {
 	if c != nil {
-		if i := slices.IndexFunc(c.Masters, func(m Master) bool { return m.Serial == serial }); i >= 0 {
-			return c.Masters[i], true
+		if i := slices.IndexFunc(c.Parts, func(m ChallengePart) bool { return m.Serial == serial }); i >= 0 {
+			return c.Parts[i], true
 		}
 	}
-	return Master{}, false
+	return ChallengePart{}, false
 }
 
 // expected returns the lot that the part's barcodes must contain, and the Marking that its printed text must match.
@@ -75,16 +76,16 @@ func (r *Recipe) expected(o Observation, regions []Region) (lot string, m Markin
 		}
 	}
 	m.Lot = cmp.Or(m.Lot, lot)
-	if r.Challenge.HasMaster(m.Serial) {
+	if r.Challenge.HasPart(m.Serial) {
 		return lot, m
 	}
 	return o.Stated.Lot, m
 }
 
 // markingOf returns the serial, lot and date that should be printed in a region. For a production part, that is m.
-// Reference parts used in a challenge may carry any lot and date, except in the region where they are meant to fail.
+// Challenge parts may carry any lot and date, except in the region where they are meant to fail.
 func (r *Recipe) markingOf(region string, m Marking) Marking {
-	if master, ok := r.Challenge.master(m.Serial); ok && master.Region != region {
+	if challengePart, ok := r.Challenge.partBySerial(m.Serial); ok && challengePart.Region != region {
 		return Marking{Identity: Identity{Serial: m.Serial}, AnyIfUnknown: true}
 	}
 	return m
@@ -94,7 +95,7 @@ func (r *Recipe) markingOf(region string, m Marking) Marking {
 // lot or date is ignored. The exception is printed text in m.Region, where the part is meant to fail.
 //
 // [Recipe.expected] also allows an old lot during judging, but only if the part's serial is known by then.
-func (m Master) calls(j Judgement) []Defect {
+func (m ChallengePart) calls(j Judgement) []Defect {
 	return slices.DeleteFunc(slices.Clone(j.Called()), func(d Defect) bool {
 		if d.Class == ClassLotOrDate {
 			return d.Region != m.Region
@@ -107,10 +108,10 @@ func (m Master) calls(j Judgement) []Defect {
 }
 
 // contradicts reports whether barcode c contains a serial number other than m.Serial.
-func (m Master) contradicts(c CodeReading) bool { return c.Serial != "" && c.Serial != m.Serial }
+func (m ChallengePart) contradicts(c CodeReading) bool { return c.Serial != "" && c.Serial != m.Serial }
 
-// ChallengeEventKind is the type of an event in the history of a station's challenges (tests with known good and bad
-// parts). The values are part of the API and are stored in the database.
+// ChallengeEventKind is the type of an event in the history of a station's challenges. The values are part of the API
+// and are stored in the database.
 type ChallengeEventKind string
 
 // The kinds of challenge event. The first three are the possible outcomes of inspecting one challenge part.
@@ -128,13 +129,13 @@ const (
 	ChallengeMoved ChallengeEventKind = "moved"
 )
 
-// JudgeMaster checks whether a station got a challenge part (a known good or bad part) right, given the frames from one
-// inspection of it. A non-empty doubt says why those frames cannot be trusted, and makes the outcome ChallengeUnproven.
+// JudgeChallengePart checks whether a station got a challenge part right, given the frames from one inspection of it. A
+// non-empty doubt says why those frames cannot be trusted, and makes the outcome ChallengeUnproven.
 //
 // The check uses each frame's first judgement, because that is what the production line acted on. Late judgements and
 // operators' decisions are ignored.
-func (r *Recipe) JudgeMaster(serial string, frames []Result, doubt string) (outcome ChallengeEventKind, why string) {
-	m, listed := r.Challenge.master(serial)
+func (r *Recipe) JudgeChallengePart(serial string, frames []Result, doubt string) (outcome ChallengeEventKind, why string) {
+	m, listed := r.Challenge.partBySerial(serial)
 	if !listed {
 		return ChallengeUnproven, fmt.Sprintf("it is not a challenge part of recipe %q, which judged it", r.Name)
 	}
@@ -177,11 +178,11 @@ func (r *Recipe) JudgeMaster(serial string, frames []Result, doubt string) (outc
 	return m.explainMiss(frames, verdict, called)
 }
 
-func (m Master) isMadeFor(d Defect) bool { return m.Value == "" || m.Value == d.ValueName() }
+func (m ChallengePart) isMadeFor(d Defect) bool { return m.Value == "" || m.Value == d.ValueName() }
 
 // describeProof describes d, the defect that was found on the bad challenge part m. If any of several measurements
 // could have failed the part, it also advises the user to name the intended one in the recipe.
-func (m Master) describeProof(d Defect, j *Judgement) string {
+func (m ChallengePart) describeProof(d Defect, j *Judgement) string {
 	text := fmt.Sprintf("%s: %s", d.Verdict, describeCall(d))
 	if names := j.limitedValues(d.Region); m.Value == "" && len(names) > 1 {
 		text += fmt.Sprintf("; any of %q would count: set region and value for this challenge part", names)
@@ -191,7 +192,7 @@ func (m Master) describeProof(d Defect, j *Judgement) string {
 
 // explainMiss returns the outcome, with an explanation, of a challenge in which the station missed m's known defect.
 // `called` describes the first defect that the station found instead.
-func (m Master) explainMiss(frames []Result, verdict Verdict, called string) (ChallengeEventKind, string) {
+func (m ChallengePart) explainMiss(frames []Result, verdict Verdict, called string) (ChallengeEventKind, string) {
 	var names []string
 	for _, f := range frames {
 		names = append(names, new(f.Primary()).limitedValues(m.Region)...)
@@ -229,7 +230,7 @@ func (j *Judgement) limitedValues(region string) (names []string) {
 
 // showsOtherPart reports whether the frame contains a barcode with a serial other than m.Serial. It ignores m.Region,
 // where a wrong code may be the intended defect.
-func (m Master) showsOtherPart(f Result) bool {
+func (m ChallengePart) showsOtherPart(f Result) bool {
 	return slices.ContainsFunc(f.Primary().Codes, func(c CodeReading) bool {
 		return m.contradicts(c) && c.Region != m.Region
 	})

@@ -13,7 +13,7 @@ func TestGraceAddsUpUntilAGoodCheck(t *testing.T) {
 		AfterChangeover: true,
 		Grace:           15 * time.Minute,
 		StopOverdue:     true,
-		Masters:         []inspection.Master{{Serial: "NG", Bad: true}},
+		Parts:           []inspection.ChallengePart{{Serial: "NG", Bad: true}},
 	}
 	rule := &trace.ChallengeRule{Recipe: &inspection.Recipe{Challenge: challenge}}
 	minute := func(n time.Duration) inspection.Instant { return inspection.Instant(1).Add(n * time.Minute) }
@@ -45,12 +45,12 @@ func TestGraceAddsUpUntilAGoodCheck(t *testing.T) {
 	product(206, 15)
 }
 
-func TestWhatACodeFaultProvesOfAMaster(t *testing.T) {
+func TestWhatACodeFaultProvesOfAChallengePart(t *testing.T) {
 	type reading = inspection.CodeReading
 	whole := []inspection.Point{{}, {X: 99}, {X: 99, Y: 99}, {Y: 99}}
 	r := &inspection.Recipe{
 		Regions: []inspection.Region{{Name: "mark", Tool: "code"}, {Name: "whole", Polygon: whole}},
-		Challenge: &inspection.Challenge{Masters: []inspection.Master{
+		Challenge: &inspection.Challenge{Parts: []inspection.ChallengePart{
 			{Serial: "OK"},
 			{Serial: "NG", Bad: true},
 			{Serial: "NG-mark", Bad: true, Region: "mark"},
@@ -92,7 +92,7 @@ func TestWhatACodeFaultProvesOfAMaster(t *testing.T) {
 		}
 		run := &trace.Run{Serial: c.serial, Complete: true}
 		run.Order.AddSource(trace.RunSource{Earliest: 1})
-		got, why := judgeMaster(r, run, j)
+		got, why := judgeChallengePart(r, run, j)
 		if got != c.want {
 			t.Errorf("%+v: got %s: %s", c, got, why)
 		}
@@ -110,7 +110,7 @@ func TestToolWithoutAModelHidesNoBlindModel(t *testing.T) {
 	} {
 		r := &inspection.Recipe{
 			Regions:   []inspection.Region{{Name: "label", Tool: "lit"}},
-			Challenge: &inspection.Challenge{Masters: []inspection.Master{{Serial: "NG", Bad: true, Region: c.region}}},
+			Challenge: &inspection.Challenge{Parts: []inspection.ChallengePart{{Serial: "NG", Bad: true, Region: c.region}}},
 		}
 		j := inspection.Judgement{
 			Source:  inspection.SourceModel,
@@ -121,13 +121,13 @@ func TestToolWithoutAModelHidesNoBlindModel(t *testing.T) {
 		}
 		run := &trace.Run{Serial: "NG", Complete: true}
 		run.Order.AddSource(trace.RunSource{Earliest: 1})
-		if got, why := judgeMaster(r, run, j); got != c.want {
+		if got, why := judgeChallengePart(r, run, j); got != c.want {
 			t.Errorf("%+v: got %s: %s", c, got, why)
 		}
 	}
 }
 
-func judgeMaster(r *inspection.Recipe, run *trace.Run, j inspection.Judgement) (inspection.ChallengeEventKind, string) {
+func judgeChallengePart(r *inspection.Recipe, run *trace.Run, j inspection.Judgement) (inspection.ChallengeEventKind, string) {
 	rule := trace.ChallengeRule{Recipe: r}
 	return rule.JudgeRun(r, run, []inspection.Result{{Judgements: []inspection.Judgement{j}}})
 }

@@ -88,11 +88,11 @@ func (echoing) Judge(o inspection.Observation) inspection.ToolResult {
 	return inspection.ToolResult{Values: []inspection.Value{{Text: text}}}
 }
 
-func TestOnlyAMasterMayHaveAnyLotAndDate(t *testing.T) {
+func TestOnlyAChallengePartMayHaveAnyLotAndDate(t *testing.T) {
 	r := parseTools(t)
 	r.Tools["serial"] = inspection.Tool{Checker: echoing{}}
 	r.Challenge = &inspection.Challenge{
-		Masters: []inspection.Master{{Serial: "G"}, {Serial: "B", Bad: true, Region: "mark"}},
+		Parts: []inspection.ChallengePart{{Serial: "G"}, {Serial: "B", Bad: true, Region: "mark"}},
 	}
 	for serial, want := range map[string]string{"P": "{P L7} true false", "G": "{G } false true", "B": "{B L7} true false"} {
 		o := goodPump("bottom", nil)

@@ -108,7 +108,7 @@ func TestAClearedCallTeachesNoOtherTool(t *testing.T) {
 	}
 }
 
-func TestAMasterIsProvenOnlyByItsValue(t *testing.T) {
+func TestAChallengePartIsProvenOnlyByItsValue(t *testing.T) {
 	for value, want := range map[string]inspection.ChallengeEventKind{
 		"":          inspection.ChallengeRight,
 		"deviation": inspection.ChallengeRight,
@@ -116,11 +116,11 @@ func TestAMasterIsProvenOnlyByItsValue(t *testing.T) {
 		"size":      inspection.ChallengeUnproven,
 	} {
 		r := parseTools(t)
-		master := inspection.Master{Serial: "NG", Bad: true, Region: "mark", Value: value}
-		r.Challenge = &inspection.Challenge{Masters: []inspection.Master{master}}
+		challengePart := inspection.ChallengePart{Serial: "NG", Bad: true, Region: "mark", Value: value}
+		r.Challenge = &inspection.Challenge{Parts: []inspection.ChallengePart{challengePart}}
 		dusty := decided(judgeRing(t, 24, 0.8, speck))
 		dusty.Frame.View = "bottom"
-		if got, why := r.JudgeMaster("NG", []inspection.Result{dusty}, ""); got != want {
+		if got, why := r.JudgeChallengePart("NG", []inspection.Result{dusty}, ""); got != want {
 			t.Errorf("value %q: got %s (%s), want %s", value, got, why, want)
 		}
 	}
@@ -130,19 +130,19 @@ type diameterGauge struct{ answering }
 
 func (diameterGauge) MainValue() string { return "diameter" }
 
-func TestAMasterWithoutItsValueGetsAWarning(t *testing.T) {
+func TestAChallengePartWithoutItsValueGetsAWarning(t *testing.T) {
 	r := parseTools(t)
 	r.Tools["serial"] = inspection.Tool{Checker: diameterGauge{}}
-	for master, want := range map[inspection.Master]int{
+	for challengePart, want := range map[inspection.ChallengePart]int{
 		{Bad: true, Region: "mark"}:                    1,
 		{Bad: true, Region: "mark", Value: "diameter"}: 0,
 		{Bad: true, Region: "face"}:                    0,
 		// No warning: a challenge part without a region tests the model, not a measuring tool, so it needs no Value.
 		{Bad: true}: 0,
 	} {
-		r.Challenge = &inspection.Challenge{Masters: []inspection.Master{master}}
-		if got := r.MasterWarnings(); len(got) != want {
-			t.Errorf("%+v: got %q, want %d warnings", master, got, want)
+		r.Challenge = &inspection.Challenge{Parts: []inspection.ChallengePart{challengePart}}
+		if got := r.ChallengePartWarnings(); len(got) != want {
+			t.Errorf("%+v: got %q, want %d warnings", challengePart, got, want)
 		}
 	}
 }

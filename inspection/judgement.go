@@ -124,8 +124,7 @@ const (
 	// ReasonSourceGap means that the camera dropped the frame or skipped its sequence number.
 	ReasonSourceGap Reason = "SOURCE_GAP"
 	ReasonShutdown  Reason = "SHUTDOWN" // the node stopped before the frame was judged
-	// ReasonStationStopped means that the station's regular test with known good and bad parts has failed or is
-	// overdue.
+	// ReasonStationStopped means that the station's challenge has failed or is overdue.
 	ReasonStationStopped Reason = "STATION_STOPPED"
 	// ReasonSetup means that the station was, or may have been, in setup mode when the image was taken or the verdict
 	// was sent.
@@ -145,8 +144,7 @@ const (
 	ReasonFinding Reason = "FINDING"
 	// ReasonSerialConflict means that the same serial was seen with a different GTIN or part number.
 	ReasonSerialConflict Reason = "SERIAL_CONFLICT"
-	// ReasonSuspect means that the part's verdict cannot be trusted, because the station later failed its regular test
-	// with known good and bad parts.
+	// ReasonSuspect means that the part's verdict cannot be trusted, because the station later failed its challenge.
 	ReasonSuspect Reason = "SUSPECT"
 	// ReasonInvalid means that the frame's header is invalid. The frame is answered, but not recorded under its key.
 	ReasonInvalid  Reason = "INVALID"

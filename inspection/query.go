@@ -34,7 +34,7 @@ type Query struct {
 	// Flagged selects the results that drew attention: those that did not pass, those picked for a spot check, and
 	// those on which an operator has ever decided.
 	Flagged bool `json:"Flagged,omitempty"`
-	// Products excludes the known parts that are used to test a station. See Result.Master.
+	// Products excludes the challenge parts. See Result.IsChallengePart.
 	Products bool `json:"Products,omitempty"`
 	// FullSize excludes results whose image was stored only in part (see FormatReduced).
 	FullSize bool `json:"FullSize,omitempty"`

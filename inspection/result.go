@@ -189,8 +189,8 @@ type Result struct {
 	// Superseded is true if a later inspection of the part has cleared this frame's defects, so that no review is
 	// needed.
 	Superseded bool
-	// Master is true if the frame shows a reference part that is used to test the station. See Challenge.
-	Master bool
+	// IsChallengePart is true if the frame shows a challenge part. See Challenge.
+	IsChallengePart bool
 }
 
 // Primary returns the first recorded judgement, or the zero Judgement (UNDETERMINED) if there is none.

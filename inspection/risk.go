@@ -31,16 +31,16 @@ type MultiValueChecker interface {
 	MainValue() string
 }
 
-// MasterWarnings warns about each bad challenge part for which the recipe does not say which measurement must fail.
-// Such a part could fail for the wrong reason, such as dust, and hide that the tool misses the real defect. Assay
+// ChallengePartWarnings warns about each bad challenge part for which the recipe does not say which measurement must
+// fail. Such a part could fail for the wrong reason, such as dust, and hide that the tool misses the real defect. Assay
 // cannot guess whether the part is meant to be, say, oversized or burred.
-func (r *Recipe) MasterWarnings() (warnings []string) {
+func (r *Recipe) ChallengePartWarnings() (warnings []string) {
 	if r.Challenge == nil {
 		return nil
 	}
 	const format = "challenge part %s names no value, so dust on it could hide a tool that misses its defect: " +
 		"give it the region and the value that it was made for, for example region: %s, value: %s"
-	for _, m := range r.Challenge.Masters {
+	for _, m := range r.Challenge.Parts {
 		for _, g := range r.Regions {
 			tool, ok := r.Tools[g.Tool].Checker.(MultiValueChecker)
 			canProve := m.Region == g.Name || m.Region == "" && len(r.ModelTools()) == 0

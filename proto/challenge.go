@@ -5,8 +5,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// FromChallenges converts each station's challenge status to a protobuf message. A challenge tests a station with known
-// good and bad parts.
+// FromChallenges converts each station's challenge status to a protobuf message.
 func FromChallenges(all []trace.ChallengeStatus) []*assayv1.Challenge {
 	return MapSlice(all, func(s trace.ChallengeStatus) *assayv1.Challenge {
 		return &assayv1.Challenge{
@@ -27,7 +26,7 @@ func FromChallenges(all []trace.ChallengeStatus) []*assayv1.Challenge {
 	})
 }
 
-// FromChallengeEvents converts the events of challenges (tests of a station with known parts) to protobuf messages.
+// FromChallengeEvents converts the events of challenges to protobuf messages.
 func FromChallengeEvents(all []trace.ChallengeEvent) []*assayv1.ChallengeEvent {
 	return MapSlice(all, func(e trace.ChallengeEvent) *assayv1.ChallengeEvent {
 		return &assayv1.ChallengeEvent{

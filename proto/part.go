@@ -42,7 +42,7 @@ func FromPart(p trace.Run) *assayv1.Part {
 		Repairs:        MapSlice(p.Repairs, fromRepair),
 		Retested:       p.Retested(),
 		Carrier:        p.Carrier,
-		Master:         p.Master,
+		Master:         p.IsChallengePart,
 	}
 }
 

@@ -42,7 +42,7 @@ func FromResult(r inspection.Result) *assayv1.Result {
 		Node:         r.Node,
 		Number:       r.Number,
 		Superseded:   r.Superseded,
-		Master:       r.Master,
+		Master:       r.IsChallengePart,
 	}
 }
 
@@ -79,18 +79,18 @@ func ToResult(m *assayv1.Result) inspection.Result {
 			},
 			CameraSettings: inspection.CameraSettings(f.GetCameraSettings()),
 		},
-		Image:        image,
-		Judgements:   MapSlice(m.GetJudgements(), ToJudgement),
-		Announced:    MapSlice(m.GetAnnounced(), toAnnouncement),
-		Dispositions: MapSlice(m.GetDispositions(), toDisposition),
-		Effective:    ToEffectiveVerdict(m.GetEffective()),
-		Received:     ToTime(m.GetReceived()),
-		Recorded:     ToTime(m.GetRecorded()),
-		Revision:     m.GetRevision(),
-		Node:         m.GetNode(),
-		Number:       m.GetNumber(),
-		Superseded:   m.GetSuperseded(),
-		Master:       m.GetMaster(),
+		Image:           image,
+		Judgements:      MapSlice(m.GetJudgements(), ToJudgement),
+		Announced:       MapSlice(m.GetAnnounced(), toAnnouncement),
+		Dispositions:    MapSlice(m.GetDispositions(), toDisposition),
+		Effective:       ToEffectiveVerdict(m.GetEffective()),
+		Received:        ToTime(m.GetReceived()),
+		Recorded:        ToTime(m.GetRecorded()),
+		Revision:        m.GetRevision(),
+		Node:            m.GetNode(),
+		Number:          m.GetNumber(),
+		Superseded:      m.GetSuperseded(),
+		IsChallengePart: m.GetMaster(),
 	}
 	if f != nil && f.Encoder != nil {
 		encoder := *f.Encoder

@@ -18,7 +18,7 @@ const (
 
 	minEvery, maxEvery = time.Second, 366 * 24 * time.Hour
 	maxGrace           = 24 * time.Hour
-	maxMasters         = 32
+	maxChallengeParts  = 32
 )
 
 // challenge parses the "challenge" section. The regions must have been parsed first.
@@ -52,12 +52,12 @@ func (d *recipeParser) challenge() {
 		o.require("every", "say when a challenge is due, as in every: 8h or after: [changeover, release]")
 	}
 	if o.require("parts", "list the challenge parts by serial, as in parts: {CHECK-BAD: {verdict: FAIL}}") {
-		c.Masters = d.masters(d.object(o.at("parts"), o.name("parts")))
+		c.Parts = d.challengeParts(d.object(o.at("parts"), o.name("parts")))
 	}
 	d.recipe.Challenge = c
 }
 
-func (d *recipeParser) masters(parts object) (masters []inspection.Master) {
+func (d *recipeParser) challengeParts(parts object) (challengeParts []inspection.ChallengePart) {
 	faults := len(d.errs)
 	for _, serial := range parts.keys {
 		path := parts.name(clip(serial))
@@ -68,21 +68,21 @@ func (d *recipeParser) masters(parts object) (masters []inspection.Master) {
 			d.fail(parts.at(serial), path, "give the challenge part a serial such as CHECK-BAD",
 				"scanners send %q for a code that they cannot read", clip(serial))
 		}
-		masters = append(masters, d.master(serial, d.object(parts.at(serial), path, keysOf[masterKeys]()...)))
+		challengeParts = append(challengeParts, d.challengePart(serial, d.object(parts.at(serial), path, keysOf[challengePartKeys]()...)))
 	}
 	switch {
-	case len(masters) > maxMasters:
-		d.fail(parts.node, parts.path, fmt.Sprintf("list at most %d", maxMasters), "it has %d parts", len(masters))
+	case len(challengeParts) > maxChallengeParts:
+		d.fail(parts.node, parts.path, fmt.Sprintf("list at most %d", maxChallengeParts), "it has %d parts", len(challengeParts))
 	case len(d.errs) > faults || parts.node.Kind != yaml.MappingNode:
-	case !slices.ContainsFunc(masters, func(m inspection.Master) bool { return m.Bad }):
+	case !slices.ContainsFunc(challengeParts, func(m inspection.ChallengePart) bool { return m.Bad }):
 		d.fail(parts.node, parts.path, "add one with verdict: FAIL",
 			"no challenge part is bad, so a station that passes everything would pass the challenge")
 	}
-	return masters
+	return challengeParts
 }
 
-func (d *recipeParser) master(serial string, o object) inspection.Master {
-	m := inspection.Master{Serial: serial, Region: o.text("region"), Value: o.text("value")}
+func (d *recipeParser) challengePart(serial string, o object) inspection.ChallengePart {
+	m := inspection.ChallengePart{Serial: serial, Region: o.text("region"), Value: o.text("value")}
 	if !o.require("verdict", "write verdict: PASS for a good part, or verdict: FAIL for a bad one") {
 		return m
 	}

@@ -32,7 +32,7 @@ func TestChallenge(t *testing.T) {
 		AfterChangeover: true,
 		AfterRelease:    true,
 		Grace:           recipe.DefaultGrace,
-		Masters: []inspection.Master{
+		Parts: []inspection.ChallengePart{
 			{Serial: "MASTER-OK"},
 			{Serial: "MASTER-NG", Bad: true, Region: "screw-2"},
 		},

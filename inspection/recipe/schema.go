@@ -316,10 +316,10 @@ type challengeKeys struct {
 	Overdue string `yaml:"overdue"`
 	// The known good and bad parts that test the station (challenge parts), listed by serial. There may be up to 32,
 	// and at least one must be bad. Required.
-	Parts map[string]masterKeys `yaml:"parts"`
+	Parts map[string]challengePartKeys `yaml:"parts"`
 }
 
-type masterKeys struct {
+type challengePartKeys struct {
 	// The verdict that the station must give this known part. REVIEW counts as FAIL. Values: `PASS`, `FAIL`. Required.
 	Verdict string `yaml:"verdict"`
 	// The region in which the station must find the defect of this known bad part. Without this key, a defect anywhere

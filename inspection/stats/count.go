@@ -49,7 +49,7 @@ func Overruled(r *inspection.Result) int64 {
 // CountPart returns what one inspection of a part adds to the counters. The argument `overruled` is the sum of
 // [Overruled] over the part's frames.
 func CountPart(p *trace.Run, overruled int64) Parts {
-	if p.Master || len(p.Views) == 0 || !p.Complete && !p.Closed {
+	if p.IsChallengePart || len(p.Views) == 0 || !p.Complete && !p.Closed {
 		return Parts{}
 	}
 	// Count the frames that would not be PASS if operators' decisions were ignored.

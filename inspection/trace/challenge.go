@@ -8,8 +8,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// ChallengeEvent is one entry in a station's history of challenges. A challenge tests the station with known good and
-// bad parts.
+// ChallengeEvent is one entry in a station's history of challenges.
 type ChallengeEvent struct {
 	Number                int64 // Number increases with each event. Some numbers are skipped.
 	Line, Station, Recipe string
@@ -40,13 +39,13 @@ func (q ChallengeQuery) Matches(line, station string) bool {
 		(len(q.Lines) == 0 || slices.Contains(q.Lines, line))
 }
 
-// RepeatedMasterImage is the message shown when an old image of a challenge part is sent again. A challenge requires a
-// fresh image.
-const RepeatedMasterImage = "the image is a repeat of an earlier one: take a new one"
+// RepeatedChallengePartImage is the message shown when an old image of a challenge part is sent again. A challenge
+// requires a fresh image.
+const RepeatedChallengePartImage = "the image is a repeat of an earlier one: take a new one"
 
-// doubtOnMaster returns why the inspection of a challenge part is not a valid challenge, or "" if it is valid. A valid
-// inspection is complete, consists of new images of a single part, and was judged entirely by recipe r.
-func doubtOnMaster(r *inspection.Recipe, run *Run, frames []inspection.Result) string {
+// doubtOnChallengePart returns why the inspection of a challenge part is not a valid challenge, or "" if it is valid. A
+// valid inspection is complete, consists of new images of a single part, and was judged entirely by recipe r.
+func doubtOnChallengePart(r *inspection.Recipe, run *Run, frames []inspection.Result) string {
 	if !run.Complete || len(frames) == 0 {
 		return "the run is not complete"
 	}
@@ -56,7 +55,7 @@ func doubtOnMaster(r *inspection.Recipe, run *Run, frames []inspection.Result) s
 	for _, f := range frames {
 		switch j := f.Primary(); {
 		case f.Frozen():
-			return RepeatedMasterImage
+			return RepeatedChallengePartImage
 		case j.Source != inspection.SourceModel || j.Verdict == inspection.Undetermined:
 			return fmt.Sprintf("no model has judged it (%s)", j.Reason)
 		case j.Recipe.Digest != r.Digest:
@@ -64,7 +63,7 @@ func doubtOnMaster(r *inspection.Recipe, run *Run, frames []inspection.Result) s
 		}
 	}
 	if taken, _ := run.Order.StartTimes(); taken == 0 {
-		return RepeatedMasterImage
+		return RepeatedChallengePartImage
 	}
 	return ""
 }

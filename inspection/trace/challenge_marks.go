@@ -7,9 +7,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// CheckMark is one event in the history of a station's challenges (tests with known parts) for one recipe. A failed
-// challenge stops the station. Marks may arrive in any order, and more than once, because their timestamps alone
-// determine when the station was stopped.
+// CheckMark is one event in the history of a station's challenges for one recipe. A failed challenge stops the station.
+// Marks may arrive in any order, and more than once, because their timestamps alone determine when the station was
+// stopped.
 type CheckMark struct {
 	Kind inspection.ChallengeEventKind `json:"kind"`
 	// Serial is the serial number of the challenge part. It is set only if Kind is ChallengeRight.

@@ -11,8 +11,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// ChallengeRule says how and when a station must be challenged, that is, tested with known good and bad parts. The rule
-// comes from the embedded Recipe, which is the active revision.
+// ChallengeRule says how and when a station must be challenged. The rule comes from the embedded Recipe, which is the
+// active revision.
 type ChallengeRule struct {
 	*inspection.Recipe // The Recipe does not include the image data of its templates.
 	// Released is the time of the latest release of the recipe or of any model in Active.
@@ -45,7 +45,7 @@ func (r *ChallengeRule) JudgeRun(
 	run *Run,
 	frames []inspection.Result,
 ) (outcome inspection.ChallengeEventKind, why string) {
-	outcome, why = by.JudgeMaster(run.Serial, frames, doubtOnMaster(by, run, frames))
+	outcome, why = by.JudgeChallengePart(run.Serial, frames, doubtOnChallengePart(by, run, frames))
 	replaced := slices.ContainsFunc(frames, func(f inspection.Result) bool { return !r.IsCurrent(f.Primary()) })
 	if outcome == inspection.ChallengeRight && r.Challenge.AfterRelease && replaced && run.Order.Latest >= r.Released {
 		return inspection.ChallengeUnproven, "it was judged by a recipe revision or model version that was replaced"
@@ -53,7 +53,7 @@ func (r *ChallengeRule) JudgeRun(
 	return outcome, why
 }
 
-// DueCause says why a station needs a challenge (a test with known parts). The values are part of the API.
+// DueCause says why a station needs a challenge. The values are part of the API.
 type DueCause string
 
 // The causes.
@@ -117,7 +117,7 @@ type RunStart struct {
 func (p *Run) Start() RunStart { return RunStart{Taken: p.Order.Start, Received: p.First} }
 
 // GraceClock tracks how much of its grace period a station has used. The grace period is how long production may
-// continue once a challenge (a test with known parts) is due.
+// continue once a challenge is due.
 //
 // The clock starts at the first part after the challenge became due, and pauses while the station runs another recipe.
 type GraceClock struct {
@@ -150,9 +150,9 @@ func (g *GraceClock) pause(now inspection.Instant) {
 	}
 }
 
-// ChallengeState tracks the challenges (tests with known parts) of one station and recipe. Its instants are on the
-// store's monotonic timeline, so changes to the wall clock have no effect. If the recipe no longer requires challenges,
-// pass a nil *ChallengeRule to the methods.
+// ChallengeState tracks the challenges of one station and recipe. Its instants are on the store's monotonic timeline,
+// so changes to the wall clock have no effect. If the recipe no longer requires challenges, pass a nil *ChallengeRule
+// to the methods.
 type ChallengeState struct {
 	Line    string `json:"line"`
 	Station string `json:"station"`
@@ -252,15 +252,15 @@ func (s *ChallengeState) nextCheck(r *ChallengeRule, at inspection.Instant) (goo
 		Detail:   "all challenge parts were judged correctly",
 		Earliest: math.MaxInt64,
 	}
-	for _, master := range r.Challenge.Masters {
+	for _, challengePart := range r.Challenge.Parts {
 		var proof CheckMark
 		for _, m := range s.Marks {
-			if m.Serial == master.Serial && m.Earliest > since && m.Latest > used {
+			if m.Serial == challengePart.Serial && m.Earliest > since && m.Latest > used {
 				proof = m
 			}
 		}
 		if proof.Kind == "" {
-			awaited = append(awaited, master.Serial)
+			awaited = append(awaited, challengePart.Serial)
 		}
 		good.Latest = max(good.Latest, proof.Latest)
 		if proof.Earliest < good.Earliest {

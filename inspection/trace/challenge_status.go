@@ -19,8 +19,7 @@ const (
 	PhaseFailed  ChallengePhase = "failed"
 )
 
-// ChallengeStatus tells a user whether a station is up to date with its challenges (tests with known parts) for one
-// recipe.
+// ChallengeStatus tells a user whether a station is up to date with its challenges for one recipe.
 type ChallengeStatus struct {
 	Line, Station, Recipe string
 	Phase                 ChallengePhase

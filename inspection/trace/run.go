@@ -53,9 +53,9 @@ type Run struct {
 	// Carrier is true if the serial belongs to a reusable carrier, such as a pallet. Each inspection then shows a
 	// different part.
 	Carrier bool
-	// Master is true for a challenge part, a reference sample that is used to test the station. It is set when the
-	// inspection is recorded, and later changes to the recipe do not affect it.
-	Master bool
+	// IsChallengePart is true for a challenge part. It is set when the inspection is recorded, and later changes to the
+	// recipe do not affect it.
+	IsChallengePart bool
 
 	Rework
 

@@ -7,8 +7,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// SuspectRange is a period in which a station's results cannot be trusted. When a station fails a challenge (a test
-// with known good and bad parts), it may have been faulty ever since the last challenge that it passed.
+// SuspectRange is a period in which a station's results cannot be trusted. When a station fails a challenge, it may
+// have been faulty ever since the last challenge that it passed.
 //
 // The interlock refuses every part inspected in that period, whatever its recipe, until an engineer frees the parts or
 // puts them on hold. Inspecting a part again after the period also clears the suspicion.

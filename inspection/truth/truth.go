@@ -1,6 +1,6 @@
 // Package truth derives ground-truth labels (good, defective or undecided) from operators' decisions on a result. It
-// ignores decisions that were made in bulk or withdrawn. It also ignores the known parts that test a station. A frame
-// that passed without being reviewed remains undecided.
+// ignores decisions that were made in bulk or withdrawn. It also ignores the challenge parts. A frame that passed
+// without being reviewed remains undecided.
 package truth
 
 import (
@@ -51,7 +51,7 @@ func Of(r inspection.Result) Frame {
 	f := Frame{Truth: inspection.TruthUndecided, Defects: Defects(&r)}
 	switch e := inspection.Effective(r.Judgements, r.Announced, all); {
 	// A challenge part stays undecided, even if an operator reviewed the frame before it was recognised as one.
-	case r.Master:
+	case r.IsChallengePart:
 	case e.Verdict == inspection.Fail && e.Source == inspection.SourceOperator:
 		f.Truth = inspection.TruthDefective
 	case len(all) > 0 && e.Verdict == inspection.Pass && r.Effective.Verdict == inspection.Pass:

@@ -54,7 +54,7 @@ func findingVeto(verdict inspection.Verdict, why string) Veto {
 }
 
 // identifiesProduct reports whether run.Serial belongs to a real product, rather than to a reusable carrier or a
-// challenge part (run.Master).
+// challenge part.
 func identifiesProduct(run *trace.Run) bool {
-	return run.Serial != "" && !run.Carrier && !run.Master
+	return run.Serial != "" && !run.Carrier && !run.IsChallengePart
 }

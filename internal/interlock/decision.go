@@ -16,13 +16,13 @@ const (
 	RefusalSetup Refusal = "SETUP" // the station is in setup mode
 	// RefusalNotInspected means that the part has not been inspected at this station.
 	RefusalNotInspected Refusal = "NOT_INSPECTED"
-	// RefusalMaster means that the part is a challenge part: a known good or bad sample for testing stations.
-	RefusalMaster Refusal = "MASTER"
+	// RefusalChallengePart means that the part is a challenge part.
+	RefusalChallengePart Refusal = "MASTER"
 	// RefusalStopped means that the station is stopped, or was stopped when it inspected the part. A station stops when
-	// its challenge (a test with known parts) has failed or is overdue.
+	// its challenge has failed or is overdue.
 	RefusalStopped Refusal = "STOPPED"
 	// RefusalSuspect means that the station may have been faulty when it inspected the part, because the station failed
-	// its next challenge (a test with known parts).
+	// its next challenge.
 	RefusalSuspect  Refusal = "SUSPECT"
 	RefusalRestored Refusal = "RESTORED" // the part was inspected before a restore from a backup
 	// RefusalSerial means that the part's identity is unclear. Several parts share the serial, or one inspection has

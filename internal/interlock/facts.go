@@ -63,8 +63,8 @@ type Facts struct {
 
 	Setup        Fact // Setup refuses the part if the station is currently in setup mode.
 	NotInspected Fact // NotInspected refuses the part if the database has no matching inspection.
-	// Master refuses the part if it is a challenge part, or was one when it was inspected.
-	Master Fact
+	// ChallengePart refuses the part if it is a challenge part, or was one when it was inspected.
+	ChallengePart Fact
 	// Suspect refuses a part if the station went on to fail its next challenge. The station may already have been
 	// faulty when it inspected the part.
 	Suspect Fact

@@ -6,7 +6,7 @@ var rules = []*rule{
 	// Rules about the station, and whether its results can be trusted.
 	&setupMode,
 	&notInspected,
-	&masterPart,
+	&challengePart,
 	&stationStopped,
 	&suspect,
 	&restored,

@@ -9,9 +9,9 @@ import (
 	"github.com/assay-vision/assay/internal/store"
 )
 
-// followChallenges tracks which stations are stopped because a test with known parts (a challenge) failed or is
-// overdue. It reloads that state from the database and refreshes the related alarms, until ctx is done.
-// During a database outage, the last known state applies. The outage is reported elsewhere.
+// followChallenges tracks which stations are stopped because a challenge failed or is overdue. It reloads that state
+// from the database and refreshes the related alarms, until ctx is done. During a database outage, the last known state
+// applies. The outage is reported elsewhere.
 func (n *Node) followChallenges(ctx context.Context) {
 	var changed <-chan struct{}
 	// In a cluster (n.journal != nil), leave `changed` nil and rely on the alarm monitor's polling. There,
@@ -38,9 +38,8 @@ func (n *Node) followChallenges(ctx context.Context) {
 	}
 }
 
-// challengeStatus returns the node's status messages about challenges (tests of a station with known good and bad
-// parts). It warns of challenges that have failed or are overdue, and of suspect parts that nobody has held or freed
-// yet. A challenge that is merely due gets a note.
+// challengeStatus returns the node's status messages about challenges. It warns of challenges that have failed or are
+// overdue, and of suspect parts that nobody has held or freed yet. A challenge that is merely due gets a note.
 func (n *Node) challengeStatus() (warnings, notes []string) {
 	for _, c := range n.store.KnownChallenges(trace.ChallengeQuery{}) {
 		station := fmt.Sprintf("station %s/%s", c.Line, c.Station)

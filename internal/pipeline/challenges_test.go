@@ -8,17 +8,17 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// fakeChallenges simulates a station that can be stopped by a failed challenge, which is a test with a known part. The
-// known part has the serial "MASTER".
+// fakeChallenges simulates a station that can be stopped by a failed challenge. The challenge part has the serial
+// "MASTER".
 type fakeChallenges struct {
 	stopped  atomic.Bool
 	stopping atomic.Bool // the station stops after the next call to Stopped
 }
 
-func (*fakeChallenges) IsMaster(serial string) bool { return serial == "MASTER" }
+func (*fakeChallenges) IsChallengePart(serial string) bool { return serial == "MASTER" }
 
 func (c *fakeChallenges) Stopped(f *inspection.Frame) string {
-	if c.stopped.Load() && !c.IsMaster(f.Serial) {
+	if c.stopped.Load() && !c.IsChallengePart(f.Serial) {
 		return "the station is stopped"
 	}
 	c.stopped.CompareAndSwap(false, c.stopping.Load())
@@ -46,8 +46,8 @@ func TestStoppedStationTellsNoProductPass(t *testing.T) {
 		if got := b.inspect(t, newJob(1, "a")); got.Effect.Reason != inspection.ReasonStationStopped {
 			t.Errorf("a frame from before the stop that is sent again: got %+v, want the stop", got.Effect)
 		}
-		master := newJob(3, "c")
-		master.Frame.Serial = "MASTER"
-		check(t, "a master", b.inspect(t, master), passed)
+		challengePart := newJob(3, "c")
+		challengePart.Frame.Serial = "MASTER"
+		check(t, "a master", b.inspect(t, challengePart), passed)
 	})
 }

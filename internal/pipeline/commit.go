@@ -25,11 +25,11 @@ func (c *Coordinator) commit(
 	}
 	c.pending.removeUnidentified(f)
 	announced := c.announced.take(frame.Key)
-	master, stopped := c.challengeOf(frame)
+	challengePart, stopped := c.challengeOf(frame)
 	setup := c.touchesSetup(frame)
 	cutOff := c.cutOff(frame)
 	passes := j.Verdict == inspection.Pass && stopped == "" && !setup && cutOff == ""
-	if passes && !frame.Simulated && !master {
+	if passes && !frame.Simulated && !challengePart {
 		j.SpotCheck, j.SpotCheckChance = c.sampler.Draw(f.job.Recipe, frame, &j)
 	}
 	reduced := j.Reduced
@@ -47,7 +47,7 @@ func (c *Coordinator) commit(
 	}
 	rec.Announced = append(slices.Clone(rec.Announced), announced...)
 	effect := effectForLine(rec)
-	info := c.retention.imageInfo(f, effect.Verdict, j.Reason, j.SpotCheck || master)
+	info := c.retention.imageInfo(f, effect.Verdict, j.Reason, j.SpotCheck || challengePart)
 	info, data := f.reduce(info, passes, reduced, j.Facts)
 	received := c.cfg.Now().Add(-time.Since(f.job.Received)).Round(0)
 	entries := []inspection.Entry{{
@@ -85,7 +85,7 @@ func (c *Coordinator) commit(
 			Key:       frame.Key,
 			Received:  received,
 			Verdict:   effect.Verdict,
-			SpotCheck: j.SpotCheck || master,
+			SpotCheck: j.SpotCheck || challengePart,
 			Unjudged:  isUnjudged(j),
 			Simulated: frame.Simulated,
 			Info:      info,
@@ -102,13 +102,13 @@ func cutOffJudgement(j inspection.Judgement, detail string) inspection.Judgement
 	return refusal
 }
 
-// challengeOf reports whether the frame shows a challenge part, which is a reference part for testing the station. If a
-// failed or overdue challenge has stopped the station, it also returns the reason.
-func (c *Coordinator) challengeOf(frame *inspection.Frame) (master bool, stopped string) {
+// challengeOf reports whether the frame shows a challenge part. If a failed or overdue challenge has stopped the
+// station, it also returns the reason.
+func (c *Coordinator) challengeOf(frame *inspection.Frame) (challengePart bool, stopped string) {
 	if c.cfg.Challenges == nil || frame.Simulated {
 		return false, ""
 	}
-	return c.cfg.Challenges.IsMaster(frame.Serial), c.cfg.Challenges.Stopped(frame)
+	return c.cfg.Challenges.IsChallengePart(frame.Serial), c.cfg.Challenges.Stopped(frame)
 }
 
 // touchesSetup reports whether a frame's station is in setup mode, or may have been when the image was taken.
@@ -125,7 +125,7 @@ func (c *Coordinator) cutOff(frame *inspection.Frame) string {
 		return ""
 	}
 	why := c.cfg.CutOff()
-	if why != "" && c.cfg.Challenges != nil && c.cfg.Challenges.IsMaster(frame.Serial) {
+	if why != "" && c.cfg.Challenges != nil && c.cfg.Challenges.IsChallengePart(frame.Serial) {
 		return ""
 	}
 	return why
@@ -189,8 +189,8 @@ func (c *Coordinator) complete(f *inFlightFrame, rec inspection.Result, repeated
 // the frame was judged:
 //   - The station has entered setup mode.
 //   - The node has been cut off from the database.
-//   - The station has been stopped by a challenge (a test with reference parts). If the camera has just failed over to
-//     this node, the node may discover the stop only while committing the frame.
+//   - The station has been stopped by a challenge. If the camera has just failed over to this node, the node may
+//     discover the stop only while committing the frame.
 func (c *Coordinator) lateRefusal(f *inFlightFrame, rec inspection.Result, repeated bool) interlock.Veto {
 	if effectForLine(rec).Verdict != inspection.Pass {
 		return interlock.Veto{}
@@ -202,7 +202,7 @@ func (c *Coordinator) lateRefusal(f *inFlightFrame, rec inspection.Result, repea
 	if why := c.cutOff(&rec.Frame); why != "" {
 		facts.CutOffNode = interlock.Refuse(why)
 	}
-	if _, why := c.challengeOf(&f.job.Frame); why != "" && !repeated && !c.cfg.Challenges.IsMaster(rec.Frame.Serial) {
+	if _, why := c.challengeOf(&f.job.Frame); why != "" && !repeated && !c.cfg.Challenges.IsChallengePart(rec.Frame.Serial) {
 		facts.Stopped = interlock.Refuse(why)
 	}
 	return interlock.CameraVeto(facts)

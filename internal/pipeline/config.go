@@ -18,8 +18,7 @@ type Config struct {
 	Recorded func(job *inspection.Job, r inspection.Result, image *inspection.Buffer)
 	// Answered, if set, is called just before each answer is returned. It must not block, or keep the image.
 	Answered func(inspection.Job, inspection.Answer)
-	// Challenges provides the state of each station's challenges (regular tests with known good and bad parts). It may
-	// be nil.
+	// Challenges provides the state of each station's challenges. It may be nil.
 	Challenges Challenges
 	// InSetup, if set, reports whether a station is in setup mode. It is called for every frame and must not block.
 	InSetup func(line, station string) bool

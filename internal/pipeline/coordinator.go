@@ -32,12 +32,11 @@ type Store interface {
 	frozen.Store
 }
 
-// Challenges provides the state of challenges, which test a station with known good and bad parts. Its methods are
-// called for every frame and must not block.
+// Challenges provides the state of challenges. Its methods are called for every frame and must not block.
 type Challenges interface {
-	IsMaster(serial string) bool
-	// Stopped returns why the frame's station may not pass parts, for example after a failed test with known parts. It
-	// returns "" if the station is not stopped.
+	IsChallengePart(serial string) bool
+	// Stopped returns why the frame's station may not pass parts, for example after a failed challenge. It returns ""
+	// if the station is not stopped.
 	Stopped(f *inspection.Frame) string
 }
 

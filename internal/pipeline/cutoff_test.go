@@ -25,8 +25,8 @@ func TestCutOffNodeTellsNoProductPass(t *testing.T) {
 		if got := b.inspect(t, newJob(1, "a")); got.Effect.Reason != inspection.ReasonCutOff {
 			t.Errorf("an earlier frame that is sent again: got %+v, want a refusal", got.Effect)
 		}
-		master := newJob(3, "c")
-		master.Frame.Serial = "MASTER"
-		check(t, "a master", b.inspect(t, master), passed)
+		challengePart := newJob(3, "c")
+		challengePart.Frame.Serial = "MASTER"
+		check(t, "a master", b.inspect(t, challengePart), passed)
 	})
 }

@@ -23,14 +23,14 @@ func (c *Coordinator) answerFromRecord(f *inFlightFrame, rec inspection.Result) 
 				Key:       rec.Frame.Key,
 				Received:  rec.Received,
 				Verdict:   rec.Effective.Verdict,
-				SpotCheck: rec.Primary().SpotCheck || rec.Master,
+				SpotCheck: rec.Primary().SpotCheck || rec.IsChallengePart,
 				Unjudged:  isUnjudged(rec.Primary()),
 				Simulated: rec.Frame.Simulated,
 				Info:      rec.Image,
 				Data:      f.image,
 			})
 		}
-		if !rec.Master && effectForLine(rec).Verdict == inspection.Pass {
+		if !rec.IsChallengePart && effectForLine(rec).Verdict == inspection.Pass {
 			c.refuseIfStopped(f)
 		}
 		c.complete(f, rec, true)
@@ -41,7 +41,7 @@ func (c *Coordinator) answerFromRecord(f *inFlightFrame, rec inspection.Result) 
 }
 
 // refuseIfStopped keeps a resent frame from getting its original PASS if the station has since been stopped, for
-// example because it misjudged a known test part. The frame gets UNDETERMINED instead, and this new answer is recorded.
+// example because it misjudged a challenge part. The frame gets UNDETERMINED instead, and this new answer is recorded.
 func (c *Coordinator) refuseIfStopped(f *inFlightFrame) {
 	if _, stopped := c.challengeOf(&f.job.Frame); stopped != "" {
 		c.cacheAnnouncements(f.job.Frame.Key, inspection.Announcement{

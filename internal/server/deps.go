@@ -115,8 +115,7 @@ type Deps struct {
 	// Calendar returns the time zone and work shifts for statistics. Nil means UTC, with one shift a day.
 	Calendar func() stats.Calendar
 
-	// Challenges manages the tests of stations with known good and bad parts. If it is nil, the ChallengeService is
-	// disabled.
+	// Challenges manages the challenges. If it is nil, the ChallengeService is disabled.
 	Challenges api.Challenges
 
 	// The following fields report the health of the node and the cluster.

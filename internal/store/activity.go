@@ -14,8 +14,7 @@ import (
 // Activity is one page of new or changed results, as returned by ActivityAfter. Simulated results are left out.
 type Activity struct {
 	Results []inspection.Result // sorted by Number
-	// Parts contains the fully inspected parts to which Results belong, sorted by Number. Parts that only test a
-	// station (challenge parts) are left out.
+	// Parts contains the fully inspected parts to which Results belong, sorted by Number. Challenge parts are left out.
 	Parts []PartResults
 	Next  uint64 // Next is the cursor to pass to ActivityAfter for the next page.
 	More  bool   // More is true if another page may follow.
@@ -78,7 +77,7 @@ func (s *Store) fillActivity(ctx context.Context, q Querier, a *Activity, rs []*
 		return err
 	}
 	for _, p := range parts {
-		if !p.Complete || p.Master {
+		if !p.Complete || p.IsChallengePart {
 			continue
 		}
 		results, err := p.allResults(ctx, q, changed[p.n])

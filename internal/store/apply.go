@@ -168,7 +168,7 @@ func (t *Tx) insertResult(
 	duplicate := to.copyOf != 0
 	// This is inspection.NeedsReview, simplified for a new result, which has no operator decisions yet.
 	needsReview := e.Verdict != inspection.Pass || it.Judgement != nil && it.Judgement.SpotCheck
-	master := t.isMaster(f, to)
+	challengePart := t.isChallengePart(f, to)
 
 	inserted, err := t.insertResultOnce(it.id, slices.Concat([]Column{
 		{"n", n},
@@ -188,8 +188,8 @@ func (t *Tx) insertResult(
 		{"revision", n},
 		{"part", part},
 		{"duplicate", duplicate},
-		{"master", master},
-		{"open", needsReview && !duplicate && !master},
+		{"master", challengePart},
+		{"open", needsReview && !duplicate && !challengePart},
 	}, t.frameColumns(f, im, imageRef(it, now))))
 	if err != nil || !inserted {
 		t.revision-- // give back the unused revision
@@ -197,10 +197,10 @@ func (t *Tx) insertResult(
 	}
 
 	t.addToCounts(countScope{t.imageNode, originOf(f.Simulated)}, e.Verdict, imageState(im), +1, im.Size)
-	if !master {
+	if !challengePart {
 		t.stats.countNewFrame(it, m.received, duplicate)
 	} else if duplicate {
-		return n, t.noteRepeatedMaster(f)
+		return n, t.noteRepeatedChallengePart(f)
 	}
 	if to.part == nil {
 		return n, nil
@@ -389,7 +389,7 @@ func (t *Tx) updateEffective(r *resultRow) error {
 	if err != nil {
 		return err
 	}
-	needsReview := !r.duplicate && !r.Master && inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions)
+	needsReview := !r.duplicate && !r.IsChallengePart && inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions)
 	err = t.Update("results", []Column{
 		{"effective_verdict", e.Verdict.String()},
 		{"effective_source", e.Source.String()},
@@ -425,7 +425,7 @@ func (r *resultRow) isReviewed() bool {
 // operator has made an individual decision about it. A frame on hold also counts, because an operator still needs to
 // see its image.
 func (r *resultRow) isLabelled() bool {
-	return !r.Frame.Simulated && !r.Master &&
+	return !r.Frame.Simulated && !r.IsChallengePart &&
 		(len(inspection.IndividualDispositions(r.Dispositions)) > 0 || inspection.IsHeld(r.Dispositions) ||
 			len(inspection.StandingHolds(r.Judgements, r.Dispositions)) > 0)
 }

@@ -18,13 +18,12 @@ import (
 	"github.com/assay-vision/assay/internal/interlock"
 )
 
-// challengeRules is an immutable snapshot of the challenges that the active recipes define. A challenge tests a station
-// with known good and bad parts.
+// challengeRules is an immutable snapshot of the challenges that the active recipes define.
 type challengeRules struct {
 	// stamp identifies the version of the configuration from which the rules were read (see ConfigState.Stamp).
-	stamp    string
-	byRecipe map[string]*trace.ChallengeRule
-	masters  map[string]bool // masters is the set of serial numbers of the known test parts, across all recipes.
+	stamp          string
+	byRecipe       map[string]*trace.ChallengeRule
+	challengeParts map[string]bool // challengeParts is the set of serial numbers of the challenge parts, across all recipes.
 }
 
 var (
@@ -45,15 +44,15 @@ func (r *challengeRules) asOf(ctx context.Context, q Querier, stamp string) (*ch
 		return nil, fmt.Errorf("read the recipes' challenges: %w", err)
 	}
 	next := &challengeRules{
-		stamp:    stamp,
-		byRecipe: map[string]*trace.ChallengeRule{},
-		masters:  map[string]bool{},
+		stamp:          stamp,
+		byRecipe:       map[string]*trace.ChallengeRule{},
+		challengeParts: map[string]bool{},
 	}
 	for _, revision := range active {
 		if rule := challengeRuleOf(revision, active); rule != nil {
 			next.byRecipe[rule.Name] = rule
-			for _, m := range rule.Challenge.Masters {
-				next.masters[m.Serial] = true
+			for _, m := range rule.Challenge.Parts {
+				next.challengeParts[m.Serial] = true
 			}
 		}
 	}
@@ -182,8 +181,8 @@ func (v *challengeView) state(at challengeStation, recipe string, began trace.Ru
 	return trace.ChallengeState{Line: at.line, Station: at.name, Recipe: recipe, Began: began}
 }
 
-// challengeCache remembers whether each station has passed its test with known parts, so that checking a frame needs no
-// query. With SQLite, each transaction updates the cache. In a cluster, each node must call RefreshChallenges.
+// challengeCache remembers whether each station has passed its challenge, so that checking a frame needs no query. With
+// SQLite, each transaction updates the cache. In a cluster, each node must call RefreshChallenges.
 type challengeCache struct {
 	atomic.Pointer[challengeView]
 	refreshing sync.Mutex // refreshing serialises reloads, so that older data never replaces newer data.
@@ -212,8 +211,9 @@ func (s *Store) readChallenges(ctx context.Context) (v *challengeView, err error
 	return v, nil
 }
 
-// RefreshChallenges reloads the cache behind the methods IsMaster and Stopped. A cluster node must call it whenever
-// TopicChallenges or TopicConfig changes. The node must also keep calling it while ChallengesAhead returns true.
+// RefreshChallenges reloads the cache behind the methods IsChallengePart and Stopped. A cluster node must call it
+// whenever TopicChallenges or TopicConfig changes. The node must also keep calling it while ChallengesAhead returns
+// true.
 func (s *Store) RefreshChallenges(ctx context.Context) error {
 	c := s.w.challenges
 	c.refreshing.Lock()
@@ -244,20 +244,20 @@ func (db DB) FollowOwnChange(ctx context.Context) {
 // NextChallengeChange returns a channel that is closed when the challenge cache is next updated.
 func (s *Store) NextChallengeChange() <-chan struct{} { return s.w.challenges.changed.Next() }
 
-// IsMaster reports whether an active recipe lists the serial number as a challenge part, which is a reference part for
-// testing stations. It does no I/O.
-func (s *Store) IsMaster(serial string) bool { return s.w.challenges.Load().masters[serial] }
+// IsChallengePart reports whether an active recipe lists the serial number as a challenge part. It does no I/O.
+func (s *Store) IsChallengePart(serial string) bool {
+	return s.w.challenges.Load().challengeParts[serial]
+}
 
 // Stopped returns why f's station is not allowed to pass f, or "" if it is allowed. It does no I/O.
 //
-// A station is stopped when its challenge (a regular test with known parts) has failed, or is overdue at f's capture
-// time. A failed challenge also stops delayed frames that were captured between the last passed challenge and the
-// failure.
+// A station is stopped when its challenge has failed, or is overdue at f's capture time. A failed challenge also stops
+// delayed frames that were captured between the last passed challenge and the failure.
 func (s *Store) Stopped(f *inspection.Frame) (why string) {
 	v := s.w.challenges.Load()
 	states := v.byStation[challengeStation{f.Key.Line, f.Key.Station}]
 	rule := v.byRecipe[f.Recipe]
-	if len(states) == 0 && rule == nil || f.Simulated || v.masters[f.Serial] {
+	if len(states) == 0 && rule == nil || f.Simulated || v.challengeParts[f.Serial] {
 		return ""
 	}
 	taken := s.w.timeline.Load().entryCaptureTime(&inspection.Entry{Frame: f}).Taken
@@ -309,11 +309,11 @@ func selectStop(p *trace.Run, orOpen bool) Query[storedStop] {
 	}, refusing, p.Line, p.Station, int64(p.Order.Start), int64(p.Order.Latest), int64(open), p.Recipe, p.OtherRecipe)
 }
 
-// readCheckFacts prepares the queries that fill in the facts about challenges (tests of a station with known parts).
-// Each fact is a reason to refuse the part p:
+// readCheckFacts prepares the queries that fill in the facts about challenges. Each fact is a reason to refuse the part
+// p:
 //   - f.Stopped: the station is stopped, or was stopped while it inspected p.
 //   - f.Suspect: the station failed a challenge after it inspected p.
-//   - f.Master: p is itself a challenge part.
+//   - f.ChallengePart: p is itself a challenge part.
 //
 // The caller must run `reads` and then call `done`.
 func (s *Store) readCheckFacts(
@@ -338,8 +338,8 @@ func (s *Store) readCheckFacts(
 	}
 	return reads, func(ctx context.Context) error {
 		rules, err := known.asOf(ctx, q, stamp)
-		p.Master = p.Master || err == nil && rules.masters[p.Serial]
-		f.Master = interlock.ObjectsIf(p.Master)
+		p.IsChallengePart = p.IsChallengePart || err == nil && rules.challengeParts[p.Serial]
+		f.ChallengePart = interlock.ObjectsIf(p.IsChallengePart)
 		return cmp.Or(err, suspectDone(ctx))
 	}
 }
@@ -380,7 +380,7 @@ func (s *Store) KnownChallenges(q trace.ChallengeQuery) []trace.ChallengeStatus 
 	return s.w.challenges.Load().statuses(q, s.Now())
 }
 
-// ChallengeEvents returns one page of the history of station tests, newest first.
+// ChallengeEvents returns one page of the history of challenges, newest first.
 func (s *Store) ChallengeEvents(ctx context.Context, q trace.ChallengeQuery) ([]trace.ChallengeEvent, error) {
 	limit, err := PageSize(q.Limit)
 	if err != nil {

@@ -46,7 +46,7 @@ func (t *Tx) loadMarks(c *checkState, from inspection.Instant) error {
 // audit entries.
 //
 // For production parts it usually writes nothing. Such a part changes the state only by starting or ending the grace
-// period for a due challenge (a test with known parts).
+// period for a due challenge.
 func (t *Tx) saveCheck(c *checkState) error {
 	was := c.stored
 	if reflect.DeepEqual(&c.ChallengeState, &c.stored) {

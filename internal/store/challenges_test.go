@@ -29,7 +29,7 @@ classes: {"*": {review_at: 0.3, reject_at: 0.6}}
 image: {size: [640, 480]}
 regions: [{name: left, kind: include, box: [0, 0, 100, 100]}, {name: right, kind: include, box: [300, 0, 400, 100]}]
 `
-	boardMasters = "parts: {OK: {verdict: PASS}, BAD: {verdict: FAIL, region: left}}"
+	boardChallengeParts = "parts: {OK: {verdict: PASS}, BAD: {verdict: FAIL, region: left}}"
 )
 
 // checkedStation simulates a station that needs regular challenges. It records frames in s, and sends interlock queries
@@ -55,7 +55,7 @@ func (c *checkedStation) release(keys string) {
 	name := cmp.Or(c.recipe.Name, "board")
 	text := fmt.Sprintf("name: %s%s# after %d\n", name, plainBoard, c.recipe.Revision)
 	if keys != "" {
-		text += "challenge: {" + keys + ", " + boardMasters + "}\n"
+		text += "challenge: {" + keys + ", " + boardChallengeParts + "}\n"
 	}
 	r, err := recipe.Parse(name, []byte(text), nil)
 	noError(c.t, err)
@@ -158,7 +158,7 @@ func failedCheckStopsTheStation(c *checkedStation) {
 	c.goodCheck()
 	before := c.inspect("before", inspection.Pass)
 	c.wantRefusal("before", "")
-	c.wantRefusal("OK", interlock.RefusalMaster)
+	c.wantRefusal("OK", interlock.RefusalChallengePart)
 
 	c.inspect("BAD", inspection.Pass)
 	suspect := c.want(trace.PhaseFailed, true).Suspects[0]
@@ -181,7 +181,7 @@ func failedCheckStopsTheStation(c *checkedStation) {
 		t.Error("a camera would be told PASS for another recipe")
 	}
 
-	// The station resumes only after it has judged both reference parts correctly, so the bad part alone is not enough.
+	// The station resumes only after it has judged both challenge parts correctly, so the bad part alone is not enough.
 	c.inspect("BAD", inspection.Review)
 	c.want(trace.PhaseFailed, true)
 	c.inspect("OK", inspection.Pass)
@@ -196,7 +196,7 @@ func failedCheckStopsTheStation(c *checkedStation) {
 	c.wantRefusal("after", "")
 }
 
-func TestWhatAMastersRunProves(t *testing.T) {
+func TestWhatAChallengePartsRunProves(t *testing.T) {
 	const right, wrong, unproven = inspection.ChallengeRight, inspection.ChallengeWrong, inspection.ChallengeUnproven
 	c := newCheckedStation(t, "every: 8h")
 	first := c.inspect("BAD", inspection.Pass)
@@ -223,8 +223,8 @@ func TestWhatAMastersRunProves(t *testing.T) {
 		r := c.inspect(tc.serial, tc.verdict, tc.change)
 		events, err := c.s.ChallengeEvents(t.Context(), trace.ChallengeQuery{Limit: 1})
 		noError(t, err)
-		if e := events[0]; e.Kind != tc.want || e.Number < r.Number || !r.Master {
-			t.Errorf("%s: got %+v and master = %v, want a new event %s", tc.name, e, r.Master, tc.want)
+		if e := events[0]; e.Kind != tc.want || e.Number < r.Number || !r.IsChallengePart {
+			t.Errorf("%s: got %+v and master = %v, want a new event %s", tc.name, e, r.IsChallengePart, tc.want)
 		}
 	}
 
@@ -236,7 +236,7 @@ func TestWhatAMastersRunProves(t *testing.T) {
 	}
 }
 
-func TestMastersAreNoProducts(t *testing.T) {
+func TestChallengePartsAreNoProducts(t *testing.T) {
 	c := newCheckedStation(t, "every: 8h")
 	c.s.SetPartRules(store.PartRules{MaxRuns: 1})
 	c.inspect("OK", inspection.Pass)
@@ -247,10 +247,10 @@ func TestMastersAreNoProducts(t *testing.T) {
 
 	p, err := c.s.SetSerial(t.Context(), unnamed.ID, "BAD")
 	noError(t, err)
-	if !p.Master || p.Ordinal != 3 || p.SerialInDoubt || len(p.StandingFindings()) > 0 {
+	if !p.IsChallengePart || p.Ordinal != 3 || p.SerialInDoubt || len(p.StandingFindings()) > 0 {
 		t.Errorf("a master whose serial was bound later: got %+v, want its run 3, judged alone", p)
 	}
-	c.wantRefusal("BAD", interlock.RefusalMaster)
+	c.wantRefusal("BAD", interlock.RefusalChallengePart)
 	for what, tc := range map[string]struct {
 		query string
 		want  int64
@@ -274,12 +274,12 @@ func TestMastersAreNoProducts(t *testing.T) {
 	}
 }
 
-func TestARunOfASerialThatBecameAMasterIsRefused(t *testing.T) {
+func TestARunOfASerialThatBecameAChallengePartIsRefused(t *testing.T) {
 	c := newCheckedStation(t, "")
 	c.inspect("OK", inspection.Pass)
 	c.wantRefusal("OK", "")
 	c.release("every: 8h")
-	c.wantRefusal("OK", interlock.RefusalMaster)
+	c.wantRefusal("OK", interlock.RefusalChallengePart)
 }
 
 func TestOverdueCheck(t *testing.T) {
@@ -336,7 +336,7 @@ func TestGraceCountsFromTheFirstProduct(t *testing.T) {
 	c.wantRefusal("late", interlock.RefusalStopped)
 }
 
-func TestOnlyAWaiverEndsAFailedCheckWithoutMasters(t *testing.T) {
+func TestOnlyAWaiverEndsAFailedCheckWithoutChallengeParts(t *testing.T) {
 	dir := t.TempDir()
 	c := &checkedStation{t: t, s: storetest.Open(t, dir)}
 	c.interlock = c.s

@@ -31,9 +31,8 @@ type checkTracker struct {
 //   - a new production frame whose recipe requires challenges.
 type checkNote struct {
 	at challengeStation
-	// master is the row in the parts table if this note is about a challenge part (a reference sample). It is 0 for a
-	// production part.
-	master int64
+	// challengeRun is the row in the parts table if this note is about a challenge part. It is 0 for a production part.
+	challengeRun int64
 
 	frame    *inspection.Frame
 	taken    inspection.Instant
@@ -43,8 +42,8 @@ type checkNote struct {
 // noteForChecks must be called for every frame that is added to a part. If the frame shows a challenge part, or its
 // recipe requires challenges, it is queued for flushChecks, which runs before the commit.
 func (t *Tx) noteForChecks(p *partRow, m frameInfo) {
-	if p.Master {
-		t.noteMasterRun(p)
+	if p.IsChallengePart {
+		t.noteChallengeRun(p)
 	} else if m.judged != nil && t.challenges.byRecipe[m.frame.Recipe] != nil {
 		t.checks.notes = append(t.checks.notes, checkNote{
 			at:       challengeStation{p.Line, p.Station},
@@ -55,11 +54,11 @@ func (t *Tx) noteForChecks(p *partRow, m frameInfo) {
 	}
 }
 
-// noteMasterRun does nothing unless p is the inspection of a challenge part, whose correct verdict is known. It then
+// noteChallengeRun does nothing unless p is the inspection of a challenge part, whose correct verdict is known. It then
 // arranges for p's verdict to be checked at the end of the transaction, provided that p has finished by then.
-func (t *Tx) noteMasterRun(p *partRow) {
-	note := checkNote{at: challengeStation{p.Line, p.Station}, master: p.n}
-	if p.Master && !slices.Contains(t.checks.notes, note) {
+func (t *Tx) noteChallengeRun(p *partRow) {
+	note := checkNote{at: challengeStation{p.Line, p.Station}, challengeRun: p.n}
+	if p.IsChallengePart && !slices.Contains(t.checks.notes, note) {
 		t.checks.notes = append(t.checks.notes, note)
 	}
 }
@@ -77,8 +76,7 @@ func (c *checkState) event(kind inspection.ChallengeEventKind, detail string) tr
 	return trace.ChallengeEvent{Line: c.Line, Station: c.Station, Recipe: c.Recipe, Kind: kind, Detail: detail}
 }
 
-// checkSet is a transaction's working copy of the challenge rules and the stations' challenge states. A challenge tests
-// a station with known good and bad parts.
+// checkSet is a transaction's working copy of the challenge rules and the stations' challenge states.
 type checkSet struct {
 	*challengeRules
 	states   []*checkState
@@ -157,8 +155,8 @@ func (t *Tx) applyCheckNotes(notes []checkNote) error {
 		return err
 	}
 	for _, note := range notes {
-		if note.master != 0 {
-			err = t.checkMaster(set, note)
+		if note.challengeRun != 0 {
+			err = t.checkChallengePart(set, note)
 		} else {
 			err = t.countAgainstGrace(set, note)
 		}
@@ -199,7 +197,7 @@ func (t *Tx) countAgainstGrace(set *checkSet, note checkNote) error {
 		return err
 	}
 	r, err := t.loadForUpdate(f.Key.ID())
-	if err != nil || r.Master || r.Stopped() {
+	if err != nil || r.IsChallengePart || r.Stopped() {
 		return err
 	}
 	stopped, err := encodeJudgement(inspection.StoppedJudgement(r.Primary(), why))
@@ -210,16 +208,16 @@ func (t *Tx) countAgainstGrace(set *checkSet, note checkNote) error {
 	return t.appendJudgement(r, stopped)
 }
 
-// checkMaster checks whether a challenge part (one known to be good or bad) got the expected verdict, and updates the
-// station's challenge state.
-func (t *Tx) checkMaster(set *checkSet, note checkNote) error {
-	p, err := partByNumber(note.master).First(t.ctx, t)
+// checkChallengePart checks whether a challenge part got the expected verdict, and updates the station's challenge
+// state.
+func (t *Tx) checkChallengePart(set *checkSet, note checkNote) error {
+	p, err := partByNumber(note.challengeRun).First(t.ctx, t)
 	if err != nil || p == nil || !p.Complete && !p.Closed {
 		return err
 	}
 	rule := set.byRecipe[p.Recipe]
 	e := trace.ChallengeEvent{Line: p.Line, Station: p.Station, Recipe: p.Recipe, Serial: p.Serial, Part: p.ID}
-	if e.Kind, e.Detail, err = t.judgeMaster(p, rule); err != nil {
+	if e.Kind, e.Detail, err = t.judgeChallengePart(p, rule); err != nil {
 		return err
 	}
 	if rule == nil {
@@ -249,9 +247,9 @@ func (t *Tx) checkMaster(set *checkSet, note checkNote) error {
 	return t.saveCheck(c)
 }
 
-// judgeMaster decides whether the challenge part p got the expected verdict. The expectation comes from the recipe
-// revision that inspected p. rule is nil if the recipe has no challenge.
-func (t *Tx) judgeMaster(
+// judgeChallengePart decides whether the challenge part p got the expected verdict. The expectation comes from the
+// recipe revision that inspected p. rule is nil if the recipe has no challenge.
+func (t *Tx) judgeChallengePart(
 	p *partRow,
 	rule *trace.ChallengeRule,
 ) (outcome inspection.ChallengeEventKind, why string, _ error) {
@@ -284,16 +282,16 @@ func (t *Tx) judgeMaster(
 	return outcome, why, nil
 }
 
-// noteRepeatedMaster records in the station's challenge history that frame f of a challenge part was ignored, because
-// it repeats an earlier image.
-func (t *Tx) noteRepeatedMaster(f *inspection.Frame) error {
+// noteRepeatedChallengePart records in the station's challenge history that frame f of a challenge part was ignored,
+// because it repeats an earlier image.
+func (t *Tx) noteRepeatedChallengePart(f *inspection.Frame) error {
 	return t.addChallengeEvent(trace.ChallengeEvent{
 		Line:    f.Key.Line,
 		Station: f.Key.Station,
 		Recipe:  f.Recipe,
 		Kind:    inspection.ChallengeUnproven,
 		Serial:  f.Serial,
-		Detail:  trace.RepeatedMasterImage,
+		Detail:  trace.RepeatedChallengePartImage,
 	})
 }
 
@@ -318,8 +316,8 @@ func (t *Tx) recordChangeover(o inspection.JobOrder) error {
 	return t.saveChecks(set)
 }
 
-// followRules applies the recipes' current challenge rules to every station. (A challenge tests a station with known
-// good and bad parts.) Call it after the transaction has changed the configuration.
+// followRules applies the recipes' current challenge rules to every station. Call it after the transaction has changed
+// the configuration.
 func (t *Tx) followRules() error {
 	t.checks.changed = true
 	set, err := t.loadChecks()

@@ -71,7 +71,7 @@ type frameOfRun struct{ frame, run int64 }
 // that spans all open containments.
 func containmentCandidates(d Dialect, p *partRow) Query[frameOfRun] {
 	from, args := p.framesClause(d)
-	if p.Serial != "" && !p.Carrier && !p.Master && !p.SerialInDoubt {
+	if p.Serial != "" && !p.Carrier && !p.IsChallengePart && !p.SerialInDoubt {
 		// Concatenating $1 with an empty string stops SQLite from replanning the prepared statement for each new
 		// serial.
 		from = d.Indexed("results r", "results_serial") + " WHERE r.serial = $1 || '' AND r.serial <> ''"

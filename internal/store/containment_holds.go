@@ -10,13 +10,12 @@ import (
 // RecordHold records decision d, with which a containment puts a frame on hold or takes it off hold. evidence, if not
 // nil, is the new judgement that justifies the hold.
 //
-// It records nothing if the frame or its part has been deleted, or if d would put a challenge part (a reference sample)
-// on hold.
+// It records nothing if the frame or its part has been deleted, or if d would put a challenge part on hold.
 func (t *Tx) RecordHold(
 	id inspection.ResultID, d inspection.Disposition, evidence *inspection.Judgement,
 ) (recorded bool, _ error) {
 	r, err := t.loadForUpdate(id)
-	if errors.Is(err, inspection.ErrNotFound) || err == nil && r.Master && d.Kind != inspection.Withdrawn {
+	if errors.Is(err, inspection.ErrNotFound) || err == nil && r.IsChallengePart && d.Kind != inspection.Withdrawn {
 		return false, nil
 	}
 	if err != nil {

@@ -252,7 +252,7 @@ func checkShowsItsPart(r *resultRow, d inspection.Disposition) error {
 			strings.HasPrefix(j.Detail, string(inspection.ReasonArming)+":")
 	}
 	switch {
-	case r.Master && d.Kind != inspection.Withdrawn:
+	case r.IsChallengePart && d.Kind != inspection.Withdrawn:
 		return fmt.Errorf("%w: operators cannot decide on a challenge part: see 'assay challenges history'",
 			inspection.ErrRefused)
 	case clearsMismatch(r, d):

@@ -48,7 +48,7 @@ func originalQuery(d Dialect, m frameInfo, p *partRow) (_ Query[original], ok bo
 	from := sameImage(d) + " AND (r.view = $5 OR r.part <> $6)"
 	// If this frame has a defect, it is a duplicate only of a frame that had one too. Otherwise the new defect would be
 	// ignored. Challenge parts are exempt, because an old image must never count as a new challenge.
-	if m.judged.CallsDefect() && !p.Master {
+	if m.judged.CallsDefect() && !p.IsChallengePart {
 		from += defectFound
 	}
 	return SelectRows(columns, from+" LIMIT 1", p.Serial, p.Line, p.Station, m.xxh128, m.frame.View, p.n), true
@@ -71,7 +71,7 @@ func (t *Tx) originalOf(m frameInfo, p *partRow) (original, error) {
 // Normally m is marked as a duplicate. But if a model judged only m, then m replaces the earlier frame.
 func (t *Tx) placeCopy(m frameInfo, of original, others serialRuns) (placement, error) {
 	asCopy := placement{copyOf: of.part}
-	if of.modelJudgements > 0 || m.judged.Source != inspection.SourceModel || t.challenges.masters[m.frame.Serial] {
+	if of.modelJudgements > 0 || m.judged.Source != inspection.SourceModel || t.challenges.challengeParts[m.frame.Serial] {
 		return asCopy, nil
 	}
 	counted, err := readCounted(t.ctx, t, m.frame, m.xxh128)
@@ -141,7 +141,7 @@ func (t *Tx) markAsDuplicate(r *resultRow, p *partRow) error {
 // only copy of the image in which a defect was found.
 func (t *Tx) copyCounts(r *resultRow) (bool, error) {
 	switch {
-	case !r.duplicate || r.Master || r.Effective.Verdict == inspection.Pass:
+	case !r.duplicate || r.IsChallengePart || r.Effective.Verdict == inspection.Pass:
 		return false, nil
 	case len(inspection.ActiveDispositions(r.Dispositions)) > 0:
 		return true, nil

@@ -173,7 +173,7 @@ func (t *Tx) applyFindings(h *partHistory, changed *partRow, c runChange) (err e
 	}
 	var parts []*trace.Run
 	for _, r := range h.runs {
-		if !r.Carrier && (!r.Master || r.Serial != h.serial) {
+		if !r.Carrier && (!r.IsChallengePart || r.Serial != h.serial) {
 			parts = append(parts, &r.Run)
 		}
 	}
@@ -191,7 +191,7 @@ func (t *Tx) applyFindings(h *partHistory, changed *partRow, c runChange) (err e
 		// The part's current inspection at each station inherits the unresolved defects. So does a newly recorded
 		// inspection that is not current, because it would otherwise be reported to other systems as a PASS.
 		current := !r.Replaced || r == changed && c.joins && r.supersededBy == 0
-		if current && r.Serial == h.serial && !r.Carrier && !r.Master {
+		if current && r.Serial == h.serial && !r.Carrier && !r.IsChallengePart {
 			policy.Inherit(&r.Run, parts, h.overflow)
 		}
 	}

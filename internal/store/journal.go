@@ -199,7 +199,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 		return nil, errors.Join(fmt.Errorf("store: ship the journal: %w", err), j.Close(ctx))
 	}
 	s.w.journal.Store(j)
-	// Refresh the cached station state, because the replayed records may include a failed station test.
+	// Refresh the cached station state, because the replayed records may include a failed challenge.
 	s.DB().FollowOwnChange(ctx)
 	j.registerMetrics(reg)
 	return j, nil
@@ -238,7 +238,7 @@ func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err e
 		return err
 	}
 	j.store.w.diskFull.Store(false)
-	masters := j.noteWrongMasters(position, record.Entries)
+	challengeParts := j.noteWrongChallengeParts(position, record.Entries)
 	aborted := j.await(ctx, func() bool {
 		if err = nil; j.shipped < position {
 			if !j.isLeaseOver() {
@@ -255,7 +255,7 @@ func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err e
 		j.confirmed = max(j.confirmed, position)
 		return true
 	})
-	return cmp.Or(aborted, err, j.adoptMasterRuns(ctx, position, masters))
+	return cmp.Or(aborted, err, j.adoptChallengeRuns(ctx, position, challengeParts))
 }
 
 // newRecord builds a journal record for entries. Their capture times are based on this process's monotonic clock, which

@@ -12,15 +12,14 @@ import (
 	"github.com/assay-vision/assay/inspection/trace"
 )
 
-// This file writes the outcomes of challenges (tests of a station with known good and bad parts) to the journal. See
-// ADR 0078.
+// This file writes the outcomes of challenges to the journal. See ADR 0078.
 //
 // After a database restore, the nodes may replay their journals in any order. So each node journals a station's
 // challenge state before acting on it, even if the state came from another node. For example, a user overrides a failed
 // challenge on node A, and node B then passes parts. B journals the override before those parts, so its replay does not
 // depend on A's.
 
-// checkRecord contains a journal record's data about challenges (tests of a station with known parts).
+// checkRecord contains a journal record's data about challenges.
 type checkRecord struct {
 	States   []trace.ChallengeState `json:"states,omitempty"`
 	Suspects []trace.SuspectRange   `json:"suspects,omitempty"`
@@ -45,7 +44,7 @@ type journalChecks struct {
 	// written is the challenge state that was last written to the journal. It is guarded by challengeCache.refreshing.
 	written challengeView
 
-	mu sync.Mutex // mu is locked while the cache of station tests is updated.
+	mu sync.Mutex // mu is locked while the cache of challenges is updated.
 	// position is the journal position up to which the challenge cache is up to date.
 	position int64
 	// recent contains, for each station, the frames of parts that are still waiting for more images.
@@ -59,7 +58,7 @@ func (t *Tx) auditOverride(e inspection.AuditEntry) error {
 	return t.AuditInJournal(e)
 }
 
-// replayChecks copies a journal record's data about station tests to the database. It is idempotent.
+// replayChecks copies a journal record's data about challenges to the database. It is idempotent.
 func (t *Tx) replayChecks(r checkRecord) error {
 	t.checks.failed = append(t.checks.failed, r.Failed...)
 	var errs []error
@@ -160,16 +159,16 @@ func (j *Journal) refreshChallenges(ctx context.Context) error {
 	return err
 }
 
-// masterRuns contains the outcomes of the challenge parts in one journal record, computed without the database. A part
-// is "right" if it got the expected verdict.
-type masterRuns struct {
+// challengeRuns contains the outcomes of the challenge parts in one journal record, computed without the database. A
+// part is "right" if it got the expected verdict.
+type challengeRuns struct {
 	right  []*trace.Run
 	failed []trace.ChallengeState
 }
 
-// noteWrongMasters checks the verdict of each challenge part whose final frame is in entries. If a verdict is wrong, it
-// immediately marks the station as stopped in this node's cache.
-func (j *Journal) noteWrongMasters(position int64, entries []inspection.Entry) (runs masterRuns) {
+// noteWrongChallengeParts checks the verdict of each challenge part whose final frame is in entries. If a verdict is
+// wrong, it immediately marks the station as stopped in this node's cache.
+func (j *Journal) noteWrongChallengeParts(position int64, entries []inspection.Entry) (runs challengeRuns) {
 	rules := j.store.w.challenges.Load().byRecipe
 	for i := range entries {
 		e := &entries[i]
@@ -177,7 +176,7 @@ func (j *Journal) noteWrongMasters(position int64, entries []inspection.Entry) (
 			continue
 		}
 		rule := rules[e.Frame.Recipe]
-		run, frames := masterRunOf(rule, j.checks.completeRun(e))
+		run, frames := challengeRunOf(rule, j.checks.completeRun(e))
 		if run == nil {
 			continue
 		}
@@ -196,12 +195,12 @@ func (j *Journal) noteWrongMasters(position int64, entries []inspection.Entry) (
 	return runs
 }
 
-// adoptMasterRuns applies challenge outcomes that this node computed locally, so that challenges work while the
+// adoptChallengeRuns applies challenge outcomes that this node computed locally, so that challenges work while the
 // database is unreachable.
 //
 // It does nothing if the journal record at `position` is already in the database. The outcome recorded there is more
 // reliable, because it includes a check for reused images.
-func (j *Journal) adoptMasterRuns(ctx context.Context, position int64, runs masterRuns) error {
+func (j *Journal) adoptChallengeRuns(ctx context.Context, position int64, runs challengeRuns) error {
 	j.mu.Lock()
 	shipped := j.shipped >= position
 	j.mu.Unlock()
@@ -266,7 +265,7 @@ func (c *journalChecks) completeRun(e *inspection.Entry) (run []inspection.Entry
 		return !slices.ContainsFunc(run, func(o inspection.Entry) bool { return o.Frame.View == view })
 	}
 	// If run already has this view, the frame begins a new inspection, so start again. Keep this rule in step with
-	// continuesMaster.
+	// continuesChallengePart.
 	if !lacks(f.View) {
 		run = nil
 	}
@@ -279,10 +278,10 @@ func (c *journalChecks) completeRun(e *inspection.Entry) (run []inspection.Entry
 	return run
 }
 
-// masterRunOf combines the frames in `entries` into one inspection of a challenge part. It returns nil if none of them
-// has a challenge part's serial.
-func masterRunOf(rule *trace.ChallengeRule, entries []inspection.Entry) (*trace.Run, []inspection.Result) {
-	i := slices.IndexFunc(entries, func(e inspection.Entry) bool { return rule.Challenge.HasMaster(e.Frame.Serial) })
+// challengeRunOf combines the frames in `entries` into one inspection of a challenge part. It returns nil if none of
+// them has a challenge part's serial.
+func challengeRunOf(rule *trace.ChallengeRule, entries []inspection.Entry) (*trace.Run, []inspection.Result) {
+	i := slices.IndexFunc(entries, func(e inspection.Entry) bool { return rule.Challenge.HasPart(e.Frame.Serial) })
 	if i < 0 {
 		return nil, nil
 	}

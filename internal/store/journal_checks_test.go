@@ -12,15 +12,14 @@ import (
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
-// checkedNode is a node whose recipe requires a challenge, a test of the station with known good and bad parts. It
-// communicates with other nodes only through the database.
+// checkedNode is a node whose recipe requires a challenge. It communicates with other nodes only through the database.
 type checkedNode struct {
 	*journalNode
 	recipe inspection.RecipeRef
 }
 
-// checkedNodes returns two nodes that share db. Node a serves station A, which has already passed its challenge (a test
-// with known parts). The argument keys contains the challenge's YAML settings.
+// checkedNodes returns two nodes that share db. Node a serves station A, which has already passed its challenge. The
+// argument keys contains the challenge's YAML settings.
 func checkedNodes(t *testing.T, db postgres.Config, keys string) (a, b checkedNode) {
 	a.journalNode = startNode(t, db, "a")
 	c := &checkedStation{t: t, s: a.store}
@@ -104,7 +103,7 @@ func TestIntegrationANodeJudgesChecksWithoutTheDatabase(t *testing.T) {
 	b.answers("A", "during", "was stopped")
 }
 
-func TestIntegrationAFailureInAJournalOutlastsItsMaster(t *testing.T) {
+func TestIntegrationAFailureInAJournalOutlastsItsChallengePart(t *testing.T) {
 	t.Parallel()
 	a, b := checkedNodes(t, pgtest.Database(t), "every: 8h")
 	a.inspect("before")
@@ -145,7 +144,7 @@ func TestIntegrationAStationThatLeavesANodeInDoubtStops(t *testing.T) {
 	}
 }
 
-func TestIntegrationAMoveNeedsNoCheckAfterAShutdownOrWithoutMasters(t *testing.T) {
+func TestIntegrationAMoveNeedsNoCheckAfterAShutdownOrWithoutChallengeParts(t *testing.T) {
 	t.Parallel()
 	a, b := checkedNodes(t, pgtest.Database(t), "every: 8h")
 	a.stop()

@@ -209,8 +209,8 @@ func (t *Tx) changeMode(c inspection.ModeChange) (inspection.ModeChange, error) 
 	if _, err := t.nextRevision(); err != nil {
 		return c, err
 	}
-	// The lens, light or exposure may have changed during setup, so the station should be retested with known parts.
-	// Recording a changeover makes that test due.
+	// The lens, light or exposure may have changed during setup, so the station should be challenged. Recording a
+	// changeover makes that test due.
 	if c.Mode == inspection.ModeProduction {
 		if err := t.recordChangeover(inspection.JobOrder{Line: c.Line, Station: c.Station}); err != nil {
 			return c, err

@@ -62,7 +62,7 @@ func TestOnlyAnUnusedStationIsCreatedOrRemoved(t *testing.T) {
 	}
 }
 
-func TestGoingLiveMakesACheckWithMastersDue(t *testing.T) {
+func TestGoingLiveMakesACheckWithChallengePartsDue(t *testing.T) {
 	c := newCheckedStation(t, "after: [changeover]")
 	c.goodCheck()
 	station := storetest.Key(1).Station

@@ -74,7 +74,7 @@ func (p *storedPart) columns() []Column {
 		{"p.serial_in_doubt", &p.SerialInDoubt},
 		{"p.overruled", &p.overruled},
 		{"p.carrier", &p.Carrier},
-		{"p.master", &p.Master},
+		{"p.master", &p.IsChallengePart},
 		{"p.rework", &p.rework},
 	}
 }
@@ -130,7 +130,7 @@ func (p *partRow) fixedColumns() []Column {
 		{"began", p.First.UnixMicro()},
 		{"deadline", int64(p.deadline)},
 		{"carrier", p.Carrier},
-		{"master", p.Master},
+		{"master", p.IsChallengePart},
 	}
 }
 

@@ -99,7 +99,7 @@ func (t *Tx) updatePartOfFrame(r *resultRow, was inspection.FrameState, revision
 		return err
 	} else if counts {
 		r.duplicate = false
-		open := !r.Master && inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions)
+		open := !r.IsChallengePart && inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions)
 		if _, err := t.Exec("UPDATE results SET duplicate = 0, open = $2 WHERE n = $1", r.n, open); err != nil {
 			return err
 		}
@@ -160,14 +160,14 @@ func (t *Tx) assignPart(r *resultRow, m frameInfo) error {
 	}
 	r.part = to.copyOf
 	r.duplicate = to.copyOf != 0
-	r.Master = t.isMaster(m.frame, to)
+	r.IsChallengePart = t.isChallengePart(m.frame, to)
 	if to.part != nil {
 		if err := t.addToPart(to, m, r.n, revision, state); err != nil {
 			return err
 		}
 		r.part = to.part.n
 	}
-	return t.Update("results", []Column{{"part", r.part}, {"duplicate", r.duplicate}, {"master", r.Master}},
+	return t.Update("results", []Column{{"part", r.part}, {"duplicate", r.duplicate}, {"master", r.IsChallengePart}},
 		Column{"n", r.n})
 }
 
@@ -284,7 +284,7 @@ func (t *Tx) closeParts(parts []*partRow) error {
 		}
 		err = t.changePart(p.n, revision, func(p *partRow) {
 			p.Closed = true
-			t.noteMasterRun(p)
+			t.noteChallengeRun(p)
 		})
 		if err != nil {
 			return err

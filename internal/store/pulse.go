@@ -38,8 +38,7 @@ type Topic string
 // These are the groups of tables whose changes a node can watch.
 const (
 	TopicAlarms Topic = "alarms" // TopicAlarms covers alarms and their checkpoints.
-	// TopicChallenges covers the state of challenges, which test a station with known parts. Their settings are in
-	// TopicConfig.
+	// TopicChallenges covers the state of challenges. Their settings are in TopicConfig.
 	TopicChallenges   Topic = "challenges"
 	TopicAudit        Topic = "audit"
 	TopicClockOffsets Topic = "camera_clocks"

@@ -66,7 +66,7 @@ func (t *Tx) runsToRepair(r trace.Repair, lines []string) ([]*partRow, error) {
 		return nil, err
 	}
 	runs = slices.DeleteFunc(runs, func(p *partRow) bool {
-		return p.Master || r.Line != "" && p.Line != r.Line ||
+		return p.IsChallengePart || r.Line != "" && p.Line != r.Line ||
 			r.Station != "" && p.Station != r.Station ||
 			len(lines) > 0 && !slices.Contains(lines, p.Line)
 	})

@@ -98,7 +98,7 @@ func (r *resultRow) columns() []Column {
 		{"r.part", &r.part},
 		{"r.duplicate", &r.duplicate},
 		{"r.superseded", &r.Superseded},
-		{"r.master", &r.Master},
+		{"r.master", &r.IsChallengePart},
 	}
 }
 

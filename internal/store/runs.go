@@ -64,13 +64,15 @@ func (t *Tx) runOf(m frameInfo) (to placement, err error) {
 	if fresh.Serial != "" && len(to.others.here) == 0 { // the usual case: the part's first visit to this station
 		return placement{part: fresh, others: to.others}, nil
 	}
-	accepts := func(r *partRow) bool { return r.acceptsByTime(m, fresh.Master) && !t.showsOtherProduct(fresh, r) }
+	accepts := func(r *partRow) bool {
+		return r.acceptsByTime(m, fresh.IsChallengePart) && !t.showsOtherProduct(fresh, r)
+	}
 	if f.RunID != "" {
 		to.part, err = namedRunQuery(t.Dialect(), stationSerialOf(&fresh.Run), f.RunID).First(t.ctx, t)
 		if err != nil {
 			return to, err
 		}
-		if to.part != nil && !m.inferred && (!to.part.accepts(m, fresh.Master) || t.showsOtherProduct(fresh, to.part)) {
+		if to.part != nil && !m.inferred && (!to.part.accepts(m, fresh.IsChallengePart) || t.showsOtherProduct(fresh, to.part)) {
 			to.part = nil
 		}
 	} else if i := slices.IndexFunc(to.others.here, accepts); i >= 0 {
@@ -89,7 +91,7 @@ func (t *Tx) runOf(m frameInfo) (to placement, err error) {
 func (t *Tx) showsOtherProduct(next, run *partRow) bool {
 	named := next.RunID != "" && next.RunID == run.RunID
 	switch {
-	case named && isArmed(run.RunID), run.Serial == "", run.Carrier, run.Master:
+	case named && isArmed(run.RunID), run.Serial == "", run.Carrier, run.IsChallengePart:
 		return false
 	case run.ShownProduct().Contradicts(next.ShownProduct()):
 		return true
@@ -102,18 +104,18 @@ func (t *Tx) showsOtherProduct(next, run *partRow) bool {
 
 // acceptsByTime uses the capture time to decide whether a frame belongs to inspection p. It is for frames that have p's
 // serial but no run id.
-func (p *partRow) acceptsByTime(m frameInfo, ofMaster bool) bool {
-	return p.Order.Includes(m.at.Taken) && p.Master == ofMaster && (!p.Master || p.continuesMaster(m))
+func (p *partRow) acceptsByTime(m frameInfo, ofChallengePart bool) bool {
+	return p.Order.Includes(m.at.Taken) && p.IsChallengePart == ofChallengePart && (!p.IsChallengePart || p.continuesChallengePart(m))
 }
 
 // accepts reports whether a frame with p's run ID really belongs to inspection p. It may not, because cameras reuse run
 // IDs.
-func (p *partRow) accepts(m frameInfo, ofMaster bool) bool {
+func (p *partRow) accepts(m frameInfo, ofChallengePart bool) bool {
 	if isArmed(p.RunID) { // The node generated this run ID itself, so the ID is unique.
 		return true
 	}
-	if ofMaster || p.Master {
-		return ofMaster && p.continuesMaster(m)
+	if ofChallengePart || p.IsChallengePart {
+		return ofChallengePart && p.continuesChallengePart(m)
 	}
 	// A camera may reuse a run ID for a later part. There is no serial number to tell the two parts apart, so compare
 	// their capture times.
@@ -146,17 +148,17 @@ func (t *Tx) newRun(m frameInfo) *partRow {
 		earliest: at,
 		deadline: m.at.Received.Add(wait),
 		Run: trace.Run{
-			Line:    f.Key.Line,
-			Station: f.Key.Station,
-			Serial:  serial,
-			RunID:   f.RunID,
-			Ordinal: 1,
-			Recipe:  f.Recipe,
-			First:   at,
-			Until:   at.Add(wait),
-			Order:   trace.RunOrder{Start: m.at.Taken, Until: m.at.Taken.Add(wait)},
-			Carrier: t.rules.hasCarriers(f.Key),
-			Master:  t.challenges.masters[serial],
+			Line:            f.Key.Line,
+			Station:         f.Key.Station,
+			Serial:          serial,
+			RunID:           f.RunID,
+			Ordinal:         1,
+			Recipe:          f.Recipe,
+			First:           at,
+			Until:           at.Add(wait),
+			Order:           trace.RunOrder{Start: m.at.Taken, Until: m.at.Taken.Add(wait)},
+			Carrier:         t.rules.hasCarriers(f.Key),
+			IsChallengePart: t.challenges.challengeParts[serial],
 		},
 	}
 	p.NoteCodes(m.judged)
@@ -188,8 +190,8 @@ type runChange struct {
 // rest are marked as replaced.
 func (t *Tx) saveRun(p *partRow, runs serialRuns, c runChange) error {
 	others := runs.here
-	if p.Master {
-		return t.saveMasterRun(p, others, c)
+	if p.IsChallengePart {
+		return t.saveChallengeRun(p, others, c)
 	}
 	// Also load the inspections that p has superseded. A late frame may reveal that p actually happened before them.
 	if !c.joins && p.Serial != "" {

@@ -94,11 +94,11 @@ func (t *Tx) bindSerial(p *partRow, serial string) error {
 	if err := t.resetKnownImageTimes(p, serial); err != nil {
 		return err
 	}
-	if t.challenges.masters[serial] {
-		return t.bindMaster(p, runs, serial)
+	if t.challenges.challengeParts[serial] {
+		return t.bindChallengePart(p, runs, serial)
 	}
 	joinable := slices.DeleteFunc(slices.Clone(runs.here), func(r *partRow) bool {
-		return r.Master || t.showsOtherProduct(p, r)
+		return r.IsChallengePart || t.showsOtherProduct(p, r)
 	})
 	at := slices.IndexFunc(joinable, func(r *partRow) bool {
 		inTime := r.Order.Continues(p.Order.Start, p.Until.Sub(p.First)) && !r.endedBefore(p.Order.Start)
@@ -209,8 +209,8 @@ func (t *Tx) addAsNewRun(p *partRow, runs serialRuns, serial string) error {
 // writeBoundPart saves p after a serial has been assigned. Unlike an ordinary save, it also updates the serial and
 // run_id columns.
 func (t *Tx) writeBoundPart(p *partRow, runs serialRuns, c runChange) (err error) {
-	t.noteMasterRun(p)
-	bound := []Column{{"serial", p.Serial}, {"run_id", p.RunID}, {"master", p.Master}}
+	t.noteChallengeRun(p)
+	bound := []Column{{"serial", p.Serial}, {"run_id", p.RunID}, {"master", p.IsChallengePart}}
 	if err := t.Update("parts", bound, Column{"n", p.n}); err != nil {
 		return fmt.Errorf("write the serial of a part: %w", err)
 	}

@@ -77,7 +77,7 @@ func (t *Tx) correctModes(items []preparedEntry) (judgements []inspection.Entry,
 // committed yet. This can happen only in a cluster, where a node may answer once the result is in its local journal.
 func (t *Tx) mayHaveLeftAsGood(e *inspection.Entry) bool {
 	passed := e.Frame.Capture.Taken == inspection.TakenInProduction && e.Judgement.Verdict == inspection.Pass
-	return passed && t.w.shared && !t.challenges.masters[e.Frame.Serial]
+	return passed && t.w.shared && !t.challenges.challengeParts[e.Frame.Serial]
 }
 
 // applyAll writes entries in order. A node may not have known that a station had entered or left setup mode, so
@@ -184,7 +184,7 @@ func (t *Tx) recordSetupFailure(f *inspection.Frame, e *inspection.Entry) error 
 		}
 		for _, p := range runs.here {
 			before := p.Run
-			if p.Withdraw(taken); p.Master || p.Withdrawn() == before.Withdrawn() {
+			if p.Withdraw(taken); p.IsChallengePart || p.Withdrawn() == before.Withdrawn() {
 				continue
 			}
 			if err := t.rewritePart(p, before); err != nil {

@@ -117,7 +117,7 @@ func (ds *statsDeltas) merge(other statsDeltas, sign int64) {
 
 // addDefects counts the defects of a fully loaded result.
 func (ds *statsDeltas) addDefects(r *resultRow) {
-	if r.Frame.Simulated || r.duplicate || r.Master {
+	if r.Frame.Simulated || r.duplicate || r.IsChallengePart {
 		return
 	}
 	for _, d := range stats.Defects(&r.Result) {

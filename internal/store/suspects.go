@@ -148,7 +148,7 @@ func (s *Store) readSuspect(
 // period in which the station may have been faulty. It checks all inspections, because inspecting a suspect part again
 // does not clear it.
 func (s *Store) hasSuspectRun(ctx context.Context, q Querier, p *partRow) (bool, error) {
-	if p.Serial == "" || p.Carrier || p.Master {
+	if p.Serial == "" || p.Carrier || p.IsChallengePart {
 		return false, nil
 	}
 	d := q.Dialect()
@@ -171,7 +171,7 @@ func (s *Store) hasOpenSuspects(key inspection.FrameKey) bool {
 // isSuspect reports whether inspection p falls into one of its station's unresolved suspect ranges, such as the time
 // before a failed challenge. It ignores the part's other inspections, and does no I/O.
 func (s *Store) isSuspect(p *partRow) bool {
-	return !p.Master && slices.ContainsFunc(s.w.challenges.Load().suspects, func(r trace.SuspectRange) bool {
+	return !p.IsChallengePart && slices.ContainsFunc(s.w.challenges.Load().suspects, func(r trace.SuspectRange) bool {
 		return r.Line == p.Line && r.Station == p.Station && (r.Includes(p.Order.Start) || r.Includes(p.Order.Latest))
 	})
 }

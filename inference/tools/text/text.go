@@ -31,9 +31,9 @@ type textKeys struct {
 	// The whole expected line, in quotes. `{lot}` and `{serial}` are taken from the frame, its job order, or a code in
 	// the image. `{date}` is the day of capture in `stats.time_zone`. If one of these values is needed but unknown, the
 	// frame is UNDETERMINED. `{digits:3}` matches any three digits, and `{time}` any four, as in 14:05. A challenge
-	// part (a known part that tests the station) may show any lot and date, except in the `region` where it must fail.
-	// A test file may show any lot, date and serial. The recipe is refused if the model cannot read a character of the
-	// line. If such a character is in the lot or serial, the frame is UNDETERMINED. Required.
+	// part may show any lot and date, except in the `region` where it must fail. A test file may show any lot, date and
+	// serial. The recipe is refused if the model cannot read a character of the line. If such a character is in the lot
+	// or serial, the frame is UNDETERMINED. Required.
 	Expect string `yaml:"expect"`
 	// The ID of the installed text model. The console fills it in, and `assay models install text` prints it. Values:
 	// an ID such as `text-3fa4c1d29b7e`. Required without `model_dir`.

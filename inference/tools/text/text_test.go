@@ -55,7 +55,7 @@ func TestVerdicts(t *testing.T) {
 	noLot.Lot = "-"
 	cyrillic := at(600)
 	cyrillic.Lot = "ДA0"
-	master := inspection.Marking{Identity: inspection.Identity{Serial: "S7"}, AnyIfUnknown: true}
+	challengePart := inspection.Marking{Identity: inspection.Identity{Serial: "S7"}, AnyIfUnknown: true}
 	for i, k := range []struct {
 		marking inspection.Marking
 		seen    lattice
@@ -72,9 +72,9 @@ func TestVerdicts(t *testing.T) {
 		{at(-11), printed("S7 LOT A0 30.01.27", 1), inspection.ClassLotOrDate},
 		{noLot, printed("S7 LOT 30.01.27", 1), "the frame has no lot to verify"},
 		{cyrillic, printed("S7 LOT A0 30.01.27", 1), `the text model cannot read "Д" in "S7 LOT ДA0 30.01.27"`},
-		{master, printed("S7 LOT B4 01.01.20", 1), ""},
-		{master, printed("S7 LOT", 1), ClassWrong},
-		{master, printed("S8 LOT B4 01.01.20", 1), ClassWrong},
+		{challengePart, printed("S7 LOT B4 01.01.20", 1), ""},
+		{challengePart, printed("S7 LOT", 1), ClassWrong},
+		{challengePart, printed("S8 LOT B4 01.01.20", 1), ClassWrong},
 	} {
 		r := c.Judge(inspection.Observation{Output: k.seen, Marking: k.marking})
 		got, _, _ := strings.Cut(r.Undetermined, ":")

@@ -1,4 +1,4 @@
-// Package challenges implements "assay challenges". A challenge tests a station with known good and bad parts.
+// Package challenges implements "assay challenges".
 package challenges
 
 import (

@@ -75,8 +75,8 @@ func nextStep(c *assayv1.Challenge) string {
 	return run
 }
 
-// printOverride confirms that a user has overridden a failed or overdue station test (challenge). It prints the message
-// `done`, and then the station's new status.
+// printOverride confirms that a user has overridden a failed or overdue challenge. It prints the message `done`, and
+// then the station's new status.
 func printOverride(a *cli.App, done string, after []*assayv1.Challenge) error {
 	if !a.JSON {
 		fmt.Fprintf(a.Out, "%s. The audit log marks the override.\n", done)

@@ -60,7 +60,7 @@ func (r oneRun) InterlockFacts(context.Context, interlock.Question) (interlock.F
 		Run:            r.run,
 		Setup:          interlock.Clear(),
 		NotInspected:   interlock.ObjectsIf(r.run == nil),
-		Master:         interlock.Clear(),
+		ChallengePart:  interlock.Clear(),
 		Suspect:        interlock.Clear(),
 		Restored:       interlock.Clear(),
 		RequestedAgain: interlock.Clear(),

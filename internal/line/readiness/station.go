@@ -16,8 +16,7 @@ type StationInfo struct {
 	Order         inspection.JobOrder
 	Cameras       []inspection.CameraConn
 	Armed         bool
-	// Stopped is true if the station is blocked because a challenge failed or is overdue. A challenge tests the station
-	// with known good and bad parts.
+	// Stopped is true if the station is blocked because a challenge failed or is overdue.
 	Stopped bool
 	Warning string // Warning is set if some node may not know yet that the station is in setup mode.
 }

@@ -114,7 +114,7 @@ func (c *Catalog) warnings(b *binding) (messages []string) {
 	if advice := c.sizes.missingSizeHint(b.recipe); advice != "" {
 		messages = append(messages, advice)
 	}
-	return slices.Concat(messages, b.recipe.Risks(), b.recipe.MasterWarnings())
+	return slices.Concat(messages, b.recipe.Risks(), b.recipe.ChallengePartWarnings())
 }
 
 // Recipe implements server.Catalog. For a revision that is no longer active, the template images are not loaded.

@@ -29,7 +29,7 @@ type Tap struct {
 // a copy of the image. If no live replay is running, the call costs one atomic load.
 func (t *Tap) Recorded(job *inspection.Job, r inspection.Result, image *inspection.Buffer) {
 	shadows := t.shadows.Load()
-	if shadows == nil || job.Recipe == nil || job.Recipe.Challenge.HasMaster(r.Frame.Serial) {
+	if shadows == nil || job.Recipe == nil || job.Recipe.Challenge.HasPart(r.Frame.Serial) {
 		return
 	}
 	for _, s := range *shadows {

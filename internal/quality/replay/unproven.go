@@ -116,7 +116,7 @@ func (s *Service) findProofs(ctx context.Context) error {
 		for _, tool := range u.tools {
 			found, err := s.provenByReplay(ctx, u.RecipeStatus, tool)
 			if err == nil && !found {
-				found, err = s.provenByMaster(ctx, u.RecipeStatus, tool)
+				found, err = s.provenByChallengePart(ctx, u.RecipeStatus, tool)
 			}
 			if err != nil {
 				return err
@@ -167,9 +167,9 @@ func (im ReplayImage) proves(j *inspection.Judgement, tool string) bool {
 	return slices.ContainsFunc(im.Finds(j), func(d inspection.Defect) bool { return d.Tool == tool })
 }
 
-// provenByMaster reports whether the tool has shown that it works, by finding a defect on a bad challenge part. It
-// ignores challenge parts that the model was trained on, or that are meant for another tool.
-func (s *Service) provenByMaster(ctx context.Context, active inspection.RecipeStatus, tool string) (bool, error) {
+// provenByChallengePart reports whether the tool has shown that it works, by finding a defect on a bad challenge part.
+// It ignores challenge parts that the model was trained on, or that are meant for another tool.
+func (s *Service) provenByChallengePart(ctx context.Context, active inspection.RecipeStatus, tool string) (bool, error) {
 	recipe := active.Recipe
 	if recipe.Challenge == nil {
 		return false, nil
@@ -183,7 +183,7 @@ func (s *Service) provenByMaster(ctx context.Context, active inspection.RecipeSt
 		ofTool := func(d inspection.Defect) bool { return d.Tool == tool }
 		return j.Model.Name == active.Model.Name && slices.ContainsFunc(j.Called(), ofTool) && !learned.HasResult(&r)
 	}
-	for _, m := range recipe.Challenge.Masters {
+	for _, m := range recipe.Challenge.Parts {
 		ofOtherTool := func(g inspection.Region) bool { return g.Name == m.Region && g.Tool != "" && g.Tool != tool }
 		if !m.Bad || slices.ContainsFunc(recipe.Regions, ofOtherTool) {
 			continue

@@ -37,8 +37,8 @@ func onlyAnIndependentDefectProves(t *testing.T, p *plant) {
 	active.Recipe.Classes = map[string]inspection.ClassRule{"*": {}}
 	must(t, s.deps.Store.Commit(t.Context(), []inspection.Entry{e}))
 	for _, bad := range []bool{false, true} {
-		active.Recipe.Challenge = &inspection.Challenge{Masters: []inspection.Master{{Serial: "MASTER", Bad: bad}}}
-		if proven, err := s.provenByMaster(t.Context(), active, ""); err != nil || proven != bad {
+		active.Recipe.Challenge = &inspection.Challenge{Parts: []inspection.ChallengePart{{Serial: "MASTER", Bad: bad}}}
+		if proven, err := s.provenByChallengePart(t.Context(), active, ""); err != nil || proven != bad {
 			t.Errorf("a call on a master with bad = %t: got %t, %v", bad, proven, err)
 		}
 	}

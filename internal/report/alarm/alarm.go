@@ -35,8 +35,8 @@ func Kinds() []Kind {
 	}
 }
 
-// OfChallenge reports whether the alarm is about a challenge, the test of a station with known parts. Such alarms are
-// enabled by a recipe rather than by an alarm rule.
+// OfChallenge reports whether the alarm is about a challenge. Such alarms are enabled by a recipe rather than by an
+// alarm rule.
 func (k Kind) OfChallenge() bool { return k == ChallengeOverdue || k == ChallengeFailed }
 
 // Bit returns the kind's mask in a PLC's alarm register. An unknown kind, raised by a node with a newer version, maps

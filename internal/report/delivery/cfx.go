@@ -81,7 +81,7 @@ func (s *cfxSink) sendPart(ctx context.Context, p trace.Run, l chainLink) error 
 		return s.sendRun(ctx, *latest, d)
 	// Reusable carriers and challenge parts are inspected again and again under one serial. For them, a later
 	// inspection does not replace p.
-	case p.Carrier, p.Master:
+	case p.Carrier, p.IsChallengePart:
 		return s.checkAndSend(ctx, p)
 	}
 	p.Replaced = true

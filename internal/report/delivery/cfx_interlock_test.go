@@ -12,7 +12,7 @@ import (
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
-const recipeWithMasters = `name: board
+const recipeWithChallengeParts = `name: board
 model: pcb-pair
 budget: 1s
 classes: {"*": {review_at: 0.3, reject_at: 0.6}}
@@ -21,15 +21,15 @@ regions: [{name: left, kind: include, box: [0, 0, 100, 100]}]
 challenge: {every: 8h, parts: {GOOD: {verdict: PASS}, BAD: {verdict: FAIL, region: left}}}
 `
 
-// A CFX message must not report a part as Passed if the station has since failed a challenge (a test with a known
-// part). The test needs no message broker, because the message is never sent.
+// A CFX message must not report a part as Passed if the station has since failed a challenge. The test needs no message
+// broker, because the message is never sent.
 func TestDelayedCFXMessageWithholdsPassedAtAStoppedStation(t *testing.T) {
 	for name, serial := range map[string]string{"with a serial": "SN-1", "without a serial": ""} {
 		t.Run(name, func(t *testing.T) {
 			s := open(t, t.TempDir())
-			r, err := recipe.Parse("board", []byte(recipeWithMasters), nil)
+			r, err := recipe.Parse("board", []byte(recipeWithChallengeParts), nil)
 			must(t, err)
-			change := recipe.Change(r, []byte(recipeWithMasters))
+			change := recipe.Change(r, []byte(recipeWithChallengeParts))
 			change.Author = "ana"
 			change.Reason = "test"
 			_, err = s.AddRevisions(t.Context(), change)

@@ -61,7 +61,7 @@ func writePart(w io.Writer, format string, p trace.Run, m *assayv1.Part, header 
 		{"repair_note", listCell(p.Repairs, func(r trace.Repair) string {
 			return r.Note
 		})},
-		{"master", p.Master},
+		{"master", p.IsChallengePart},
 	}, detailCells(m.GetDetails())...))
 }
 

@@ -31,28 +31,28 @@ type origin struct {
 type partRow struct {
 	ID string `column:"part_id"`
 	origin
-	Run       int       `column:"run"`
-	Verdict   string    `column:"verdict"`
-	Automatic string    `column:"automatic_verdict"`
-	Decision  string    `column:"decision"`
-	Score     *float64  `column:"score"`
-	Frames    int       `column:"frames"`
-	Complete  bool      `column:"complete"`
-	Replaced  bool      `column:"replaced"`
-	Master    bool      `column:"master"`
-	DecidedAt time.Time `column:"decided_at"`
+	Run             int       `column:"run"`
+	Verdict         string    `column:"verdict"`
+	Automatic       string    `column:"automatic_verdict"`
+	Decision        string    `column:"decision"`
+	Score           *float64  `column:"score"`
+	Frames          int       `column:"frames"`
+	Complete        bool      `column:"complete"`
+	Replaced        bool      `column:"replaced"`
+	IsChallengePart bool      `column:"master"`
+	DecidedAt       time.Time `column:"decided_at"`
 }
 
 func newPartRow(p trace.Run, frames []inspection.Result) partRow {
 	row := partRow{
-		ID:       string(p.ID),
-		Run:      p.Ordinal,
-		Verdict:  p.Verdict.String(),
-		Decision: string(truth.OfPart(p, frames)),
-		Frames:   p.Frames(),
-		Complete: p.Complete,
-		Replaced: p.Replaced,
-		Master:   p.Master,
+		ID:              string(p.ID),
+		Run:             p.Ordinal,
+		Verdict:         p.Verdict.String(),
+		Decision:        string(truth.OfPart(p, frames)),
+		Frames:          p.Frames(),
+		Complete:        p.Complete,
+		Replaced:        p.Replaced,
+		IsChallengePart: p.IsChallengePart,
 		origin: origin{
 			p.First,
 			p.Line,
@@ -87,24 +87,24 @@ func newPartRow(p trace.Run, frames []inspection.Result) partRow {
 type frameOrigin struct {
 	ID string `column:"result_id"`
 	origin
-	Camera    string `column:"camera"`
-	View      string `column:"view"`
-	Model     string `column:"model"`
-	Version   string `column:"model_version"`
-	Simulated bool   `column:"simulated"`
-	Master    bool   `column:"master"`
+	Camera          string `column:"camera"`
+	View            string `column:"view"`
+	Model           string `column:"model"`
+	Version         string `column:"model_version"`
+	Simulated       bool   `column:"simulated"`
+	IsChallengePart bool   `column:"master"`
 }
 
 func originOf(r inspection.Result, j inspection.Judgement) frameOrigin {
 	f := r.Frame
 	return frameOrigin{
-		ID:        string(r.ID),
-		Camera:    f.Key.Camera,
-		View:      f.View,
-		Model:     j.Model.Name,
-		Version:   j.Model.Version,
-		Simulated: f.Simulated,
-		Master:    r.Master,
+		ID:              string(r.ID),
+		Camera:          f.Key.Camera,
+		View:            f.View,
+		Model:           j.Model.Name,
+		Version:         j.Model.Version,
+		Simulated:       f.Simulated,
+		IsChallengePart: r.IsChallengePart,
 		origin: origin{
 			r.Received,
 			f.Key.Line,

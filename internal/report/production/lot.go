@@ -50,9 +50,8 @@ func selectLotRevisions(d store.Dialect, line, lot string) store.Query[lotRevisi
 	}, from, lot, line)
 }
 
-// selectChecks returns a query for a station's challenges (tests with known good or bad parts) between r.first and
-// r.last. The query also includes the nearest challenge on either side of that period, as evidence that the station
-// worked throughout.
+// selectChecks returns a query for a station's challenges between r.first and r.last. The query also includes the
+// nearest challenge on either side of that period, as evidence that the station worked throughout.
 func selectChecks(line string, r lotRevision) store.Query[trace.ChallengeEvent] {
 	const (
 		own      = "challenge_events WHERE line = $1 AND station = $2 AND recipe = $3"

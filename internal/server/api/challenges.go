@@ -14,7 +14,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Challenges stores the state and history of challenges, which test a station with known good and bad parts.
+// Challenges stores the state and history of challenges.
 type Challenges interface {
 	Challenges(ctx context.Context, q trace.ChallengeQuery) ([]trace.ChallengeStatus, error)
 	ChallengeEvents(ctx context.Context, q trace.ChallengeQuery) ([]trace.ChallengeEvent, error)
@@ -22,8 +22,8 @@ type Challenges interface {
 	FreeSuspects(ctx context.Context, w trace.SuspectWaiver) error
 }
 
-// ChallengeService is the API for challenges, which test a station with known good and bad parts. It lists challenges,
-// and lets a user override a failed challenge. Callers can access only their own production lines.
+// ChallengeService is the API for challenges. It lists challenges, and lets a user override a failed challenge. Callers
+// can access only their own production lines.
 type ChallengeService struct {
 	assayv1.UnsafeChallengeServiceServer
 	Challenges Challenges

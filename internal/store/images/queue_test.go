@@ -35,7 +35,7 @@ func TestOnlyUnjudgedAndPassedImagesWait(t *testing.T) {
 	add(2, 100, unjudged)
 	add(3, 10, defect)
 	add(4, 10, Pending{Verdict: inspection.Pass, SpotCheck: true})
-	// This is the image of a known part that tests the station (a challenge part).
+	// This is the image of a challenge part.
 	add(5, 10, Pending{Unjudged: true, SpotCheck: true})
 	add(6, 10, Pending{Verdict: inspection.Pass, Simulated: true})
 	expect("while frames are queued", true, 3, 4, 5, 6)

@@ -126,7 +126,7 @@ type Pending struct {
 	Received time.Time // Received is the wall-clock time at which the frame arrived, as recorded in its result.
 	Verdict  inspection.Verdict
 	// SpotCheck is true if the frame passed but was picked for an operator to double-check. It is also true for a
-	// challenge part (a reference sample used to test the station).
+	// challenge part.
 	SpotCheck bool
 	Unjudged  bool // Unjudged is true if the frame only got a fallback verdict, for example because time ran out.
 	Simulated bool

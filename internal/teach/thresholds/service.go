@@ -105,7 +105,7 @@ func (s *Service) Scores(
 	c.learned, c.err = s.learnedBy(active.Model)
 	var runs []scoredRun
 	err = s.deps.Parts.EachPart(ctx, q, func(p trace.Run, results []inspection.Result) bool {
-		if p.Master {
+		if p.IsChallengePart {
 			return true
 		}
 		if frames := c.frames(ctx, p, results); frames != nil {

@@ -34,7 +34,7 @@ func markedFrames(t *testing.T) func(serial, code string) inspection.Frame {
 	}
 }
 
-func TestAPeerDoesNotCompareAMastersLot(t *testing.T) {
+func TestAPeerDoesNotCompareAChallengePartsLot(t *testing.T) {
 	t.Parallel()
 	a, b := startPair(t)
 	a.WriteRecipe("checked.yaml", challengedRecipe)
@@ -68,12 +68,12 @@ func TestAPeerDoesNotCompareAMastersLot(t *testing.T) {
 	}
 }
 
-// When a station fails a challenge (a test with known parts), the parts that it passed earlier become suspect. This
-// test checks how the PLC handshake and the interlock react.
+// When a station fails a challenge, the parts that it passed earlier become suspect. This test checks how the PLC
+// handshake and the interlock react.
 //
 // These two APIs stand for all line protocols: Modbus, OPC UA and OPC 40100-1 use the handshake, and Hermes uses the
 // interlock.
-func TestAPLCRunsMastersAndSuspectsAfterAFailedCheck(t *testing.T) {
+func TestAPLCRunsChallengePartsAndSuspectsAfterAFailedCheck(t *testing.T) {
 	t.Parallel()
 	n := testutil.NewNode(t, func(c *config.Config) { c.Arming.Stations = []string{"line-1/aoi"} })
 	n.Set("arming.timeout=1h", "arming.settle=1ms")

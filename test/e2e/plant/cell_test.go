@@ -184,7 +184,7 @@ func (c *cell) check(yes bool, o objection, event string) {
 func (c *cell) settle() {
 	p := c.plant
 	c.awaitRecipes()
-	for _, r := range slices.Concat(c.runs, c.wrongMasters) {
+	for _, r := range slices.Concat(c.runs, c.wrongChallengeParts) {
 		r.isShipped = r.isShipped || r.isCertain && p.isOnline(r.node)
 	}
 	if !p.isWell() {
@@ -192,7 +192,7 @@ func (c *cell) settle() {
 	}
 	for _, s := range c.stations {
 		s.wasInSetup = s.inSetup
-		s.hasLateMaster = false
+		s.hasLateChallengePart = false
 		c.await("a camera's frames are recorded after a fault", func() error {
 			if stats := s.camera.Stats(); stats.Buffered+stats.PendingReports > 0 {
 				return fmt.Errorf("%s: %+v", s.name, stats)
@@ -235,7 +235,7 @@ func (c *cell) awaitRecipes() {
 func (c *cell) expectKill(n *node) {
 	for i, s := range c.stations {
 		isThere := n == c.homeOf(i) && n == s.lastHeard.Load() && n == s.lastAnswer.Load()
-		if isThere && c.masters && !s.isArmed && !s.wasInSetup {
+		if isThere && c.challengeParts && !s.isArmed && !s.wasInSetup {
 			s.deadNode = n
 		}
 	}
@@ -270,7 +270,7 @@ func (c *cell) expectRestore() {
 		for _, due := range s.due {
 			*due = dueCheck{isOverdue: due.isOverdue}
 		}
-		if losesRuns && c.masters && s.due[s.recipe] == nil {
+		if losesRuns && c.challengeParts && s.due[s.recipe] == nil {
 			s.due[s.recipe] = &dueCheck{}
 		}
 	}

@@ -108,7 +108,7 @@ func (c *cell) conveyByHermes(serial string, trigger func() *run) bool {
 	for {
 		select {
 		case <-c.hop.triggers:
-			if trigger(); serial == goodMaster || serial == badMaster {
+			if trigger(); serial == goodChallengePart || serial == badChallengePart {
 				return false
 			}
 		case offer := <-c.hop.offers:

@@ -147,9 +147,9 @@ func (l layout) recipeRequest(product *recipe, r revision) *assayv1.ApplyRecipeR
 	if exposure := product.exposureOf(r); exposure != 0 {
 		head += fmt.Sprintf("camera_settings: {'*': {exposure_us: %v}}\n", exposure)
 	}
-	if l.masters {
+	if l.challengeParts {
 		head += fmt.Sprintf("challenge: {after: [changeover], overdue: stop, grace: %v, ", checkGrace)
-		head += fmt.Sprintf("parts: {%s: {verdict: PASS}, %s: {verdict: FAIL}}}\n", goodMaster, badMaster)
+		head += fmt.Sprintf("parts: {%s: {verdict: PASS}, %s: {verdict: FAIL}}}\n", goodChallengePart, badChallengePart)
 	}
 	request.Yaml = head + regions + tools
 	return request

@@ -71,7 +71,7 @@ type run struct {
 	isOutdated bool
 	isOverdue  bool
 	// hasMoved is true if this inspection came after the station failed over from a dead node, but before the station
-	// was retested with known parts.
+	// was challenged.
 	hasMoved bool
 	// isDoubtful is true if a failed challenge may have stopped the station before this inspection, whether or not the
 	// database knew of it yet.
@@ -143,10 +143,10 @@ type dueCheck struct {
 }
 
 type oracle struct {
-	// runs lists the inspections of production parts. Challenge parts (reference samples) are not included.
-	runs         []*run
-	wrongMasters []*run
-	findings     []*finding
+	// runs lists the inspections of production parts. Challenge parts are not included.
+	runs                []*run
+	wrongChallengeParts []*run
+	findings            []*finding
 }
 
 // objection is a reason why a part must not pass. The zero value means no objection.
@@ -255,13 +255,13 @@ func (o *oracle) dropFindings(ended func(*finding) bool) {
 // noteRun tells the oracle that a production part was inspected.
 func (o *oracle) noteRun(r *run) {
 	s := r.station
-	r.stoppedBy = s.wrongMaster
-	r.isDoubtful = s.hasChangedNode || s.hasLateMaster || r.stoppedBy != nil
+	r.stoppedBy = s.wrongChallengePart
+	r.isDoubtful = s.hasChangedNode || s.hasLateChallengePart || r.stoppedBy != nil
 	if r.recipe != nil && r.judge != r.recipe.active {
 		r.isOutdated = r.taken.Sub(r.recipe.replacedWhen[r.judge]) > store.ChangeGrace+clockMargin
 	}
 	if due := s.due[s.recipe]; due != nil && r.recipe == s.recipe {
-		if !s.hasLateMaster && r.isShipped {
+		if !s.hasLateChallengePart && r.isShipped {
 			due.notePart(r.taken)
 		}
 		r.isOverdue = due.isOverdue
@@ -310,14 +310,14 @@ func (o *oracle) noteRelease(r *recipe, next revision) {
 
 // noteOrder tells the oracle that a job order has set the station's recipe to `next`. The argument `sent` is when the
 // order was sent.
-func (s *station) noteOrder(next *recipe, sent time.Time, hasMasters bool) {
+func (s *station) noteOrder(next *recipe, sent time.Time, hasChallengeParts bool) {
 	if due := s.due[s.recipe]; due != nil && next != s.recipe {
 		if !due.since.IsZero() {
 			due.used += sent.Sub(due.since)
 		}
 		*due = dueCheck{used: due.used}
 	}
-	if s.due[next] == nil && hasMasters {
+	if s.due[next] == nil && hasChallengeParts {
 		s.due[next] = &dueCheck{}
 	}
 	s.recipe = next
@@ -326,22 +326,22 @@ func (s *station) noteOrder(next *recipe, sent time.Time, hasMasters bool) {
 // noteResume clears the test's expectation that the station is stopped. Call it whenever the station may have passed a
 // challenge or been resumed by an engineer.
 func (s *station) noteResume() {
-	s.wrongMaster = nil
+	s.wrongChallengePart = nil
 	s.deadNode = nil
 	s.hasChangedNode = false
 	s.unchecked = nil
 	clear(s.due)
 }
 
-func (o *oracle) noteWrongMaster(master *run) {
-	s := master.station
-	o.wrongMasters = append(o.wrongMasters, master)
-	if s.wrongMaster != nil {
+func (o *oracle) noteWrongChallengePart(challengePart *run) {
+	s := challengePart.station
+	o.wrongChallengeParts = append(o.wrongChallengeParts, challengePart)
+	if s.wrongChallengePart != nil {
 		return
 	}
-	s.wrongMaster = master
+	s.wrongChallengePart = challengePart
 	for _, r := range s.unchecked {
-		r.suspectBy = master
+		r.suspectBy = challengePart
 	}
 }
 

@@ -234,7 +234,7 @@ func (c *cell) order(op operation, next *recipe) {
 	sent := time.Now()
 	if call(c, op, assayv1.NewJobServiceClient, assayv1.JobServiceClient.SetJob, request) != nil {
 		s.lot = request.GetLot()
-		s.noteOrder(next, sent, c.masters)
+		s.noteOrder(next, sent, c.challengeParts)
 	}
 }
 

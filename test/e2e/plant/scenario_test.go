@@ -164,12 +164,12 @@ func (op operation) String() string {
 // layout describes the equipment of a cell, which is one simulated production line.
 type layout struct {
 	// home is the index of the node that serves the first station. Each further station uses the next node.
-	home    int
-	codes   bool
-	locator bool
-	masters bool
-	plc     bool // plc is true if a PLC controls the cell's last station.
-	hermes  bool
+	home           int
+	codes          bool
+	locator        bool
+	challengeParts bool
+	plc            bool // plc is true if a PLC controls the cell's last station.
+	hermes         bool
 }
 
 type scenario struct {
@@ -266,15 +266,15 @@ func newCellSource(random *rand.Rand, cell, shift int) *cellSource {
 	s.plc = equipment%4 == 0
 	s.hermes = equipment%4 == 2
 	s.actions = slices.Concat(mainFeatures[cell]...)
-	// If the scenario switches jobs, also enable challenges (tests with known parts). A job switch makes a challenge
-	// due, which affects the station even if the scenario never runs one.
-	s.masters = slices.Contains(s.actions, orderActions[0])
+	// If the scenario switches jobs, also enable challenges. A job switch makes a challenge due, which affects the
+	// station even if the scenario never runs one.
+	s.challengeParts = slices.Contains(s.actions, orderActions[0])
 	for _, feature := range features {
 		if !slices.Contains(s.actions, feature[0]) && random.IntN(5) == 0 {
 			s.actions = append(s.actions, feature...)
 		}
 	}
-	s.masters = s.masters || slices.Contains(s.actions, checkActions[0])
+	s.challengeParts = s.challengeParts || slices.Contains(s.actions, checkActions[0])
 	random.Shuffle(len(s.actions), func(i, j int) { s.actions[i], s.actions[j] = s.actions[j], s.actions[i] })
 	s.actions = s.actions[len(s.actions)/4:]
 	return s

@@ -23,9 +23,9 @@ import (
 )
 
 const (
-	lastStation = 2
-	goodMaster  = "M-OK"
-	badMaster   = "M-NG"
+	lastStation       = 2
+	goodChallengePart = "M-OK"
+	badChallengePart  = "M-NG"
 )
 
 var stationNames = [stationCount]string{"aoi-1", "aoi-2", "final"}
@@ -46,11 +46,11 @@ type station struct {
 	exposure   float64 // the exposure time of the camera's last image
 	inSetup    bool
 	wasInSetup bool // a node may still consider the station to be in setup mode
-	// wrongMaster is the inspection in which the station misjudged a challenge part. It is nil unless the station is
-	// stopped for that reason.
-	wrongMaster *run
-	// hasLateMaster is true if a challenge part's result may not have reached the database yet.
-	hasLateMaster bool
+	// wrongChallengePart is the inspection in which the station misjudged a challenge part. It is nil unless the
+	// station is stopped for that reason.
+	wrongChallengePart *run
+	// hasLateChallengePart is true if a challenge part's result may not have reached the database yet.
+	hasLateChallengePart bool
 	// deadNode is set if the node that served this station's camera has been killed. It is cleared when the node
 	// restarts or the station passes a challenge.
 	deadNode *node
@@ -136,14 +136,14 @@ func (w watchedStream) RecvMsg(m any) error {
 func (c *cell) inspect(op operation) { c.convey(op, c.serial(op.part), op.look) }
 
 func (c *cell) passCheck(op operation) {
-	if c.masters {
+	if c.challengeParts {
 		c.stations[op.station].noteResume()
-		c.convey(op, goodMaster, look{})
-		c.convey(op, badMaster, look{flaws: [2]flaw{distinct}})
+		c.convey(op, goodChallengePart, look{})
+		c.convey(op, badChallengePart, look{flaws: [2]flaw{distinct}})
 	}
 }
 
-func (c *cell) failCheck(op operation) { c.convey(op, badMaster, look{}) }
+func (c *cell) failCheck(op operation) { c.convey(op, badChallengePart, look{}) }
 
 // convey takes a part through a station, and reports whether the part passed. The answer comes from the station's PLC
 // or Hermes interface if there is one, and otherwise from the camera.
@@ -173,13 +173,13 @@ func (c *cell) trigger(s *station, serial string, l look) *run {
 	// serial.
 	r.isCertain = !s.wasInSetup && (isJudged || answer.Recorded && !s.isArmed)
 	r.isShipped = r.isCertain && p.isOnline(r.node)
-	if serial == goodMaster || serial == badMaster {
-		s.hasLateMaster = s.hasLateMaster || !r.isShipped
-		// The station should stop if it passes the bad reference part, but only once the inspection is complete. If
+	if serial == goodChallengePart || serial == badChallengePart {
+		s.hasLateChallengePart = s.hasLateChallengePart || !r.isShipped
+		// The station should stop if it passes the bad challenge part, but only once the inspection is complete. If
 		// this image has the wrong view, the node is still waiting for another image, which could show the defect.
 		isComplete := r.judge.view == s.recipe.active.view
-		if serial == badMaster && r.isCertain && r.toldPass && isComplete {
-			c.noteWrongMaster(r)
+		if serial == badChallengePart && r.isCertain && r.toldPass && isComplete {
+			c.noteWrongChallengePart(r)
 		}
 		return r
 	}
@@ -218,7 +218,7 @@ func (c *cell) send(r *run) (answer inspection.Answer) {
 	if r.otherPart != nil {
 		code = c.serial(*r.otherPart) + "/" + s.lot
 	}
-	if r.serial == goodMaster || r.serial == badMaster {
+	if r.serial == goodChallengePart || r.serial == badChallengePart {
 		code = r.serial + "/0"
 	}
 	frame := inspection.Frame{Serial: r.serial, View: s.recipe.active.viewName(), Budget: c.answerTime()}

@@ -95,7 +95,7 @@ func (s *station) observeResult(tr *tracker, r inspection.Result) {
 	tr.resolve(s.key(alarm.NoFrames, ""))
 	if rule, ok := tr.rules.Find(s.key(alarm.ValueDrift, "")); !ok {
 		s.Trends = nil
-	} else if !r.Master {
+	} else if !r.IsChallengePart {
 		s.checkDrift(tr, rule, r)
 	}
 	c := s.track(r)

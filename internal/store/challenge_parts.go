@@ -8,27 +8,26 @@ import (
 	"github.com/assay-vision/assay/inspection/trace"
 )
 
-// isMaster reports whether a new frame shows a challenge part, which is a known good or bad part used to test a
-// station.
-func (t *Tx) isMaster(f *inspection.Frame, to placement) bool {
+// isChallengePart reports whether a new frame shows a challenge part.
+func (t *Tx) isChallengePart(f *inspection.Frame, to placement) bool {
 	if to.part != nil {
-		return to.part.Master
+		return to.part.IsChallengePart
 	}
-	return !f.Simulated && t.challenges.masters[f.Serial]
+	return !f.Simulated && t.challenges.challengeParts[f.Serial]
 }
 
-// continuesMaster reports whether the frame m belongs to p, an inspection of a challenge part. If p already has an
-// image of the same view, m is a new attempt at the challenge, and starts its own inspection.
-func (p *partRow) continuesMaster(m frameInfo) bool {
-	return p.Master && !p.Order.HasView(m.frame.View) && p.Order.Continues(m.at.Taken, m.timeout())
+// continuesChallengePart reports whether the frame m belongs to p, an inspection of a challenge part. If p already has
+// an image of the same view, m is a new attempt at the challenge, and starts its own inspection.
+func (p *partRow) continuesChallengePart(m frameInfo) bool {
+	return p.IsChallengePart && !p.Order.HasView(m.frame.View) && p.Order.Continues(m.at.Taken, m.timeout())
 }
 
-// saveMasterRun is a simpler saveRun for challenge parts, the known parts that are used to test a station. The most
-// recently recorded inspection always becomes the current one.
+// saveChallengeRun is a simpler saveRun for challenge parts. The most recently recorded inspection always becomes the
+// current one.
 //
 // This is enough because a challenge part inherits no defects, needs no repair, and may be inspected any number of
 // times. The interlock refuses it whatever its verdict.
-func (t *Tx) saveMasterRun(p *partRow, others []*partRow, c runChange) error {
+func (t *Tx) saveChallengeRun(p *partRow, others []*partRow, c runChange) error {
 	// Drop the challenge part's own findings, which have an empty Serial. Keep those of other parts in the same images.
 	p.Findings = slices.DeleteFunc(p.Findings, func(f trace.ViewFinding) bool { return f.Serial == "" })
 	others = slices.DeleteFunc(others, func(r *partRow) bool { return r.n == p.n || !c.joins })
@@ -43,7 +42,7 @@ func (t *Tx) saveMasterRun(p *partRow, others []*partRow, c runChange) error {
 		r.Replaced = true
 		// Supersede r only if the part was already a challenge part then. Defects that were found while it was an
 		// ordinary part must stay in force.
-		if r.Master {
+		if r.IsChallengePart {
 			r.supersededBy = p.n
 		} else if before.Replaced {
 			continue
@@ -55,9 +54,9 @@ func (t *Tx) saveMasterRun(p *partRow, others []*partRow, c runChange) error {
 	return t.updateOtherSerials(p)
 }
 
-// bindMaster assigns the serial of a challenge part to p. Challenge parts are not production, so it also removes p's
-// frames from the statistics, the review queue and the training data.
-func (t *Tx) bindMaster(p *partRow, runs serialRuns, serial string) error {
+// bindChallengePart assigns the serial of a challenge part to p. Challenge parts are not production, so it also removes
+// p's frames from the statistics, the review queue and the training data.
+func (t *Tx) bindChallengePart(p *partRow, runs serialRuns, serial string) error {
 	from, args := p.framesClause(t.Dialect())
 	frames, err := readWithEvidence(t.ctx, t, selectResults(from, args...))
 	if err != nil {
@@ -79,10 +78,10 @@ func (t *Tx) bindMaster(p *partRow, runs serialRuns, serial string) error {
 	for _, r := range runs.here {
 		overlaps := slices.ContainsFunc(p.Views, func(v trace.ViewTally) bool { return r.Order.HasView(v.View) })
 		sameRun := r.RunID == p.RunID && r.Order.Continues(p.Order.Start, p.Until.Sub(p.First))
-		if r.Master && sameRun && !overlaps {
+		if r.IsChallengePart && sameRun && !overlaps {
 			return t.joinRun(p, r, runs)
 		}
 	}
-	p.Master = true
+	p.IsChallengePart = true
 	return t.addAsNewRun(p, runs, serial)
 }

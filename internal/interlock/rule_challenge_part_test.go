@@ -6,17 +6,17 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestRuleMasterPart(t *testing.T) {
+func TestRuleChallengePart(t *testing.T) {
 	testRule(t, "MASTER", []ruleCase{
 		{
 			name:   "a good master",
-			change: func(e *evidence) { e.Master = ObjectsIf(true) },
+			change: func(e *evidence) { e.ChallengePart = ObjectsIf(true) },
 			want:   "take it off the line",
 		},
 		{
 			name: "a defective master",
 			change: func(e *evidence) {
-				e.Master = ObjectsIf(true)
+				e.ChallengePart = ObjectsIf(true)
 				e.Run.Add(twoViews, "top", inspection.Fail)
 			},
 			want: "take it off the line",
