@@ -8,7 +8,7 @@ import (
 	"github.com/assay-vision/assay/inspection/trace"
 )
 
-func TestGraceAddsUpUntilAGoodCheck(t *testing.T) {
+func TestGraceAddsUpUntilAGoodChallenge(t *testing.T) {
 	challenge := &inspection.Challenge{
 		AfterChangeover: true,
 		Grace:           15 * time.Minute,

@@ -70,7 +70,7 @@ const (
 	// DueMove means that a challenge is due because the station failed over to another node. A challenge may have
 	// failed on the old node without being reported.
 	DueMove    DueCause = "move"
-	DueFailure DueCause = "failure" // DueFailure means that the station failed its last test.
+	DueFailure DueCause = "failure" // DueFailure means that the station failed its last challenge.
 )
 
 // StillStopped is the value of Stop.Until while the station remains stopped.
@@ -164,10 +164,10 @@ type ChallengeState struct {
 	Began RunStart `json:"began"`
 	// Changeover is when the station's job order last changed.
 	Changeover inspection.Instant `json:"changeover,omitempty"`
-	// Marks is the history of the station's challenges. It is often trimmed to the latest events; see
-	// [CheckMarks.Newest]. Before inserting an event that arrived late, load the full history, starting from the
-	// successful or waived challenge that precedes the event.
-	Marks CheckMarks `json:"marks,omitempty"`
+	// Transitions is the history of the station's challenges. It is often trimmed to the latest events; see
+	// [ChallengeTransitions.Newest]. Before inserting an event that arrived late, load the full history, starting from
+	// the successful or waived challenge that precedes the event.
+	Transitions ChallengeTransitions `json:"marks,omitempty"`
 
 	Grace GraceClock `json:"grace,omitzero"`
 	// Overdue is when the station's challenge became overdue, or 0 if it has not. It is the capture time of the first
@@ -175,16 +175,16 @@ type ChallengeState struct {
 	Overdue inspection.Instant `json:"overdue,omitempty"`
 }
 
-// checked returns when the station was last cleared for production, or 0 if it never was. A station is cleared as of
+// clearedAt returns when the station was last cleared for production, or 0 if it never was. A station is cleared as of
 // the start of a passed challenge, or when a person waives the challenge.
-func (s *ChallengeState) checked() inspection.Instant {
-	return max(s.Marks.Last(inspection.ChallengeGood).Earliest, s.Marks.Last(inspection.ChallengeResumed).Earliest)
+func (s *ChallengeState) clearedAt() inspection.Instant {
+	return max(s.Transitions.Last(inspection.ChallengeGood).Earliest, s.Transitions.Last(inspection.ChallengeResumed).Earliest)
 }
 
 // StoppedAt returns 0 unless the station is currently stopped by an event of the given kind, such as ChallengeOverdue.
 // If it is, StoppedAt returns the time of the latest such event.
 func (s *ChallengeState) StoppedAt(kind inspection.ChallengeEventKind) inspection.Instant {
-	if m := s.Marks.Last(kind); m.Stop.Open() {
+	if m := s.Transitions.Last(kind); m.Stop.Open() {
 		return m.Start.Taken
 	}
 	return 0
@@ -192,13 +192,13 @@ func (s *ChallengeState) StoppedAt(kind inspection.ChallengeEventKind) inspectio
 
 // Stopped reports whether the station is currently stopped.
 func (s *ChallengeState) Stopped() bool {
-	return slices.ContainsFunc(s.Marks, func(m CheckMark) bool { return m.Stop.Open() })
+	return slices.ContainsFunc(s.Transitions, func(m ChallengeTransition) bool { return m.Stop.Open() })
 }
 
 // Doubted returns when the station was last stopped by a failed challenge or by a failover. If that time is known only
 // as a range, it returns the end of the range.
 func (s *ChallengeState) Doubted() inspection.Instant {
-	return max(s.Marks.Last(inspection.ChallengeWrong).Latest, s.Marks.Last(inspection.ChallengeMoved).Latest)
+	return max(s.Transitions.Last(inspection.ChallengeWrong).Latest, s.Transitions.Last(inspection.ChallengeMoved).Latest)
 }
 
 // ETag returns a token that identifies the station's latest stop under this recipe, whether by a failed challenge or a
@@ -209,7 +209,7 @@ func (s *ChallengeState) ETag() string { return fmt.Sprintf("%s@%d", s.Recipe, s
 // Due reports why the station is due for a challenge at the given time, and since when. The cause is empty if it is not
 // due. If several causes apply, the priority is DueFailure, DueMove, DueFirst, and then whichever arose last.
 func (s *ChallengeState) Due(r *ChallengeRule, at inspection.Instant) (cause DueCause, since inspection.Instant) {
-	checked := s.checked()
+	checked := s.clearedAt()
 	note := func(applies bool, c DueCause, from inspection.Instant) {
 		if applies && checked < from && since <= from && from <= at {
 			cause = c
@@ -234,27 +234,27 @@ func (s *ChallengeState) Due(r *ChallengeRule, at inspection.Instant) (cause Due
 	return cause, since
 }
 
-// nextCheck returns the progress of the station's current challenge at the given time. `awaited` lists the serials of
-// the challenge parts that the station has yet to judge correctly. If it is empty, the challenge has passed, and `good`
-// is the event to record.
-func (s *ChallengeState) nextCheck(r *ChallengeRule, at inspection.Instant) (good CheckMark, awaited []string) {
+// challengeProgress returns the progress of the station's current challenge at the given time. `awaited` lists the
+// serials of the challenge parts that the station has yet to judge correctly. If it is empty, the challenge has passed,
+// and `good` is the event to record.
+func (s *ChallengeState) challengeProgress(r *ChallengeRule, at inspection.Instant) (good ChallengeTransition, awaited []string) {
 	if r == nil {
 		return good, nil
 	}
 	_, since := s.Due(r, at)
-	since = max(since, s.checked(), s.Doubted())
+	since = max(since, s.clearedAt(), s.Doubted())
 	if every := r.Challenge.Every; every > 0 {
 		since = max(since, at.Add(-every))
 	}
-	used := s.Marks.Last(inspection.ChallengeGood).Latest
-	good = CheckMark{
+	used := s.Transitions.Last(inspection.ChallengeGood).Latest
+	good = ChallengeTransition{
 		Kind:     inspection.ChallengeGood,
 		Detail:   "all challenge parts were judged correctly",
 		Earliest: math.MaxInt64,
 	}
 	for _, challengePart := range r.Challenge.Parts {
-		var proof CheckMark
-		for _, m := range s.Marks {
+		var proof ChallengeTransition
+		for _, m := range s.Transitions {
 			if m.Serial == challengePart.Serial && m.Earliest > since && m.Latest > used {
 				proof = m
 			}
@@ -296,15 +296,15 @@ func (s *ChallengeState) NotePart(r *ChallengeRule, taken inspection.Instant) {
 		}
 		s.Overdue = cmp.Or(s.Overdue, taken)
 		if r.Challenge.StopOverdue && s.StoppedAt(inspection.ChallengeOverdue) == 0 {
-			s.add(stopMark(inspection.ChallengeOverdue, RunStart{Taken: taken}, since, ""))
+			s.add(stopTransition(inspection.ChallengeOverdue, RunStart{Taken: taken}, since, ""))
 		}
 	}
 }
 
-func (s *ChallengeState) add(marks ...CheckMark) {
-	checked := s.checked()
-	s.Marks = s.Marks.With(marks...)
-	if s.checked() > checked && s.StoppedAt(inspection.ChallengeOverdue) == 0 {
+func (s *ChallengeState) add(transitions ...ChallengeTransition) {
+	checked := s.clearedAt()
+	s.Transitions = s.Transitions.With(transitions...)
+	if s.clearedAt() > checked && s.StoppedAt(inspection.ChallengeOverdue) == 0 {
 		s.Grace = GraceClock{}
 		s.Overdue = 0
 	}
@@ -314,7 +314,7 @@ func (s *ChallengeState) add(marks ...CheckMark) {
 // station resumes. The resumption is backdated to when the last challenge part's image was taken, however late the
 // result arrives.
 func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Run, now inspection.Instant) {
-	right := CheckMark{
+	right := ChallengeTransition{
 		Kind:   inspection.ChallengeRight,
 		Serial: run.Serial,
 		Start:  run.Start(),
@@ -322,17 +322,17 @@ func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Run, now inspection.In
 	}
 	right.Earliest, _ = run.Order.StartTimes()
 	s.add(right)
-	// This result may complete a challenge. Results can arrive out of order, so the challenge may end at a later mark
-	// than `right`. Try each mark from `right` onwards as the end.
-	for _, last := range s.Marks[slices.IndexFunc(s.Marks, right.Same):] {
+	// This result may complete a challenge. Results can arrive out of order, so the challenge may end at a later
+	// transition than `right`. Try each transition from `right` onwards as the end.
+	for _, last := range s.Transitions[slices.IndexFunc(s.Transitions, right.Same):] {
 		if last.Clears() {
 			return
 		}
 		then := *s
-		then.Marks = slices.DeleteFunc(slices.Clone(s.Marks), func(m CheckMark) bool {
+		then.Transitions = slices.DeleteFunc(slices.Clone(s.Transitions), func(m ChallengeTransition) bool {
 			return m.Start.Taken > last.Start.Taken
 		})
-		good, awaited := then.nextCheck(r, last.Latest)
+		good, awaited := then.challengeProgress(r, last.Latest)
 		if last.Kind == inspection.ChallengeRight && len(awaited) == 0 {
 			s.add(good)
 			s.FollowRule(r, now)
@@ -344,7 +344,7 @@ func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Run, now inspection.In
 // NoteWrong records that the station misjudged a challenge part in the given inspection. From then on, the station is
 // stopped until it passes a new challenge or a person grants a waiver.
 func (s *ChallengeState) NoteWrong(run *Run, why string) {
-	wrong := stopMark(inspection.ChallengeWrong, run.Start(), run.Order.Latest, run.Serial+": "+why)
+	wrong := stopTransition(inspection.ChallengeWrong, run.Start(), run.Order.Latest, run.Serial+": "+why)
 	wrong.Run = run.ID
 	s.add(wrong)
 }
@@ -353,7 +353,7 @@ func (s *ChallengeState) NoteWrong(run *Run, why string) {
 // have failed a challenge on that node without the failure reaching the database.
 func (s *ChallengeState) NoteMove(at inspection.Instant, node string) {
 	detail := fmt.Sprintf("the station has left node %s, which may know of a failed challenge", node)
-	s.add(stopMark(inspection.ChallengeMoved, RunStart{Taken: at}, at, detail))
+	s.add(stopTransition(inspection.ChallengeMoved, RunStart{Taken: at}, at, detail))
 }
 
 // Waive lets a stopped station resume without passing a challenge. Its next challenge is scheduled as if it had just
@@ -362,20 +362,20 @@ func (s *ChallengeState) Waive(now RunStart, detail string) {
 	at := max(
 		now.Taken,
 		s.Doubted()+1,
-		s.Marks.Last(inspection.ChallengeOverdue).Latest+1,
+		s.Transitions.Last(inspection.ChallengeOverdue).Latest+1,
 	) // This time is later than every event that stopped the station, even if another node's clock is ahead.
-	s.add(CheckMark{Kind: inspection.ChallengeResumed, Detail: detail, Start: now, Earliest: at, Latest: at})
+	s.add(ChallengeTransition{Kind: inspection.ChallengeResumed, Detail: detail, Start: now, Earliest: at, Latest: at})
 }
 
 // Merge merges an earlier copy of the state into s. Copies may be merged in any order and more than once.
 func (s *ChallengeState) Merge(o ChallengeState) {
-	s.add(o.Marks...)
+	s.add(o.Transitions...)
 	s.Changeover = max(s.Changeover, o.Changeover)
 	if o.Began.Taken < s.Began.Taken {
 		s.Began = o.Began
 	}
 	newer := o.Grace.At > s.Grace.At || o.Grace == s.Grace && o.Overdue != 0
-	if o.Restored != s.Restored && o.checked() == s.checked() && newer {
+	if o.Restored != s.Restored && o.clearedAt() == s.clearedAt() && newer {
 		s.Grace = o.Grace
 		s.Overdue = o.Overdue
 	}
@@ -389,7 +389,7 @@ func (s *ChallengeState) endOverdue(now inspection.Instant) {
 }
 
 func (s *ChallengeState) endOverdueStop(now inspection.Instant) {
-	for _, m := range s.Marks {
+	for _, m := range s.Transitions {
 		if m.Kind == inspection.ChallengeOverdue && m.Stop.Open() {
 			m.Stop.Until = max(m.Start.Taken, now)
 			s.add(m)
@@ -432,7 +432,7 @@ func (s *ChallengeState) FollowRule(r *ChallengeRule, now inspection.Instant) {
 // returns the reason, or "" if the part is not blocked.
 func (s *ChallengeState) Refuses(recipe string, taken inspection.Instant) string {
 	for _, kind := range [...]inspection.ChallengeEventKind{inspection.ChallengeWrong, inspection.ChallengeMoved, inspection.ChallengeOverdue} {
-		stop := s.Marks.Last(kind).Stop
+		stop := s.Transitions.Last(kind).Stop
 		if stop.refuses(taken) && (kind != inspection.ChallengeOverdue || recipe == s.Recipe) {
 			return StopReason(s.Recipe, kind, stop.Open())
 		}

@@ -50,11 +50,11 @@ func (s *ChallengeState) Status(r *ChallengeRule, now inspection.Instant) Challe
 		Recipe:   s.Recipe,
 		Phase:    PhaseGood,
 		Stopped:  s.Stopped(),
-		LastGood: s.Marks.Last(inspection.ChallengeGood).Start.Received,
-		Failure:  s.Marks.Last(inspection.ChallengeWrong).Detail,
+		LastGood: s.Transitions.Last(inspection.ChallengeGood).Start.Received,
+		Failure:  s.Transitions.Last(inspection.ChallengeWrong).Detail,
 		ETag:     s.ETag(),
 	}
-	_, status.Awaited = s.nextCheck(r, now)
+	_, status.Awaited = s.challengeProgress(r, now)
 	status.Cause, _ = s.Due(r, now)
 	switch {
 	case status.Cause == DueFailure:
@@ -65,7 +65,7 @@ func (s *ChallengeState) Status(r *ChallengeRule, now inspection.Instant) Challe
 		status.Phase = PhaseDue
 		status.GraceLeft = max(r.Challenge.Grace-s.Grace.usedBy(now), 0)
 	case r != nil && r.Challenge.Every > 0:
-		status.DueIn = s.checked().Add(r.Challenge.Every).Sub(now)
+		status.DueIn = s.clearedAt().Add(r.Challenge.Every).Sub(now)
 	}
 	return status
 }

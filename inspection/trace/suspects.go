@@ -18,8 +18,8 @@ type SuspectRange struct {
 	ID      inspection.ResultID `json:"id"`
 	Line    string              `json:"line"`
 	Station string              `json:"station"`
-	Recipe  string              `json:"recipe"`  // Recipe names the recipe with which the station failed its test.
-	Failure string              `json:"failure"` // Failure describes how the station failed its test.
+	Recipe  string              `json:"recipe"`  // Recipe names the recipe with which the station failed its challenge.
+	Failure string              `json:"failure"` // Failure describes how the station failed its challenge.
 
 	// Taken is the range of capture times that makes a part suspect. It starts at the station's last passed challenge
 	// or, if there was none, when challenges were first required. It ends when the station was stopped.

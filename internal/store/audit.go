@@ -128,7 +128,7 @@ func (t *Tx) Audit(entries ...inspection.AuditEntry) error {
 // entry, the node replays the entry from the journal before renewing its lease.
 func (t *Tx) AuditInJournal(e inspection.AuditEntry) error {
 	e = t.completeAuditEntry(e)
-	t.checks.command.Audit = append(t.checks.command.Audit, e)
+	t.challengeTracker.command.Audit = append(t.challengeTracker.command.Audit, e)
 	return t.Audit(e)
 }
 

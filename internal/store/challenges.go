@@ -110,7 +110,7 @@ func lastLossQuery(d Dialect) Query[inspection.Instant] {
 type challengeView struct {
 	*challengeRules
 	states []trace.ChallengeState
-	// suspects lists the periods in which a station may have misjudged parts, because it failed a test afterwards.
+	// suspects lists the periods in which a station may have misjudged parts, because it failed a challenge afterwards.
 	// Parts from these periods are refused.
 	suspects  []trace.SuspectRange
 	byStation map[challengeStation][]trace.ChallengeState
@@ -160,7 +160,7 @@ func (v *challengeView) with(states ...trace.ChallengeState) *challengeView {
 			continue
 		}
 		next.states[i].Merge(s)
-		next.states[i].Marks = next.states[i].Marks.Newest()
+		next.states[i].Transitions = next.states[i].Transitions.Newest()
 	}
 	next.byStation = map[challengeStation][]trace.ChallengeState{}
 	for _, s := range next.states {
@@ -309,14 +309,14 @@ func selectStop(p *trace.Run, orOpen bool) Query[storedStop] {
 	}, refusing, p.Line, p.Station, int64(p.Order.Start), int64(p.Order.Latest), int64(open), p.Recipe, p.OtherRecipe)
 }
 
-// readCheckFacts prepares the queries that fill in the facts about challenges. Each fact is a reason to refuse the part
-// p:
+// readChallengeFacts prepares the queries that fill in the facts about challenges. Each fact is a reason to refuse the
+// part p:
 //   - f.Stopped: the station is stopped, or was stopped while it inspected p.
 //   - f.Suspect: the station failed a challenge after it inspected p.
 //   - f.ChallengePart: p is itself a challenge part.
 //
 // The caller must run `reads` and then call `done`.
-func (s *Store) readCheckFacts(
+func (s *Store) readChallengeFacts(
 	q Querier,
 	p *partRow,
 	f *interlock.Facts,
@@ -415,11 +415,11 @@ func (s *Store) WaiveChallenges(ctx context.Context, w trace.ChallengeWaiver) er
 		return err
 	}
 	err := s.w.transact(ctx, func(t *Tx) error {
-		checks, err := t.loadChecks(challengeStation{w.Line, w.Station})
+		challenges, err := t.loadChallenges(challengeStation{w.Line, w.Station})
 		if err != nil {
 			return err
 		}
-		waived := slices.DeleteFunc(slices.Clone(checks.states), func(c *checkState) bool {
+		waived := slices.DeleteFunc(slices.Clone(challenges.states), func(c *challengeRow) bool {
 			return !c.Stopped() && c.Overdue == 0
 		})
 		if len(waived) == 0 {
@@ -444,20 +444,20 @@ func (s *Store) WaiveChallenges(ctx context.Context, w trace.ChallengeWaiver) er
 	return nil
 }
 
-func (t *Tx) waive(c *checkState, w trace.ChallengeWaiver) error {
+func (t *Tx) waive(c *challengeRow, w trace.ChallengeWaiver) error {
 	what := "overdue check"
 	if c.StoppedAt(inspection.ChallengeWrong) != 0 {
 		what = "failed check"
 	}
 	now := trace.RunStart{Taken: t.w.timeline.now(), Received: t.w.wall().UTC().Truncate(time.Microsecond)}
-	if err := t.loadMarks(c, now.Taken); err != nil {
+	if err := t.loadTransitions(c, now.Taken); err != nil {
 		return err
 	}
 	c.Waive(now, fmt.Sprintf("%s waived the %s: %s", w.By, what, w.Reason))
-	if err := t.saveCheck(c); err != nil {
+	if err := t.saveChallenge(c); err != nil {
 		return err
 	}
-	t.checks.command.States = append(t.checks.command.States, c.ChallengeState)
+	t.challengeTracker.command.States = append(t.challengeTracker.command.States, c.ChallengeState)
 	return t.auditOverride(inspection.AuditEntry{
 		Action:  "station.resume",
 		Subject: c.subject(),

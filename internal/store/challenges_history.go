@@ -13,8 +13,8 @@ import (
 	"github.com/assay-vision/assay/internal/report/alarm"
 )
 
-func selectMarks(where string, args ...any) Query[trace.CheckMark] {
-	return SelectRows(func(m *trace.CheckMark) []Column {
+func selectTransitions(where string, args ...any) Query[trace.ChallengeTransition] {
+	return SelectRows(func(m *trace.ChallengeTransition) []Column {
 		return []Column{
 			{"kind", &m.Kind},
 			{"serial", &m.Serial},
@@ -30,36 +30,36 @@ func selectMarks(where string, args ...any) Query[trace.CheckMark] {
 	}, "check_marks WHERE line = $1 AND station = $2 AND "+where, args...)
 }
 
-// loadMarks prepares c for adding an event to the station's challenge history, at time `from` or later. It loads the
-// stored events that the new event could affect into c.Marks. The caller must call saveCheck afterwards.
-func (t *Tx) loadMarks(c *checkState, from inspection.Instant) error {
+// loadTransitions prepares c for adding an event to the station's challenge history, at time `from` or later. It loads
+// the stored events that the new event could affect into c.Transitions. The caller must call saveChallenge afterwards.
+func (t *Tx) loadTransitions(c *challengeRow, from inspection.Instant) error {
 	const sinceCleared = `recipe = $3 AND latest >= coalesce((SELECT earliest FROM check_marks
 		WHERE line = $1 AND station = $2 AND recipe = $3 AND latest < $4 AND kind IN ('good', 'resumed')
 		ORDER BY latest DESC LIMIT 1), 0)`
-	history, err := selectMarks(sinceCleared, c.Line, c.Station, c.Recipe, int64(from)).All(t.ctx, t)
-	c.Marks = trace.CheckMarks(history).With(c.Marks...)
-	c.stored.Marks = c.Marks
+	history, err := selectTransitions(sinceCleared, c.Line, c.Station, c.Recipe, int64(from)).All(t.ctx, t)
+	c.Transitions = trace.ChallengeTransitions(history).With(c.Transitions...)
+	c.stored.Transitions = c.Transitions
 	return err
 }
 
-// saveCheck saves a station's ChallengeState if it has changed, and writes the resulting history events, alarms and
+// saveChallenge saves a station's ChallengeState if it has changed, and writes the resulting history events, alarms and
 // audit entries.
 //
 // For production parts it usually writes nothing. Such a part changes the state only by starting or ending the grace
 // period for a due challenge.
-func (t *Tx) saveCheck(c *checkState) error {
+func (t *Tx) saveChallenge(c *challengeRow) error {
 	was := c.stored
 	if reflect.DeepEqual(&c.ChallengeState, &c.stored) {
 		return nil
 	}
-	for _, m := range c.Marks {
-		if err := t.saveMark(c, was.Marks.Find(m), m); err != nil {
+	for _, m := range c.Transitions {
+		if err := t.saveTransition(c, was.Transitions.Find(m), m); err != nil {
 			return fmt.Errorf("write the history of a challenge: %w", err)
 		}
 	}
-	c.Marks = c.Marks.Newest()
+	c.Transitions = c.Transitions.Newest()
 	c.stored = c.ChallengeState
-	t.checks.changed = true
+	t.challengeTracker.changed = true
 	state, err := json.Marshal(&c.ChallengeState)
 	if err != nil {
 		return err
@@ -86,9 +86,9 @@ func (t *Tx) saveCheck(c *checkState) error {
 	return nil
 }
 
-// saveMark writes m, an event in a station's challenge history, such as a failed challenge. `was` is the event as
+// saveTransition writes m, an event in a station's challenge history, such as a failed challenge. `was` is the event as
 // already stored, or zero if m is new. A stored event is rewritten only if its Stop period has changed.
-func (t *Tx) saveMark(c *checkState, was, m trace.CheckMark) error {
+func (t *Tx) saveTransition(c *challengeRow, was, m trace.ChallengeTransition) error {
 	isNew := was.Kind == ""
 	if !isNew && was.Stop == m.Stop {
 		return nil
@@ -115,9 +115,9 @@ func (t *Tx) saveMark(c *checkState, was, m trace.CheckMark) error {
 	if m.Clears() || isNew && m.Kind == inspection.ChallengeMoved {
 		errs = append(errs, t.addChallengeEvent(c.event(m.Kind, m.Detail)))
 	}
-	// Report m if it begins a stop and did not before. Even an old mark can change in this way. For example, two failed
-	// challenges in a row make one stop. If a passed challenge between them is recorded late, the second failure now
-	// begins a stop of its own.
+	// Report m if it begins a stop and did not before. Even an old transition can change in this way. For example, two
+	// failed challenges in a row make one stop. If a passed challenge between them is recorded late, the second failure
+	// now begins a stop of its own.
 	isNewStop := m.BeginsStop() && !was.BeginsStop()
 	if isNewStop {
 		errs = append(errs, t.reportStop(c, m), t.addSuspects(c, m))
@@ -130,13 +130,13 @@ func (t *Tx) saveMark(c *checkState, was, m trace.CheckMark) error {
 
 // idOf derives a deterministic ID for an alarm or audit entry, so that replaying the journal after a restore creates no
 // duplicate.
-func (c *checkState) idOf(what string, at inspection.Instant) string {
+func (c *challengeRow) idOf(what string, at inspection.Instant) string {
 	return uuid.NewSHA1(uuid.Nil, fmt.Appendf(nil, "%q %q %q %s %d", c.Line, c.Station, c.Recipe, what, at)).String()
 }
 
 // auditStop writes an audit entry saying that a station stopped or resumed at the given time. In both cases, m is the
 // event that caused the stop.
-func (t *Tx) auditStop(c *checkState, m trace.CheckMark, at inspection.Instant, action, what string) error {
+func (t *Tx) auditStop(c *challengeRow, m trace.ChallengeTransition, at inspection.Instant, action, what string) error {
 	entry := inspection.AuditEntry{
 		ID:      c.idOf(action+" "+string(m.Kind), m.Stop.From),
 		Action:  action,
@@ -154,7 +154,7 @@ func (t *Tx) auditStop(c *checkState, m trace.CheckMark, at inspection.Instant, 
 // reportStop writes an audit entry saying that m, a failed or overdue challenge, stopped the station. If m is recorded
 // so late that the stop is already over, no alarm was raised for it. reportStop then adds a cleared alarm, to complete
 // the alarm history.
-func (t *Tx) reportStop(c *checkState, m trace.CheckMark) error {
+func (t *Tx) reportStop(c *challengeRow, m trace.ChallengeTransition) error {
 	what := "is overdue"
 	kind := alarm.ChallengeOverdue
 	if m.Kind == inspection.ChallengeWrong {
@@ -173,10 +173,10 @@ func (t *Tx) reportStop(c *checkState, m trace.CheckMark) error {
 
 // reportResume writes a "station.resume" audit entry when the stop caused by event m has ended. No entry is needed if a
 // later event keeps the station stopped, or if a user overrode the stop, which is audited separately.
-func (t *Tx) reportResume(c *checkState, m trace.CheckMark) error {
-	end := c.Marks.EndOf(m)
+func (t *Tx) reportResume(c *challengeRow, m trace.ChallengeTransition) error {
+	end := c.Transitions.EndOf(m)
 	cleared := end.Clears() && end.Latest <= m.Stop.Until
-	last := c.Marks.Last(m.Kind).Stop
+	last := c.Transitions.Last(m.Kind).Stop
 	switch {
 	case last.Open() && last.From == m.Stop.From:
 	case cleared && end.Kind == inspection.ChallengeGood:
@@ -189,7 +189,7 @@ func (t *Tx) reportResume(c *checkState, m trace.CheckMark) error {
 
 // saveChallengeAlarm raises or clears the alarm for a failed or overdue challenge. The arguments `was` and `is` are the
 // old and new values of the time at which that problem began, with 0 meaning no problem.
-func (t *Tx) saveChallengeAlarm(c *checkState, kind alarm.Kind, was, is inspection.Instant) (err error) {
+func (t *Tx) saveChallengeAlarm(c *challengeRow, kind alarm.Kind, was, is inspection.Instant) (err error) {
 	if (is == 0) == (was == 0) {
 		return nil
 	}
@@ -205,7 +205,7 @@ func (t *Tx) saveChallengeAlarm(c *checkState, kind alarm.Kind, was, is inspecti
 	return t.RecordAlarms([]alarm.Alarm{a})
 }
 
-func (t *Tx) challengeAlarm(c *checkState, kind alarm.Kind, since inspection.Instant) alarm.Alarm {
+func (t *Tx) challengeAlarm(c *challengeRow, kind alarm.Kind, since inspection.Instant) alarm.Alarm {
 	a := alarm.Alarm{
 		ID:       c.idOf(string(kind), since),
 		Key:      alarm.Key{Kind: kind, Line: c.Line, Station: c.Station, Subject: c.Recipe},

@@ -78,19 +78,19 @@ func (t *Tx) stopAfterMove(r registration, holder journalRow, at inspection.Inst
 		return nil
 	}
 	station := challengeStation{key.Line, key.Station}
-	set, err := t.loadChecks(station)
+	set, err := t.loadChallenges(station)
 	if err != nil {
 		return err
 	}
 	recipes, err := set.inUseAt(t.ctx, t, key)
 	for _, name := range recipes {
 		c := set.state(station, name, trace.RunStart{Taken: at, Received: t.w.wall()})
-		if err := t.loadMarks(c, at); err != nil {
+		if err := t.loadTransitions(c, at); err != nil {
 			return err
 		}
 		c.NoteMove(at, holder.node)
 	}
-	return cmp.Or(err, t.saveChecks(set))
+	return cmp.Or(err, t.saveChallenges(set))
 }
 
 // inUseAt returns the recipes that are in use at key's station and require a challenge. It looks at the station's job

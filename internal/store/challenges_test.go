@@ -32,25 +32,25 @@ regions: [{name: left, kind: include, box: [0, 0, 100, 100]}, {name: right, kind
 	boardChallengeParts = "parts: {OK: {verdict: PASS}, BAD: {verdict: FAIL, region: left}}"
 )
 
-// checkedStation simulates a station that needs regular challenges. It records frames in s, and sends interlock queries
-// to interlock, which may be the same store.
-type checkedStation struct {
+// challengedStation simulates a station that needs regular challenges. It records frames in s, and sends interlock
+// queries to interlock, which may be the same store.
+type challengedStation struct {
 	t            *testing.T
 	s, interlock *store.Store
 	recipe       inspection.RecipeRef
 	seq          uint64
 }
 
-func newCheckedStation(t *testing.T, keys string) *checkedStation {
+func newChallengedStation(t *testing.T, keys string) *challengedStation {
 	s := storetest.Open(t, t.TempDir())
-	c := &checkedStation{t: t, s: s, interlock: s}
+	c := &challengedStation{t: t, s: s, interlock: s}
 	c.release(keys)
 	return c
 }
 
 // release activates a new revision of the recipe. The argument keys contains YAML settings for the recipe's "challenge"
 // section. If keys is empty, the section is omitted.
-func (c *checkedStation) release(keys string) {
+func (c *challengedStation) release(keys string) {
 	c.t.Helper()
 	name := cmp.Or(c.recipe.Name, "board")
 	text := fmt.Sprintf("name: %s%s# after %d\n", name, plainBoard, c.recipe.Revision)
@@ -70,7 +70,7 @@ func (c *checkedStation) release(keys string) {
 
 // inspect stores a new frame with the given serial and verdict. If the frame has a defect, the defect lies in the
 // region "left".
-func (c *checkedStation) inspect(
+func (c *challengedStation) inspect(
 	serial string,
 	v inspection.Verdict,
 	changes ...func(*inspection.Entry),
@@ -92,14 +92,14 @@ func (c *checkedStation) inspect(
 	return r
 }
 
-func (c *checkedStation) goodCheck() {
+func (c *challengedStation) passChallenge() {
 	c.t.Helper()
 	c.inspect("OK", inspection.Pass)
 	c.inspect("BAD", inspection.Fail)
 	c.want(trace.PhaseGood, false)
 }
 
-func (c *checkedStation) want(phase trace.ChallengePhase, stopped bool) trace.ChallengeStatus {
+func (c *challengedStation) want(phase trace.ChallengePhase, stopped bool) trace.ChallengeStatus {
 	c.t.Helper()
 	all, err := c.interlock.Challenges(c.t.Context(), trace.ChallengeQuery{})
 	noError(c.t, err)
@@ -109,7 +109,7 @@ func (c *checkedStation) want(phase trace.ChallengePhase, stopped bool) trace.Ch
 	return all[0]
 }
 
-func (c *checkedStation) wantRefusal(serial string, want interlock.Refusal) {
+func (c *challengedStation) wantRefusal(serial string, want interlock.Refusal) {
 	c.t.Helper()
 	key := storetest.Key(1)
 	got, err := interlocktest.Ask(c.t.Context(), c.interlock, key.Line, key.Station, serial)
@@ -119,7 +119,7 @@ func (c *checkedStation) wantRefusal(serial string, want interlock.Refusal) {
 	}
 }
 
-func (c *checkedStation) wantAlarms(want ...alarm.Kind) {
+func (c *challengedStation) wantAlarms(want ...alarm.Kind) {
 	c.t.Helper()
 	_, active, err := monitor.SQLStore{Store: c.interlock}.AlarmState(c.t.Context(), "lines", "")
 	noError(c.t, err)
@@ -132,30 +132,30 @@ func (c *checkedStation) wantAlarms(want ...alarm.Kind) {
 	}
 }
 
-func (c *checkedStation) changeOver(lot string) {
+func (c *challengedStation) changeOver(lot string) {
 	c.t.Helper()
 	key := storetest.Key(1)
 	_, err := c.s.AddJobOrder(c.t.Context(), inspection.JobOrder{Line: key.Line, Station: key.Station, Lot: lot})
 	noError(c.t, err)
 }
 
-func TestFailedCheckStopsTheStation(t *testing.T) {
-	failedCheckStopsTheStation(newCheckedStation(t, "every: 8h"))
+func TestFailedChallengeStopsTheStation(t *testing.T) {
+	failedChallengeStopsTheStation(newChallengedStation(t, "every: 8h"))
 }
 
 // After a station fails a challenge on node a, the interlock on node b must also treat the station as stopped. Node b's
 // cache is never refreshed in this test, so b has to read the station's state from the database.
-func TestIntegrationFailedCheckStopsTheStationOnAllNodes(t *testing.T) {
+func TestIntegrationFailedChallengeStopsTheStationOnAllNodes(t *testing.T) {
 	t.Parallel()
 	_, db := pgtest.Server(t)
-	c := &checkedStation{t: t, s: storetest.OpenShared(t, db, "a"), interlock: storetest.OpenShared(t, db, "b")}
+	c := &challengedStation{t: t, s: storetest.OpenShared(t, db, "a"), interlock: storetest.OpenShared(t, db, "b")}
 	c.release("every: 8h")
-	failedCheckStopsTheStation(c)
+	failedChallengeStopsTheStation(c)
 }
 
-func failedCheckStopsTheStation(c *checkedStation) {
+func failedChallengeStopsTheStation(c *challengedStation) {
 	t := c.t
-	c.goodCheck()
+	c.passChallenge()
 	before := c.inspect("before", inspection.Pass)
 	c.wantRefusal("before", "")
 	c.wantRefusal("OK", interlock.RefusalChallengePart)
@@ -198,7 +198,7 @@ func failedCheckStopsTheStation(c *checkedStation) {
 
 func TestWhatAChallengePartsRunProves(t *testing.T) {
 	const right, wrong, unproven = inspection.ChallengeRight, inspection.ChallengeWrong, inspection.ChallengeUnproven
-	c := newCheckedStation(t, "every: 8h")
+	c := newChallengedStation(t, "every: 8h")
 	first := c.inspect("BAD", inspection.Pass)
 	for _, tc := range []struct {
 		name, serial string
@@ -237,7 +237,7 @@ func TestWhatAChallengePartsRunProves(t *testing.T) {
 }
 
 func TestChallengePartsAreNoProducts(t *testing.T) {
-	c := newCheckedStation(t, "every: 8h")
+	c := newChallengedStation(t, "every: 8h")
 	c.s.SetPartRules(store.PartRules{MaxRuns: 1})
 	c.inspect("OK", inspection.Pass)
 	c.inspect("BAD", inspection.Fail)
@@ -275,18 +275,18 @@ func TestChallengePartsAreNoProducts(t *testing.T) {
 }
 
 func TestARunOfASerialThatBecameAChallengePartIsRefused(t *testing.T) {
-	c := newCheckedStation(t, "")
+	c := newChallengedStation(t, "")
 	c.inspect("OK", inspection.Pass)
 	c.wantRefusal("OK", "")
 	c.release("every: 8h")
 	c.wantRefusal("OK", interlock.RefusalChallengePart)
 }
 
-func TestOverdueCheck(t *testing.T) {
+func TestOverdueChallenge(t *testing.T) {
 	const keys = "after: [changeover, release], grace: 0s"
-	c := newCheckedStation(t, keys)
+	c := newChallengedStation(t, keys)
 	c.changeOver("lot-1")
-	c.goodCheck()
+	c.passChallenge()
 	c.changeOver("lot-1")
 	c.want(trace.PhaseGood, false)
 
@@ -300,7 +300,7 @@ func TestOverdueCheck(t *testing.T) {
 	c.want(trace.PhaseOverdue, false)
 	c.wantAlarms(alarm.ChallengeOverdue)
 	c.wantRefusal("alarmed", "")
-	c.goodCheck()
+	c.passChallenge()
 	c.wantAlarms()
 
 	c.release(keys + ", overdue: stop")
@@ -320,8 +320,8 @@ func TestOverdueCheck(t *testing.T) {
 }
 
 func TestGraceCountsFromTheFirstProduct(t *testing.T) {
-	c := newCheckedStation(t, "every: 8h, overdue: stop")
-	c.goodCheck()
+	c := newChallengedStation(t, "every: 8h, overdue: stop")
+	c.passChallenge()
 	in := func(d time.Duration) func(*inspection.Entry) {
 		at := c.s.Now().Add(d)
 		return func(e *inspection.Entry) {
@@ -338,7 +338,7 @@ func TestGraceCountsFromTheFirstProduct(t *testing.T) {
 
 func TestOnlyAWaiverEndsAFailedCheckWithoutChallengeParts(t *testing.T) {
 	dir := t.TempDir()
-	c := &checkedStation{t: t, s: storetest.Open(t, dir)}
+	c := &challengedStation{t: t, s: storetest.Open(t, dir)}
 	c.interlock = c.s
 	c.release("every: 8h")
 	wrong := c.inspect("BAD", inspection.Pass)
@@ -379,8 +379,8 @@ func takenAt(at inspection.Instant) func(*inspection.Entry) {
 	}
 }
 
-func TestAStopEndsWithItsCheckAndNotWithItsRecord(t *testing.T) {
-	c := newCheckedStation(t, "every: 8h")
+func TestAStopEndsWithItsChallengeAndNotWithItsRecord(t *testing.T) {
+	c := newChallengedStation(t, "every: 8h")
 	past := c.s.Now().Add(-time.Hour)
 	minute := func(n time.Duration) func(*inspection.Entry) { return takenAt(past.Add(n * time.Minute)) }
 	c.inspect("BAD", inspection.Pass, minute(0))
@@ -393,14 +393,14 @@ func TestAStopEndsWithItsCheckAndNotWithItsRecord(t *testing.T) {
 }
 
 func TestAProductFromBeforeTheChallengeUsesNoGrace(t *testing.T) {
-	c := newCheckedStation(t, "every: 8h, overdue: stop")
+	c := newChallengedStation(t, "every: 8h, overdue: stop")
 	c.inspect("spooled", inspection.Pass, takenAt(c.s.Now().Add(-time.Hour)))
 	c.inspect("live", inspection.Pass)
 	c.wantRefusal("live", "")
 }
 
 func TestJobOrdersDoNotRenewAGraceThatIsUsedUp(t *testing.T) {
-	c := newCheckedStation(t, "every: 8h, overdue: stop")
+	c := newChallengedStation(t, "every: 8h, overdue: stop")
 	c.inspect("first", inspection.Pass, takenAt(c.s.Now()))
 	c.inspect("late", inspection.Pass, takenAt(c.s.Now().Add(time.Hour)))
 	key := storetest.Key(1)
@@ -411,13 +411,13 @@ func TestJobOrdersDoNotRenewAGraceThatIsUsedUp(t *testing.T) {
 	c.want(trace.PhaseDue, false)
 	c.inspect("next", inspection.Pass)
 	c.want(trace.PhaseOverdue, true)
-	c.goodCheck()
+	c.passChallenge()
 }
 
-func TestAFailedFirstCheckDoubtsThePartsOfThePreviousRecipe(t *testing.T) {
-	c := newCheckedStation(t, "every: 8h")
+func TestAFailedFirstChallengeDoubtsThePartsOfThePreviousRecipe(t *testing.T) {
+	c := newChallengedStation(t, "every: 8h")
 	c.inspect("proven", inspection.Pass)
-	c.goodCheck()
+	c.passChallenge()
 	c.inspect("doubted", inspection.Pass)
 	c.recipe = inspection.RecipeRef{Name: "next"}
 	c.release("every: 8h")
@@ -429,13 +429,13 @@ func TestAFailedFirstCheckDoubtsThePartsOfThePreviousRecipe(t *testing.T) {
 	c.wantRefusal("doubted", interlock.RefusalSuspect)
 }
 
-func TestAChecksRunsMayArriveInAnyOrder(t *testing.T) {
+func TestAChallengesRunsMayArriveInAnyOrder(t *testing.T) {
 	runs := []struct {
 		serial  string
 		verdict inspection.Verdict
 	}{{"OK", good}, {"BAD", bad}, {"BAD", good}, {"OK", good}, {"BAD", bad}, {"OK", good}, {"BAD", bad}}
 	for _, order := range [][]int{{0, 1, 3, 4, 5, 6, 2}, {0, 1, 5, 6, 2, 3, 4}, {6, 5, 4, 3, 2, 1, 0}} {
-		c := newCheckedStation(t, "every: 8h")
+		c := newChallengedStation(t, "every: 8h")
 		past := c.s.Now().Add(-time.Hour)
 		wall := time.Now().Add(-time.Hour)
 		minute := func(n int) func(*inspection.Entry) {
@@ -463,7 +463,7 @@ func TestAChecksRunsMayArriveInAnyOrder(t *testing.T) {
 }
 
 func TestARepeatedWaiverLeavesANewFailureAlone(t *testing.T) {
-	c := newCheckedStation(t, "every: 8h")
+	c := newChallengedStation(t, "every: 8h")
 	key := c.inspect("BAD", inspection.Pass).Frame.Key
 	w := trace.ChallengeWaiver{Line: key.Line, Station: key.Station, By: "ana", Reason: "lost"}
 	w.ETags = []string{c.want(trace.PhaseFailed, true).ETag}
@@ -475,8 +475,8 @@ func TestARepeatedWaiverLeavesANewFailureAlone(t *testing.T) {
 	c.want(trace.PhaseFailed, true)
 }
 
-func TestALateGoodCheckSplitsAStop(t *testing.T) {
-	c := newCheckedStation(t, "every: 8h")
+func TestALateGoodChallengeSplitsAStop(t *testing.T) {
+	c := newChallengedStation(t, "every: 8h")
 	past := c.s.Now().Add(-time.Hour)
 	minute := func(n time.Duration) func(*inspection.Entry) { return takenAt(past.Add(n * time.Minute)) }
 	c.inspect("BAD", good, minute(0))
@@ -484,12 +484,12 @@ func TestALateGoodCheckSplitsAStop(t *testing.T) {
 	c.inspect("OK", good, minute(1))
 	c.inspect("BAD", bad, minute(2))
 	c.inspect("between", good, minute(3))
-	c.goodCheck()
+	c.passChallenge()
 	c.wantRefusal("between", interlock.RefusalSuspect)
 }
 
-func TestAGoodCheckCountsIfItWasTakenBeforeARelease(t *testing.T) {
-	c := newCheckedStation(t, "after: [release]")
+func TestAGoodChallengeCountsIfItWasTakenBeforeARelease(t *testing.T) {
+	c := newChallengedStation(t, "after: [release]")
 	past := c.s.Now().Add(-time.Hour)
 	minute := func(n time.Duration) func(*inspection.Entry) { return takenAt(past.Add(n * time.Minute)) }
 	judge := c.recipe

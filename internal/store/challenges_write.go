@@ -11,10 +11,10 @@ import (
 	"github.com/assay-vision/assay/inspection/trace"
 )
 
-// checkTracker collects the challenge events of one transaction. flushChecks saves them just before the commit, so that
-// recording a failed challenge and stopping its station are atomic.
-type checkTracker struct {
-	notes []checkNote
+// challengeTracker collects the challenge events of one transaction. flushChallenges saves them just before the commit,
+// so that recording a failed challenge and stopping its station are atomic.
+type challengeTracker struct {
+	pending []pendingChallenge
 	// failed is filled while the journal is replayed. It contains the states of stations that failed a challenge while
 	// the database was unreachable.
 	failed []trace.ChallengeState
@@ -22,16 +22,16 @@ type checkTracker struct {
 	changed bool
 	// command records what a user did in this transaction, such as resuming a stopped station. It is written to the
 	// node's journal after the commit.
-	command checkRecord
+	command challengeRecord
 }
 
-// checkNote queues an event that may affect a station's challenge state, for flushChecks to process. The event is
-// either:
+// pendingChallenge queues an event that may affect a station's challenge state, for flushChallenges to process. The
+// event is either:
 //   - a change to the inspection of a challenge part; or
 //   - a new production frame whose recipe requires challenges.
-type checkNote struct {
+type pendingChallenge struct {
 	at challengeStation
-	// challengeRun is the row in the parts table if this note is about a challenge part. It is 0 for a production part.
+	// challengeRun is the number of a challenge part's run, or 0 for a production frame.
 	challengeRun int64
 
 	frame    *inspection.Frame
@@ -39,13 +39,13 @@ type checkNote struct {
 	received time.Time
 }
 
-// noteForChecks must be called for every frame that is added to a part. If the frame shows a challenge part, or its
-// recipe requires challenges, it is queued for flushChecks, which runs before the commit.
-func (t *Tx) noteForChecks(p *partRow, m frameInfo) {
+// noteForChallenges must be called for every frame that is added to a part. If the frame shows a challenge part, or its
+// recipe requires challenges, it is queued for flushChallenges, which runs before the commit.
+func (t *Tx) noteForChallenges(p *partRow, m frameInfo) {
 	if p.IsChallengePart {
 		t.noteChallengeRun(p)
 	} else if m.judged != nil && t.challenges.byRecipe[m.frame.Recipe] != nil {
-		t.checks.notes = append(t.checks.notes, checkNote{
+		t.challengeTracker.pending = append(t.challengeTracker.pending, pendingChallenge{
 			at:       challengeStation{p.Line, p.Station},
 			frame:    m.frame,
 			taken:    m.at.Taken,
@@ -57,39 +57,39 @@ func (t *Tx) noteForChecks(p *partRow, m frameInfo) {
 // noteChallengeRun does nothing unless p is the inspection of a challenge part, whose correct verdict is known. It then
 // arranges for p's verdict to be checked at the end of the transaction, provided that p has finished by then.
 func (t *Tx) noteChallengeRun(p *partRow) {
-	note := checkNote{at: challengeStation{p.Line, p.Station}, challengeRun: p.n}
-	if p.IsChallengePart && !slices.Contains(t.checks.notes, note) {
-		t.checks.notes = append(t.checks.notes, note)
+	note := pendingChallenge{at: challengeStation{p.Line, p.Station}, challengeRun: p.n}
+	if p.IsChallengePart && !slices.Contains(t.challengeTracker.pending, note) {
+		t.challengeTracker.pending = append(t.challengeTracker.pending, note)
 	}
 }
 
-// checkState is a row of challenge_states that is being changed.
-type checkState struct {
+// challengeRow is a row of challenge_states that is being changed.
+type challengeRow struct {
 	trace.ChallengeState
 	// stored is the state as last saved in the database. It is zero if there is no row yet.
 	stored trace.ChallengeState
 }
 
-func (c *checkState) subject() string { return c.Line + "/" + c.Station }
+func (c *challengeRow) subject() string { return c.Line + "/" + c.Station }
 
-func (c *checkState) event(kind inspection.ChallengeEventKind, detail string) trace.ChallengeEvent {
+func (c *challengeRow) event(kind inspection.ChallengeEventKind, detail string) trace.ChallengeEvent {
 	return trace.ChallengeEvent{Line: c.Line, Station: c.Station, Recipe: c.Recipe, Kind: kind, Detail: detail}
 }
 
-// checkSet is a transaction's working copy of the challenge rules and the stations' challenge states.
-type checkSet struct {
+// challengeSet is a transaction's working copy of the challenge rules and the stations' challenge states.
+type challengeSet struct {
 	*challengeRules
-	states   []*checkState
+	states   []*challengeRow
 	restored inspection.Instant
 }
 
-// loadChecks reads the challenge states of the given stations, or of all stations if none are given.
-func (t *Tx) loadChecks(stations ...challengeStation) (_ *checkSet, err error) {
-	set := &checkSet{}
+// loadChallenges reads the challenge states of the given stations, or of all stations if none are given.
+func (t *Tx) loadChallenges(stations ...challengeStation) (_ *challengeSet, err error) {
+	set := &challengeSet{}
 	add := func(states []trace.ChallengeState) {
 		for _, s := range states {
 			s.Restored = set.restored
-			set.states = append(set.states, &checkState{ChallengeState: s, stored: s})
+			set.states = append(set.states, &challengeRow{ChallengeState: s, stored: s})
 		}
 	}
 	var stamp string
@@ -109,13 +109,13 @@ func (t *Tx) loadChecks(stations ...challengeStation) (_ *checkSet, err error) {
 
 // state returns the challenge state for a station and recipe. If there is none, it adds a new state with the given
 // start time.
-func (s *checkSet) state(at challengeStation, recipe string, began trace.RunStart) *checkState {
+func (s *challengeSet) state(at challengeStation, recipe string, began trace.RunStart) *challengeRow {
 	for _, c := range s.states {
 		if c.Line == at.line && c.Station == at.name && c.Recipe == recipe {
 			return c
 		}
 	}
-	c := &checkState{
+	c := &challengeRow{
 		ChallengeState: trace.ChallengeState{Line: at.line, Station: at.name, Recipe: recipe, Began: began},
 	}
 	c.Restored = s.restored
@@ -124,7 +124,7 @@ func (s *checkSet) state(at challengeStation, recipe string, began trace.RunStar
 }
 
 // at returns copies of the challenge states of one station, one state per recipe.
-func (s *checkSet) at(at challengeStation) (states []trace.ChallengeState) {
+func (s *challengeSet) at(at challengeStation) (states []trace.ChallengeState) {
 	for _, c := range s.states {
 		if c.Line == at.line && c.Station == at.name {
 			states = append(states, c.ChallengeState)
@@ -133,14 +133,14 @@ func (s *checkSet) at(at challengeStation) (states []trace.ChallengeState) {
 	return states
 }
 
-func (t *Tx) flushChecks() error {
-	if err := t.applyCheckNotes(t.checks.notes); err != nil {
+func (t *Tx) flushChallenges() error {
+	if err := t.applyPendingChallenges(t.challengeTracker.pending); err != nil {
 		return err
 	}
-	return t.mergeFailures(t.checks.failed)
+	return t.mergeFailures(t.challengeTracker.failed)
 }
 
-func (t *Tx) applyCheckNotes(notes []checkNote) error {
+func (t *Tx) applyPendingChallenges(notes []pendingChallenge) error {
 	if len(notes) == 0 {
 		return nil
 	}
@@ -150,7 +150,7 @@ func (t *Tx) applyCheckNotes(notes []checkNote) error {
 			stations = append(stations, note.at)
 		}
 	}
-	set, err := t.loadChecks(stations...)
+	set, err := t.loadChallenges(stations...)
 	if err != nil {
 		return err
 	}
@@ -172,17 +172,17 @@ func (t *Tx) applyCheckNotes(notes []checkNote) error {
 //
 // The node that inspected the frame may not have known that the station was already stopped. In that case,
 // countAgainstGrace also corrects the frame's verdict.
-func (t *Tx) countAgainstGrace(set *checkSet, note checkNote) error {
+func (t *Tx) countAgainstGrace(set *challengeSet, note pendingChallenge) error {
 	f := note.frame
 	if rule := set.byRecipe[f.Recipe]; rule != nil {
 		c := set.state(note.at, f.Recipe, trace.RunStart{Taken: note.taken, Received: note.received})
 		c.NotePart(rule, note.taken)
-		if err := t.saveCheck(c); err != nil {
+		if err := t.saveChallenge(c); err != nil {
 			return err
 		}
 	}
 	mayRefuse := func(c trace.ChallengeState) bool {
-		return slices.ContainsFunc(c.Marks, func(m trace.CheckMark) bool { return m.Stop.Until > note.taken })
+		return slices.ContainsFunc(c.Transitions, func(m trace.ChallengeTransition) bool { return m.Stop.Until > note.taken })
 	}
 	if !slices.ContainsFunc(set.at(note.at), mayRefuse) {
 		return nil
@@ -210,7 +210,7 @@ func (t *Tx) countAgainstGrace(set *checkSet, note checkNote) error {
 
 // checkChallengePart checks whether a challenge part got the expected verdict, and updates the station's challenge
 // state.
-func (t *Tx) checkChallengePart(set *checkSet, note checkNote) error {
+func (t *Tx) checkChallengePart(set *challengeSet, note pendingChallenge) error {
 	p, err := partByNumber(note.challengeRun).First(t.ctx, t)
 	if err != nil || p == nil || !p.Complete && !p.Closed {
 		return err
@@ -226,7 +226,7 @@ func (t *Tx) checkChallengePart(set *checkSet, note checkNote) error {
 
 	c := set.state(note.at, p.Recipe, p.Start())
 	earliest, _ := p.Order.StartTimes()
-	if err := t.loadMarks(c, cmp.Or(earliest, p.Order.Start)); err != nil {
+	if err := t.loadTransitions(c, cmp.Or(earliest, p.Order.Start)); err != nil {
 		return err
 	}
 	if e.Kind == inspection.ChallengeRight {
@@ -234,7 +234,7 @@ func (t *Tx) checkChallengePart(set *checkSet, note checkNote) error {
 	}
 	if e.Kind == inspection.ChallengeWrong {
 		c.NoteWrong(&p.Run, e.Detail)
-		if err := t.saveCheck(c); err != nil {
+		if err := t.saveChallenge(c); err != nil {
 			return err
 		}
 		if e.Suspect, err = selectSuspects("id = $1", string(p.ID)).First(t.ctx, t); err != nil {
@@ -244,7 +244,7 @@ func (t *Tx) checkChallengePart(set *checkSet, note checkNote) error {
 	if err := t.addChallengeEvent(e); err != nil {
 		return err
 	}
-	return t.saveCheck(c)
+	return t.saveChallenge(c)
 }
 
 // judgeChallengePart decides whether the challenge part p got the expected verdict. The expectation comes from the
@@ -306,33 +306,33 @@ func (t *Tx) noteChangeover(o, previous inspection.JobOrder) error {
 }
 
 func (t *Tx) recordChangeover(o inspection.JobOrder) error {
-	set, err := t.loadChecks(challengeStation{o.Line, o.Station})
+	set, err := t.loadChallenges(challengeStation{o.Line, o.Station})
 	if err != nil {
 		return err
 	}
 	for _, c := range set.states {
 		c.NoteChangeover(o, t.w.timeline.now())
 	}
-	return t.saveChecks(set)
+	return t.saveChallenges(set)
 }
 
 // followRules applies the recipes' current challenge rules to every station. Call it after the transaction has changed
 // the configuration.
 func (t *Tx) followRules() error {
-	t.checks.changed = true
-	set, err := t.loadChecks()
+	t.challengeTracker.changed = true
+	set, err := t.loadChallenges()
 	if err != nil {
 		return err
 	}
 	for _, c := range set.states {
 		c.FollowRule(set.byRecipe[c.Recipe], t.w.timeline.now())
 	}
-	return t.saveChecks(set)
+	return t.saveChallenges(set)
 }
 
-func (t *Tx) saveChecks(set *checkSet) error {
+func (t *Tx) saveChallenges(set *challengeSet) error {
 	for _, c := range set.states {
-		if err := t.saveCheck(c); err != nil {
+		if err := t.saveChallenge(c); err != nil {
 			return err
 		}
 	}

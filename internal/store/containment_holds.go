@@ -50,7 +50,7 @@ func (t *Tx) RecordHold(
 
 // ContainmentChanged makes all nodes refresh their caches once t commits. Call it whenever a containment (a bulk hold
 // of suspect parts) takes effect or ends.
-func (t *Tx) ContainmentChanged() { t.checks.changed = true }
+func (t *Tx) ContainmentChanged() { t.challengeTracker.changed = true }
 
 // announcePart makes webhooks and other receivers get a new message about the frame's part, even if the part's verdict
 // has not changed.

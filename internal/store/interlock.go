@@ -153,7 +153,7 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 	if openContainments > 0 {
 		reads = append(reads, containmentCandidates(q.Dialect(), p).allInto(&candidates))
 	}
-	checks, finishChecks := s.readCheckFacts(q, p, &f)
+	checks, finishChecks := s.readChallengeFacts(q, p, &f)
 	err := append(reads, checks...).run(ctx, q)
 	if err != nil {
 		return f, err

@@ -74,8 +74,8 @@ type Journal struct {
 	holders StationLeases
 	// moving contains the connection IDs of cameras that have failed over to this node, until the failover is
 	// committed.
-	moving sync.Map
-	checks journalChecks
+	moving       sync.Map
+	challengeLog journalChallenges
 
 	// relayFailed is true if the last attempt to write through another node failed. It keeps the failure from being
 	// logged repeatedly.
@@ -134,14 +134,14 @@ type Journal struct {
 type journalRecord struct {
 	// Epoch is the clock epoch in which the record was written. Each clock jump starts a new epoch, so this shows which
 	// jumps the record's times must still be corrected for.
-	Epoch   inspection.Instant       `json:"epoch,omitempty"`
-	Entries []inspection.Entry       `json:"entries,omitempty"`
-	Marks   []journalImageState      `json:"marks,omitempty"`
-	Orders  []inspection.JobOrder    `json:"orders,omitempty"`
-	Modes   []inspection.ModeChange  `json:"modes,omitempty"`
-	Checks  checkRecord              `json:"checks,omitzero"`
-	Terms   []inspection.StationTerm `json:"terms,omitempty"`
-	Receipt *receipt                 `json:"receipt,omitempty"`
+	Epoch      inspection.Instant       `json:"epoch,omitempty"`
+	Entries    []inspection.Entry       `json:"entries,omitempty"`
+	Marks      []journalImageState      `json:"marks,omitempty"`
+	Orders     []inspection.JobOrder    `json:"orders,omitempty"`
+	Modes      []inspection.ModeChange  `json:"modes,omitempty"`
+	Challenges challengeRecord          `json:"checks,omitzero"`
+	Terms      []inspection.StationTerm `json:"terms,omitempty"`
+	Receipt    *receipt                 `json:"receipt,omitempty"`
 }
 
 // journalImageState records the outcome of saving an image to disk.
@@ -176,7 +176,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 	j.confirmed = j.last
 	j.stations = newStationLog(j.last)
 	j.holders.init(j)
-	j.checks.recent = map[challengeStation][]inspection.Entry{}
+	j.challengeLog.recent = map[challengeStation][]inspection.Entry{}
 	j.connected = map[uint64]inspection.Instant{}
 	if err := j.renameIfCopy(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("store: open the journal: %w", err), j.file.db.Close())
@@ -367,8 +367,8 @@ func (j *Journal) append(ctx context.Context, r journalRecord) (position int64, 
 	}
 	j.stations.add(position, r, time.Now())
 	j.last = position
-	isCommitted := r.Receipt != nil || len(r.Orders)+len(r.Modes)+len(r.Terms)+len(r.Checks.Audit) > 0
-	if isCommitted || len(r.Checks.Failed) > 0 {
+	isCommitted := r.Receipt != nil || len(r.Orders)+len(r.Modes)+len(r.Terms)+len(r.Challenges.Audit) > 0
+	if isCommitted || len(r.Challenges.Failed) > 0 {
 		j.confirmed = position
 	}
 	signal(j.ship)

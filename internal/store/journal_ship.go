@@ -406,7 +406,7 @@ func (t *Tx) applyShipment(b shipment, items []preparedEntry) error {
 			}))
 		}
 		errs = append(errs, t.insertJobOrders(r.Orders...), t.insertModes(r.Modes...), t.checkReceipt(r.Receipt))
-		errs = append(errs, t.replayChecks(r.Checks))
+		errs = append(errs, t.shipChallenges(r.Challenges))
 	}
 	return cmp.Or(errs...)
 }

@@ -121,10 +121,10 @@ func (t *Tx) trackStoppedSerial(p, before *trace.Run) {
 // must survive a database restore.
 func (t *Tx) commitWithReceipt(commit func() error) error {
 	j := t.w.journal.Load()
-	if j == nil || len(t.stopped)+len(t.orders)+len(t.modes)+len(t.checks.command.Audit) == 0 {
+	if j == nil || len(t.stopped)+len(t.orders)+len(t.modes)+len(t.challengeTracker.command.Audit) == 0 {
 		return commit()
 	}
-	r := journalRecord{Orders: t.orders, Modes: t.modes, Checks: t.checks.command}
+	r := journalRecord{Orders: t.orders, Modes: t.modes, Challenges: t.challengeTracker.command}
 	if len(t.stopped) > 0 {
 		r.Receipt = &receipt{Token: rand.Text(), Serials: t.stopped}
 		if err := t.Insert("receipts", []Column{{"token", r.Receipt.Token}}); err != nil {

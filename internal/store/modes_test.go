@@ -63,8 +63,8 @@ func TestOnlyAnUnusedStationIsCreatedOrRemoved(t *testing.T) {
 }
 
 func TestGoingLiveMakesACheckWithChallengePartsDue(t *testing.T) {
-	c := newCheckedStation(t, "after: [changeover]")
-	c.goodCheck()
+	c := newChallengedStation(t, "after: [changeover]")
+	c.passChallenge()
 	station := storetest.Key(1).Station
 	noError(t, c.s.ChangeMode(t.Context(), modeChange(station, inspection.ModeSetup)))
 	// In production, passing the bad challenge part would stop the station. In setup mode it must not, because the

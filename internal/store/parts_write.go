@@ -58,7 +58,7 @@ func (t *Tx) addToPart(to placement, m frameInfo, n int64, revision uint64, stat
 	if to.replaces == nil { // a resent image keeps its original capture time
 		p.observe(m, state.Verdict)
 	}
-	t.noteForChecks(p, m)
+	t.noteForChallenges(p, m)
 	return t.saveRun(p, to.others, runChange{
 		before:   before,
 		revision: revision,

@@ -33,7 +33,7 @@ func selectSuspects(where string, args ...any) Query[trace.SuspectRange] {
 var openSuspectsQuery = selectSuspects("freed = 0 AND containment = ''")
 
 func (t *Tx) insertSuspects(r trace.SuspectRange) error {
-	t.checks.changed = true
+	t.challengeTracker.changed = true
 	return t.InsertIfNew("suspect_ranges", []Column{
 		{"id", string(r.ID)},
 		{"line", r.Line},
@@ -49,7 +49,7 @@ func (t *Tx) insertSuspects(r trace.SuspectRange) error {
 
 // addSuspects handles a failed challenge. It marks as suspect all parts that the station has inspected since its last
 // passed challenge. It does nothing unless wrong.Kind is ChallengeWrong.
-func (t *Tx) addSuspects(c *checkState, wrong trace.CheckMark) error {
+func (t *Tx) addSuspects(c *challengeRow, wrong trace.ChallengeTransition) error {
 	if wrong.Kind != inspection.ChallengeWrong {
 		return nil
 	}
@@ -59,12 +59,12 @@ func (t *Tx) addSuspects(c *checkState, wrong trace.CheckMark) error {
 	//   - the station's last passed challenge or, if there is none, its first use of any recipe that requires
 	//     challenges.
 	const lastGood = "kind = 'good' AND latest <= $3 ORDER BY latest DESC LIMIT 1"
-	var good, own trace.CheckMark
+	var good, own trace.ChallengeTransition
 	var states []trace.ChallengeState
 	err := readBatch{
 		selectChallengeStates("WHERE line = $1 AND station = $2", c.Line, c.Station).allInto(&states),
-		selectMarks(lastGood, c.Line, c.Station, int64(wrong.Latest)).firstInto(&good),
-		selectMarks("recipe = $4 AND "+lastGood, c.Line, c.Station, int64(wrong.Latest), c.Recipe).firstInto(&own),
+		selectTransitions(lastGood, c.Line, c.Station, int64(wrong.Latest)).firstInto(&good),
+		selectTransitions("recipe = $4 AND "+lastGood, c.Line, c.Station, int64(wrong.Latest), c.Recipe).firstInto(&own),
 	}.run(t.ctx, t)
 	from := c.Began
 	for _, s := range states {
@@ -84,13 +84,13 @@ func (t *Tx) addSuspects(c *checkState, wrong trace.CheckMark) error {
 		Failure: wrong.Detail,
 		Taken:   trace.Stop{From: from.Taken, Until: wrong.Stop.From},
 		From:    from.Received,
-		To:      cmp.Or(c.Marks.EndOf(wrong).Start.Received, t.w.wall().UTC().Truncate(time.Microsecond)),
+		To:      cmp.Or(c.Transitions.EndOf(wrong).Start.Received, t.w.wall().UTC().Truncate(time.Microsecond)),
 	})
 }
 
 // narrowSuspects handles a successful challenge or a waiver, m, that reached the database late. The periods in which
 // the station's verdicts are suspect were recorded without knowing about m, so they may need to be shortened.
-func (t *Tx) narrowSuspects(c *checkState, m trace.CheckMark) error {
+func (t *Tx) narrowSuspects(c *challengeRow, m trace.ChallengeTransition) error {
 	const ofRecipe = " WHERE line = $1 AND station = $2 AND recipe = $3 AND "
 	const end = "UPDATE suspect_ranges SET received_to = $4" + ofRecipe + "until < $5 AND received_to > $4"
 	const begin = "UPDATE suspect_ranges SET received_from = $4, since = $5" + ofRecipe + "since < $5 AND until > $6"
@@ -179,7 +179,7 @@ func (s *Store) isSuspect(p *partRow) bool {
 // AssignSuspects makes containment c responsible for the suspect periods that it fully covers. A suspect period is a
 // time in which a station may have passed defective parts. If undone is true, the assignment is removed instead.
 func (t *Tx) AssignSuspects(c ContainmentSearch, undone bool) error {
-	t.checks.changed = true
+	t.challengeTracker.changed = true
 	if undone {
 		return t.Update("suspect_ranges", []Column{{"containment", ""}}, Column{"containment", c.ID})
 	}
@@ -215,8 +215,8 @@ func (s *Store) FreeSuspects(ctx context.Context, w trace.SuspectWaiver) error {
 		if n, err := t.ExecCounting(freeRange, id); n == 0 || err != nil {
 			return err
 		}
-		t.checks.changed = true
-		t.checks.command.Freed = append(t.checks.command.Freed, r)
+		t.challengeTracker.changed = true
+		t.challengeTracker.command.Freed = append(t.challengeTracker.command.Freed, r)
 		return t.auditOverride(inspection.AuditEntry{
 			Action:  "station.free",
 			Subject: stationName(r.Line, r.Station),

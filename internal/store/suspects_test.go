@@ -19,12 +19,12 @@ func waiverOf(r trace.SuspectRange) trace.SuspectWaiver {
 	return trace.SuspectWaiver{ChallengeWaiver: w, ID: r.ID}
 }
 
-func (c *checkedStation) free(r trace.SuspectRange) {
+func (c *challengedStation) free(r trace.SuspectRange) {
 	c.t.Helper()
 	noError(c.t, c.s.FreeSuspects(c.t.Context(), waiverOf(r)))
 }
 
-func (c *checkedStation) wantSuspects(ranges int) []trace.SuspectRange {
+func (c *challengedStation) wantSuspects(ranges int) []trace.SuspectRange {
 	c.t.Helper()
 	got := c.want(trace.PhaseGood, false).Suspects
 	if len(got) != ranges {
@@ -35,7 +35,7 @@ func (c *checkedStation) wantSuspects(ranges int) []trace.SuspectRange {
 
 // contain records a decision to put all parts in scope on hold (a containment). It does not run the background work
 // that updates the individual parts.
-func (c *checkedStation) contain(id string, scope inspection.ContainmentScope) {
+func (c *challengedStation) contain(id string, scope inspection.ContainmentScope) {
 	c.t.Helper()
 	ctx := c.t.Context()
 	step := containment.Step{By: "ana", Reason: "lamp", At: time.Now()}
@@ -51,14 +51,14 @@ func (c *checkedStation) contain(id string, scope inspection.ContainmentScope) {
 	noError(c.t, containments(c.s).ApplyContainment(ctx, id, true, step))
 }
 
-var suspectTests = map[string]func(*checkedStation){
+var suspectTests = map[string]func(*challengedStation){
 	"OnlyAFreeLetsThemPass":     onlyAFreeLetsSuspectsPass,
 	"AHoldTakesOverWithoutAGap": aHoldTakesOverWithoutAGap,
 }
 
 func TestSuspects(t *testing.T) {
 	for name, test := range suspectTests {
-		t.Run(name, func(t *testing.T) { test(newCheckedStation(t, "every: 8h")) })
+		t.Run(name, func(t *testing.T) { test(newChallengedStation(t, "every: 8h")) })
 	}
 }
 
@@ -67,14 +67,14 @@ func TestIntegrationSuspectsOnAllNodes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			_, db := pgtest.Server(t)
-			c := &checkedStation{t: t, s: storetest.OpenShared(t, db, "a"), interlock: storetest.OpenShared(t, db, "b")}
+			c := &challengedStation{t: t, s: storetest.OpenShared(t, db, "a"), interlock: storetest.OpenShared(t, db, "b")}
 			c.release("every: 8h")
 			test(c)
 		})
 	}
 }
 
-func onlyAFreeLetsSuspectsPass(c *checkedStation) {
+func onlyAFreeLetsSuspectsPass(c *challengedStation) {
 	t := c.t
 	c.inspect("first", inspection.Pass)
 	c.inspect("again", inspection.Pass)
@@ -83,9 +83,9 @@ func onlyAFreeLetsSuspectsPass(c *checkedStation) {
 	// The bad challenge part wrongly passes again. The station has already stopped, so this must not add another range
 	// of suspect parts.
 	c.inspect("BAD", inspection.Pass)
-	c.goodCheck()
+	c.passChallenge()
 	c.inspect("proven", inspection.Pass)
-	c.goodCheck()
+	c.passChallenge()
 	c.inspect("second", inspection.Pass, func(e *inspection.Entry) { e.Frame.Recipe = "plain" })
 	c.inspect("OK", inspection.Fail)
 	w := waiverOf(c.want(trace.PhaseFailed, true).Suspects[0])
@@ -128,12 +128,12 @@ func onlyAFreeLetsSuspectsPass(c *checkedStation) {
 	c.wantRefusal("again", "")
 }
 
-func aHoldTakesOverWithoutAGap(c *checkedStation) {
+func aHoldTakesOverWithoutAGap(c *challengedStation) {
 	t := c.t
-	c.goodCheck()
+	c.passChallenge()
 	part := c.inspect("part", inspection.Pass)
 	c.inspect("BAD", inspection.Pass)
-	c.goodCheck()
+	c.passChallenge()
 	r := c.wantSuspects(1)[0]
 	for id, partial := range map[string]inspection.ContainmentScope{
 		"later":   {From: part.Received},
@@ -173,7 +173,7 @@ func TestIntegrationSuspectsAndFreesSurviveARestore(t *testing.T) {
 	t.Parallel()
 	server, db := pgtest.Server(t)
 	a, b := twoNodes(t, db)
-	c := &checkedStation{t: t, s: a.store}
+	c := &challengedStation{t: t, s: a.store}
 	c.release("every: 8h")
 	restore := backUp(t, server)
 	for _, station := range []string{"A", "C"} {

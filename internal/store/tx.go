@@ -23,8 +23,8 @@ type Tx struct {
 	stats        statsTracker
 	rules        *PartRules
 	// challenges is a cached copy of the recipes' challenge rules, which may be out of date.
-	challenges *challengeRules
-	checks     checkTracker
+	challenges       *challengeRules
+	challengeTracker challengeTracker
 	// modes lists the switches between setup mode and production that this transaction has made.
 	modes []inspection.ModeChange
 	// bounds is the range that the table partitions cover. It is used only with PostgreSQL.
@@ -151,7 +151,7 @@ func (t *Tx) nextRevision() (uint64, error) {
 // flushCounters writes the updates that the transaction has collected in memory, such as statistics and the revision
 // counter. It runs just before the commit.
 func (t *Tx) flushCounters() error {
-	if err := t.flushChecks(); err != nil {
+	if err := t.flushChallenges(); err != nil {
 		return fmt.Errorf("update the challenges: %w", err)
 	}
 	if err := t.reportDecisions(); err != nil {

@@ -192,7 +192,7 @@ func (w *writer) transactFirst(ctx context.Context, prefetch func(t *Tx), fn fun
 		return classify(err)
 	}
 	var challenges *challengeView
-	if t.checks.changed {
+	if t.challengeTracker.changed {
 		if challenges, err = w.challenges.Load().reread(context.WithoutCancel(ctx), t); err != nil {
 			return classify(err)
 		}

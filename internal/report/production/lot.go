@@ -50,9 +50,9 @@ func selectLotRevisions(d store.Dialect, line, lot string) store.Query[lotRevisi
 	}, from, lot, line)
 }
 
-// selectChecks returns a query for a station's challenges between r.first and r.last. The query also includes the
+// selectChallenges returns a query for a station's challenges between r.first and r.last. The query also includes the
 // nearest challenge on either side of that period, as evidence that the station worked throughout.
-func selectChecks(line string, r lotRevision) store.Query[trace.ChallengeEvent] {
+func selectChallenges(line string, r lotRevision) store.Query[trace.ChallengeEvent] {
 	const (
 		own      = "challenge_events WHERE line = $1 AND station = $2 AND recipe = $3"
 		outcomes = own + " AND kind IN ('good', 'wrong', 'resumed')"
@@ -80,7 +80,7 @@ func (s handlers) GetLot(ctx context.Context, r *assayv1.GetLotRequest) (*assayv
 		)
 	}
 	m := &assayv1.Lot{}
-	checks := map[int64]trace.ChallengeEvent{}
+	challenges := map[int64]trace.ChallengeEvent{}
 	for _, revision := range found {
 		m.Revisions = append(m.Revisions, &assayv1.LotRevision{
 			Station: revision.station,
@@ -90,16 +90,16 @@ func (s handlers) GetLot(ctx context.Context, r *assayv1.GetLotRequest) (*assayv
 			First:   proto.FromTime(revision.first),
 			Last:    proto.FromTime(revision.last),
 		})
-		events, err := search(ctx, s.store, selectChecks(r.GetLine(), revision))
+		events, err := search(ctx, s.store, selectChallenges(r.GetLine(), revision))
 		if err != nil {
 			return nil, err
 		}
 		for _, e := range events {
-			checks[e.Number] = e
+			challenges[e.Number] = e
 		}
 	}
 	m.Checks = proto.FromChallengeEvents(
-		slices.SortedFunc(maps.Values(checks), func(a, b trace.ChallengeEvent) int {
+		slices.SortedFunc(maps.Values(challenges), func(a, b trace.ChallengeEvent) int {
 			return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Number, b.Number))
 		}),
 	)

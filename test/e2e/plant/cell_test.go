@@ -53,7 +53,7 @@ func newCell(p *plant, index int, l layout) *cell {
 			name:    name,
 			isArmed: i == lastStation && (l.plc || l.hermes),
 			runs:    map[string][]*run{},
-			due:     map[*recipe]*dueCheck{},
+			due:     map[*recipe]*dueChallenge{},
 		}
 	}
 	return c
@@ -78,7 +78,7 @@ func (c *cell) setUp() {
 
 func (c *cell) checkAllStations() {
 	for i := range c.stations {
-		c.passCheck(operation{station: i})
+		c.passChallenge(operation{station: i})
 	}
 }
 
@@ -268,10 +268,10 @@ func (c *cell) expectRestore() {
 		func(r *run) bool { return r.isShipped && r.taken.After(c.plant.backedUp) })
 	for _, s := range c.stations {
 		for _, due := range s.due {
-			*due = dueCheck{isOverdue: due.isOverdue}
+			*due = dueChallenge{isOverdue: due.isOverdue}
 		}
 		if losesRuns && c.challengeParts && s.due[s.recipe] == nil {
-			s.due[s.recipe] = &dueCheck{}
+			s.due[s.recipe] = &dueChallenge{}
 		}
 	}
 	c.verdicts = map[*run]assayv1.Verdict{}

@@ -148,7 +148,7 @@ func (l layout) recipeRequest(product *recipe, r revision) *assayv1.ApplyRecipeR
 		head += fmt.Sprintf("camera_settings: {'*': {exposure_us: %v}}\n", exposure)
 	}
 	if l.challengeParts {
-		head += fmt.Sprintf("challenge: {after: [changeover], overdue: stop, grace: %v, ", checkGrace)
+		head += fmt.Sprintf("challenge: {after: [changeover], overdue: stop, grace: %v, ", challengeGrace)
 		head += fmt.Sprintf("parts: {%s: {verdict: PASS}, %s: {verdict: FAIL}}}\n", goodChallengePart, badChallengePart)
 	}
 	request.Yaml = head + regions + tools

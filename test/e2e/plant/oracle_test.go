@@ -13,9 +13,9 @@ import (
 // assumption about an unanswered call, which may or may not have taken effect.
 
 const (
-	checkGrace  = time.Second
-	clockMargin = 500 * time.Millisecond // allowed clock skew between the test and the nodes
-	wholePanel  = -1                     // a board index that means both boards of a panel
+	challengeGrace = time.Second
+	clockMargin    = 500 * time.Millisecond // allowed clock skew between the test and the nodes
+	wholePanel     = -1                     // a board index that means both boards of a panel
 )
 
 type revision struct {
@@ -132,9 +132,9 @@ func (f *finding) stands(r *run, board int) bool {
 	return f.kind != called || reaches && f.run.showsDefect(board)
 }
 
-// dueCheck predicts when a station must stop because a challenge is overdue. It tracks a lower bound on how long the
-// station has kept producing since the challenge became due.
-type dueCheck struct {
+// dueChallenge predicts when a station must stop because a challenge is overdue. It tracks a lower bound on how long
+// the station has kept producing since the challenge became due.
+type dueChallenge struct {
 	used time.Duration
 	// since is when the station last started producing with the recipe that needs a challenge. It is zero while the
 	// station runs another recipe.
@@ -274,14 +274,14 @@ func (o *oracle) noteRun(r *run) {
 	s.unchecked = append(s.unchecked, r)
 }
 
-func (d *dueCheck) notePart(taken time.Time) {
+func (d *dueChallenge) notePart(taken time.Time) {
 	used := d.used
 	if d.since.IsZero() {
 		d.since = time.Now()
 	} else {
 		used += taken.Sub(d.since)
 	}
-	d.isOverdue = d.isOverdue || used > checkGrace+clockMargin
+	d.isOverdue = d.isOverdue || used > challengeGrace+clockMargin
 }
 
 // noteDecision tells the oracle that an operator has decided on inspection r. The decision replaces all earlier
@@ -315,10 +315,10 @@ func (s *station) noteOrder(next *recipe, sent time.Time, hasChallengeParts bool
 		if !due.since.IsZero() {
 			due.used += sent.Sub(due.since)
 		}
-		*due = dueCheck{used: due.used}
+		*due = dueChallenge{used: due.used}
 	}
 	if s.due[next] == nil && hasChallengeParts {
-		s.due[next] = &dueCheck{}
+		s.due[next] = &dueChallenge{}
 	}
 	s.recipe = next
 }

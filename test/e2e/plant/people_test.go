@@ -365,7 +365,7 @@ func (c *cell) remedy(op operation) {
 		c.remedyTime = time.Since(began) / 4
 		c.endHolds(op, c.ask(op.node, s, serial).GetPart().GetStanding())
 		c.repair(op)
-		c.passCheck(op)
+		c.passChallenge(op)
 		c.free(op)
 		passes := c.convey(op, serial, look{})
 		answer := c.ask(op.node, s, serial)

@@ -104,8 +104,8 @@ var orderActions = []*action{
 }
 
 var checkActions = []*action{
-	{text: "{station} has a good check", weight: 3, slow: 1, work: (*cell).passCheck},
-	{text: "{station} misses the defect of its bad master", weight: 3, work: (*cell).failCheck},
+	{text: "{station} has a good check", weight: 3, slow: 1, work: (*cell).passChallenge},
+	{text: "{station} misses the defect of its bad master", weight: 3, work: (*cell).failChallenge},
 	{text: "the check of {station} is waived", weight: 2, work: (*cell).waive},
 	{text: "the suspects of {station} are freed", weight: 1, work: (*cell).free},
 }

@@ -58,7 +58,7 @@ type station struct {
 	// hasChangedNode is true if the station may have failed over to another node since its last challenge.
 	hasChangedNode bool
 	unchecked      []*run
-	due            map[*recipe]*dueCheck
+	due            map[*recipe]*dueChallenge
 }
 
 // connect starts the cell's cameras, and its `assay hermes hop` process if the cell uses the Hermes protocol.
@@ -135,7 +135,7 @@ func (w watchedStream) RecvMsg(m any) error {
 
 func (c *cell) inspect(op operation) { c.convey(op, c.serial(op.part), op.look) }
 
-func (c *cell) passCheck(op operation) {
+func (c *cell) passChallenge(op operation) {
 	if c.challengeParts {
 		c.stations[op.station].noteResume()
 		c.convey(op, goodChallengePart, look{})
@@ -143,7 +143,7 @@ func (c *cell) passCheck(op operation) {
 	}
 }
 
-func (c *cell) failCheck(op operation) { c.convey(op, badChallengePart, look{}) }
+func (c *cell) failChallenge(op operation) { c.convey(op, badChallengePart, look{}) }
 
 // convey takes a part through a station, and reports whether the part passed. The answer comes from the station's PLC
 // or Hermes interface if there is one, and otherwise from the camera.

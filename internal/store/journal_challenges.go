@@ -19,8 +19,8 @@ import (
 // challenge on node A, and node B then passes parts. B journals the override before those parts, so its replay does not
 // depend on A's.
 
-// checkRecord contains a journal record's data about challenges.
-type checkRecord struct {
+// challengeRecord contains a journal record's data about challenges.
+type challengeRecord struct {
 	States   []trace.ChallengeState `json:"states,omitempty"`
 	Suspects []trace.SuspectRange   `json:"suspects,omitempty"`
 	// Freed lists the suspect ranges whose parts a user has allowed to pass again. It stores whole ranges instead of
@@ -38,9 +38,9 @@ type checkRecord struct {
 // only when all its views have arrived.
 const maxRecentViews = 64
 
-// journalChecks tracks the challenge results that are in the local journal but not yet in the database. With them, the
-// node can stop or resume a station during a database outage.
-type journalChecks struct {
+// journalChallenges tracks the challenge results that are in the local journal but not yet in the database. With them,
+// the node can stop or resume a station during a database outage.
+type journalChallenges struct {
 	// written is the challenge state that was last written to the journal. It is guarded by challengeCache.refreshing.
 	written challengeView
 
@@ -58,9 +58,9 @@ func (t *Tx) auditOverride(e inspection.AuditEntry) error {
 	return t.AuditInJournal(e)
 }
 
-// replayChecks copies a journal record's data about challenges to the database. It is idempotent.
-func (t *Tx) replayChecks(r checkRecord) error {
-	t.checks.failed = append(t.checks.failed, r.Failed...)
+// shipChallenges copies a journal record's data about challenges to the database. It is idempotent.
+func (t *Tx) shipChallenges(r challengeRecord) error {
+	t.challengeTracker.failed = append(t.challengeTracker.failed, r.Failed...)
 	var errs []error
 	for _, suspects := range slices.Concat(r.Suspects, r.Freed) {
 		errs = append(errs, t.insertSuspects(suspects))
@@ -69,7 +69,7 @@ func (t *Tx) replayChecks(r checkRecord) error {
 		_, err := t.Exec(freeRange, string(freed.ID))
 		errs = append(errs, err)
 	}
-	return cmp.Or(cmp.Or(errs...), t.mergeChecks(r.States), t.Audit(r.Audit...))
+	return cmp.Or(cmp.Or(errs...), t.mergeChallenges(r.States), t.Audit(r.Audit...))
 }
 
 // mergeFailures writes the challenge failures that occurred during a database outage, skipping any that are already
@@ -77,8 +77,8 @@ func (t *Tx) replayChecks(r checkRecord) error {
 func (t *Tx) mergeFailures(failed []trace.ChallengeState) error {
 	var missing []trace.ChallengeState
 	for _, s := range failed {
-		run := s.Marks.Last(inspection.ChallengeWrong).Run
-		found, err := selectMarks("run = $3", s.Line, s.Station, string(run)).All(t.ctx, t)
+		run := s.Transitions.Last(inspection.ChallengeWrong).Run
+		found, err := selectTransitions("run = $3", s.Line, s.Station, string(run)).All(t.ctx, t)
 		if err != nil {
 			return err
 		}
@@ -86,33 +86,33 @@ func (t *Tx) mergeFailures(failed []trace.ChallengeState) error {
 			missing = append(missing, s)
 		}
 	}
-	return t.mergeChecks(missing)
+	return t.mergeChallenges(missing)
 }
 
-func (t *Tx) mergeChecks(states []trace.ChallengeState) error {
+func (t *Tx) mergeChallenges(states []trace.ChallengeState) error {
 	if len(states) == 0 {
 		return nil
 	}
-	set, err := t.loadChecks()
+	set, err := t.loadChallenges()
 	if err != nil {
 		return err
 	}
 	for _, s := range states {
 		c := set.state(challengeStation{s.Line, s.Station}, s.Recipe, s.Began)
 		var differing []inspection.Instant
-		for _, m := range s.Marks {
-			if known := c.Marks.Find(m); !known.Same(m) || known.Stop != m.Stop {
+		for _, m := range s.Transitions {
+			if known := c.Transitions.Find(m); !known.Same(m) || known.Stop != m.Stop {
 				differing = append(differing, m.Earliest)
 			}
 		}
 		if len(differing) > 0 {
-			if err := t.loadMarks(c, slices.Min(differing)); err != nil {
+			if err := t.loadTransitions(c, slices.Min(differing)); err != nil {
 				return err
 			}
 		}
 		c.Merge(s)
 	}
-	return t.saveChecks(set)
+	return t.saveChallenges(set)
 }
 
 // refreshChallenges rereads the stations' challenge states from the shared database. It writes any changes to the
@@ -130,8 +130,8 @@ func (j *Journal) refreshChallenges(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("store: %w", err)
 	}
-	c := &j.checks
-	var r checkRecord
+	c := &j.challengeLog
+	var r challengeRecord
 	for _, s := range v.states {
 		if !reflect.DeepEqual(s, c.written.state(challengeStation{s.Line, s.Station}, s.Recipe, s.Began)) {
 			r.States = append(r.States, s)
@@ -142,7 +142,7 @@ func (j *Journal) refreshChallenges(ctx context.Context) error {
 	}
 	var position int64
 	if len(r.States)+len(r.Suspects) > 0 {
-		position, err = j.append(ctx, journalRecord{Checks: r})
+		position, err = j.append(ctx, journalRecord{Challenges: r})
 	}
 	// Do not return early if the journal write failed. The cache must still be updated, so that a station can be
 	// stopped even when the disk is full.
@@ -176,7 +176,7 @@ func (j *Journal) noteWrongChallengeParts(position int64, entries []inspection.E
 			continue
 		}
 		rule := rules[e.Frame.Recipe]
-		run, frames := challengeRunOf(rule, j.checks.completeRun(e))
+		run, frames := challengeRunOf(rule, j.challengeLog.completeRun(e))
 		if run == nil {
 			continue
 		}
@@ -185,7 +185,7 @@ func (j *Journal) noteWrongChallengeParts(position int64, entries []inspection.E
 			runs.right = append(runs.right, run)
 		}
 		if outcome == inspection.ChallengeWrong {
-			j.changeCheck(position, run, func(s *trace.ChallengeState) { s.NoteWrong(run, why) })
+			j.changeChallengeState(position, run, func(s *trace.ChallengeState) { s.NoteWrong(run, why) })
 			failed := trace.ChallengeState{Line: run.Line, Station: run.Station, Recipe: run.Recipe}
 			failed.Began = run.Start()
 			failed.NoteWrong(run, why)
@@ -209,34 +209,35 @@ func (j *Journal) adoptChallengeRuns(ctx context.Context, position int64, runs c
 	}
 	for _, run := range runs.right {
 		if rule := j.store.w.challenges.Load().byRecipe[run.Recipe]; rule != nil {
-			j.changeCheck(position, run, func(s *trace.ChallengeState) { s.NoteRight(rule, run, j.store.Now()) })
+			j.changeChallengeState(position, run, func(s *trace.ChallengeState) { s.NoteRight(rule, run, j.store.Now()) })
 		}
 	}
 	if len(runs.failed) == 0 {
 		return nil
 	}
-	position, err := j.append(context.WithoutCancel(ctx), journalRecord{Checks: checkRecord{Failed: runs.failed}})
-	j.checks.mu.Lock()
-	defer j.checks.mu.Unlock()
-	j.checks.position = max(j.checks.position, position)
+	position, err := j.append(context.WithoutCancel(ctx), journalRecord{Challenges: challengeRecord{Failed: runs.failed}})
+	j.challengeLog.mu.Lock()
+	defer j.challengeLog.mu.Unlock()
+	j.challengeLog.position = max(j.challengeLog.position, position)
 	return err
 }
 
-// changeCheck applies change to the cached ChallengeState of run's station. `position` is the journal record that
-// contains the same change. Until that record has reached the database, refreshing the cache does not undo the change.
-func (j *Journal) changeCheck(position int64, run *trace.Run, change func(*trace.ChallengeState)) {
-	j.checks.mu.Lock()
-	defer j.checks.mu.Unlock()
+// changeChallengeState applies change to the cached ChallengeState of run's station. `position` is the journal record
+// that contains the same change. Until that record has reached the database, refreshing the cache does not undo the
+// change.
+func (j *Journal) changeChallengeState(position int64, run *trace.Run, change func(*trace.ChallengeState)) {
+	j.challengeLog.mu.Lock()
+	defer j.challengeLog.mu.Unlock()
 	cache := j.store.w.challenges
 	s := cache.Load().state(challengeStation{run.Line, run.Station}, run.Recipe, run.Start())
 	change(&s)
-	j.checks.position = max(j.checks.position, position)
+	j.challengeLog.position = max(j.challengeLog.position, position)
 	cache.adopt(cache.Load().with(s))
 }
 
 // completeRun adds e to the frames collected for its part. It returns those frames once all the part's views have
 // arrived, and nil until then. Only one of the frames needs to have a serial number.
-func (c *journalChecks) completeRun(e *inspection.Entry) (run []inspection.Entry) {
+func (c *journalChallenges) completeRun(e *inspection.Entry) (run []inspection.Entry) {
 	if len(e.Part.Views) < 2 {
 		return []inspection.Entry{*e}
 	}

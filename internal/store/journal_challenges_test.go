@@ -12,54 +12,55 @@ import (
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
-// checkedNode is a node whose recipe requires a challenge. It communicates with other nodes only through the database.
-type checkedNode struct {
+// challengedNode is a node whose recipe requires a challenge. It communicates with other nodes only through the
+// database.
+type challengedNode struct {
 	*journalNode
 	recipe inspection.RecipeRef
 }
 
-// checkedNodes returns two nodes that share db. Node a serves station A, which has already passed its challenge. The
+// challengedNodes returns two nodes that share db. Node a serves station A, which has already passed its challenge. The
 // argument keys contains the challenge's YAML settings.
-func checkedNodes(t *testing.T, db postgres.Config, keys string) (a, b checkedNode) {
+func challengedNodes(t *testing.T, db postgres.Config, keys string) (a, b challengedNode) {
 	a.journalNode = startNode(t, db, "a")
-	c := &checkedStation{t: t, s: a.store}
+	c := &challengedStation{t: t, s: a.store}
 	c.release(keys)
 	a.recipe = c.recipe
-	b = checkedNode{startNode(t, db, "b"), c.recipe}
+	b = challengedNode{startNode(t, db, "b"), c.recipe}
 	a.refresh()
 	a.connect("A")
-	a.check(bad)
+	a.challenge(bad)
 	a.refresh()
 	return a, b
 }
 
-func (n checkedNode) refresh() {
+func (n challengedNode) refresh() {
 	n.t.Helper()
 	n.eventually("the copy is read", func() error { return n.store.RefreshChallenges(background) })
 }
 
-func (n checkedNode) entry(serial string, v inspection.Verdict) inspection.Entry {
+func (n challengedNode) entry(serial string, v inspection.Verdict) inspection.Entry {
 	e := storetest.TakenNow(entryAt("A", serial, v), n.store)
 	e.Judgement.Recipe = n.recipe
 	return e
 }
 
-func (n checkedNode) inspect(serial string) { n.commit(n.entry(serial, good)) }
+func (n challengedNode) inspect(serial string) { n.commit(n.entry(serial, good)) }
 
-// check runs a challenge in which the known good part gets PASS and the known bad part gets v.
-func (n checkedNode) check(v inspection.Verdict) {
+// challenge runs a challenge in which the known good part gets PASS and the known bad part gets v.
+func (n challengedNode) challenge(v inspection.Verdict) {
 	n.inspect("OK")
 	n.commit(n.entry("BAD", v))
 }
 
-func (n checkedNode) wantStopped(want bool) {
+func (n challengedNode) wantStopped(want bool) {
 	n.t.Helper()
 	if why := n.store.Stopped(n.entry("next", good).Frame); (why != "") != want {
 		n.t.Fatalf("the camera hears of the stop %q, want stopped = %v", why, want)
 	}
 }
 
-func (n checkedNode) await(what string, ok func(trace.ChallengeStatus) bool) trace.ChallengeStatus {
+func (n challengedNode) await(what string, ok func(trace.ChallengeStatus) bool) trace.ChallengeStatus {
 	n.t.Helper()
 	var all []trace.ChallengeStatus
 	n.eventually(what, func() (err error) {
@@ -75,14 +76,14 @@ func hasSuspects(s trace.ChallengeStatus) bool { return len(s.Suspects) > 0 }
 
 func isDueByRestore(s trace.ChallengeStatus) bool { return s.Cause == trace.DueRestore }
 
-func TestIntegrationANodeJudgesChecksWithoutTheDatabase(t *testing.T) {
+func TestIntegrationANodeJudgesChallengesWithoutTheDatabase(t *testing.T) {
 	t.Parallel()
-	a, b := checkedNodes(t, pgtest.Database(t), "every: 8h")
+	a, b := challengedNodes(t, pgtest.Database(t), "every: 8h")
 	a.link.Cut(true)
-	a.check(good)
+	a.challenge(good)
 	a.wantStopped(true)
 	a.inspect("during")
-	a.check(bad)
+	a.challenge(bad)
 	a.wantStopped(false)
 	for _, view := range [][2]string{{"top", "BAD"}, {"bottom", ""}} {
 		a.wantStopped(false)
@@ -97,7 +98,7 @@ func TestIntegrationANodeJudgesChecksWithoutTheDatabase(t *testing.T) {
 	a.link.Cut(false)
 	a.refresh()
 	a.wantStopped(true)
-	a.check(bad)
+	a.challenge(bad)
 	a.inspect("after")
 	b.answers("A", "after", yes)
 	b.answers("A", "during", "was stopped")
@@ -105,11 +106,11 @@ func TestIntegrationANodeJudgesChecksWithoutTheDatabase(t *testing.T) {
 
 func TestIntegrationAFailureInAJournalOutlastsItsChallengePart(t *testing.T) {
 	t.Parallel()
-	a, b := checkedNodes(t, pgtest.Database(t), "every: 8h")
+	a, b := challengedNodes(t, pgtest.Database(t), "every: 8h")
 	a.inspect("before")
 	a.link.Cut(true)
-	a.check(good)
-	(&checkedStation{t: t, s: b.store, recipe: b.recipe}).release("")
+	a.challenge(good)
+	(&challengedStation{t: t, s: b.store, recipe: b.recipe}).release("")
 	a.link.Cut(false)
 	b.await("the failure arrives", func(s trace.ChallengeStatus) bool { return s.Stopped && hasSuspects(s) })
 }
@@ -118,10 +119,10 @@ func TestIntegrationAStationThatLeavesANodeInDoubtStops(t *testing.T) {
 	for _, forget := range []bool{false, true} {
 		t.Run(fmt.Sprint("forget=", forget), func(t *testing.T) {
 			t.Parallel()
-			a, b := checkedNodes(t, pgtest.Database(t), "every: 8h")
+			a, b := challengedNodes(t, pgtest.Database(t), "every: 8h")
 			a.inspect("before")
 			a.link.Cut(true)
-			a.check(good)
+			a.challenge(good)
 			a.kill()
 			if forget {
 				b.eventually("a is forgotten", func() error { return b.store.Forget(background, "a", "ana") })
@@ -131,7 +132,7 @@ func TestIntegrationAStationThatLeavesANodeInDoubtStops(t *testing.T) {
 			b.wantStopped(true)
 			b.inspect("unchecked")
 			b.answers("A", "unchecked", "has left a node")
-			b.check(bad)
+			b.challenge(bad)
 			b.inspect("after")
 			b.answers("A", "after", yes)
 
@@ -146,12 +147,12 @@ func TestIntegrationAStationThatLeavesANodeInDoubtStops(t *testing.T) {
 
 func TestIntegrationAMoveNeedsNoCheckAfterAShutdownOrWithoutChallengeParts(t *testing.T) {
 	t.Parallel()
-	a, b := checkedNodes(t, pgtest.Database(t), "every: 8h")
+	a, b := challengedNodes(t, pgtest.Database(t), "every: 8h")
 	a.stop()
 	b.connect("A")
 	b.inspect("SN")
 	b.answers("A", "SN", yes)
-	plain := func(n checkedNode, serial string) {
+	plain := func(n challengedNode, serial string) {
 		e := n.entry(serial, good)
 		e.Frame.Recipe = "plain"
 		e.Judgement.Recipe.Name = "plain"
@@ -168,7 +169,7 @@ func TestIntegrationAMoveNeedsNoCheckAfterAShutdownOrWithoutChallengeParts(t *te
 	plain(a, "second")
 }
 
-func (n checkedNode) hasNumber(query string, want int64) error {
+func (n challengedNode) hasNumber(query string, want int64) error {
 	got, err := n.store.NumberForTest(background, query)
 	if got != want {
 		return errors.Join(err, fmt.Errorf("%s: got %d, want %d", query, got, want))
@@ -179,7 +180,7 @@ func (n checkedNode) hasNumber(query string, want int64) error {
 func TestIntegrationAnOverdueStopSurvivesARestore(t *testing.T) {
 	t.Parallel()
 	server, db := pgtest.Server(t)
-	a, b := checkedNodes(t, db, "after: [changeover], overdue: stop, grace: 0s")
+	a, b := challengedNodes(t, db, "after: [changeover], overdue: stop, grace: 0s")
 	a.inspect("before")
 	restore := backUp(t, server)
 	b.eventually("the changeover", func() error {
@@ -195,7 +196,7 @@ func TestIntegrationAnOverdueStopSurvivesARestore(t *testing.T) {
 	a.wantStopped(true)
 	b.await("the stop is back", func(s trace.ChallengeStatus) bool { return s.Stopped && isDueByRestore(s) })
 	a.awaitHeartbeat()
-	a.check(bad)
+	a.challenge(bad)
 	b.answers("A", "before", yes)
 	b.answers("A", "overdue", "was stopped")
 }
@@ -205,10 +206,10 @@ func TestIntegrationAWaiverSurvivesARestoreWhicheverNodeShipsFirst(t *testing.T)
 		t.Run(fmt.Sprint(late), func(t *testing.T) {
 			t.Parallel()
 			server, db := pgtest.Server(t)
-			a, b := checkedNodes(t, db, "every: 8h")
+			a, b := challengedNodes(t, db, "every: 8h")
 			restore := backUp(t, server)
 			a.inspect("freed")
-			a.check(good)
+			a.challenge(good)
 			a.inspect("stopped")
 			w := waiverOf(b.await("the failure", hasSuspects).Suspects[0])
 			b.eventually("the free", func() error { return b.store.FreeSuspects(background, w) })
@@ -220,7 +221,7 @@ func TestIntegrationAWaiverSurvivesARestoreWhicheverNodeShipsFirst(t *testing.T)
 			audited, err := b.store.AuditEntries(background, inspection.AuditQuery{Action: "station"})
 			noError(t, err)
 
-			nodes := []checkedNode{a, b}
+			nodes := []challengedNode{a, b}
 			nodes[late].link.Cut(true)
 			restore()
 			nodes[1-late].awaitHeartbeat()
