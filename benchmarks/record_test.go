@@ -196,9 +196,9 @@ func measureStores(b *testing.B, dbs ...postgres.Config) (f storeFigures) {
 	})
 	pages := func(q trace.RunQuery) float64 {
 		return medianTime(b, 100, func(int) error {
-			page, err := stores[0].ListParts(ctx, q)
-			if q.Cursor = page.Next; err == nil && len(page.Parts) != q.Limit {
-				return fmt.Errorf("a page has %d parts", len(page.Parts))
+			page, err := stores[0].ListRuns(ctx, q)
+			if q.Cursor = page.Next; err == nil && len(page.Runs) != q.Limit {
+				return fmt.Errorf("a page has %d parts", len(page.Runs))
 			}
 			return err
 		})

@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// ArmedRunPrefix is the prefix of an inspection's ID if the part was announced in advance with an ArmRequest.
+	// ArmedRunPrefix is the prefix of a run's ID if the part was announced in advance with an ArmRequest.
 	ArmedRunPrefix = "arm-"
 	// ArmingCamera is a dummy camera name. An ArmRequest comes from no camera, so the request and its faults are
 	// recorded under this name.
@@ -26,7 +26,7 @@ type ArmRequest struct {
 }
 
 // OpenRequest is an ArmRequest that is still waiting for its images. It is committed before the wait begins, and keeps
-// the part from passing on the basis of an earlier inspection. It is closed when a frame with its RunID is recorded or
+// the part from passing on the basis of an earlier run. It is closed when a frame with its RunID is recorded or
 // reported lost.
 type OpenRequest struct {
 	ArmRequest

@@ -63,8 +63,8 @@ type CaptureTime struct {
 	// The image was taken at some time between Earliest and Latest.
 	Earliest Instant `json:"Earliest"`
 	Latest   Instant `json:"Latest"`
-	// Taken is the best estimate of when the image was taken. It is used to group the frames of one inspection, but
-	// never to order them.
+	// Taken is the best estimate of when the image was taken. It is used to group the frames of one run, but never to
+	// order them.
 	Taken    Instant `json:"Taken"`
 	Received Instant `json:"Received"`
 }

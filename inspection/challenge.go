@@ -118,7 +118,7 @@ type ChallengeEventKind string
 const (
 	ChallengeRight ChallengeEventKind = "right" // the part got the expected verdict
 	ChallengeWrong ChallengeEventKind = "wrong" // the part got the wrong verdict, so the challenge failed
-	// ChallengeUnproven means that the inspection neither passes nor fails the challenge.
+	// ChallengeUnproven means that the run neither passes nor fails the challenge.
 	ChallengeUnproven ChallengeEventKind = "unproven"
 	ChallengeGood     ChallengeEventKind = "good"    // all challenge parts got the expected verdict
 	ChallengeOverdue  ChallengeEventKind = "overdue" // the grace period has expired
@@ -129,7 +129,7 @@ const (
 	ChallengeMoved ChallengeEventKind = "moved"
 )
 
-// JudgeChallengePart checks whether a station got a challenge part right, given the frames from one inspection of it. A
+// JudgeChallengePart checks whether a station got a challenge part right, given the frames from one run of it. A
 // non-empty doubt says why those frames cannot be trusted, and makes the outcome ChallengeUnproven.
 //
 // The check uses each frame's first judgement, because that is what the production line acted on. Late judgements and

@@ -150,7 +150,7 @@ type Frame struct {
 	Reference string `json:"Reference"`
 	// Serial is the part's serial number. It may be empty and be assigned later.
 	Serial string `json:"Serial"`
-	// RunID groups the frames of one inspection of a part. Inspecting the part again uses a new ID.
+	// RunID groups the frames of one run of a part. Inspecting the part again uses a new ID.
 	RunID     string `json:"RunID"`
 	Lot       string `json:"Lot"` // production batch
 	WorkOrder string `json:"WorkOrder"`

@@ -8,7 +8,7 @@ import (
 // Finding is a reason to suspect that a part is defective, such as a model's FAIL. Failure to inspect a frame is not a
 // finding.
 //
-// Passing a later inspection does not always clear a finding. The higher its value, the harder it is to clear; see
+// Passing a later run does not always clear a finding. The higher its value, the harder it is to clear; see
 // FindingPolicy.Apply.
 type Finding uint8
 
@@ -73,7 +73,7 @@ func callsDefect(js []Judgement, review reviewState) bool {
 	for i, j := range js {
 		verdict := effectWithoutFalseCalls(i, j, review.falseCalls).Verdict
 		// A part with the wrong length (Misshapen) gets UNDETERMINED even if it has defects that need review. Those
-		// defects must still count, or a second inspection could clear them without a review.
+		// defects must still count, or a second run could clear them without a review.
 		stands := func(d Defect) bool {
 			_, isFalse := review.falseCalls[defectRef{i, d.ID}]
 			return d.Called && !isFalse

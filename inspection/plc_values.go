@@ -35,7 +35,7 @@ type PLCValue struct {
 	Unit   string
 }
 
-// PLCValuesOf extracts the measurements to send to the PLC from the frames of one inspection. The recipe may be nil.
+// PLCValuesOf extracts the measurements to send to the PLC from the frames of one run. The recipe may be nil.
 //
 // A value is valid only if exactly one usable frame measured it. If the frames could not be matched to the PLC's
 // request, for example after a double trigger, they might show a neighbouring part, and so no value is valid.

@@ -108,7 +108,7 @@ type Drop struct {
 	Simulated bool      `json:"Simulated"`
 	At        time.Time `json:"At"`
 	Serial    string    `json:"Serial"` // the serial of the dropped frames, if known
-	// RunID identifies the inspection that the dropped frames belonged to, if any.
+	// RunID identifies the run that the dropped frames belonged to, if any.
 	RunID  string `json:"RunID"`
 	Recipe string `json:"Recipe"` // the recipe of the dropped frames, if known
 	// Detail is an optional one-sentence explanation for the user.
@@ -186,8 +186,7 @@ type Result struct {
 	Revision uint64
 	Node     string // Node names the node that recorded the frame and has its image. The API server fills it in.
 	Number   int64  // Number is a sequence number that increases with each recorded result.
-	// Superseded is true if a later inspection of the part has cleared this frame's defects, so that no review is
-	// needed.
+	// Superseded is true if a later run of the part has cleared this frame's defects, so that no review is needed.
 	Superseded bool
 	// IsChallengePart is true if the frame shows a challenge part. See Challenge.
 	IsChallengePart bool

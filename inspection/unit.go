@@ -26,7 +26,7 @@ func (r *Recipe) Units() []string {
 	return slices.Compact(units)
 }
 
-// UnitEvidence summarises what one inspection found on one unit of a part, such as one board of a panel.
+// UnitEvidence summarises what one run found on one unit of a part, such as one board of a panel.
 type UnitEvidence struct {
 	Unit string
 	// Clean is true if the unit was photographed and no fault affects it. A fault without a position, such as a blurred
@@ -36,7 +36,7 @@ type UnitEvidence struct {
 }
 
 // ExamineUnits works out which units of a part, such as the boards of a panel, are free of faults. The argument frames
-// contains all results of one inspection, and `missing` lists the views that did not arrive. If any frame was judged by
+// contains all results of one run, and `missing` lists the views that did not arrive. If any frame was judged by
 // another revision of the recipe, no unit counts as clean.
 func (r *Recipe) ExamineUnits(frames []Result, missing []string) []UnitEvidence {
 	sameRevision := !slices.ContainsFunc(frames, r.judgedByOtherRevision)

@@ -36,7 +36,7 @@ func FromChallengeEvents(all []trace.ChallengeEvent) []*assayv1.ChallengeEvent {
 			Recipe:  e.Recipe,
 			Kind:    string(e.Kind),
 			Serial:  e.Serial,
-			PartId:  string(e.Part),
+			PartId:  string(e.Run),
 			Detail:  e.Detail,
 			At:      FromTime(e.At),
 			Suspect: fromSuspectRange(e.Suspect),

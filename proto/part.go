@@ -10,39 +10,38 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// FromPart converts a Run, which is one inspection of a part at a station, to a protobuf message. The API calls a Run a
-// Part.
-func FromPart(p trace.Run) *assayv1.Part {
+// FromPart converts a Run to a protobuf message. The API calls a Run a Part.
+func FromPart(run trace.Run) *assayv1.Part {
 	return &assayv1.Part{
-		Id:             string(p.ID),
-		Line:           p.Line,
-		Station:        p.Station,
-		Serial:         p.Serial,
-		RunId:          p.RunID,
-		Run:            FromInt(p.Ordinal),
-		Lot:            p.Lot,
-		WorkOrder:      p.WorkOrder,
-		Product:        p.Product,
-		Recipe:         p.Recipe,
-		RecipeRevision: FromInt(p.RecipeRevision),
-		OtherRecipe:    p.OtherRecipe,
-		Verdict:        FromVerdict(p.Verdict),
-		Complete:       p.Complete,
-		Closed:         p.Closed,
-		Replaced:       p.Replaced,
-		MissingViews:   p.Missing(),
-		Views:          MapSlice(p.Views, fromView),
-		FirstFrameAt:   FromTime(p.First),
-		LastFrameAt:    FromTime(p.Last),
-		Revision:       p.Revision,
-		OpenUntil:      FromTime(p.Until),
-		Number:         p.Number,
-		SerialInDoubt:  p.SerialInDoubt,
-		Standing:       MapSlice(p.StandingFindings(), fromStanding),
-		Repairs:        MapSlice(p.Repairs, fromRepair),
-		Retested:       p.Retested(),
-		Carrier:        p.Carrier,
-		Master:         p.IsChallengePart,
+		Id:             string(run.ID),
+		Line:           run.Line,
+		Station:        run.Station,
+		Serial:         run.Serial,
+		RunId:          run.RunID,
+		Run:            FromInt(run.Ordinal),
+		Lot:            run.Lot,
+		WorkOrder:      run.WorkOrder,
+		Product:        run.Product,
+		Recipe:         run.Recipe,
+		RecipeRevision: FromInt(run.RecipeRevision),
+		OtherRecipe:    run.OtherRecipe,
+		Verdict:        FromVerdict(run.Verdict),
+		Complete:       run.Complete,
+		Closed:         run.Closed,
+		Replaced:       run.Replaced,
+		MissingViews:   run.Missing(),
+		Views:          MapSlice(run.Views, fromView),
+		FirstFrameAt:   FromTime(run.First),
+		LastFrameAt:    FromTime(run.Last),
+		Revision:       run.Revision,
+		OpenUntil:      FromTime(run.Until),
+		Number:         run.Number,
+		SerialInDoubt:  run.SerialInDoubt,
+		Standing:       MapSlice(run.StandingFindings(), fromStanding),
+		Repairs:        MapSlice(run.Repairs, fromRepair),
+		Retested:       run.Retested(),
+		Carrier:        run.Carrier,
+		Master:         run.IsChallengePart,
 	}
 }
 
@@ -55,8 +54,8 @@ var findingKinds = map[inspection.Finding]assayv1.FindingKind{
 
 func fromStanding(f trace.StandingFinding) *assayv1.StandingFinding {
 	return &assayv1.StandingFinding{
-		PartId:   string(f.Part),
-		Run:      FromInt(f.Run),
+		PartId:   string(f.FoundIn),
+		Run:      FromInt(f.Ordinal),
 		View:     f.View,
 		Kind:     findingKinds[f.Kind],
 		Verdict:  FromVerdict(f.Verdict),

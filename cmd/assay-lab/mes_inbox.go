@@ -19,8 +19,8 @@ type inbox struct {
 
 	mu     sync.Mutex
 	passed map[string]bool // whether each part passed, keyed by STATION/SERIAL
-	// runs maps STATION/SERIAL to the number of the part's latest inspection, so that a delayed result of an earlier
-	// inspection can be ignored.
+	// runs maps STATION/SERIAL to the number of the part's latest run, so that a delayed result of an earlier run can
+	// be ignored.
 	runs     map[string]int
 	repaired string   // the serial of the repaired part
 	alarms   []string // alarms lists the alarm events received, each as "ID state", without duplicates.
@@ -36,8 +36,8 @@ func (l *mesLine) newInbox(name string) *inbox {
 	return in
 }
 
-// addPart stores whether a part passed, unless the inbox already has the result of a later inspection. The argument
-// `run` numbers the part's inspections, and is 0 if the protocol has no such number.
+// addPart stores whether a part passed, unless the inbox already has the result of a later run. The argument `run`
+// numbers the part's runs, and is 0 if the protocol has no such number.
 func (in *inbox) addPart(station, serial string, run int, passed bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -17,18 +17,18 @@ type Verdicts struct {
 // Total returns the number of parts, the undecided ones included.
 func (v Verdicts) Total() int64 { return v.Pass + v.Review + v.Fail + v.Undetermined }
 
-// Parts counts inspections of parts. An inspection is counted once it is complete or has timed out. The same physical
-// part is counted again at each station and for each retest.
+// Parts counts runs of parts. A run is counted once it is complete or has timed out. The same physical part is counted
+// again at each station and for each retest.
 type Parts struct {
 	Verdicts
 	FirstRuns int64 `json:"firstRuns"`
-	// FirstPass counts the parts that passed their first inspection without an operator's help.
+	// FirstPass counts the parts that passed their first run without an operator's help.
 	FirstPass int64 `json:"firstPass"`
-	// FirstGood counts the parts that passed their first inspection, including parts passed by an operator.
+	// FirstGood counts the parts that passed their first run, including parts passed by an operator.
 	FirstGood int64 `json:"firstGood"`
 	// Escaped counts the parts that passed automatically but were then marked as bad by an operator.
 	Escaped int64 `json:"escaped"`
-	// Retested counts the parts that had a reported defect, but then passed a repeat inspection without being repaired.
+	// Retested counts the parts that had a reported defect, but then passed a repeat run without being repaired.
 	Retested int64 `json:"retested"`
 }
 
@@ -46,22 +46,22 @@ func Overruled(r *inspection.Result) int64 {
 	return oneIf(r.Effective.Verdict == inspection.Pass) - oneIf(unreviewed.Verdict == inspection.Pass)
 }
 
-// CountPart returns what one inspection of a part adds to the counters. The argument `overruled` is the sum of
-// [Overruled] over the part's frames.
-func CountPart(p *trace.Run, overruled int64) Parts {
-	if p.IsChallengePart || len(p.Views) == 0 || !p.Complete && !p.Closed {
+// CountPart returns what one run of a part adds to the counters. The argument `overruled` is the sum of [Overruled]
+// over the part's frames.
+func CountPart(run *trace.Run, overruled int64) Parts {
+	if run.IsChallengePart || len(run.Views) == 0 || !run.Complete && !run.Closed {
 		return Parts{}
 	}
 	// Count the frames that would not be PASS if operators' decisions were ignored.
-	stopped := int64(p.Frames()) + overruled
-	for _, v := range p.Views {
+	stopped := int64(run.Frames()) + overruled
+	for _, v := range run.Views {
 		stopped -= int64(v.Frames[inspection.Pass])
 	}
-	// Ignore defects carried over from the part's other inspections, because those defects were already counted.
-	own := p.OwnVerdict()
+	// Ignore defects carried over from the part's other runs, because those defects were already counted.
+	own := run.OwnVerdict()
 	is := func(v inspection.Verdict) int64 { return oneIf(own == v) }
-	first := oneIf(p.Ordinal == 1)
-	modelPassed := oneIf(p.Complete && stopped == 0)
+	first := oneIf(run.Ordinal == 1)
+	modelPassed := oneIf(run.Complete && stopped == 0)
 	return Parts{
 		Verdicts: Verdicts{
 			is(inspection.Pass),
@@ -73,7 +73,7 @@ func CountPart(p *trace.Run, overruled int64) Parts {
 		FirstPass: first * is(inspection.Pass) * modelPassed,
 		FirstGood: first * is(inspection.Pass),
 		Escaped:   is(inspection.Fail) * modelPassed,
-		Retested:  oneIf(p.Retested()),
+		Retested:  oneIf(run.Retested()),
 	}
 }
 

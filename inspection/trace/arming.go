@@ -7,11 +7,11 @@ import "github.com/assay-vision/assay/inspection"
 type ArmState struct {
 	RunID string // RunID groups the frames that are taken for this request.
 	Phase inspection.ArmPhase
-	// OK is true if this inspection allows the part to move on along the line.
+	// OK is true if this run allows the part to move on along the line.
 	OK      bool
 	Verdict inspection.Verdict // Verdict is the part's verdict. It is never PASS while OK is false.
 	Why     string             // why the part may not pass
-	Part    *Run               // Part is the record of the inspection, or nil if nothing has been recorded yet.
+	Run     *Run               // Run is the record of the run, or nil if nothing has been recorded yet.
 	Fault   bool               // Fault is true if images are missing or may show another part.
 	// SetupMode is true if the part may not pass because it was requested in setup mode.
 	SetupMode bool

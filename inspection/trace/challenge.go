@@ -15,8 +15,8 @@ type ChallengeEvent struct {
 	Kind                  inspection.ChallengeEventKind
 	// Serial is the serial number of the challenge part. It is empty if the event does not concern a particular part.
 	Serial string
-	// Part identifies the inspection of the challenge part. It is empty if no part was inspected.
-	Part   inspection.ResultID
+	// Run identifies the run of the challenge part. It is empty if no part was inspected.
+	Run    inspection.ResultID
 	Detail string // Detail describes the event in one sentence, for display.
 	At     time.Time
 	// Suspect is the period in which the station may have passed defective parts. It is set only for a failed
@@ -43,8 +43,8 @@ func (q ChallengeQuery) Matches(line, station string) bool {
 // requires a fresh image.
 const RepeatedChallengePartImage = "the image is a repeat of an earlier one: take a new one"
 
-// doubtOnChallengePart returns why the inspection of a challenge part is not a valid challenge, or "" if it is valid. A
-// valid inspection is complete, consists of new images of a single part, and was judged entirely by recipe r.
+// doubtOnChallengePart returns why the run of a challenge part is not a valid challenge, or "" if it is valid. A valid
+// run is complete, consists of new images of a single part, and was judged entirely by recipe r.
 func doubtOnChallengePart(r *inspection.Recipe, run *Run, frames []inspection.Result) string {
 	if !run.Complete || len(frames) == 0 {
 		return "the run is not complete"

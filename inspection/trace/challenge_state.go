@@ -107,14 +107,14 @@ func StopReason(recipe string, kind inspection.ChallengeEventKind, open bool) st
 	return fmt.Sprintf("the station is stopped, because "+cause+": see 'assay challenges'", recipe)
 }
 
-// RunStart records when the first frame of a part's inspection was taken and received.
+// RunStart records when the first frame of a part's run was taken and received.
 type RunStart struct {
 	Taken    inspection.Instant `json:"taken"`
 	Received time.Time          `json:"received"`
 }
 
-// Start returns when the first frame of the inspection was taken and received.
-func (p *Run) Start() RunStart { return RunStart{Taken: p.Order.Start, Received: p.First} }
+// Start returns when the first frame of the run was taken and received.
+func (run *Run) Start() RunStart { return RunStart{Taken: run.Order.Start, Received: run.First} }
 
 // GraceClock tracks how much of its grace period a station has used. The grace period is how long production may
 // continue once a challenge is due.
@@ -341,8 +341,8 @@ func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Run, now inspection.In
 	}
 }
 
-// NoteWrong records that the station misjudged a challenge part in the given inspection. From then on, the station is
-// stopped until it passes a new challenge or a person grants a waiver.
+// NoteWrong records that the station misjudged a challenge part in the given run. From then on, the station is stopped
+// until it passes a new challenge or a person grants a waiver.
 func (s *ChallengeState) NoteWrong(run *Run, why string) {
 	wrong := stopTransition(inspection.ChallengeWrong, run.Start(), run.Order.Latest, run.Serial+": "+why)
 	wrong.Run = run.ID

@@ -14,11 +14,10 @@ type ChallengeTransition struct {
 	Kind inspection.ChallengeEventKind `json:"kind"`
 	// Serial is the serial number of the challenge part. It is set only if Kind is ChallengeRight.
 	Serial string `json:"serial,omitempty"`
-	// Run identifies the inspection that gave a challenge part the wrong verdict. It is set only if Kind is
-	// ChallengeWrong.
+	// Run identifies the run that gave a challenge part the wrong verdict. It is set only if Kind is ChallengeWrong.
 	Run    inspection.ResultID `json:"run,omitempty"`
 	Detail string              `json:"detail,omitempty"`
-	// Start is when the transition began. A passed challenge begins with the inspection of its first challenge part.
+	// Start is when the transition began. A passed challenge begins with the run of its first challenge part.
 	Start RunStart `json:"start"`
 	// Earliest and Latest are the bounds of the time at which the transition happened. A ChallengeOverdue transition is
 	// dated to when the challenge became due.

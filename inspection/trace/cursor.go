@@ -3,7 +3,7 @@ package trace
 import "github.com/assay-vision/assay/inspection"
 
 // After returns an opaque cursor for the page that follows position p. For p, pass the position of the first frame of
-// the current page's last inspection.
+// the current page's last run.
 func (q RunQuery) After(p inspection.Position) string { return p.Cursor(q.filter()) }
 
 // Position parses the query's cursor, like Query.Position.

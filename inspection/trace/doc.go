@@ -1,4 +1,4 @@
-// Package trace follows a physical part through its inspections.
+// Package trace follows a physical part through its runs.
 //
 // A [Run] is one inspection of a part at one station, and has one or more frames. A finding is evidence against the
 // part, such as a defect or a hold, and it "stands" until it is cleared. The package decides:

@@ -7,8 +7,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// ViewFinding records a problem that an inspection found on one side (view) of a part, such as a defect or a hold. It
-// also tracks the repairs and retests that follow. Problems with the same kind, view and recipe share one entry.
+// ViewFinding records a problem that a run found on one side (view) of a part, such as a defect or a hold. It also
+// tracks the repairs and retests that follow. Problems with the same kind, view and recipe share one entry.
 type ViewFinding struct {
 	// Serial is the serial number of the affected part, or empty for the inspected part itself. If the images show
 	// several serial numbers, each gets its own ViewFinding, because each part needs its own repair.
@@ -21,8 +21,7 @@ type ViewFinding struct {
 
 	// Repaired is the time of the first repair after Since, or 0 if there has been none.
 	Repaired inspection.Instant `json:"repaired,omitempty"`
-	// Retests lists the later inspections of the same side of the part. It has at most FindingPolicy.MaxRetests
-	// entries.
+	// Retests lists the later runs of the same side of the part. It has at most FindingPolicy.MaxRetests entries.
 	Retests []Retest `json:"retests,omitempty"`
 	// ClearedBy is the Run.Number of the passing retest that resolved this finding, or 0 if the finding is unresolved.
 	ClearedBy int64 `json:"cleared,omitempty"`
@@ -30,7 +29,7 @@ type ViewFinding struct {
 
 // Retest records that a side of a part was inspected again after a problem was found there.
 type Retest struct {
-	Run   int64              `json:"run"`   // Run is the Run.Number of the repeat inspection.
+	Run   int64              `json:"run"`   // Run is the Run.Number of the repeat run.
 	Taken inspection.Instant `json:"taken"` // Taken is the latest time at which the images can have been captured.
 }
 
@@ -38,12 +37,12 @@ func (f ViewFinding) sameSide(o ViewFinding) bool {
 	return f.Serial == o.Serial && f.View == o.View && f.Recipe == o.Recipe
 }
 
-// CountFindings updates p's findings (defects and holds) to reflect that frame f changed from state `before` to `after`
-// at the given time. For a new frame, pass a zero `before`.
-func (p *Run) CountFindings(f *inspection.Frame, before, after inspection.FrameState, at inspection.Instant) {
+// CountFindings updates the run's findings (defects and holds) to reflect that frame f changed from state `before` to
+// `after` at the given time. For a new frame, pass a zero `before`.
+func (run *Run) CountFindings(f *inspection.Frame, before, after inspection.FrameState, at inspection.Instant) {
 	for kind := inspection.FindingCalled; kind <= inspection.FindingContained; kind++ {
 		n := after.Findings[kind] - before.Findings[kind]
-		p.addFindings(ViewFinding{
+		run.addFindings(ViewFinding{
 			View:   f.View,
 			Recipe: f.Recipe,
 			Kind:   kind,
@@ -55,40 +54,40 @@ func (p *Run) CountFindings(f *inspection.Frame, before, after inspection.FrameS
 
 // addFindings applies delta to the part's count of defects or holds. If the images also show other serials, it applies
 // delta to each of them too.
-func (p *Run) addFindings(delta ViewFinding) {
-	p.changeFindings(delta)
-	for _, serial := range p.OtherSerials {
-		if serial != p.Serial {
+func (run *Run) addFindings(delta ViewFinding) {
+	run.changeFindings(delta)
+	for _, serial := range run.OtherSerials {
+		if serial != run.Serial {
 			delta.Serial = serial
-			p.changeFindings(delta)
+			run.changeFindings(delta)
 		}
 	}
 }
 
-// changeFindings adds delta.Count, which may be negative, to the matching entry of p.Findings, creating the entry if
-// necessary. Once the list has maxPartViews entries, findings in further views are pooled under the view name "".
-func (p *Run) changeFindings(delta ViewFinding) {
+// changeFindings adds delta.Count, which may be negative, to the matching entry of run.Findings, creating the entry if
+// necessary. Once the list has maxRunViews entries, findings in further views are pooled under the view name "".
+func (run *Run) changeFindings(delta ViewFinding) {
 	if delta.Count == 0 {
 		return
 	}
 	index := func() int {
-		return slices.IndexFunc(p.Findings, func(f ViewFinding) bool {
+		return slices.IndexFunc(run.Findings, func(f ViewFinding) bool {
 			return f.sameSide(delta) && f.Kind == delta.Kind
 		})
 	}
-	if index() < 0 && len(p.Findings) >= maxPartViews {
+	if index() < 0 && len(run.Findings) >= maxRunViews {
 		delta.View = ""
 		delta.Recipe = ""
 	}
 	if index() < 0 {
-		p.Findings = append(slices.Clip(p.Findings), ViewFinding{
+		run.Findings = append(slices.Clip(run.Findings), ViewFinding{
 			Serial: delta.Serial,
 			View:   delta.View,
 			Recipe: delta.Recipe,
 			Kind:   delta.Kind,
 		})
 	}
-	f := &p.Findings[index()]
+	f := &run.Findings[index()]
 	f.Count += delta.Count
 	// The problem has been found again, so reset f to forget its earlier repairs and retests.
 	if delta.Count > 0 {
@@ -101,62 +100,62 @@ func (p *Run) changeFindings(delta ViewFinding) {
 			Since:  max(f.Since, delta.Since),
 		}
 	}
-	p.Findings = slices.DeleteFunc(p.Findings, func(f ViewFinding) bool {
+	run.Findings = slices.DeleteFunc(run.Findings, func(f ViewFinding) bool {
 		return f.Count <= 0
 	})
 }
 
-// HasStandingFindings reports whether this inspection has a defect or hold that has not been cleared.
-func (p *Run) HasStandingFindings() bool {
-	return slices.ContainsFunc(p.Findings, func(f ViewFinding) bool {
+// HasStandingFindings reports whether this run has a defect or hold that has not been cleared.
+func (run *Run) HasStandingFindings() bool {
+	return slices.ContainsFunc(run.Findings, func(f ViewFinding) bool {
 		return f.ClearedBy == 0
 	})
 }
 
 // serialOf returns the serial of the part to which f applies.
-func (p *Run) serialOf(f ViewFinding) string { return cmp.Or(f.Serial, p.Serial) }
+func (run *Run) serialOf(f ViewFinding) string { return cmp.Or(f.Serial, run.Serial) }
 
 // StandingFinding is a defect or hold that still counts against a part. It keeps the part from passing at some or all
 // stations, as FindingPolicy decides.
 type StandingFinding struct {
-	Part    inspection.ResultID `json:"part"` // Part is the id of the Run in which the problem was found.
-	Run     int                 `json:"run"`
+	FoundIn inspection.ResultID `json:"part"` // FoundIn is the id of the Run in which the problem was found.
+	Ordinal int                 `json:"run"`
 	View    string              `json:"view,omitempty"`
 	Recipe  string              `json:"recipe,omitempty"`
 	Kind    inspection.Finding  `json:"kind"`
 	Verdict inspection.Verdict  `json:"verdict"` // FAIL or REVIEW
 	// Repaired is true if the part has been repaired since this finding. A repaired defect is cleared when the same
-	// view passes a new inspection. A repair never clears a hold.
+	// view passes a new run. A repair never clears a hold.
 	Repaired bool `json:"repaired,omitempty"`
-	// AwaitsViews is true if a new inspection of the part will clear this finding, provided that the views still to
-	// arrive pass.
+	// AwaitsViews is true if a new run of the part will clear this finding, provided that the views still to arrive
+	// pass.
 	AwaitsViews bool `json:"awaits_views,omitempty"`
 
 	// Line, Station and Serial say where and under which serial the problem was found. They are empty if the station
-	// and serial are the same as in the current inspection.
+	// and serial are the same as in the current run.
 	Line    string `json:"line,omitempty"`
 	Station string `json:"station,omitempty"`
 	Serial  string `json:"serial,omitempty"`
 }
 
-// FindingsAgainst returns p's uncleared findings (defects and holds) for the part with the given serial, keeping only
-// the most severe kind per view. Findings inherited from other inspections are not included.
-func (p *Run) FindingsAgainst(serial string) (standing []StandingFinding) {
-	for _, f := range p.Findings {
-		outranked := slices.ContainsFunc(p.Findings, func(other ViewFinding) bool {
+// FindingsAgainst returns the run's uncleared findings (defects and holds) for the part with the given serial, keeping
+// only the most severe kind per view. Findings inherited from other runs are not included.
+func (run *Run) FindingsAgainst(serial string) (standing []StandingFinding) {
+	for _, f := range run.Findings {
+		outranked := slices.ContainsFunc(run.Findings, func(other ViewFinding) bool {
 			return other.sameSide(f) && other.Kind > f.Kind && other.ClearedBy == 0
 		})
-		if f.ClearedBy != 0 || outranked || p.serialOf(f) != serial {
+		if f.ClearedBy != 0 || outranked || run.serialOf(f) != serial {
 			continue
 		}
 		verdict := inspection.Review
 		failsView := func(v ViewTally) bool { return v.View == f.View && v.Frames[inspection.Fail] > 0 }
-		if slices.ContainsFunc(p.Views, failsView) {
+		if slices.ContainsFunc(run.Views, failsView) {
 			verdict = inspection.Fail
 		}
 		standing = append(standing, StandingFinding{
-			Part:     p.ID,
-			Run:      p.Ordinal,
+			FoundIn:  run.ID,
+			Ordinal:  run.Ordinal,
 			View:     f.View,
 			Recipe:   f.Recipe,
 			Kind:     f.Kind,
@@ -167,8 +166,8 @@ func (p *Run) FindingsAgainst(serial string) (standing []StandingFinding) {
 	return standing
 }
 
-// StandingFindings returns the defects and holds that prevent the part from passing. The entries from this inspection
-// come first, followed by the entries from the part's other inspections.
-func (p *Run) StandingFindings() []StandingFinding {
-	return append(p.FindingsAgainst(p.Serial), p.Inherited...)
+// StandingFindings returns the defects and holds that prevent the part from passing. The entries from this run come
+// first, followed by the entries from the part's other runs.
+func (run *Run) StandingFindings() []StandingFinding {
+	return append(run.FindingsAgainst(run.Serial), run.Inherited...)
 }

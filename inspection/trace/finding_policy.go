@@ -25,39 +25,38 @@ const RetestSpacing = 10 * time.Second
 type FindingPolicy struct {
 	// MaxRetests is how many times a failed part may be inspected again in the hope of passing without a repair.
 	MaxRetests int
-	// SerialsPerProduct means that different products may use the same serial number. Two inspections then show the
-	// same part only if both the serial and the product match.
+	// SerialsPerProduct means that different products may use the same serial number. Two runs then show the same part
+	// only if both the serial and the product match.
 	SerialsPerProduct bool
-	// Succeeds reports whether the inspection `run` is a valid successor to `old`, which found the defect f. It lets a
-	// repaired part pass even though the view or recipe that found f no longer exists. If Succeeds is nil, the answer
-	// is always no.
+	// Succeeds reports whether `run` is a valid successor to `old`, which found the defect f. It lets a repaired part
+	// pass even though the view or recipe that found f no longer exists. If Succeeds is nil, the answer is always no.
 	Succeeds func(run, old *Run, f ViewFinding) bool
 }
 
-// SamePart reports whether two inspections with the same serial show the same physical part.
+// SamePart reports whether two runs with the same serial show the same physical part.
 func (policy FindingPolicy) SamePart(a, b *Run) bool {
 	return !policy.SerialsPerProduct || a.SameProduct(b)
 }
 
-// reaches reports whether finding f, such as a defect, carries over from the inspection `old` to the inspection `run`
-// and prevents it from passing.
+// reaches reports whether finding f, such as a defect, carries over from the run `old` to `run` and prevents it from
+// passing.
 func (policy FindingPolicy) reaches(run, old *Run, f StandingFinding) bool {
 	return policy.SamePart(run, old) &&
 		(f.Kind != inspection.FindingCalled || run.SameStation(old) || run.usesRecipe(f.Recipe))
 }
 
-// MarkRepaired marks the findings that repair r has fixed. `at` is the inspection that the repair refers to, and `runs`
-// lists the part's inspections, as for Apply.
+// MarkRepaired marks the findings that repair r has fixed. `at` is the run that the repair refers to, and `runs` lists
+// the part's runs, as for Apply.
 //
 // A repair normally covers every defect that keeps `at` from passing. But if r names a station, and that station found
 // defects of its own, r covers only defects found there or with the same recipe.
 //
-// Inspections with a repaired finding are closed, so that the part's next image starts a new one.
+// Runs with a repaired finding are closed, so that the part's next image starts a new one.
 func (policy FindingPolicy) MarkRepaired(r Repair, at *Run, runs []*Run) {
 	hasLocal := slices.ContainsFunc(at.StandingFindings(), func(f StandingFinding) bool { return f.Station == "" })
 	onlyLocal := hasLocal && r.Line+r.Station != ""
 	for _, old := range runs {
-		stops := slices.ContainsFunc(at.Inherited, func(f StandingFinding) bool { return f.Part == old.ID })
+		stops := slices.ContainsFunc(at.Inherited, func(f StandingFinding) bool { return f.FoundIn == old.ID })
 		for i, f := range old.Findings {
 			open := f.ClearedBy == 0 && f.Repaired == 0 && f.Since <= r.Instant && old.serialOf(f) == at.Serial
 			concerned := at.SameStation(old) || at.usesRecipe(f.Recipe) || stops && !onlyLocal
@@ -72,10 +71,10 @@ func (policy FindingPolicy) MarkRepaired(r Repair, at *Run, runs []*Run) {
 // Apply updates ViewFinding.ClearedBy for a part's defects. Clearing a defect takes a later PASS of the same view with
 // the same recipe, at any station. If that PASS is overturned, the defect counts again.
 //
-// runs must include every inspection of the part, from any station, that:
+// runs must include every run of the part, from any station, that:
 //   - has not been superseded,
 //   - has unresolved defects or holds for this serial, or
-//   - had defects cleared by an inspection that has since changed.
+//   - had defects cleared by a run that has since changed.
 func (policy FindingPolicy) Apply(serial string, runs []*Run) {
 	for _, old := range runs {
 		for i := range old.Findings {
@@ -100,14 +99,14 @@ func (policy FindingPolicy) Apply(serial string, runs []*Run) {
 	}
 }
 
-func (p *Run) clearedBy(run *Run) bool {
-	return slices.ContainsFunc(p.Findings, func(f ViewFinding) bool {
-		return f.ClearedBy == run.Number
+func (run *Run) clearedBy(retest *Run) bool {
+	return slices.ContainsFunc(run.Findings, func(f ViewFinding) bool {
+		return f.ClearedBy == retest.Number
 	})
 }
 
-// applyRetest updates the defect f, which inspection `old` found, after the part was inspected again in `run`. It adds
-// run to f.Retests if run qualifies as a retest, and clears f if the policy allows.
+// applyRetest updates the defect f, which run `old` found, after the part was inspected again in `run`. It adds run to
+// f.Retests if run qualifies as a retest, and clears f if the policy allows.
 func (policy FindingPolicy) applyRetest(run, old *Run, f *ViewFinding) {
 	isRetest := run.Order.Latest > old.Order.Latest && run.coversFinding(old, f)
 	if isRetest && f.retestIndex(run) < 0 && len(f.Retests) < policy.MaxRetests {
@@ -122,13 +121,13 @@ func (policy FindingPolicy) applyRetest(run, old *Run, f *ViewFinding) {
 	}
 }
 
-// clears reports whether the inspection `run` resolves the problem f, which was found in the earlier inspection `old`.
+// clears reports whether `run` resolves the problem f, which was found in the earlier run `old`.
 func (policy FindingPolicy) clears(run, old *Run, f *ViewFinding) bool {
 	return run.OwnVerdict() == inspection.Pass && policy.wouldClear(run, old, f, run.coversFinding(old, f))
 }
 
-// wouldClear reports whether a PASS in the inspection `run` would clear finding f of the earlier inspection `old`.
-// `covers` says whether `run` inspects the side of the part on which f was found.
+// wouldClear reports whether a PASS in `run` would clear finding f of the earlier run `old`. `covers` says whether
+// `run` inspects the side of the part on which f was found.
 func (policy FindingPolicy) wouldClear(run, old *Run, f *ViewFinding, covers bool) bool {
 	if f.Kind.IsHold() || run.SerialInDoubt || !run.Supersedes(old) {
 		return false
@@ -138,7 +137,7 @@ func (policy FindingPolicy) wouldClear(run, old *Run, f *ViewFinding, covers boo
 		return covers || f.ClearedBy == run.Number || policy.Succeeds != nil && policy.Succeeds(run, old, *f)
 	}
 	retest := f.retestIndex(run)
-	// This inspection is not in f.Retests yet, so treat it as the next retest.
+	// This run is not in f.Retests yet, so treat it as the next retest.
 	if retest < 0 && len(f.Retests) < policy.MaxRetests {
 		retest = len(f.Retests)
 	}
@@ -162,53 +161,53 @@ func (f *ViewFinding) repairedBefore(run *Run) bool {
 	return f.Repaired != 0 && f.Repaired < taken
 }
 
-// coversFinding reports whether inspection p rechecked the finding f, which came from the earlier inspection `old`.
-// Normally, p must have inspected the same view with the same recipe.
-func (p *Run) coversFinding(old *Run, f *ViewFinding) bool {
+// coversFinding reports whether the run rechecked the finding f, which came from the earlier run `old`. Normally, `run`
+// must have inspected the same view with the same recipe.
+func (run *Run) coversFinding(old *Run, f *ViewFinding) bool {
 	if !old.Order.HasView(f.View) && f.Kind != inspection.FindingCalled {
 		// f was reported by an operator, for a view whose image never arrived. With no original image to compare, any
 		// image from the same station or recipe counts as a recheck.
-		return len(p.Order.Sources) > 0 && (p.SameStation(old) || p.usesRecipe(f.Recipe))
+		return len(run.Order.Sources) > 0 && (run.SameStation(old) || run.usesRecipe(f.Recipe))
 	}
-	return slices.ContainsFunc(p.Order.Sources, RunSource{View: f.View, Recipe: f.Recipe}.sameSide)
+	return slices.ContainsFunc(run.Order.Sources, RunSource{View: f.View, Recipe: f.Recipe}.sameSide)
 }
 
-// ViewDroppedBy reports whether `view`, a side of the part that was inspected in p, is no longer inspected under the
-// newer recipe r.
-func (p *Run) ViewDroppedBy(r *inspection.Recipe, view string) bool {
+// ViewDroppedBy reports whether `view`, a side of the part that was inspected in `run`, is no longer inspected under
+// the newer recipe r.
+func (run *Run) ViewDroppedBy(r *inspection.Recipe, view string) bool {
 	if r.HasNoToolFor(view) {
 		return true
 	}
 	// Check whether the view used to be required. An optional view is not dropped just because r does not list it; the
 	// camera can still send it.
-	wasRequired := slices.Contains(p.Asked, view) || len(p.Asked) == 0 && len(r.Views) > 0
+	wasRequired := slices.Contains(run.RequiredViews, view) || len(run.RequiredViews) == 0 && len(r.Views) > 0
 	// If a required view never arrived, assume that `view` is that image under the wrong name. This can happen when the
 	// node misses a change of product.
-	wasMisnamed := len(p.Missing()) > 0
+	wasMisnamed := len(run.Missing()) > 0
 	return (wasRequired || wasMisnamed) && !slices.Contains(r.Views, view)
 }
 
-// Inherit copies the unresolved findings of the part's other inspections into p.Inherited, and updates p's verdict. The
-// list `runs` is the same as for Apply, and may include p.
+// Inherit copies the unresolved findings of the part's other runs into run.Inherited, and updates the run's verdict.
+// The list `runs` is the same as for Apply, and may include `run`.
 //
-// If the part has too many inspections to load, `overflow` is the first one omitted from `runs`; otherwise it is nil.
-// Because the history is then incomplete, the findings of `overflow` count at every station as a precaution.
-func (policy FindingPolicy) Inherit(p *Run, runs []*Run, overflow *Run) {
+// If the part has too many runs to load, `overflow` is the first one omitted from `runs`; otherwise it is nil. Because
+// the history is then incomplete, the findings of `overflow` count at every station as a precaution.
+func (policy FindingPolicy) Inherit(run *Run, runs []*Run, overflow *Run) {
 	var standing []StandingFinding
 	for _, old := range append(slices.Clip(runs), overflow) {
-		if old == nil || old == p {
+		if old == nil || old == run {
 			continue
 		}
-		for _, f := range old.FindingsAgainst(p.Serial) {
-			if old != overflow && !policy.reaches(p, old, f) {
+		for _, f := range old.FindingsAgainst(run.Serial) {
+			if old != overflow && !policy.reaches(run, old, f) {
 				continue
 			}
-			if !old.SameStation(p) || old.Serial != p.Serial {
+			if !old.SameStation(run) || old.Serial != run.Serial {
 				f.Line = old.Line
 				f.Station = old.Station
 				f.Serial = old.Serial
 			}
-			f.AwaitsViews = policy.awaitsViews(p, old, f)
+			f.AwaitsViews = policy.awaitsViews(run, old, f)
 			standing = append(standing, f)
 		}
 	}
@@ -216,16 +215,16 @@ func (policy FindingPolicy) Inherit(p *Run, runs []*Run, overflow *Run) {
 		return cmp.Or(
 			b.Verdict.CompareStrictness(a.Verdict),
 			cmp.Compare(b.Kind, a.Kind),
-			cmp.Compare(b.Run, a.Run),
-			cmp.Compare(b.Part, a.Part),
+			cmp.Compare(b.Ordinal, a.Ordinal),
+			cmp.Compare(b.FoundIn, a.FoundIn),
 		)
 	})
-	p.Inherited = standing[:min(len(standing), MaxStandingFindings)]
-	p.recompute()
+	run.Inherited = standing[:min(len(standing), MaxStandingFindings)]
+	run.recompute()
 }
 
-// awaitsViews reports whether the re-inspection `run` only needs more good images to clear the finding s, which the
-// earlier inspection `old` raised.
+// awaitsViews reports whether `run` only needs more good images to clear the finding s, which the earlier run `old`
+// raised.
 func (policy FindingPolicy) awaitsViews(run, old *Run, s StandingFinding) bool {
 	// `expected` is true if `run` should still get an image of s.View. That is clear if run.Missing lists the view. Not
 	// every recipe lists its views, so also expect the image if `run` seems to be repeating the views of `old` and has

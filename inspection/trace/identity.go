@@ -6,87 +6,87 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// maxOtherSerials limits how many serials of other parts are recorded for one inspection, in Rework.OtherSerials.
+// maxOtherSerials limits how many serials of other parts are recorded for one run, in Rework.OtherSerials.
 const maxOtherSerials = 16
 
-// NoteCodes records the product and the serials that were read from barcodes in one frame of the inspection. The
-// judgement may be nil.
-func (p *Run) NoteCodes(j *inspection.Judgement) {
-	if j == nil || p.Carrier {
+// NoteCodes records the product and the serials that were read from barcodes in one frame of the run. The judgement may
+// be nil.
+func (run *Run) NoteCodes(j *inspection.Judgement) {
+	if j == nil || run.Carrier {
 		return
 	}
-	p.noteProduct(j.ReadProduct())
+	run.noteProduct(j.ReadProduct())
 	for _, serial := range j.ReadSerials() {
-		p.addOtherSerial(serial)
+		run.addOtherSerial(serial)
 	}
 }
 
-// addOtherSerial records that p's images show a serial other than p.Serial. From then on, all of p's defects and holds,
-// past and future, count against both serials.
-func (p *Run) addOtherSerial(serial string) {
-	if serial == p.Serial || slices.Contains(p.OtherSerials, serial) || len(p.OtherSerials) >= maxOtherSerials {
+// addOtherSerial records that the run's images show a serial other than run.Serial. From then on, all of the run's
+// defects and holds, past and future, count against both serials.
+func (run *Run) addOtherSerial(serial string) {
+	if serial == run.Serial || slices.Contains(run.OtherSerials, serial) || len(run.OtherSerials) >= maxOtherSerials {
 		return
 	}
-	p.OtherSerials = append(slices.Clip(p.OtherSerials), serial)
-	for _, f := range slices.Clone(p.Findings) {
+	run.OtherSerials = append(slices.Clip(run.OtherSerials), serial)
+	for _, f := range slices.Clone(run.Findings) {
 		if f.Serial == "" {
 			f.Serial = serial
-			p.changeFindings(f)
+			run.changeFindings(f)
 		}
 	}
 }
 
 // BindSerial sets the serial number of the inspected part.
-func (p *Run) BindSerial(serial string) {
-	p.Serial = serial
-	p.Findings = slices.DeleteFunc(p.Findings, func(f ViewFinding) bool { return f.Serial == serial })
+func (run *Run) BindSerial(serial string) {
+	run.Serial = serial
+	run.Findings = slices.DeleteFunc(run.Findings, func(f ViewFinding) bool { return f.Serial == serial })
 }
 
-func (p *Run) noteProduct(id inspection.ProductID) {
-	if p.Order.Product.Contradicts(id) {
-		p.Order.SecondProduct = id
-		p.recompute()
+func (run *Run) noteProduct(id inspection.ProductID) {
+	if run.Order.Product.Contradicts(id) {
+		run.Order.SecondProduct = id
+		run.recompute()
 		return
 	}
-	p.Order.Product = p.Order.Product.With(id)
+	run.Order.Product = run.Order.Product.With(id)
 }
 
-// InheritProduct gives p the product ID of `other`, an inspection of the same serial, because a serial always keeps its
-// first product. If p's own barcodes name a different product, the conflict is recorded and p cannot pass.
-func (p *Run) InheritProduct(other *Run) {
-	own := p.Order.Product
-	p.Order.Product = other.Order.Product
-	p.noteProduct(own)
+// InheritProduct gives `run` the product ID of `other`, a run of the same serial, because a serial always keeps its
+// first product. If the run's own barcodes name a different product, the conflict is recorded and `run` cannot pass.
+func (run *Run) InheritProduct(other *Run) {
+	own := run.Order.Product
+	run.Order.Product = other.Order.Product
+	run.noteProduct(own)
 }
 
-// ShownProduct returns the product ID from the part's barcodes. It prefers the ID read in this inspection to an ID
-// inherited from another inspection of the same serial number.
-func (p *Run) ShownProduct() inspection.ProductID {
-	if p.Order.SecondProduct != nil {
-		return p.Order.SecondProduct
+// ShownProduct returns the product ID from the part's barcodes. It prefers the ID read in this run to an ID inherited
+// from another run of the same serial number.
+func (run *Run) ShownProduct() inspection.ProductID {
+	if run.Order.SecondProduct != nil {
+		return run.Order.SecondProduct
 	}
-	return p.Order.Product
+	return run.Order.Product
 }
 
-// SameProduct reports whether two inspections may show the same product. It compares the product IDs from their
-// barcodes, or their recipes if those IDs have no field in common.
-func (p *Run) SameProduct(other *Run) bool {
-	mine := p.ShownProduct()
+// SameProduct reports whether two runs may show the same product. It compares the product IDs from their barcodes, or
+// their recipes if those IDs have no field in common.
+func (run *Run) SameProduct(other *Run) bool {
+	mine := run.ShownProduct()
 	theirs := other.ShownProduct()
 	for field := range mine {
 		if _, ok := theirs[field]; ok {
 			return !mine.Contradicts(theirs)
 		}
 	}
-	return p.Recipe == "" || other.Recipe == "" || p.usesRecipe(other.Recipe) || other.usesRecipe(p.Recipe)
+	return run.Recipe == "" || other.Recipe == "" || run.usesRecipe(other.Recipe) || other.usesRecipe(run.Recipe)
 }
 
-// usesRecipe reports whether the named recipe was used for any frame of this inspection.
-func (p *Run) usesRecipe(name string) bool {
-	return name == p.Recipe || slices.ContainsFunc(p.Order.Sources, func(s RunSource) bool { return s.Recipe == name })
+// usesRecipe reports whether the named recipe was used for any frame of this run.
+func (run *Run) usesRecipe(name string) bool {
+	return name == run.Recipe || slices.ContainsFunc(run.Order.Sources, func(s RunSource) bool { return s.Recipe == name })
 }
 
-// SameStation reports whether two inspections took place at the same station.
-func (p *Run) SameStation(other *Run) bool {
-	return p.Line == other.Line && p.Station == other.Station
+// SameStation reports whether two runs took place at the same station.
+func (run *Run) SameStation(other *Run) bool {
+	return run.Line == other.Line && run.Station == other.Station
 }

@@ -21,17 +21,16 @@ func SerialDoubt(serial string) string {
 }
 
 // maxRunSources is the maximum length of RunOrder.Sources.
-const maxRunSources = maxPartViews
+const maxRunSources = maxRunViews
 
-// RunOrder contains the data needed to tell which of a part's inspections at one station came last. See ADR 0027.
+// RunOrder contains the data needed to tell which of a part's runs at one station came last. See ADR 0027.
 type RunOrder struct {
 	Start inspection.Instant `json:"start"` // the estimated capture time of the first frame
-	// Until is the cut-off for frames without a RunID. They join this inspection only if they were taken before Until.
+	// Until is the cut-off for frames without a RunID. They join this run only if they were taken before Until.
 	Until inspection.Instant `json:"until"`
-	// Latest is the latest time at which any frame of the inspection can have been taken.
+	// Latest is the latest time at which any frame of the run can have been taken.
 	Latest inspection.Instant `json:"latest"`
-	// LastBad is the arrival time of the inspection's most recent frame that did not pass. It is 0 if all frames
-	// passed.
+	// LastBad is the arrival time of the run's most recent frame that did not pass. It is 0 if all frames passed.
 	LastBad inspection.Instant `json:"bad,omitempty"`
 	Sources []RunSource        `json:"sources,omitempty"`
 	// Recent lists when the same serial was inspected during the preceding RepeatWindow.
@@ -40,15 +39,15 @@ type RunOrder struct {
 
 	// Product is the first product id that was read together with this serial.
 	Product inspection.ProductID `json:"product,omitempty"`
-	// SecondProduct is set if this inspection's barcodes name a different product from the field Product.
+	// SecondProduct is set if this run's barcodes name a different product from the field Product.
 	SecondProduct inspection.ProductID `json:"second,omitempty"`
-	// FailedInSetup is when a later image, taken in setup mode, showed a defect on this part. If it is set, this
-	// inspection can no longer pass.
+	// FailedInSetup is when a later image, taken in setup mode, showed a defect on this part. If it is set, this run
+	// can no longer pass.
 	FailedInSetup inspection.Instant `json:"setup,omitempty"`
 }
 
-// RunSource records which camera took an image, and when. An inspection has one RunSource per camera session and view,
-// which describes the newest such image.
+// RunSource records which camera took an image, and when. A run has one RunSource per camera session and view, which
+// describes the newest such image.
 type RunSource struct {
 	View     string              `json:"v,omitempty"`
 	Recipe   string              `json:"p,omitempty"`
@@ -80,21 +79,21 @@ func SourceOf(f *inspection.Frame, at inspection.CaptureTime) RunSource {
 	}
 }
 
-// Includes reports whether a frame without a RunID, captured at the given time, belongs to this inspection. The frame
-// must fall in a window that is centred on o.Start and ends at o.Until. This keeps a double trigger from starting a
-// second inspection, whose verdict could replace a FAIL.
+// Includes reports whether a frame without a RunID, captured at the given time, belongs to this run. The frame must
+// fall in a window that is centred on o.Start and ends at o.Until. This keeps a double trigger from starting a second
+// run, whose verdict could replace a FAIL.
 func (o *RunOrder) Includes(taken inspection.Instant) bool {
 	return taken < o.Until && taken > o.Start-(o.Until-o.Start)
 }
 
-// Continues reports whether a frame was taken within `timeout` of this inspection's other frames. Cameras reuse run
-// IDs, so for a frame without a serial, this check decides whether a matching run ID means the same part.
+// Continues reports whether a frame was taken within `timeout` of this run's other frames. Cameras reuse run IDs, so
+// for a frame without a serial, this check decides whether a matching run ID means the same part.
 func (o *RunOrder) Continues(taken inspection.Instant, timeout time.Duration) bool {
 	return len(o.Sources) == 0 || taken > o.Start.Add(-timeout) && taken < o.Latest.Add(timeout)
 }
 
 // Observe records the time of a frame in o.Latest, and also in o.LastBad if the frame did not pass. Call it for every
-// frame of the inspection, including lost frames.
+// frame of the run, including lost frames.
 func (o *RunOrder) Observe(at inspection.CaptureTime, v inspection.Verdict) {
 	o.Latest = max(o.Latest, at.Latest)
 	if v != inspection.Pass {
@@ -102,7 +101,7 @@ func (o *RunOrder) Observe(at inspection.CaptureTime, v inspection.Verdict) {
 	}
 }
 
-// AddSource records the camera and timing of one image of the inspection.
+// AddSource records the camera and timing of one image of the run.
 func (o *RunOrder) AddSource(s RunSource) {
 	i := slices.IndexFunc(o.Sources, func(k RunSource) bool {
 		return k.sameSide(s) && k.Camera == s.Camera && k.Session == s.Session
@@ -125,7 +124,7 @@ func (o *RunOrder) AddSource(s RunSource) {
 	}
 }
 
-// HasView reports whether the inspection has an image of the given view (side of the part).
+// HasView reports whether the run has an image of the given view (side of the part).
 func (o *RunOrder) HasView(view string) bool {
 	return slices.ContainsFunc(o.Sources, func(s RunSource) bool {
 		return s.View == view
@@ -141,8 +140,8 @@ func (o *RunOrder) merge(other RunOrder) {
 	}
 }
 
-// StartTimes returns when the inspection began: the earliest time at which one of its images may have been taken, and
-// the earliest time at which one was received. Images that were replaced by a newer image of the same side are ignored.
+// StartTimes returns when the run began: the earliest time at which one of its images may have been taken, and the
+// earliest time at which one was received. Images that were replaced by a newer image of the same side are ignored.
 // Both results are 0 if there are no images.
 func (o *RunOrder) StartTimes() (taken, received inspection.Instant) {
 	if len(o.Sources) == 0 {
@@ -160,46 +159,45 @@ func (o *RunOrder) StartTimes() (taken, received inspection.Instant) {
 	return taken, received
 }
 
-// CloseWindow stops the inspection from collecting further images. Images taken at or after the given time start a new
-// inspection.
-func (p *Run) CloseWindow(at inspection.Instant) {
-	if at < p.Order.Until {
-		p.Until = p.Until.Add(at.Sub(p.Order.Until))
-		p.Order.Until = at
+// CloseWindow stops the run from collecting further images. Images taken at or after the given time start a new run.
+func (run *Run) CloseWindow(at inspection.Instant) {
+	if at < run.Order.Until {
+		run.Until = run.Until.Add(at.Sub(run.Order.Until))
+		run.Order.Until = at
 	}
 }
 
-// Withdraw invalidates inspection p, because the same part was later found defective in setup mode. `at` is the latest
-// possible capture time of the defect's image. Withdraw does nothing if p began after `at`.
-func (p *Run) Withdraw(at inspection.Instant) {
-	if taken, _ := p.Order.StartTimes(); at != 0 && taken <= at {
-		p.Order.FailedInSetup = max(p.Order.FailedInSetup, at)
-		p.CloseWindow(at)
-		p.recompute()
+// Withdraw invalidates the run, because the same part was later found defective in setup mode. `at` is the latest
+// possible capture time of the defect's image. Withdraw does nothing if `run` began after `at`.
+func (run *Run) Withdraw(at inspection.Instant) {
+	if taken, _ := run.Order.StartTimes(); at != 0 && taken <= at {
+		run.Order.FailedInSetup = max(run.Order.FailedInSetup, at)
+		run.CloseWindow(at)
+		run.recompute()
 	}
 }
 
-// Withdrawn reports whether this inspection was invalidated because the part later failed in setup mode. Unlike a FAIL
-// in production, this requires only a new inspection, not a repair.
-func (p *Run) Withdrawn() bool { return p.Order.FailedInSetup != 0 }
+// Withdrawn reports whether this run was invalidated because the part later failed in setup mode. Unlike a FAIL in
+// production, this requires only a new run, not a repair.
+func (run *Run) Withdrawn() bool { return run.Order.FailedInSetup != 0 }
 
-// Supersedes reports whether p is certainly later than `old`, another inspection of the same part. If their order is
-// uncertain, neither supersedes the other. A superseded inspection's defects may still count; see FindingPolicy.Apply.
-func (p *Run) Supersedes(old *Run) bool {
-	taken, received := p.Order.StartTimes()
+// Supersedes reports whether `run` is certainly later than `old`, another run of the same part. If their order is
+// uncertain, neither supersedes the other. A superseded run's defects may still count; see FindingPolicy.Apply.
+func (run *Run) Supersedes(old *Run) bool {
+	taken, received := run.Order.StartTimes()
 	switch {
-	case taken <= old.Order.Latest, p.Order.NumberedBefore(&old.Order):
+	case taken <= old.Order.Latest, run.Order.NumberedBefore(&old.Order):
 		return false
-	// The old inspection got a non-PASS frame after p's first frame arrived. p must not override that frame, whatever
-	// the capture times say.
+	// The old run got a non-PASS frame after the run's first frame arrived. `run` must not override that frame,
+	// whatever the capture times say.
 	case received <= old.Order.LastBad:
 		return false
-	// p began within the time window of `old`, so it may be just a double trigger of the camera.
-	case p.RunID == "" && taken < old.Order.Until:
+	// `run` began within the time window of `old`, so it may be just a double trigger of the camera.
+	case run.RunID == "" && taken < old.Order.Until:
 		return false
 	}
 	return !slices.ContainsFunc(old.Order.Sources, func(s RunSource) bool {
-		return !p.Order.mayReplace(s)
+		return !run.Order.mayReplace(s)
 	})
 }
 
@@ -213,17 +211,17 @@ func (o *RunOrder) NumberedBefore(other *RunOrder) bool {
 	})
 }
 
-// mayReplace reports whether this inspection may supersede the earlier image `old`. This is in doubt only if two
-// cameras claim the same station and view, because they may be looking at different parts. Both images must then come
-// from the same camera. Cameras with the same name and host are told apart by their sessions.
+// mayReplace reports whether this run may supersede the earlier image `old`. This is in doubt only if two cameras claim
+// the same station and view, because they may be looking at different parts. Both images must then come from the same
+// camera. Cameras with the same name and host are told apart by their sessions.
 func (o *RunOrder) mayReplace(old RunSource) bool {
-	// Deliberately ignore old.Conflict. Otherwise the part could not pass a new inspection even after the competing
-	// camera has been removed.
+	// Deliberately ignore old.Conflict. Otherwise the part could not pass a new run even after the competing camera has
+	// been removed.
 	conflict := inspection.NoConflict
 	sameCamera := false
 	sameSession := false
-	// Compare `old` with this inspection's images of the same view. If there are none, compare it with the images of
-	// all views.
+	// Compare `old` with this run's images of the same view. If there are none, compare it with the images of all
+	// views.
 	lacksView := !o.HasView(old.View)
 	for _, s := range o.Sources {
 		if s.View == old.View || lacksView {
@@ -235,15 +233,15 @@ func (o *RunOrder) mayReplace(old RunSource) bool {
 	return conflict == inspection.NoConflict || sameSession || conflict == inspection.ConflictCamera && sameCamera
 }
 
-// Outranks reports whether p takes precedence over another inspection of the same part, when it is unclear which came
-// last. The stricter verdict wins. If the verdicts are equal, the inspection that appears newer wins.
-func (p *Run) Outranks(other *Run) bool {
-	if mine, theirs := p.OwnVerdict(), other.OwnVerdict(); mine != theirs {
+// Outranks reports whether `run` takes precedence over another run of the same part, when it is unclear which came
+// last. The stricter verdict wins. If the verdicts are equal, the run that appears newer wins.
+func (run *Run) Outranks(other *Run) bool {
+	if mine, theirs := run.OwnVerdict(), other.OwnVerdict(); mine != theirs {
 		return mine.StricterThan(theirs)
 	}
-	mine, _ := p.Order.StartTimes()
+	mine, _ := run.Order.StartTimes()
 	theirs, _ := other.Order.StartTimes()
-	return cmp.Or(cmp.Compare(mine, theirs), cmp.Compare(p.Ordinal, other.Ordinal)) > 0
+	return cmp.Or(cmp.Compare(mine, theirs), cmp.Compare(run.Ordinal, other.Ordinal)) > 0
 }
 
 // RepeatWindow is the time window for detecting a serial that is inspected suspiciously often. Such a serial is
@@ -251,7 +249,7 @@ func (p *Run) Outranks(other *Run) bool {
 const RepeatWindow = 10 * time.Minute
 
 // TrackRepeats reports whether a serial has been inspected more than limit times within RepeatWindow, given its
-// previous inspection. It saves the recent start times in o.Recent, for use by the next inspection.
+// previous run. It saves the recent start times in o.Recent, for use by the next run.
 func (o *RunOrder) TrackRepeats(previous RunOrder, limit int) (tooMany bool) {
 	recent := slices.DeleteFunc(
 		append(slices.Clone(previous.Recent), previous.Start),

@@ -10,19 +10,19 @@ import (
 )
 
 const (
-	// MaxStandingFindings caps the length of Run.Inherited, and the number of a part's earlier inspections that are
-	// loaded. The cap only bounds the work: unresolved defects and holds beyond it still keep the part from passing.
+	// MaxStandingFindings caps the length of Run.Inherited, and the number of a part's earlier runs that are loaded.
+	// The cap only bounds the work: unresolved defects and holds beyond it still keep the part from passing.
 	MaxStandingFindings = 32
 	// maxRepairs is the maximum length of Run.Repairs. A new Run inherits at most maxRepairs/2 repairs from the part's
 	// previous Run, so that there is room for more.
 	maxRepairs = 32
 )
 
-// Repair records that a part was reworked. The part's defects are cleared if it passes an inspection after the repair.
+// Repair records that a part was reworked. The part's defects are cleared if it passes a run after the repair.
 type Repair struct {
 	Serial  string `json:"-"`
-	Line    string `json:"-"` // Line optionally limits the repair to inspections on one production line.
-	Station string `json:"-"` // Station optionally limits the repair to inspections at one station.
+	Line    string `json:"-"` // Line optionally limits the repair to runs on one production line.
+	Station string `json:"-"` // Station optionally limits the repair to runs at one station.
 
 	ID string `json:"id"` // idempotency key, unique for the serial
 	By string `json:"by"` // who repaired the part
@@ -35,7 +35,7 @@ type Repair struct {
 	At time.Time `json:"at"` // when the repair was received
 	// Instant is when the repair was received, by the store's monotonic clock.
 	Instant inspection.Instant `json:"instant"`
-	// After is the Run.Number of the inspection that determined the part's verdict when the repair was made.
+	// After is the Run.Number of the run that determined the part's verdict when the repair was made.
 	After int64 `json:"after"`
 }
 
@@ -64,25 +64,24 @@ func (r Repair) Validate() error {
 	)
 }
 
-// Rework tracks the defects, holds and repairs that concern one inspection of a part. It is zero for a part that never
-// had a problem.
+// Rework tracks the defects, holds and repairs that concern one run of a part. It is zero for a part that never had a
+// problem.
 type Rework struct {
-	// Findings lists the defects and holds from this inspection's own frames, including those that have since been
-	// resolved.
+	// Findings lists the defects and holds from this run's own frames, including those that have since been resolved.
 	Findings []ViewFinding `json:"findings,omitempty"`
-	// Inherited lists the defects and holds from other inspections of the same part that still count against this
-	// inspection, strictest first. The list is frozen once this inspection is superseded.
+	// Inherited lists the defects and holds from other runs of the same part that still count against this run,
+	// strictest first. The list is frozen once this run is superseded.
 	Inherited []StandingFinding `json:"inherited,omitempty"`
-	// Cleared lists the earlier inspections whose defects were cleared because this inspection passed.
+	// Cleared lists the earlier runs whose defects were cleared because this run passed.
 	Cleared []Clearance `json:"cleared,omitempty"`
 	Repairs []Repair    `json:"repairs,omitempty"` // the part's repairs at this station, oldest first
 	// OtherSerials lists any serials that were read in the images but differ from the inspected part's serial.
 	OtherSerials []string `json:"other_serials,omitempty"`
 }
 
-// Clearance identifies an earlier inspection whose defect was cleared when the part later passed.
+// Clearance identifies an earlier run whose defect was cleared when the part later passed.
 type Clearance struct {
-	Run    int64 `json:"run"`              // Run is the Run.Number of the inspection that found the defect.
+	Run    int64 `json:"run"`              // Run is the Run.Number of the run that found the defect.
 	Retest bool  `json:"retest,omitempty"` // Retest is true if the defect was cleared without a repair.
 }
 
@@ -91,54 +90,54 @@ func (r *Rework) IsZero() bool {
 	return len(r.Findings)+len(r.Inherited)+len(r.Cleared)+len(r.Repairs)+len(r.OtherSerials) == 0
 }
 
-// Retested reports whether this inspection cleared a reported defect although the part was not repaired.
+// Retested reports whether this run cleared a reported defect although the part was not repaired.
 func (r *Rework) Retested() bool {
 	return slices.ContainsFunc(r.Cleared, func(c Clearance) bool { return c.Retest })
 }
 
-// AddRepair records a repair on p, which must be the inspection that currently determines the part's verdict. It
-// returns false if the repair is already recorded. The error is ErrExists if a different repair has the same id, and
-// ErrRefused if the list is full.
-func (p *Run) AddRepair(r Repair) (added bool, err error) {
+// AddRepair records a repair on `run`, which must be the run that currently determines the part's verdict. It returns
+// false if the repair is already recorded. The error is ErrExists if a different repair has the same id, and ErrRefused
+// if the list is full.
+func (run *Run) AddRepair(r Repair) (added bool, err error) {
 	sameID := func(known Repair) bool { return known.ID == r.ID }
-	if i := slices.IndexFunc(p.Repairs, sameID); i >= 0 {
-		if known := p.Repairs[i]; known.By != r.By || known.Code != r.Code || known.Note != r.Note {
+	if i := slices.IndexFunc(run.Repairs, sameID); i >= 0 {
+		if known := run.Repairs[i]; known.By != r.By || known.Code != r.Code || known.Note != r.Note {
 			return false, fmt.Errorf("%w: repair %q has different content: give every repair its own id",
 				inspection.ErrExists, r.ID)
 		}
 		return false, nil
 	}
-	if len(p.Repairs) >= maxRepairs {
+	if len(run.Repairs) >= maxRepairs {
 		return false, fmt.Errorf("%w: the part has %d repairs: measure it before you record more",
 			inspection.ErrRefused, maxRepairs)
 	}
-	r.After = p.Number
-	p.Repairs = append(slices.Clip(p.Repairs), r)
+	r.After = run.Number
+	run.Repairs = append(slices.Clip(run.Repairs), r)
 	return true, nil
 }
 
-// InheritRepairs copies the most recent repairs from `previous` to p, when p replaces it as the inspection that
+// InheritRepairs copies the most recent repairs from `previous` to `run`, when `run` replaces it as the run that
 // determines the part's verdict.
-func (p *Run) InheritRepairs(previous *Run) {
+func (run *Run) InheritRepairs(previous *Run) {
 	for _, r := range previous.Repairs[max(0, len(previous.Repairs)-maxRepairs/2):] {
 		sameID := func(known Repair) bool { return known.ID == r.ID }
-		if !slices.ContainsFunc(p.Repairs, sameID) {
-			p.Repairs = append(slices.Clip(p.Repairs), r)
+		if !slices.ContainsFunc(run.Repairs, sameID) {
+			run.Repairs = append(slices.Clip(run.Repairs), r)
 		}
 	}
 }
 
-// RepairedBefore reports whether any defect found in this inspection was repaired before the given capture time.
-func (p *Run) RepairedBefore(taken inspection.Instant) bool {
-	return slices.ContainsFunc(p.Findings, func(f ViewFinding) bool {
+// RepairedBefore reports whether any defect found in this run was repaired before the given capture time.
+func (run *Run) RepairedBefore(taken inspection.Instant) bool {
+	return slices.ContainsFunc(run.Findings, func(f ViewFinding) bool {
 		return f.Repaired != 0 && f.Repaired < taken
 	})
 }
 
-// RepairedSince reports whether the part was repaired after the given time and before this inspection.
-func (p *Run) RepairedSince(at inspection.Instant) bool {
-	taken, _ := p.Order.StartTimes()
-	return slices.ContainsFunc(p.Repairs, func(r Repair) bool {
+// RepairedSince reports whether the part was repaired after the given time and before this run.
+func (run *Run) RepairedSince(at inspection.Instant) bool {
+	taken, _ := run.Order.StartTimes()
+	return slices.ContainsFunc(run.Repairs, func(r Repair) bool {
 		return at < r.Instant && r.Instant < taken
 	})
 }

@@ -15,8 +15,8 @@ const maxFreed = 1000
 // RestoreWaiver is an admin's decision to free parts that were inspected before a database restore. The interlock
 // normally refuses these parts (RefusalRestored), because any FAIL recorded after the backup has been lost.
 type RestoreWaiver struct {
-	Serials    []string // Serials lists the parts whose earlier inspections are trusted again, at all stations.
-	All        bool     // All trusts the earlier inspections of every part. Serials must then be empty.
+	Serials    []string // Serials lists the parts whose earlier runs are trusted again, at all stations.
+	All        bool     // All trusts the earlier runs of every part. Serials must then be empty.
 	By, Reason string
 }
 

@@ -7,9 +7,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// maxPartViews limits how many different views (sides of the part) one inspection tracks. Further views are counted
-// together under an empty name.
-const maxPartViews = 256
+// maxRunViews limits how many different views (sides of the part) one run tracks. Further views are counted together
+// under an empty name.
+const maxRunViews = 256
 
 // Run is one inspection of a part at one station. It combines the part's frames into one verdict. A physical part gets
 // a new Run at each station, and each time it is inspected again. The zero value has the verdict UNDETERMINED.
@@ -17,55 +17,55 @@ const maxPartViews = 256
 // A PASS verdict alone does not allow the part to move on. Only the interlock gives that permission.
 type Run struct {
 	ID     inspection.ResultID // the result id of the run's first frame
-	Number int64               // Number is a sequence number that increases with each recorded inspection.
+	Number int64               // Number increases with each recorded run.
 
 	Line, Station string
 	Serial        string // Serial is the part's serial number, or empty if it is unknown.
 	RunID         string // RunID is an optional id that was sent with the frames to group them.
-	// Ordinal is 1 for the part's first inspection at this station, 2 for the second, and so on.
+	// Ordinal is 1 for the part's first run at this station, 2 for the second, and so on.
 	Ordinal int
 
-	// Lot, WorkOrder and Product come from the inspection's frames. Each keeps the first non-empty value.
+	// Lot, WorkOrder and Product come from the run's frames. Each keeps the first non-empty value.
 	Lot, WorkOrder, Product string
 	Recipe                  string // the recipe of the first frame
 	RecipeRevision          int
 	// OtherRecipe is the recipe of a later frame, if it differs from Recipe. It is usually empty.
 	OtherRecipe string
 
-	// Verdict is the part's overall verdict. It can be stricter than this inspection's own verdict, because unresolved
-	// defects and holds from other inspections count too.
+	// Verdict is the part's overall verdict. It can be stricter than this run's own verdict, because unresolved defects
+	// and holds from other runs count too.
 	Verdict  inspection.Verdict
 	Complete bool // Complete is true once all required images of the part have arrived.
-	Closed   bool // Closed is true if the inspection timed out while images were still missing.
-	// Replaced is true if this inspection no longer determines the part's verdict. Usually the part was inspected again
-	// later. If the order of two inspections is uncertain, the one with the stricter verdict replaces the other.
+	Closed   bool // Closed is true if the run timed out while images were still missing.
+	// Replaced is true if this run no longer determines the part's verdict. Usually the part was inspected again later.
+	// If the order of two runs is uncertain, the one with the stricter verdict replaces the other.
 	Replaced bool
 
-	Asked []string    // Asked lists the views (sides of the part) that the recipe requires.
-	Views []ViewTally // Views counts the frames received for each side of the part, in order of arrival.
+	RequiredViews []string    // RequiredViews lists the views (sides of the part) that the recipe requires.
+	Views         []ViewTally // Views counts the frames received for each side of the part, in order of arrival.
 
-	First, Last time.Time // First and Last are the arrival times of the inspection's first and last frame.
-	Until       time.Time // Until is when the inspection stops accepting frames that have no RunID.
+	First, Last time.Time // First and Last are the arrival times of the run's first and last frame.
+	Until       time.Time // Until is when the run stops accepting frames that have no RunID.
 
 	Order RunOrder
 	// SerialInDoubt is true if the serial was seen so often within RepeatWindow that it may be a placeholder.
 	SerialInDoubt bool
-	// Carrier is true if the serial belongs to a reusable carrier, such as a pallet. Each inspection then shows a
-	// different part.
+	// Carrier is true if the serial belongs to a reusable carrier, such as a pallet. Each run then shows a different
+	// part.
 	Carrier bool
-	// IsChallengePart is true for a challenge part. It is set when the inspection is recorded, and later changes to the
-	// recipe do not affect it.
+	// IsChallengePart is true for a challenge part. It is set when the run is recorded, and later changes to the recipe
+	// do not affect it.
 	IsChallengePart bool
 
 	Rework
 
 	Revision uint64 // Revision is the value that the store's change counter had when this record last changed.
-	// Event is the latest Revision of this inspection that produced an event for webhooks and other consumers, or 0 if
-	// there has been no event.
+	// Event is the latest Revision of this run that produced an event for webhooks and other consumers, or 0 if there
+	// has been no event.
 	Event uint64
 }
 
-// ViewTally counts the frames that one inspection received for one view (side of the part).
+// ViewTally counts the frames that one run received for one view (side of the part).
 type ViewTally struct {
 	View   string
 	Frames [4]int // Frames counts the view's frames, indexed by inspection.Verdict.
@@ -85,103 +85,103 @@ func (v ViewTally) Verdict() inspection.Verdict {
 }
 
 // Add counts one more frame.
-func (p *Run) Add(spec inspection.PartSpec, view string, v inspection.Verdict) {
+func (run *Run) Add(spec inspection.PartSpec, view string, v inspection.Verdict) {
 	for _, required := range spec.Views {
-		if !slices.Contains(p.Asked, required) {
-			p.Asked = append(slices.Clip(p.Asked), required)
+		if !slices.Contains(run.RequiredViews, required) {
+			run.RequiredViews = append(slices.Clip(run.RequiredViews), required)
 		}
 	}
-	p.tally(view).Frames[orUndetermined(v)]++
-	p.recompute()
+	run.tally(view).Frames[orUndetermined(v)]++
+	run.recompute()
 }
 
-// Change moves one frame in the inspection's counts, from its old view and verdict to the new ones.
-func (p *Run) Change(view string, v inspection.Verdict, toView string, to inspection.Verdict) {
-	if previous := p.tally(view); previous.Frames[orUndetermined(v)] > 0 {
+// Change moves one frame in the run's counts, from its old view and verdict to the new ones.
+func (run *Run) Change(view string, v inspection.Verdict, toView string, to inspection.Verdict) {
+	if previous := run.tally(view); previous.Frames[orUndetermined(v)] > 0 {
 		previous.Frames[orUndetermined(v)]--
-		p.tally(toView).Frames[orUndetermined(to)]++
+		run.tally(toView).Frames[orUndetermined(to)]++
 	}
-	p.recompute()
+	run.recompute()
 }
 
-// Remove takes a frame out of the inspection's counts, because another frame has replaced it.
-func (p *Run) Remove(view string, v inspection.Verdict) {
-	if previous := p.tally(view); previous.Frames[orUndetermined(v)] > 0 {
+// Remove takes a frame out of the run's counts, because another frame has replaced it.
+func (run *Run) Remove(view string, v inspection.Verdict) {
+	if previous := run.tally(view); previous.Frames[orUndetermined(v)] > 0 {
 		previous.Frames[orUndetermined(v)]--
 	}
-	p.recompute()
+	run.recompute()
 }
 
 // tally returns the frame counters for a view (side of the part), creating them if needed.
-func (p *Run) tally(view string) *ViewTally {
+func (run *Run) tally(view string) *ViewTally {
 	at := func() int {
-		return slices.IndexFunc(p.Views, func(t ViewTally) bool {
+		return slices.IndexFunc(run.Views, func(t ViewTally) bool {
 			return t.View == view
 		})
 	}
 	i := at()
-	if i < 0 && len(p.Views) >= maxPartViews {
+	if i < 0 && len(run.Views) >= maxRunViews {
 		view = ""
 		i = at()
 	}
 	if i < 0 {
-		p.Views = append(slices.Clip(p.Views), ViewTally{View: view})
-		i = len(p.Views) - 1
+		run.Views = append(slices.Clip(run.Views), ViewTally{View: view})
+		i = len(run.Views) - 1
 	}
-	return &p.Views[i]
+	return &run.Views[i]
 }
 
-// recompute updates Complete, Closed and Verdict after the inspection has changed.
-func (p *Run) recompute() {
-	p.Views = slices.DeleteFunc(p.Views, func(t ViewTally) bool {
+// recompute updates Complete, Closed and Verdict after the run has changed.
+func (run *Run) recompute() {
+	run.Views = slices.DeleteFunc(run.Views, func(t ViewTally) bool {
 		return t.Frames == [4]int{}
 	})
-	p.Complete = len(p.Views) > 0 && len(p.Missing()) == 0
-	p.Closed = p.Closed && !p.Complete
-	p.Verdict = p.OwnVerdict()
-	if p.Withdrawn() {
-		p.Verdict = inspection.Strictest(p.Verdict, inspection.Undetermined)
+	run.Complete = len(run.Views) > 0 && len(run.Missing()) == 0
+	run.Closed = run.Closed && !run.Complete
+	run.Verdict = run.OwnVerdict()
+	if run.Withdrawn() {
+		run.Verdict = inspection.Strictest(run.Verdict, inspection.Undetermined)
 	}
-	for _, f := range p.Inherited {
-		p.Verdict = inspection.Strictest(p.Verdict, f.Verdict)
+	for _, f := range run.Inherited {
+		run.Verdict = inspection.Strictest(run.Verdict, f.Verdict)
 	}
 }
 
-// OwnVerdict returns the strictest verdict among this inspection's frames, ignoring the part's other inspections. It
-// returns UNDETERMINED or a stricter verdict if:
+// OwnVerdict returns the strictest verdict among this run's frames, ignoring the part's other runs. It returns
+// UNDETERMINED or a stricter verdict if:
 //   - a required image is missing,
 //   - frames of different parts may be mixed up, or
 //   - the serial belongs to another product.
-func (p *Run) OwnVerdict() inspection.Verdict {
+func (run *Run) OwnVerdict() inspection.Verdict {
 	verdict := inspection.Pass
-	if !p.Complete || len(p.Views) == 0 || p.MixesParts() || p.Order.SecondProduct != nil {
+	if !run.Complete || len(run.Views) == 0 || run.MixesParts() || run.Order.SecondProduct != nil {
 		verdict = inspection.Undetermined
 	}
-	for _, t := range p.Views {
+	for _, t := range run.Views {
 		verdict = inspection.Strictest(verdict, t.Verdict())
 	}
 	return verdict
 }
 
 // Missing returns the required views (sides of the part) for which no image has arrived.
-func (p *Run) Missing() (missing []string) {
-	for _, required := range p.Asked {
-		if !p.hasView(required) {
+func (run *Run) Missing() (missing []string) {
+	for _, required := range run.RequiredViews {
+		if !run.hasView(required) {
 			missing = append(missing, required)
 		}
 	}
 	return missing
 }
 
-func (p *Run) hasView(view string) bool {
-	return slices.ContainsFunc(p.Views, func(t ViewTally) bool {
+func (run *Run) hasView(view string) bool {
+	return slices.ContainsFunc(run.Views, func(t ViewTally) bool {
 		return t.View == view
 	})
 }
 
 // Frames returns how many frames the part has.
-func (p *Run) Frames() (n int) {
-	for _, t := range p.Views {
+func (run *Run) Frames() (n int) {
+	for _, t := range run.Views {
 		for _, frames := range t.Frames {
 			n += frames
 		}
@@ -189,61 +189,61 @@ func (p *Run) Frames() (n int) {
 	return n
 }
 
-// ShouldNotify reports whether webhooks and other consumers must be told that this inspection has changed. The argument
-// `before` is its previous state. The first notification is due when the inspection is complete or has timed out.
-// Further notifications are due when:
+// ShouldNotify reports whether webhooks and other consumers must be told that this run has changed. The argument
+// `before` is its previous state. The first notification is due when the run is complete or has timed out. Further
+// notifications are due when:
 //   - the verdict, completeness, serial or lot changes
 //   - a repair is recorded
-//   - the inspection had been replaced by another, but now counts again
-func (p *Run) ShouldNotify(before Run) bool {
-	if !p.Complete && !p.Closed || len(p.Views) == 0 {
+//   - the run had been replaced by another, but now counts again
+func (run *Run) ShouldNotify(before Run) bool {
+	if !run.Complete && !run.Closed || len(run.Views) == 0 {
 		return false
 	}
-	return before.Event == 0 || p.Verdict != before.Verdict || p.Complete != before.Complete ||
-		p.Serial != before.Serial || p.Lot != before.Lot || before.Replaced && !p.Replaced ||
-		len(p.Repairs) > len(before.Repairs)
+	return before.Event == 0 || run.Verdict != before.Verdict || run.Complete != before.Complete ||
+		run.Serial != before.Serial || run.Lot != before.Lot || before.Replaced && !run.Replaced ||
+		len(run.Repairs) > len(before.Repairs)
 }
 
-// Merge adds the frames of r to p. It is used when the two runs turn out to be the same inspection.
-func (p *Run) Merge(r Run) {
-	p.Order.merge(r.Order)
-	p.SerialInDoubt = p.SerialInDoubt || r.SerialInDoubt
-	p.Last = later(p.Last, r.Last)
+// Merge adds the frames of r to `run`. It is used when the two runs turn out to be the same run.
+func (run *Run) Merge(r Run) {
+	run.Order.merge(r.Order)
+	run.SerialInDoubt = run.SerialInDoubt || r.SerialInDoubt
+	run.Last = later(run.Last, r.Last)
 	for _, other := range [...]string{r.Recipe, r.OtherRecipe} {
-		if p.OtherRecipe == "" && other != p.Recipe {
-			p.OtherRecipe = other
+		if run.OtherRecipe == "" && other != run.Recipe {
+			run.OtherRecipe = other
 		}
 	}
-	for _, required := range r.Asked {
-		if !slices.Contains(p.Asked, required) {
-			p.Asked = append(slices.Clip(p.Asked), required)
+	for _, required := range r.RequiredViews {
+		if !slices.Contains(run.RequiredViews, required) {
+			run.RequiredViews = append(slices.Clip(run.RequiredViews), required)
 		}
 	}
 	for _, v := range r.Views {
-		t := p.tally(v.View)
+		t := run.tally(v.View)
 		for verdict, n := range v.Frames {
 			t.Frames[verdict] += n
 		}
 		t.Results = append(slices.Clip(t.Results), v.Results...)
 	}
-	p.noteProduct(r.Order.Product)
-	p.noteProduct(r.Order.SecondProduct)
+	run.noteProduct(r.Order.Product)
+	run.noteProduct(r.Order.SecondProduct)
 	for _, serial := range r.OtherSerials {
-		p.addOtherSerial(serial)
+		run.addOtherSerial(serial)
 	}
 	for _, f := range r.Findings {
 		if f.Serial == "" {
-			p.addFindings(f)
+			run.addFindings(f)
 		}
 	}
-	p.recompute()
+	run.recompute()
 }
 
-// Clear empties p after its frames have been moved to another Run by Merge.
-func (p *Run) Clear() {
-	p.Views = nil
-	p.Rework = Rework{OtherSerials: p.OtherSerials}
-	p.recompute()
+// Clear empties `run` after its frames have been moved to another Run by Merge.
+func (run *Run) Clear() {
+	run.Views = nil
+	run.Rework = Rework{OtherSerials: run.OtherSerials}
+	run.recompute()
 }
 
 func later(a, b time.Time) time.Time {
@@ -253,7 +253,7 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// RunQuery selects inspections of parts. An inspection must match every field that is set.
+// RunQuery selects runs of parts. A run must match every field that is set.
 type RunQuery struct {
 	Serial    string               `json:"Serial"`
 	Line      string               `json:"Line"`
@@ -264,7 +264,7 @@ type RunQuery struct {
 	Recipe    string               `json:"Recipe"`
 	RunID     string               `json:"RunID"`
 	Verdicts  []inspection.Verdict `json:"Verdicts"`
-	// From and To select inspections by the arrival time of their first frame. From is inclusive and To is exclusive.
+	// From and To select runs by the arrival time of their first frame. From is inclusive and To is exclusive.
 	From time.Time `json:"From"`
 	To   time.Time `json:"To"`
 	// Lines lists the production lines that the caller may see. Empty means all lines.
@@ -284,10 +284,10 @@ type RunChanges struct {
 	Wait   time.Duration // how long to wait for a change; 0 returns immediately
 }
 
-// RunPage is one page of a list of inspections, newest first.
+// RunPage is one page of a list of runs, newest first.
 type RunPage struct {
-	Parts []Run
-	Next  string // cursor of the next page; empty at the end
+	Runs []Run
+	Next string // cursor of the next page; empty at the end
 }
 
 // CleanNames passes all identifying strings of q through CleanName.

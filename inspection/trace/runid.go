@@ -16,23 +16,22 @@ const (
 	RunIDMixed // RunIDMixed means that the ID was reused, and that frames may have been assigned to the wrong part.
 )
 
-// NoteRunID records what is known about reuse of p.RunID. The value can only increase: for example, RunIDReused never
+// NoteRunID records what is known about reuse of run.RunID. The value can only increase: for example, RunIDReused never
 // goes back to RunIDUnique.
-func (p *Run) NoteRunID(use RunIDUse) {
-	if use > p.Order.IDUse {
-		p.Order.IDUse = use
-		p.recompute()
+func (run *Run) NoteRunID(use RunIDUse) {
+	if use > run.Order.IDUse {
+		run.Order.IDUse = use
+		run.recompute()
 	}
 }
 
-// HasSeveralSides reports whether the inspection covers more than one side of the part, that is, more than one view or
-// recipe. Views whose images have not arrived yet count too.
-func (p *Run) HasSeveralSides() bool {
-	return len(p.Asked) > 1 || len(p.Views) > 1 || p.OtherRecipe != ""
+// HasSeveralSides reports whether the run covers more than one side of the part, that is, more than one view or recipe.
+// Views whose images have not arrived yet count too.
+func (run *Run) HasSeveralSides() bool {
+	return len(run.RequiredViews) > 1 || len(run.Views) > 1 || run.OtherRecipe != ""
 }
 
-// MixesParts reports whether frames may have been mixed up between this part and another. Such an inspection cannot
-// pass.
-func (p *Run) MixesParts() bool {
-	return p.Order.IDUse == RunIDMixed || p.Order.IDUse == RunIDReused && p.HasSeveralSides()
+// MixesParts reports whether frames may have been mixed up between this part and another. Such a run cannot pass.
+func (run *Run) MixesParts() bool {
+	return run.Order.IDUse == RunIDMixed || run.Order.IDUse == RunIDReused && run.HasSeveralSides()
 }

@@ -13,8 +13,8 @@ import (
 // The interlock refuses every part inspected in that period, whatever its recipe, until an engineer frees the parts or
 // puts them on hold. Inspecting a part again after the period also clears the suspicion.
 type SuspectRange struct {
-	// ID is borrowed from the inspection in which the station failed its challenge, so it stays the same if the range
-	// is rebuilt after a restore.
+	// ID is borrowed from the run in which the station failed its challenge, so it stays the same if the range is
+	// rebuilt after a restore.
 	ID      inspection.ResultID `json:"id"`
 	Line    string              `json:"line"`
 	Station string              `json:"station"`

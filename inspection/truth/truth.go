@@ -154,9 +154,9 @@ func decide(
 
 // OfPart derives a part's ground truth from its frames. The part is defective if any frame is. It is good if no frame
 // is missing, an operator judged at least one frame good, and the rest passed automatically. Otherwise it is undecided.
-func OfPart(p trace.Run, frames []inspection.Result) inspection.Truth {
+func OfPart(run trace.Run, frames []inspection.Result) inspection.Truth {
 	seen := false
-	undecided := !p.Complete || len(frames) < p.Frames()
+	undecided := !run.Complete || len(frames) < run.Frames()
 	for _, r := range frames {
 		switch t := Of(r).Truth; {
 		case t == inspection.TruthDefective:

@@ -25,10 +25,10 @@ const (
 	// its next challenge.
 	RefusalSuspect  Refusal = "SUSPECT"
 	RefusalRestored Refusal = "RESTORED" // the part was inspected before a restore from a backup
-	// RefusalSerial means that the part's identity is unclear. Several parts share the serial, or one inspection has
-	// two serials.
+	// RefusalSerial means that the part's identity is unclear. Several parts share the serial, or one run has two
+	// serials.
 	RefusalSerial Refusal = "SERIAL"
-	// RefusalOld means that the inspection is older than the caller allows, or that a later inspection replaced it.
+	// RefusalOld means that the run is older than the caller allows, or that a later run replaced it.
 	RefusalOld Refusal = "OLD"
 	// RefusalRecipe means that the part was not judged by the recipe that the caller requires.
 	RefusalRecipe  Refusal = "RECIPE"
@@ -47,7 +47,7 @@ type Decision struct {
 	why     string
 	run     *trace.Run
 	// separable is true if a refused part's units, such as the boards of a panel, may still pass individually. This is
-	// so only if the part was refused solely for what this inspection's images show. See Units.
+	// so only if the part was refused solely for what this run's images show. See Units.
 	separable bool
 }
 
@@ -67,8 +67,8 @@ func (d Decision) Why() string {
 	return cmp.Or(d.why, "the interlock could not check everything that may stop the part: ask again")
 }
 
-// Run returns the inspection on which the decision is based, or nil if the part was not inspected. The caller must not
-// modify the result.
+// Run returns the run on which the decision is based, or nil if the part was not inspected. The caller must not modify
+// the result.
 func (d Decision) Run() *trace.Run { return d.run }
 
 // decide allows a part only if every rule is satisfied. A rule that could not be checked also refuses the part, but the

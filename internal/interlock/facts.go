@@ -51,18 +51,18 @@ func (f Fact) because(why string) Fact {
 
 func objectf(format string, args ...any) Fact { return Refuse(fmt.Sprintf(format, args...)) }
 
-// Facts contains what the rules need to know from the database about one inspection and its station.
+// Facts contains what the rules need to know from the database about one run and its station.
 type Facts struct {
-	// Run is the inspection that the caller asked about, or nil if the database has no such inspection.
+	// Run is the run that the caller asked about, or nil if the database has no such run.
 	Run *trace.Run
-	// ClockSteps is the sum of all wall-clock jumps since the inspection began. The timestamps in Run may be wrong by
-	// that much.
+	// ClockSteps is the sum of all wall-clock jumps since the run began. The timestamps in Run may be wrong by that
+	// much.
 	ClockSteps time.Duration
 
 	// The following facts have no message of their own. Create them with ObjectsIf.
 
 	Setup        Fact // Setup refuses the part if the station is currently in setup mode.
-	NotInspected Fact // NotInspected refuses the part if the database has no matching inspection.
+	NotInspected Fact // NotInspected refuses the part if the database has no matching run.
 	// ChallengePart refuses the part if it is a challenge part, or was one when it was inspected.
 	ChallengePart Fact
 	// Suspect refuses a part if the station went on to fail its next challenge. The station may already have been
@@ -71,8 +71,8 @@ type Facts struct {
 	// Restored refuses a part that was inspected before the database was restored from a backup, because a later FAIL
 	// may have been lost. An admin can lift this refusal.
 	Restored Fact
-	// RequestedAgain refuses the part if a PLC has asked to inspect it again, and no image of the new inspection is
-	// recorded yet.
+	// RequestedAgain refuses the part if a PLC has asked to inspect it again, and no image of the new run is recorded
+	// yet.
 	RequestedAgain Fact
 
 	// The following facts carry their own message. Create them with Refuse.

@@ -1,7 +1,7 @@
 // Package interlock decides whether an inspected part may leave its station.
 //
-// Sources.Check is the entry point. It collects facts about the part's inspection, applies the rules, and returns a
-// Decision. Only this package can create a Decision that allows a part, so other code cannot mistake a stored PASS for
+// Sources.Check is the entry point. It collects facts about the part's run, applies the rules, and returns a Decision.
+// Only this package can create a Decision that allows a part, so other code cannot mistake a stored PASS for
 // permission. Each rule has its own file, and rules.go lists the rules in order. See ADR 0111.
 //
 // The package does no I/O, and is independent of storage and network protocols.
@@ -15,26 +15,24 @@ import (
 )
 
 // Question asks whether a part may leave a station. A part may have been inspected several times, and Number or RunID
-// selects one inspection. If neither is set, the answer is normally based on the latest inspection of Serial (see ADR
-// 0027).
+// selects one run. If neither is set, the answer is normally based on the latest run of Serial (see ADR 0027).
 type Question struct {
 	Line, Station string
 	// Serial identifies the part. It may be empty if Number or RunID is set.
 	Serial string
-	// RunID, if set, identifies an inspection that a PLC or other line controller requested. Serial must then be the
-	// serial given in that request.
+	// RunID, if set, identifies a run that a PLC or other line controller requested. Serial must then be the serial
+	// given in that request.
 	RunID string
-	// Number selects an inspection by its number in the database. AboutRun sets it.
+	// Number selects a run by its number in the database. AboutRun sets it.
 	Number int64
 
-	// Recipe, if set, is the recipe that must have judged every frame of the inspection.
+	// Recipe, if set, is the recipe that must have judged every frame of the run.
 	Recipe string
-	// Since, if set, requires that the inspection began after this time.
+	// Since, if set, requires that the run began after this time.
 	Since time.Time
 }
 
-// AboutRun returns a Question about one specific recorded inspection. It works even if the inspection has no serial or
-// run ID.
+// AboutRun returns a Question about one specific recorded run. It works even if the run has no serial or run ID.
 func AboutRun(run trace.Run) Question {
 	q := Question{Line: run.Line, Station: run.Station, Number: run.Number}
 	// Leave out the serial if it belongs to a reusable carrier, such as a pallet. Later frames with that serial show a
@@ -47,7 +45,7 @@ func AboutRun(run trace.Run) Question {
 
 // Sources are the functions from which Check gets its information. If any of them is nil, Check refuses every part.
 type Sources struct {
-	// Record reads the inspection and the related facts from one snapshot of the database.
+	// Record reads the run and the related facts from one snapshot of the database.
 	Record func(context.Context, Question) (Facts, error)
 	// Frames reports the frames that the nodes have received, but not yet recorded.
 	Frames PendingSource

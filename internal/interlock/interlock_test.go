@@ -110,8 +110,8 @@ func TestPendingWorkIsReadBeforeTheRecord(t *testing.T) {
 	}
 }
 
-// A part may pass only if its inspection is complete, has not been replaced, and contains only PASS frames. Extra
-// conditions in the query can make the answer stricter, but never more lenient.
+// A part may pass only if its run is complete, has not been replaced, and contains only PASS frames. Extra conditions
+// in the query can make the answer stricter, but never more lenient.
 func TestOnlyGoodPartsPass(t *testing.T) {
 	verdicts := []inspection.Verdict{inspection.Pass, inspection.Fail, inspection.Review, inspection.Undetermined}
 	rapid.Check(t, func(t *rapid.T) {

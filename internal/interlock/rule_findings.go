@@ -26,7 +26,7 @@ var findings = rule{
 			return cmp.Compare(clearingEffort(a), clearingEffort(b))
 		})
 		reasons := describeBadViews(e.Run)
-		if next.Part != e.Run.ID || next.Kind != inspection.FindingCalled {
+		if next.FoundIn != e.Run.ID || next.Kind != inspection.FindingCalled {
 			reasons = append(reasons, describeFinding(next, e.Run.Serial))
 		}
 		remedy := findingRemedy(next, e.Run.Missing())
@@ -36,8 +36,8 @@ var findings = rule{
 	veto: func(run *trace.Run, why string) Veto {
 		verdict := inspection.Pass
 		for _, f := range run.StandingFindings() {
-			// Skip a finding that this inspection will clear if its remaining views pass. The camera needs an answer
-			// for this image now, and cannot wait for those views.
+			// Skip a finding that this run will clear if its remaining views pass. The camera needs an answer for this
+			// image now, and cannot wait for those views.
 			if !f.AwaitsViews {
 				verdict = inspection.Strictest(verdict, f.Verdict)
 			}
@@ -59,14 +59,14 @@ func clearingEffort(f trace.StandingFinding) int {
 }
 
 func describeFinding(f trace.StandingFinding, serial string) string {
-	where := fmt.Sprintf("run %d", f.Run)
+	where := fmt.Sprintf("run %d", f.Ordinal)
 	if f.View != "" {
-		where = fmt.Sprintf("view %s of run %d", f.View, f.Run)
+		where = fmt.Sprintf("view %s of run %d", f.View, f.Ordinal)
 	}
 	if f.Station != "" {
 		where += fmt.Sprintf(" at %s/%s", f.Line, f.Station)
 		if f.Serial != serial {
-			where = fmt.Sprintf("an image with its code (result %s at %s/%s)", f.Part, f.Line, f.Station)
+			where = fmt.Sprintf("an image with its code (result %s at %s/%s)", f.FoundIn, f.Line, f.Station)
 		}
 	}
 	switch f.Kind {

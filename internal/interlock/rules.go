@@ -11,7 +11,7 @@ var rules = []*rule{
 	&suspect,
 	&restored,
 
-	// These rules check that the recorded inspection matches the part, time and recipe that the caller asked about.
+	// These rules check that the recorded run matches the part, time and recipe that the caller asked about.
 	&repeatedSerial,
 	&otherProduct,
 	&mixedParts,

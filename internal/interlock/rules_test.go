@@ -16,8 +16,8 @@ var (
 	twoViews  = inspection.PartSpec{Views: []string{"top", "bottom"}}
 )
 
-// runOf returns an inspection of a part that needs two images, "top" and "bottom". The arguments are those images'
-// verdicts, in that order. With fewer than two verdicts, the inspection is incomplete.
+// runOf returns a run of a part that needs two images, "top" and "bottom". The arguments are those images' verdicts, in
+// that order. With fewer than two verdicts, the run is incomplete.
 func runOf(verdicts ...inspection.Verdict) *trace.Run {
 	run := &trace.Run{ID: "this", Serial: "SN-1", Ordinal: 1, Recipe: "board", First: inspected}
 	for i, v := range verdicts {
@@ -48,10 +48,10 @@ func goodPart() evidence {
 	return e
 }
 
-// inherit adds an unresolved FAIL from another inspection of the same part to e. It returns the new entry, so that the
-// test can modify it.
+// inherit adds an unresolved FAIL from another run of the same part to e. It returns the new entry, so that the test
+// can modify it.
 func inherit(e *evidence, kind inspection.Finding) *trace.StandingFinding {
-	finding := trace.StandingFinding{Part: "other", Run: 1, Kind: kind, Verdict: inspection.Fail}
+	finding := trace.StandingFinding{FoundIn: "other", Ordinal: 1, Kind: kind, Verdict: inspection.Fail}
 	e.Run.Inherited = append(e.Run.Inherited, finding)
 	return &e.Run.Inherited[len(e.Run.Inherited)-1]
 }

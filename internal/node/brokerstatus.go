@@ -47,15 +47,15 @@ func (n *Node) stationJob(ctx context.Context, at station, connected time.Time) 
 	if connected.IsZero() {
 		return s
 	}
-	page, err := n.store.ListParts(ctx, trace.RunQuery{
+	page, err := n.store.ListRuns(ctx, trace.RunQuery{
 		Line:    at.line,
 		Station: at.name,
 		From:    n.store.WallClock().Add(-time.Since(connected) - time.Second),
 		Limit:   1,
 	})
-	if err == nil && len(page.Parts) > 0 && page.Parts[0].First.After(order.At) {
-		s.Recipe = cmp.Or(page.Parts[0].Recipe, s.Recipe)
-		s.Lot = cmp.Or(page.Parts[0].Lot, s.Lot)
+	if err == nil && len(page.Runs) > 0 && page.Runs[0].First.After(order.At) {
+		s.Recipe = cmp.Or(page.Runs[0].Recipe, s.Recipe)
+		s.Lot = cmp.Or(page.Runs[0].Lot, s.Lot)
 	}
 	return s
 }

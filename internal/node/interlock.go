@@ -29,7 +29,7 @@ func (n *Node) checkInterlock(ctx context.Context, q interlock.Question) (interl
 }
 
 // pendingFrames returns a check that refuses a part while one of its frames has been received but not yet recorded. A
-// question with a RunID needs no such check, because the station itself tracks that inspection's frames.
+// question with a RunID needs no such check, because the station itself tracks that run's frames.
 func (n *Node) pendingFrames(ctx context.Context, q interlock.Question) (interlock.Pending, error) {
 	if q.Serial == "" || q.RunID != "" {
 		return interlock.NothingPending, nil

@@ -38,9 +38,9 @@ func (n *Node) whenChanged(topic store.Topic, read func(context.Context) error) 
 	}
 }
 
-// closeParts ends the inspections of parts whose remaining frames have not arrived in time. This includes parts that
-// timed out while no node was running.
+// closeParts ends the runs of parts whose remaining frames have not arrived in time. This includes parts that timed out
+// while no node was running.
 func (n *Node) closeParts(ctx context.Context) error {
-	_, err := n.store.CloseParts(ctx)
+	_, err := n.store.CloseRuns(ctx)
 	return err
 }

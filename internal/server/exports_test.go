@@ -32,7 +32,7 @@ func (echoService) Export(
 	return inspection.ExportSummary{}, err
 }
 
-func (echoService) EachPart(
+func (echoService) EachRun(
 	_ context.Context,
 	q trace.RunQuery,
 	_ func(trace.Run, []inspection.Result) bool,

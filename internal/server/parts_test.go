@@ -29,8 +29,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// fakeParts is a fake store that contains the latest inspection of each part at one station. Its cursors are indexes
-// into rows.
+// fakeParts is a fake store that contains the latest run of each part at one station. Its cursors are indexes into
+// rows.
 type fakeParts struct {
 	rows         []trace.Run
 	err          error
@@ -39,7 +39,7 @@ type fakeParts struct {
 	dispositions []inspection.Disposition
 }
 
-func (p *fakeParts) Part(_ context.Context, id inspection.ResultID) (trace.Run, error) {
+func (p *fakeParts) GetRun(_ context.Context, id inspection.ResultID) (trace.Run, error) {
 	for _, row := range p.rows {
 		if row.ID == id {
 			return row, p.err
@@ -57,12 +57,12 @@ func (p *fakeParts) check(_ context.Context, q interlock.Question) (interlock.De
 	return interlocktest.Decide(q, nil), p.err
 }
 
-func (p *fakeParts) ListParts(_ context.Context, q trace.RunQuery) (trace.RunPage, error) {
+func (p *fakeParts) ListRuns(_ context.Context, q trace.RunQuery) (trace.RunPage, error) {
 	p.query = q
-	return trace.RunPage{Parts: p.rows, Next: "more"}, p.err
+	return trace.RunPage{Runs: p.rows, Next: "more"}, p.err
 }
 
-func (p *fakeParts) PartsAfter(
+func (p *fakeParts) RunsAfter(
 	ctx context.Context,
 	c trace.RunChanges,
 	q trace.RunQuery,
@@ -77,11 +77,11 @@ func (p *fakeParts) PartsAfter(
 		}
 		return trace.RunPage{Next: "1"}, nil
 	}
-	return trace.RunPage{Parts: p.rows, Next: "1"}, p.err
+	return trace.RunPage{Runs: p.rows, Next: "1"}, p.err
 }
 
 func (p *fakeParts) SetSerial(ctx context.Context, id inspection.ResultID, serial string) (trace.Run, error) {
-	row, err := p.Part(ctx, id)
+	row, err := p.GetRun(ctx, id)
 	if err == nil && row.Serial != "" && row.Serial != serial {
 		return trace.Run{}, inspection.ErrExists
 	}
@@ -94,7 +94,7 @@ func (p *fakeParts) DisposePart(
 	id inspection.ResultID,
 	dispositions ...inspection.Disposition,
 ) (trace.Run, error) {
-	row, err := p.Part(ctx, id)
+	row, err := p.GetRun(ctx, id)
 	if err == nil {
 		p.dispositions = append(p.dispositions, dispositions...)
 	}
@@ -151,7 +151,7 @@ func TestDeliveries(t *testing.T) {
 const partID = "208f21b5ff2d93c47320dc96cf64a647"
 
 func newPart(serial string, v inspection.Verdict, asked ...string) trace.Run {
-	p := trace.Run{
+	run := trace.Run{
 		ID:      partID,
 		Line:    "l",
 		Station: "s",
@@ -160,9 +160,9 @@ func newPart(serial string, v inspection.Verdict, asked ...string) trace.Run {
 		Recipe:  "pcb",
 		First:   time.Unix(100, 0),
 	}
-	p.Add(inspection.PartSpec{Views: asked}, "top", v)
-	p.Views[0].Results = []inspection.ResultID{partID}
-	return p
+	run.Add(inspection.PartSpec{Views: asked}, "top", v)
+	run.Views[0].Results = []inspection.ResultID{partID}
+	return run
 }
 
 // GET /v1/interlock must return 200 if and only if the part is allowed to leave the station.

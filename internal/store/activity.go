@@ -67,24 +67,24 @@ func (s *Store) fillActivity(ctx context.Context, q Querier, a *Activity, rs []*
 	var numbers []int64
 	changed := map[int64][]*resultRow{}
 	for _, r := range rs {
-		if numbers = append(numbers, r.part); !r.duplicate {
-			changed[r.part] = append(changed[r.part], r)
+		if numbers = append(numbers, r.run); !r.duplicate {
+			changed[r.run] = append(changed[r.run], r)
 		}
 	}
-	parts, err := selectParts("parts p WHERE "+q.Dialect().InIntegers("p.n", "$1")+" ORDER BY p.n",
+	runs, err := selectRuns("parts p WHERE "+q.Dialect().InIntegers("p.n", "$1")+" ORDER BY p.n",
 		JSONList(numbers)).All(ctx, q)
 	if err != nil {
 		return err
 	}
-	for _, p := range parts {
-		if !p.Complete || p.IsChallengePart {
+	for _, run := range runs {
+		if !run.Complete || run.IsChallengePart {
 			continue
 		}
-		results, err := p.allResults(ctx, q, changed[p.n])
+		results, err := run.allResults(ctx, q, changed[run.n])
 		if err != nil {
 			return err
 		}
-		a.Parts = append(a.Parts, PartResults{p.Run, results})
+		a.Parts = append(a.Parts, PartResults{run.Run, results})
 	}
 	a.Results = resultsOf(rs)
 	return nil
@@ -92,10 +92,10 @@ func (s *Store) fillActivity(ctx context.Context, q Querier, a *Activity, rs []*
 
 // allResults returns the results of all the part's frames. If the rows in rs already cover every frame, it uses them
 // instead of querying the database.
-func (p *partRow) allResults(ctx context.Context, q Querier, rs []*resultRow) ([]inspection.Result, error) {
-	if len(rs) >= p.Frames() {
+func (run *runRow) allResults(ctx context.Context, q Querier, rs []*resultRow) ([]inspection.Result, error) {
+	if len(rs) >= run.Frames() {
 		return resultsOf(rs), nil
 	}
-	from, args := p.framesClause(q.Dialect())
+	from, args := run.framesClause(q.Dialect())
 	return ReadResults(ctx, q, fmt.Sprint(from, " LIMIT ", maxPartResults), args...)
 }

@@ -162,8 +162,8 @@ func (t *Tx) insertResult(
 	}
 	n := int64(revision)
 	part := to.copyOf
-	if to.part != nil {
-		part = cmp.Or(to.part.n, n) // a new part takes the number of its first frame
+	if to.run != nil {
+		part = cmp.Or(to.run.n, n) // a new part takes the number of its first frame
 	}
 	duplicate := to.copyOf != 0
 	// This is inspection.NeedsReview, simplified for a new result, which has no operator decisions yet.
@@ -202,16 +202,16 @@ func (t *Tx) insertResult(
 	} else if duplicate {
 		return n, t.noteRepeatedChallengePart(f)
 	}
-	if to.part == nil {
+	if to.run == nil {
 		return n, nil
 	}
 	result := inspection.Result{Effective: e}
 	if it.Judgement != nil {
 		result.Judgements = []inspection.Judgement{*it.Judgement}
 	}
-	err = t.addToPart(to, m, n, revision, result.State())
-	if err == nil && e.Verdict == inspection.Pass && !to.part.Replaced {
-		t.w.vetoes.put(it.Key, interlock.CameraVeto(interlock.Facts{Run: &to.part.Run}))
+	err = t.addToRun(to, m, n, revision, result.State())
+	if err == nil && e.Verdict == inspection.Pass && !to.run.Replaced {
+		t.w.vetoes.put(it.Key, interlock.CameraVeto(interlock.Facts{Run: &to.run.Run}))
 	}
 	return n, err
 }
@@ -300,7 +300,7 @@ func (t *Tx) fillFrame(r *resultRow, it *preparedEntry, now time.Time) error {
 	r.Image.Size = im.Size
 	r.Image.Node = t.imageNode
 	t.addToCounts(r.countScope(), r.Effective.Verdict, state, +1, im.Size)
-	if err := t.assignPart(r, m); err != nil {
+	if err := t.assignRun(r, m); err != nil {
 		return err
 	}
 	r.Frame.View = f.View
@@ -395,8 +395,8 @@ func (t *Tx) updateEffective(r *resultRow) error {
 		{"effective_source", e.Source.String()},
 		{"effective_reason", e.Reason},
 		{"reviewed", r.isReviewed()},
-		{"open", Compute("CAST(%s AS BIGINT) * (1 - "+partLeftQueue+")", needsReview)},
-		{"superseded", Compute("CAST(%s AS BIGINT) * "+partLeftQueue, needsReview)},
+		{"open", Compute("CAST(%s AS BIGINT) * (1 - "+runLeftQueue+")", needsReview)},
+		{"superseded", Compute("CAST(%s AS BIGINT) * "+runLeftQueue, needsReview)},
 		{"revision", revision},
 		{"held", inspection.IsHeld(r.Dispositions)},
 		{"labelled", r.isLabelled()},
@@ -410,7 +410,7 @@ func (t *Tx) updateEffective(r *resultRow) error {
 	r.Effective = e
 	r.Revision = revision
 	r.counted = r.State()
-	return t.updatePartOfFrame(r, was, revision)
+	return t.updateRunOfFrame(r, was, revision)
 }
 
 // isReviewed computes the column "reviewed": whether a person has made a decision on the frame. An automatic hold

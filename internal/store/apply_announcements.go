@@ -99,8 +99,8 @@ func (t *Tx) recordLostFrame(it *preparedEntry, gap *judgementRow, d *inspection
 	if err := t.Update("results", known, Column{"n", r.n}, Column{"serial", ""}, Column{"recipe", ""}); err != nil {
 		return fmt.Errorf("write gap: %w", err)
 	}
-	if r.part == 0 {
-		if err := t.assignPart(r, t.describeFrame(it, f, now)); err != nil {
+	if r.run == 0 {
+		if err := t.assignRun(r, t.describeFrame(it, f, now)); err != nil {
 			return err
 		}
 	}

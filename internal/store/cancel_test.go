@@ -27,12 +27,12 @@ func listReaders(t *testing.T) (*Store, map[string]func(context.Context) (int, e
 	}
 	return s, map[string]func(context.Context) (int, error){
 		"PartsAfter": func(ctx context.Context) (int, error) {
-			page, err := s.PartsAfter(ctx, trace.RunChanges{After: "0"}, trace.RunQuery{Limit: watchPage})
-			return len(page.Parts), err
+			page, err := s.RunsAfter(ctx, trace.RunChanges{After: "0"}, trace.RunQuery{Limit: watchPage})
+			return len(page.Runs), err
 		},
 		"ListParts": func(ctx context.Context) (int, error) {
-			page, err := s.ListParts(ctx, trace.RunQuery{Limit: watchPage})
-			return len(page.Parts), err
+			page, err := s.ListRuns(ctx, trace.RunQuery{Limit: watchPage})
+			return len(page.Runs), err
 		},
 		"List": func(ctx context.Context) (int, error) {
 			page, err := s.List(ctx, inspection.Query{Limit: watchPage})

@@ -10,31 +10,31 @@ import (
 
 // isChallengePart reports whether a new frame shows a challenge part.
 func (t *Tx) isChallengePart(f *inspection.Frame, to placement) bool {
-	if to.part != nil {
-		return to.part.IsChallengePart
+	if to.run != nil {
+		return to.run.IsChallengePart
 	}
 	return !f.Simulated && t.challenges.challengeParts[f.Serial]
 }
 
-// continuesChallengePart reports whether the frame m belongs to p, an inspection of a challenge part. If p already has
-// an image of the same view, m is a new attempt at the challenge, and starts its own inspection.
-func (p *partRow) continuesChallengePart(m frameInfo) bool {
-	return p.IsChallengePart && !p.Order.HasView(m.frame.View) && p.Order.Continues(m.at.Taken, m.timeout())
+// continuesChallengePart reports whether the frame m belongs to the run of a challenge part. If `run` already has an
+// image of the same view, m is a new attempt at the challenge, and starts its own run.
+func (run *runRow) continuesChallengePart(m frameInfo) bool {
+	return run.IsChallengePart && !run.Order.HasView(m.frame.View) && run.Order.Continues(m.at.Taken, m.timeout())
 }
 
-// saveChallengeRun is a simpler saveRun for challenge parts. The most recently recorded inspection always becomes the
-// current one.
+// saveChallengeRun is a simpler saveRun for challenge parts. The most recently recorded run always becomes the current
+// one.
 //
 // This is enough because a challenge part inherits no defects, needs no repair, and may be inspected any number of
 // times. The interlock refuses it whatever its verdict.
-func (t *Tx) saveChallengeRun(p *partRow, others []*partRow, c runChange) error {
+func (t *Tx) saveChallengeRun(run *runRow, others []*runRow, c runChange) error {
 	// Drop the challenge part's own findings, which have an empty Serial. Keep those of other parts in the same images.
-	p.Findings = slices.DeleteFunc(p.Findings, func(f trace.ViewFinding) bool { return f.Serial == "" })
-	others = slices.DeleteFunc(others, func(r *partRow) bool { return r.n == p.n || !c.joins })
+	run.Findings = slices.DeleteFunc(run.Findings, func(f trace.ViewFinding) bool { return f.Serial == "" })
+	others = slices.DeleteFunc(others, func(r *runRow) bool { return r.n == run.n || !c.joins })
 	for _, r := range others {
-		p.Ordinal = max(p.Ordinal, r.Ordinal+1)
+		run.Ordinal = max(run.Ordinal, r.Ordinal+1)
 	}
-	if err := t.writePart(p, c.before, c.revision, c.insert); err != nil {
+	if err := t.writeRun(run, c.before, c.revision, c.insert); err != nil {
 		return err
 	}
 	for _, r := range others {
@@ -43,21 +43,21 @@ func (t *Tx) saveChallengeRun(p *partRow, others []*partRow, c runChange) error 
 		// Supersede r only if the part was already a challenge part then. Defects that were found while it was an
 		// ordinary part must stay in force.
 		if r.IsChallengePart {
-			r.supersededBy = p.n
+			r.supersededBy = run.n
 		} else if before.Replaced {
 			continue
 		}
-		if err := t.rewritePart(r, before); err != nil {
+		if err := t.rewriteRun(r, before); err != nil {
 			return err
 		}
 	}
-	return t.updateOtherSerials(p)
+	return t.updateOtherSerials(run)
 }
 
-// bindChallengePart assigns the serial of a challenge part to p. Challenge parts are not production, so it also removes
-// p's frames from the statistics, the review queue and the training data.
-func (t *Tx) bindChallengePart(p *partRow, runs serialRuns, serial string) error {
-	from, args := p.framesClause(t.Dialect())
+// bindChallengePart assigns the serial of a challenge part to `run`. Challenge parts are not production, so it also
+// removes the run's frames from the statistics, the review queue and the training data.
+func (t *Tx) bindChallengePart(run *runRow, runs serialRuns, serial string) error {
+	from, args := run.framesClause(t.Dialect())
 	frames, err := readWithEvidence(t.ctx, t, selectResults(from, args...))
 	if err != nil {
 		return err
@@ -76,12 +76,12 @@ func (t *Tx) bindChallengePart(p *partRow, runs serialRuns, serial string) error
 		}
 	}
 	for _, r := range runs.here {
-		overlaps := slices.ContainsFunc(p.Views, func(v trace.ViewTally) bool { return r.Order.HasView(v.View) })
-		sameRun := r.RunID == p.RunID && r.Order.Continues(p.Order.Start, p.Until.Sub(p.First))
+		overlaps := slices.ContainsFunc(run.Views, func(v trace.ViewTally) bool { return r.Order.HasView(v.View) })
+		sameRun := r.RunID == run.RunID && r.Order.Continues(run.Order.Start, run.Until.Sub(run.First))
 		if r.IsChallengePart && sameRun && !overlaps {
-			return t.joinRun(p, r, runs)
+			return t.joinRun(run, r, runs)
 		}
 	}
-	p.IsChallengePart = true
-	return t.addAsNewRun(p, runs, serial)
+	run.IsChallengePart = true
+	return t.addAsNewRun(run, runs, serial)
 }

@@ -295,9 +295,9 @@ func (s storedStop) reason() string {
 	return trace.StopReason(s.recipe, s.kind, s.until == trace.StillStopped)
 }
 
-// selectStop returns a query for the station's latest stop period that overlaps inspection p. If orOpen is true, a stop
-// that is still in force also matches, even if it began after p.
-func selectStop(p *trace.Run, orOpen bool) Query[storedStop] {
+// selectStop returns a query for the station's latest stop period that overlaps the run. If orOpen is true, a stop that
+// is still in force also matches, even if it began after `run`.
+func selectStop(run *trace.Run, orOpen bool) Query[storedStop] {
 	const refusing = `check_marks WHERE line = $1 AND station = $2 AND until > $3 AND (since <= $4 OR until = $5)
 		AND (kind <> 'overdue' OR recipe IN ($6, $7)) ORDER BY until DESC, kind DESC LIMIT 1`
 	var open inspection.Instant
@@ -306,23 +306,23 @@ func selectStop(p *trace.Run, orOpen bool) Query[storedStop] {
 	}
 	return SelectRows(func(s *storedStop) []Column {
 		return []Column{{"recipe", &s.recipe}, {"kind", &s.kind}, {"until", &s.until}}
-	}, refusing, p.Line, p.Station, int64(p.Order.Start), int64(p.Order.Latest), int64(open), p.Recipe, p.OtherRecipe)
+	}, refusing, run.Line, run.Station, int64(run.Order.Start), int64(run.Order.Latest), int64(open), run.Recipe, run.OtherRecipe)
 }
 
 // readChallengeFacts prepares the queries that fill in the facts about challenges. Each fact is a reason to refuse the
-// part p:
-//   - f.Stopped: the station is stopped, or was stopped while it inspected p.
-//   - f.Suspect: the station failed a challenge after it inspected p.
-//   - f.ChallengePart: p is itself a challenge part.
+// run:
+//   - f.Stopped: the station is stopped, or was stopped while it inspected `run`.
+//   - f.Suspect: the station failed a challenge after it inspected `run`.
+//   - f.ChallengePart: `run` is itself a challenge part.
 //
 // The caller must run `reads` and then call `done`.
 func (s *Store) readChallengeFacts(
 	q Querier,
-	p *partRow,
+	run *runRow,
 	f *interlock.Facts,
 ) (reads readBatch, done func(context.Context) error) {
-	suspect, suspectDone := s.readSuspect(q, p, &f.Suspect)
-	reads = readBatch{suspect, selectStop(&p.Run, true).then(func(found []storedStop) {
+	suspect, suspectDone := s.readSuspect(q, run, &f.Suspect)
+	reads = readBatch{suspect, selectStop(&run.Run, true).then(func(found []storedStop) {
 		f.Stopped = interlock.Clear()
 		if why := firstOrZero(found).reason(); why != "" {
 			f.Stopped = interlock.Refuse(why)
@@ -338,8 +338,8 @@ func (s *Store) readChallengeFacts(
 	}
 	return reads, func(ctx context.Context) error {
 		rules, err := known.asOf(ctx, q, stamp)
-		p.IsChallengePart = p.IsChallengePart || err == nil && rules.challengeParts[p.Serial]
-		f.ChallengePart = interlock.ObjectsIf(p.IsChallengePart)
+		run.IsChallengePart = run.IsChallengePart || err == nil && rules.challengeParts[run.Serial]
+		f.ChallengePart = interlock.ObjectsIf(run.IsChallengePart)
 		return cmp.Or(err, suspectDone(ctx))
 	}
 }
@@ -478,7 +478,7 @@ func SelectChallengeEvents(from string, args ...any) Query[trace.ChallengeEvent]
 			{"recipe", &e.Recipe},
 			{"kind", &e.Kind},
 			{"serial", &e.Serial},
-			{"part", &e.Part},
+			{"part", &e.Run},
 			{"detail", &e.Detail},
 			{"at", TimeColumn{&e.At}},
 			{"suspect_from", TimeColumn{&e.Suspect.From}},

@@ -238,7 +238,7 @@ func (t *Tx) addChallengeEvent(e trace.ChallengeEvent) error {
 		{"recipe", e.Recipe},
 		{"kind", string(e.Kind)},
 		{"serial", e.Serial},
-		{"part", string(e.Part)},
+		{"part", string(e.Run)},
 		{"detail", e.Detail},
 		{"at", t.w.wall().UnixMicro()},
 		{"suspect_from", Micros(e.Suspect.From)},

@@ -245,10 +245,10 @@ func TestChallengePartsAreNoProducts(t *testing.T) {
 	unnamed := c.inspect("", inspection.Fail)
 	c.inspect("", inspection.Pass) // This is the only ordinary production part in the test.
 
-	p, err := c.s.SetSerial(t.Context(), unnamed.ID, "BAD")
+	run, err := c.s.SetSerial(t.Context(), unnamed.ID, "BAD")
 	noError(t, err)
-	if !p.IsChallengePart || p.Ordinal != 3 || p.SerialInDoubt || len(p.StandingFindings()) > 0 {
-		t.Errorf("a master whose serial was bound later: got %+v, want its run 3, judged alone", p)
+	if !run.IsChallengePart || run.Ordinal != 3 || run.SerialInDoubt || len(run.StandingFindings()) > 0 {
+		t.Errorf("a master whose serial was bound later: got %+v, want its run 3, judged alone", run)
 	}
 	c.wantRefusal("BAD", interlock.RefusalChallengePart)
 	for what, tc := range map[string]struct {

@@ -27,7 +27,7 @@ type challengeTracker struct {
 
 // pendingChallenge queues an event that may affect a station's challenge state, for flushChallenges to process. The
 // event is either:
-//   - a change to the inspection of a challenge part; or
+//   - a change to the run of a challenge part; or
 //   - a new production frame whose recipe requires challenges.
 type pendingChallenge struct {
 	at challengeStation
@@ -41,12 +41,12 @@ type pendingChallenge struct {
 
 // noteForChallenges must be called for every frame that is added to a part. If the frame shows a challenge part, or its
 // recipe requires challenges, it is queued for flushChallenges, which runs before the commit.
-func (t *Tx) noteForChallenges(p *partRow, m frameInfo) {
-	if p.IsChallengePart {
-		t.noteChallengeRun(p)
+func (t *Tx) noteForChallenges(run *runRow, m frameInfo) {
+	if run.IsChallengePart {
+		t.noteChallengeRun(run)
 	} else if m.judged != nil && t.challenges.byRecipe[m.frame.Recipe] != nil {
 		t.challengeTracker.pending = append(t.challengeTracker.pending, pendingChallenge{
-			at:       challengeStation{p.Line, p.Station},
+			at:       challengeStation{run.Line, run.Station},
 			frame:    m.frame,
 			taken:    m.at.Taken,
 			received: time.UnixMicro(m.received).UTC(),
@@ -54,11 +54,11 @@ func (t *Tx) noteForChallenges(p *partRow, m frameInfo) {
 	}
 }
 
-// noteChallengeRun does nothing unless p is the inspection of a challenge part, whose correct verdict is known. It then
-// arranges for p's verdict to be checked at the end of the transaction, provided that p has finished by then.
-func (t *Tx) noteChallengeRun(p *partRow) {
-	note := pendingChallenge{at: challengeStation{p.Line, p.Station}, challengeRun: p.n}
-	if p.IsChallengePart && !slices.Contains(t.challengeTracker.pending, note) {
+// noteChallengeRun does nothing unless `run` is the run of a challenge part, whose correct verdict is known. It then
+// arranges for the run's verdict to be checked at the end of the transaction, provided that `run` has finished by then.
+func (t *Tx) noteChallengeRun(run *runRow) {
+	note := pendingChallenge{at: challengeStation{run.Line, run.Station}, challengeRun: run.n}
+	if run.IsChallengePart && !slices.Contains(t.challengeTracker.pending, note) {
 		t.challengeTracker.pending = append(t.challengeTracker.pending, note)
 	}
 }
@@ -211,33 +211,33 @@ func (t *Tx) countAgainstGrace(set *challengeSet, note pendingChallenge) error {
 // checkChallengePart checks whether a challenge part got the expected verdict, and updates the station's challenge
 // state.
 func (t *Tx) checkChallengePart(set *challengeSet, note pendingChallenge) error {
-	p, err := partByNumber(note.challengeRun).First(t.ctx, t)
-	if err != nil || p == nil || !p.Complete && !p.Closed {
+	run, err := runByNumber(note.challengeRun).First(t.ctx, t)
+	if err != nil || run == nil || !run.Complete && !run.Closed {
 		return err
 	}
-	rule := set.byRecipe[p.Recipe]
-	e := trace.ChallengeEvent{Line: p.Line, Station: p.Station, Recipe: p.Recipe, Serial: p.Serial, Part: p.ID}
-	if e.Kind, e.Detail, err = t.judgeChallengePart(p, rule); err != nil {
+	rule := set.byRecipe[run.Recipe]
+	e := trace.ChallengeEvent{Line: run.Line, Station: run.Station, Recipe: run.Recipe, Serial: run.Serial, Run: run.ID}
+	if e.Kind, e.Detail, err = t.judgeChallengePart(run, rule); err != nil {
 		return err
 	}
 	if rule == nil {
 		return t.addChallengeEvent(e)
 	}
 
-	c := set.state(note.at, p.Recipe, p.Start())
-	earliest, _ := p.Order.StartTimes()
-	if err := t.loadTransitions(c, cmp.Or(earliest, p.Order.Start)); err != nil {
+	c := set.state(note.at, run.Recipe, run.Start())
+	earliest, _ := run.Order.StartTimes()
+	if err := t.loadTransitions(c, cmp.Or(earliest, run.Order.Start)); err != nil {
 		return err
 	}
 	if e.Kind == inspection.ChallengeRight {
-		c.NoteRight(rule, &p.Run, t.w.timeline.now())
+		c.NoteRight(rule, &run.Run, t.w.timeline.now())
 	}
 	if e.Kind == inspection.ChallengeWrong {
-		c.NoteWrong(&p.Run, e.Detail)
+		c.NoteWrong(&run.Run, e.Detail)
 		if err := t.saveChallenge(c); err != nil {
 			return err
 		}
-		if e.Suspect, err = selectSuspects("id = $1", string(p.ID)).First(t.ctx, t); err != nil {
+		if e.Suspect, err = selectSuspects("id = $1", string(run.ID)).First(t.ctx, t); err != nil {
 			return err
 		}
 	}
@@ -247,18 +247,18 @@ func (t *Tx) checkChallengePart(set *challengeSet, note pendingChallenge) error 
 	return t.saveChallenge(c)
 }
 
-// judgeChallengePart decides whether the challenge part p got the expected verdict. The expectation comes from the
-// recipe revision that inspected p. rule is nil if the recipe has no challenge.
+// judgeChallengePart decides whether a challenge part's run got the expected verdict. The expectation comes from the
+// recipe revision that inspected `run`. rule is nil if the recipe has no challenge.
 func (t *Tx) judgeChallengePart(
-	p *partRow,
+	run *runRow,
 	rule *trace.ChallengeRule,
 ) (outcome inspection.ChallengeEventKind, why string, _ error) {
 	if rule == nil {
-		return inspection.ChallengeUnproven, fmt.Sprintf("recipe %q has no challenge", p.Recipe), nil
+		return inspection.ChallengeUnproven, fmt.Sprintf("recipe %q has no challenge", run.Recipe), nil
 	}
 	r := rule.Recipe
-	if p.RecipeRevision != r.Revision {
-		key := inspection.RevisionKey{Kind: inspection.RevisionRecipe, Name: p.Recipe, Number: p.RecipeRevision}
+	if run.RecipeRevision != r.Revision {
+		key := inspection.RevisionKey{Kind: inspection.RevisionRecipe, Name: run.Recipe, Number: run.RecipeRevision}
 		revision, err := selectRevision(key).First(t.ctx, t)
 		if err != nil {
 			return "", "", err
@@ -269,7 +269,7 @@ func (t *Tx) judgeChallengePart(
 		}
 	}
 
-	from, args := p.framesClause(t.Dialect())
+	from, args := run.framesClause(t.Dialect())
 	rows, err := readWithEvidence(t.ctx, t, selectResults(fmt.Sprint(from, " LIMIT ", maxPartResults), args...))
 	if err != nil {
 		return "", "", err
@@ -278,7 +278,7 @@ func (t *Tx) judgeChallengePart(
 	for i, row := range rows {
 		frames[i] = row.Result
 	}
-	outcome, why = rule.JudgeRun(r, &p.Run, frames)
+	outcome, why = rule.JudgeRun(r, &run.Run, frames)
 	return outcome, why, nil
 }
 

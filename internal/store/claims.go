@@ -32,7 +32,7 @@ func (s *Store) Claim(
 		}
 		result = r.Result
 		now := s.Now()
-		part := cmp.Or(r.part, r.n)
+		part := cmp.Or(r.run, r.n)
 		if _, err := t.Exec("DELETE FROM review_claims WHERE NOT ("+claimLasts+")", claimWindow(now)...); err != nil {
 			return err
 		}

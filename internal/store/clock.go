@@ -79,11 +79,11 @@ func (s *Store) recordClockStep(ctx context.Context, by time.Duration) error {
 	})
 }
 
-// readClockSteps prepares a query for the total size of all wall clock jumps since p was recorded. Running the query
-// stores that total in *steps.
-func readClockSteps(p *partRow, steps *time.Duration) batchedRead {
+// readClockSteps prepares a query for the total size of all wall clock jumps since `run` was recorded. Running the
+// query stores that total in *steps.
+func readClockSteps(run *runRow, steps *time.Duration) batchedRead {
 	const query = "SELECT coalesce(sum(step_us), 0) FROM clock_steps WHERE n >= $1"
-	return SelectValues[int64](query, p.n).then(func(sum []int64) {
+	return SelectValues[int64](query, run.n).then(func(sum []int64) {
 		*steps = time.Duration(firstOrZero(sum)) * time.Microsecond
 	})
 }

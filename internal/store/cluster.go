@@ -89,8 +89,8 @@ func (p *clusterState) formatInstant(at inspection.Instant) string {
 	return p.server.clock.Add(at.Sub(p.server.now())).Format(time.RFC3339)
 }
 
-// listDoubts returns the reasons why the database may be missing results newer than an inspection that began at the
-// given instant. One example is an unreachable node.
+// listDoubts returns the reasons why the database may be missing results newer than a run that began at the given
+// instant. One example is an unreachable node.
 //
 // station is "LINE/STATION", or "" for any station. p must contain that station's camera registrations.
 func (p *clusterState) listDoubts(began inspection.Instant, station string) (doubts []string) {

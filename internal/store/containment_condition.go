@@ -64,18 +64,18 @@ func refusingItems(d Dialect, frame string) string {
 // frameOfRun pairs a frame's row number in the results table with its part's row number in the parts table.
 type frameOfRun struct{ frame, run int64 }
 
-// containmentCandidates returns a query for the frames of part p, from any station, that an open containment might put
+// containmentCandidates returns a query for the frames of the run, from any station, that an open containment might put
 // on hold. (A containment is a search for wrongly passed parts.)
 //
 // The query may return too many frames, although it usually returns none. To stay fast, it tests a single time range
 // that spans all open containments.
-func containmentCandidates(d Dialect, p *partRow) Query[frameOfRun] {
-	from, args := p.framesClause(d)
-	if p.Serial != "" && !p.Carrier && !p.IsChallengePart && !p.SerialInDoubt {
+func containmentCandidates(d Dialect, run *runRow) Query[frameOfRun] {
+	from, args := run.framesClause(d)
+	if run.Serial != "" && !run.Carrier && !run.IsChallengePart && !run.SerialInDoubt {
 		// Concatenating $1 with an empty string stops SQLite from replanning the prepared statement for each new
 		// serial.
 		from = d.Indexed("results r", "results_serial") + " WHERE r.serial = $1 || '' AND r.serial <> ''"
-		args = []any{p.Serial}
+		args = []any{run.Serial}
 	}
 	const bounds = `(SELECT min(range_from) AS since, max(range_to) AS until, min(cursor) AS searched,
 		max(holds_unjudged) AS unjudged FROM containments WHERE ` + isOpenContainment + ") o"
@@ -88,23 +88,22 @@ func containmentCandidates(d Dialect, p *partRow) Query[frameOfRun] {
 	}, from, args...)
 }
 
-// containmentFact checks whether a containment (a search for wrongly passed parts) blocks part p. It examines the
+// containmentFact checks whether a containment (a search for wrongly passed parts) blocks the run. It examines the
 // frames in candidates, which come from containmentCandidates.
 func (s *Store) containmentFact(
 	ctx context.Context,
 	q Querier,
-	p *partRow,
+	run *runRow,
 	candidates []frameOfRun,
 ) (interlock.Fact, error) {
 	for _, f := range candidates {
-		// The frame comes from a different inspection. Skip it unless that inspection was of the same physical part as
-		// p.
-		if f.run != p.n {
-			other, err := partByNumber(f.run).First(ctx, q)
+		// The frame comes from a different run. Skip it unless that run was of the same physical part as `run`.
+		if f.run != run.n {
+			other, err := runByNumber(f.run).First(ctx, q)
 			if err != nil {
 				return interlock.Fact{}, err
 			}
-			if other == nil || other.Carrier || !s.w.rules.Load().Findings.SamePart(&p.Run, &other.Run) {
+			if other == nil || other.Carrier || !s.w.rules.Load().Findings.SamePart(&run.Run, &other.Run) {
 				continue
 			}
 		}
@@ -212,7 +211,7 @@ func (c ContainmentSearch) Unlisted(
 	parts = map[inspection.ResultID]int64{}
 	for _, r := range rows {
 		frames = append(frames, r.Result)
-		parts[r.ID] = r.part
+		parts[r.ID] = r.run
 	}
 	return frames, parts, err
 }

@@ -21,7 +21,7 @@ func (t *Tx) RecordHold(
 	if err != nil {
 		return false, err
 	}
-	if p, err := partByNumber(r.part).First(t.ctx, t); p == nil {
+	if run, err := runByNumber(r.run).First(t.ctx, t); run == nil {
 		return false, err
 	}
 
@@ -45,23 +45,23 @@ func (t *Tx) RecordHold(
 	if err := t.updateEffective(r); err != nil || r.counted == was {
 		return true, err
 	}
-	return true, t.announcePart(r)
+	return true, t.announceRun(r)
 }
 
 // ContainmentChanged makes all nodes refresh their caches once t commits. Call it whenever a containment (a bulk hold
 // of suspect parts) takes effect or ends.
 func (t *Tx) ContainmentChanged() { t.challengeTracker.changed = true }
 
-// announcePart makes webhooks and other receivers get a new message about the frame's part, even if the part's verdict
-// has not changed.
-func (t *Tx) announcePart(r *resultRow) error {
-	p, err := partByNumber(r.part).First(t.ctx, t)
-	if p == nil || p.Event >= r.Revision {
+// announceRun makes webhooks and other receivers get a new message about the frame's run, even if the run's verdict has
+// not changed.
+func (t *Tx) announceRun(r *resultRow) error {
+	run, err := runByNumber(r.run).First(t.ctx, t)
+	if run == nil || run.Event >= r.Revision {
 		return err
 	}
-	before := p.Run
+	before := run.Run
 	before.Event = 0
-	return t.resaveRun(p, before, r.Revision)
+	return t.resaveRun(run, before, r.Revision)
 }
 
 // checkHolds returns an error if decision d would bypass a containment, which puts suspect frames on hold in bulk. It
@@ -88,8 +88,8 @@ func checkHolds(r *resultRow, d inspection.Disposition) error {
 	return nil
 }
 
-// NeverPasses reports whether no operator decision could make the frame pass, so that only a new inspection can help.
-// Do not put such a frame on hold, because nobody could end the hold.
+// NeverPasses reports whether no operator decision could make the frame pass, so that only a new run can help. Do not
+// put such a frame on hold, because nobody could end the hold.
 func NeverPasses(r *inspection.Result) bool {
 	good := inspection.Disposition{Kind: inspection.JudgedGood}
 	return r.Effective.Verdict != inspection.Pass && checkShowsItsPart(&resultRow{Result: *r}, good) != nil

@@ -59,10 +59,10 @@ func (t *Tx) reportDecisions() error {
 // FramesOfPart returns all frames of the part to which the given result belongs. It returns nil if the part has only
 // one frame.
 func (t *Tx) FramesOfPart(id inspection.ResultID) ([]inspection.Result, error) {
-	p, err := partOfResult(id).First(t.ctx, t)
-	if err != nil || p == nil || p.Frames() < 2 {
+	run, err := runOfResult(id).First(t.ctx, t)
+	if err != nil || run == nil || run.Frames() < 2 {
 		return nil, err
 	}
-	from, args := p.framesClause(t.Dialect())
+	from, args := run.framesClause(t.Dialect())
 	return ReadResults(t.ctx, t, from, args...)
 }

@@ -130,9 +130,9 @@ func TestInterlockRefusesWhileTheDiskIsFull(t *testing.T) {
 		t.Errorf("on a full disk: got %v and %v, want ErrNotReady", bySerial, byRunID)
 	}
 	noError(t, os.Remove(filler))
-	p, err := interlocktest.DecidingRun(t.Context(), s, "L1", "S1", "SN0001")
-	if err != nil || p.Verdict != inspection.Pass {
-		t.Errorf("with space again: got %s, %v; want PASS", p.Verdict, err)
+	run, err := interlocktest.DecidingRun(t.Context(), s, "L1", "S1", "SN0001")
+	if err != nil || run.Verdict != inspection.Pass {
+		t.Errorf("with space again: got %s, %v; want PASS", run.Verdict, err)
 	}
 }
 

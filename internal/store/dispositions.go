@@ -69,14 +69,14 @@ func (s *Store) DisposePart(
 	dispositions ...inspection.Disposition,
 ) (trace.Run, error) {
 	err := s.w.transact(ctx, func(t *Tx) error {
-		p, err := t.partOf(id)
+		run, err := t.runOfFrame(id)
 		if err != nil {
 			return err
 		}
-		if err := checkCallSize(len(dispositions), p.Frames()); err != nil {
+		if err := checkCallSize(len(dispositions), run.Frames()); err != nil {
 			return err
 		}
-		from, args := p.framesClause(t.Dialect())
+		from, args := run.framesClause(t.Dialect())
 		rs, err := readWithEvidence(t.ctx, t, selectResults(from, args...))
 		switch {
 		case err != nil:
@@ -84,13 +84,13 @@ func (s *Store) DisposePart(
 		case !slices.ContainsFunc(rs, func(r *resultRow) bool { return !r.stub }):
 			return fmt.Errorf("%w: the part has no image to review: measure it again", inspection.ErrRefused)
 		}
-		return t.addPartDispositions(rs, p.Revision, dispositions, s.cfg.Now())
+		return t.addPartDispositions(rs, run.Revision, dispositions, s.cfg.Now())
 	})
 	if err != nil {
 		return trace.Run{}, fmt.Errorf("store: disposition of part %s: %w", id, err)
 	}
 	s.changes.Notify()
-	return s.Part(ctx, id)
+	return s.GetRun(ctx, id)
 }
 
 func (t *Tx) addPartDispositions(
@@ -195,12 +195,12 @@ func (t *Tx) addDispositions(
 	if err := t.updateEffective(r); err != nil {
 		return err
 	}
-	if r.part == 0 || r.counted != was {
+	if r.run == 0 || r.counted != was {
 		return nil
 	}
 	// Give the part a new revision even if its verdict is unchanged, for example when an operator confirms a FAIL.
 	// Other decisions that are based on the old revision are then refused as stale.
-	return t.changePart(r.part, r.Revision, func(*partRow) {})
+	return t.changeRun(r.run, r.Revision, func(*runRow) {})
 }
 
 // indexNamedClasses makes a result searchable by the defect classes that operators have assigned. It adds those classes

@@ -24,39 +24,39 @@ var defectFound = " AND EXISTS (SELECT 1 FROM judgements j WHERE j.n " + Judgeme
 
 // original describes an earlier frame with the same image as a new frame.
 type original struct {
-	// part is the row in the parts table to which the original frame belongs. It is 0 if no original was found.
-	part            int64
+	// run is the row in the parts table to which the original frame belongs. It is 0 if no original was found.
+	run             int64
 	modelJudgements int
 }
 
 // originalQuery returns a query for an earlier frame with the same image and serial number. A match makes the new frame
 // a duplicate. If the frame cannot be a duplicate, ok is false. The query ignores an earlier frame if:
-//   - it belongs to a different view in the same inspection, or
+//   - it belongs to a different view in the same run, or
 //   - no defect was found in it, but a defect was found in the new frame.
-func originalQuery(d Dialect, m frameInfo, p *partRow) (_ Query[original], ok bool) {
+func originalQuery(d Dialect, m frameInfo, run *runRow) (_ Query[original], ok bool) {
 	// Never treat a frozen camera's image of a reusable carrier as a duplicate. The serial and image are the same as
 	// before, but the carrier may have a new part on it, which must not inherit the old part's PASS.
-	if p.Serial == "" || m.xxh128 == "" || p.Carrier && m.judged.Frozen() {
+	if run.Serial == "" || m.xxh128 == "" || run.Carrier && m.judged.Frozen() {
 		return Query[original]{}, false
 	}
 
 	columns := func(o *original) []Column {
 		count := "(SELECT count(*) FROM judgements j WHERE j.n " + JudgementsOf("r.n") +
 			" AND j.role <> 'rejudge' AND j.source = 'model')"
-		return []Column{{"r.part", &o.part}, {count, &o.modelJudgements}}
+		return []Column{{"r.part", &o.run}, {count, &o.modelJudgements}}
 	}
 	from := sameImage(d) + " AND (r.view = $5 OR r.part <> $6)"
 	// If this frame has a defect, it is a duplicate only of a frame that had one too. Otherwise the new defect would be
 	// ignored. Challenge parts are exempt, because an old image must never count as a new challenge.
-	if m.judged.CallsDefect() && !p.IsChallengePart {
+	if m.judged.CallsDefect() && !run.IsChallengePart {
 		from += defectFound
 	}
-	return SelectRows(columns, from+" LIMIT 1", p.Serial, p.Line, p.Station, m.xxh128, m.frame.View, p.n), true
+	return SelectRows(columns, from+" LIMIT 1", run.Serial, run.Line, run.Station, m.xxh128, m.frame.View, run.n), true
 }
 
 // originalOf looks for an earlier frame with the same image as m. It returns the zero value if there is none.
-func (t *Tx) originalOf(m frameInfo, p *partRow) (original, error) {
-	q, ok := originalQuery(t.Dialect(), m, p)
+func (t *Tx) originalOf(m frameInfo, run *runRow) (original, error) {
+	q, ok := originalQuery(t.Dialect(), m, run)
 	if !ok {
 		return original{}, nil
 	}
@@ -70,7 +70,7 @@ func (t *Tx) originalOf(m frameInfo, p *partRow) (original, error) {
 // placeCopy decides how to record frame m, whose image and serial are the same as those of the earlier frame `of`.
 // Normally m is marked as a duplicate. But if a model judged only m, then m replaces the earlier frame.
 func (t *Tx) placeCopy(m frameInfo, of original, others serialRuns) (placement, error) {
-	asCopy := placement{copyOf: of.part}
+	asCopy := placement{copyOf: of.run}
 	if of.modelJudgements > 0 || m.judged.Source != inspection.SourceModel || t.challenges.challengeParts[m.frame.Serial] {
 		return asCopy, nil
 	}
@@ -78,11 +78,11 @@ func (t *Tx) placeCopy(m frameInfo, of original, others serialRuns) (placement, 
 	if err != nil || resendOf(counted) != inspection.ResentUnjudged {
 		return asCopy, err
 	}
-	p, err := partByNumber(counted[0].part).First(t.ctx, t)
-	if err != nil || p == nil {
+	run, err := runByNumber(counted[0].run).First(t.ctx, t)
+	if err != nil || run == nil {
 		return asCopy, err
 	}
-	return placement{part: p, others: others, replaces: counted[0]}, nil
+	return placement{run: run, others: others, replaces: counted[0]}, nil
 }
 
 // readCounted returns the recorded frames with the given image hash and with the same serial number and view as f.
@@ -122,15 +122,15 @@ func (s *Store) Resend(ctx context.Context, f *inspection.Frame, xxh128 string) 
 	return resendOf(counted)
 }
 
-// markAsDuplicate marks the frame r as a duplicate. The frame then no longer affects the verdict of p, and leaves the
-// review queue.
-func (t *Tx) markAsDuplicate(r *resultRow, p *partRow) error {
+// markAsDuplicate marks the frame r as a duplicate. The frame then no longer affects the verdict of `run`, and leaves
+// the review queue.
+func (t *Tx) markAsDuplicate(r *resultRow, run *runRow) error {
 	t.stats.trackResult(r)
 	revision, err := t.nextRevision()
 	if err != nil {
 		return err
 	}
-	p.Remove(r.Frame.View, r.Effective.Verdict)
+	run.Remove(r.Frame.View, r.Effective.Verdict)
 	_, err = t.Exec("UPDATE results SET duplicate = 1, open = 0, superseded = 0, revision = $2 WHERE n = $1",
 		r.n, int64(revision))
 	return err
@@ -145,7 +145,7 @@ func (t *Tx) copyCounts(r *resultRow) (bool, error) {
 		return false, nil
 	case len(inspection.ActiveDispositions(r.Dispositions)) > 0:
 		return true, nil
-	case r.part == 0 || !slices.ContainsFunc(r.Judgements, inspection.Judgement.CallsDefect):
+	case r.run == 0 || !slices.ContainsFunc(r.Judgements, inspection.Judgement.CallsDefect):
 		return false, nil
 	}
 	query := "SELECT r.n FROM " + sameImage(t.Dialect()) + " AND r.n <> $5" + defectFound + " LIMIT 1"

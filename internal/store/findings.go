@@ -9,29 +9,29 @@ import (
 	"github.com/assay-vision/assay/inspection/trace"
 )
 
-// maxStandingPerProduct is the most inspections with unresolved defects to load for one serial number. It replaces the
-// smaller trace.MaxStandingFindings when different products may share a serial number.
+// maxStandingPerProduct is the most runs with unresolved defects to load for one serial number. It replaces the smaller
+// trace.MaxStandingFindings when different products may share a serial number.
 const maxStandingPerProduct = 1024
 
-// serialRuns contains the earlier inspections of one serial number, which are needed to record a new frame. Each list
-// is sorted newest first.
+// serialRuns contains the earlier runs of one serial number, which are needed to record a new frame. Each list is
+// sorted newest first.
 type serialRuns struct {
-	// here lists the inspections at this station, except those that a later inspection has superseded.
-	here []*partRow
-	// elsewhere lists the part's current inspections at other stations. If an image of a neighbouring part showed a
-	// defect on this part, the latest such inspection is included too.
-	elsewhere []*partRow
+	// here lists the runs at this station, except those that a later run has superseded.
+	here []*runRow
+	// elsewhere lists the part's current runs at other stations. If an image of a neighbouring part showed a defect on
+	// this part, the latest such run is included too.
+	elsewhere []*runRow
 }
 
-// runsOf reads a part's current inspections at all stations. Those at the given station go in runs.here, and the rest
-// in runs.elsewhere.
+// runsOf reads a part's current runs at all stations. Those at the given station go in runs.here, and the rest in
+// runs.elsewhere.
 func (t *Tx) runsOf(of stationSerial) (runs serialRuns, err error) {
 	if of.serial == "" {
 		return runs, nil
 	}
 	all, ok, err := t.prefetchedRuns(of.serial)
 	if !ok {
-		all, err = NewQuery(scanPart, t.w.runsOfSerial, of.serial).All(t.ctx, t)
+		all, err = NewQuery(scanRun, t.w.runsOfSerial, of.serial).All(t.ctx, t)
 	}
 	for _, r := range lastRecordedFirst(all) {
 		if stationSerialOf(&r.Run) == of {
@@ -44,21 +44,21 @@ func (t *Tx) runsOf(of stationSerial) (runs serialRuns, err error) {
 }
 
 // lastRecordedFirst sorts the rows newest first, and removes duplicates.
-func lastRecordedFirst(runs []*partRow) []*partRow {
-	slices.SortFunc(runs, func(a, b *partRow) int { return cmp.Compare(b.n, a.n) })
-	return slices.CompactFunc(runs, func(a, b *partRow) bool { return a.n == b.n })
+func lastRecordedFirst(runs []*runRow) []*runRow {
+	slices.SortFunc(runs, func(a, b *runRow) int { return cmp.Compare(b.n, a.n) })
+	return slices.CompactFunc(runs, func(a, b *runRow) bool { return a.n == b.n })
 }
 
-// currentRuns returns FROM and WHERE clauses for the inspections of a serial number, leaving out superseded
-// inspections. The argument serial is an SQL expression.
+// currentRuns returns FROM and WHERE clauses for the runs of a serial number, leaving out superseded runs. The argument
+// serial is an SQL expression.
 func currentRuns(d Dialect, serial string) string {
 	return d.Indexed("parts p", "parts_current") +
 		" WHERE p.serial = " + serial + " AND p.serial <> '' AND p.superseded_by = 0"
 }
 
-// runsUnderOtherSerials returns the FROM and WHERE clauses that select inspections in which the given serial number was
-// found defective while another part was being inspected. For example, an image of part A may show a defect on its
-// neighbour B.
+// runsUnderOtherSerials returns the FROM and WHERE clauses that select runs in which the given serial number was found
+// defective while another part was being inspected. For example, an image of part A may show a defect on its neighbour
+// B.
 func runsUnderOtherSerials(d Dialect, serial string) string {
 	return "other_serials o" + d.LookupJoin("parts", "p", "p.n = o.part") +
 		" WHERE o.serial = " + serial + " ORDER BY o.part DESC"
@@ -66,18 +66,18 @@ func runsUnderOtherSerials(d Dialect, serial string) string {
 
 // runsOfSerialSQL returns the SQL query whose rows fill a serialRuns.
 func runsOfSerialSQL(d Dialect, serial string) string {
-	return selectParts(currentRuns(d, serial)).Text +
-		" UNION ALL SELECT * FROM (" + selectParts(runsUnderOtherSerials(d, serial)).Text + " LIMIT 1) other"
+	return selectRuns(currentRuns(d, serial)).Text +
+		" UNION ALL SELECT * FROM (" + selectRuns(runsUnderOtherSerials(d, serial)).Text + " LIMIT 1) other"
 }
 
-// indexOtherSerials updates p's rows in the other_serials table. An image can show a neighbouring part too. If p found
-// a defect on such a neighbour, the table links the neighbour's serial to p.
-func (t *Tx) indexOtherSerials(p *partRow) (err error) {
-	for _, serial := range p.OtherSerials {
-		if serial != p.Serial && len(p.FindingsAgainst(serial)) > 0 {
-			err = t.InsertIfNew("other_serials", []Column{{"serial", serial}, {"part", p.n}})
+// indexOtherSerials updates the run's rows in the other_serials table. An image can show a neighbouring part too. If
+// `run` found a defect on such a neighbour, the table links the neighbour's serial to `run`.
+func (t *Tx) indexOtherSerials(run *runRow) (err error) {
+	for _, serial := range run.OtherSerials {
+		if serial != run.Serial && len(run.FindingsAgainst(serial)) > 0 {
+			err = t.InsertIfNew("other_serials", []Column{{"serial", serial}, {"part", run.n}})
 		} else {
-			_, err = t.Exec("DELETE FROM other_serials WHERE serial = $1 AND part = $2", serial, p.n)
+			_, err = t.Exec("DELETE FROM other_serials WHERE serial = $1 AND part = $2", serial, run.n)
 		}
 		if err != nil {
 			return err
@@ -86,30 +86,30 @@ func (t *Tx) indexOtherSerials(p *partRow) (err error) {
 	return nil
 }
 
-// partHistory contains past inspections of one serial number. It is used to work out which of the part's defects are
-// still unresolved.
-type partHistory struct {
+// runHistory contains past runs of one serial number. It is used to work out which of the part's defects are still
+// unresolved.
+type runHistory struct {
 	serial string
-	runs   []*partRow
-	was    []partRow // was contains an unmodified copy of each element of runs, to detect changes.
-	// overflow is the first inspection that did not fit in `runs`, or nil if all of them fit.
+	runs   []*runRow
+	was    []runRow // was contains an unmodified copy of each element of runs, to detect changes.
+	// overflow is the first run that did not fit in `runs`, or nil if all of them fit.
 	overflow *trace.Run
 }
 
-// readHistory returns the inspections that can affect the verdict for a serial number:
-//   - the inspections in `known`, which are already loaded;
-//   - any inspections with unresolved defects;
-//   - the inspections that `cleared` refers to.
+// readHistory returns the runs that can affect the verdict for a serial number:
+//   - the runs in `known`, which are already loaded;
+//   - any runs with unresolved defects;
+//   - the runs that `cleared` refers to.
 //
 // If the part never had a defect, this normally needs no query.
-func (t *Tx) readHistory(serial string, known []*partRow, cleared []trace.Clearance) (*partHistory, error) {
-	h := &partHistory{serial: serial}
+func (t *Tx) readHistory(serial string, known []*runRow, cleared []trace.Clearance) (*runHistory, error) {
+	h := &runHistory{serial: serial}
 	h.add(known...)
 	// Skip the query for unresolved defects if the known rows show, by an empty Inherited field, that there are none.
 	// This shortcut is unsafe if several products share the serial number, because Inherited lists the defects of only
 	// one product.
 	hidden := t.rules.Findings.SerialsPerProduct && len(known) > 1
-	reachesFurther := func(r *partRow) bool { return len(r.Inherited) > 0 || r.Serial != serial }
+	reachesFurther := func(r *runRow) bool { return len(r.Inherited) > 0 || r.Serial != serial }
 	if hidden || slices.ContainsFunc(known, reachesFurther) {
 		if err := t.readStanding(h); err != nil {
 			return nil, err
@@ -120,7 +120,7 @@ func (t *Tx) readHistory(serial string, known []*partRow, cleared []trace.Cleara
 			continue
 		}
 		// The query finds nothing if the retention policy has deleted the row.
-		runs, err := partByNumber(c.Run).All(t.ctx, t)
+		runs, err := runByNumber(c.Run).All(t.ctx, t)
 		if err != nil {
 			return nil, err
 		}
@@ -129,7 +129,7 @@ func (t *Tx) readHistory(serial string, known []*partRow, cleared []trace.Cleara
 	return h, nil
 }
 
-func (t *Tx) readStanding(h *partHistory) error {
+func (t *Tx) readStanding(h *runHistory) error {
 	limit := trace.MaxStandingFindings
 	if t.rules.Findings.SerialsPerProduct {
 		limit = maxStandingPerProduct
@@ -138,7 +138,7 @@ func (t *Tx) readStanding(h *partHistory) error {
 		" WHERE p.serial = $1 AND p.serial <> '' AND p.standing = 1 AND p.carrier = 0 ORDER BY p.n DESC"
 	var reads readBatch
 	for _, from := range [...]string{own, runsUnderOtherSerials(t.Dialect(), "$1")} {
-		reads = append(reads, selectParts(from+" LIMIT $2", h.serial, limit+1).then(func(runs []*partRow) {
+		reads = append(reads, selectRuns(from+" LIMIT $2", h.serial, limit+1).then(func(runs []*runRow) {
 			if len(runs) > limit {
 				h.overflow = &runs[limit].Run
 			}
@@ -148,11 +148,11 @@ func (t *Tx) readStanding(h *partHistory) error {
 	return reads.run(t.ctx, t)
 }
 
-func (h *partHistory) has(n int64) bool {
-	return slices.ContainsFunc(h.runs, func(r *partRow) bool { return r.n == n })
+func (h *runHistory) has(n int64) bool {
+	return slices.ContainsFunc(h.runs, func(r *runRow) bool { return r.n == n })
 }
 
-func (h *partHistory) add(runs ...*partRow) {
+func (h *runHistory) add(runs ...*runRow) {
 	for _, r := range runs {
 		if !h.has(r.n) {
 			h.runs = append(h.runs, r)
@@ -161,9 +161,9 @@ func (h *partHistory) add(runs ...*partRow) {
 	}
 }
 
-// applyFindings finds the unresolved defects in a part's history, and carries them over to the part's current
-// inspection at each station. If c modifies an inspection, pass that inspection as `changed`; otherwise pass nil.
-func (t *Tx) applyFindings(h *partHistory, changed *partRow, c runChange) (err error) {
+// applyFindings finds the unresolved defects in a part's history, and carries them over to the part's current run at
+// each station. If c modifies a run, pass that run as `changed`; otherwise pass nil.
+func (t *Tx) applyFindings(h *runHistory, changed *runRow, c runChange) (err error) {
 	policy := t.rules.Findings
 	policy.Succeeds = func(run, old *trace.Run, f trace.ViewFinding) (succeeds bool) {
 		if err == nil {
@@ -171,35 +171,35 @@ func (t *Tx) applyFindings(h *partHistory, changed *partRow, c runChange) (err e
 		}
 		return succeeds
 	}
-	var parts []*trace.Run
+	var runs []*trace.Run
 	for _, r := range h.runs {
 		if !r.Carrier && (!r.IsChallengePart || r.Serial != h.serial) {
-			parts = append(parts, &r.Run)
+			runs = append(runs, &r.Run)
 		}
 	}
 	if c.repair != nil {
-		repaired := parts
-		// If the serial belongs to a reusable carrier, its other inspections were of different parts, so the repair
-		// applies only to `changed`.
+		repaired := runs
+		// If the serial belongs to a reusable carrier, its other runs were of different parts, so the repair applies
+		// only to `changed`.
 		if changed.Carrier {
 			repaired = []*trace.Run{&changed.Run}
 		}
 		policy.MarkRepaired(*c.repair, &changed.Run, repaired)
 	}
-	policy.Apply(h.serial, parts)
+	policy.Apply(h.serial, runs)
 	for _, r := range h.runs {
-		// The part's current inspection at each station inherits the unresolved defects. So does a newly recorded
-		// inspection that is not current, because it would otherwise be reported to other systems as a PASS.
+		// The part's current run at each station inherits the unresolved defects. So does a newly recorded run that is
+		// not current, because it would otherwise be reported to other systems as a PASS.
 		current := !r.Replaced || r == changed && c.joins && r.supersededBy == 0
 		if current && r.Serial == h.serial && !r.Carrier && !r.IsChallengePart {
-			policy.Inherit(&r.Run, parts, h.overflow)
+			policy.Inherit(&r.Run, runs, h.overflow)
 		}
 	}
 	return err
 }
 
-// succeeds implements trace.FindingPolicy.Succeeds. It reports whether the inspection `run` can verify the repair of
-// defect f, although it uses a different recipe or view from `old`, the inspection that found f.
+// succeeds implements trace.FindingPolicy.Succeeds. It reports whether `run` can verify the repair of defect f,
+// although it uses a different recipe or view from `old`, the run that found f.
 //
 // That is possible only if the original recipe or view no longer existed at the time of `run`.
 func (t *Tx) succeeds(run, old *trace.Run, f trace.ViewFinding) (bool, error) {
@@ -252,9 +252,9 @@ func (t *Tx) hasDropped(revision inspection.Revision, view string, old *trace.Ru
 	}), err
 }
 
-// writeHistory writes the changed inspections in h, except for `saved`, which the caller writes itself. It writes
-// `announce` even if unchanged, so that webhooks and other receivers are told of it. Either argument may be nil.
-func (t *Tx) writeHistory(h *partHistory, saved, announce *partRow) error {
+// writeHistory writes the changed runs in h, except for `saved`, which the caller writes itself. It writes `announce`
+// even if unchanged, so that webhooks and other receivers are told of it. Either argument may be nil.
+func (t *Tx) writeHistory(h *runHistory, saved, announce *runRow) error {
 	for i, r := range h.runs {
 		if r == saved || r != announce && !r.changedSince(&h.was[i]) {
 			continue
@@ -263,18 +263,18 @@ func (t *Tx) writeHistory(h *partHistory, saved, announce *partRow) error {
 		if r == announce {
 			before.Event = 0
 		}
-		if err := t.rewritePart(r, before); err != nil {
+		if err := t.rewriteRun(r, before); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// updateOtherSerials handles an inspection whose images showed more than one serial number. It recomputes the findings
-// for each of p.OtherSerials, so that a defect counts against the part that it was seen on.
-func (t *Tx) updateOtherSerials(p *partRow) error {
-	for _, serial := range p.OtherSerials {
-		if serial == p.Serial {
+// updateOtherSerials handles a run whose images showed more than one serial number. It recomputes the findings for each
+// of run.OtherSerials, so that a defect counts against the part that it was seen on.
+func (t *Tx) updateOtherSerials(run *runRow) error {
+	for _, serial := range run.OtherSerials {
+		if serial == run.Serial {
 			continue
 		}
 		runs, err := t.runsOf(stationSerial{serial: serial})

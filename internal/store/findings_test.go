@@ -37,8 +37,8 @@ func withRecipe(name string) entryOption {
 	}
 }
 
-// asView makes the frame one view of an inspection that needs the two views "top" and "bottom". The argument `run` is
-// the inspection's ID.
+// asView makes the frame one view of a run that needs the two views "top" and "bottom". The argument `run` is the run's
+// ID.
 func asView(run, view string) entryOption {
 	return func(e *inspection.Entry) {
 		e.Frame.RunID = run
@@ -77,7 +77,7 @@ func (f *factory) must(err error) {
 	}
 }
 
-// take returns the entries for a new single-frame inspection at the station. It does not store them.
+// take returns the entries for a new single-frame run at the station. It does not store them.
 func (f *factory) take(station, serial string, v inspection.Verdict, options ...entryOption) []inspection.Entry {
 	f.seq++
 	e := storetest.RunEntry(f.seq, serial, fmt.Sprint(f.seq), v)
@@ -130,9 +130,9 @@ func (f *factory) passesAt(serial, stations string) {
 			f.must(err)
 		}
 		want := strings.Contains(stations, station)
-		p := cmp.Or(got.Run(), &trace.Run{})
-		if got.Allowed() != want || (p.Verdict == good) != want {
-			f.t.Fatalf("%s at %s: got %s and %+v, want yes: %v", serial, station, p.Verdict, got, want)
+		run := cmp.Or(got.Run(), &trace.Run{})
+		if got.Allowed() != want || (run.Verdict == good) != want {
+			f.t.Fatalf("%s at %s: got %s and %+v, want yes: %v", serial, station, run.Verdict, got, want)
 		}
 	}
 }
@@ -388,7 +388,7 @@ func TestFindingsAgreeWithAnOracle(t *testing.T) {
 
 // findingOracle is a test oracle that tracks one part's defects, and predicts which of them still block the part.
 type findingOracle struct {
-	// lastGood records, for each station, whether the part's latest inspection there was good.
+	// lastGood records, for each station, whether the part's latest run there was good.
 	lastGood map[string]bool
 	findings []*oracleFinding
 }

@@ -20,8 +20,7 @@ const maxEarlierImages = 16
 const acceptsImage = `(j.source = 'model' OR j.regions LIKE '%"` + inspection.WarningRegionRefused + `"%')`
 
 // PartOf returns an SQL expression that identifies a result's physical part, for grouping a station's results. It is
-// the serial number if the part has its own, rather than a carrier's. Otherwise each inspection counts as a separate
-// part.
+// the serial number if the part has its own, rather than a carrier's. Otherwise each run counts as a separate part.
 //
 // `result` is an alias for the results table, or for any table with its columns "n" and "part".
 func PartOf(result string) string {
@@ -39,11 +38,11 @@ type PartImage struct {
 
 	id          inspection.ResultID
 	received, n int64
-	// run is the row number, in the parts table, of the inspection that this image belongs to. It is 0 if there is no
-	// such inspection.
+	// run is the row number, in the parts table, of the run that this image belongs to. It is 0 if there is no such
+	// run.
 	run int64
 	// firstReceived is when the part's first frame arrived, in Unix microseconds. It is set only for images from the
-	// part's first inspection.
+	// part's first run.
 	firstReceived int64
 }
 
@@ -102,8 +101,8 @@ func (s *Store) FirstMeasurements(ctx context.Context, page []inspection.Result)
 	}
 	var first []inspection.Result
 	counted := map[PartView]countedValues{}
-	// startsOnPage marks an inspection if it is the part's first, and its first image is in this page of results. For
-	// these inspections, which are the majority, the query in countEarlier can be skipped.
+	// startsOnPage marks a run if it is the part's first, and its first image is in this page of results. For these
+	// runs, which are the majority, the query in countEarlier can be skipped.
 	startsOnPage := map[int64]bool{}
 	for _, r := range slices.Backward(page) {
 		im, recorded := images[r.ID]
@@ -155,7 +154,7 @@ func (c countedValues) add(regions []inspection.RegionResult) (fresh []inspectio
 // as im.
 func (s *Store) countEarlier(ctx context.Context, im PartImage, counted countedValues) error {
 	return s.DB().Search(ctx, func(ctx context.Context, q Querier) error {
-		run, err := partByNumber(im.run).First(ctx, q)
+		run, err := runByNumber(im.run).First(ctx, q)
 		if err != nil || run == nil { // The part is missing if the retention policy has deleted it.
 			return err
 		}

@@ -94,7 +94,7 @@ func (t *Tx) recordGap(it *preparedEntry, now time.Time) error {
 		return t.markLost(it.Entry, d.First, now)
 	}
 	// Work out the gap's timestamps now and save them. Results created later for frames in this gap then all get the
-	// same times, and so join the same inspection.
+	// same times, and so join the same run.
 	gap := *it.Entry
 	gap.At = t.w.timeline.Load().entryCaptureTime(it.Entry)
 	gap.Received = time.UnixMicro(receivedAt(it.Received, now))

@@ -37,7 +37,7 @@ func TestIntegrationAHistoryBeginsInARunningSharedDatabase(t *testing.T) {
 			func(t *Tx) error { return errors.Join(t.beginHistory(), t.recordRestore("test", time.Now())) }),
 	)
 	for c, want := range map[changeCursor]error{before: nil, {before.revision + 1, before.history}: inspection.ErrInvalid} {
-		_, err := s.PartsAfter(ctx, trace.RunChanges{After: c.String()}, trace.RunQuery{})
+		_, err := s.RunsAfter(ctx, trace.RunChanges{After: c.String()}, trace.RunQuery{})
 		if !errors.Is(err, want) {
 			t.Errorf("cursor %s: got %v, want %v", c, err, want)
 		}

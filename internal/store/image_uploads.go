@@ -35,44 +35,44 @@ func (s imageIndex) readQueuedObjects(ctx context.Context, terms string, args ..
 	return ReadAll(ctx, s.nodePool, selectObjects(from, args...))
 }
 
-// needsEvidence reports whether a part's images should be uploaded. That is the case if the inspection timed out, or if
-// any side of the part did not pass.
-func needsEvidence(p trace.Run) bool {
-	return p.Closed ||
-		slices.ContainsFunc(p.Views, func(v trace.ViewTally) bool {
+// needsEvidence reports whether a part's images should be uploaded. That is the case if the run timed out, or if any
+// side of the part did not pass.
+func needsEvidence(run trace.Run) bool {
+	return run.Closed ||
+		slices.ContainsFunc(run.Views, func(v trace.ViewTally) bool {
 			return v.Verdict() != inspection.Pass
 		})
 }
 
 func (s imageIndex) QueueUploads(ctx context.Context, limit int) (more bool, err error) {
-	sel, err := newPartFilter(s.dialect(), trace.RunQuery{})
+	sel, err := newRunFilter(s.dialect(), trace.RunQuery{})
 	if err != nil {
 		return false, err
 	}
 	var after uint64
-	var parts []*partRow
+	var runs []*runRow
 	err = s.nodePool.Snapshot(ctx, func(q Querier) error {
 		after, err = SelectValues[uint64]("SELECT revision FROM bucket_cursor WHERE one = 1").One(ctx, q)
 		if err != nil {
 			return err
 		}
-		parts, err = sel.partChangesQuery("revision", after, limit).All(ctx, q)
+		runs, err = sel.runChangesQuery("revision", after, limit).All(ctx, q)
 		return err
 	})
-	if err != nil || len(parts) == 0 {
+	if err != nil || len(runs) == 0 {
 		return false, err
 	}
-	return len(parts) == limit, s.w.transact(ctx, func(t *Tx) error {
+	return len(runs) == limit, s.w.transact(ctx, func(t *Tx) error {
 		n, err := t.ExecCounting("UPDATE bucket_cursor SET revision = $2 WHERE one = 1 AND revision = $1",
-			after, parts[len(parts)-1].Revision)
+			after, runs[len(runs)-1].Revision)
 		if err != nil || n == 0 { // If no row was updated, another node has already queued these parts.
 			return err
 		}
-		for _, p := range parts {
-			if !needsEvidence(p.Run) {
+		for _, run := range runs {
+			if !needsEvidence(run.Run) {
 				continue
 			}
-			from, args := p.framesClause(t.Dialect())
+			from, args := run.framesClause(t.Dialect())
 			insert := `INSERT INTO bucket_images (id, result, received, object)
 				SELECT r.id, r.n, r.received, replace(r.image_ref, '.zst', '') FROM ` + from + `
 				AND r.image_state IN ('pending', 'kept') ON CONFLICT DO NOTHING`

@@ -9,8 +9,8 @@ import (
 	"github.com/assay-vision/assay/internal/interlock"
 )
 
-// InterlockFacts returns what the interlock needs to allow or refuse a part: the part's inspection, and every recorded
-// reason to refuse it. It reads a single database snapshot and contacts no other node.
+// InterlockFacts returns what the interlock needs to allow or refuse a part: the part's run, and every recorded reason
+// to refuse it. It reads a single database snapshot and contacts no other node.
 //
 // The error wraps inspection.ErrNotReady if the shared database is unreachable or this node cannot store results.
 // Asking about a part that was never inspected is not an error.
@@ -87,31 +87,30 @@ func (s *Store) tryWrite(ctx context.Context) error {
 	})
 }
 
-// runQuery returns a query for the inspection that the caller asks about. It searches by row number, by run ID or by
-// serial number, in that order of preference.
-func runQuery(d Dialect, about interlock.Question) Query[*partRow] {
+// runQuery returns a query for the run that the caller asks about. It searches by row number, by run ID or by serial
+// number, in that order of preference.
+func runQuery(d Dialect, about interlock.Question) Query[*runRow] {
 	switch {
 	case about.Number != 0:
 		const from = "parts p WHERE p.n = $1 AND p.line = $2 AND p.station = $3 LIMIT 1"
-		return selectParts(from, about.Number, about.Line, about.Station)
+		return selectRuns(from, about.Number, about.Line, about.Station)
 	case about.RunID != "":
 		from := d.Indexed("parts p", "parts_run") + `
 			WHERE p.run_id = $1 AND p.line = $2 AND p.station = $3 AND p.run_id <> '' AND p.views <> '[]'
 			ORDER BY p.serial DESC, p.n DESC LIMIT 1`
-		return selectParts(from, about.RunID, about.Line, about.Station)
+		return selectRuns(from, about.RunID, about.Line, about.Station)
 	}
 	return latestRunQuery(d, stationSerial{about.Line, about.Station, about.Serial})
 }
 
 // readFacts implements InterlockFacts. To save round trips to PostgreSQL, it sends its queries in just two batches. The
-// first finds the part's inspection and the station's state. The second contains the queries that need that inspection
-// as input.
+// first finds the part's run and the station's state. The second contains the queries that need that run as input.
 func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Question) (f interlock.Facts, _ error) {
-	var p *partRow
+	var run *runRow
 	var nodes clusterState
 	var openContainments int
 	setup := s.InSetup(about.Line, about.Station)
-	reads := readBatch{runQuery(q.Dialect(), about).firstInto(&p), openContainmentsQuery.oneInto(&openContainments)}
+	reads := readBatch{runQuery(q.Dialect(), about).firstInto(&run), openContainmentsQuery.oneInto(&openContainments)}
 	if s.cfg.shared() {
 		reads = append(reads, s.readSetup(about.Line, about.Station, &setup))
 		reads = append(
@@ -122,14 +121,14 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 		return f, err
 	}
 	f.Setup = interlock.ObjectsIf(setup)
-	f.NotInspected = interlock.ObjectsIf(p == nil)
-	if p == nil {
+	f.NotInspected = interlock.ObjectsIf(run == nil)
+	if run == nil {
 		return f, nil
 	}
 
-	reads = append(p.readResultIDs(q.Dialect()), readRestored(p, &f.Restored), readClockSteps(p, &f.ClockSteps))
-	if p.Serial != "" && (asksBySerial(about) || !p.Carrier) {
-		reads = append(reads, readNewerRequest(p, &f.RequestedAgain))
+	reads = append(run.readResultIDs(q.Dialect()), readRestored(run, &f.Restored), readClockSteps(run, &f.ClockSteps))
+	if run.Serial != "" && (asksBySerial(about) || !run.Carrier) {
+		reads = append(reads, readNewerRequest(run, &f.RequestedAgain))
 	} else {
 		// Without a serial of its own, a part cannot be matched to a newer inspection request. A carrier's serial does
 		// not help, because the carrier is reused for other parts.
@@ -137,12 +136,12 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 	}
 	var lost lostRecord
 	if s.cfg.shared() {
-		began, _ := p.Order.StartTimes()
+		began, _ := run.Order.StartTimes()
 		f.CutOffNode = interlock.Clear()
-		if doubts := nodes.listDoubts(began, stationName(p.Line, p.Station)); len(doubts) > 0 {
+		if doubts := nodes.listDoubts(began, stationName(run.Line, run.Station)); len(doubts) > 0 {
 			f.CutOffNode = interlock.Refuse(doubts[0])
 		}
-		reads = append(reads, lastLostRecordQuery(p.Serial).firstInto(&lost), readOutdated(q.Dialect(), p, &f.Outdated))
+		reads = append(reads, lastLostRecordQuery(run.Serial).firstInto(&lost), readOutdated(q.Dialect(), run, &f.Outdated))
 	} else {
 		// These two checks apply only to clusters. A single node on SQLite is never cut off from its database, and
 		// never misses a configuration change.
@@ -151,21 +150,21 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 	}
 	var candidates []frameOfRun
 	if openContainments > 0 {
-		reads = append(reads, containmentCandidates(q.Dialect(), p).allInto(&candidates))
+		reads = append(reads, containmentCandidates(q.Dialect(), run).allInto(&candidates))
 	}
-	checks, finishChecks := s.readChallengeFacts(q, p, &f)
+	checks, finishChecks := s.readChallengeFacts(q, run, &f)
 	err := append(reads, checks...).run(ctx, q)
 	if err != nil {
 		return f, err
 	}
 
-	if f.LostEvidence, err = lost.fact(ctx, q, p); err != nil {
+	if f.LostEvidence, err = lost.fact(ctx, q, run); err != nil {
 		return f, err
 	}
-	if f.Contained, err = s.containmentFact(ctx, q, p, candidates); err != nil {
+	if f.Contained, err = s.containmentFact(ctx, q, run, candidates); err != nil {
 		return f, err
 	}
 	err = finishChecks(ctx)
-	f.Run = new(p.toPart())
+	f.Run = new(run.toRun())
 	return f, err
 }

@@ -265,7 +265,7 @@ func (c *journalChallenges) completeRun(e *inspection.Entry) (run []inspection.E
 	lacks := func(view string) bool {
 		return !slices.ContainsFunc(run, func(o inspection.Entry) bool { return o.Frame.View == view })
 	}
-	// If run already has this view, the frame begins a new inspection, so start again. Keep this rule in step with
+	// If run already has this view, the frame begins a new run, so start again. Keep this rule in step with
 	// continuesChallengePart.
 	if !lacks(f.View) {
 		run = nil
@@ -279,8 +279,8 @@ func (c *journalChallenges) completeRun(e *inspection.Entry) (run []inspection.E
 	return run
 }
 
-// challengeRunOf combines the frames in `entries` into one inspection of a challenge part. It returns nil if none of
-// them has a challenge part's serial.
+// challengeRunOf combines the frames in `entries` into one run of a challenge part. It returns nil if none of them has
+// a challenge part's serial.
 func challengeRunOf(rule *trace.ChallengeRule, entries []inspection.Entry) (*trace.Run, []inspection.Result) {
 	i := slices.IndexFunc(entries, func(e inspection.Entry) bool { return rule.Challenge.HasPart(e.Frame.Serial) })
 	if i < 0 {

@@ -143,7 +143,7 @@ func (n *journalNode) answers(station, serial, want string) {
 }
 
 // passesWhenMeasured repairs the part and inspects it as good, until the interlock allows it. This can take several
-// attempts, because an inspection counts only if it is certainly later than the failure, and clocks are imprecise.
+// attempts, because a run counts only if it is certainly later than the failure, and clocks are imprecise.
 func (n *journalNode) passesWhenMeasured(station, serial string) {
 	n.t.Helper()
 	n.eventually("a new measurement passes", func() error {

@@ -318,7 +318,7 @@ func TestIntegrationARequestStopsItsSerialAtEveryNode(t *testing.T) {
 	b.kill()
 	b.start()
 	a.eventually("the request is closed", func() error {
-		_, err := a.store.CloseParts(t.Context())
+		_, err := a.store.CloseRuns(t.Context())
 		if got := a.ask("B", "SN"); !strings.Contains(got, "UNDETERMINED") {
 			return errors.Join(err, errors.New(got))
 		}

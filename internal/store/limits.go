@@ -15,7 +15,7 @@ const (
 	// maxEvidence is a soft limit on the length of a result's Judgements and Announced lists. Beyond the limit, an
 	// entry is added only if it says something new, such as a different verdict.
 	maxEvidence = 32
-	// maxBoundFrames is the most frames that a part may have if it is to be given a serial number after the inspection.
+	// maxBoundFrames is the most frames that a part may have if it is to be given a serial number after the run.
 	maxBoundFrames = 1000
 )
 
@@ -51,18 +51,18 @@ func (t *Tx) countDisposition(r *resultRow, d inspection.Disposition) error {
 // dispositionsOfPart returns the number of dispositions on all frames of r's part. It must be called exactly once per
 // new disposition, because after the first call it just increments a cached count.
 func (t *Tx) dispositionsOfPart(r *resultRow) (int, error) {
-	if r.part == 0 || r.duplicate {
+	if r.run == 0 || r.duplicate {
 		return len(r.Dispositions), nil
 	}
-	if _, known := t.dispositions[r.part]; known {
-		t.dispositions[r.part]++
-		return t.dispositions[r.part], nil
+	if _, known := t.dispositions[r.run]; known {
+		t.dispositions[r.run]++
+		return t.dispositions[r.run], nil
 	}
-	p, err := partByNumber(r.part).First(t.ctx, t)
-	if err != nil || p == nil {
+	run, err := runByNumber(r.run).First(t.ctx, t)
+	if err != nil || run == nil {
 		return len(r.Dispositions), err
 	}
-	from, args := p.framesClause(t.Dialect())
+	from, args := run.framesClause(t.Dialect())
 	query := "SELECT count(*) FROM dispositions WHERE result IN (SELECT r.n FROM " + from + ")"
 	count, err := SelectValues[int](query, args...).One(t.ctx, t)
 	if err != nil {
@@ -71,7 +71,7 @@ func (t *Tx) dispositionsOfPart(r *resultRow) (int, error) {
 	if t.dispositions == nil {
 		t.dispositions = map[int64]int{}
 	}
-	t.dispositions[r.part] = count
+	t.dispositions[r.run] = count
 	return count, nil
 }
 

@@ -85,7 +85,7 @@ func TestWatchesAndWritesObeyTheirThrottle(t *testing.T) {
 		var all sync.WaitGroup
 		all.Go(func() { _ = s.Watch(ctx, "", inspection.Query{Line: "other"}, nil) })
 		all.Go(func() {
-			_, _ = s.PartsAfter(ctx, trace.RunChanges{Wait: time.Minute}, trace.RunQuery{Line: "other"})
+			_, _ = s.RunsAfter(ctx, trace.RunChanges{Wait: time.Minute}, trace.RunQuery{Line: "other"})
 		})
 		synctest.Wait()
 		noError(t, s.Commit(t.Context(), newParts(1, 1)))

@@ -29,7 +29,7 @@ func groupQueries(t *testing.T, s *Store, check func(st Statement, index string)
 	for _, q := range []inspection.Query{{Line: "l"}, {Lines: []string{"l", "m"}}, {Station: "s"}, {Product: "p1"}, {Recipe: "r1", Line: "l"}} {
 		results, err := newResultFilter(s.dialect(), q)
 		noError(t, err)
-		parts, err := newPartFilter(s.dialect(), partQuery(q))
+		parts, err := newRunFilter(s.dialect(), partQuery(q))
 		noError(t, err)
 		for _, sel := range []*filterSQL{results, parts} {
 			index := sel.groups.index
@@ -80,13 +80,13 @@ func testGroupLists(t *testing.T, db postgres.Config) {
 		q.Limit = maxLimit
 		results, err := s.List(t.Context(), q)
 		noError(t, err)
-		parts, err := s.ListParts(t.Context(), partQuery(q))
+		parts, err := s.ListRuns(t.Context(), partQuery(q))
 		noError(t, err)
 		newestFirst := slices.IsSortedFunc(results.Results,
 			func(a, b inspection.Result) int { return b.Received.Compare(a.Received) })
-		if len(results.Results) != want || len(parts.Parts) != want || !newestFirst {
+		if len(results.Results) != want || len(parts.Runs) != want || !newestFirst {
 			t.Errorf("%+v: got %d results and %d parts, in order: %v; want %d",
-				q, len(results.Results), len(parts.Parts), newestFirst, want)
+				q, len(results.Results), len(parts.Runs), newestFirst, want)
 		}
 	}
 }

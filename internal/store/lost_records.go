@@ -14,7 +14,7 @@ import (
 )
 
 // lostRecord notes that the shared database has lost or rejected data about a part. That data may have shown a defect,
-// so the part's earlier inspections no longer let it pass.
+// so the part's earlier runs no longer let it pass.
 //
 // Despite its name, the table "holds" stores these records, not the parts that are on hold.
 type lostRecord struct {
@@ -60,22 +60,22 @@ func lastLostRecordQuery(serial string) Query[lostRecord] {
 	}, "holds WHERE serial = $1 ORDER BY since DESC LIMIT 1", serial)
 }
 
-// fact returns an objection if the lost record h means that inspection p must not pass. A zero h means that nothing was
+// fact returns an objection if the lost record h means that the run must not pass. A zero h means that nothing was
 // lost. There are two cases:
-//   - p began before the loss.
-//   - p began later, but the part was also inspected before the loss, at any station, and has not been repaired since.
-//     The lost record may have shown a defect.
-func (h lostRecord) fact(ctx context.Context, q Querier, p *partRow) (interlock.Fact, error) {
+//   - `run` began before the loss.
+//   - `run` began later, but the part was also inspected before the loss, at any station, and has not been repaired
+//     since. The lost record may have shown a defect.
+func (h lostRecord) fact(ctx context.Context, q Querier, run *runRow) (interlock.Fact, error) {
 	if h.since == 0 {
 		return interlock.Clear(), nil
 	}
-	if began, _ := p.Order.StartTimes(); began <= h.since {
+	if began, _ := run.Order.StartTimes(); began <= h.since {
 		return interlock.Refuse(h.reason), nil
 	}
-	runs, err := selectParts(currentRuns(q.Dialect(), "$1"), p.Serial).All(ctx, q)
-	ranBefore := slices.ContainsFunc(runs, func(r *partRow) bool { return r.Ordinal > 1 || r.Order.Start <= h.since })
-	repaired := slices.ContainsFunc(runs, func(r *partRow) bool { return r.RepairedSince(h.since) })
-	if ranBefore && !repaired && !p.Carrier {
+	runs, err := selectRuns(currentRuns(q.Dialect(), "$1"), run.Serial).All(ctx, q)
+	ranBefore := slices.ContainsFunc(runs, func(r *runRow) bool { return r.Ordinal > 1 || r.Order.Start <= h.since })
+	repaired := slices.ContainsFunc(runs, func(r *runRow) bool { return r.RepairedSince(h.since) })
+	if ranBefore && !repaired && !run.Carrier {
 		return interlock.Refuse(h.reason), err
 	}
 	return interlock.Clear(), err
@@ -108,12 +108,12 @@ type receipt struct {
 	Serials []string `json:"serials"`
 }
 
-// trackStoppedSerial notes the serial number of p if this transaction keeps the part from passing. The serial number is
-// later written to the journal, in case the database loses the transaction.
-func (t *Tx) trackStoppedSerial(p, before *trace.Run) {
-	stopsSerial := t.w.shared && p.Serial != "" && p.Verdict != inspection.Pass && p.Closed == before.Closed
-	if stopsSerial && !slices.Contains(t.stopped, p.Serial) {
-		t.stopped = append(t.stopped, p.Serial)
+// trackStoppedSerial notes the serial number of `run` if this transaction keeps the part from passing. The serial
+// number is later written to the journal, in case the database loses the transaction.
+func (t *Tx) trackStoppedSerial(run, before *trace.Run) {
+	stopsSerial := t.w.shared && run.Serial != "" && run.Verdict != inspection.Pass && run.Closed == before.Closed
+	if stopsSerial && !slices.Contains(t.stopped, run.Serial) {
+		t.stopped = append(t.stopped, run.Serial)
 	}
 }
 

@@ -74,14 +74,14 @@ func replacedModels(instant string) string {
 	)
 }
 
-// readOutdated returns a query that sets *fact to an objection if p was inspected with an outdated recipe, model or
-// calibration. Outdated means replaced more than ChangeGrace before p's images arrived.
+// readOutdated returns a query that sets *fact to an objection if `run` was inspected with an outdated recipe, model or
+// calibration. Outdated means replaced more than ChangeGrace before the run's images arrived.
 //
 // The query also covers frames that failed, because their parts can still pass: an operator may overrule a FAIL, and a
 // failed panel may contain good boards.
-func readOutdated(d Dialect, p *partRow, fact *interlock.Fact) batchedRead {
-	frames, args := p.framesClause(d)
-	_, received := p.Order.StartTimes()
+func readOutdated(d Dialect, run *runRow, fact *interlock.Fact) batchedRead {
+	frames, args := run.framesClause(d)
+	_, received := run.Order.StartTimes()
 	args = append(args, int64(received.Add(-ChangeGrace)))
 	instant := d.Placeholder(len(args))
 	recipeReplaced := isReplaced(inspection.RevisionRecipe, "j.recipe_name", "j.recipe_digest", instant)

@@ -14,58 +14,58 @@ import (
 // maxPartResults limits how many frames' results are loaded for one part.
 const maxPartResults = 1000
 
-// Part takes the result ID of a frame and returns the part to which that frame belongs. If there is no such part, the
+// GetRun takes the result ID of a frame and returns the run to which that frame belongs. If there is no such run, the
 // error wraps inspection.ErrNotFound.
-func (s *Store) Part(ctx context.Context, id inspection.ResultID) (trace.Run, error) {
-	var p *partRow
+func (s *Store) GetRun(ctx context.Context, id inspection.ResultID) (trace.Run, error) {
+	var run *runRow
 	err := s.nodePool.Snapshot(ctx, func(q Querier) (err error) {
-		if p, err = partOfResult(id).First(ctx, q); err != nil {
+		if run, err = runOfResult(id).First(ctx, q); err != nil {
 			return err
 		}
-		if p == nil {
+		if run == nil {
 			return inspection.ErrNotFound
 		}
-		return p.readResultIDs(q.Dialect()).run(ctx, q)
+		return run.readResultIDs(q.Dialect()).run(ctx, q)
 	})
 	if err != nil {
 		return trace.Run{}, fmt.Errorf("store: part %s: %w", id, err)
 	}
-	return p.toPart(), nil
+	return run.toRun(), nil
 }
 
-// toPart converts the row to a trace.Run. If the serial number belongs to a reusable carrier, Replaced is always false,
-// because the carrier's next inspection is of a different part.
-func (p *partRow) toPart() trace.Run {
-	part := p.Run
-	part.Replaced = p.Replaced && !p.Carrier
-	return part
+// toRun converts the row to a trace.Run. If the serial number belongs to a reusable carrier, Replaced is always false,
+// because the carrier's next run is of a different run.
+func (run *runRow) toRun() trace.Run {
+	r := run.Run
+	r.Replaced = run.Replaced && !run.Carrier
+	return r
 }
 
 // framesClause returns the FROM and WHERE clauses that select a part's frames.
-func (p *partRow) framesClause(d Dialect) (from string, args []any) {
+func (run *runRow) framesClause(d Dialect) (from string, args []any) {
 	from = d.Indexed("results r", "results_serial") + " WHERE r.serial = $1 AND r.serial <> ''"
-	by := p.Serial
+	by := run.Serial
 	switch {
-	case p.Serial != "":
-	case p.RunID != "":
+	case run.Serial != "":
+	case run.RunID != "":
 		from = d.Indexed("results r", "results_run") + " WHERE r.run_id = $1 AND r.run_id <> ''"
-		by = p.RunID
+		by = run.RunID
 	default:
-		return "results r WHERE r.n = $1", []any{p.n}
+		return "results r WHERE r.n = $1", []any{run.n}
 	}
 	return from + " AND r.received BETWEEN $2 AND $3 AND r.part = $4 AND r.duplicate = 0", []any{
 		by,
-		p.earliest.UnixMicro(),
-		p.Last.UnixMicro(),
-		p.n,
+		run.earliest.UnixMicro(),
+		run.Last.UnixMicro(),
+		run.n,
 	}
 }
 
-// readResultIDs prepares the queries that fill in the result IDs in p.Views. A part with a single frame needs no query,
-// so its ID is set directly.
-func (p *partRow) readResultIDs(d Dialect) readBatch {
-	if p.Frames() == 1 && p.earliest.Equal(p.Last) {
-		p.Views[0].Results = []inspection.ResultID{p.ID}
+// readResultIDs prepares the queries that fill in the result IDs in run.Views. A part with a single frame needs no
+// query, so its ID is set directly.
+func (run *runRow) readResultIDs(d Dialect) readBatch {
+	if run.Frames() == 1 && run.earliest.Equal(run.Last) {
+		run.Views[0].Results = []inspection.ResultID{run.ID}
 		return nil
 	}
 
@@ -73,39 +73,39 @@ func (p *partRow) readResultIDs(d Dialect) readBatch {
 		view string
 		id   inspection.ResultID
 	}
-	from, args := p.framesClause(d)
+	from, args := run.framesClause(d)
 	frames := SelectRows(func(f *frame) []Column {
 		return []Column{{"r.view", &f.view}, {"r.id", &f.id}}
 	}, fmt.Sprint(from, " ORDER BY r.received, r.n LIMIT ", maxPartResults), args...)
 
 	return readBatch{frames.then(func(frames []frame) {
 		for _, f := range frames {
-			p.addResultID(f.view, f.id)
+			run.addResultID(f.view, f.id)
 		}
 	})}
 }
 
 // addResultID adds a frame's result ID to the named view. If the part has no such view, the ID goes to the view with
 // the empty name.
-func (p *partRow) addResultID(view string, id inspection.ResultID) {
+func (run *runRow) addResultID(view string, id inspection.ResultID) {
 	for _, name := range [...]string{view, ""} {
-		i := slices.IndexFunc(p.Views, func(v trace.ViewTally) bool {
+		i := slices.IndexFunc(run.Views, func(v trace.ViewTally) bool {
 			return v.View == name
 		})
 		if i >= 0 {
-			p.Views[i].Results = append(p.Views[i].Results, id)
+			run.Views[i].Results = append(run.Views[i].Results, id)
 			return
 		}
 	}
 }
 
-// ListParts returns one page of inspected parts, newest first. Pagination works as in List.
-func (s *Store) ListParts(ctx context.Context, q trace.RunQuery) (page trace.RunPage, err error) {
+// ListRuns returns one page of inspected runs, newest first. Pagination works as in List.
+func (s *Store) ListRuns(ctx context.Context, q trace.RunQuery) (page trace.RunPage, err error) {
 	limit, err := PageSize(q.Limit)
 	if err != nil {
 		return page, err
 	}
-	sel, err := newPartFilter(s.dialect(), q)
+	sel, err := newRunFilter(s.dialect(), q)
 	if err != nil {
 		return page, err
 	}
@@ -117,46 +117,46 @@ func (s *Store) ListParts(ctx context.Context, q trace.RunQuery) (page trace.Run
 		}
 		after = positionOf(at)
 	}
-	var ps []*partRow
+	var runs []*runRow
 	err = s.DB().Search(ctx, func(ctx context.Context, qr Querier) (err error) {
 		if sel, err = sel.withSkipScan(ctx, qr); err != nil {
 			return err
 		}
-		found := Query[*partRow]{sel.pageStatement(after, false, limit+1), scanPart}.Cancellable(sel.dialect)
-		if ps, err = found.All(ctx, qr); err != nil {
+		found := Query[*runRow]{sel.pageStatement(after, false, limit+1), scanRun}.Cancellable(sel.dialect)
+		if runs, err = found.All(ctx, qr); err != nil {
 			return err
 		}
-		return loadResultIDs(ctx, qr, ps[:min(len(ps), limit)])
+		return loadResultIDs(ctx, qr, runs[:min(len(runs), limit)])
 	})
 	if err != nil {
 		return page, fmt.Errorf("store: list parts: %w", err)
 	}
-	for _, p := range ps[:min(len(ps), limit)] {
-		page.Parts = append(page.Parts, p.toPart())
+	for _, run := range runs[:min(len(runs), limit)] {
+		page.Runs = append(page.Runs, run.toRun())
 	}
-	if len(ps) > limit {
-		last := ps[limit-1]
+	if len(runs) > limit {
+		last := runs[limit-1]
 		page.Next = q.After(inspection.Position{Received: last.First, Number: last.n})
 	}
 	return page, nil
 }
 
 // loadResultIDs fills in the result IDs of each part's frames.
-func loadResultIDs(ctx context.Context, q Querier, ps []*partRow) error {
+func loadResultIDs(ctx context.Context, q Querier, runs []*runRow) error {
 	var reads readBatch
-	for _, p := range ps {
-		reads = append(reads, p.readResultIDs(q.Dialect())...)
+	for _, run := range runs {
+		reads = append(reads, run.readResultIDs(q.Dialect())...)
 	}
 	return reads.run(ctx, q)
 }
 
-func newPartFilter(d Dialect, q trace.RunQuery) (*filterSQL, error) {
+func newRunFilter(d Dialect, q trace.RunQuery) (*filterSQL, error) {
 	if err := checkFilter(q.Verdicts, q.From, q.To); err != nil {
 		return nil, err
 	}
 	s := &filterSQL{
 		dialect: d,
-		columns: partColumns,
+		columns: runColumns,
 		order:   sortKey{"p", "began", "n"},
 		since:   q.From,
 		until:   q.To,
@@ -214,12 +214,12 @@ func newPartFilter(d Dialect, q trace.RunQuery) (*filterSQL, error) {
 	return s, nil
 }
 
-// PartsAfter returns the parts that match q and have changed after the cursor c.After, oldest change first. It also
-// returns the cursor for the next call. If nothing has changed, it waits for up to c.Wait.
-// Each part is returned in its current state. No changed part is missed, but intermediate states may be skipped.
-// The page size is q.Limit, and q.Cursor must be empty. If a database restore has invalidated the cursor, the error is
-// ErrInvalid and names a cursor to resume from.
-func (s *Store) PartsAfter(
+// RunsAfter returns the runs that match q and have changed after the cursor c.After, oldest change first. It also
+// returns the cursor for the next call. If nothing has changed, it waits for up to c.Wait. Each run is returned in its
+// current state. No changed run is missed, but intermediate states may be skipped. The page size is q.Limit, and
+// q.Cursor must be empty. If a database restore has invalidated the cursor, the error is ErrInvalid and names a cursor
+// to resume from.
+func (s *Store) RunsAfter(
 	ctx context.Context,
 	c trace.RunChanges,
 	q trace.RunQuery,
@@ -228,14 +228,14 @@ func (s *Store) PartsAfter(
 	if err != nil {
 		return trace.RunPage{}, err
 	}
-	parts, next, err := s.awaitParts(ctx, after, c, q)
+	runs, next, err := s.awaitParts(ctx, after, c, q)
 	if err != nil {
 		return trace.RunPage{}, fmt.Errorf("store: changes of parts: %w", err)
 	}
-	return trace.RunPage{Parts: parts, Next: next.String()}, nil
+	return trace.RunPage{Runs: runs, Next: next.String()}, nil
 }
 
-// Events returns the next parts to send to a webhook or other receiver. It is like PartsAfter, but is ordered by
+// Events returns the next parts to send to a webhook or other receiver. It is like RunsAfter, but is ordered by
 // trace.Run.Event.
 //
 // Callers store the cursor in this database, so a restore rewinds it together with the parts. A plain number is
@@ -246,15 +246,15 @@ func (s *Store) Events(
 	wait time.Duration,
 	q trace.RunQuery,
 ) ([]trace.Run, uint64, error) {
-	var parts []trace.Run
+	var runs []trace.Run
 	at, err := s.cursorOf(ctx, cursor)
 	if err == nil {
-		parts, at, err = s.awaitParts(ctx, at, trace.RunChanges{Events: true, Wait: wait}, q)
+		runs, at, err = s.awaitParts(ctx, at, trace.RunChanges{Events: true, Wait: wait}, q)
 	}
 	if err != nil {
 		return nil, 0, fmt.Errorf("store: events of parts: %w", err)
 	}
-	return parts, at.revision, nil
+	return runs, at.revision, nil
 }
 
 func (s *Store) awaitParts(
@@ -271,7 +271,7 @@ func (s *Store) awaitParts(
 		return nil, after, fmt.Errorf("%w: cursor of the query is for lists: changes have a cursor of their own",
 			inspection.ErrInvalid)
 	}
-	sel, err := newPartFilter(s.dialect(), q)
+	sel, err := newRunFilter(s.dialect(), q)
 	if err != nil {
 		return nil, after, err
 	}
@@ -279,9 +279,9 @@ func (s *Store) awaitParts(
 	defer over.Stop()
 	for {
 		more := s.changes.Next() // Subscribe to changes before reading, so that no commit is missed.
-		ps, next, err := s.partsAfter(ctx, sel, after, c.Events, limit)
-		if err != nil || len(ps) > 0 || c.Wait <= 0 {
-			return ps, next, err
+		runs, next, err := s.runsAfter(ctx, sel, after, c.Events, limit)
+		if err != nil || len(runs) > 0 || c.Wait <= 0 {
+			return runs, next, err
 		}
 		after = next
 		select {
@@ -297,21 +297,21 @@ func (s *Store) awaitParts(
 	}
 }
 
-// partsAfter reads the next changes after a cursor, and returns the cursor to continue with.
-func (s *Store) partsAfter(
+// runsAfter reads the next changes after a cursor, and returns the cursor to continue with.
+func (s *Store) runsAfter(
 	ctx context.Context,
 	sel *filterSQL,
 	after changeCursor,
 	events bool,
 	limit int,
-) (parts []trace.Run, next changeCursor, err error) {
+) (runs []trace.Run, next changeCursor, err error) {
 	column := "revision"
 	if events {
 		column = "event"
 	}
-	changed := sel.partChangesQuery(column, after.revision, limit)
+	changed := sel.runChangesQuery(column, after.revision, limit)
 	var line lineage
-	var ps []*partRow
+	var ps []*runRow
 	err = s.queryPool.Snapshot(ctx, func(q Querier) error {
 		if line, err = lineageAfter(ctx, q, after); err != nil {
 			return err
@@ -325,8 +325,8 @@ func (s *Store) partsAfter(
 		return nil, after, err
 	}
 	upTo := line.last
-	for _, p := range ps {
-		parts = append(parts, p.toPart())
+	for _, run := range ps {
+		runs = append(runs, run.toRun())
 	}
 	if len(ps) == limit {
 		upTo = ps[limit-1].Revision
@@ -334,13 +334,13 @@ func (s *Store) partsAfter(
 			upTo = ps[limit-1].Event
 		}
 	}
-	return parts, line.cursor(upTo), nil
+	return runs, line.cursor(upTo), nil
 }
 
-// partChangesQuery builds the query for the parts that changed after a given revision. The argument column names the
+// runChangesQuery builds the query for the parts that changed after a given revision. The argument column names the
 // column to compare, which is "revision" or "event". New parts and updated parts are in different indexes, so the query
 // merges two scans.
-func (s *filterSQL) partChangesQuery(column string, after uint64, limit int) Query[*partRow] {
+func (s *filterSQL) runChangesQuery(column string, after uint64, limit int) Query[*runRow] {
 	s = s.clone()
 	since := s.addArg(after)
 	terms := append(append(s.terms, s.visible), s.rangeTerms(nil, true)...)
@@ -348,7 +348,7 @@ func (s *filterSQL) partChangesQuery(column string, after uint64, limit int) Que
 		terms = append(terms, "("+strings.Join(s.scans, " OR ")+")")
 	}
 	scan := func(by, table, which string) string {
-		columns := selectListWith(new(storedPart).columns(), "p."+column, by+" AS "+column)
+		columns := selectListWith(new(storedRun).columns(), "p."+column, by+" AS "+column)
 		return "SELECT " + columns + " FROM " + table +
 			" WHERE " + which + " AND " + by + " > " + since + " AND " + rowByRow(terms...)
 	}
@@ -361,5 +361,5 @@ func (s *filterSQL) partChangesQuery(column string, after uint64, limit int) Que
 	}
 
 	text := s.dialect.MergeScans([]string{unchanged, changed}, column, s.addArg(limit))
-	return NewQuery(scanPart, text, s.args...)
+	return NewQuery(scanRun, text, s.args...)
 }

@@ -11,22 +11,22 @@ import (
 	"github.com/assay-vision/assay/inspection/trace"
 )
 
-// framesBatch is how many results EachPart reads at once.
+// framesBatch is how many results EachRun reads at once.
 const framesBatch = 200
 
-// EachPart calls visit for each part that matches q, newest first, until visit returns false. Each call gets up to 1000
-// of the part's frames, without heatmap images. The field q.Limit is ignored. No transaction is open while visit runs.
-func (s *Store) EachPart(
+// EachRun calls visit for each run that matches q, newest first, until visit returns false. Each call gets up to 1000
+// of the run's frames, without heatmap images. The field q.Limit is ignored. No transaction is open while visit runs.
+func (s *Store) EachRun(
 	ctx context.Context,
 	q trace.RunQuery,
 	visit func(trace.Run, []inspection.Result) bool,
 ) error {
 	for q.Limit = framesBatch; ; {
-		page, err := s.ListParts(ctx, q)
+		page, err := s.ListRuns(ctx, q)
 		if err != nil {
 			return err
 		}
-		for rest := page.Parts; len(rest) > 0; {
+		for rest := page.Runs; len(rest) > 0; {
 			frames, err := s.readFrameBatch(ctx, rest)
 			if err != nil {
 				return fmt.Errorf("store: read the frames of parts: %w", err)
@@ -46,11 +46,11 @@ func (s *Store) EachPart(
 
 // readFrameBatch loads about framesBatch frames, starting with those of parts[0]. In the result, frames[i] belongs to
 // parts[i]. The result may be shorter than parts, but covers at least one part.
-func (s *Store) readFrameBatch(ctx context.Context, parts []trace.Run) (frames [][]inspection.Result, _ error) {
+func (s *Store) readFrameBatch(ctx context.Context, runs []trace.Run) (frames [][]inspection.Result, _ error) {
 	var ids []any
 	owner := map[inspection.ResultID]int{}
-	for i := 0; i < len(parts) && len(ids) < framesBatch; i++ {
-		for _, view := range parts[i].Views {
+	for i := 0; i < len(runs) && len(ids) < framesBatch; i++ {
+		for _, view := range runs[i].Views {
 			for _, id := range view.Results {
 				ids = append(ids, id)
 				owner[id] = i

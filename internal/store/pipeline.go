@@ -222,17 +222,17 @@ func (p pipeline) invalidate(scope any) {
 	}) // a closed connection has nothing to invalidate
 }
 
-// partScope labels the prefetched query results for one part, so that they can be discarded when the part changes. Its
+// runScope labels the prefetched query results for one part, so that they can be discarded when the part changes. Its
 // value is the part's serial, or the run id if there is no serial.
-type partScope string
+type runScope string
 
-// invalidatePart discards the prefetched query results for part p, because writing p makes them outdated.
-func (t *Tx) invalidatePart(p *partRow) {
+// invalidateRun discards the prefetched query results for the run, because writing `run` makes them outdated.
+func (t *Tx) invalidateRun(run *runRow) {
 	if t.w.shared {
-		delete(t.group.runs, p.Serial)
-		for _, serial := range p.OtherSerials {
+		delete(t.group.runs, run.Serial)
+		for _, serial := range run.OtherSerials {
 			delete(t.group.runs, serial)
 		}
-		t.pipeline().invalidate(partScope(cmp.Or(p.Serial, p.RunID)))
+		t.pipeline().invalidate(runScope(cmp.Or(run.Serial, run.RunID)))
 	}
 }

@@ -102,8 +102,8 @@ func TestIntegrationSharedRoundTripsOfABacklog(t *testing.T) {
 	ctx := t.Context()
 	noError(t, s.Commit(ctx, newParts(1, 40)))
 	r := journalRecord{Entries: newParts(41, 40)}
-	// Reuse the serials of the parts committed above. Even entries add a bottom view to the part's existing inspection,
-	// and odd entries start a new inspection.
+	// Reuse the serials of the parts committed above. Even entries add a bottom view to the part's existing run, and
+	// odd entries start a new run.
 	for i, e := range r.Entries {
 		if e.Frame.Serial = fmt.Sprint("p", i+1); i%2 == 0 {
 			e.Frame.RunID = e.Frame.Serial
@@ -129,12 +129,12 @@ func TestIntegrationSharedRoundTripsOfClosingParts(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
 	noError(t, s.Commit(t.Context(), newParts(1, 40)))
 	noError(t, s.w.transact(t.Context(), func(w *Tx) error {
-		parts, err := selectParts("parts p").All(w.ctx, w)
+		runs, err := selectRuns("parts p").All(w.ctx, w)
 		noError(t, err)
 		before := roundTrips(w.pipeline())
-		err = w.closeParts(parts)
+		err = w.closeRuns(runs)
 		if got := roundTrips(w.pipeline()) - before; got != 1 {
-			t.Errorf("got %d round trips for %d parts, want 1: see prefetchChanges", got, len(parts))
+			t.Errorf("got %d round trips for %d parts, want 1: see prefetchChanges", got, len(runs))
 		}
 		return err
 	}))
@@ -288,18 +288,18 @@ func checkPlans(t *testing.T, s *Store) {
 		"parts_lot":        {Lot: "x"},
 		"parts_work_order": {WorkOrder: "x"},
 	} {
-		sel, err := newPartFilter(s.dialect(), q)
+		sel, err := newRunFilter(s.dialect(), q)
 		noError(t, err)
 		st := sel.pageStatement(nil, false, 100)
 		check(st, index, "results_pkey")
 		for column, index := range map[string]string{"revision": "parts_changed", "event": "parts_event"} {
-			st := sel.partChangesQuery(column, 5, 100).Statement
+			st := sel.runChangesQuery(column, 5, 100).Statement
 			check(st, "parts_pkey", index)
 		}
 	}
 	const ownImages = "SELECT * FROM results WHERE image_node = $1 AND image_state = "
 	d := s.dialect()
-	frames, frameArgs := (&partRow{Run: trace.Run{Serial: "x"}}).framesClause(d)
+	frames, frameArgs := (&runRow{Run: trace.Run{Serial: "x"}}).framesClause(d)
 	oneArg := []any{nil}
 	for _, c := range []struct {
 		index     string
@@ -312,7 +312,7 @@ func checkPlans(t *testing.T, s *Store) {
 		{"results_pkey", Statement{"SELECT * FROM results WHERE n = $1", oneArg}},
 		{"parts_current", runsOfSerialsQuery(d, nil).Statement},
 		{"frame_keys_pkey", frameKeysQuery(d, nil).Statement},
-		{"parts_pkey", partByNumber(0).Statement},
+		{"parts_pkey", runByNumber(0).Statement},
 		{"results_pending", Statement{ownImages + "'pending' ORDER BY n LIMIT 5", oneArg}},
 		{"results_kept", Statement{ownImages + "'kept' ORDER BY " + evictionRank + ", n LIMIT 5", oneArg}},
 	} {

@@ -106,7 +106,7 @@ func TestListsScanAnIndex(t *testing.T) {
 		"lot":        {trace.RunQuery{Lot: "x"}, "parts_lot (lot=? AND began"},
 		"work order": {trace.RunQuery{WorkOrder: "x", Recipe: "r"}, "parts_work_order (work_order=? AND began"},
 	} {
-		sel, err := newPartFilter(s.dialect(), c.q)
+		sel, err := newRunFilter(s.dialect(), c.q)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -116,7 +116,7 @@ func TestListsScanAnIndex(t *testing.T) {
 			t.Errorf("parts, %s: got plan\n%swant one walk of %s", name, plan, c.index)
 		}
 		for column, index := range map[string]string{"revision": "parts_changed (revision>?)", "event": "parts_event (event>?)"} {
-			st := sel.partChangesQuery(column, 5, 100).Statement
+			st := sel.runChangesQuery(column, 5, 100).Statement
 			plan := explain(t, s, st)
 			if !strings.Contains(plan, "p USING INTEGER PRIMARY KEY (rowid>?)") || !strings.Contains(plan, index) ||
 				strings.Contains(plan, "TEMP B-TREE") || strings.Contains(plan, "SCAN p") {
@@ -124,9 +124,9 @@ func TestListsScanAnIndex(t *testing.T) {
 			}
 		}
 	}
-	for terms, run := range map[string]Query[*partRow]{
+	for terms, run := range map[string]Query[*runRow]{
 		"parts_current (serial=? AND superseded_by=? AND line=? AND station=?)": latestRunQuery(s.dialect(), stationSerial{}),
-		"parts_current (serial=? AND superseded_by=?)":                          NewQuery(scanPart, s.w.runsOfSerial, ""),
+		"parts_current (serial=? AND superseded_by=?)":                          NewQuery(scanRun, s.w.runsOfSerial, ""),
 		"parts_run (run_id=? AND serial=? AND line=? AND station=?)":            namedRunQuery(s.dialect(), stationSerial{}, "a"),
 	} {
 		plan := explain(t, s, run.Statement)

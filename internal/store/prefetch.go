@@ -11,11 +11,11 @@ import (
 )
 
 // groupReads batches the lookups for all frames of a commit, to shorten the time under the write lock. There are two
-// lookups: whether a frame is already recorded, and which inspections its part has had. Only the first lookup of a key
-// uses the batched result; later ones query the database.
+// lookups: whether a frame is already recorded, and which runs its part has had. Only the first lookup of a key uses
+// the batched result; later ones query the database.
 type groupReads struct {
 	frames map[inspection.ResultID]*listRead[inspection.ResultID]
-	runs   map[string]*listRead[*partRow] // runs maps a serial number to the lookup of its earlier inspections.
+	runs   map[string]*listRead[*runRow] // runs maps a serial number to the lookup of its earlier runs.
 }
 
 // listRead looks up many keys with one query, and caches the rows after the first read.
@@ -39,10 +39,10 @@ func frameKeysQuery(d Dialect, ids []string) Query[inspection.ResultID] {
 	return SelectValues[inspection.ResultID]("SELECT id FROM frame_keys WHERE "+d.InStrings("id", "$1"), JSONList(ids))
 }
 
-// runsOfSerialsQuery selects the inspections that runsOf needs, for many serials at once. It works only on PostgreSQL.
-func runsOfSerialsQuery(d Dialect, serials []string) Query[*partRow] {
+// runsOfSerialsQuery selects the runs that runsOf needs, for many serials at once. It works only on PostgreSQL.
+func runsOfSerialsQuery(d Dialect, serials []string) Query[*runRow] {
 	from := d.StringTable("$1", "s") + " CROSS JOIN LATERAL (" + runsOfSerialSQL(d, "s.value") + " OFFSET 0) runs"
-	return NewQuery(scanPart, "SELECT runs.* FROM "+from, JSONList(serials))
+	return NewQuery(scanRun, "SELECT runs.* FROM "+from, JSONList(serials))
 }
 
 // prefetchFrames queues the queries that will be needed to record items, so that they share one round trip.
@@ -89,7 +89,7 @@ func (t *Tx) prefetchRuns(items []preparedEntry) {
 		case t.rules.isNoRead(f.Serial):
 			if f.RunID != "" {
 				unnamed := stationSerial{f.Key.Line, f.Key.Station, ""}
-				t.prefetch(partScope(f.RunID), namedRunQuery(t.Dialect(), unnamed, f.RunID).Statement)
+				t.prefetch(runScope(f.RunID), namedRunQuery(t.Dialect(), unnamed, f.RunID).Statement)
 			}
 		default:
 			serials = append(serials, f.Serial)
@@ -98,26 +98,26 @@ func (t *Tx) prefetchRuns(items []preparedEntry) {
 	t.prefetchSerials(serials)
 }
 
-// prefetchChanges queues the queries that changePart will run for the given parts, so that they share one round trip.
-func (t *Tx) prefetchChanges(parts []*partRow) {
+// prefetchChanges queues the queries that changeRun will run for the given parts, so that they share one round trip.
+func (t *Tx) prefetchChanges(runs []*runRow) {
 	if !t.w.shared {
 		return
 	}
 	var serials []string
-	for _, p := range parts {
-		scope := partScope(cmp.Or(p.Serial, p.RunID))
-		t.prefetch(scope, partByNumber(p.n).Statement)
-		if p.Serial != "" {
-			serials = append(serials, p.Serial)
-			t.prefetch(scope, supersededRunsQuery(t.Dialect(), stationSerialOf(&p.Run), p.n).Statement)
+	for _, run := range runs {
+		scope := runScope(cmp.Or(run.Serial, run.RunID))
+		t.prefetch(scope, runByNumber(run.n).Statement)
+		if run.Serial != "" {
+			serials = append(serials, run.Serial)
+			t.prefetch(scope, supersededRunsQuery(t.Dialect(), stationSerialOf(&run.Run), run.n).Statement)
 		}
 	}
 	t.prefetchSerials(serials)
 }
 
 func (t *Tx) prefetchSerials(serials []string) {
-	runs := &listRead[*partRow]{}
-	t.group.runs = make(map[string]*listRead[*partRow], len(serials))
+	runs := &listRead[*runRow]{}
+	t.group.runs = make(map[string]*listRead[*runRow], len(serials))
 	for _, serial := range serials {
 		// The prefetch query looks serials up without escaping them, so leave out any serial that may be stored in
 		// escaped form.
@@ -158,7 +158,7 @@ func (t *Tx) prefetchKnownSerials(items []preparedEntry) error {
 		if err != nil {
 			return err
 		}
-		sameSerial := func(r *partRow) bool {
+		sameSerial := func(r *runRow) bool {
 			return stationSerialOf(&r.Run) == stationSerial{f.Key.Line, f.Key.Station, f.Serial}
 		}
 		if !slices.ContainsFunc(runs, sameSerial) {
@@ -178,26 +178,26 @@ func (t *Tx) prefetchRepeatedSerial(m frameInfo, serial string) {
 }
 
 // prefetchKnownSerial prefetches the queries needed to record a frame of a part that has been inspected before. Pass
-// the part's current inspections in `runs`, or nil if they have not been read.
-func (t *Tx) prefetchKnownSerial(m frameInfo, runs []*partRow) {
+// the part's current runs in `runs`, or nil if they have not been read.
+func (t *Tx) prefetchKnownSerial(m frameInfo, runs []*runRow) {
 	f := m.frame
-	scope := partScope(f.Serial)
-	p := &partRow{Run: trace.Run{
+	scope := runScope(f.Serial)
+	run := &runRow{Run: trace.Run{
 		Line:    f.Key.Line,
 		Station: f.Key.Station,
 		Serial:  f.Serial,
 	}}
-	of := stationSerialOf(&p.Run)
+	of := stationSerialOf(&run.Run)
 
 	if f.RunID != "" {
 		t.prefetch(scope, namedRunQuery(t.Dialect(), of, f.RunID).Statement)
 	}
-	isOwn := func(r *partRow) bool { return stationSerialOf(&r.Run) == of && r.RunID == f.RunID }
+	isOwn := func(r *runRow) bool { return stationSerialOf(&r.Run) == of && r.RunID == f.RunID }
 	if i := slices.IndexFunc(runs, isOwn); i >= 0 {
-		p.n = runs[i].n
-		t.prefetch(scope, supersededRunsQuery(t.Dialect(), of, p.n).Statement)
+		run.n = runs[i].n
+		t.prefetch(scope, supersededRunsQuery(t.Dialect(), of, run.n).Statement)
 	}
-	if q, ok := originalQuery(t.Dialect(), m, p); ok {
+	if q, ok := originalQuery(t.Dialect(), m, run); ok {
 		t.prefetch(scope, q.Statement)
 	}
 }
@@ -215,9 +215,9 @@ func (t *Tx) hasFrame(id inspection.ResultID) (bool, error) {
 	return slices.Contains(known, id), err
 }
 
-// prefetchedRuns returns the inspections of a serial number from the prefetched data. It sets ok to false if they were
-// not prefetched, or if one of them has been written since.
-func (t *Tx) prefetchedRuns(serial string) (runs []*partRow, ok bool, err error) {
+// prefetchedRuns returns the runs of a serial number from the prefetched data. It sets ok to false if they were not
+// prefetched, or if one of them has been written since.
+func (t *Tx) prefetchedRuns(serial string) (runs []*runRow, ok bool, err error) {
 	l := t.group.runs[serial]
 	if l == nil {
 		return nil, false, nil

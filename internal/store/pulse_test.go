@@ -96,7 +96,7 @@ func commitOverduePart(t *testing.T, s *Store) {
 
 func wantClosedParts(t *testing.T, s *Store, want int) {
 	t.Helper()
-	if closed, err := s.CloseParts(t.Context()); err != nil || closed != want {
+	if closed, err := s.CloseRuns(t.Context()); err != nil || closed != want {
 		t.Errorf("got %d closed parts, %v; want %d", closed, err, want)
 	}
 }

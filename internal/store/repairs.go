@@ -14,7 +14,7 @@ import (
 // maxRepairStations is the maximum number of stations to which one repair may apply.
 const maxRepairStations = 32
 
-// Repair durably records that a part was repaired just now. For each affected station, it returns the inspection that
+// Repair durably records that a part was repaired just now. For each affected station, it returns the run that
 // determines the part's verdict there.
 //
 // If r names no line and station, the repair affects the stations where the part has an unresolved defect or, failing
@@ -31,14 +31,14 @@ func (s *Store) Repair(ctx context.Context, r trace.Repair, lines ...string) ([]
 	}
 	r.At = s.cfg.Now().UTC().Truncate(time.Microsecond)
 	r.Instant = s.CaptureTime(inspection.Capture{Received: time.Now()}).Latest
-	var runs []*partRow
+	var runs []*runRow
 	err := s.w.transact(ctx, func(t *Tx) (err error) {
 		if runs, err = t.runsToRepair(r, lines); err != nil {
 			return err
 		}
-		for i, p := range runs {
-			runs[i], err = partByNumber(p.n).One(t.ctx, t)
-			if err != nil { // The inspection was reloaded above, because an earlier iteration may have changed it.
+		for i, run := range runs {
+			runs[i], err = runByNumber(run.n).One(t.ctx, t)
+			if err != nil { // The run was reloaded above, because an earlier iteration may have changed it.
 				return err
 			}
 			if err := t.addRepair(runs[i], r); err != nil {
@@ -52,47 +52,46 @@ func (s *Store) Repair(ctx context.Context, r trace.Repair, lines ...string) ([]
 	}
 	s.changes.Notify()
 	parts := make([]trace.Run, len(runs))
-	for i, p := range runs {
-		parts[i] = p.Run
+	for i, run := range runs {
+		parts[i] = run.Run
 	}
 	return parts, nil
 }
 
-// runsToRepair returns the inspections to which repair r applies: the part's current inspection at each affected
-// station.
-func (t *Tx) runsToRepair(r trace.Repair, lines []string) ([]*partRow, error) {
-	runs, err := selectParts(currentRuns(t.Dialect(), "$1")+" AND p.replaced = 0", r.Serial).All(t.ctx, t)
+// runsToRepair returns the runs to which repair r applies: the part's current run at each affected station.
+func (t *Tx) runsToRepair(r trace.Repair, lines []string) ([]*runRow, error) {
+	runs, err := selectRuns(currentRuns(t.Dialect(), "$1")+" AND p.replaced = 0", r.Serial).All(t.ctx, t)
 	if err != nil {
 		return nil, err
 	}
-	runs = slices.DeleteFunc(runs, func(p *partRow) bool {
-		return p.IsChallengePart || r.Line != "" && p.Line != r.Line ||
-			r.Station != "" && p.Station != r.Station ||
-			len(lines) > 0 && !slices.Contains(lines, p.Line)
+	runs = slices.DeleteFunc(runs, func(run *runRow) bool {
+		return run.IsChallengePart || r.Line != "" && run.Line != r.Line ||
+			r.Station != "" && run.Station != r.Station ||
+			len(lines) > 0 && !slices.Contains(lines, run.Line)
 	})
-	hasRepair := func(p *partRow) bool {
-		return slices.ContainsFunc(p.Repairs, func(known trace.Repair) bool {
+	hasRepair := func(run *runRow) bool {
+		return slices.ContainsFunc(run.Repairs, func(known trace.Repair) bool {
 			return known.ID == r.ID
 		})
 	}
 	// A defect is also listed at stations other than the one that found it. The repair belongs with the original, so
 	// hasFinding ignores such a copy if the original is also in runs.
 	all := slices.Clone(runs)
-	hasFinding := func(p *partRow) bool {
-		return slices.ContainsFunc(p.StandingFindings(), func(f trace.StandingFinding) bool {
-			return !slices.ContainsFunc(all, func(origin *partRow) bool {
+	hasFinding := func(run *runRow) bool {
+		return slices.ContainsFunc(run.StandingFindings(), func(f trace.StandingFinding) bool {
+			return !slices.ContainsFunc(all, func(origin *runRow) bool {
 				sameStation := origin.Line == f.Line && origin.Station == f.Station
-				return origin != p && sameStation && t.rules.Findings.SamePart(&p.Run, &origin.Run)
+				return origin != run && sameStation && t.rules.Findings.SamePart(&run.Run, &origin.Run)
 			})
 		})
 	}
-	// Choose the inspections to mark as repaired. If some already have this repair, the call is a retry, so use only
-	// those. Otherwise a retry could mark a newer failure as repaired. On a first call, prefer the inspections with an
-	// unresolved defect.
-	for _, concerned := range [...]func(*partRow) bool{hasRepair, hasFinding} {
+	// Choose the runs to mark as repaired. If some already have this repair, the call is a retry, so use only those.
+	// Otherwise a retry could mark a newer failure as repaired. On a first call, prefer the runs with an unresolved
+	// defect.
+	for _, concerned := range [...]func(*runRow) bool{hasRepair, hasFinding} {
 		if slices.ContainsFunc(runs, concerned) {
-			runs = slices.DeleteFunc(runs, func(p *partRow) bool {
-				return !concerned(p)
+			runs = slices.DeleteFunc(runs, func(run *runRow) bool {
+				return !concerned(run)
 			})
 			break
 		}
@@ -101,7 +100,7 @@ func (t *Tx) runsToRepair(r trace.Repair, lines []string) ([]*partRow, error) {
 	case len(runs) == 0:
 		return nil, fmt.Errorf("%w: it has no production run: check serial, line and station with 'assay parts'",
 			inspection.ErrNotFound)
-	case slices.ContainsFunc(runs, func(p *partRow) bool { return !t.rules.Findings.SamePart(&p.Run, &runs[0].Run) }):
+	case slices.ContainsFunc(runs, func(run *runRow) bool { return !t.rules.Findings.SamePart(&run.Run, &runs[0].Run) }):
 		return nil, fmt.Errorf("%w: several products have this serial: name line and station", inspection.ErrInvalid)
 	case len(runs) > maxRepairStations:
 		return nil, fmt.Errorf("%w: %d stations have seen it: name line and station", inspection.ErrInvalid, len(runs))
@@ -109,14 +108,14 @@ func (t *Tx) runsToRepair(r trace.Repair, lines []string) ([]*partRow, error) {
 	return runs, nil
 }
 
-// addRepair adds repair r to inspection p, saves p, and writes an audit entry.
-func (t *Tx) addRepair(p *partRow, r trace.Repair) error {
-	before := p.Run
-	findings := len(p.StandingFindings())
-	if added, err := p.AddRepair(r); !added {
+// addRepair adds repair r to the run, saves the run, and writes an audit entry.
+func (t *Tx) addRepair(run *runRow, r trace.Repair) error {
+	before := run.Run
+	findings := len(run.StandingFindings())
+	if added, err := run.AddRepair(r); !added {
 		return err
 	}
-	others, err := t.runsOf(stationSerialOf(&p.Run))
+	others, err := t.runsOf(stationSerialOf(&run.Run))
 	if err != nil {
 		return err
 	}
@@ -124,15 +123,15 @@ func (t *Tx) addRepair(p *partRow, r trace.Repair) error {
 	if err != nil {
 		return err
 	}
-	if err := t.saveRun(p, others, runChange{before: before, revision: revision, repair: &r}); err != nil {
+	if err := t.saveRun(run, others, runChange{before: before, revision: revision, repair: &r}); err != nil {
 		return err
 	}
 	return t.Audit(inspection.AuditEntry{
 		Action:  "part.repair",
 		Subject: r.Serial,
 		Before:  fmt.Sprintf("standing findings: %d\n", findings),
-		After:   fmt.Sprintf("standing findings: %d\n", len(p.StandingFindings())),
-		Detail:  fmt.Sprintf("at %s/%s, repaired by %s, code %q", p.Line, p.Station, r.By, r.Code),
+		After:   fmt.Sprintf("standing findings: %d\n", len(run.StandingFindings())),
+		Detail:  fmt.Sprintf("at %s/%s, repaired by %s, code %q", run.Line, run.Station, r.By, r.Code),
 		Reason:  r.Note,
 		Actor:   inspection.Actor{Name: r.By},
 	})

@@ -18,7 +18,7 @@ import (
 // notJudged is the verdict that tests use for a frame that no model has judged.
 const notJudged = inspection.Undetermined
 
-// run advances the clock by a minute, and then stores a new inspection of part A with one view.
+// run advances the clock by a minute, and then stores a new run of part A with one view.
 func (s *station) run(view string, v inspection.Verdict) inspection.ResultID {
 	s.t.Helper()
 	s.wait(time.Minute)

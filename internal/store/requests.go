@@ -37,7 +37,7 @@ func (t *Tx) openRequest(it *preparedEntry, now time.Time) error {
 }
 
 // closeRequest deletes the pending inspection request with the given run id, if there is one. The request is no longer
-// needed once the inspection itself is recorded.
+// needed once the run itself is recorded.
 func (t *Tx) closeRequest(runID string) error {
 	if !strings.HasPrefix(runID, inspection.ArmedRunPrefix) {
 		return nil
@@ -49,12 +49,12 @@ func (t *Tx) closeRequest(runID string) error {
 }
 
 // readNewerRequest returns a read that looks for an open request to inspect the same part again. Such a request may
-// overturn p's verdict, so if there is one, *fact is set to refuse the part.
-func readNewerRequest(p *partRow, fact *interlock.Fact) batchedRead {
+// overturn the run's verdict, so if there is one, *fact is set to refuse the part.
+func readNewerRequest(run *runRow, fact *interlock.Fact) batchedRead {
 	const query = `SELECT run_id FROM open_requests
 		WHERE serial = $1 AND line = $2 AND station = $3 AND requested >= $4 AND run_id <> $5 LIMIT 1`
-	began, _ := p.Order.StartTimes()
-	return SelectValues[string](query, p.Serial, p.Line, p.Station, int64(began), p.RunID).then(func(newer []string) {
+	began, _ := run.Order.StartTimes()
+	return SelectValues[string](query, run.Serial, run.Line, run.Station, int64(began), run.RunID).then(func(newer []string) {
 		*fact = interlock.ObjectsIf(len(newer) > 0)
 	})
 }
@@ -104,8 +104,8 @@ func readRequestGaps(ctx context.Context, q Querier, why, terms string, args ...
 	for _, r := range requests {
 		gap := r.Gap(why, r.received)
 		gap.Received = r.received
-		// Backdate the gap to the time of the request. If it were dated now, it would supersede any inspection of the
-		// part since then.
+		// Backdate the gap to the time of the request. If it were dated now, it would supersede any run of the part
+		// since then.
 		gap.At = exactlyAt(r.requested)
 		gaps = append(gaps, gap)
 	}
@@ -143,8 +143,8 @@ func (t *Tx) applyRequestGaps(gaps []inspection.Entry) error {
 		if err := t.apply(&preparedEntry{Entry: &gaps[i], id: gaps[i].Key.ID()}, t.w.wall()); err != nil {
 			return err
 		}
-		// t.apply closes the request only if it creates a new inspection. During a journal replay the inspection may
-		// already exist, so close the request here too.
+		// t.apply closes the request only if it creates a new run. During a journal replay the run may already exist,
+		// so close the request here too.
 		if err := t.closeRequest(gaps[i].Drop.RunID); err != nil {
 			return err
 		}

@@ -23,7 +23,7 @@ import (
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
-// measureRun stores a new single-frame inspection of the part. The frame has just been captured, and has a unique image
+// measureRun stores a new single-frame run of the part. The frame has just been captured, and has a unique image
 // checksum.
 func measureRun(t *testing.T, s *store.Store, run uint64, serial string, v inspection.Verdict) {
 	t.Helper()
@@ -107,8 +107,8 @@ func TestIntegrationARestoreHoldsEarlierPartsUntilTheyAreMeasuredAgain(t *testin
 			wantRefusal(t, s, old.Frame.Serial, interlock.RefusalRestored)
 			measureRun(t, s, 4, "A", inspection.Pass)
 			noError(t, s.Close())
-			if p := wantRefusal(t, storetest.Open(t, dir), "A", ""); p.Revision <= lost.Revision {
-				t.Errorf("revision %d follows the lost %d: a receiver would drop it", p.Revision, lost.Revision)
+			if run := wantRefusal(t, storetest.Open(t, dir), "A", ""); run.Revision <= lost.Revision {
+				t.Errorf("revision %d follows the lost %d: a receiver would drop it", run.Revision, lost.Revision)
 			}
 		})
 	}
@@ -170,10 +170,10 @@ func TestACursorOfAnotherHistoryIsAnsweredWithWhereToContinue(t *testing.T) {
 	s := storetest.Open(t, dir)
 	poll := func(after, want string) string {
 		t.Helper()
-		page, err := s.PartsAfter(t.Context(), trace.RunChanges{After: after}, trace.RunQuery{})
+		page, err := s.RunsAfter(t.Context(), trace.RunChanges{After: after}, trace.RunQuery{})
 		var got string
-		for _, p := range page.Parts {
-			got += p.Serial
+		for _, run := range page.Runs {
+			got += run.Serial
 		}
 		if err != nil || got != want {
 			t.Fatalf("after %s: got parts %q, %v; want %q", after, got, err, want)
@@ -194,7 +194,7 @@ func TestACursorOfAnotherHistoryIsAnsweredWithWhereToContinue(t *testing.T) {
 		measureRun(t, s, uint64(4+i), serial, inspection.Pass)
 	}
 	for cursor, remedy := range map[string]string{lost: fork, unknown: "0", "2": "0"} {
-		_, parts := s.PartsAfter(t.Context(), trace.RunChanges{After: cursor}, trace.RunQuery{})
+		_, parts := s.RunsAfter(t.Context(), trace.RunChanges{After: cursor}, trace.RunQuery{})
 		results := s.Watch(t.Context(), cursor, inspection.Query{},
 			func(inspection.Result, string) error { return errors.New("a result") })
 		for _, err := range []error{parts, results} {

@@ -38,8 +38,8 @@ type resultRow struct {
 	n          int64
 	stub       bool
 	imageState string
-	// part is the row number of the part that the frame belongs to, or 0 if there is none.
-	part int64
+	// run is the row number of the part that the frame belongs to, or 0 if there is none.
+	run int64
 	// duplicate is true if the same image was recorded before. Such a frame does not affect its part's verdict.
 	duplicate bool
 	// counted is what this frame contributes to its part's totals. It is set by loadEvidence.
@@ -95,7 +95,7 @@ func (r *resultRow) columns() []Column {
 		{"r.received", TimeColumn{&r.Received}},
 		{"r.recorded", TimeColumn{&r.Recorded}},
 		{"r.revision", &r.Revision},
-		{"r.part", &r.part},
+		{"r.part", &r.run},
 		{"r.duplicate", &r.duplicate},
 		{"r.superseded", &r.Superseded},
 		{"r.master", &r.IsChallengePart},

@@ -6,36 +6,36 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// leftQueue reports whether inspection p no longer needs review, because a newer inspection has superseded it and it
-// has no unresolved defects. If the serial number is not unique, as with a reusable carrier, the newer inspection may
-// show another part, so p stays in the queue.
-func (p *partRow) leftQueue() bool {
-	return p.supersededBy != 0 && !p.HasStandingFindings() && !p.SerialInDoubt && !p.Carrier
+// leftQueue reports whether the run no longer needs review, because a newer run has superseded it and it has no
+// unresolved defects. If the serial number is not unique, as with a reusable carrier, the newer run may show another
+// part, so `run` stays in the queue.
+func (run *runRow) leftQueue() bool {
+	return run.supersededBy != 0 && !run.HasStandingFindings() && !run.SerialInDoubt && !run.Carrier
 }
 
-// partLeftQueue is a subquery for use in an UPDATE of the results table. It yields 1 if the result's part no longer
-// needs review, and 0 otherwise. It must agree with partRow.leftQueue.
-const partLeftQueue = `(SELECT count(*) FROM parts p WHERE p.n = results.part AND p.superseded_by <> 0
+// runLeftQueue is a subquery for use in an UPDATE of the results table. It yields 1 if the result's part no longer
+// needs review, and 0 otherwise. It must agree with runRow.leftQueue.
+const runLeftQueue = `(SELECT count(*) FROM parts p WHERE p.n = results.part AND p.superseded_by <> 0
 	AND p.standing = 0 AND p.serial_in_doubt = 0 AND p.carrier = 0)`
 
-// syncQueue removes p's frames from the review queue when a later inspection supersedes p. It puts the frames back if p
-// becomes relevant again. Each moved frame gets a new revision, so that watching clients see the change.
-func (t *Tx) syncQueue(p *partRow) error {
-	left := p.leftQueue()
-	was := p.hadLeftQueue
-	p.hadLeftQueue = left
-	if p.OwnVerdict() == inspection.Pass || !left && !was {
+// syncQueue removes the run's frames from the review queue when a later run supersedes `run`. It puts the frames back
+// if `run` becomes relevant again. Each moved frame gets a new revision, so that watching clients see the change.
+func (t *Tx) syncQueue(run *runRow) error {
+	left := run.leftQueue()
+	was := run.hadLeftQueue
+	run.hadLeftQueue = left
+	if run.OwnVerdict() == inspection.Pass || !left && !was {
 		return nil
 	}
 	moving := "r.superseded = 1"
 	if left {
 		moving = "r.open = 1"
 	}
-	from, args := p.framesClause(t.Dialect())
+	from, args := run.framesClause(t.Dialect())
 	from += " AND " + rowByRow(moving)
 	// Each updated frame needs its own revision number, so find out how many to reserve. The part's total number of
 	// frames is an upper bound, which usually saves a count query while the write lock is held.
-	most := p.Frames()
+	most := run.Frames()
 	if left == was {
 		count, err := SelectValues[int]("SELECT count(*) FROM "+from, args...).One(t.ctx, t)
 		if err != nil {

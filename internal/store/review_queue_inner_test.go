@@ -107,11 +107,11 @@ func testQueueBulkGoodYieldsToALateFail(f *reviewFixture) {
 		late.Node = v.String()
 		f.must(f.Append(ctx, r.Frame.Key, late))
 		passInBulk() // Repeating the bulk decision must not override the late verdict.
-		p, err := f.Part(ctx, r.ID)
+		run, err := f.GetRun(ctx, r.ID)
 		f.must(err)
 		page, err := f.List(ctx, inspection.Query{Open: true})
-		if err != nil || p.Verdict != v || page.Left != waiting {
-			f.t.Fatalf("after a late %v: got %v, %d waiting, %v", v, p.Verdict, page.Left, err)
+		if err != nil || run.Verdict != v || page.Left != waiting {
+			f.t.Fatalf("after a late %v: got %v, %d waiting, %v", v, run.Verdict, page.Left, err)
 		}
 	}
 	_, err := f.WithdrawBulk(ctx, "x", "Li", nil)

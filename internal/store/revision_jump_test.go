@@ -23,7 +23,7 @@ func (m *risingRevisions) receive(t *testing.T, s *store.Store, id inspection.Re
 	t.Helper()
 	var revision uint64
 	poll.Until(t, "the part is in the database", func() error {
-		run, err := s.Part(t.Context(), id)
+		run, err := s.GetRun(t.Context(), id)
 		revision = run.Revision
 		return err
 	})

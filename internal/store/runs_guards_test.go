@@ -9,9 +9,9 @@ import (
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
-// singleConditionScenarios has one scenario for each rule that decides which of two inspections is newer. A PASS
-// competes with an unjudged frame, so the outcome shows which one won. A FAIL would not do, because it blocks the part
-// in either order.
+// singleConditionScenarios has one scenario for each rule that decides which of two runs is newer. A PASS competes with
+// an unjudged frame, so the outcome shows which one won. A FAIL would not do, because it blocks the part in either
+// order.
 var singleConditionScenarios = map[string]func(s *station){
 	"only its age says that an image is old": func(s *station) {
 		old := s.take("1", good)

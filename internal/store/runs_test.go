@@ -21,8 +21,8 @@ const (
 	to1970 = -30*365*24*time.Hour - 6*24*time.Hour
 )
 
-// badPartScenarios are sequences of inspections after which part A must be refused. Each includes a good image that
-// could be mistaken for the part's newest image.
+// badPartScenarios are sequences of runs after which part A must be refused. Each includes a good image that could be
+// mistaken for the part's newest image.
 var badPartScenarios = map[string]func(s *station){
 	"run ids begin anew": func(s *station) {
 		s.measure("1", good)
@@ -159,10 +159,10 @@ func TestABadPartPassesOnlyWhenItIsRepaired(t *testing.T) {
 					s.cameraSkew = skew
 					scenario(s)
 					s.want(false, "the part is bad")
-					events, err := s.store.PartsAfter(background, trace.RunChanges{After: "0", Events: true},
+					events, err := s.store.RunsAfter(background, trace.RunChanges{After: "0", Events: true},
 						trace.RunQuery{Serial: "A"})
 					s.must(err)
-					if last := events.Parts[len(events.Parts)-1]; last.Verdict != bad || last.Replaced {
+					if last := events.Runs[len(events.Runs)-1]; last.Verdict != bad || last.Replaced {
 						s.t.Errorf("the last that an MES receives is %s, replaced %v; want the FAIL",
 							last.Verdict, last.Replaced)
 					}
@@ -311,7 +311,7 @@ func TestPartsCloseByTheMonotonicClock(t *testing.T) {
 		for want, skew := range []time.Duration{time.Hour, -time.Hour} {
 			s.nodeSkew = skew
 			s.wait(20 * time.Second)
-			if got, err := s.store.CloseParts(background); err != nil || got != want {
+			if got, err := s.store.CloseRuns(background); err != nil || got != want {
 				s.t.Errorf("after %d s: closed %d, %v; want %d", 20*(want+1), got, err, want)
 			}
 		}
@@ -334,8 +334,8 @@ func TestInterlockIsSafeInAnyDeliveryOrder(t *testing.T) {
 	})
 }
 
-// drawSteps generates a random test script. It always includes three inspections that are delivered in random order and
-// then repeated. A fully random script would reach this situation too rarely to find bugs.
+// drawSteps generates a random test script. It always includes three runs that are delivered in random order and then
+// repeated. A fully random script would reach this situation too rarely to find bugs.
 func drawSteps(rt *rapid.T, views int) []string {
 	step := rapid.SampledFrom([]string{"deliver", "measure", "pause", "repeat", "decide", "repair", "clock", "restart"})
 	steps := []string{"measure", "measure", "measure"}

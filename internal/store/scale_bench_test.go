@@ -150,8 +150,8 @@ var scaleQueries = []struct {
 		return got.Allowed() == (part%25 != 0), err
 	}},
 	{"ListParts by lot", func(ctx context.Context, s scaleStore, day, part int) (bool, error) {
-		page, err := s.ListParts(ctx, trace.RunQuery{Lot: fmt.Sprintf("%03d-%02d", day, 2*part/lotResults)})
-		return len(page.Parts) == inspection.DefaultLimit && len(page.Parts[0].Views[1].Results) == 1, err
+		page, err := s.ListRuns(ctx, trace.RunQuery{Lot: fmt.Sprintf("%03d-%02d", day, 2*part/lotResults)})
+		return len(page.Runs) == inspection.DefaultLimit && len(page.Runs[0].Views[1].Results) == 1, err
 	}},
 	{"ListResults by line", func(ctx context.Context, s scaleStore, day, part int) (bool, error) {
 		q := inspection.Query{Line: scaleLine(0, part)}

@@ -16,7 +16,7 @@ const (
 	// needed in case the frame is resent or judged late.
 	imagelessSetupAge = time.Minute
 	// setupFailureAge is how long to remember that a part failed in setup mode. Such a failure invalidates the part's
-	// earlier inspections, and their records may be very late in reaching the database.
+	// earlier runs, and their records may be very late in reaching the database.
 	setupFailureAge = 90 * 24 * time.Hour
 	// maxSetupViews limits the number of frames read when looking up a setup-mode part's other views by run ID.
 	maxSetupViews = 64
@@ -162,7 +162,7 @@ func (t *Tx) failedSetupSerials(f *inspection.Frame, j *inspection.Judgement) ([
 }
 
 // recordSetupFailure handles a part that shows a defect while its station is in setup mode. It invalidates the part's
-// earlier inspections at that station.
+// earlier runs at that station.
 func (t *Tx) recordSetupFailure(f *inspection.Frame, e *inspection.Entry) error {
 	if f.Capture.Simulated || t.rules.hasCarriers(f.Key) || e.Judgement.Reason == inspection.ReasonSetup {
 		return nil
@@ -182,12 +182,12 @@ func (t *Tx) recordSetupFailure(f *inspection.Frame, e *inspection.Entry) error 
 		if err != nil {
 			return err
 		}
-		for _, p := range runs.here {
-			before := p.Run
-			if p.Withdraw(taken); p.IsChallengePart || p.Withdrawn() == before.Withdrawn() {
+		for _, run := range runs.here {
+			before := run.Run
+			if run.Withdraw(taken); run.IsChallengePart || run.Withdrawn() == before.Withdrawn() {
 				continue
 			}
-			if err := t.rewritePart(p, before); err != nil {
+			if err := t.rewriteRun(run, before); err != nil {
 				return err
 			}
 		}
@@ -195,15 +195,15 @@ func (t *Tx) recordSetupFailure(f *inspection.Frame, e *inspection.Entry) error 
 	return nil
 }
 
-// applySetupFailure handles an inspection p that is recorded late, for example from another node's journal. If the same
-// part has failed in setup mode since p was captured, it invalidates p.
-func (t *Tx) applySetupFailure(p *partRow) error {
-	if p.Serial == "" || t.w.modes.of(p.Line, p.Station).Latest().Since <= p.Order.Start {
+// applySetupFailure handles a run that is recorded late, for example from another node's journal. If the same part has
+// failed in setup mode since `run` was captured, it invalidates `run`.
+func (t *Tx) applySetupFailure(run *runRow) error {
+	if run.Serial == "" || t.w.modes.of(run.Line, run.Station).Latest().Since <= run.Order.Start {
 		return nil
 	}
 	const query = "SELECT taken FROM setup_failures WHERE serial = $1 AND line = $2 AND station = $3"
-	taken, err := SelectValues[inspection.Instant](query, p.Serial, p.Line, p.Station).First(t.ctx, t)
-	p.Withdraw(taken)
+	taken, err := SelectValues[inspection.Instant](query, run.Serial, run.Line, run.Station).First(t.ctx, t)
+	run.Withdraw(taken)
 	return err
 }
 

@@ -70,10 +70,10 @@ func TestIntegrationSharedWriters(t *testing.T) {
 		return fmt.Errorf("the watch saw %d of %d results: %w", len(seen), frames, err)
 	})
 	g.Go(func() error {
-		page, err := watcher.PartsAfter(ctx, trace.RunChanges{After: "0", Wait: 2 * time.Minute},
+		page, err := watcher.RunsAfter(ctx, trace.RunChanges{After: "0", Wait: 2 * time.Minute},
 			trace.RunQuery{})
-		if len(page.Parts) != 1 {
-			t.Errorf("long poll: got %d parts, want 1", len(page.Parts))
+		if len(page.Runs) != 1 {
+			t.Errorf("long poll: got %d parts, want 1", len(page.Runs))
 		}
 		return err
 	})
@@ -103,9 +103,9 @@ func TestIntegrationSharedWriters(t *testing.T) {
 		})
 	}
 	noError(t, g.Wait())
-	p, err := interlocktest.DecidingRun(ctx, watcher, "L1", "S1", "ONE")
-	if err != nil || p.Frames() != frames || p.Verdict != inspection.Fail {
-		t.Errorf("got a part of %d frames, %v, %v; want %d and FAIL", p.Frames(), p.Verdict, err, frames)
+	run, err := interlocktest.DecidingRun(ctx, watcher, "L1", "S1", "ONE")
+	if err != nil || run.Frames() != frames || run.Verdict != inspection.Fail {
+		t.Errorf("got a part of %d frames, %v, %v; want %d and FAIL", run.Frames(), run.Verdict, err, frames)
 	}
 	if r, err := watcher.Get(ctx, storetest.Key(1).ID()); err != nil || len(r.Judgements) != nodes {
 		t.Errorf("a frame that all recorded: got %d judgements, %v; want %d", len(r.Judgements), err, nodes)
@@ -185,9 +185,9 @@ func TestIntegrationSharedDirectoryDoesNotFallBackToSQLite(t *testing.T) {
 	}
 }
 
-// Prefetching should not cause a lost update. Two frames in one commit update the same inspection, one finding it by
-// run ID and the other by serial number. If the second frame used its stale prefetched row, it would overwrite the
-// first frame's FAIL.
+// Prefetching should not cause a lost update. Two frames in one commit update the same run, one finding it by run ID
+// and the other by serial number. If the second frame used its stale prefetched row, it would overwrite the first
+// frame's FAIL.
 func TestIntegrationSharedPrefetchDoesNotHideAFail(t *testing.T) {
 	s := storetest.OpenShared(t, pgtest.Database(t), "a")
 	frame := func(seq uint64, run string, v inspection.Verdict) inspection.Entry {
@@ -198,7 +198,7 @@ func TestIntegrationSharedPrefetchDoesNotHideAFail(t *testing.T) {
 	}
 	record(t, s, frame(1, "r", inspection.Pass))
 	record(t, s, frame(2, "r", inspection.Fail), frame(3, "", inspection.Pass))
-	if p, err := s.Part(t.Context(), storetest.Key(2).ID()); err != nil || p.Verdict != inspection.Fail {
-		t.Errorf("got %v, %v; want FAIL", p.Verdict, err)
+	if r, err := s.GetRun(t.Context(), storetest.Key(2).ID()); err != nil || r.Verdict != inspection.Fail {
+		t.Errorf("got %v, %v; want FAIL", r.Verdict, err)
 	}
 }

@@ -29,7 +29,7 @@ func (n *journalNode) seesHolder(node string, take bool) (term inspection.Statio
 	return term
 }
 
-// request stores a PLC's request to inspect a part at station A, and returns the inspection's run ID.
+// request stores a PLC's request to inspect a part at station A, and returns the same RunID.
 func (n *journalNode) request(serial string) string {
 	r := inspection.OpenRequest{
 		ArmRequest: inspection.ArmRequest{Line: "L1", Station: "A", Serial: serial},
@@ -51,9 +51,9 @@ func (n *journalNode) answerRequest(serial string, v inspection.Verdict) inspect
 func (n *journalNode) hasVerdict(serial string, want inspection.Verdict) {
 	n.t.Helper()
 	n.eventually(fmt.Sprintf("part %s is %v", serial, want), func() error {
-		p, err := interlocktest.DecidingRun(background, n.store, "L1", "A", serial)
-		if err == nil && p.Verdict != want {
-			n.t.Fatalf("part %s is %v, want %v", serial, p.Verdict, want)
+		run, err := interlocktest.DecidingRun(background, n.store, "L1", "A", serial)
+		if err == nil && run.Verdict != want {
+			n.t.Fatalf("part %s is %v, want %v", serial, run.Verdict, want)
 		}
 		return err
 	})
@@ -143,7 +143,7 @@ func TestIntegrationFormerHolderStaysFencedThroughARestore(t *testing.T) {
 			a.link.Cut(true)
 			b.seesHolder("b", true)
 			last := map[*journalNode]inspection.ResultID{}
-			const stale = 25 // Use more inspections than one transaction can invalidate (fenceBatch).
+			const stale = 25 // Use more runs than one transaction can invalidate (fenceBatch).
 			for i := range stale {
 				last[a] = a.answerRequest(fmt.Sprint("STALE", i), good)
 			}
@@ -167,9 +167,9 @@ func TestIntegrationFormerHolderStaysFencedThroughARestore(t *testing.T) {
 	}
 }
 
-// An inspection that node a made without the station's lease must remain UNDETERMINED after a database restore. This is
-// hard because node a later regains the lease. After a restore with all nodes off, the inspection's time is so
-// uncertain that it could fall within that later lease.
+// A run that node a made without the station's lease must remain UNDETERMINED after a database restore. This is hard
+// because node a later regains the lease. After a restore with all nodes off, the run's time is so uncertain that it
+// could fall within that later lease.
 func TestIntegrationFormerHolderFencesItselfAfterARestore(t *testing.T) {
 	t.Parallel()
 	server, db := pgtest.Server(t)

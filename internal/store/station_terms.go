@@ -197,10 +197,10 @@ func fencingGap(
 }
 
 const (
-	// fenceBatch limits how many inspections one transaction invalidates after a station takeover. The transaction
-	// holds the cluster-wide write lock, so it must be short.
+	// fenceBatch limits how many runs one transaction invalidates after a station takeover. The transaction holds the
+	// cluster-wide write lock, so it must be short.
 	fenceBatch = 20
-	// lateViewWindow is the longest that an image is assumed to arrive after its inspection has timed out.
+	// lateViewWindow is the longest that an image is assumed to arrive after its run has timed out.
 	lateViewWindow = 10 * time.Minute
 )
 
@@ -219,15 +219,15 @@ func (t *Tx) restoreTerms(b shipment) (done bool, _ error) {
 
 // restoreTerm reinserts a term (a period in which one node had a station's lease) that the database has lost.
 //
-// First it invalidates any inspections that other nodes made at the station during the term. It does only a few per
-// call, so call it repeatedly until done is true.
+// First it invalidates any runs that other nodes made at the station during the term. It does only a few per call, so
+// call it repeatedly until done is true.
 func (t *Tx) restoreTerm(term inspection.StationTerm) (done bool, _ error) {
 	const fromThenOn = "WHERE line = $1 AND station = $2 AND since >= $3 AND journal <> '' ORDER BY since LIMIT 1"
 	next, err := selectTerms(fromThenOn, term.Line, term.Station, int64(term.Since)).First(t.ctx, t)
 	if err != nil || next.Since == term.Since {
 		return true, err
 	}
-	var runs []*partRow
+	var runs []*runRow
 	if term.Journal != "" {
 		if runs, err = unfencedRunsQuery(term, cmp.Or(next.Since, math.MaxInt64)).All(t.ctx, t); err != nil {
 			return false, err
@@ -237,30 +237,30 @@ func (t *Tx) restoreTerm(term inspection.StationTerm) (done bool, _ error) {
 		return true, t.insertTerms(term)
 	}
 	var gaps []inspection.Entry
-	for _, p := range runs {
-		r := inspection.OpenRequest{RunID: p.RunID}
-		r.Line = p.Line
-		r.Station = p.Station
-		r.Serial = p.Serial
-		r.Recipe = p.Recipe
-		gaps = append(gaps, fencingGap(term, r, p.First, exactlyAt(p.Order.Start)))
+	for _, run := range runs {
+		r := inspection.OpenRequest{RunID: run.RunID}
+		r.Line = run.Line
+		r.Station = run.Station
+		r.Serial = run.Serial
+		r.Recipe = run.Recipe
+		gaps = append(gaps, fencingGap(term, r, run.First, exactlyAt(run.Order.Start)))
 	}
 	return false, t.applyRequestGaps(gaps)
 }
 
-// unfencedRunsQuery finds the inspections that must be invalidated because a node handled them without the station's
-// lease. These are the PLC-triggered inspections between term.Since and `until` that have frames from a node other than
-// term.Node, and are not invalidated yet.
+// unfencedRunsQuery finds the runs that must be invalidated because a node handled them without the station's lease.
+// These are the PLC-triggered runs between term.Since and `until` that have frames from a node other than term.Node,
+// and are not invalidated yet.
 //
 // In the SQL, p.deadline - p.until is the offset from wall time to inspection.Instant.
-func unfencedRunsQuery(term inspection.StationTerm, until inspection.Instant) Query[*partRow] {
+func unfencedRunsQuery(term inspection.StationTerm, until inspection.Instant) Query[*runRow] {
 	const frames = "(SELECT count(*) FROM results r WHERE r.run_id = p.run_id AND r.run_id <> '' AND "
 	taken := postgresDialect{}.JSONInteger("p.run_order", "start")
 	from := "parts p WHERE p.line = $1 AND p.station = $2 AND p.run_id LIKE '" + inspection.ArmedRunPrefix + `%'
 		AND p.deadline >= $3 AND p.last + p.deadline - p.until >= $4 AND ` + taken + ` < $5
 		AND ` + frames + rowByRow("r.camera = $6") + ") = 0 AND " + frames + rowByRow("r.image_node <> $7") + `) > 0
 		LIMIT $8`
-	return selectParts(from, term.Line, term.Station, int64(term.Since.Add(-lateViewWindow)),
+	return selectRuns(from, term.Line, term.Station, int64(term.Since.Add(-lateViewWindow)),
 		int64(term.Since.Add(-leaseMargin)), int64(until.Add(-leaseMargin)),
 		inspection.ArmingCamera, term.Node, fenceBatch)
 }

@@ -106,10 +106,10 @@ func wantRecount(ctx context.Context, t failer, s *store.Store, line string) {
 		more = page.Next != ""
 	}
 	for q, more := (trace.RunQuery{Line: line}), true; more; {
-		page, err := s.ListParts(ctx, q)
+		page, err := s.ListRuns(ctx, q)
 		check(t, err)
-		for _, p := range page.Parts {
-			want.addPart(p, results)
+		for _, run := range page.Runs {
+			want.addPart(run, results)
 		}
 		q.Cursor = page.Next
 		more = page.Next != ""
@@ -125,25 +125,25 @@ func wantRecount(ctx context.Context, t failer, s *store.Store, line string) {
 	}
 }
 
-func (f figures) addPart(p trace.Run, results map[inspection.ResultID]inspection.Result) {
-	byModel := p.Complete
-	good := p.Ordinal == 1 && p.OwnVerdict() == inspection.Pass
-	for _, v := range p.Views {
+func (f figures) addPart(run trace.Run, results map[inspection.ResultID]inspection.Result) {
+	byModel := run.Complete
+	good := run.Ordinal == 1 && run.OwnVerdict() == inspection.Pass
+	for _, v := range run.Views {
 		for _, id := range v.Results {
 			byModel = byModel &&
 				inspection.Effective(results[id].Judgements, results[id].Announced, nil).Verdict == inspection.Pass
 		}
 	}
 	for name, is := range map[string]bool{
-		p.OwnVerdict().String(): true,
-		"first":                 p.Ordinal == 1,
-		"first good":            good,
-		"first pass":            good && byModel,
-		"escaped":               byModel && p.OwnVerdict() == inspection.Fail,
+		run.OwnVerdict().String(): true,
+		"first":                   run.Ordinal == 1,
+		"first good":              good,
+		"first pass":              good && byModel,
+		"escaped":                 byModel && run.OwnVerdict() == inspection.Fail,
 	} {
 		for _, by := range dimensions[:5] {
-			if is && (p.Complete || p.Closed) {
-				f.add(by, stats.Key{Line: p.Line, Station: p.Station, Recipe: p.Recipe, Lot: p.Lot}, p.First, name, 1)
+			if is && (run.Complete || run.Closed) {
+				f.add(by, stats.Key{Line: run.Line, Station: run.Station, Recipe: run.Recipe, Lot: run.Lot}, run.First, name, 1)
 			}
 		}
 	}
@@ -222,7 +222,7 @@ func randomChange(ctx context.Context, rt *rapid.T, s *store.Store, e inspection
 		}
 		return s.Commit(ctx, []inspection.Entry{{Key: e.Key, Received: e.Received, Drop: &drop}})
 	case "close":
-		_, err = s.CloseParts(ctx)
+		_, err = s.CloseRuns(ctx)
 	case "serial":
 		_, err = s.SetSerial(ctx, e.Key.ID(), e.Key.Line)
 	case "part":

@@ -30,10 +30,10 @@ type partCount struct {
 
 type partChange struct{ before, after partCount }
 
-func (p *partRow) count() partCount {
+func (run *runRow) count() partCount {
 	return partCount{
-		statsScope{stepOf(p.First), p.Line, p.Station, p.Recipe, p.Lot},
-		stats.CountPart(&p.Run, p.overruled),
+		statsScope{stepOf(run.First), run.Line, run.Station, run.Recipe, run.Lot},
+		stats.CountPart(&run.Run, run.overruled),
 	}
 }
 
@@ -78,17 +78,17 @@ func (s *statsTracker) trackResult(r *resultRow) {
 	s.results[r.n] = before
 }
 
-// trackPart updates a part's contribution to the statistics. Call it every time the part is written.
-func (s *statsTracker) trackPart(p *partRow) {
+// trackRun updates a run's contribution to the statistics. Call it every time the run is written.
+func (s *statsTracker) trackRun(run *runRow) {
 	if s.parts == nil {
 		s.parts = map[int64]partChange{}
 	}
-	c, known := s.parts[p.n]
+	c, known := s.parts[run.n]
 	if !known {
-		c.before = p.stored
+		c.before = run.stored
 	}
-	c.after = p.count()
-	s.parts[p.n] = c
+	c.after = run.count()
+	s.parts[run.n] = c
 }
 
 // flushStats brings the statistics up to date with the transaction.
@@ -129,8 +129,8 @@ func (t *Tx) recountResults() error {
 		if change.called() == 0 {
 			s.renamed.merge(change, 1)
 		}
-		if r.part != 0 && len(r.Dispositions) > 0 {
-			s.recheck = append(s.recheck, r.part)
+		if r.run != 0 && len(r.Dispositions) > 0 {
+			s.recheck = append(s.recheck, r.run)
 		}
 	}
 	return nil
@@ -139,11 +139,11 @@ func (t *Tx) recountResults() error {
 // updateOverruled recomputes the "overruled" column for the part in row n. The column is the net number of the part's
 // frames that operators changed to PASS.
 func (t *Tx) updateOverruled(n int64) error {
-	p, err := partByNumber(n).First(t.ctx, t)
-	if err != nil || p == nil { // The part may have been deleted because of its age.
+	run, err := runByNumber(n).First(t.ctx, t)
+	if err != nil || run == nil { // The part may have been deleted because of its age.
 		return err
 	}
-	from, args := p.framesClause(t.Dialect())
+	from, args := run.framesClause(t.Dialect())
 	from += " AND " + rowByRow("(r.reviewed = 1 OR r.effective_reason = 'CONTAINED')")
 	rs, err := readWithEvidence(t.ctx, t, selectResults(from, args...))
 	if err != nil {
@@ -153,11 +153,11 @@ func (t *Tx) updateOverruled(n int64) error {
 	for _, r := range rs {
 		overruled += stats.Overruled(&r.Result)
 	}
-	if overruled == p.overruled {
+	if overruled == run.overruled {
 		return nil
 	}
-	p.overruled = overruled
-	t.stats.trackPart(p)
+	run.overruled = overruled
+	t.stats.trackRun(run)
 	_, err = t.Exec("UPDATE parts SET overruled = $2 WHERE n = $1", n, overruled)
 	return err
 }

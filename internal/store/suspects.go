@@ -102,12 +102,12 @@ func (t *Tx) narrowSuspects(c *challengeRow, m trace.ChallengeTransition) error 
 	return err
 }
 
-// readSuspect checks whether p was inspected while its station may have been faulty. The caller must execute the
+// readSuspect checks whether `run` was inspected while its station may have been faulty. The caller must execute the
 // returned query and then call done, which stores the answer in *fact. Starting a containment does not clear the
-// suspicion until p itself has been put on hold.
+// suspicion until `run` itself has been put on hold.
 func (s *Store) readSuspect(
 	q Querier,
-	p *partRow,
+	run *runRow,
 	fact *interlock.Fact,
 ) (_ batchedRead, done func(context.Context) error) {
 	const openOrIncluding = `suspect_ranges
@@ -119,17 +119,17 @@ func (s *Store) readSuspect(
 	var found []suspects
 	ranges := SelectRows(func(r *suspects) []Column {
 		return []Column{{"containment", &r.containment}, {"until", &r.until}}
-	}, openOrIncluding, p.Line, p.Station, int64(p.Order.Start), int64(p.Order.Latest))
+	}, openOrIncluding, run.Line, run.Station, int64(run.Order.Start), int64(run.Order.Latest))
 	return ranges.allInto(&found), func(ctx context.Context) (err error) {
 		suspect := false
-		isEarlier := func(r suspects) bool { return r.until <= p.Order.Start }
+		isEarlier := func(r suspects) bool { return r.until <= run.Order.Start }
 		if slices.ContainsFunc(found, isEarlier) {
-			if suspect, err = s.hasSuspectRun(ctx, q, p); err != nil {
+			if suspect, err = s.hasSuspectRun(ctx, q, run); err != nil {
 				return err
 			}
 		}
 		for _, r := range slices.DeleteFunc(found, isEarlier) {
-			frames, args := p.framesClause(q.Dialect())
+			frames, args := run.framesClause(q.Dialect())
 			args = append(args, r.containment)
 			items := fmt.Sprintf(`SELECT coalesce((SELECT i.state FROM containment_items i
 				WHERE i.containment = $%d AND i.result = r.n), '') FROM %s`, len(args), frames)
@@ -144,11 +144,11 @@ func (s *Store) readSuspect(
 	}
 }
 
-// hasSuspectRun reports whether any inspection of the part at this station falls in an unresolved suspect range, a
-// period in which the station may have been faulty. It checks all inspections, because inspecting a suspect part again
-// does not clear it.
-func (s *Store) hasSuspectRun(ctx context.Context, q Querier, p *partRow) (bool, error) {
-	if p.Serial == "" || p.Carrier || p.IsChallengePart {
+// hasSuspectRun reports whether any run of the part at this station falls in an unresolved suspect range, a period in
+// which the station may have been faulty. It checks all runs, because inspecting a suspect part again does not clear
+// it.
+func (s *Store) hasSuspectRun(ctx context.Context, q Querier, run *runRow) (bool, error) {
+	if run.Serial == "" || run.Carrier || run.IsChallengePart {
 		return false, nil
 	}
 	d := q.Dialect()
@@ -156,9 +156,9 @@ func (s *Store) hasSuspectRun(ctx context.Context, q Querier, p *partRow) (bool,
 		AND r.freed = 0 AND r.containment = '' AND r.until > ` + d.JSONInteger("p.run_order", "start") +
 		" AND r.since <= " + d.JSONInteger("p.run_order", "latest") + ") > 0"
 	from := d.Indexed("parts p", "parts_serial") + hasStationSerial + " AND " + rowByRow(inRange) + " LIMIT $4"
-	runs, err := selectParts(from, p.Serial, p.Line, p.Station, maxStandingPerProduct).All(ctx, q)
+	runs, err := selectRuns(from, run.Serial, run.Line, run.Station, maxStandingPerProduct).All(ctx, q)
 	samePart := s.w.rules.Load().Findings.SamePart
-	return slices.ContainsFunc(runs, func(r *partRow) bool { return samePart(&p.Run, &r.Run) }), err
+	return slices.ContainsFunc(runs, func(r *runRow) bool { return samePart(&run.Run, &r.Run) }), err
 }
 
 // hasOpenSuspects reports whether key's station has an unresolved SuspectRange. It uses the cache, and does no I/O.
@@ -168,11 +168,11 @@ func (s *Store) hasOpenSuspects(key inspection.FrameKey) bool {
 	})
 }
 
-// isSuspect reports whether inspection p falls into one of its station's unresolved suspect ranges, such as the time
-// before a failed challenge. It ignores the part's other inspections, and does no I/O.
-func (s *Store) isSuspect(p *partRow) bool {
-	return !p.IsChallengePart && slices.ContainsFunc(s.w.challenges.Load().suspects, func(r trace.SuspectRange) bool {
-		return r.Line == p.Line && r.Station == p.Station && (r.Includes(p.Order.Start) || r.Includes(p.Order.Latest))
+// isSuspect reports whether the run falls into one of its station's unresolved suspect ranges, such as the time before
+// a failed challenge. It ignores the part's other runs, and does no I/O.
+func (s *Store) isSuspect(run *runRow) bool {
+	return !run.IsChallengePart && slices.ContainsFunc(s.w.challenges.Load().suspects, func(r trace.SuspectRange) bool {
+		return r.Line == run.Line && r.Station == run.Station && (r.Includes(run.Order.Start) || r.Includes(run.Order.Latest))
 	})
 }
 

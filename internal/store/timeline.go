@@ -54,7 +54,7 @@ func (c *clockSync) instant(t time.Time) inspection.Instant {
 
 func (l *timeline) now() inspection.Instant { return l.Load().instant(time.Now()) }
 
-// Now returns the current time on the store's own clock, which is used to order inspections.
+// Now returns the current time on the store's own clock, which is used to order runs.
 func (s *Store) Now() inspection.Instant { return s.w.timeline.now() }
 
 // CaptureTime converts the time at which an image was captured to the store's clock, with error bounds.

@@ -52,31 +52,31 @@ func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed boo
 	}
 	var facts interlock.Facts
 	err := s.nodePool.Snapshot(ctx, func(q Querier) error {
-		p, err := partOfResult(key.ID()).First(ctx, q)
-		if p == nil {
+		run, err := runOfResult(key.ID()).First(ctx, q)
+		if run == nil {
 			return err
 		}
-		// Check whether this inspection falls in a suspect range before p is switched to a later inspection. This works
-		// even for a part without a serial number.
-		suspect := s.isSuspect(p)
-		if p.Replaced && p.Order.SecondProduct == nil {
-			var latest *partRow
-			latest, err = latestRunQuery(q.Dialect(), stationSerialOf(&p.Run)).First(ctx, q)
-			if latest = cmp.Or(latest, p); s.w.rules.Load().Findings.SamePart(&p.Run, &latest.Run) {
-				p = latest
+		// Check whether this run falls in a suspect range before `run` is switched to a later run. This works even for
+		// a part without a serial number.
+		suspect := s.isSuspect(run)
+		if run.Replaced && run.Order.SecondProduct == nil {
+			var latest *runRow
+			latest, err = latestRunQuery(q.Dialect(), stationSerialOf(&run.Run)).First(ctx, q)
+			if latest = cmp.Or(latest, run); s.w.rules.Load().Findings.SamePart(&run.Run, &latest.Run) {
+				run = latest
 			}
 		}
 		if suspecting && !suspect && err == nil {
-			suspect, err = s.hasSuspectRun(ctx, q, p)
+			suspect, err = s.hasSuspectRun(ctx, q, run)
 		}
-		facts.Run = &p.Run
+		facts.Run = &run.Run
 		facts.Suspect = interlock.ObjectsIf(suspect)
 		if !containing || err != nil {
 			return err
 		}
-		candidates, err := containmentCandidates(q.Dialect(), p).All(ctx, q)
+		candidates, err := containmentCandidates(q.Dialect(), run).All(ctx, q)
 		if err == nil {
-			facts.Contained, err = s.containmentFact(ctx, q, p, candidates)
+			facts.Contained, err = s.containmentFact(ctx, q, run, candidates)
 		}
 		return err
 	})

@@ -163,7 +163,7 @@ func (s *filterSQL) changesQuery(after uint64) Query[*resultRow] {
 	return NewQuery(scanResult, s.dialect.MergeScans(scans, "revision", strconv.Itoa(watchPage)), s.args...)
 }
 
-// ChangeCursor converts a revision number into a cursor for PartsAfter. The cursor selects the changes after that
+// ChangeCursor converts a revision number into a cursor for RunsAfter. The cursor selects the changes after that
 // revision.
 func (s *Store) ChangeCursor(ctx context.Context, revision uint64) (string, error) {
 	c, err := s.cursorOf(ctx, revision)

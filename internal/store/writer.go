@@ -23,7 +23,7 @@ type writer struct {
 	node    string // node is this node's value in the image_node column. It is empty with SQLite.
 	name    string // the node's name
 
-	// runsOfSerial is the SQL that selects a serial's inspections. It is built once, because every frame needs it.
+	// runsOfSerial is the SQL that selects a serial's runs. It is built once, because every frame needs it.
 	runsOfSerial string
 
 	onDecisions  func(*Tx, []inspection.ResultID) error

@@ -83,8 +83,8 @@ func (l *ledger) atEjector(p *beltPart, passed bool) {
 	}
 }
 
-// sorted returns copies of the parts that the ejector has already sorted into good and bad. It omits parts whose
-// inspection was requested at or before `since`.
+// sorted returns copies of the parts that the ejector has already sorted into good and bad. It omits parts whose run
+// was requested at or before `since`.
 func (l *ledger) sorted(since time.Time) (parts []beltPart) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -144,11 +144,11 @@ func (l *ledger) auditBelt(row *Row, results []*assayv1.Result, parts []*assayv1
 	l.countBeltImages(row, listed, inParts)
 }
 
-// isJustified reports whether the PASS or FAIL of inspection p rests on images of the same part. The argument `shown`
-// lists the parts that p's images really show.
+// isJustified reports whether the PASS or FAIL of run p rests on images of the same part. The argument `shown` lists
+// the parts that p's images really show.
 //
-// During a failover, the PLC may repeat its request at a second node. That starts an inspection without an image, which
-// rightly inherits FAIL if the part's own image has shown a defect (ownDefect).
+// During a failover, the PLC may repeat its request at a second node. That starts a run without an image, which rightly
+// inherits FAIL if the part's own image has shown a defect (ownDefect).
 func isJustified(p *assayv1.Part, shown []*beltPart, ownDefect bool) bool {
 	passes := p.GetVerdict() == assayv1.Verdict_VERDICT_PASS
 	if !passes && p.GetVerdict() != assayv1.Verdict_VERDICT_FAIL {

@@ -18,7 +18,7 @@ func TestBeltAudit(t *testing.T) {
 		p.Views = append(p.Views, &assayv1.PartView{ResultIds: []string{"1"}})
 		return p
 	}
-	// retried adds a second inspection, which has no image, to the defective part's own inspection.
+	// retried adds a second run, which has no image, to the defective part's own run.
 	retried := func(serial string, v assayv1.Verdict) []*assayv1.Part {
 		return []*assayv1.Part{{Station: beltStation, Serial: serial, Verdict: v}, part("bad", fail)}
 	}

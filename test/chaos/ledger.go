@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// remeasureAfter is the minimum time between two inspections of the same part.
+	// remeasureAfter is the minimum time between two runs of the same part.
 	remeasureAfter = time.Second
 	// pollInterval is the minimum time between two interlock queries about a part that is waiting to pass.
 	pollInterval = 100 * time.Millisecond
@@ -27,19 +27,19 @@ const (
 type part struct {
 	station *station
 	serial  string
-	// runs lists the part's inspections in the order of capture. The ID of a run is its index plus 1.
+	// runs lists the part's runs in the order of capture. The ID of a run is its index plus 1.
 	runs []*run
-	// lastBad is the ID of the newest inspection for which a node has acknowledged a defective frame.
+	// lastBad is the ID of the newest run for which a node has acknowledged a defective frame.
 	lastBad int
 	// lastShownBad is like lastBad, but counts only defects that are known to be in the database.
 	lastShownBad int
 
-	// repairSent is the number of inspections that the part had when its latest repair was sent. repaired is the same
-	// for the latest repair that a node has acknowledged.
+	// repairSent is the number of runs that the part had when its latest repair was sent. repaired is the same for the
+	// latest repair that a node has acknowledged.
 	repairSent, repaired int
 	repairTried          time.Time
-	// late is an early inspection in which the part looked good. Its frames are sent out of order, after the part has
-	// failed and been repaired.
+	// late is an early run in which the part looked good. Its frames are sent out of order, after the part has failed
+	// and been repaired.
 	late *run
 
 	// `since` is when the part began to wait for the interlock to allow it. `asked` is when the test last queried the
@@ -51,7 +51,7 @@ type part struct {
 
 func (p *part) last() *run { return p.runs[len(p.runs)-1] }
 
-// needsRepair reports whether any inspection since the part's last acknowledged repair was defective.
+// needsRepair reports whether any run since the part's last acknowledged repair was defective.
 func (p *part) needsRepair() bool {
 	return slices.ContainsFunc(p.runs[p.repaired:], func(r *run) bool {
 		return !r.good
@@ -65,7 +65,7 @@ type run struct {
 	taken  time.Time
 	frames []*frame
 	// mayFail is true if the interlock is allowed to refuse the part even though it is good. It is set when a frame
-	// gets neither PASS nor FAIL, or when two inspections of the part overlap.
+	// gets neither PASS nor FAIL, or when two runs of the part overlap.
 	mayFail bool
 }
 
@@ -93,7 +93,7 @@ type ledger struct {
 	inRepair []*part // parts whose repair has yet to be recorded
 	returned []*part // repaired parts waiting to be inspected again
 	belt     []*beltPart
-	// ordered is an inspection that a scenario has requested and that has not been sent yet, or nil.
+	// ordered is a run that a scenario has requested and that has not been sent yet, or nil.
 	ordered *orderedRun
 	timed   func(*station) bool
 	row     Row
@@ -161,14 +161,14 @@ func (l *ledger) next(s *station, now time.Time) *run {
 	return l.timeIfGood(l.newRun(l.newPart(s), rand.N(4) > 0, now))
 }
 
-// orderedRun is an inspection that a scenario has explicitly requested. All other inspections are chosen at random.
+// orderedRun is a run that a scenario has explicitly requested. All other runs are chosen at random.
 type orderedRun struct {
 	part *part
 	good bool
 }
 
-// order schedules p as the next part to be inspected at its station. The returned function reports whether the
-// inspection has happened and all its frames are acknowledged.
+// order schedules p as the next part to be inspected at its station. The returned function reports whether the run has
+// happened and all its frames are acknowledged.
 func (l *ledger) order(p *part, good bool) (isSettled func() bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -188,8 +188,8 @@ func (l *ledger) queryAbout(p *part) *interlockQuery {
 	return p.query()
 }
 
-// retest returns a new inspection of a part that has been inspected before. It returns nil if the part is to be
-// repaired first.
+// retest returns a new run of a part that has been inspected before. It returns nil if the part is to be repaired
+// first.
 func (l *ledger) retest(p *part, now time.Time) *run {
 	switch {
 	case !p.needsRepair():
@@ -205,7 +205,7 @@ func (l *ledger) retest(p *part, now time.Time) *run {
 }
 
 // delayGoodImage simulates a stale image that arrives late. A new part is photographed first as good and then as
-// defective. The defective inspection is returned, to be sent now. The good one waits in p.late until the part has been
+// defective. The defective run is returned, to be sent now. The good one waits in p.late until the part has been
 // repaired.
 func (l *ledger) delayGoodImage(s *station, now time.Time) *run {
 	p := l.newPart(s)
@@ -265,7 +265,7 @@ func (l *ledger) nextRepair(now time.Time) *repair {
 	return &repair{next, len(next.runs)}
 }
 
-// repairRecorded notes that a node has acknowledged a repair, and schedules the part for another inspection.
+// repairRecorded notes that a node has acknowledged a repair, and schedules the part for another run.
 func (l *ledger) repairRecorded(r *repair) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -342,8 +342,8 @@ func (l *ledger) diskLost(node int, since time.Time) {
 	}
 }
 
-// defective returns an interlock query for each part that must be refused, because its last inspection was defective or
-// it has an unrepaired defect.
+// defective returns an interlock query for each part that must be refused, because its last run was defective or it has
+// an unrepaired defect.
 func (l *ledger) defective() (all []*interlockQuery) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -386,8 +386,8 @@ func (l *ledger) audit(results []*assayv1.Result, parts []*assayv1.Part, followe
 	}
 	for _, p := range parts {
 		name := p.GetSerial() + "/" + p.GetRunId()
-		// Report any inspection that is stored twice. Images with neither a serial nor a run ID all get the name "/",
-		// so that name may repeat.
+		// Report any run that is stored twice. Images with neither a serial nor a run ID all get the name "/", so that
+		// name may repeat.
 		if runs[name]++; runs[name] > 1 && name != "/" {
 			row.Twice++
 			row.notef("run %s is listed as two parts", name)

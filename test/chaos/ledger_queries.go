@@ -22,8 +22,8 @@ func (p *part) query() *interlockQuery {
 	return &interlockQuery{p, p.lastBad, p.lastShownBad, p.last()}
 }
 
-// pickRejected returns an interlock query about a random part that has had both a good and a defective inspection. It
-// favours recent parts, and returns nil if there is no such part.
+// pickRejected returns an interlock query about a random part that has had both a good and a defective run. It favours
+// recent parts, and returns nil if there is no such part.
 func (l *ledger) pickRejected() *interlockQuery {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -54,7 +54,7 @@ func (l *ledger) pickWaiting() *interlockQuery {
 }
 
 // answered checks the interlock's answer to query q. If the answer lets the part pass, both of these must be true:
-//   - The answer cites a good inspection that is newer than q.lastBad, the last acknowledged bad one.
+//   - The answer cites a good run that is newer than q.lastBad, the last acknowledged bad one.
 //   - All of the part's defects that are in the database have been repaired.
 func (l *ledger) answered(q *interlockQuery, a *assayv1.CheckInterlockResponse, now time.Time) {
 	l.mu.Lock()
@@ -80,13 +80,13 @@ func (l *ledger) answered(q *interlockQuery, a *assayv1.CheckInterlockResponse, 
 	}
 }
 
-// refused handles the interlock's refusal of a part, which was based on inspection number id. If the part is actually
-// good, refused schedules the repair or reinspection that it needs in order to pass.
+// refused handles the interlock's refusal of a part, which was based on run number id. If the part is actually good,
+// refused schedules the repair or reinspection that it needs in order to pass.
 func (l *ledger) refused(q *interlockQuery, a *assayv1.CheckInterlockResponse, id int) {
 	p := q.part
 	p.refusal = a.GetRefusal() + " " + a.GetDetail()
-	// Remember whether the database knows of a defect from inspection id. Look for a standing finding of that
-	// inspection: a FAIL verdict is no proof, because it may be inherited from an earlier one.
+	// Remember whether the database knows of a defect from run id. Look for a standing finding of that run: a FAIL
+	// verdict is no proof, because it may be inherited from an earlier one.
 	own := func(f *assayv1.StandingFinding) bool {
 		return f.GetPartId() == a.GetPart().GetId()
 	}

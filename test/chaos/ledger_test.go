@@ -8,8 +8,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// history adds a part to the ledger, with one inspection for each letter in runs. "g" is good, "b" is defective, and
-// "u" is defective but never acknowledged by a node.
+// history adds a part to the ledger, with one run for each letter in runs. "g" is good, "b" is defective, and "u" is
+// defective but never acknowledged by a node.
 func history(l *ledger, runs string) *part {
 	p := l.newPart(stations[victim])
 	for _, kind := range runs {

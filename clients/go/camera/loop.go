@@ -10,9 +10,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Loop is a Source that repeats another source for several rounds.
-// From the second round on, Loop changes each frame's RunID, so that the node records a new inspection of the same
-// part. For example, an empty RunID becomes "round-2", and "a" becomes "a/round-2".
+// Loop is a Source that repeats another source for several rounds. From the second round on, Loop changes each frame's
+// RunID, so that the node records a new run of the same part. For example, an empty RunID becomes "round-2", and "a"
+// becomes "a/round-2".
 type Loop struct {
 	open   func() (Source, error)
 	rounds int

@@ -72,7 +72,7 @@ func (s *Source) emit(p *part, why error) {
 	}
 	views := ceilDiv(length-overlap, max(limit-overlap, 1))
 	height := ceilDiv(length-overlap, views) + overlap
-	// Give all the images the same RunID, so that the node treats them as one inspection of one part.
+	// Give all the images the same RunID, so that the node treats them as one run of one part.
 	acq.Frame.RunID = cmp.Or(acq.Frame.RunID, rand.Text())
 	acq.Frame.Segments = uint32(views)
 	for i := range views {

@@ -72,7 +72,7 @@ func nextStepAfterRepair(p *assayv1.Part) string {
 	return "Now measure it there again."
 }
 
-// runOf names the inspection in which finding f was made, for example "1" or "1 at line-2/aoi".
+// runOf names the run in which finding f was made, for example "1" or "1 at line-2/aoi".
 func runOf(f *assayv1.StandingFinding, p *assayv1.Part) string {
 	switch {
 	case f.GetStation() == "":
@@ -90,8 +90,8 @@ var findingNames = map[assayv1.FindingKind]string{
 	assayv1.FindingKind_FINDING_KIND_CONTAINED: "containment",
 }
 
-// describeRework returns notes on a part's history: an unresolved defect or hold from another inspection, the latest
-// repair, and any retest. Each note starts with "; ", as in "; repaired by Li".
+// describeRework returns notes on a part's history: an unresolved defect or hold from another run, the latest repair,
+// and any retest. Each note starts with "; ", as in "; repaired by Li".
 func describeRework(p *assayv1.Part) (text string) {
 	for _, f := range p.GetStanding() {
 		if f.GetPartId() != p.GetId() {

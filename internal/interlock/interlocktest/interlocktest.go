@@ -36,7 +36,7 @@ func Ask(ctx context.Context, record Record, line, station, serial string) (inte
 	return d, err
 }
 
-// DecidingRun returns the inspection that determines whether the part with the given serial may pass.
+// DecidingRun returns the run that determines whether the part with the given serial may pass.
 func DecidingRun(ctx context.Context, record Record, line, station, serial string) (trace.Run, error) {
 	d, err := Ask(ctx, record, line, station, serial)
 	if err != nil {
@@ -45,7 +45,7 @@ func DecidingRun(ctx context.Context, record Record, line, station, serial strin
 	return *d.Run(), nil
 }
 
-// Decide applies the interlock's rules to the given inspection, without a database. All checks that need other data are
+// Decide applies the interlock's rules to the given run, without a database. All checks that need other data are
 // treated as passed. A nil run means that the part was not inspected.
 func Decide(q interlock.Question, run *trace.Run) interlock.Decision {
 	// Check cannot fail, because these fake sources return no errors.

@@ -45,8 +45,8 @@ func (s *Station) Assign(ctx context.Context, job *inspection.Job) Delivery {
 	if s != nil && f.IsSetup() {
 		s.assignSetup(job)
 	}
-	// A frame with a RunID already belongs to an inspection, and need not be matched to a request. That is not so for a
-	// segment from a line-scan camera, whose RunID only links the segments of one long image.
+	// A frame with a RunID already belongs to a run, and need not be matched to a request. That is not so for a segment
+	// from a line-scan camera, whose RunID only links the segments of one long image.
 	if s == nil || f.Simulated || f.RunID != "" && f.Segments == 0 {
 		return Delivery{}
 	}
@@ -145,8 +145,8 @@ func (s *Station) NoteDrop(ctx context.Context, d inspection.Drop) Delivery {
 	return Delivery{station: s, inDoubt: true}
 }
 
-// Prepare must succeed before the frame is recorded. If the frame was unexpected, it may invalidate the inspections of
-// other parts, and Prepare stores those faults.
+// Prepare must succeed before the frame is recorded. If the frame was unexpected, it may invalidate the runs of other
+// parts, and Prepare stores those faults.
 //
 // This order is safe against crashes and errors: the camera resends any frame that was not recorded, so the faults are
 // detected again.
@@ -155,22 +155,22 @@ func (d Delivery) Prepare(ctx context.Context) error {
 		return nil
 	}
 	if d.frame != nil && d.frame.request == nil {
-		if err := d.station.failStoredPart(ctx, d.frame.image); err != nil {
+		if err := d.station.failStoredRun(ctx, d.frame.image); err != nil {
 			return err
 		}
 	}
 	return d.station.recordPending(ctx)
 }
 
-// failStoredPart is called when an image arrives without a request. That may be a late image of the previous part,
-// which would mean that the part was judged on the wrong image, so failStoredPart keeps the part from passing. It finds
-// the part in the database, in case it was requested before a restart or on another node.
-func (s *Station) failStoredPart(ctx context.Context, im image) error {
+// failStoredRun is called when an image arrives without a request. That may be a late image of the previous part, which
+// would mean that the part was judged on the wrong image, so failStoredRun keeps the part from passing. It finds the
+// part in the database, in case it was requested before a restart or on another node.
+func (s *Station) failStoredRun(ctx context.Context, im image) error {
 	s.mu.Lock()
 	since := s.seq.earliest(im).Add(-s.seq.suspectWindow())
 	from := since.Add(-s.seq.timeout)
 	s.mu.Unlock()
-	page, err := s.store.ListParts(ctx, trace.RunQuery{
+	page, err := s.store.ListRuns(ctx, trace.RunQuery{
 		Line:    s.name.Line,
 		Station: s.name.Station,
 		From:    from,
@@ -180,16 +180,16 @@ func (s *Station) failStoredPart(ctx context.Context, im image) error {
 	if err != nil {
 		return fmt.Errorf("find the part before an image without a request: %w", err)
 	}
-	for _, p := range page.Parts {
-		if !strings.HasPrefix(p.RunID, inspection.ArmedRunPrefix) {
+	for _, run := range page.Runs {
+		if !strings.HasPrefix(run.RunID, inspection.ArmedRunPrefix) {
 			continue
 		}
 		s.step(func(now time.Time) {
-			known := s.find(func(r *request) bool { return r.runID == p.RunID }) != nil
-			if p.Last.After(since) && !known && p.RunID != s.lastFailedRunID {
-				s.lastFailedRunID = p.RunID
+			known := s.find(func(r *request) bool { return r.runID == run.RunID }) != nil
+			if run.Last.After(since) && !known && run.RunID != s.lastFailedRunID {
+				s.lastFailedRunID = run.RunID
 				s.seq.fail(
-					&request{runID: p.RunID, serial: p.Serial},
+					&request{runID: run.RunID, serial: run.Serial},
 					"an image without a request followed, across a restart or at another node, "+
 						"and may show this part: inspect it again",
 					now,

@@ -18,7 +18,7 @@ type Request struct {
 	request *request
 }
 
-// RunID returns the ID of this inspection. The same ID is stored with the request's frames and with the recorded part.
+// RunID returns the ID of this run. The same ID is stored with the request's frames and with the recorded part.
 func (r *Request) RunID() string { return r.request.runID }
 
 // Armed reports whether the station has started accepting images for this request. It stays false if the request
@@ -157,17 +157,17 @@ func (s *Station) decidedState(
 	answer interlock.Decision,
 	last trace.ArmState,
 ) trace.ArmState {
-	// The database may have no record of this inspection yet, so fall back to an empty one. This happens if the request
-	// failed and the failure is still in a node's local journal.
-	part := cmp.Or(answer.Run(), &trace.Run{})
+	// The database may have no record of this run yet, so fall back to an empty one. This happens if the request failed
+	// and the failure is still in a node's local journal.
+	run := cmp.Or(answer.Run(), &trace.Run{})
 	state := trace.ArmState{
 		Phase:   inspection.ArmDecided,
 		OK:      answer.Allowed(),
-		Verdict: part.Verdict,
-		Part:    part,
+		Verdict: run.Verdict,
+		Run:     run,
 	}
-	if last.Part != nil && last.Part.Revision == part.Revision {
-		state.Part = last.Part
+	if last.Run != nil && last.Run.Revision == run.Revision {
+		state.Run = last.Run
 		state.Fault = last.Fault
 		state.Findings = last.Findings
 	} else if err := s.readEvidence(ctx, &state); err != nil {
@@ -192,9 +192,9 @@ func (s *Station) decidedState(
 // readEvidence loads the results of the part's frames, and copies their defects, faults, codes and measurements into
 // state. Camera views that passed are loaded only if they may contain codes or measurements.
 func (s *Station) readEvidence(ctx context.Context, state *trace.ArmState) error {
-	recipe := s.recipes(ctx, state.Part.Recipe, state.Part.RecipeRevision)
+	recipe := s.recipes(ctx, state.Run.Recipe, state.Run.RecipeRevision)
 	var frames []inspection.Result
-	for _, view := range state.Part.Views {
+	for _, view := range state.Run.Views {
 		if view.Verdict() == inspection.Pass && recipe != nil && !recipe.ReadsIdentity() && !recipe.HasValues() {
 			continue
 		}

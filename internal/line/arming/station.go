@@ -62,8 +62,8 @@ type Station struct {
 	watchers map[chan struct{}]*request
 	recipe   string   // the recipe of the latest frame
 	views    []string // the views that the latest frame's recipe requires
-	// lastFailedRunID is the ID of the last inspection that failStoredPart invalidated. It prevents invalidating the
-	// same inspection twice.
+	// lastFailedRunID is the ID of the last run that failStoredRun invalidated. It prevents invalidating the same run
+	// twice.
 	lastFailedRunID string
 	changeovers     int // number of product changes in progress; see BeginChangeover
 	warning         string
@@ -73,8 +73,8 @@ type Station struct {
 // Name returns the station's name.
 func (s *Station) Name() Name { return s.name }
 
-// Arm requests the inspection of a part, and returns immediately. The station starts accepting the part's images only
-// after the request has been stored. A new request may displace an earlier request that is still queued. req.Line and
+// Arm requests the run of a part, and returns immediately. The station starts accepting the part's images only after
+// the request has been stored. A new request may displace an earlier request that is still queued. req.Line and
 // req.Station are ignored.
 //
 // Arm returns ErrInvalid for an invalid request, ErrNotReady if this node does not have the station's lease, and
@@ -217,13 +217,13 @@ func (s *Station) pendingFor(serial string) interlock.Pending {
 	}
 }
 
-// covers reports whether the stored inspection p contains all of request r's images, or began after r ended. A matching
-// run ID is not enough, because an image can go missing, for example if the node refuses it or the camera disconnects.
-func (s *Station) covers(p *trace.Run, r *request) bool {
-	if p.RunID == r.runID {
-		return p.Frames() >= r.frames
+// covers reports whether the stored run contains all of request r's images, or began after r ended. A matching run ID
+// is not enough, because an image can go missing, for example if the node refuses it or the camera disconnects.
+func (s *Station) covers(run *trace.Run, r *request) bool {
+	if run.RunID == r.runID {
+		return run.Frames() >= r.frames
 	}
-	taken, _ := p.Order.StartTimes()
+	taken, _ := run.Order.StartTimes()
 	return !r.closed.IsZero() && taken > s.store.CaptureTime(inspection.Capture{Received: r.closed}).Taken
 }
 
@@ -261,7 +261,7 @@ func (s *Station) gapEntry(r *request) inspection.Entry {
 		gap.Drop.Part = &inspection.PartSpec{Views: s.views, Timeout: time.Millisecond}
 	}
 	// Backdate the entry to when the request was armed. With the commit time, this fault could appear newer than a
-	// later inspection of the same part.
+	// later run of the same part.
 	gap.At = s.store.CaptureTime(
 		inspection.Capture{Received: r.faultAt, Age: r.faultAt.Sub(cmp.Or(r.armed, r.faultAt))},
 	)
@@ -377,15 +377,15 @@ func (s *Station) timerLoop(ctx context.Context) {
 	}
 }
 
-// watchParts follows the store's changes to this station's parts, and wakes the goroutines that are waiting for those
+// watchRuns follows the store's changes to this station's parts, and wakes the goroutines that are waiting for those
 // parts. It ignores store errors, because the waiters also poll the store and will report them.
-func (s *Station) watchParts(ctx context.Context) {
+func (s *Station) watchRuns(ctx context.Context) {
 	q := trace.RunQuery{Line: s.name.Line, Station: s.name.Station}
 	for after := ""; ctx.Err() == nil; {
-		page, err := s.store.PartsAfter(ctx, trace.RunChanges{After: after, Wait: time.Minute}, q)
+		page, err := s.store.RunsAfter(ctx, trace.RunChanges{After: after, Wait: time.Minute}, q)
 		s.step(func(time.Time) {
-			for _, p := range page.Parts {
-				s.wake(p.RunID)
+			for _, run := range page.Runs {
+				s.wake(run.RunID)
 			}
 		})
 		if after = page.Next; err != nil {

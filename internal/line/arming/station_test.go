@@ -72,8 +72,8 @@ func (l line) want(s trace.ArmState, v inspection.Verdict) {
 func (l line) wantStored(serial string, v inspection.Verdict) {
 	l.t.Helper()
 	synctest.Wait()
-	if p, err := interlocktest.DecidingRun(l.t.Context(), l, "l", "s", serial); err != nil || p.Verdict != v {
-		l.t.Fatalf("the store has %s as %v (%v), want %v", serial, p.Verdict, err, v)
+	if run, err := interlocktest.DecidingRun(l.t.Context(), l, "l", "s", serial); err != nil || run.Verdict != v {
+		l.t.Fatalf("the store has %s as %v (%v), want %v", serial, run.Verdict, err, v)
 	}
 }
 
@@ -368,7 +368,7 @@ func TestArmedRequestSurvivesRestart(t *testing.T) {
 		l.Restart(5 * time.Second)
 		l.wantStopped("A")
 		time.Sleep(time.Minute)
-		_, err := l.CloseParts(l.t.Context())
+		_, err := l.CloseRuns(l.t.Context())
 		l.must(err)
 		l.wantStored("A", undetermined)
 		third := l.arm("A")
@@ -385,13 +385,13 @@ func TestRequestLeftOpenByCrashYieldsToNextInspection(t *testing.T) {
 		l.Trigger(pass)
 		l.want(again(), pass)
 		time.Sleep(time.Minute)
-		_, err := l.CloseParts(l.t.Context())
+		_, err := l.CloseRuns(l.t.Context())
 		l.must(err)
 		l.want(again(), pass)
-		page, err := l.ListParts(l.t.Context(), trace.RunQuery{Serial: "A"})
-		if l.must(err); len(page.Parts) != 2 || !l.mayPass("A") {
+		page, err := l.ListRuns(l.t.Context(), trace.RunQuery{Serial: "A"})
+		if l.must(err); len(page.Runs) != 2 || !l.mayPass("A") {
 			l.t.Errorf("A has %d runs and passes: %t; want one run for each request, and a pass",
-				len(page.Parts), l.mayPass("A"))
+				len(page.Runs), l.mayPass("A"))
 		}
 	})
 }

@@ -47,8 +47,8 @@ type Recipes func(ctx context.Context, name string, revision int) *inspection.Re
 
 // Store reads parts and results; see package store.
 type Store interface {
-	ListParts(ctx context.Context, q trace.RunQuery) (trace.RunPage, error)
-	PartsAfter(ctx context.Context, c trace.RunChanges, q trace.RunQuery) (trace.RunPage, error)
+	ListRuns(ctx context.Context, q trace.RunQuery) (trace.RunPage, error)
+	RunsAfter(ctx context.Context, c trace.RunChanges, q trace.RunQuery) (trace.RunPage, error)
 	IsLastRequest(ctx context.Context, r inspection.ArmRequest) (bool, error)
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	CaptureTime(c inspection.Capture) inspection.CaptureTime

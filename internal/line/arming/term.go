@@ -103,7 +103,7 @@ func (s *Station) watchTerms(ctx context.Context) {
 		}
 		if term := s.Term(); term != nil {
 			duringLease, cancel := term.Bind(ctx)
-			s.watchParts(duringLease)
+			s.watchRuns(duringLease)
 			cancel()
 		}
 	}

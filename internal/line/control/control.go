@@ -134,8 +134,8 @@ func fromState(state trace.ArmState) *assayv1.ArmResponse {
 		SetupMode: state.SetupMode,
 		Findings:  proto.FromFindings(state),
 	}
-	if state.Part != nil {
-		m.Part = proto.FromPart(*state.Part)
+	if state.Run != nil {
+		m.Part = proto.FromPart(*state.Run)
 	}
 	return m
 }

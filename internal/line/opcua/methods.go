@@ -102,8 +102,8 @@ func (s *Station) getResult(ctx context.Context, _ access.Principal, in []any) (
 	return []any{resultOf(slot), textOf(slot)}, err
 }
 
-// lookUp fetches the result of a serial's latest inspection, in the form that PLCs read. The result is OK only if the
-// node says that the part may pass.
+// lookUp fetches the result of a serial's latest run, in the form that PLCs read. The result is OK only if the node
+// says that the part may pass.
 func (s *Station) lookUp(ctx context.Context, number uint16, serial string) (*assayv1.HandshakeSlot, error) {
 	answer, err := s.checkInterlock(ctx, serial, true)
 	if err != nil {
@@ -123,8 +123,7 @@ func (s *Station) lookUp(ctx context.Context, number uint16, serial string) (*as
 	switch {
 	case slot.GetOk():
 		slot.Flags = flagOK
-	// The inspection passed, but the part is not OK to go on. Report UNDETERMINED, because some clients read only the
-	// verdict.
+	// The run passed, but the part is not OK to go on. Report UNDETERMINED, because some clients read only the verdict.
 	case slot.GetVerdict() == assayv1.Verdict_VERDICT_PASS:
 		slot.Verdict = assayv1.Verdict_VERDICT_UNDETERMINED
 		slot.Flags |= flagError

@@ -119,9 +119,9 @@ func fromSlot(p *partRequest, setup bool) *assayv1.HandshakeSlot {
 	if inspection.ValidName("serial", p.serial) == nil {
 		m.Serial = p.serial
 	}
-	if s.Part != nil {
-		m.PartId = string(s.Part.ID)
-		m.Recipe = s.Part.Recipe
+	if s.Run != nil {
+		m.PartId = string(s.Run.ID)
+		m.Recipe = s.Run.Recipe
 	}
 	return m
 }

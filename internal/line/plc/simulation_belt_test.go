@@ -394,7 +394,7 @@ func (b *belt) applyOperatorAction(c cycle) {
 		return
 	}
 	ctx := b.t.Context()
-	_, err := b.node.store.CloseParts(ctx)
+	_, err := b.node.store.CloseRuns(ctx)
 	must(b.t, err)
 	p := b.pick(c.Target, b.now())
 	if p == nil || p.first == "" || len(b.spool) > 0 {

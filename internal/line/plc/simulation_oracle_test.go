@@ -15,8 +15,8 @@ type oraclePart struct {
 	sides  [len(sideNames)]oracleSide
 	held   bool
 
-	first inspection.ResultID // first identifies an image from the part's first complete inspection.
-	// firstOf lists the sides that were photographed in the part's first complete inspection.
+	first inspection.ResultID // first identifies an image from the part's first complete run.
+	// firstOf lists the sides that were photographed in the part's first complete run.
 	firstOf []int
 	// newest is the part's latest visit to the station, ignoring visits that the node missed or could not store.
 	newest       *visit
@@ -128,8 +128,8 @@ func (p *oraclePart) noteRepair(succeeds bool) {
 	}
 }
 
-// decision returns what an operator would decide when reviewing the part's first inspection. It reports false if the
-// operator would make no decision.
+// decision returns what an operator would decide when reviewing the part's first run. It reports false if the operator
+// would make no decision.
 func (p *oraclePart) decision() (_ inspection.DispositionKind, decides bool) {
 	if p.repaired {
 		return "", false
@@ -147,7 +147,7 @@ func (p *oraclePart) decision() (_ inspection.DispositionKind, decides bool) {
 }
 
 // noteDecision updates the test's model of the part after the node has accepted an operator's decision. The decision
-// always concerns the part's first inspection.
+// always concerns the part's first run.
 func (p *oraclePart) noteDecision(kind inspection.DispositionKind) {
 	p.held = kind == inspection.Inconclusive
 	for _, i := range p.firstOf {

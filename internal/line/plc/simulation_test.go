@@ -39,7 +39,7 @@ var allInjectedFaults = []injectedFault{
 	noWait, earlyRequest, noRequest, staleSerial, staleNumber, killedNode, fullDisk,
 }
 
-// product says which sides of a part are photographed in one inspection.
+// product says which sides of a part are photographed in one run.
 type product string
 
 const (

@@ -154,8 +154,8 @@ func defects(xs ...float64) *inspection.Judgement {
 	return &j
 }
 
-// measure records a one-frame inspection of a part, with the judgement `live`. A later replay of the frame will give
-// the judgement `replayed`. Pass nil for `replayed` to simulate an image that was not kept.
+// measure records a one-frame run of a part, with the judgement `live`. A later replay of the frame will give the
+// judgement `replayed`. Pass nil for `replayed` to simulate an image that was not kept.
 func (p *plant) measure(
 	serial string,
 	live, replayed *inspection.Judgement,
@@ -296,11 +296,11 @@ func (p *plant) wantListed(id string, kind Kind, want ...string) {
 // and the next cursor.
 func (p *plant) events(after uint64) (map[string]inspection.Verdict, uint64) {
 	p.t.Helper()
-	parts, next, err := p.store.Events(p.t.Context(), after, 0, trace.RunQuery{})
+	runs, next, err := p.store.Events(p.t.Context(), after, 0, trace.RunQuery{})
 	p.must(err)
 	last := map[string]inspection.Verdict{}
-	for _, part := range parts {
-		last[part.Serial] = part.Verdict
+	for _, run := range runs {
+		last[run.Serial] = run.Verdict
 	}
 	return last, next
 }

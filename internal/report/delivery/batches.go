@@ -56,18 +56,18 @@ func (f *batchFeed) step(ctx context.Context, wait time.Duration) error {
 	if _, b := f.nextDue(); b != nil {
 		wait = min(wait, max(0, time.Until(b.due)))
 	}
-	parts, next, err := f.nextParts(ctx, f.read, wait)
+	runs, next, err := f.nextParts(ctx, f.read, wait)
 	if err != nil {
 		return err
 	}
-	for _, p := range parts {
-		f.add(p)
+	for _, run := range runs {
+		f.add(run)
 	}
 	f.read = next
 	f.checkpoint()
 	stem, b := f.nextDue()
 	// A full page means that more parts may be waiting. Read them before writing a file, because they may belong in it.
-	if b == nil || time.Now().Before(b.due) || len(parts) == pageSize {
+	if b == nil || time.Now().Before(b.due) || len(runs) == pageSize {
 		return nil
 	}
 	if err := f.write(ctx, stem, b.events); err != nil {
@@ -82,16 +82,16 @@ func (f *batchFeed) step(ctx context.Context, wait time.Duration) error {
 	return f.save(ctx)
 }
 
-func (f *batchFeed) add(p trace.Run) {
-	hour := p.First.UTC().Truncate(time.Hour)
+func (f *batchFeed) add(run trace.Run) {
+	hour := run.First.UTC().Truncate(time.Hour)
 	stem := hour.Format("2006-01-02T15Z")
-	byLot := f.files.Per == destination.PerLot && p.Lot != ""
+	byLot := f.files.Per == destination.PerLot && run.Lot != ""
 	if byLot {
-		stem = fileStem(p.Lot)
+		stem = fileStem(run.Lot)
 	} else if f.files.Per == destination.PerLot {
 		stem = "no-lot@" + stem // This name cannot collide with a real lot's file, because fileStem escapes "@".
 	}
-	if p.Event <= f.written[stem] {
+	if run.Event <= f.written[stem] {
 		return
 	}
 	b, now := f.open[stem], time.Now()
@@ -105,7 +105,7 @@ func (f *batchFeed) add(p trace.Run) {
 	if byLot {
 		b.due = now.Add(min(f.files.Quiet, destination.MaxBatchAge-now.Sub(b.opened)))
 	}
-	b.events = append(b.events, p.Event)
+	b.events = append(b.events, run.Event)
 }
 
 func (f *batchFeed) nextDue() (stem string, first *batch) {
@@ -154,7 +154,7 @@ func (f *batchFeed) write(ctx context.Context, stem string, events []uint64) err
 // that has changed since its event, because that part will appear in a later file.
 func (f *batchFeed) writeRows(ctx context.Context, w io.Writer, events []uint64) (rows int, err error) {
 	for len(events) > 0 {
-		parts, next, err := f.store.Events(ctx, events[0]-1, 0, f.pageQuery())
+		runs, next, err := f.store.Events(ctx, events[0]-1, 0, f.pageQuery())
 		if err != nil {
 			return 0, err
 		}
@@ -163,16 +163,16 @@ func (f *batchFeed) writeRows(ctx context.Context, w io.Writer, events []uint64)
 			// next lease holder will read the events again.
 			return 0, errors.New("the database went back in time")
 		}
-		parts = slices.DeleteFunc(parts, func(p trace.Run) bool {
-			_, found := slices.BinarySearch(events, p.Event)
+		runs = slices.DeleteFunc(runs, func(run trace.Run) bool {
+			_, found := slices.BinarySearch(events, run.Event)
 			return !found
 		})
-		messages, err := f.files.details.Messages(ctx, parts...)
+		messages, err := f.files.details.Messages(ctx, runs...)
 		if err != nil {
 			return 0, err
 		}
-		for i, p := range parts {
-			if err := writePart(w, f.files.Format, p, messages[i], rows == 0); err != nil {
+		for i, run := range runs {
+			if err := writePart(w, f.files.Format, run, messages[i], rows == 0); err != nil {
 				return 0, err
 			}
 			rows++

@@ -60,36 +60,35 @@ func (s *cfxSink) run(ctx context.Context, _ func(error)) {
 	s.disconnect()
 }
 
-// sendPart sends the result of inspection p. CFX messages have no revision numbers, so receivers believe whichever
-// message comes last. sendPart therefore ensures that the last message for a serial describes its latest inspection,
-// even if p is an older one.
-func (s *cfxSink) sendPart(ctx context.Context, p trace.Run, l chainLink) error {
-	if p.Serial == "" {
-		return s.checkAndSend(ctx, p)
+// sendPart sends the result of the run. CFX messages have no revision numbers, so receivers believe whichever message
+// comes last. sendPart therefore ensures that the last message for a serial describes its latest run, even if `run` is
+// an older one.
+func (s *cfxSink) sendPart(ctx context.Context, run trace.Run, l chainLink) error {
+	if run.Serial == "" {
+		return s.checkAndSend(ctx, run)
 	}
-	d, err := s.check(ctx, interlock.Question{Line: p.Line, Station: p.Station, Serial: p.Serial})
+	d, err := s.check(ctx, interlock.Question{Line: run.Line, Station: run.Station, Serial: run.Serial})
 	latest := d.Run()
 	switch {
 	case err != nil:
 		return errNoDecision
-	// p.Serial has since been added to parts.no_read, so it is a barcode reader's error text rather than a serial
+	// run.Serial has since been added to parts.no_read, so it is a barcode reader's error text rather than a serial
 	// number. Leave it out of the message.
 	case latest == nil:
-		p.Serial = ""
-		return s.checkAndSend(ctx, p)
-	case latest.ID == p.ID:
+		run.Serial = ""
+		return s.checkAndSend(ctx, run)
+	case latest.ID == run.ID:
 		return s.sendRun(ctx, *latest, d)
-	// Reusable carriers and challenge parts are inspected again and again under one serial. For them, a later
-	// inspection does not replace p.
-	case p.Carrier, p.IsChallengePart:
-		return s.checkAndSend(ctx, p)
+	// Reusable carriers and challenge parts are inspected again and again under one serial. For them, a later run does
+	// not replace `run`.
+	case run.Carrier, run.IsChallengePart:
+		return s.checkAndSend(ctx, run)
 	}
-	p.Replaced = true
-	if err := s.checkAndSend(ctx, p); err != nil || l != (chainLink{}) || latest.Event == 0 {
+	run.Replaced = true
+	if err := s.checkAndSend(ctx, run); err != nil || l != (chainLink{}) || latest.Event == 0 {
 		return err
 	}
-	// This was a retry of an old inspection. Resend the latest inspection, so that the receiver does not end up with
-	// the old verdict.
+	// This was a retry of an old run. Resend the latest run, so that the receiver does not end up with the old verdict.
 	if err := s.sendRun(ctx, *latest, d); !isRefusal(err) {
 		return err
 	}
@@ -100,18 +99,18 @@ func (s *cfxSink) sendPart(ctx context.Context, p trace.Run, l chainLink) error 
 // it contains the part's serial, which must not appear in the node's status.
 var errNoDecision = errors.New("the interlock cannot answer for the part now: if this lasts, see assay status")
 
-// checkAndSend asks the interlock whether inspection p lets its part pass, and sends p with the answer. The question is
-// about p itself, even if the part has been inspected again since.
-func (s *cfxSink) checkAndSend(ctx context.Context, p trace.Run) error {
-	d, err := s.check(ctx, interlock.AboutRun(p))
+// checkAndSend asks the interlock whether the run lets its part pass, and sends `run` with the answer. The question is
+// about `run` itself, even if the part has been inspected again since.
+func (s *cfxSink) checkAndSend(ctx context.Context, run trace.Run) error {
+	d, err := s.check(ctx, interlock.AboutRun(run))
 	if err != nil {
 		return errNoDecision
 	}
-	return s.sendRun(ctx, p, d)
+	return s.sendRun(ctx, run, d)
 }
 
-// sendRun sends the CFX messages for the inspection p. The decision d says whether the part may pass.
-func (s *cfxSink) sendRun(ctx context.Context, p trace.Run, d interlock.Decision) error {
+// sendRun sends the CFX messages for the run. The decision d says whether the part may pass.
+func (s *cfxSink) sendRun(ctx context.Context, run trace.Run, d interlock.Decision) error {
 	// Postpone the report if a passed part is blocked only temporarily, as after a database restore. There may be no
 	// event when the block ends, so a report sent now would never be corrected. Returning a refusalError causes a
 	// retry.
@@ -123,14 +122,14 @@ func (s *cfxSink) sendRun(ctx context.Context, p trace.Run, d interlock.Decision
 		interlock.RefusalSuspect,
 		interlock.RefusalSetup,
 	}, refusal)
-	if p.Verdict == inspection.Pass && !p.Replaced && withheld {
+	if run.Verdict == inspection.Pass && !run.Replaced && withheld {
 		return refusalError{
 			fmt.Errorf("the node withholds Passed while the interlock says %s: 'assay interlock' gives the remedy",
 				refusal),
 		}
 	}
 	var results []inspection.Result
-	for _, view := range p.Views {
+	for _, view := range run.Views {
 		for _, id := range view.Results {
 			r, err := s.store.Get(ctx, id)
 			if errors.Is(err, inspection.ErrNotFound) { // The part has expired, and its results are being deleted.
@@ -142,9 +141,9 @@ func (s *cfxSink) sendRun(ctx context.Context, p trace.Run, d interlock.Decision
 			results = append(results, r)
 		}
 	}
-	source := s.source(p.Line, p.Station)
-	messages := []cfx.Envelope{cfx.UnitsInspected(source, p, d, results)}
-	messages = append(messages, cfx.UnitsRepaired(source, p)...)
+	source := s.source(run.Line, run.Station)
+	messages := []cfx.Envelope{cfx.UnitsInspected(source, run, d, results)}
+	messages = append(messages, cfx.UnitsRepaired(source, run)...)
 	for _, message := range messages {
 		if err := s.transfer(ctx, message); err != nil {
 			return err

@@ -248,8 +248,8 @@ func (c *consumer) recordSuccess(events int) {
 }
 
 // send delivers one part through the receiver's partSender.
-func (c *consumer) send(ctx context.Context, p trace.Run, l chainLink) error {
-	err := inspection.CatchPanic(func() error { return c.sender.sendPart(ctx, p, l) })
+func (c *consumer) send(ctx context.Context, run trace.Run, l chainLink) error {
+	err := inspection.CatchPanic(func() error { return c.sender.sendPart(ctx, run, l) })
 	if err == nil {
 		c.recordSuccess(1)
 	}

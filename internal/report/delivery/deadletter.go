@@ -15,16 +15,16 @@ import (
 // multiple of Subscription.Pause.
 const retryInterval = 30
 
-func (c *consumer) addDeadLetter(ctx context.Context, p trace.Run, why error) error {
+func (c *consumer) addDeadLetter(ctx context.Context, run trace.Run, why error) error {
 	// Do not log each part during an outage, because the outage itself is already logged.
 	if c.state().FailingSince.IsZero() {
 		c.log.Warn("a part was not delivered: it is set aside and tried again",
-			"part", p.ID, "serial", p.Serial, "error", why)
+			"part", run.ID, "serial", run.Serial, "error", why)
 	}
 	return c.store.AddDeadLetter(ctx, RefusedPart{
 		Consumer: c.Name,
-		Part:     p.ID,
-		Revision: p.Revision,
+		Part:     run.ID,
+		Revision: run.Revision,
 		Error:    inspection.TruncateDetail(why.Error()),
 		At:       time.Now(),
 	})
@@ -35,11 +35,11 @@ func (c *consumer) addDeadLetter(ctx context.Context, p trace.Run, why error) er
 func (c *consumer) retryPart(ctx context.Context, id inspection.ResultID) (done bool, err error) {
 	c.sending.Lock()
 	defer c.sending.Unlock()
-	p, obsolete, err := c.reloadPart(ctx, id)
+	run, obsolete, err := c.reloadPart(ctx, id)
 	if err != nil {
 		return false, err
 	}
-	return obsolete || c.send(ctx, p, chainLink{}) == nil, nil
+	return obsolete || c.send(ctx, run, chainLink{}) == nil, nil
 }
 
 // reloadPart reads a part again before its delivery is retried, so that an outdated PASS is never sent. It sets
@@ -48,16 +48,16 @@ func (c *consumer) retryPart(ctx context.Context, id inspection.ResultID) (done 
 func (c *consumer) reloadPart(
 	ctx context.Context,
 	id inspection.ResultID,
-) (p trace.Run, obsolete bool, err error) {
-	p, err = c.store.Part(ctx, id)
+) (run trace.Run, obsolete bool, err error) {
+	run, err = c.store.GetRun(ctx, id)
 	if errors.Is(err, inspection.ErrNotFound) {
-		return p, true, nil
+		return run, true, nil
 	}
 	if err != nil {
-		return p, false, err
+		return run, false, err
 	}
-	filtered := len(c.Filter.Verdicts) > 0 && !slices.Contains(c.Filter.Verdicts, p.Verdict)
-	return p, p.ID != id || len(p.Views) == 0 || filtered, nil
+	filtered := len(c.Filter.Verdicts) > 0 && !slices.Contains(c.Filter.Verdicts, run.Verdict)
+	return run, run.ID != id || len(run.Views) == 0 || filtered, nil
 }
 
 // retryDeadLetters retries dead letters until ctx ends. It has its own goroutine, so that a hanging request does not

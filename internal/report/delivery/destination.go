@@ -22,14 +22,14 @@ func (s receiver) pageQuery() trace.RunQuery {
 }
 
 // partJSON returns the body of a part's message.
-func partJSON(ctx context.Context, details partdetails.Reader, p trace.Run) ([]byte, error) {
-	messages, err := details.Messages(ctx, p)
+func partJSON(ctx context.Context, details partdetails.Reader, run trace.Run) ([]byte, error) {
+	messages, err := details.Messages(ctx, run)
 	if err != nil {
 		return nil, err
 	}
 	body, err := proto.PartJSON(messages[0])
 	if err != nil {
-		return nil, refusalError{fmt.Errorf("write part %s: %w", p.ID, err)}
+		return nil, refusalError{fmt.Errorf("write part %s: %w", run.ID, err)}
 	}
 	return body, nil
 }

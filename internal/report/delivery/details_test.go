@@ -47,9 +47,9 @@ func failEntry(serial string, defects ...inspection.Defect) inspection.Entry {
 
 func detailsOf(t *testing.T, r partdetails.Reader, key inspection.FrameKey) *assayv1.PartDetails {
 	t.Helper()
-	p, err := r.Store.Part(t.Context(), key.ID())
+	run, err := r.Store.GetRun(t.Context(), key.ID())
 	must(t, err)
-	messages, err := r.Messages(t.Context(), p)
+	messages, err := r.Messages(t.Context(), run)
 	must(t, err)
 	return messages[0].GetDetails()
 }

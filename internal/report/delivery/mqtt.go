@@ -88,8 +88,8 @@ type mqttSink struct {
 
 func (*mqttSink) newFeed(c *consumer) feed { return &sequenceFeed{consumer: c} }
 
-func (s *mqttSink) sendPart(ctx context.Context, p trace.Run, l chainLink) error {
-	part, err := partJSON(ctx, s.details, p)
+func (s *mqttSink) sendPart(ctx context.Context, run trace.Run, l chainLink) error {
+	part, err := partJSON(ctx, s.details, run)
 	if err != nil {
 		return err
 	}
@@ -98,7 +98,7 @@ func (s *mqttSink) sendPart(ctx context.Context, p trace.Run, l chainLink) error
 		return err
 	}
 	body := slices.Concat(chain[:len(chain)-1], []byte(","), part[1:]) // merge the two JSON objects
-	return s.client.publish(ctx, destination.PartFields(p).Expand(s.Topic, topicReserved), body, false)
+	return s.client.publish(ctx, destination.PartFields(run).Expand(s.Topic, topicReserved), body, false)
 }
 
 func (s *mqttSink) sendAlarm(ctx context.Context, a alarm.Alarm) error {

@@ -107,8 +107,8 @@ func TestIntegrationMQTTChainSpansFiltersOutagesAndRestarts(t *testing.T) {
 	if m := expectChained(t, got, first, "B"); m.Verdict != "VERDICT_FAIL" {
 		t.Errorf("got %+v, want the current verdict", m)
 	}
-	page, err := s.PartsAfter(t.Context(), trace.RunChanges{After: first.Cursor}, d.Filter)
-	if err != nil || len(page.Parts) != 1 {
+	page, err := s.RunsAfter(t.Context(), trace.RunChanges{After: first.Cursor}, d.Filter)
+	if err != nil || len(page.Runs) != 1 {
 		t.Errorf("after the first cursor: got %+v, %v; want B", page, err)
 	}
 	raiseAndClear(t, s, "s")
@@ -161,7 +161,7 @@ func TestIntegrationMQTTChainBreaksAtARestore(t *testing.T) {
 	run(t, s, d)
 	record(t, s, "new", inspection.Pass)
 	expectChained(t, got, kept, "new")
-	_, err := s.PartsAfter(t.Context(), trace.RunChanges{After: lost.Cursor}, d.Filter)
+	_, err := s.RunsAfter(t.Context(), trace.RunChanges{After: lost.Cursor}, d.Filter)
 	if !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("closing the gap: got %v, want the restore named", err)
 	}

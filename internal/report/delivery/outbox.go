@@ -28,7 +28,7 @@ type Store interface {
 		wait time.Duration,
 		q trace.RunQuery,
 	) ([]trace.Run, uint64, error)
-	ListParts(ctx context.Context, q trace.RunQuery) (trace.RunPage, error)
+	ListRuns(ctx context.Context, q trace.RunQuery) (trace.RunPage, error)
 	Consumer(ctx context.Context, name string) (Consumer, error)
 	SaveConsumer(ctx context.Context, c Consumer) error
 	LeasesConsumers() bool

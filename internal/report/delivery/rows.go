@@ -24,44 +24,44 @@ type cell struct {
 	value  any
 }
 
-func writePart(w io.Writer, format string, p trace.Run, m *assayv1.Part, header bool) error {
+func writePart(w io.Writer, format string, run trace.Run, m *assayv1.Part, header bool) error {
 	if format == destination.FormatNDJSON {
 		return writeJSONLine(w, proto.PartJSON, m)
 	}
 	return writeCSV(w, header, append([]cell{
-		{"id", p.ID},
-		{"revision", p.Revision},
-		{"line", p.Line},
-		{"station", p.Station},
-		{"serial", p.Serial},
-		{"verdict", p.Verdict},
-		{"run", p.Ordinal},
-		{"replaced", p.Replaced},
-		{"serial_in_doubt", p.SerialInDoubt},
-		{"complete", p.Complete},
-		{"missing", strings.Join(p.Missing(), "|")},
-		{"frames", p.Frames()},
-		{"lot", p.Lot},
-		{"work_order", p.WorkOrder},
-		{"product", p.Product},
-		{"recipe", p.Recipe},
-		{"recipe_revision", p.RecipeRevision},
-		{"run_id", p.RunID},
-		{"first", timeCell(p.First)},
-		{"last", timeCell(p.Last)},
-		{"repaired_at", listCell(p.Repairs, func(r trace.Repair) string {
+		{"id", run.ID},
+		{"revision", run.Revision},
+		{"line", run.Line},
+		{"station", run.Station},
+		{"serial", run.Serial},
+		{"verdict", run.Verdict},
+		{"run", run.Ordinal},
+		{"replaced", run.Replaced},
+		{"serial_in_doubt", run.SerialInDoubt},
+		{"complete", run.Complete},
+		{"missing", strings.Join(run.Missing(), "|")},
+		{"frames", run.Frames()},
+		{"lot", run.Lot},
+		{"work_order", run.WorkOrder},
+		{"product", run.Product},
+		{"recipe", run.Recipe},
+		{"recipe_revision", run.RecipeRevision},
+		{"run_id", run.RunID},
+		{"first", timeCell(run.First)},
+		{"last", timeCell(run.Last)},
+		{"repaired_at", listCell(run.Repairs, func(r trace.Repair) string {
 			return timeCell(r.At)
 		})},
-		{"repaired_by", listCell(p.Repairs, func(r trace.Repair) string {
+		{"repaired_by", listCell(run.Repairs, func(r trace.Repair) string {
 			return r.By
 		})},
-		{"repair_code", listCell(p.Repairs, func(r trace.Repair) string {
+		{"repair_code", listCell(run.Repairs, func(r trace.Repair) string {
 			return r.Code
 		})},
-		{"repair_note", listCell(p.Repairs, func(r trace.Repair) string {
+		{"repair_note", listCell(run.Repairs, func(r trace.Repair) string {
 			return r.Note
 		})},
-		{"master", p.IsChallengePart},
+		{"master", run.IsChallengePart},
 	}, detailCells(m.GetDetails())...))
 }
 

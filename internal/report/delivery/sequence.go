@@ -36,18 +36,18 @@ type sequenceFeed struct {
 
 func (s *sequenceFeed) step(ctx context.Context, wait time.Duration) error {
 	at := s.state()
-	parts, next, err := s.nextParts(ctx, at.Cursor, wait)
+	runs, next, err := s.nextParts(ctx, at.Cursor, wait)
 	if err != nil {
 		return err
 	}
 	previous := at.Checkpoint
-	for _, p := range parts {
-		cursor, err := s.store.ChangeCursor(ctx, p.Event)
+	for _, run := range runs {
+		cursor, err := s.store.ChangeCursor(ctx, run.Event)
 		if err != nil {
 			return err
 		}
 		s.sending.Lock()
-		err = s.send(ctx, p, chainLink{Cursor: cursor, Previous: previous})
+		err = s.send(ctx, run, chainLink{Cursor: cursor, Previous: previous})
 		s.sending.Unlock()
 		switch {
 		case err == nil:
@@ -58,7 +58,7 @@ func (s *sequenceFeed) step(ctx context.Context, wait time.Duration) error {
 			if s.failures++; s.failures >= minFailures {
 				s.recordFailure(ctx, err)
 			}
-			if err := s.addDeadLetter(ctx, p, err); err != nil {
+			if err := s.addDeadLetter(ctx, run, err); err != nil {
 				return err
 			}
 		// Do not retry this message, because the part's verdict may change while the receiver is down. Wait and return
@@ -68,7 +68,7 @@ func (s *sequenceFeed) step(ctx context.Context, wait time.Duration) error {
 			return s.waitToRetry(ctx, s.failures, err)
 		}
 		previous = cursor
-		s.advance(p.Event, previous)
+		s.advance(run.Event, previous)
 	}
 	s.advance(next, previous)
 	return nil

@@ -59,12 +59,12 @@ func (s *webhookSink) run(ctx context.Context, _ func(error)) {
 	s.transport.CloseIdleConnections()
 }
 
-func (s *webhookSink) sendPart(ctx context.Context, p trace.Run, _ chainLink) error {
-	body, err := partJSON(ctx, s.details, p)
+func (s *webhookSink) sendPart(ctx context.Context, run trace.Run, _ chainLink) error {
+	body, err := partJSON(ctx, s.details, run)
 	if err != nil {
 		return err
 	}
-	return s.post(ctx, "part", fmt.Sprintf("%s.%d", p.ID, p.Revision), body)
+	return s.post(ctx, "part", fmt.Sprintf("%s.%d", run.ID, run.Revision), body)
 }
 
 func (s *webhookSink) sendAlarm(ctx context.Context, a alarm.Alarm) error {

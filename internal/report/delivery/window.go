@@ -21,7 +21,7 @@ const (
 
 // message is a part that has still to be delivered.
 type message struct {
-	part trace.Run
+	run trace.Run
 	// event is this message's position in the store's event feed. The saved cursor must stay below this position while
 	// the message is pending.
 	event    uint64
@@ -90,17 +90,17 @@ func (w *windowFeed) fill(ctx context.Context, wait time.Duration) error {
 		syncutil.Sleep(ctx, wait)
 		return w.probe(ctx)
 	}
-	parts, next, err := w.nextParts(ctx, w.read, wait)
+	runs, next, err := w.nextParts(ctx, w.read, wait)
 	if err != nil {
 		return err
 	}
-	for _, p := range parts {
-		samePart := func(m *message) bool { return m.part.ID == p.ID }
+	for _, run := range runs {
+		samePart := func(m *message) bool { return m.run.ID == run.ID }
 		if i := slices.IndexFunc(w.messages, samePart); i >= 0 {
-			w.messages[i].part = p
+			w.messages[i].run = run
 			w.messages[i].due = time.Time{}
 		} else {
-			w.messages = append(w.messages, &message{part: p, event: p.Event})
+			w.messages = append(w.messages, &message{run: run, event: run.Event})
 		}
 	}
 	w.read = next
@@ -114,14 +114,14 @@ func (w *windowFeed) probe(ctx context.Context) error {
 	if time.Now().Before(w.probeAt) {
 		return nil
 	}
-	newest, err := w.store.ListParts(ctx, w.pageQuery())
+	newest, err := w.store.ListRuns(ctx, w.pageQuery())
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(newest.Parts, func(p trace.Run) bool {
-		return p.Event > w.read
+	i := slices.IndexFunc(newest.Runs, func(run trace.Run) bool {
+		return run.Event > w.read
 	})
-	if i >= 0 && w.send(ctx, newest.Parts[i], chainLink{}) == nil {
+	if i >= 0 && w.send(ctx, newest.Runs[i], chainLink{}) == nil {
 		w.markReceiverHealthy()
 		return nil
 	}
@@ -159,7 +159,7 @@ func (w *windowFeed) sendRound(ctx context.Context) error {
 		}
 		switch m.failures++; {
 		case m.othersAccepted && m.failures >= minFailures:
-			if err := w.addDeadLetter(ctx, m.part, m.err); err != nil {
+			if err := w.addDeadLetter(ctx, m.run, m.err); err != nil {
 				return err
 			}
 			m.done = true
@@ -185,7 +185,7 @@ func (w *windowFeed) sendDue(ctx context.Context) (due []*message, err error) {
 			continue
 		}
 		if m.failures > 0 {
-			if m.part, m.done, err = w.reloadPart(ctx, m.part.ID); err != nil {
+			if m.run, m.done, err = w.reloadPart(ctx, m.run.ID); err != nil {
 				return nil, err
 			}
 		}
@@ -197,7 +197,7 @@ func (w *windowFeed) sendDue(ctx context.Context) (due []*message, err error) {
 	g.SetLimit(maxParallel)
 	for _, m := range due {
 		g.Go(func() error {
-			m.err = w.send(ctx, m.part, chainLink{})
+			m.err = w.send(ctx, m.run, chainLink{})
 			return nil
 		})
 	}

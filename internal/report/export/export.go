@@ -24,7 +24,7 @@ const (
 // Records reads the recorded results and parts. It is implemented by store.Store.
 type Records interface {
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
-	EachPart(ctx context.Context, q trace.RunQuery, visit func(trace.Run, []inspection.Result) bool) error
+	EachRun(ctx context.Context, q trace.RunQuery, visit func(trace.Run, []inspection.Result) bool) error
 	FirstMeasurements(ctx context.Context, page []inspection.Result) ([]inspection.Result, error)
 }
 
@@ -142,8 +142,8 @@ func (e *Exporter) eachPart(ctx context.Context, q inspection.Query, write func(
 		return err
 	}
 	var writeErr error
-	err = e.records.EachPart(ctx, parts, func(p trace.Run, frames []inspection.Result) bool {
-		writeErr = write(newPartRow(p, frames))
+	err = e.records.EachRun(ctx, parts, func(run trace.Run, frames []inspection.Result) bool {
+		writeErr = write(newPartRow(run, frames))
 		return writeErr == nil
 	})
 	return cmp.Or(err, writeErr)

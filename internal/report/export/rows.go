@@ -43,31 +43,31 @@ type partRow struct {
 	DecidedAt       time.Time `column:"decided_at"`
 }
 
-func newPartRow(p trace.Run, frames []inspection.Result) partRow {
+func newPartRow(run trace.Run, frames []inspection.Result) partRow {
 	row := partRow{
-		ID:              string(p.ID),
-		Run:             p.Ordinal,
-		Verdict:         p.Verdict.String(),
-		Decision:        string(truth.OfPart(p, frames)),
-		Frames:          p.Frames(),
-		Complete:        p.Complete,
-		Replaced:        p.Replaced,
-		IsChallengePart: p.IsChallengePart,
+		ID:              string(run.ID),
+		Run:             run.Ordinal,
+		Verdict:         run.Verdict.String(),
+		Decision:        string(truth.OfPart(run, frames)),
+		Frames:          run.Frames(),
+		Complete:        run.Complete,
+		Replaced:        run.Replaced,
+		IsChallengePart: run.IsChallengePart,
 		origin: origin{
-			p.First,
-			p.Line,
-			p.Station,
-			p.Serial,
-			p.RunID,
-			p.Lot,
-			p.WorkOrder,
-			p.Product,
-			p.Recipe,
-			nonZero(p.RecipeRevision),
+			run.First,
+			run.Line,
+			run.Station,
+			run.Serial,
+			run.RunID,
+			run.Lot,
+			run.WorkOrder,
+			run.Product,
+			run.Recipe,
+			nonZero(run.RecipeRevision),
 		},
 	}
 	var verdicts []inspection.Verdict
-	if !p.Complete {
+	if !run.Complete {
 		verdicts = append(verdicts, inspection.Undetermined)
 	}
 	for _, r := range frames {
@@ -77,7 +77,7 @@ func newPartRow(p trace.Run, frames []inspection.Result) partRow {
 			row.DecidedAt = at
 		}
 	}
-	if len(frames) >= p.Frames() {
+	if len(frames) >= run.Frames() {
 		row.Automatic = inspection.Strictest(verdicts...).String()
 	}
 	return row

@@ -102,7 +102,7 @@ type collector struct {
 	truncated bool
 }
 
-// addOwn adds the details of a frame that belongs to the inspection being reported.
+// addOwn adds the details of a frame that belongs to the run being reported.
 func (c *collector) addOwn(r *inspection.Result, run int) {
 	for _, d := range Reported(r) {
 		c.addDefect(r, run, d)
@@ -114,8 +114,8 @@ func (c *collector) addOwn(r *inspection.Result, run int) {
 	c.addValues(r)
 }
 
-// addStanding adds the unresolved defects of r, a result from another inspection of the same part. They still count
-// against the part, unless an operator has dismissed them as false calls.
+// addStanding adds the unresolved defects of r, a result from another run of the same part. They still count against
+// the part, unless an operator has dismissed them as false calls.
 func (c *collector) addStanding(r *inspection.Result, run int) {
 	if r.Effective.Verdict == inspection.Pass {
 		return

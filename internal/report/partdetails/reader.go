@@ -22,7 +22,7 @@ import (
 // deleted the record.
 type Store interface {
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
-	Part(ctx context.Context, id inspection.ResultID) (trace.Run, error)
+	GetRun(ctx context.Context, id inspection.ResultID) (trace.Run, error)
 	// WithToolsOrDispositions reports which of the given results contain output from an inspection tool or a decision
 	// by an operator.
 	WithToolsOrDispositions(ctx context.Context, ids []inspection.ResultID) (map[inspection.ResultID]bool, error)
@@ -48,11 +48,11 @@ type Reader struct {
 
 // Messages returns a detailed message for each part, in order. To save database reads, it loads a passed frame only if
 // the frame has tool output or an operator's decision.
-func (r Reader) Messages(ctx context.Context, parts ...trace.Run) ([]*assayv1.Part, error) {
+func (r Reader) Messages(ctx context.Context, runs ...trace.Run) ([]*assayv1.Part, error) {
 	var passed []inspection.ResultID
-	for _, p := range parts {
-		for _, view := range p.Views {
-			if view.Verdict() == inspection.Pass && !r.isPlain(&p) {
+	for _, run := range runs {
+		for _, view := range run.Views {
+			if view.Verdict() == inspection.Pass && !r.isPlain(&run) {
 				passed = append(passed, view.Results...)
 			}
 		}
@@ -61,55 +61,55 @@ func (r Reader) Messages(ctx context.Context, parts ...trace.Run) ([]*assayv1.Pa
 	if err != nil {
 		return nil, fmt.Errorf("details of parts: %w", err)
 	}
-	messages := make([]*assayv1.Part, len(parts))
-	for i, p := range parts {
-		messages[i] = proto.FromPart(p)
-		if messages[i].Details, err = r.details(ctx, &p, notable); err != nil {
-			return nil, fmt.Errorf("details of part %s: %w", p.ID, err)
+	messages := make([]*assayv1.Part, len(runs))
+	for i, run := range runs {
+		messages[i] = proto.FromPart(run)
+		if messages[i].Details, err = r.details(ctx, &run, notable); err != nil {
+			return nil, fmt.Errorf("details of part %s: %w", run.ID, err)
 		}
 	}
 	return messages, nil
 }
 
-// isPlain reports whether p is certain to have no tool output and no operator's decision, so that the caller can skip
-// reading them from the database.
-func (r Reader) isPlain(p *trace.Run) bool {
-	if r.Recipe == nil || p.Frames() != 1 || p.Revision != uint64(p.Number) {
+// isPlain reports whether `run` is certain to have no tool output and no operator's decision, so that the caller can
+// skip reading them from the database.
+func (r Reader) isPlain(run *trace.Run) bool {
+	if r.Recipe == nil || run.Frames() != 1 || run.Revision != uint64(run.Number) {
 		return false
 	}
-	recipe := r.Recipe(p.Recipe)
-	return recipe != nil && recipe.Revision == p.RecipeRevision && len(recipe.Tools) == 0
+	recipe := r.Recipe(run.Recipe)
+	return recipe != nil && recipe.Revision == run.RecipeRevision && len(recipe.Tools) == 0
 }
 
 func (r Reader) details(
 	ctx context.Context,
-	p *trace.Run,
+	run *trace.Run,
 	notable map[inspection.ResultID]bool,
 ) (*assayv1.PartDetails, error) {
 	var c collector
-	for _, view := range p.Views {
+	for _, view := range run.Views {
 		if view.Verdict() == inspection.Pass {
 			view.Results = slices.DeleteFunc(slices.Clone(view.Results), func(id inspection.ResultID) bool {
 				return !notable[id]
 			})
 		}
-		if err := r.eachFrame(ctx, &c, view, func(f *inspection.Result) { c.addOwn(f, p.Ordinal) }); err != nil {
+		if err := r.eachFrame(ctx, &c, view, func(f *inspection.Result) { c.addOwn(f, run.Ordinal) }); err != nil {
 			return nil, err
 		}
 	}
-	c.truncated = c.truncated || lacksResults(p)
-	if err := r.addStanding(ctx, &c, p.Inherited); err != nil {
+	c.truncated = c.truncated || lacksResults(run)
+	if err := r.addStanding(ctx, &c, run.Inherited); err != nil {
 		return nil, err
 	}
 	d := c.details()
 	if r.PageURL != nil {
-		d.Link = link(r.PageURL(), p, d)
+		d.Link = link(r.PageURL(), run, d)
 	}
 	return d, nil
 }
 
-// addStanding adds the details of the findings to c. These are defects and holds from the part's other inspections that
-// are still unresolved.
+// addStanding adds the details of the findings to c. These are defects and holds from the part's other runs that are
+// still unresolved.
 func (r Reader) addStanding(ctx context.Context, c *collector, findings []trace.StandingFinding) error {
 	views := map[inspection.ResultID][]string{}
 	// runs records the insertion order of the `views` map, so that defects are listed in a deterministic order.
@@ -119,13 +119,13 @@ func (r Reader) addStanding(ctx context.Context, c *collector, findings []trace.
 			c.truncated = true
 			continue
 		}
-		if views[f.Part] == nil {
-			runs = append(runs, f.Part)
+		if views[f.FoundIn] == nil {
+			runs = append(runs, f.FoundIn)
 		}
-		views[f.Part] = append(views[f.Part], f.View)
+		views[f.FoundIn] = append(views[f.FoundIn], f.View)
 	}
 	for _, id := range runs {
-		run, err := r.Store.Part(ctx, id)
+		run, err := r.Store.GetRun(ctx, id)
 		if errors.Is(err, inspection.ErrNotFound) {
 			c.truncated = true
 			continue
@@ -169,26 +169,26 @@ func (r Reader) eachFrame(
 }
 
 // lacksResults reports whether the store has left out some of the part's result ids.
-func lacksResults(p *trace.Run) bool {
+func lacksResults(run *trace.Run) bool {
 	listed := 0
-	for _, view := range p.Views {
+	for _, view := range run.Views {
 		listed += len(view.Results)
 	}
-	return listed < p.Frames()
+	return listed < run.Frames()
 }
 
 // link returns a URL that opens the review page at the part's worst frame. If the part has a serial number, the URL
 // also filters the result list by that serial number.
-func link(page string, p *trace.Run, d *assayv1.PartDetails) string {
-	id := string(p.ID)
+func link(page string, run *trace.Run, d *assayv1.PartDetails) string {
+	id := string(run.ID)
 	if len(d.GetDefects()) > 0 {
 		id = d.GetDefects()[0].GetResultId()
 	} else if len(d.GetCauses()) > 0 {
 		id = d.GetCauses()[0].GetResultId()
 	}
 	query := url.Values{"id": {id}}
-	if p.Serial != "" {
-		query.Set("serial", p.Serial)
+	if run.Serial != "" {
+		query.Set("serial", run.Serial)
 	}
 	// Encode spaces as %20, because the page does not decode "+" as a space.
 	return strings.TrimSuffix(page, "/") + "/#results?" + strings.ReplaceAll(query.Encode(), "+", "%20")

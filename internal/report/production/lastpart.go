@@ -77,7 +77,7 @@ func (s handlers) readLastPart(
 		return last, ignoreNotFound(err)
 	}
 	last.newest = &newest
-	run, err := s.store.Part(ctx, newest.ID)
+	run, err := s.store.GetRun(ctx, newest.ID)
 	if err != nil {
 		return last, ignoreNotFound(err)
 	}
@@ -186,10 +186,10 @@ func lastRequest(h *assayv1.Handshake) *assayv1.HandshakeRequest {
 
 // strictestFrame returns the frame that best explains a part's verdict: the last frame with the worst verdict, from the
 // part's worst view. It returns nil if the part has no frames.
-func (s handlers) strictestFrame(ctx context.Context, part *trace.Run) (*assayv1.Result, error) {
+func (s handlers) strictestFrame(ctx context.Context, run *trace.Run) (*assayv1.Result, error) {
 	verdict := inspection.Pass
 	var ids []inspection.ResultID
-	for _, view := range part.Views {
+	for _, view := range run.Views {
 		if verdict = inspection.Strictest(verdict, view.Verdict()); verdict == view.Verdict() {
 			ids = view.Results
 		}

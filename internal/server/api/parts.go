@@ -23,15 +23,15 @@ import (
 // maxLongPoll is the longest time that a long-polling request may wait for a change.
 const maxLongPoll = time.Minute
 
-// Parts queries parts, and records operator decisions and serial numbers that arrive after the inspection.
+// Parts queries parts, and records operator decisions and serial numbers that arrive after the run.
 type Parts interface {
-	// Part takes the result ID of a frame and returns the part to which that frame belongs, or ErrNotFound.
-	Part(ctx context.Context, id inspection.ResultID) (trace.Run, error)
-	// ListParts returns a page of parts. It returns ErrInvalid if the cursor belongs to a different query.
-	ListParts(ctx context.Context, q trace.RunQuery) (trace.RunPage, error)
-	// PartsAfter returns the parts that changed after the cursor c.After, oldest change first. The returned page
-	// includes the cursor for the next call. If nothing has changed yet, PartsAfter waits for up to c.Wait.
-	PartsAfter(ctx context.Context, c trace.RunChanges, q trace.RunQuery) (trace.RunPage, error)
+	// GetRun takes the result ID of a frame and returns the part to which that frame belongs, or ErrNotFound.
+	GetRun(ctx context.Context, id inspection.ResultID) (trace.Run, error)
+	// ListRuns returns a page of parts. It returns ErrInvalid if the cursor belongs to a different query.
+	ListRuns(ctx context.Context, q trace.RunQuery) (trace.RunPage, error)
+	// RunsAfter returns the parts that changed after the cursor c.After, oldest change first. The returned page
+	// includes the cursor for the next call. If nothing has changed yet, RunsAfter waits for up to c.Wait.
+	RunsAfter(ctx context.Context, c trace.RunChanges, q trace.RunQuery) (trace.RunPage, error)
 	// SetSerial assigns a serial to a part that was inspected without one. It returns ErrNotFound for an unknown part,
 	// and ErrExists if the part has a different serial.
 	SetSerial(ctx context.Context, id inspection.ResultID, serial string) (trace.Run, error)
@@ -41,8 +41,8 @@ type Parts interface {
 		id inspection.ResultID,
 		dispositions ...inspection.Disposition,
 	) (trace.Run, error)
-	// Repair records that a part was repaired, and returns the inspection that now counts at each affected station. If
-	// any production lines are given, only their stations are affected.
+	// Repair records that a part was repaired, and returns the run that now counts at each affected station. If any
+	// production lines are given, only their stations are affected.
 	//
 	// The error is ErrInvalid for a bad request, ErrNotFound if the serial number was never inspected, or ErrExists if
 	// a different repair has the same ID.
@@ -59,7 +59,7 @@ const maxDetailedParts = 100
 // that webhooks and message brokers receive.
 type PartDetails interface {
 	// Messages returns the parts with their details, in the same order.
-	Messages(ctx context.Context, parts ...trace.Run) ([]*assayv1.Part, error)
+	Messages(ctx context.Context, runs ...trace.Run) ([]*assayv1.Part, error)
 }
 
 // RecipeRevisions finds the recipe that judged a part.
@@ -121,11 +121,11 @@ func (s *PartService) GetPart(ctx context.Context, r *assayv1.GetPartRequest) (*
 	if err := ValidateID(id); err != nil {
 		return nil, err
 	}
-	p, err := s.Parts.Part(ctx, id)
+	run, err := s.Parts.GetRun(ctx, id)
 	if err != nil {
 		return nil, fmt.Errorf("part of result %s: %w", id, err)
 	}
-	messages, err := s.messages(ctx, r.GetDetails(), p)
+	messages, err := s.messages(ctx, r.GetDetails(), run)
 	if err != nil {
 		return nil, err
 	}
@@ -133,13 +133,13 @@ func (s *PartService) GetPart(ctx context.Context, r *assayv1.GetPartRequest) (*
 }
 
 // messages converts parts to API messages, optionally with details. It does not check access.
-func (s *PartService) messages(ctx context.Context, details bool, parts ...trace.Run) ([]*assayv1.Part, error) {
+func (s *PartService) messages(ctx context.Context, details bool, runs ...trace.Run) ([]*assayv1.Part, error) {
 	if details && s.Details != nil {
-		return s.Details.Messages(ctx, parts...)
+		return s.Details.Messages(ctx, runs...)
 	}
-	messages := make([]*assayv1.Part, len(parts))
-	for i, p := range parts {
-		messages[i] = proto.FromPart(p)
+	messages := make([]*assayv1.Part, len(runs))
+	for i, run := range runs {
+		messages[i] = proto.FromPart(run)
 	}
 	return messages, nil
 }
@@ -150,13 +150,13 @@ func (s *PartService) ListParts(ctx context.Context, r *assayv1.ListPartsRequest
 	if err != nil {
 		return nil, err
 	}
-	page, err := s.Parts.ListParts(ctx, q)
+	page, err := s.Parts.ListRuns(ctx, q)
 	if err != nil {
 		return nil, fmt.Errorf("list parts: %w", err)
 	}
 	resp := &assayv1.ListPartsResponse{NextPageToken: page.Next}
-	for _, p := range page.Parts {
-		resp.Parts = append(resp.Parts, proto.FromPart(p))
+	for _, run := range page.Runs {
+		resp.Parts = append(resp.Parts, proto.FromPart(run))
 	}
 	return resp, nil
 }
@@ -177,11 +177,11 @@ func (s *PartService) listPartChanges(
 	if r.GetDetails() {
 		q.Limit = min(q.Limit, maxDetailedParts)
 	}
-	page, err := s.Parts.PartsAfter(ctx, trace.RunChanges{After: after, Wait: wait}, q)
+	page, err := s.Parts.RunsAfter(ctx, trace.RunChanges{After: after, Wait: wait}, q)
 	if err != nil {
 		return nil, fmt.Errorf("changes of parts: %w", err)
 	}
-	messages, err := s.messages(ctx, r.GetDetails(), page.Parts...)
+	messages, err := s.messages(ctx, r.GetDetails(), page.Runs...)
 	if err != nil {
 		return nil, err
 	}

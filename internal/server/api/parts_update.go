@@ -26,7 +26,7 @@ func (s *PartService) SetSerial(
 	if err := inspection.ValidName("serial", serial); err != nil {
 		return nil, err
 	}
-	p, err := s.Parts.SetSerial(ctx, id, serial)
+	run, err := s.Parts.SetSerial(ctx, id, serial)
 	if err != nil {
 		return nil, err // the error already identifies the part
 	}
@@ -34,13 +34,13 @@ func (s *PartService) SetSerial(
 		ctx,
 		"a serial was bound to a part",
 		"part",
-		string(p.ID),
+		string(run.ID),
 		"serial",
 		serial,
 		"peer",
 		transport.PeerAddress(ctx),
 	)
-	return &assayv1.SetSerialResponse{Part: proto.FromPart(p)}, nil
+	return &assayv1.SetSerialResponse{Part: proto.FromPart(run)}, nil
 }
 
 // RecordPartDispositions implements assayv1.PartServiceServer.
@@ -56,9 +56,9 @@ func (s *PartService) RecordPartDispositions(
 	if err != nil {
 		return nil, err
 	}
-	p, err := s.Parts.DisposePart(ctx, id, dispositions...)
+	run, err := s.Parts.DisposePart(ctx, id, dispositions...)
 	if err != nil {
 		return nil, err // the error already identifies the part
 	}
-	return &assayv1.RecordPartDispositionsResponse{Part: proto.FromPart(p)}, nil
+	return &assayv1.RecordPartDispositionsResponse{Part: proto.FromPart(run)}, nil
 }

@@ -17,7 +17,7 @@ func (s *PartService) RecordRepair(
 	r *assayv1.RecordRepairRequest,
 ) (*assayv1.RecordRepairResponse, error) {
 	caller := AuthorName(ctx, "")
-	parts, err := s.Parts.Repair(ctx, trace.Repair{
+	runs, err := s.Parts.Repair(ctx, trace.Repair{
 		Serial:     inspection.CleanName(r.GetSerial()),
 		Line:       inspection.CleanName(r.GetLine()),
 		Station:    inspection.CleanName(r.GetStation()),
@@ -31,8 +31,8 @@ func (s *PartService) RecordRepair(
 		return nil, err
 	}
 	resp := &assayv1.RecordRepairResponse{}
-	for _, p := range parts {
-		resp.Parts = append(resp.Parts, proto.FromPart(p))
+	for _, run := range runs {
+		resp.Parts = append(resp.Parts, proto.FromPart(run))
 	}
 	return resp, nil
 }

@@ -95,23 +95,23 @@ func (s scopedImages) Open(
 
 type scopedParts struct{ Parts }
 
-func (s scopedParts) Part(ctx context.Context, id inspection.ResultID) (trace.Run, error) {
-	p, err := s.Parts.Part(ctx, id)
-	if err == nil && !access.Caller(ctx).CanAccessLine(p.Line) {
+func (s scopedParts) GetRun(ctx context.Context, id inspection.ResultID) (trace.Run, error) {
+	run, err := s.Parts.GetRun(ctx, id)
+	if err == nil && !access.Caller(ctx).CanAccessLine(run.Line) {
 		return trace.Run{}, inspection.ErrOtherLine
 	}
-	return p, err
+	return run, err
 }
 
-func (s scopedParts) ListParts(ctx context.Context, q trace.RunQuery) (trace.RunPage, error) {
+func (s scopedParts) ListRuns(ctx context.Context, q trace.RunQuery) (trace.RunPage, error) {
 	var err error
 	if q.Lines, err = AllowedLines(ctx, q.Lines); err != nil {
 		return trace.RunPage{}, err
 	}
-	return s.Parts.ListParts(ctx, q)
+	return s.Parts.ListRuns(ctx, q)
 }
 
-func (s scopedParts) PartsAfter(
+func (s scopedParts) RunsAfter(
 	ctx context.Context,
 	c trace.RunChanges,
 	q trace.RunQuery,
@@ -120,7 +120,7 @@ func (s scopedParts) PartsAfter(
 	if q.Lines, err = AllowedLines(ctx, q.Lines); err != nil {
 		return trace.RunPage{}, err
 	}
-	return s.Parts.PartsAfter(ctx, c, q)
+	return s.Parts.RunsAfter(ctx, c, q)
 }
 
 func (s scopedParts) SetSerial(ctx context.Context, id inspection.ResultID, serial string) (trace.Run, error) {
@@ -156,7 +156,7 @@ func (s scopedParts) visible(ctx context.Context, id inspection.ResultID) error 
 	if len(access.Caller(ctx).Lines) == 0 {
 		return nil
 	}
-	_, err := s.Part(ctx, id)
+	_, err := s.GetRun(ctx, id)
 	return err
 }
 

@@ -15,18 +15,18 @@ import (
 // checkUnits reports whether each unit of a part is good. A unit is a section with its own outcome, such as one circuit
 // board in a panel of several boards.
 func (s *PartService) checkUnits(ctx context.Context, d interlock.Decision) ([]*assayv1.UnitResult, error) {
-	p := d.Run()
-	recipe, err := s.recipeRevision(ctx, p.Recipe, p.RecipeRevision)
+	run := d.Run()
+	recipe, err := s.recipeRevision(ctx, run.Recipe, run.RecipeRevision)
 	if recipe == nil {
 		return nil, err
 	}
 	var frames []inspection.Result
 	if len(recipe.Units()) > 0 && !d.Allowed() {
-		for _, view := range p.Views {
+		for _, view := range run.Views {
 			for _, id := range view.Results {
 				frame, err := s.Results.Get(ctx, id)
 				if err != nil {
-					return nil, fmt.Errorf("units of part %q: %w", p.Serial, err)
+					return nil, fmt.Errorf("units of part %q: %w", run.Serial, err)
 				}
 				frames = append(frames, frame)
 			}
@@ -60,13 +60,13 @@ func (s *PartService) recipeRevision(ctx context.Context, name string, revision 
 }
 
 // sumUp loads the frames of a run, and returns the summary that a PLC receives, with the number of defects.
-func (s *PartService) sumUp(ctx context.Context, p *trace.Run) (*assayv1.PartFindings, uint32, error) {
+func (s *PartService) sumUp(ctx context.Context, run *trace.Run) (*assayv1.PartFindings, uint32, error) {
 	var frames []inspection.Result
-	for _, view := range p.Views {
+	for _, view := range run.Views {
 		for _, id := range view.Results {
 			frame, err := s.Results.Get(ctx, id)
 			if err != nil {
-				return nil, 0, fmt.Errorf("findings of part %q: %w", p.Serial, err)
+				return nil, 0, fmt.Errorf("findings of part %q: %w", run.Serial, err)
 			}
 			frames = append(frames, frame)
 		}
@@ -78,7 +78,7 @@ func (s *PartService) sumUp(ctx context.Context, p *trace.Run) (*assayv1.PartFin
 		return recipe
 	}
 	// The run's recipe only selects the PLC's values, so a part without values does not depend on finding it.
-	recipe, err := s.recipeRevision(ctx, p.Recipe, p.RecipeRevision)
+	recipe, err := s.recipeRevision(ctx, run.Recipe, run.RecipeRevision)
 	summary := inspection.SummarizePart(frames, recipe, recipeOf)
 	if summary.Values == nil {
 		clear(summary.PLCValues[:])

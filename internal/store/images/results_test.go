@@ -68,8 +68,8 @@ func TestIntegrationRetentionDropsWholeParts(t *testing.T) {
 	storetest.Repair(t, a.s, "REPAIRED")
 	a.age(10, 10)
 	late := storetest.RunEntry(20, "LATE", "0", pass)
-	// Leave this inspection incomplete, with one of two views. If it were complete, the store would rewrite the row of
-	// LATE's old FAIL.
+	// Leave this run incomplete, with one of two views. If it were complete, the store would rewrite the row of LATE's
+	// old FAIL.
 	late.Part.Views = []string{"top", "bottom"}
 	late.Frame.View = "bottom"
 	late.Frame.Capture.Doubt = aDay

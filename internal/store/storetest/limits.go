@@ -38,9 +38,9 @@ func lateFrame(seq uint64) inspection.Entry {
 
 func wantLostPart(t *testing.T, s Store, when string) {
 	t.Helper()
-	p, err := interlocktest.DecidingRun(t.Context(), s, Key(1).Line, Key(1).Station, "LOST")
-	if err != nil || p.Verdict != inspection.Undetermined || p.Ordinal != 1 {
-		t.Errorf("%s: got run %d with %s, %v; want run 1 with UNDETERMINED", when, p.Ordinal, p.Verdict, err)
+	run, err := interlocktest.DecidingRun(t.Context(), s, Key(1).Line, Key(1).Station, "LOST")
+	if err != nil || run.Verdict != inspection.Undetermined || run.Ordinal != 1 {
+		t.Errorf("%s: got run %d with %s, %v; want run 1 with UNDETERMINED", when, run.Ordinal, run.Verdict, err)
 	}
 }
 

@@ -42,11 +42,11 @@ func inPart(sh shot) inspection.Entry {
 
 func latest(t *testing.T, s Store, station, serial string) trace.Run {
 	t.Helper()
-	p, err := interlocktest.DecidingRun(t.Context(), s, "L1", station, serial)
+	run, err := interlocktest.DecidingRun(t.Context(), s, "L1", station, serial)
 	if err != nil {
 		t.Fatalf("latest run of %s at %s: %v", serial, station, err)
 	}
-	return p
+	return run
 }
 
 // partsOfStations checks that passing a second station does not clear a FAIL at the first.
@@ -57,11 +57,11 @@ func partsOfStations(t *testing.T, s Store) {
 	next.Judgement.Recipe.Name = "final"
 	commit(t, s, next)
 	for station, want := range map[string]inspection.Verdict{"S1": inspection.Fail, "S2": inspection.Pass} {
-		p := latest(t, s, station, "A")
+		run := latest(t, s, station, "A")
 		d, _ := interlocktest.Ask(t.Context(), s, "L1", station, "A")
 		yes := d.Allowed()
-		if p.Verdict != want || yes != (want == inspection.Pass) {
-			t.Errorf("%s: got %s and yes: %v, want %s", station, p.Verdict, yes, want)
+		if run.Verdict != want || yes != (want == inspection.Pass) {
+			t.Errorf("%s: got %s and yes: %v, want %s", station, run.Verdict, yes, want)
 		}
 	}
 	if _, err := interlocktest.DecidingRun(t.Context(), s, "L1", "S3", "A"); !errors.Is(err, inspection.ErrNotFound) {
@@ -79,7 +79,7 @@ func runsOfParts(t *testing.T, s Store) {
 	}
 	for name, c := range map[string]struct {
 		shots []shot
-		want  []state // want lists the part's expected inspections, newest first.
+		want  []state // want lists the part's expected runs, newest first.
 	}{
 		"a double trigger does not wash a FAIL away": {
 			[]shot{{verdict: inspection.Fail}, {second: 1, verdict: inspection.Pass}},
@@ -125,13 +125,13 @@ func runsOfParts(t *testing.T, s Store) {
 			sh.serial = serial
 			commit(t, s, inPart(sh))
 		}
-		page, err := s.ListParts(t.Context(), trace.RunQuery{Serial: serial})
+		page, err := s.ListRuns(t.Context(), trace.RunQuery{Serial: serial})
 		if err != nil {
 			t.Fatal(err)
 		}
 		var got []state
-		for _, p := range page.Parts {
-			got = append(got, state{p.Ordinal, p.Verdict, p.Complete, p.Replaced, p.Frames()})
+		for _, run := range page.Runs {
+			got = append(got, state{run.Ordinal, run.Verdict, run.Complete, run.Replaced, run.Frames()})
 		}
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
@@ -139,8 +139,7 @@ func runsOfParts(t *testing.T, s Store) {
 	}
 }
 
-// partOrder delivers two inspections of a part in reverse order. It checks that the newer inspection still determines
-// the verdict.
+// partOrder delivers two runs of a part in reverse order. It checks that the newer run still determines the verdict.
 func partOrder(t *testing.T, s Store) {
 	first := inPart(shot{
 		station: "S1",
@@ -158,8 +157,8 @@ func partOrder(t *testing.T, s Store) {
 	})
 	commit(t, s, second)
 	commit(t, s, first)
-	if p := latest(t, s, "S1", "A"); p.Verdict != inspection.Fail || p.Ordinal != 2 {
-		t.Errorf("got run %d with %s, want run 2 with FAIL", p.Ordinal, p.Verdict)
+	if run := latest(t, s, "S1", "A"); run.Verdict != inspection.Fail || run.Ordinal != 2 {
+		t.Errorf("got run %d with %s, want run 2 with FAIL", run.Ordinal, run.Verdict)
 	}
 }
 
@@ -175,10 +174,10 @@ func framesWithoutPart(t *testing.T, s Store) {
 	other := inPart(shot{station: "S1", verdict: inspection.Pass})
 	commit(t, s, one, other)
 	for _, e := range []inspection.Entry{one, other} {
-		p, err := s.Part(t.Context(), e.Key.ID())
-		if err != nil || p.ID != e.Key.ID() || p.Verdict != e.Judgement.Verdict || p.Frames() != 1 {
+		run, err := s.GetRun(t.Context(), e.Key.ID())
+		if err != nil || run.ID != e.Key.ID() || run.Verdict != e.Judgement.Verdict || run.Frames() != 1 {
 			t.Errorf("without a serial: got part %s with %s of %d frames, %v; want a part of its own",
-				p.ID, p.Verdict, p.Frames(), err)
+				run.ID, run.Verdict, run.Frames(), err)
 		}
 	}
 }
@@ -200,11 +199,11 @@ func partsOfEvidence(t *testing.T, s Store) {
 	commit(t, s, a, b)
 	step := func(what string, want inspection.Verdict) trace.Run {
 		t.Helper()
-		p := latest(t, s, "S1", "A")
-		if p.Verdict != want {
-			t.Errorf("%s: got %s, want %s", what, p.Verdict, want)
+		run := latest(t, s, "S1", "A")
+		if run.Verdict != want {
+			t.Errorf("%s: got %s, want %s", what, run.Verdict, want)
 		}
-		return p
+		return run
 	}
 	before := step("both are good", inspection.Pass)
 	late := Judgement(inspection.Fail)
@@ -242,10 +241,10 @@ func partsOfEvidence(t *testing.T, s Store) {
 			Serial: "A",
 		},
 	})
-	p := step("a frame was lost", inspection.Undetermined)
-	got, err := s.Part(t.Context(), gap.ID())
-	if err != nil || got.ID != p.ID || p.ID != a.Key.ID() || p.Frames() != 3 {
-		t.Errorf("the lost frame finds part %s of %d frames, %v; want %s of 3", got.ID, p.Frames(), err, a.Key.ID())
+	run := step("a frame was lost", inspection.Undetermined)
+	got, err := s.GetRun(t.Context(), gap.ID())
+	if err != nil || got.ID != run.ID || run.ID != a.Key.ID() || run.Frames() != 3 {
+		t.Errorf("the lost frame finds part %s of %d frames, %v; want %s of 3", got.ID, run.Frames(), err, a.Key.ID())
 	}
 	// The lost frame now arrives after all. It should appear under the view "side", without increasing the part's frame
 	// count.
@@ -258,12 +257,12 @@ func partsOfEvidence(t *testing.T, s Store) {
 	came.Key = gap
 	came.Frame.Key = gap
 	commit(t, s, came)
-	p = step("the lost frame came", inspection.Fail)
+	run = step("the lost frame came", inspection.Fail)
 	showsGap := func(v trace.ViewTally) bool {
 		return v.View == "side" && slices.Equal(v.Results, []inspection.ResultID{gap.ID()})
 	}
-	if !slices.ContainsFunc(p.Views, showsGap) || p.Frames() != 3 {
-		t.Errorf("the lost frame came: got views %+v, want it among them once", p.Views)
+	if !slices.ContainsFunc(run.Views, showsGap) || run.Frames() != 3 {
+		t.Errorf("the lost frame came: got views %+v, want it among them once", run.Views)
 	}
 }
 
@@ -276,12 +275,12 @@ func announcedParts(t *testing.T, s Store) {
 		Received:     e.Received,
 		Announcement: &inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera},
 	})
-	if _, err := s.Part(t.Context(), e.Key.ID()); !errors.Is(err, inspection.ErrNotFound) {
+	if _, err := s.GetRun(t.Context(), e.Key.ID()); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("an announcement alone: got %v, want ErrNotFound", err)
 	}
 	commit(t, s, e)
-	if p := latest(t, s, "S1", "A"); p.Verdict != inspection.Review || p.ID != e.Key.ID() || p.Frames() != 1 {
-		t.Errorf("got part %s, %s of %d frames; want REVIEW of 1", p.ID, p.Verdict, p.Frames())
+	if run := latest(t, s, "S1", "A"); run.Verdict != inspection.Review || run.ID != e.Key.ID() || run.Frames() != 1 {
+		t.Errorf("got part %s, %s of %d frames; want REVIEW of 1", run.ID, run.Verdict, run.Frames())
 	}
 }
 
@@ -297,12 +296,12 @@ func closedParts(t *testing.T, s Store) {
 	})
 	commit(t, s, top, inPart(shot{station: "S1", serial: "B", verdict: inspection.Pass}))
 	notified := func() (ids []string) {
-		page, err := s.PartsAfter(t.Context(), trace.RunChanges{After: "0", Events: true}, trace.RunQuery{})
+		page, err := s.RunsAfter(t.Context(), trace.RunChanges{After: "0", Events: true}, trace.RunQuery{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, p := range page.Parts {
-			ids = append(ids, p.Serial+" "+p.Verdict.String())
+		for _, run := range page.Runs {
+			ids = append(ids, run.Serial+" "+run.Verdict.String())
 		}
 		return ids
 	}
@@ -310,15 +309,15 @@ func closedParts(t *testing.T, s Store) {
 		t.Errorf("consumers are notified of %v, want the complete part alone", got)
 	}
 	// The incomplete part is already overdue, because the test frames are dated in the past.
-	if n, err := s.CloseParts(t.Context()); err != nil || n != 1 {
+	if n, err := s.CloseRuns(t.Context()); err != nil || n != 1 {
 		t.Fatalf("closed %d, %v; want 1", n, err)
 	}
-	if n, err := s.CloseParts(t.Context()); err != nil || n != 0 {
+	if n, err := s.CloseRuns(t.Context()); err != nil || n != 0 {
 		t.Fatalf("closed %d again, %v", n, err)
 	}
-	p := latest(t, s, "S1", "A")
-	if !p.Closed || p.Verdict != inspection.Undetermined || !slices.Equal(p.Missing(), []string{"bottom"}) {
-		t.Errorf("got closed %v, %s, missing %v; want it closed without its bottom", p.Closed, p.Verdict, p.Missing())
+	run := latest(t, s, "S1", "A")
+	if !run.Closed || run.Verdict != inspection.Undetermined || !slices.Equal(run.Missing(), []string{"bottom"}) {
+		t.Errorf("got closed %v, %s, missing %v; want it closed without its bottom", run.Closed, run.Verdict, run.Missing())
 	}
 	if got := notified(); !slices.Equal(got, []string{"B PASS", "A UNDETERMINED"}) {
 		t.Errorf("consumers are notified of %v, want the closed part too", got)
@@ -331,18 +330,18 @@ func closedParts(t *testing.T, s Store) {
 		second:  500,
 		verdict: inspection.Pass,
 	}))
-	if p := latest(t, s, "S1", "A"); p.Closed || !p.Complete || p.Verdict != inspection.Pass {
-		t.Errorf("the view came later under its run id: got %+v, want a complete PASS", p)
+	if run := latest(t, s, "S1", "A"); run.Closed || !run.Complete || run.Verdict != inspection.Pass {
+		t.Errorf("the view came later under its run id: got %+v, want a complete PASS", run)
 	}
 }
 
 func allParts(t *rapid.T, s Store, q trace.RunQuery) (out []trace.Run) {
 	for range 10_000 {
-		page, err := s.ListParts(t.Context(), q)
+		page, err := s.ListRuns(t.Context(), q)
 		if err != nil {
 			t.Fatal(err)
 		}
-		out = append(out, page.Parts...)
+		out = append(out, page.Runs...)
 		if q.Cursor = page.Next; q.Cursor == "" {
 			return out
 		}
@@ -351,7 +350,7 @@ func allParts(t *rapid.T, s Store, q trace.RunQuery) (out []trace.Run) {
 	return nil
 }
 
-// partChanges checks that PartsAfter returns each change once and in order, returns a part again when it changes again,
+// partChanges checks that RunsAfter returns each change once and in order, returns a part again when it changes again,
 // and can wait for the next change.
 func partChanges(t *testing.T, s Store) {
 	a := inPart(shot{station: "S1", serial: "A", verdict: inspection.Pass})
@@ -360,13 +359,13 @@ func partChanges(t *testing.T, s Store) {
 	next := "0"
 	take := func(limit int, want ...string) {
 		t.Helper()
-		page, err := s.PartsAfter(t.Context(), trace.RunChanges{After: next}, trace.RunQuery{Limit: limit})
+		page, err := s.RunsAfter(t.Context(), trace.RunChanges{After: next}, trace.RunQuery{Limit: limit})
 		if err != nil {
 			t.Fatal(err)
 		}
 		var got []string
-		for _, p := range page.Parts {
-			got = append(got, p.Serial)
+		for _, run := range page.Runs {
+			got = append(got, run.Serial)
 		}
 		if next = page.Next; !slices.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
@@ -382,13 +381,13 @@ func partChanges(t *testing.T, s Store) {
 	take(2)
 	came := make(chan error, 1)
 	go func() {
-		page, err := s.PartsAfter(
+		page, err := s.RunsAfter(
 			t.Context(),
 			trace.RunChanges{After: next, Wait: time.Hour},
 			trace.RunQuery{Verdicts: []inspection.Verdict{inspection.Review}},
 		)
-		if err == nil && (len(page.Parts) != 1 || page.Parts[0].Serial != "E") {
-			err = fmt.Errorf("got %+v, want part E alone", page.Parts)
+		if err == nil && (len(page.Runs) != 1 || page.Runs[0].Serial != "E") {
+			err = fmt.Errorf("got %+v, want part E alone", page.Runs)
 		}
 		came <- err
 	}()
@@ -397,7 +396,7 @@ func partChanges(t *testing.T, s Store) {
 	if err := <-came; err != nil {
 		t.Error(err)
 	}
-	_, err := s.PartsAfter(
+	_, err := s.RunsAfter(
 		t.Context(),
 		trace.RunChanges{After: "999999"},
 		trace.RunQuery{},

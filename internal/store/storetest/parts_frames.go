@@ -8,7 +8,7 @@ import (
 	"github.com/assay-vision/assay/inspection/trace"
 )
 
-// partsWithFrames tests EachPart with enough parts to span several pages and batches.
+// partsWithFrames tests EachRun with enough parts to span several pages and batches.
 func partsWithFrames(t *testing.T, s Store) {
 	const parts = 205
 	var entries []inspection.Entry
@@ -21,15 +21,15 @@ func partsWithFrames(t *testing.T, s Store) {
 	}
 	commit(t, s, entries...)
 	left := parts
-	err := s.EachPart(
+	err := s.EachRun(
 		t.Context(),
 		trace.RunQuery{Recipe: "board"},
-		func(p trace.Run, frames []inspection.Result) bool {
+		func(run trace.Run, frames []inspection.Result) bool {
 			left--
 			want := fmt.Sprint("S", left)
-			if p.Serial != want || len(frames) != 2 || frames[1].Frame.Serial != want ||
+			if run.Serial != want || len(frames) != 2 || frames[1].Frame.Serial != want ||
 				len(frames[0].Primary().Defects) != 2 {
-				t.Fatalf("got %s with %+v, want %s with two frames", p.Serial, frames, want)
+				t.Fatalf("got %s with %+v, want %s with two frames", run.Serial, frames, want)
 			}
 			return left > 1
 		},

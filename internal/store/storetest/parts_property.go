@@ -17,7 +17,7 @@ import (
 // partsAgree records random events, and then checks these invariants:
 //   - A part's verdict follows from its frames.
 //   - Each frame belongs to exactly one part.
-//   - At each station, exactly one inspection determines a serial's verdict.
+//   - At each station, exactly one run determines a serial's verdict.
 //   - Filtered lists return exactly the matching parts.
 func partsAgree(t *testing.T, s Store) {
 	round := 0
@@ -25,20 +25,20 @@ func partsAgree(t *testing.T, s Store) {
 		round++
 		lot := fmt.Sprintf("agree-%d", round)
 		keys := recordRandomLot(t.Context(), rt, s, lot)
-		parts := allParts(rt, s, trace.RunQuery{Lot: lot, Limit: rapid.IntRange(1, 4).Draw(rt, "page")})
+		runs := allParts(rt, s, trace.RunQuery{Lot: lot, Limit: rapid.IntRange(1, 4).Draw(rt, "page")})
 		of := map[inspection.ResultID]int{}
 		counts := map[string]int{}
-		for _, p := range parts {
-			checkFramesOfPart(t.Context(), rt, s, p, of)
-			if !p.Replaced && p.Serial != "" {
-				counts[p.Station+p.Serial]++
-				got, err := interlocktest.DecidingRun(t.Context(), s, p.Line, p.Station, p.Serial)
-				if err != nil || got.ID != p.ID {
-					rt.Fatalf("the latest run is %s, %v; want %s, which none replaced", got.ID, err, p.ID)
+		for _, run := range runs {
+			checkFramesOfPart(t.Context(), rt, s, run, of)
+			if !run.Replaced && run.Serial != "" {
+				counts[run.Station+run.Serial]++
+				got, err := interlocktest.DecidingRun(t.Context(), s, run.Line, run.Station, run.Serial)
+				if err != nil || got.ID != run.ID {
+					rt.Fatalf("the latest run is %s, %v; want %s, which none replaced", got.ID, err, run.ID)
 				}
 			}
 		}
-		checkDefectsStand(rt, parts)
+		checkDefectsStand(rt, runs)
 		for who, n := range counts {
 			if n != 1 {
 				rt.Fatalf("%d runs of %s count, want one", n, who)
@@ -49,7 +49,7 @@ func partsAgree(t *testing.T, s Store) {
 				rt.Fatalf("frame %s is in %d parts, want one", k, of[k.ID()])
 			}
 		}
-		checkPartFilter(rt, s, lot, parts)
+		checkPartFilter(rt, s, lot, runs)
 	})
 }
 
@@ -91,9 +91,9 @@ func recordRandomLot(ctx context.Context, rt *rapid.T, s Store, lot string) []in
 		}
 		if unread && rapid.IntRange(0, 3).Draw(rt, "read later") > 0 {
 			key := rapid.SampledFrom(keys).Draw(rt, "of")
-			p, err := s.SetSerial(ctx, key.ID(), serial)
-			if err == nil && p.Serial != serial || err != nil && !errors.Is(err, inspection.ErrExists) {
-				rt.Fatalf("the serial of %s is %s: got %+v, %v", key, serial, p, err)
+			run, err := s.SetSerial(ctx, key.ID(), serial)
+			if err == nil && run.Serial != serial || err != nil && !errors.Is(err, inspection.ErrExists) {
+				rt.Fatalf("the serial of %s is %s: got %+v, %v", key, serial, run, err)
 			}
 		}
 	}
@@ -102,49 +102,49 @@ func recordRandomLot(ctx context.Context, rt *rapid.T, s Store, lot string) []in
 
 // checkFramesOfPart checks that a part's verdict and identity agree with its frames. It also increments of[id] for each
 // frame.
-func checkFramesOfPart(ctx context.Context, rt *rapid.T, s Store, p trace.Run, of map[inspection.ResultID]int) {
+func checkFramesOfPart(ctx context.Context, rt *rapid.T, s Store, run trace.Run, of map[inspection.ResultID]int) {
 	var verdicts []inspection.Verdict
-	for _, v := range p.Views {
+	for _, v := range run.Views {
 		for _, id := range v.Results {
 			of[id]++
 			r, err := s.Get(ctx, id)
-			if err != nil || r.Frame.View != v.View || r.Frame.Serial != p.Serial || r.Frame.Key.Station != p.Station ||
-				r.Frame.RunID != "" && r.Frame.RunID != p.RunID {
-				rt.Fatalf("frame %s of part %+v is %+v, %v", id, p, r.Frame, err)
+			if err != nil || r.Frame.View != v.View || r.Frame.Serial != run.Serial || r.Frame.Key.Station != run.Station ||
+				r.Frame.RunID != "" && r.Frame.RunID != run.RunID {
+				rt.Fatalf("frame %s of part %+v is %+v, %v", id, run, r.Frame, err)
 			}
 			verdicts = append(verdicts, r.Effective.Verdict)
 		}
 	}
-	if !p.Complete {
+	if !run.Complete {
 		verdicts = append(verdicts, inspection.Undetermined)
 	}
 	want := inspection.Strictest(verdicts...)
-	if p.OwnVerdict() != want || p.Frames() != len(verdicts)-map[bool]int{true: 0, false: 1}[p.Complete] {
-		rt.Fatalf("part %s is %s of %d frames, its frames make %s of %v", p.ID, p.Verdict, p.Frames(), want, verdicts)
+	if run.OwnVerdict() != want || run.Frames() != len(verdicts)-map[bool]int{true: 0, false: 1}[run.Complete] {
+		rt.Fatalf("part %s is %s of %d frames, its frames make %s of %v", run.ID, run.Verdict, run.Frames(), want, verdicts)
 	}
 }
 
-// checkDefectsStand checks that a part's final verdict reflects the defects from all of its inspections. It assumes
-// that there were no repairs or operator decisions.
-func checkDefectsStand(rt *rapid.T, parts []trace.Run) {
-	for _, p := range parts {
-		want := p.OwnVerdict()
-		for _, other := range parts {
+// checkDefectsStand checks that a part's final verdict reflects the defects from all of its runs. It assumes that there
+// were no repairs or operator decisions.
+func checkDefectsStand(rt *rapid.T, runs []trace.Run) {
+	for _, run := range runs {
+		want := run.OwnVerdict()
+		for _, other := range runs {
 			for _, v := range other.Views {
 				// Defects from other stations count too, because all stations use the same recipe.
-				if other.Serial == p.Serial {
+				if other.Serial == run.Serial {
 					want = inspection.Strictest(want, v.Verdict())
 				}
 			}
 		}
-		if p.Serial != "" && !p.Replaced && p.Verdict != want {
-			rt.Fatalf("part %s is %s, the runs of its serial make %s", p.ID, p.Verdict, want)
+		if run.Serial != "" && !run.Replaced && run.Verdict != want {
+			rt.Fatalf("part %s is %s, the runs of its serial make %s", run.ID, run.Verdict, want)
 		}
 	}
 }
 
 // checkPartFilter checks a random filter against all parts of a lot.
-func checkPartFilter(rt *rapid.T, s Store, lot string, parts []trace.Run) {
+func checkPartFilter(rt *rapid.T, s Store, lot string, runs []trace.Run) {
 	q := trace.RunQuery{
 		Lot:     lot,
 		Station: rapid.SampledFrom([]string{"", "S1"}).Draw(rt, "of station"),
@@ -153,9 +153,9 @@ func checkPartFilter(rt *rapid.T, s Store, lot string, parts []trace.Run) {
 			Draw(rt, "of verdicts"),
 		Limit: 2,
 	}
-	want := slices.DeleteFunc(slices.Clone(parts), func(p trace.Run) bool {
-		return q.Station != "" && p.Station != q.Station || q.Serial != "" && p.Serial != q.Serial ||
-			q.Verdicts != nil && !slices.Contains(q.Verdicts, p.Verdict)
+	want := slices.DeleteFunc(slices.Clone(runs), func(run trace.Run) bool {
+		return q.Station != "" && run.Station != q.Station || q.Serial != "" && run.Serial != q.Serial ||
+			q.Verdicts != nil && !slices.Contains(q.Verdicts, run.Verdict)
 	})
 	got := allParts(rt, s, q)
 	if !slices.EqualFunc(got, want, func(a, b trace.Run) bool { return a.ID == b.ID }) {

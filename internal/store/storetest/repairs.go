@@ -58,7 +58,7 @@ func repairs(t *testing.T, s Store) {
 	}
 	before := latest(t, s, "S1", "A")
 	if standing := before.StandingFindings(); before.Verdict != inspection.Fail || len(standing) != 1 ||
-		standing[0].Part != failed.Key.ID() {
+		standing[0].FoundIn != failed.Key.ID() {
 		t.Fatalf("without a repair: got %s with %+v, want the FAIL of run 1", before.Verdict, standing)
 	}
 
@@ -70,14 +70,14 @@ func repairs(t *testing.T, s Store) {
 		Note:   "U7",
 	}
 	for range 2 {
-		parts, err := s.Repair(t.Context(), repair)
-		if err != nil || len(parts) != 1 || parts[0].ID != before.ID || len(parts[0].Repairs) != 1 {
-			t.Fatalf("got %+v, %v; want one repair, with the last run at S1", parts, err)
+		runs, err := s.Repair(t.Context(), repair)
+		if err != nil || len(runs) != 1 || runs[0].ID != before.ID || len(runs[0].Repairs) != 1 {
+			t.Fatalf("got %+v, %v; want one repair, with the last run at S1", runs, err)
 		}
 	}
-	p := latest(t, s, "S1", "A")
-	if p.Verdict != inspection.Fail || p.Event <= before.Event || p.Repairs[0].At.IsZero() {
-		t.Errorf("after the repair: got %+v, want a FAIL with a dated repair and a new event", p)
+	r := latest(t, s, "S1", "A")
+	if r.Verdict != inspection.Fail || r.Event <= before.Event || r.Repairs[0].At.IsZero() {
+		t.Errorf("after the repair: got %+v, want a FAIL with a dated repair and a new event", r)
 	}
 	commit(t, s, takenAfter(s, shot{
 		station: "S1",
@@ -86,8 +86,8 @@ func repairs(t *testing.T, s Store) {
 		view:    "top",
 		verdict: inspection.Pass,
 	}))
-	if p := latest(t, s, "S1", "A"); p.Verdict != inspection.Pass || len(p.Repairs) != 1 || p.Retested() {
-		t.Errorf("after the retest: got %+v, want a PASS that names the repair", p)
+	if r := latest(t, s, "S1", "A"); r.Verdict != inspection.Pass || len(r.Repairs) != 1 || r.Retested() {
+		t.Errorf("after the retest: got %+v, want a PASS that names the repair", r)
 	}
 	refusedRepairs(t, s, repair)
 }

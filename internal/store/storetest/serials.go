@@ -11,26 +11,26 @@ import (
 
 func setSerial(t *testing.T, s Store, e inspection.Entry, serial string) trace.Run {
 	t.Helper()
-	p, err := s.SetSerial(t.Context(), e.Key.ID(), serial)
+	run, err := s.SetSerial(t.Context(), e.Key.ID(), serial)
 	if err != nil {
 		t.Fatalf("the serial of frame %s is %s: %v", e.Key, serial, err)
 	}
-	return p
+	return run
 }
 
 // laterSerials checks that SetSerial updates both the part and its frame, and refuses a second serial.
 func laterSerials(t *testing.T, s Store) {
 	alone := inPart(shot{station: "S1", verdict: inspection.Pass})
 	commit(t, s, alone)
-	before, err := s.Part(t.Context(), alone.Key.ID())
+	before, err := s.GetRun(t.Context(), alone.Key.ID())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p := setSerial(t, s, alone, "A"); p.ID != before.ID || p.Serial != "A" || p.Event <= before.Event {
-		t.Errorf("got %+v, want the same part with its serial, and consumers notified of it", p)
+	if run := setSerial(t, s, alone, "A"); run.ID != before.ID || run.Serial != "A" || run.Event <= before.Event {
+		t.Errorf("got %+v, want the same part with its serial, and consumers notified of it", run)
 	}
-	if p := setSerial(t, s, alone, "A"); p.Serial != "A" {
-		t.Errorf("said again: got %+v", p)
+	if run := setSerial(t, s, alone, "A"); run.Serial != "A" {
+		t.Errorf("said again: got %+v", run)
 	}
 	if r := get(t, s, alone.Key); r.Frame.Serial != "A" {
 		t.Errorf("the frame has serial %q, want A", r.Frame.Serial)
@@ -43,7 +43,7 @@ func laterSerials(t *testing.T, s Store) {
 	}
 }
 
-// laterRuns checks that a frame joins the same inspection whether its serial is known on arrival or is assigned later.
+// laterRuns checks that a frame joins the same run whether its serial is known on arrival or is assigned later.
 func laterRuns(t *testing.T, s Store) {
 	for name, c := range map[string]struct {
 		// The frame `known` arrives with its serial. The frame `later` gets the serial through SetSerial.
@@ -97,17 +97,17 @@ func laterRuns(t *testing.T, s Store) {
 		later.Frame.Key.Session = "other"
 		commit(t, s, known, later)
 		setSerial(t, s, later, name)
-		p := latest(t, s, "S1", name)
-		if p.Frames() != c.frames || p.Ordinal != c.run || p.Verdict != c.verdict || p.Replaced {
+		r := latest(t, s, "S1", name)
+		if r.Frames() != c.frames || r.Ordinal != c.run || r.Verdict != c.verdict || r.Replaced {
 			t.Errorf("%s: got run %d with %s of %d frames, want run %d with %s of %d",
-				name, p.Ordinal, p.Verdict, p.Frames(), c.run, c.verdict, c.frames)
+				name, r.Ordinal, r.Verdict, r.Frames(), c.run, c.verdict, c.frames)
 		}
-		page, err := s.ListParts(t.Context(), trace.RunQuery{Serial: name})
-		if err != nil || len(page.Parts) != 3-c.frames || len(page.Parts) == 2 && !page.Parts[1].Replaced {
-			t.Errorf("%s: %d runs are listed, %v; want %d", name, len(page.Parts), err, 3-c.frames)
+		page, err := s.ListRuns(t.Context(), trace.RunQuery{Serial: name})
+		if err != nil || len(page.Runs) != 3-c.frames || len(page.Runs) == 2 && !page.Runs[1].Replaced {
+			t.Errorf("%s: %d runs are listed, %v; want %d", name, len(page.Runs), err, 3-c.frames)
 		}
 		for _, e := range []inspection.Entry{known, later} {
-			of, err := s.Part(t.Context(), e.Key.ID())
+			of, err := s.GetRun(t.Context(), e.Key.ID())
 			hasFrame := func(v trace.ViewTally) bool { return slices.Contains(v.Results, e.Key.ID()) }
 			if err != nil || !slices.ContainsFunc(of.Views, hasFrame) {
 				t.Errorf("%s: frame %s finds part %+v, %v; want one that has it", name, e.Key, of, err)
@@ -137,8 +137,8 @@ func serialsOfRuns(t *testing.T, s Store) {
 		verdict: inspection.Pass,
 	})
 	commit(t, s, bottom)
-	if p := latest(t, s, "S1", "A"); !p.Complete || p.Verdict != inspection.Pass || p.Ordinal != 1 {
-		t.Errorf("got %+v, want one complete run", p)
+	if run := latest(t, s, "S1", "A"); !run.Complete || run.Verdict != inspection.Pass || run.Ordinal != 1 {
+		t.Errorf("got %+v, want one complete run", run)
 	}
 	if r := get(t, s, bottom.Key); r.Frame.Serial != "A" {
 		t.Errorf("the later frame has serial %q, want A", r.Frame.Serial)
@@ -167,10 +167,10 @@ func partDispositions(t *testing.T, s Store) {
 	dispose := func(d inspection.Disposition) (trace.Run, error) {
 		return s.DisposePart(t.Context(), top.Key.ID(), d)
 	}
-	if p, err := dispose(good); err != nil || p.Verdict != inspection.Undetermined ||
-		!slices.Equal(p.Missing(), []string{"bottom"}) {
+	if run, err := dispose(good); err != nil || run.Verdict != inspection.Undetermined ||
+		!slices.Equal(run.Missing(), []string{"bottom"}) {
 		t.Errorf("half a part: got %s, missing %v, %v; want it UNDETERMINED without its bottom",
-			p.Verdict, p.Missing(), err)
+			run.Verdict, run.Missing(), err)
 	}
 	commit(t, s, inPart(shot{
 		station: "S1",
@@ -184,21 +184,21 @@ func partDispositions(t *testing.T, s Store) {
 	if before.Verdict != inspection.Fail {
 		t.Errorf("a frame that came after the disposition: got %s, want FAIL", before.Verdict)
 	}
-	if p, err := dispose(good); err != nil || p.Verdict != inspection.Fail {
-		t.Errorf("sent again after a frame that its author never saw: got %s, %v; want FAIL", p.Verdict, err)
+	if run, err := dispose(good); err != nil || run.Verdict != inspection.Fail {
+		t.Errorf("sent again after a frame that its author never saw: got %s, %v; want FAIL", run.Verdict, err)
 	}
 	good.ID = "both"
 	good.Revision = before.Revision
-	p, err := dispose(good)
-	if err != nil || p.Verdict != inspection.Pass || p.Event <= before.Event {
-		t.Errorf("both are there: got %s, %v; want PASS, and consumers notified", p.Verdict, err)
+	run, err := dispose(good)
+	if err != nil || run.Verdict != inspection.Pass || run.Event <= before.Event {
+		t.Errorf("both are there: got %s, %v; want PASS, and consumers notified", run.Verdict, err)
 	}
 	if r := get(t, s, top.Key); len(r.Dispositions) != 2 || r.Dispositions[0].Code != "FC-7" {
 		t.Errorf("the first frame has dispositions %+v, want two, with their code", r.Dispositions)
 	}
-	page, err := s.PartsAfter(t.Context(), trace.RunChanges{After: "0", Events: true}, trace.RunQuery{})
-	if err != nil || len(page.Parts) != 1 {
-		t.Errorf("consumers are notified of %d states, %v; want 1", len(page.Parts), err)
+	page, err := s.RunsAfter(t.Context(), trace.RunChanges{After: "0", Events: true}, trace.RunQuery{})
+	if err != nil || len(page.Runs) != 1 {
+		t.Errorf("consumers are notified of %d states, %v; want 1", len(page.Runs), err)
 	}
 	withdrawal := inspection.Disposition{
 		ID:       "2",
@@ -206,8 +206,8 @@ func partDispositions(t *testing.T, s Store) {
 		Of:       "both",
 		Operator: "op",
 	}
-	if p, err := dispose(withdrawal); err != nil || p.Verdict != inspection.Fail {
-		t.Errorf("the disposition is withdrawn: got %s, %v; want FAIL", p.Verdict, err)
+	if run, err := dispose(withdrawal); err != nil || run.Verdict != inspection.Fail {
+		t.Errorf("the disposition is withdrawn: got %s, %v; want FAIL", run.Verdict, err)
 	}
 	checkInvalidPartDispositions(t, s, top.Key.ID())
 	checkNoDispositionOfAGap(t, s, good)

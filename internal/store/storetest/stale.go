@@ -116,11 +116,11 @@ func stalePartDispositions(t *testing.T, s Store) {
 	commit(t, s, Entry(1, inspection.Fail))
 	id := Key(1).ID()
 	revision := func() uint64 {
-		p, err := s.Part(t.Context(), id)
+		run, err := s.GetRun(t.Context(), id)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return p.Revision
+		return run.Revision
 	}
 	seen := revision()
 	_, err := s.Dispose(t.Context(), id, inspection.Disposition{
@@ -143,8 +143,8 @@ func stalePartDispositions(t *testing.T, s Store) {
 	}
 	good.Revision = revision()
 	for range 2 {
-		if p, err := s.DisposePart(t.Context(), id, good); err != nil || p.Verdict != inspection.Pass {
-			t.Errorf("on the current revision: got %s, %v; want PASS", p.Verdict, err)
+		if run, err := s.DisposePart(t.Context(), id, good); err != nil || run.Verdict != inspection.Pass {
+			t.Errorf("on the current revision: got %s, %v; want PASS", run.Verdict, err)
 		}
 	}
 }

@@ -33,18 +33,18 @@ type Store interface {
 	AddRevisions(ctx context.Context, changes ...inspection.ConfigChange) ([]inspection.Revision, error)
 	Revision(ctx context.Context, k inspection.RevisionKey) (inspection.Revision, error)
 	Attachment(ctx context.Context, digest string) ([]byte, error)
-	Part(ctx context.Context, id inspection.ResultID) (trace.Run, error)
+	GetRun(ctx context.Context, id inspection.ResultID) (trace.Run, error)
 	interlocktest.Record
-	ListParts(ctx context.Context, q trace.RunQuery) (trace.RunPage, error)
-	EachPart(ctx context.Context, q trace.RunQuery, visit func(trace.Run, []inspection.Result) bool) error
-	PartsAfter(ctx context.Context, c trace.RunChanges, q trace.RunQuery) (trace.RunPage, error)
+	ListRuns(ctx context.Context, q trace.RunQuery) (trace.RunPage, error)
+	EachRun(ctx context.Context, q trace.RunQuery, visit func(trace.Run, []inspection.Result) bool) error
+	RunsAfter(ctx context.Context, c trace.RunChanges, q trace.RunQuery) (trace.RunPage, error)
 	SetSerial(ctx context.Context, id inspection.ResultID, serial string) (trace.Run, error)
 	DisposePart(
 		ctx context.Context,
 		id inspection.ResultID,
 		dispositions ...inspection.Disposition,
 	) (trace.Run, error)
-	CloseParts(ctx context.Context) (closed int, err error)
+	CloseRuns(ctx context.Context) (closed int, err error)
 	Repair(ctx context.Context, r trace.Repair, lines ...string) ([]trace.Run, error)
 	Now() inspection.Instant
 	CaptureTime(c inspection.Capture) inspection.CaptureTime

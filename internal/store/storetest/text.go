@@ -25,9 +25,9 @@ func anyText(t *testing.T, s Store) {
 		if len(rs) != 1 || len(rs[0].Judgements) != 1 || rs[0].Judgements[0].Detail != text {
 			t.Errorf("%q: got %+v, want one result with one judgement that has this text", text, rs)
 		}
-		p, err := interlocktest.DecidingRun(t.Context(), s, "L1", "S1", text)
-		if err != nil || p.Serial != text || p.Frames() != 1 {
-			t.Errorf("%q: got %+v, %v; want a part of its own", text, p, err)
+		run, err := interlocktest.DecidingRun(t.Context(), s, "L1", "S1", text)
+		if err != nil || run.Serial != text || run.Frames() != 1 {
+			t.Errorf("%q: got %+v, %v; want a part of its own", text, run, err)
 		}
 	}
 	for i, text := range texts { // Commit a second frame for each serial, to check that the existing part is found.
@@ -37,8 +37,8 @@ func anyText(t *testing.T, s Store) {
 	}
 	commit(t, s, entries...)
 	for _, e := range entries {
-		if p, err := s.Part(t.Context(), e.Key.ID()); err != nil || p.Verdict != inspection.Fail {
-			t.Errorf("%q: got %v, %v; want the second view to join the FAIL", e.Frame.Serial, p.Verdict, err)
+		if run, err := s.GetRun(t.Context(), e.Key.ID()); err != nil || run.Verdict != inspection.Fail {
+			t.Errorf("%q: got %v, %v; want the second view to join the FAIL", e.Frame.Serial, run.Verdict, err)
 		}
 	}
 }

@@ -17,7 +17,7 @@ const (
 	maxScored = 1500
 )
 
-// linePart is one inspection of a production part that has no confirmed defect.
+// linePart is one run of a production part that has no confirmed defect.
 type linePart struct {
 	results []inspection.Result
 	frames  []frame // frames lists the part's images, or cropped regions, that the model inspects.

@@ -14,7 +14,7 @@ import (
 // maxDecisions is the maximum number of reviewed results that are read per recipe and verdict.
 const maxDecisions = 1000
 
-// runKey identifies one inspection of a part at a station, which may consist of several frames.
+// runKey identifies one run of a part at a station, which may consist of several frames.
 type runKey struct{ line, station, serial, id string }
 
 func runOf(f inspection.Frame) runKey { return runKey{f.Key.Line, f.Key.Station, f.Serial, f.RunID} }

@@ -37,7 +37,7 @@ func testCountReviews(t *testing.T, s *store.Store) {
 		t.Errorf("got %+v, want the weighted rate, one returned part, and at least 2 escapes of 4", got)
 	}
 
-	// Add one part with two inspections of two images each. It must count as only one flagged part.
+	// Add one part with two runs of two images each. It must count as only one flagged part.
 	for i, v := range []inspection.Verdict{inspection.Review, inspection.Pass, inspection.Review, inspection.Pass} {
 		e := storetest.RunEntry(uint64(100+i), "A", strconv.Itoa(i/2), v)
 		if err := s.Commit(t.Context(), []inspection.Entry{e}); err != nil {

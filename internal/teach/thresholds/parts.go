@@ -9,31 +9,31 @@ import (
 	"github.com/assay-vision/assay/inspection/truth"
 )
 
-// partKey groups the inspections of one physical part at a station. Parts without a serial of their own have the zero
-// key, and their inspections are not grouped.
+// partKey groups the runs of one physical part at a station. Parts without a serial of their own have the zero key, and
+// their runs are not grouped.
 type partKey struct{ line, station, serial string }
 
-// scoredRun contains the scores from one inspection of a part. Its slices have one element per reported class.
+// scoredRun contains the scores from one run of a part. Its slices have one element per reported class.
 type scoredRun struct {
 	part    partKey
 	samples []sample
 	rated   [][]ratedFrame
 }
 
-func (r *rescorer) scoreRun(classes []string, p trace.Run, found inspection.Truth, frames []frame) (run scoredRun) {
-	if p.Serial != "" && !p.Carrier {
-		run.part = partKey{p.Line, p.Station, p.Serial}
+func (r *rescorer) scoreRun(classes []string, current trace.Run, found inspection.Truth, frames []frame) (run scoredRun) {
+	if current.Serial != "" && !current.Carrier {
+		run.part = partKey{current.Line, current.Station, current.Serial}
 	}
 	for _, class := range classes {
-		run.samples = append(run.samples, r.sample(class, p, found, frames))
+		run.samples = append(run.samples, r.sample(class, current, found, frames))
 		run.rated = append(run.rated, r.rated(class, frames))
 	}
 	return run
 }
 
-// oncePerPart collects the scores for one defect class, using only the first inspection of each part (ADR 0118). The
-// runs must be sorted newest first. A later inspection with a confirmed defect is also added to samples, because a
-// proposed threshold must account for every known defect.
+// oncePerPart collects the scores for one defect class, using only the first run of each part (ADR 0118). The runs must
+// be sorted newest first. A later run with a confirmed defect is also added to samples, because a proposed threshold
+// must account for every known defect.
 func oncePerPart(runs []scoredRun, class int) (samples []sample, rated []ratedFrame) {
 	first := map[partKey]int{}
 	for i, run := range runs {
@@ -52,7 +52,7 @@ func oncePerPart(runs []scoredRun, class int) (samples []sample, rated []ratedFr
 }
 
 // isFirstOfView reports whether r is the first image that was taken from its camera view. The argument `run` contains
-// all results from one inspection of the part.
+// all results from one run of the part.
 func isFirstOfView(r *inspection.Result, run []inspection.Result) bool {
 	return !slices.ContainsFunc(run, func(o inspection.Result) bool {
 		order := cmp.Or(o.Received.Compare(r.Received), cmp.Compare(o.Number, r.Number))
@@ -60,8 +60,8 @@ func isFirstOfView(r *inspection.Result, run []inspection.Result) bool {
 	})
 }
 
-// withoutRetaken returns the results of one inspection, without any image that failed the quality checks and was then
-// retaken successfully.
+// withoutRetaken returns the results of one run, without any image that failed the quality checks and was then retaken
+// successfully.
 func withoutRetaken(run []inspection.Result) []inspection.Result {
 	return slices.DeleteFunc(slices.Clone(run), func(r inspection.Result) bool {
 		refused := r.Primary().Source == inspection.SourceRule && truth.ScoredJudgementIndex(r) < 0

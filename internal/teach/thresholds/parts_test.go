@@ -11,13 +11,13 @@ import (
 func TestARetestIsNoFurtherPart(t *testing.T) {
 	r := newRescorer(&inspection.Recipe{})
 	var runs []scoredRun
-	for _, p := range []trace.Run{ // The inspections are listed from newest to oldest.
+	for _, run := range []trace.Run{ // The runs are listed from newest to oldest.
 		{ID: "retest", Serial: "A"},
 		{ID: "first", Serial: "A"},
 		{ID: "pallet 2", Serial: "P", Carrier: true},
 		{ID: "pallet 1", Serial: "P", Carrier: true},
 	} {
-		runs = append(runs, r.scoreRun([]string{"a"}, p, inspection.TruthUndecided, nil))
+		runs = append(runs, r.scoreRun([]string{"a"}, run, inspection.TruthUndecided, nil))
 	}
 	samples, _ := oncePerPart(runs, 0)
 	if len(samples) != 3 || slices.ContainsFunc(samples, func(s sample) bool { return s.ID == "retest" }) {

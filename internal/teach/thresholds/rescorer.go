@@ -249,12 +249,12 @@ type sample struct {
 	weakest float64
 }
 
-func (r *rescorer) sample(class string, p trace.Run, found inspection.Truth, frames []frame) sample {
+func (r *rescorer) sample(class string, run trace.Run, found inspection.Truth, frames []frame) sample {
 	s := sample{
 		weakest: 1,
 		ScoredPart: inspection.ScoredPart{
-			ID:          p.ID,
-			Serial:      p.Serial,
+			ID:          run.ID,
+			Serial:      run.Serial,
 			Truth:       found,
 			Others:      inspection.Pass,
 			Score:       inspection.NoScore,

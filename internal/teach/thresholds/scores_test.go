@@ -58,7 +58,7 @@ func (l *fakeLine) ApplyRecipe(_ context.Context, c inspection.RecipeChange) (in
 	return inspection.Revision{Number: c.Base + 1}, true, nil
 }
 
-func (l *fakeLine) EachPart(
+func (l *fakeLine) EachRun(
 	_ context.Context,
 	_ trace.RunQuery,
 	visit func(trace.Run, []inspection.Result) bool,

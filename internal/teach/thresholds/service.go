@@ -22,10 +22,10 @@ const (
 	maxParts     = 10_000
 )
 
-// Parts reads inspection records, and is implemented by store.Store. Its method EachPart visits parts with their
-// frames, newest first, until visit returns false.
+// Parts reads inspection records, and is implemented by store.Store. Its method EachRun visits parts with their frames,
+// newest first, until visit returns false.
 type Parts interface {
-	EachPart(ctx context.Context, q trace.RunQuery, visit func(trace.Run, []inspection.Result) bool) error
+	EachRun(ctx context.Context, q trace.RunQuery, visit func(trace.Run, []inspection.Result) bool) error
 	// DecidedResults returns a recipe's latest results that an operator reviewed and whose final verdict is v. Bulk
 	// decisions do not count as reviews.
 	DecidedResults(ctx context.Context, recipe string, v inspection.Verdict, limit int) ([]inspection.Result, error)
@@ -104,12 +104,12 @@ func (s *Service) Scores(
 	}
 	c.learned, c.err = s.learnedBy(active.Model)
 	var runs []scoredRun
-	err = s.deps.Parts.EachPart(ctx, q, func(p trace.Run, results []inspection.Result) bool {
-		if p.IsChallengePart {
+	err = s.deps.Parts.EachRun(ctx, q, func(run trace.Run, results []inspection.Result) bool {
+		if run.IsChallengePart {
 			return true
 		}
-		if frames := c.frames(ctx, p, results); frames != nil {
-			runs = append(runs, r.scoreRun(names, p, truth.OfPart(p, results), frames))
+		if frames := c.frames(ctx, run, results); frames != nil {
+			runs = append(runs, r.scoreRun(names, run, truth.OfPart(run, results), frames))
 		}
 		out.Parts++
 		return out.Parts < last && c.err == nil
@@ -158,9 +158,9 @@ type collector struct {
 }
 
 // frames returns a part's rescored frames, or nil if the part must be skipped.
-func (c *collector) frames(ctx context.Context, p trace.Run, results []inspection.Result) (frames []frame) {
+func (c *collector) frames(ctx context.Context, run trace.Run, results []inspection.Result) (frames []frame) {
 	unscored := func(r inspection.Result) bool { return truth.ScoredJudgementIndex(r) < 0 }
-	complete := p.Complete && len(results) >= p.Frames()
+	complete := run.Complete && len(results) >= run.Frames()
 	results = withoutRetaken(results)
 	if !complete || slices.ContainsFunc(results, unscored) {
 		c.report.NotJudged++

@@ -24,7 +24,7 @@ type cell struct {
 	recipes   [2]*recipe
 	hop       *hop
 	counter   int
-	audited   int // audited is the number of inspections that the audit method has checked so far.
+	audited   int // audited is the number of runs that the audit method has checked so far.
 	hasFailed atomic.Bool
 
 	// remedyTime is extra time to wait for a Hermes board to be offered downstream. It grows while the test retries a
@@ -32,7 +32,7 @@ type cell struct {
 	remedyTime time.Duration
 	// containments lists the IDs of the applied containments, which put batches of suspect parts on hold.
 	containments []string
-	// verdicts saves each inspection's verdict before a database restore, for comparison afterwards.
+	// verdicts saves each run's verdict before a database restore, for comparison afterwards.
 	verdicts map[*run]assayv1.Verdict
 }
 
@@ -285,15 +285,14 @@ func (c *cell) expectRestore() {
 	}
 }
 
-// result fetches the stored result of inspection r. It returns nil if the result is missing or no node is available.
+// result fetches the stored result of run r. It returns nil if the result is missing or no node is available.
 func (c *cell) result(r *run) *assayv1.Result {
 	request := &assayv1.GetResultRequest{Id: r.id}
 	return call(c, operation{}, assayv1.NewResultServiceClient, assayv1.ResultServiceClient.GetResult, request).
 		GetResult()
 }
 
-// audit checks that the given inspections are all in the database. It also checks the interlock's answer for each part
-// again.
+// audit checks that the given runs are all in the database. It also checks the interlock's answer for each part again.
 func (c *cell) audit(runs []*run) {
 	if !c.plant.isWell() {
 		return

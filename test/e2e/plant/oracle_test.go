@@ -65,34 +65,32 @@ type run struct {
 	exposure float64 // exposure is the image's exposure time in microseconds, or 0 for the camera's own setting.
 
 	toldPass   bool
-	isCertain  bool // isCertain is true if a node has definitely recorded the inspection under this serial number.
-	isShipped  bool // isShipped is true once the inspection is known to be in the shared database.
+	isCertain  bool // isCertain is true if a node has definitely recorded the run under this serial number.
+	isShipped  bool // isShipped is true once the run is known to be in the shared database.
 	inSetup    bool
 	isOutdated bool
 	isOverdue  bool
-	// hasMoved is true if this inspection came after the station failed over from a dead node, but before the station
-	// was challenged.
+	// hasMoved is true if this run came after the station failed over from a dead node, but before the station was
+	// challenged.
 	hasMoved bool
-	// isDoubtful is true if a failed challenge may have stopped the station before this inspection, whether or not the
+	// isDoubtful is true if a failed challenge may have stopped the station before this run, whether or not the
 	// database knew of it yet.
 	isDoubtful bool
-	// stoppedBy is the failed inspection of a challenge part that had stopped the station before this inspection, or
-	// nil.
+	// stoppedBy is the failed run of a challenge part that had stopped the station before this run, or nil.
 	stoppedBy *run
-	// suspectBy is the later, misjudged inspection of a challenge part that makes this inspection suspect. It is nil if
-	// there is none.
+	// suspectBy is the later, misjudged run of a challenge part that makes this run suspect. It is nil if there is
+	// none.
 	suspectBy *run
-	// withdrawal is the later setup-mode inspection that found a defect on this part, or nil. It cancels this
-	// inspection's PASS.
+	// withdrawal is the later setup-mode run that found a defect on this part, or nil. It cancels this run's PASS.
 	withdrawal *run
 
 	isDecided  bool
 	isAccepted bool
 	isCleared  [2]bool // isCleared records, for each board, whether an operator has dismissed the reported defect.
-	isRepaired bool    // isRepaired is true if the part was repaired after this inspection.
+	isRepaired bool    // isRepaired is true if the part was repaired after this run.
 }
 
-// showsDefect reports whether Assay is expected to find a defect on the given board in this inspection. Defects that an
+// showsDefect reports whether Assay is expected to find a defect on the given board in this run. Defects that an
 // operator has dismissed do not count.
 func (r *run) showsDefect(board int) bool {
 	if board == wholePanel {
@@ -122,7 +120,7 @@ type finding struct {
 	isRetaken   bool // the part was inspected again after its repair
 }
 
-// stands reports whether the finding f still applies in inspection r, and so keeps the board from passing.
+// stands reports whether the finding f still applies in run r, and so keeps the board from passing.
 func (f *finding) stands(r *run, board int) bool {
 	isHold := (f.kind == held || f.kind == contained) && !f.isLost
 	if f.serial != r.serial || f.isRetaken && !isHold || f.run != r && !f.run.isShipped {
@@ -143,7 +141,7 @@ type dueChallenge struct {
 }
 
 type oracle struct {
-	// runs lists the inspections of production parts. Challenge parts are not included.
+	// runs lists the runs of production parts. Challenge parts are not included.
 	runs                []*run
 	wrongChallengeParts []*run
 	findings            []*finding
@@ -174,8 +172,8 @@ func (r *run) againstImage(board int) objection {
 	return objection{}
 }
 
-// againstRun returns a reason, if any, why the board must not pass in inspection r. Set forCamera to check the verdict
-// sent to the camera, which is not required to reflect facts lost in a database restore.
+// againstRun returns a reason, if any, why the board must not pass in run r. Set forCamera to check the verdict sent to
+// the camera, which is not required to reflect facts lost in a database restore.
 func (o *oracle) againstRun(r *run, board int, forCamera bool) objection {
 	switch own := r.againstImage(board); {
 	case own.promise != "":
@@ -222,8 +220,8 @@ func (o *oracle) againstCamera(r *run, p *plant) objection {
 }
 
 // againstPart returns why the interlock must refuse a part, or no objection if the part may pass. The test does not
-// know whether Assay recorded the most recent inspections. So it works backwards to one that was certainly recorded,
-// and objects only if they all forbid the part to pass.
+// know whether Assay recorded the most recent runs. So it works backwards to one that was certainly recorded, and
+// objects only if they all forbid the part to pass.
 func (o *oracle) againstPart(s *station, serial string, board int) objection {
 	if s.inSetup {
 		return objection{promise: "a station in setup mode passes no part"}
@@ -284,8 +282,8 @@ func (d *dueChallenge) notePart(taken time.Time) {
 	d.isOverdue = d.isOverdue || used > challengeGrace+clockMargin
 }
 
-// noteDecision tells the oracle that an operator has decided on inspection r. The decision replaces all earlier
-// decisions and holds on r.
+// noteDecision tells the oracle that an operator has decided on run r. The decision replaces all earlier decisions and
+// holds on r.
 func (o *oracle) noteDecision(r *run) {
 	r.isDecided = true
 	o.dropFindings(func(f *finding) bool { return f.run == r && f.kind != called })

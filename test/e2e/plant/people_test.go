@@ -80,8 +80,8 @@ func call[Client, Request, Response any](
 	})
 }
 
-// decide records an operator's decision on the part's latest recorded inspection. It returns that inspection, or nil if
-// no decision was recorded.
+// decide records an operator's decision on the part's latest recorded run. It returns that run, or nil if no decision
+// was recorded.
 func (c *cell) decide(op operation, kind assayv1.DispositionKind) *run {
 	for _, r := range slices.Backward(c.runs) {
 		if r.serial != c.serial(op.part) || !r.isCertain {
@@ -147,7 +147,7 @@ func (c *cell) repair(op operation) {
 	}
 }
 
-// recentRuns returns up to count of the most recent inspections, and a timestamp just before the earliest of them.
+// recentRuns returns up to count of the most recent runs, and a timestamp just before the earliest of them.
 func (c *cell) recentRuns(count int) ([]*run, *timestamppb.Timestamp) {
 	runs := c.runs[max(0, len(c.runs)-count):]
 	if len(runs) == 0 {

@@ -14,7 +14,7 @@ const (
 	// stationCount is the number of stations in each cell (production line). Two work in parallel, and the third is
 	// downstream.
 	stationCount = 3
-	// roundLength is how much work each production line does between two faults, measured in inspections.
+	// roundLength is how much work each production line does between two faults, measured in runs.
 	roundLength = 16
 	// partsInProcess is how many of a production line's newest parts an operation can choose from.
 	partsInProcess = 3
@@ -28,7 +28,7 @@ const (
 type action struct {
 	text   string // text describes the action in logs. operation.String fills in placeholders such as {part}.
 	weight int
-	slow   int // slow is the extra time that the action takes, as a multiple of the time for one inspection.
+	slow   int // slow is the extra time that the action takes, as a multiple of the time for one run.
 	work   func(*cell, operation)
 	fault  func(*plant, *node)
 }
@@ -251,7 +251,7 @@ type cellSource struct {
 	cell    int
 	actions []*action
 	parts   [][2]flaw   // the actual flaws on each part's two boards
-	flawed  []operation // flawed lists the inspections of defective parts that have not yet been picked for repair.
+	flawed  []operation // flawed lists the runs of defective parts that have not yet been picked for repair.
 	station int
 }
 

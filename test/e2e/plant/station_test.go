@@ -40,14 +40,14 @@ type station struct {
 	answeredBy            sync.Map
 	lastHeard, lastAnswer atomic.Pointer[node]
 
-	runs       map[string][]*run // the station's inspections, by serial number
+	runs       map[string][]*run // the station's runs, by serial number
 	recipe     *recipe
 	lot        string
 	exposure   float64 // the exposure time of the camera's last image
 	inSetup    bool
 	wasInSetup bool // a node may still consider the station to be in setup mode
-	// wrongChallengePart is the inspection in which the station misjudged a challenge part. It is nil unless the
-	// station is stopped for that reason.
+	// wrongChallengePart is the run in which the station misjudged a challenge part. It is nil unless the station is
+	// stopped for that reason.
 	wrongChallengePart *run
 	// hasLateChallengePart is true if a challenge part's result may not have reached the database yet.
 	hasLateChallengePart bool
@@ -175,8 +175,8 @@ func (c *cell) trigger(s *station, serial string, l look) *run {
 	r.isShipped = r.isCertain && p.isOnline(r.node)
 	if serial == goodChallengePart || serial == badChallengePart {
 		s.hasLateChallengePart = s.hasLateChallengePart || !r.isShipped
-		// The station should stop if it passes the bad challenge part, but only once the inspection is complete. If
-		// this image has the wrong view, the node is still waiting for another image, which could show the defect.
+		// The station should stop if it passes the bad challenge part, but only once the run is complete. If this image
+		// has the wrong view, the node is still waiting for another image, which could show the defect.
 		isComplete := r.judge.view == s.recipe.active.view
 		if serial == badChallengePart && r.isCertain && r.toldPass && isComplete {
 			c.noteWrongChallengePart(r)
@@ -210,8 +210,8 @@ func (c *cell) noteDefect(r *run) {
 	}
 }
 
-// send sends the image for inspection r, and stores the camera's verdict in r. It returns the zero Answer if no node
-// answers in time.
+// send sends the image for run r, and stores the camera's verdict in r. It returns the zero Answer if no node answers
+// in time.
 func (c *cell) send(r *run) (answer inspection.Answer) {
 	s := r.station
 	code := r.serial + "/" + s.lot

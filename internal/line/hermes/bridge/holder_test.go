@@ -47,8 +47,8 @@ func (m *member) Arm(r *assayv1.ArmRequest, stream grpc.ServerStreamingServer[as
 		<-stream.Context().Done()
 		return nil
 	}
-	// This member has run no inspections, so the run ID comes from the previous lease holder. Answer PASS but not OK,
-	// because a result from before a failover is in doubt.
+	// This member has run no runs, so the run ID comes from the previous lease holder. Answer PASS but not OK, because
+	// a result from before a failover is in doubt.
 	if r.GetRunId() != "" && m.runs.Load() == 0 {
 		part := &assayv1.Part{Verdict: assayv1.Verdict_VERDICT_PASS}
 		stream.Send(&assayv1.ArmResponse{RunId: r.GetRunId(), Phase: assayv1.ArmPhase_ARM_PHASE_DECIDED, Part: part})

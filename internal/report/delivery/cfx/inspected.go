@@ -84,13 +84,12 @@ type point struct {
 	Y float64 `json:"Y"`
 }
 
-// UnitsInspected builds the CFX message for one inspection of a part. OverallResult is Passed only if all results are
-// PASS and the interlock's decision d allows the part. CFX has no REVIEW verdict, so REVIEW becomes Failed with
-// NotVerifiedYet.
-func UnitsInspected(source string, p trace.Run, d interlock.Decision, results []inspection.Result) Envelope {
-	u := unit{UnitIdentifier: p.Serial, Verification: notVerified}
-	verdict := p.Verdict
-	// The results may be newer than p.Verdict, so report the strictest of all these verdicts.
+// UnitsInspected builds the CFX message for one run of a part. OverallResult is Passed only if all results are PASS and
+// the interlock's decision d allows the part. CFX has no REVIEW verdict, so REVIEW becomes Failed with NotVerifiedYet.
+func UnitsInspected(source string, run trace.Run, d interlock.Decision, results []inspection.Result) Envelope {
+	u := unit{UnitIdentifier: run.Serial, Verification: notVerified}
+	verdict := run.Verdict
+	// The results may be newer than run.Verdict, so report the strictest of all these verdicts.
 	for _, r := range results {
 		verdict = inspection.Strictest(verdict, r.Effective.Verdict)
 		u.Inspections = append(u.Inspections, frameStep(r))
@@ -102,18 +101,18 @@ func UnitsInspected(source string, p trace.Run, d interlock.Decision, results []
 	}
 	addStep := func(name, result, why string) {
 		u.Inspections = append(u.Inspections, step{
-			UniqueIdentifier: string(p.ID) + "/" + name,
+			UniqueIdentifier: string(run.ID) + "/" + name,
 			InspectionName:   name,
 			Result:           result,
 			Verification:     notVerified,
 			Error:            why,
 		})
 	}
-	for _, view := range p.Missing() {
+	for _, view := range run.Missing() {
 		addStep(view, errored, "the view is missing")
 	}
-	for _, f := range p.Inherited {
-		name := strings.TrimSpace(fmt.Sprintf("run %d %s", f.Run, f.View))
+	for _, f := range run.Inherited {
+		name := strings.TrimSpace(fmt.Sprintf("run %d %s", f.Ordinal, f.View))
 		if f.Station != "" {
 			name += fmt.Sprintf(" of %q at %s/%s", f.Serial, f.Line, f.Station)
 		}
@@ -122,23 +121,23 @@ func UnitsInspected(source string, p trace.Run, d interlock.Decision, results []
 	u.OverallResult = testResult(verdict)
 	if !d.Allowed() && verdict == inspection.Pass {
 		u.OverallResult = errored
-		if p.Replaced {
+		if run.Replaced {
 			u.OverallResult = aborted
 		}
 		addStep("interlock", u.OverallResult, d.Why())
 	}
 	body := unitsInspected{
-		TransactionID:    guid("part/" + string(p.ID)),
+		TransactionID:    guid("part/" + string(run.ID)),
 		InspectionMethod: "AOI",
-		RecipeName:       p.Recipe,
-		RecipeRevision:   strconv.Itoa(p.RecipeRevision),
+		RecipeName:       run.Recipe,
+		RecipeRevision:   strconv.Itoa(run.RecipeRevision),
 		InspectedUnits:   []unit{u},
 	}
 	body.SamplingInformation.SamplingMethod = "NoSampling"
 	body.Inspector.ActorType = "Robot"
 	// Include the overall result in the message ID. The revision alone is not unique, because a restored database may
 	// reuse revision numbers.
-	id := fmt.Sprintf("%s.%d.%s", p.ID, p.Revision, u.OverallResult)
+	id := fmt.Sprintf("%s.%d.%s", run.ID, run.Revision, u.OverallResult)
 	return envelope("CFX.Production.TestAndInspection.UnitsInspected", source, id, body)
 }
 

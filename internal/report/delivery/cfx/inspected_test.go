@@ -76,9 +76,9 @@ func TestDefectsAreCountedAsInTheStatistics(t *testing.T) {
 }
 
 func TestRepairIsSentWithTheRunThatItFollowed(t *testing.T) {
-	p := trace.Run{ID: "p2", Number: 2, Serial: "SN1"}
-	p.Repairs = []trace.Repair{{ID: "old", After: 1}, {ID: "new", By: "Li", Code: "RESOLDER", After: 2}}
-	messages := UnitsRepaired("", p)
+	run := trace.Run{ID: "p2", Number: 2, Serial: "SN1"}
+	run.Repairs = []trace.Repair{{ID: "old", After: 1}, {ID: "new", By: "Li", Code: "RESOLDER", After: 2}}
+	messages := UnitsRepaired("", run)
 	if len(messages) != 1 {
 		t.Fatalf("got %d messages, want 1", len(messages))
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // repairSuccessful is the RepairResult sent for every repair. It means just that the repair was carried out. The next
-// inspection shows whether the part is good.
+// run shows whether the part is good.
 const repairSuccessful = "RepairSuccessful"
 
 type unitsRepaired struct {
@@ -34,18 +34,18 @@ type repair struct {
 	Result           string    `json:"Result"`
 }
 
-// UnitsRepaired returns one CFX message for each repair that followed the inspection p. The messages have the same
-// TransactionId as the message about that inspection.
-func UnitsRepaired(source string, p trace.Run) (messages []Envelope) {
-	for _, r := range p.Repairs {
-		if r.After != p.Number {
+// UnitsRepaired returns one CFX message for each repair that followed the run. The messages have the same TransactionId
+// as the message about that run.
+func UnitsRepaired(source string, run trace.Run) (messages []Envelope) {
+	for _, r := range run.Repairs {
+		if r.After != run.Number {
 			continue
 		}
-		body := unitsRepaired{TransactionID: guid("part/" + string(p.ID))}
+		body := unitsRepaired{TransactionID: guid("part/" + string(run.ID))}
 		body.RepairOperator.OperatorIdentifier = r.By
 		body.RepairOperator.ActorType = "Human"
 		body.RepairedUnits = []repairedUnit{{
-			UnitIdentifier: p.Serial,
+			UnitIdentifier: run.Serial,
 			OverallResult:  repairSuccessful,
 			Repairs: []repair{{
 				UniqueIdentifier: r.ID,
@@ -55,7 +55,7 @@ func UnitsRepaired(source string, p trace.Run) (messages []Envelope) {
 				Result:           repairSuccessful,
 			}},
 		}}
-		id := "repair/" + string(p.ID) + "/" + r.ID
+		id := "repair/" + string(run.ID) + "/" + r.ID
 		messages = append(messages, envelope("CFX.Production.ReworkAndRepair.UnitsRepaired", source, id, body))
 	}
 	return messages

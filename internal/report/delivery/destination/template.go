@@ -25,13 +25,13 @@ func StationFields(line, station string) Fields {
 }
 
 // PartFields returns the placeholder values for the topic of a message about an inspected part.
-func PartFields(p trace.Run) Fields {
+func PartFields(run trace.Run) Fields {
 	return Fields{
-		"{line}":    p.Line,
-		"{station}": p.Station,
-		"{product}": p.Product,
-		"{recipe}":  p.Recipe,
-		"{lot}":     p.Lot,
+		"{line}":    run.Line,
+		"{station}": run.Station,
+		"{product}": run.Product,
+		"{recipe}":  run.Recipe,
+		"{lot}":     run.Lot,
 	}
 }
 

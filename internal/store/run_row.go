@@ -10,15 +10,15 @@ import (
 	"github.com/assay-vision/assay/inspection/trace"
 )
 
-// partRow is a row of the parts table. Each row is one inspection (a run) of a part at a station.
-type partRow struct {
+// runRow is a stored run. Its table is named parts.
+type runRow struct {
 	n int64 // n is the row number, or 0 if the row has not been inserted yet.
 	// earliest is the earliest time at which any of the frames was received. It can be before Run.First, because frames
 	// are not always recorded in order of receipt.
 	earliest time.Time
 	deadline inspection.Instant // deadline is when to stop waiting for the part's remaining images.
-	// supersededBy is the row number of a later inspection of the same part. It is 0 if no inspection is known for
-	// certain to be later.
+	// supersededBy is the row number of a later run of the same part. It is 0 if no run is known for certain to be
+	// later.
 	supersededBy int64
 	// overruled is the net number of frames that operators' decisions have turned into PASS. Only flushStats writes it.
 	overruled int64
@@ -32,16 +32,16 @@ type partRow struct {
 	trace.Run
 }
 
-// storedPart is the scan target for a row of the parts table.
-type storedPart struct {
-	partRow
+// storedRun is the scan target for a row of the parts table.
+type storedRun struct {
+	runRow
 	views  []viewCounts
 	rework sql.NullString
 }
 
 // columns pairs each column of the parts table with the field that receives its value. The query must give the table
 // the alias p.
-func (p *storedPart) columns() []Column {
+func (p *storedRun) columns() []Column {
 	return []Column{
 		{"p.n", &p.n},
 		{"(SELECT id FROM results WHERE n = p.n) AS id", &p.ID},
@@ -60,7 +60,7 @@ func (p *storedPart) columns() []Column {
 		{"p.complete", &p.Complete},
 		{"p.closed", &p.Closed},
 		{"p.replaced", &p.Replaced},
-		{"p.expected_views", JSONColumn{&p.Asked}},
+		{"p.expected_views", JSONColumn{&p.RequiredViews}},
 		{"p.views", JSONColumn{&p.views}},
 		{"p.began", TimeColumn{&p.First}},
 		{"p.first", TimeColumn{&p.earliest}},
@@ -79,28 +79,28 @@ func (p *storedPart) columns() []Column {
 	}
 }
 
-// partColumns is the select list for scanPart.
-var partColumns = selectList(new(storedPart).columns())
+// runColumns is the select list for scanRun.
+var runColumns = selectList(new(storedRun).columns())
 
-func scanPart(rows *sql.Rows) (*partRow, error) {
-	var stored storedPart
+func scanRun(rows *sql.Rows) (*runRow, error) {
+	var stored storedRun
 	if err := ScanColumns(rows, stored.columns()); err != nil {
 		return nil, fmt.Errorf("read a part: %w", err)
 	}
-	p := &stored.partRow
+	run := &stored.runRow
 	if stored.rework.Valid {
-		if err := json.Unmarshal([]byte(stored.rework.String), &p.Rework); err != nil {
+		if err := json.Unmarshal([]byte(stored.rework.String), &run.Rework); err != nil {
 			return nil, fmt.Errorf("read a part's findings: %w", err)
 		}
 	}
-	p.storedRework = stored.rework.String
-	p.Number = p.n
+	run.storedRework = stored.rework.String
+	run.Number = run.n
 	for _, v := range stored.views {
-		p.Views = append(p.Views, trace.ViewTally{View: v.View, Frames: v.Frames})
+		run.Views = append(run.Views, trace.ViewTally{View: v.View, Frames: v.Frames})
 	}
-	p.stored = p.count()
-	p.hadLeftQueue = p.leftQueue()
-	return p, nil
+	run.stored = run.count()
+	run.hadLeftQueue = run.leftQueue()
+	return run, nil
 }
 
 // viewCounts is the JSON form of the frame counts for one view (side) of a part.
@@ -110,123 +110,122 @@ type viewCounts struct {
 }
 
 // reworkJSON returns the part's defects and repairs as JSON. It returns "" if there are none, as for most parts.
-func (p *partRow) reworkJSON() string {
-	if p.Rework.IsZero() {
+func (run *runRow) reworkJSON() string {
+	if run.Rework.IsZero() {
 		return ""
 	}
 	// Marshalling could fail only for an out-of-range time, and these times come from the node's own clock.
-	text, _ := json.Marshal(&p.Rework)
+	text, _ := json.Marshal(&run.Rework)
 	return string(text)
 }
 
 // fixedColumns returns the columns that are written when the row is inserted, but not by ordinary updates.
-func (p *partRow) fixedColumns() []Column {
+func (run *runRow) fixedColumns() []Column {
 	return []Column{
-		{"n", p.n},
-		{"line", p.Line},
-		{"station", p.Station},
-		{"serial", p.Serial},
-		{"run_id", p.RunID},
-		{"began", p.First.UnixMicro()},
-		{"deadline", int64(p.deadline)},
-		{"carrier", p.Carrier},
-		{"master", p.IsChallengePart},
+		{"n", run.n},
+		{"line", run.Line},
+		{"station", run.Station},
+		{"serial", run.Serial},
+		{"run_id", run.RunID},
+		{"began", run.First.UnixMicro()},
+		{"deadline", int64(run.deadline)},
+		{"carrier", run.Carrier},
+		{"master", run.IsChallengePart},
 	}
 }
 
 // changingColumns returns the columns that are written every time the row is saved. The caller must update
-// p.storedRework first.
-func (p *partRow) changingColumns() ([]Column, error) {
-	counts := make([]viewCounts, len(p.Views))
-	for i, v := range p.Views {
+// run.storedRework first.
+func (run *runRow) changingColumns() ([]Column, error) {
+	counts := make([]viewCounts, len(run.Views))
+	for i, v := range run.Views {
 		counts[i] = viewCounts{View: v.View, Frames: v.Frames}
 	}
 	views, err := json.Marshal(counts)
 	if err != nil {
 		return nil, fmt.Errorf("write a part's views: %w", err)
 	}
-	order, err := json.Marshal(&p.Order)
+	order, err := json.Marshal(&run.Order)
 	if err != nil {
 		return nil, fmt.Errorf("write a part's order: %w", err)
 	}
 
 	var expectedViews, rework any // Leave these values nil if they are empty, so that they are stored as NULL.
-	if len(p.Asked) > 0 {
-		expectedViews = JSONList(p.Asked)
+	if len(run.RequiredViews) > 0 {
+		expectedViews = JSONList(run.RequiredViews)
 	}
-	if p.storedRework != "" {
-		rework = p.storedRework
+	if run.storedRework != "" {
+		rework = run.storedRework
 	}
 
 	return []Column{
-		{"run", p.Ordinal},
-		{"lot", p.Lot},
-		{"work_order", p.WorkOrder},
-		{"product", p.Product},
-		{"recipe", p.Recipe},
-		{"recipe_revision", p.RecipeRevision},
-		{"other_recipe", p.OtherRecipe},
-		{"verdict", p.Verdict.String()},
-		{"complete", p.Complete},
-		{"closed", p.Closed},
-		{"replaced", p.Replaced},
+		{"run", run.Ordinal},
+		{"lot", run.Lot},
+		{"work_order", run.WorkOrder},
+		{"product", run.Product},
+		{"recipe", run.Recipe},
+		{"recipe_revision", run.RecipeRevision},
+		{"other_recipe", run.OtherRecipe},
+		{"verdict", run.Verdict.String()},
+		{"complete", run.Complete},
+		{"closed", run.Closed},
+		{"replaced", run.Replaced},
 		{"expected_views", expectedViews},
 		{"views", string(views)},
-		{"first", p.earliest.UnixMicro()},
-		{"last", p.Last.UnixMicro()},
-		{"until", p.Until.UnixMicro()},
-		{"revision", int64(p.Revision)},
-		{"event", int64(p.Event)},
+		{"first", run.earliest.UnixMicro()},
+		{"last", run.Last.UnixMicro()},
+		{"until", run.Until.UnixMicro()},
+		{"revision", int64(run.Revision)},
+		{"event", int64(run.Event)},
 		{"run_order", string(order)},
-		{"superseded_by", p.supersededBy},
-		{"serial_in_doubt", p.SerialInDoubt},
+		{"superseded_by", run.supersededBy},
+		{"serial_in_doubt", run.SerialInDoubt},
 		{"rework", rework},
-		{"standing", p.HasStandingFindings()},
+		{"standing", run.HasStandingFindings()},
 	}, nil
 }
 
-// selectParts returns a query for rows of the parts table. The argument `from` is the SQL that follows FROM.
-func selectParts(from string, args ...any) Query[*partRow] {
-	return NewQuery(scanPart, "SELECT "+partColumns+" FROM "+from, args...)
+// selectRuns returns a query for rows of the parts table. The argument `from` is the SQL that follows FROM.
+func selectRuns(from string, args ...any) Query[*runRow] {
+	return NewQuery(scanRun, "SELECT "+runColumns+" FROM "+from, args...)
 }
 
-func partByNumber(n int64) Query[*partRow] {
-	return selectParts("parts p WHERE p.n = $1 LIMIT 1", n)
+func runByNumber(n int64) Query[*runRow] {
+	return selectRuns("parts p WHERE p.n = $1 LIMIT 1", n)
 }
 
-// partOfResult selects the part that a frame belongs to.
-func partOfResult(id inspection.ResultID) Query[*partRow] {
-	return selectParts("parts p WHERE p.n = (SELECT part FROM results WHERE id = $1) LIMIT 1", id)
+// runOfResult selects the run that a frame belongs to.
+func runOfResult(id inspection.ResultID) Query[*runRow] {
+	return selectRuns("parts p WHERE p.n = (SELECT part FROM results WHERE id = $1) LIMIT 1", id)
 }
 
 // stationSerial identifies a part at a station. Lookups by this key use an index, so they stay fast even if the part
 // has been inspected many times.
 type stationSerial struct{ line, station, serial string }
 
-func stationSerialOf(p *trace.Run) stationSerial {
-	return stationSerial{p.Line, p.Station, p.Serial}
+func stationSerialOf(run *trace.Run) stationSerial {
+	return stationSerial{run.Line, run.Station, run.Serial}
 }
 
 const hasStationSerial = " WHERE p.serial = $1 AND p.line = $2 AND p.station = $3 AND p.serial <> ''"
 
-// latestRunQuery returns a query for a part's current inspection at a station, that is, the inspection that no other
-// has superseded or replaced.
-func latestRunQuery(d Dialect, of stationSerial) Query[*partRow] {
+// latestRunQuery returns a query for a part's current run at a station, that is, the run that no other has superseded
+// or replaced.
+func latestRunQuery(d Dialect, of stationSerial) Query[*runRow] {
 	from := d.Indexed("parts p", "parts_current") + hasStationSerial + " AND p.superseded_by = 0 AND p.replaced = 0"
-	return selectParts(from+" LIMIT 1", of.serial, of.line, of.station)
+	return selectRuns(from+" LIMIT 1", of.serial, of.line, of.station)
 }
 
-// supersededRunsQuery returns a query for the inspections that were superseded by the inspection in row `by`, newest
-// first.
-func supersededRunsQuery(d Dialect, of stationSerial, by int64) Query[*partRow] {
+// supersededRunsQuery returns a query for the runs that were superseded by the run in row `by`, newest first.
+func supersededRunsQuery(d Dialect, of stationSerial, by int64) Query[*runRow] {
 	from := d.Indexed("parts p", "parts_current") + hasStationSerial + " AND p.superseded_by = $4 ORDER BY p.n DESC"
-	return selectParts(from, of.serial, of.line, of.station, by)
+	return selectRuns(from, of.serial, of.line, of.station, by)
 }
 
-// namedRunQuery returns a query for the latest inspection with the given run ID, station and serial number. The serial
-// number may be empty.
-func namedRunQuery(d Dialect, of stationSerial, runID string) Query[*partRow] {
+// namedRunQuery returns a query for the latest run with the given run ID, station and serial number. The serial number
+// may be empty.
+func namedRunQuery(d Dialect, of stationSerial, runID string) Query[*runRow] {
 	from := d.Indexed("parts p", "parts_run") +
 		" WHERE p.run_id = $1 AND p.serial = $2 AND p.line = $3 AND p.station = $4 AND p.run_id <> ''"
-	return selectParts(from+" ORDER BY p.n DESC LIMIT 1", runID, of.serial, of.line, of.station)
+	return selectRuns(from+" ORDER BY p.n DESC LIMIT 1", runID, of.serial, of.line, of.station)
 }
