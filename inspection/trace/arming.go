@@ -16,5 +16,5 @@ type ArmState struct {
 	// SetupMode is true if the part may not pass because it was requested in setup mode.
 	SetupMode bool
 
-	Findings inspection.PartFindings
+	Summary inspection.PartSummary
 }

@@ -169,15 +169,15 @@ func (s *Station) decidedState(
 	if last.Run != nil && last.Run.Revision == run.Revision {
 		state.Run = last.Run
 		state.Fault = last.Fault
-		state.Findings = last.Findings
+		state.Summary = last.Summary
 	} else if err := s.readEvidence(ctx, &state); err != nil {
 		return trace.ArmState{Phase: inspection.ArmDecided, Why: err.Error()}
 	}
 	// If the request had a fault, its measurements are invalid. The values just read may not say so, because the fault
 	// can still be in a node's journal rather than in the database.
 	if p.fault != "" {
-		for i := range state.Findings.PLCValues {
-			state.Findings.PLCValues[i].Valid = false
+		for i := range state.Summary.PLCValues {
+			state.Summary.PLCValues[i].Valid = false
 		}
 	}
 	if !answer.Allowed() {
@@ -209,7 +209,7 @@ func (s *Station) readEvidence(ctx context.Context, state *trace.ArmState) error
 			frames = append(frames, result)
 		}
 	}
-	state.Findings = inspection.SummarizePart(frames, recipe, func(ref inspection.RecipeRef) *inspection.Recipe {
+	state.Summary = inspection.SummarizePart(frames, recipe, func(ref inspection.RecipeRef) *inspection.Recipe {
 		return s.recipes(ctx, ref.Name, ref.Revision)
 	})
 	return nil

@@ -129,10 +129,10 @@ func fromState(state trace.ArmState) *assayv1.ArmResponse {
 		Ok:        state.OK,
 		Verdict:   proto.FromVerdict(state.Verdict),
 		Detail:    state.Why,
-		Defects:   uint32(state.Findings.Defects),
+		Defects:   uint32(state.Summary.Defects),
 		Fault:     state.Fault,
 		SetupMode: state.SetupMode,
-		Findings:  proto.FromFindings(state),
+		Findings:  proto.FromPartSummary(state),
 	}
 	if state.Run != nil {
 		m.Part = proto.FromPart(*state.Run)

@@ -74,7 +74,7 @@ func (r *Router) HandshakeHere(ctx context.Context, line, name string) (*assayv1
 			Detail:     e.Why,
 			Fault:      e.Fault,
 			Setup:      e.Setup,
-			Findings:   proto.FromFindings(e.ArmState),
+			Findings:   proto.FromPartSummary(e.ArmState),
 		})
 	}
 	return h, nil

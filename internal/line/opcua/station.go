@@ -335,12 +335,12 @@ func (s *Station) Select(
 func (s *Station) checkInterlock(
 	ctx context.Context,
 	serial string,
-	findings bool,
+	summary bool,
 ) (*assayv1.CheckInterlockResponse, error) {
 	return assayv1.NewPartServiceClient(s.nodes).CheckInterlock(ctx, &assayv1.CheckInterlockRequest{
 		Serial:   serial,
 		Line:     s.Line,
 		Station:  s.Name,
-		Findings: findings,
+		Findings: summary,
 	})
 }

@@ -168,15 +168,15 @@ func toInputAssembly(registers []uint16) assembly.Data {
 	in.Set(assembly.InSelectionStatus, word(InputSelectionStatus))
 	for i := range Slots {
 		result := InputSlots + i*SlotSize
-		findings := InputFindings + i*FindingsSize
+		summary := InputSummary + i*SummarySize
 		values := InputValues + i*ValuesSize
 		slot := in.Slot(i)
 		slot.Set(assembly.SlotNumber, word(result))
 		slot.Set(assembly.SlotVerdict, word(result+1))
 		slot.Set(assembly.SlotFlags, word(result+2)|word(values+1)<<assembly.ValidShift)
 		slot.Set(assembly.SlotDefects, word(result+3))
-		slot.Set(assembly.SlotDefectNumber, word(findings+1))
-		slot.Set(assembly.SlotTools, double(findings+2))
+		slot.Set(assembly.SlotDefectNumber, word(summary+1))
+		slot.Set(assembly.SlotTools, double(summary+2))
 		for v := range inspection.MaxPLCValues {
 			slot.Set(assembly.SlotValues+v, double(values+valuesReals+2*v))
 		}

@@ -112,8 +112,8 @@ func fromSlot(p *partRequest, setup bool) *assayv1.HandshakeSlot {
 		Verdict:  proto.FromVerdict(s.Verdict),
 		Flags:    uint32(flags(s)),
 		Detail:   s.Why,
-		Defects:  uint32(s.Findings.Defects),
-		Findings: proto.FromFindings(s),
+		Defects:  uint32(s.Summary.Defects),
+		Findings: proto.FromPartSummary(s),
 	}
 	// Omit an invalid serial, because a serial from Modbus may contain arbitrary bytes.
 	if inspection.ValidName("serial", p.serial) == nil {

@@ -309,13 +309,13 @@ func TestReadSerialIsWholeOrMissing(t *testing.T) {
 		for serial, want := range map[string]string{"SN123": "SN123", strings.Repeat("7", 65): ""} {
 			var r registers
 			state := passed
-			state.Findings.ReadSerial = serial
+			state.Summary.ReadSerial = serial
 			r.update(r.write(0, block("", 7)), state, true)
 			in := r.inputs(format, false)
-			findings := in[48+37*7:]
-			got, err := format.Decode("serial", format.Unpack(findings[5:]))
-			if got != want || err != nil || int(findings[4]) != len(serial) {
-				t.Errorf("%+v: got %q (%v) of %d bytes, want %q", format, got, err, findings[4], want)
+			summary := in[48+37*7:]
+			got, err := format.Decode("serial", format.Unpack(summary[5:]))
+			if got != want || err != nil || int(summary[4]) != len(serial) {
+				t.Errorf("%+v: got %q (%v) of %d bytes, want %q", format, got, err, summary[4], want)
 			}
 		}
 	}

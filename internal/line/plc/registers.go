@@ -46,8 +46,8 @@ const (
 	InputSelection       = 10
 	InputSelectionStatus = 11
 	InputSlots           = 16
-	InputFindings        = InputSlots + Slots*SlotSize
-	InputValues          = InputFindings + Slots*FindingsSize
+	InputSummary         = InputSlots + Slots*SlotSize
+	InputValues          = InputSummary + Slots*SummarySize
 	InputCount           = InputValues + Slots*ValuesSize
 )
 
@@ -55,13 +55,13 @@ const (
 	// SlotSize is the number of registers in one result slot. They contain the request number, verdict, flags and
 	// defect count.
 	SlotSize = 4
-	// FindingsSize is the number of registers that describe one inspection result. The registers contain, in order:
+	// SummarySize is the number of registers that describe one inspection result. The registers contain, in order:
 	//   - the request number
 	//   - the defect number
 	//   - a bit mask of the tools that failed the part (two registers)
 	//   - the serial number read from the image, preceded by its length
-	FindingsSize   = findingsSerial + serialRegisters
-	findingsSerial = 5
+	SummarySize   = summarySerial + serialRegisters
+	summarySerial = 5
 	// ValuesSize is the number of registers that contain one result's measured values. The layout is:
 	//   - 1 register for the request number
 	//   - 1 register for a bit mask that shows which values are valid
@@ -165,14 +165,14 @@ func (r *registers) inputs(format plcdata.StringFormat, setup bool) (in [InputCo
 		}
 		s := p.shown(setup)
 		copy(in[InputSlots+i*SlotSize:],
-			[]uint16{p.number, uint16(s.Verdict), flags(s), uint16(min(s.Findings.Defects, math.MaxUint16))})
-		findings := in[InputFindings+i*FindingsSize:][:FindingsSize]
-		findings[0] = p.number
-		findings[1] = s.Findings.DefectNumber()
-		putUint32(findings[2:], s.Findings.FailedTools)
-		findings[4] = uint16(len(s.Findings.ReadSerial))
-		format.Encode(findings[findingsSerial:], s.Findings.ReadSerial)
-		putValues(values, p.number, proto.FromPLCValues(s.Findings.PLCValues))
+			[]uint16{p.number, uint16(s.Verdict), flags(s), uint16(min(s.Summary.Defects, math.MaxUint16))})
+		summary := in[InputSummary+i*SummarySize:][:SummarySize]
+		summary[0] = p.number
+		summary[1] = s.Summary.DefectNumber()
+		putUint32(summary[2:], s.Summary.FailedTools)
+		summary[4] = uint16(len(s.Summary.ReadSerial))
+		format.Encode(summary[summarySerial:], s.Summary.ReadSerial)
+		putValues(values, p.number, proto.FromPLCValues(s.Summary.PLCValues))
 	}
 	return in
 }

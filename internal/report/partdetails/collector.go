@@ -60,7 +60,7 @@ type list[M protoreflect.ProtoMessage] struct {
 }
 
 // add inserts e in sort order, after any equal entries. Entries are sorted by rank. Within a rank, the highest severity
-// and then the highest score come first, as in inspection.PartFindings.
+// and then the highest score come first, as in inspection.PartSummary.
 func (l *list[M]) add(e entry[M]) {
 	l.count++
 	at, _ := slices.BinarySearchFunc(l.entries, e, func(known, e entry[M]) int {

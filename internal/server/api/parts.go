@@ -274,7 +274,7 @@ func (s *PartService) CheckInterlock(
 	}
 	resp.Part = proto.FromPart(*d.Run())
 	if r.GetFindings() {
-		if resp.Findings, resp.Defects, err = s.sumUp(ctx, d.Run()); err != nil {
+		if resp.Findings, resp.Defects, err = s.summarize(ctx, d.Run()); err != nil {
 			return nil, err
 		}
 	}

@@ -59,8 +59,8 @@ func (s *PartService) recipeRevision(ctx context.Context, name string, revision 
 	return st.Recipe, nil
 }
 
-// sumUp loads the frames of a run, and returns the summary that a PLC receives, with the number of defects.
-func (s *PartService) sumUp(ctx context.Context, run *trace.Run) (*assayv1.PartFindings, uint32, error) {
+// summarize loads the frames of a run, and returns the summary that a PLC receives, with the number of defects.
+func (s *PartService) summarize(ctx context.Context, run *trace.Run) (*assayv1.PartFindings, uint32, error) {
 	var frames []inspection.Result
 	for _, view := range run.Views {
 		for _, id := range view.Results {
@@ -85,6 +85,6 @@ func (s *PartService) sumUp(ctx context.Context, run *trace.Run) (*assayv1.PartF
 	} else {
 		firstErr = cmp.Or(firstErr, err)
 	}
-	state := trace.ArmState{Phase: inspection.ArmDecided, Findings: summary}
-	return proto.FromFindings(state), uint32(summary.Defects), firstErr
+	state := trace.ArmState{Phase: inspection.ArmDecided, Summary: summary}
+	return proto.FromPartSummary(state), uint32(summary.Defects), firstErr
 }

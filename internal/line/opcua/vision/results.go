@@ -30,9 +30,9 @@ type result struct {
 	state                   int32
 	ok                      bool
 	verdict, detail         string
-	// findings lists the defects and measured values. Only recent inspections have it; it is empty in results loaded
+	// summary lists the defects and measured values. Only recent inspections have it; it is empty in results loaded
 	// from the database.
-	findings []any
+	summary []any
 }
 
 func verdictName(v assayv1.Verdict) string { return strings.TrimPrefix(v.String(), "VERDICT_") }
@@ -61,7 +61,7 @@ func resultOfSlot(slot *assayv1.HandshakeSlot) result {
 		ok:      decided && slot.GetOk(),
 		verdict: verdictName(slot.GetVerdict()),
 		detail:  slot.GetDetail(),
-		findings: []any{
+		summary: []any{
 			slot.GetDefects(),
 			f.GetDefectClass(),
 			f.GetDefectCode(),
@@ -89,7 +89,7 @@ func resultOfPart(p *assayv1.Part) result {
 
 func (r result) partial() bool { return r.state == stateProcessing }
 
-func (r result) content() []any { return append([]any{r.ok, r.verdict, r.detail}, r.findings...) }
+func (r result) content() []any { return append([]any{r.ok, r.verdict, r.detail}, r.summary...) }
 
 func (r result) structure() ua.Structure {
 	const hasPartID, hasExternalRecipeID, hasContent = 1 << 3, 1 << 4, 1 << 8

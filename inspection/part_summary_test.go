@@ -17,7 +17,7 @@ func TestDefectNumberIsTheCodesLastDigits(t *testing.T) {
 	}
 }
 
-func TestFindingsNameTheWorstDefectOfAllViews(t *testing.T) {
+func TestSummaryNamesTheWorstDefectOfAllViews(t *testing.T) {
 	r := &inspection.Recipe{Tools: map[string]inspection.Tool{"a": {Bit: 0}, "b": {Bit: 17}, "c": {Bit: 2}}}
 	view := func(serial string, defects ...inspection.Defect) inspection.Result {
 		j := inspection.Judgement{Defects: defects, Codes: []inspection.CodeReading{{Serial: serial}}}
@@ -34,12 +34,12 @@ func TestFindingsNameTheWorstDefectOfAllViews(t *testing.T) {
 			inspection.Defect{Class: "crack", Code: "E3", Severity: 4, Score: 0.7, Called: true, Tool: "b"},
 			inspection.Defect{Class: "uncalled", Code: "E4", Severity: 5, Score: 0.1, Tool: "c"}),
 	}
-	f := inspection.SummarizePart(frames, r, recipeOf)
-	if f.DefectNumber() != 3 || f.FailedTools != 1|1<<17 || f.ReadSerial != "SN1" || f.Defects != 3 {
-		t.Errorf("got %+v, want the crack, tools a and b, SN1, and 3 defects", f)
+	s := inspection.SummarizePart(frames, r, recipeOf)
+	if s.DefectNumber() != 3 || s.FailedTools != 1|1<<17 || s.ReadSerial != "SN1" || s.Defects != 3 {
+		t.Errorf("got %+v, want the crack, tools a and b, SN1, and 3 defects", s)
 	}
-	f = inspection.SummarizePart(append(frames, view("SN2"), view("SN1")), r, recipeOf)
-	if f.ReadSerial != "" {
-		t.Errorf("views that disagree give the serial %q", f.ReadSerial)
+	s = inspection.SummarizePart(append(frames, view("SN2"), view("SN1")), r, recipeOf)
+	if s.ReadSerial != "" {
+		t.Errorf("views that disagree give the serial %q", s.ReadSerial)
 	}
 }

@@ -25,9 +25,9 @@ func DefectNumber(code string) uint16 {
 	return uint16(n)
 }
 
-// PartFindings tells a PLC why a part got its verdict. It is for information only, and must not be used to decide
+// PartSummary tells a PLC why a part got its verdict. It is for information only, and must not be used to decide
 // whether the part passes.
-type PartFindings struct {
+type PartSummary struct {
 	// Class and Code describe the part's worst defect, ranked by severity and then by score. They are empty if there is
 	// no defect.
 	Class, Code string
@@ -49,8 +49,8 @@ type PartFindings struct {
 
 // SummarizePart builds the summary of a run from the results of its frames. `recipe` is the run's recipe, and recipeOf
 // returns the recipe that made a judgement. A recipe that is unknown may be nil.
-func SummarizePart(frames []Result, recipe *Recipe, recipeOf func(RecipeRef) *Recipe) PartFindings {
-	summary := PartFindings{PLCValues: recipe.PLCValuesOf(frames)}
+func SummarizePart(frames []Result, recipe *Recipe, recipeOf func(RecipeRef) *Recipe) PartSummary {
+	summary := PartSummary{PLCValues: recipe.PLCValuesOf(frames)}
 	for _, frame := range frames {
 		summary.addValues(&frame)
 		// Each judgement of a frame lists the same defects again, so take the highest count rather than the sum.
@@ -68,21 +68,21 @@ func SummarizePart(frames []Result, recipe *Recipe, recipeOf func(RecipeRef) *Re
 }
 
 // DefectNumber returns the number of the worst defect's code, or 0 without a defect.
-func (f *PartFindings) DefectNumber() uint16 {
-	if f.Class == "" {
+func (s *PartSummary) DefectNumber() uint16 {
+	if s.Class == "" {
 		return 0
 	}
-	return DefectNumber(f.Code)
+	return DefectNumber(s.Code)
 }
 
 // addSerial records the serial number that j read from the part's barcode. If two images give different serials,
-// f.ReadSerial is left empty.
-func (f *PartFindings) addSerial(j *Judgement) {
+// s.ReadSerial is left empty.
+func (s *PartSummary) addSerial(j *Judgement) {
 	serial := j.ReadIdentity().Serial
-	f.ReadSerial = cmp.Or(f.ReadSerial, serial)
-	f.disagree = f.disagree || serial != "" && serial != f.ReadSerial
-	if f.disagree {
-		f.ReadSerial = ""
+	s.ReadSerial = cmp.Or(s.ReadSerial, serial)
+	s.disagree = s.disagree || serial != "" && serial != s.ReadSerial
+	if s.disagree {
+		s.ReadSerial = ""
 	}
 }
 
@@ -96,38 +96,38 @@ type PartValue struct {
 	Value
 }
 
-// addValues appends a frame's measurements to f.Values, up to MaxPartValues.
-func (f *PartFindings) addValues(r *Result) {
+// addValues appends a frame's measurements to s.Values, up to MaxPartValues.
+func (s *PartSummary) addValues(r *Result) {
 	for _, g := range r.MeasuredRegions() {
 		for _, v := range g.Values {
-			if f.Values = cmp.Or(f.Values, new([]PartValue)); len(*f.Values) < MaxPartValues {
+			if s.Values = cmp.Or(s.Values, new([]PartValue)); len(*s.Values) < MaxPartValues {
 				v.Text = TruncateDetail(v.Text)
-				*f.Values = append(*f.Values, PartValue{r.Frame.View, g.Name, v})
+				*s.Values = append(*s.Values, PartValue{r.Frame.View, g.Name, v})
 			}
 		}
 	}
 }
 
-// addDefects merges j's defects into f, which keeps the worst defect and the set of failed tools. r is the recipe that
+// addDefects merges j's defects into s, which keeps the worst defect and the set of failed tools. r is the recipe that
 // produced j, or nil if unknown.
-func (f *PartFindings) addDefects(j *Judgement, r *Recipe) {
+func (s *PartSummary) addDefects(j *Judgement, r *Recipe) {
 	for _, d := range j.Called() {
-		f.FailedTools |= r.toolMask(d.Tool)
-		if f.Class == "" || cmp.Or(cmp.Compare(d.Severity, f.severity), cmp.Compare(d.Score, f.score)) > 0 {
-			f.Class = d.Class
-			f.Code = d.Code
-			f.severity = d.Severity
-			f.score = d.Score
+		s.FailedTools |= r.toolMask(d.Tool)
+		if s.Class == "" || cmp.Or(cmp.Compare(d.Severity, s.severity), cmp.Compare(d.Score, s.score)) > 0 {
+			s.Class = d.Class
+			s.Code = d.Code
+			s.severity = d.Severity
+			s.score = d.Score
 		}
 	}
 	for _, g := range j.Regions {
 		if g.Verdict != Pass {
-			f.FailedTools |= r.toolMask(g.Tool)
+			s.FailedTools |= r.toolMask(g.Tool)
 		}
 	}
 }
 
-// toolMask returns a tool's bit in PartFindings.FailedTools. r may be nil.
+// toolMask returns a tool's bit in PartSummary.FailedTools. r may be nil.
 func (r *Recipe) toolMask(tool string) uint32 {
 	switch {
 	case tool == "":

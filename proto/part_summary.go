@@ -6,26 +6,26 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// FromFindings builds the message that tells a PLC which defect and measurements were found on a part. It returns nil
-// if the part has no verdict yet.
-func FromFindings(s trace.ArmState) *assayv1.PartFindings {
+// FromPartSummary builds the message that tells a PLC which defect and measurements were found on a part. The API calls
+// the summary PartFindings. FromPartSummary returns nil if the part has no verdict yet.
+func FromPartSummary(s trace.ArmState) *assayv1.PartFindings {
 	if s.Phase != inspection.ArmDecided {
 		return nil
 	}
 	var values []*assayv1.PartValue
-	if s.Findings.Values != nil {
-		for _, v := range *s.Findings.Values {
+	if s.Summary.Values != nil {
+		for _, v := range *s.Summary.Values {
 			values = append(values, &assayv1.PartValue{View: v.View, Region: v.Region, Value: FromValue(v.Value)})
 		}
 	}
 	return &assayv1.PartFindings{
-		DefectClass:  s.Findings.Class,
-		DefectCode:   s.Findings.Code,
-		DefectNumber: uint32(s.Findings.DefectNumber()),
-		FailedTools:  s.Findings.FailedTools,
-		ReadSerial:   s.Findings.ReadSerial,
+		DefectClass:  s.Summary.Class,
+		DefectCode:   s.Summary.Code,
+		DefectNumber: uint32(s.Summary.DefectNumber()),
+		FailedTools:  s.Summary.FailedTools,
+		ReadSerial:   s.Summary.ReadSerial,
 		Values:       values,
-		PlcValues:    FromPLCValues(s.Findings.PLCValues),
+		PlcValues:    FromPLCValues(s.Summary.PLCValues),
 	}
 }
 
