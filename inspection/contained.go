@@ -61,13 +61,13 @@ func (d Defect) isCoveredBy(seen Defect) bool {
 	return d.Value.Unit == was.Unit && (*d.Value.Number-*limit)/(*was.Number-*limit) <= maxExcessRatio
 }
 
-// StandingHolds returns the holds that still apply to a frame. A hold (a Disposition of kind Contained) stops a suspect
-// part until a person decides. It ends in any of these cases:
+// UnresolvedHolds returns the holds that still apply to a frame. A hold (a Disposition of kind Contained) stops a
+// suspect part until a person decides. It ends in any of these cases:
 //   - The hold is withdrawn.
 //   - An operator later judges the frame good or bad.
 //   - Operators have decided on every defect that caused the hold.
 //   - The hold names no defects, and an operator reports a missed defect.
-func StandingHolds(js []Judgement, ds []Disposition) (holds []Disposition) {
+func UnresolvedHolds(js []Judgement, ds []Disposition) (holds []Disposition) {
 	if !slices.ContainsFunc(ds, Disposition.isHold) {
 		return nil
 	}
@@ -125,7 +125,7 @@ func holdNeedsReview(js []Judgement, active []Disposition) bool {
 			break
 		}
 	}
-	return len(StandingHolds(js, active)) > 0
+	return len(UnresolvedHolds(js, active)) > 0
 }
 
 // NewEvidence reports whether j, a FAIL or REVIEW from judging r's image again, shows anything new. If not, the frame

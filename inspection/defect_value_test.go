@@ -93,7 +93,7 @@ func TestAHoldNeedsADecisionOnEachValue(t *testing.T) {
 	ds := []inspection.Disposition{{Kind: inspection.Contained}}
 	for id := 1; id <= 2; id++ {
 		ds = append(ds, inspection.Disposition{Kind: inspection.FalseCall, DefectID: 3 - id})
-		if got := inspection.StandingHolds([]inspection.Judgement{held}, ds); len(got) != 2-id {
+		if got := inspection.UnresolvedHolds([]inspection.Judgement{held}, ds); len(got) != 2-id {
 			t.Errorf("with %d of 2 values cleared: got %d holds", id, len(got))
 		}
 	}

@@ -39,7 +39,7 @@ import (
 // No decision can clear a barcode mismatch; see Defect.IsMismatch. Decisions of unknown kinds are ignored.
 func Effective(js []Judgement, announced []Announcement, ds []Disposition) Effect {
 	e := effectWithoutHolds(js, announced, ds)
-	if e.Verdict == Pass && len(StandingHolds(js, ds)) > 0 {
+	if e.Verdict == Pass && len(UnresolvedHolds(js, ds)) > 0 {
 		return Effect{Verdict: Review, Source: SourceRule, Reason: ReasonContained}
 	}
 	return e

@@ -42,7 +42,7 @@ func (r *Result) State() FrameState {
 	if state.Verdict == Pass {
 		return state
 	}
-	state.Findings[FindingContained] = len(StandingHolds(r.Judgements, r.Dispositions))
+	state.Findings[FindingContained] = len(UnresolvedHolds(r.Judgements, r.Dispositions))
 	if r.Effective.Reason == ReasonContained {
 		return state // The frame would pass if it were not on hold, so it has no other findings.
 	}

@@ -37,7 +37,7 @@ func FromPart(run trace.Run) *assayv1.Part {
 		OpenUntil:      FromTime(run.Until),
 		Number:         run.Number,
 		SerialInDoubt:  run.SerialInDoubt,
-		Standing:       MapSlice(run.StandingFindings(), fromStanding),
+		Standing:       MapSlice(run.UnresolvedFindings(), fromUnresolved),
 		Repairs:        MapSlice(run.Repairs, fromRepair),
 		Retested:       run.Retested(),
 		Carrier:        run.Carrier,
@@ -52,7 +52,7 @@ var findingKinds = map[inspection.Finding]assayv1.FindingKind{
 	inspection.FindingContained: assayv1.FindingKind_FINDING_KIND_CONTAINED,
 }
 
-func fromStanding(f trace.StandingFinding) *assayv1.StandingFinding {
+func fromUnresolved(f trace.UnresolvedFinding) *assayv1.StandingFinding {
 	return &assayv1.StandingFinding{
 		PartId:   string(f.FoundIn),
 		Run:      FromInt(f.Ordinal),

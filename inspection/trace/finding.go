@@ -7,8 +7,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// ViewFinding records a problem that a run found on one side (view) of a part, such as a defect or a hold. It also
-// tracks the repairs and retests that follow. Problems with the same kind, view and recipe share one entry.
+// ViewFinding records a finding that a run made in one view. It also tracks the repairs and retests that follow.
+// Problems with the same kind, view and recipe share one entry.
 type ViewFinding struct {
 	// Serial is the serial number of the affected part, or empty for the inspected part itself. If the images show
 	// several serial numbers, each gets its own ViewFinding, because each part needs its own repair.
@@ -17,7 +17,7 @@ type ViewFinding struct {
 	Recipe string             `json:"recipe,omitempty"`
 	Kind   inspection.Finding `json:"kind"`
 	Count  int                `json:"count"`
-	Since  inspection.Instant `json:"since"` // Since is when this problem was most recently recorded.
+	Since  inspection.Instant `json:"since"` // Since is when this finding was most recently recorded.
 
 	// Repaired is the time of the first repair after Since, or 0 if there has been none.
 	Repaired inspection.Instant `json:"repaired,omitempty"`
@@ -27,7 +27,7 @@ type ViewFinding struct {
 	ClearedBy int64 `json:"cleared,omitempty"`
 }
 
-// Retest records that a side of a part was inspected again after a problem was found there.
+// Retest records that a side of a part was inspected again after a finding was made there.
 type Retest struct {
 	Run   int64              `json:"run"`   // Run is the Run.Number of the repeat run.
 	Taken inspection.Instant `json:"taken"` // Taken is the latest time at which the images can have been captured.
@@ -37,8 +37,8 @@ func (f ViewFinding) sameSide(o ViewFinding) bool {
 	return f.Serial == o.Serial && f.View == o.View && f.Recipe == o.Recipe
 }
 
-// CountFindings updates the run's findings (defects and holds) to reflect that frame f changed from state `before` to
-// `after` at the given time. For a new frame, pass a zero `before`.
+// CountFindings updates the run's findings to reflect that frame f changed from state `before` to `after` at the given
+// time. For a new frame, pass a zero `before`.
 func (run *Run) CountFindings(f *inspection.Frame, before, after inspection.FrameState, at inspection.Instant) {
 	for kind := inspection.FindingCalled; kind <= inspection.FindingContained; kind++ {
 		n := after.Findings[kind] - before.Findings[kind]
@@ -52,8 +52,8 @@ func (run *Run) CountFindings(f *inspection.Frame, before, after inspection.Fram
 	}
 }
 
-// addFindings applies delta to the part's count of defects or holds. If the images also show other serials, it applies
-// delta to each of them too.
+// addFindings applies delta to the part's count of findings. If the images also show other serials, it applies delta to
+// each of them too.
 func (run *Run) addFindings(delta ViewFinding) {
 	run.changeFindings(delta)
 	for _, serial := range run.OtherSerials {
@@ -89,7 +89,7 @@ func (run *Run) changeFindings(delta ViewFinding) {
 	}
 	f := &run.Findings[index()]
 	f.Count += delta.Count
-	// The problem has been found again, so reset f to forget its earlier repairs and retests.
+	// The finding has been made again, so reset f to forget its earlier repairs and retests.
 	if delta.Count > 0 {
 		*f = ViewFinding{
 			Serial: f.Serial,
@@ -105,8 +105,8 @@ func (run *Run) changeFindings(delta ViewFinding) {
 	})
 }
 
-// HasStandingFindings reports whether this run has a defect or hold that has not been cleared.
-func (run *Run) HasStandingFindings() bool {
+// HasUnresolvedFindings reports whether this run has a finding that has not been cleared.
+func (run *Run) HasUnresolvedFindings() bool {
 	return slices.ContainsFunc(run.Findings, func(f ViewFinding) bool {
 		return f.ClearedBy == 0
 	})
@@ -115,10 +115,10 @@ func (run *Run) HasStandingFindings() bool {
 // serialOf returns the serial of the part to which f applies.
 func (run *Run) serialOf(f ViewFinding) string { return cmp.Or(f.Serial, run.Serial) }
 
-// StandingFinding is a defect or hold that still counts against a part. It keeps the part from passing at some or all
+// UnresolvedFinding is a finding that still counts against a part. It keeps the part from passing at some or all
 // stations, as FindingPolicy decides.
-type StandingFinding struct {
-	FoundIn inspection.ResultID `json:"part"` // FoundIn is the id of the Run in which the problem was found.
+type UnresolvedFinding struct {
+	FoundIn inspection.ResultID `json:"part"` // FoundIn is the id of the Run in which the finding was made.
 	Ordinal int                 `json:"run"`
 	View    string              `json:"view,omitempty"`
 	Recipe  string              `json:"recipe,omitempty"`
@@ -131,16 +131,16 @@ type StandingFinding struct {
 	// pass.
 	AwaitsViews bool `json:"awaits_views,omitempty"`
 
-	// Line, Station and Serial say where and under which serial the problem was found. They are empty if the station
-	// and serial are the same as in the current run.
+	// Line, Station and Serial say where and under which serial the finding was made. They are empty if the station and
+	// serial are the same as in the current run.
 	Line    string `json:"line,omitempty"`
 	Station string `json:"station,omitempty"`
 	Serial  string `json:"serial,omitempty"`
 }
 
-// FindingsAgainst returns the run's uncleared findings (defects and holds) for the part with the given serial, keeping
-// only the most severe kind per view. Findings inherited from other runs are not included.
-func (run *Run) FindingsAgainst(serial string) (standing []StandingFinding) {
+// FindingsAgainst returns the run's unresolved findings for the part with the given serial, keeping only the most
+// severe kind per view. Findings inherited from other runs are not included.
+func (run *Run) FindingsAgainst(serial string) (unresolved []UnresolvedFinding) {
 	for _, f := range run.Findings {
 		outranked := slices.ContainsFunc(run.Findings, func(other ViewFinding) bool {
 			return other.sameSide(f) && other.Kind > f.Kind && other.ClearedBy == 0
@@ -153,7 +153,7 @@ func (run *Run) FindingsAgainst(serial string) (standing []StandingFinding) {
 		if slices.ContainsFunc(run.Views, failsView) {
 			verdict = inspection.Fail
 		}
-		standing = append(standing, StandingFinding{
+		unresolved = append(unresolved, UnresolvedFinding{
 			FoundIn:  run.ID,
 			Ordinal:  run.Ordinal,
 			View:     f.View,
@@ -163,11 +163,11 @@ func (run *Run) FindingsAgainst(serial string) (standing []StandingFinding) {
 			Repaired: f.Repaired != 0,
 		})
 	}
-	return standing
+	return unresolved
 }
 
-// StandingFindings returns the defects and holds that prevent the part from passing. The entries from this run come
-// first, followed by the entries from the part's other runs.
-func (run *Run) StandingFindings() []StandingFinding {
+// UnresolvedFindings returns the findings that prevent the part from passing. The entries from this run come first,
+// followed by the entries from the part's other runs.
+func (run *Run) UnresolvedFindings() []UnresolvedFinding {
 	return append(run.FindingsAgainst(run.Serial), run.Inherited...)
 }

@@ -12,8 +12,8 @@ import (
 // An image taken sooner may really show the next part, with a serial that the PLC has not yet updated.
 const RetestSpacing = 10 * time.Second
 
-// FindingPolicy decides where a finding (a defect or a hold) blocks a part, and what clears the finding. The zero value
-// is the strictest policy.
+// FindingPolicy decides where a finding blocks a part, and what clears the finding. The zero value is the strictest
+// policy.
 //
 //   - If Assay reported a defect (FindingCalled), the part is blocked at that station and at others with the same
 //     recipe. To clear it, the part must pass after a repair, or pass a permitted retest.
@@ -40,7 +40,7 @@ func (policy FindingPolicy) SamePart(a, b *Run) bool {
 
 // reaches reports whether finding f, such as a defect, carries over from the run `old` to `run` and prevents it from
 // passing.
-func (policy FindingPolicy) reaches(run, old *Run, f StandingFinding) bool {
+func (policy FindingPolicy) reaches(run, old *Run, f UnresolvedFinding) bool {
 	return policy.SamePart(run, old) &&
 		(f.Kind != inspection.FindingCalled || run.SameStation(old) || run.usesRecipe(f.Recipe))
 }
@@ -53,10 +53,10 @@ func (policy FindingPolicy) reaches(run, old *Run, f StandingFinding) bool {
 //
 // Runs with a repaired finding are closed, so that the part's next image starts a new one.
 func (policy FindingPolicy) MarkRepaired(r Repair, at *Run, runs []*Run) {
-	hasLocal := slices.ContainsFunc(at.StandingFindings(), func(f StandingFinding) bool { return f.Station == "" })
+	hasLocal := slices.ContainsFunc(at.UnresolvedFindings(), func(f UnresolvedFinding) bool { return f.Station == "" })
 	onlyLocal := hasLocal && r.Line+r.Station != ""
 	for _, old := range runs {
-		stops := slices.ContainsFunc(at.Inherited, func(f StandingFinding) bool { return f.FoundIn == old.ID })
+		stops := slices.ContainsFunc(at.Inherited, func(f UnresolvedFinding) bool { return f.FoundIn == old.ID })
 		for i, f := range old.Findings {
 			open := f.ClearedBy == 0 && f.Repaired == 0 && f.Since <= r.Instant && old.serialOf(f) == at.Serial
 			concerned := at.SameStation(old) || at.usesRecipe(f.Recipe) || stops && !onlyLocal
@@ -73,7 +73,7 @@ func (policy FindingPolicy) MarkRepaired(r Repair, at *Run, runs []*Run) {
 //
 // runs must include every run of the part, from any station, that:
 //   - has not been superseded,
-//   - has unresolved defects or holds for this serial, or
+//   - has unresolved findings for this serial, or
 //   - had defects cleared by a run that has since changed.
 func (policy FindingPolicy) Apply(serial string, runs []*Run) {
 	for _, old := range runs {
@@ -121,7 +121,7 @@ func (policy FindingPolicy) applyRetest(run, old *Run, f *ViewFinding) {
 	}
 }
 
-// clears reports whether `run` resolves the problem f, which was found in the earlier run `old`.
+// clears reports whether `run` resolves the finding f, which was found in the earlier run `old`.
 func (policy FindingPolicy) clears(run, old *Run, f *ViewFinding) bool {
 	return run.OwnVerdict() == inspection.Pass && policy.wouldClear(run, old, f, run.coversFinding(old, f))
 }
@@ -193,7 +193,7 @@ func (run *Run) ViewDroppedBy(r *inspection.Recipe, view string) bool {
 // If the part has too many runs to load, `overflow` is the first one omitted from `runs`; otherwise it is nil. Because
 // the history is then incomplete, the findings of `overflow` count at every station as a precaution.
 func (policy FindingPolicy) Inherit(run *Run, runs []*Run, overflow *Run) {
-	var standing []StandingFinding
+	var unresolved []UnresolvedFinding
 	for _, old := range append(slices.Clip(runs), overflow) {
 		if old == nil || old == run {
 			continue
@@ -208,10 +208,10 @@ func (policy FindingPolicy) Inherit(run *Run, runs []*Run, overflow *Run) {
 				f.Serial = old.Serial
 			}
 			f.AwaitsViews = policy.awaitsViews(run, old, f)
-			standing = append(standing, f)
+			unresolved = append(unresolved, f)
 		}
 	}
-	slices.SortStableFunc(standing, func(a, b StandingFinding) int {
+	slices.SortStableFunc(unresolved, func(a, b UnresolvedFinding) int {
 		return cmp.Or(
 			b.Verdict.CompareStrictness(a.Verdict),
 			cmp.Compare(b.Kind, a.Kind),
@@ -219,13 +219,13 @@ func (policy FindingPolicy) Inherit(run *Run, runs []*Run, overflow *Run) {
 			cmp.Compare(b.FoundIn, a.FoundIn),
 		)
 	})
-	run.Inherited = standing[:min(len(standing), MaxStandingFindings)]
+	run.Inherited = unresolved[:min(len(unresolved), MaxUnresolvedFindings)]
 	run.recompute()
 }
 
 // awaitsViews reports whether `run` only needs more good images to clear the finding s, which the earlier run `old`
 // raised.
-func (policy FindingPolicy) awaitsViews(run, old *Run, s StandingFinding) bool {
+func (policy FindingPolicy) awaitsViews(run, old *Run, s UnresolvedFinding) bool {
 	// `expected` is true if `run` should still get an image of s.View. That is clear if run.Missing lists the view. Not
 	// every recipe lists its views, so also expect the image if `run` seems to be repeating the views of `old` and has
 	// not reached this one yet.

@@ -22,7 +22,7 @@ func (run *Run) NoteCodes(j *inspection.Judgement) {
 }
 
 // addOtherSerial records that the run's images show a serial other than run.Serial. From then on, all of the run's
-// defects and holds, past and future, count against both serials.
+// findings, past and future, count against both serials.
 func (run *Run) addOtherSerial(serial string) {
 	if serial == run.Serial || slices.Contains(run.OtherSerials, serial) || len(run.OtherSerials) >= maxOtherSerials {
 		return

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// MaxStandingFindings caps the length of Run.Inherited, and the number of a part's earlier runs that are loaded.
-	// The cap only bounds the work: unresolved defects and holds beyond it still keep the part from passing.
-	MaxStandingFindings = 32
+	// MaxUnresolvedFindings caps the length of Run.Inherited, and the number of a part's earlier runs that are loaded.
+	// The cap only bounds the work: unresolved findings beyond it still keep the part from passing.
+	MaxUnresolvedFindings = 32
 	// maxRepairs is the maximum length of Run.Repairs. A new Run inherits at most maxRepairs/2 repairs from the part's
 	// previous Run, so that there is room for more.
 	maxRepairs = 32
@@ -65,13 +65,13 @@ func (r Repair) Validate() error {
 }
 
 // Rework tracks the defects, holds and repairs that concern one run of a part. It is zero for a part that never had a
-// problem.
+// finding.
 type Rework struct {
-	// Findings lists the defects and holds from this run's own frames, including those that have since been resolved.
+	// Findings lists the findings from this run's own frames, including those that have since been resolved.
 	Findings []ViewFinding `json:"findings,omitempty"`
-	// Inherited lists the defects and holds from other runs of the same part that still count against this run,
-	// strictest first. The list is frozen once this run is superseded.
-	Inherited []StandingFinding `json:"inherited,omitempty"`
+	// Inherited lists the findings from other runs of the same part that still count against this run, strictest first.
+	// The list is frozen once this run is superseded.
+	Inherited []UnresolvedFinding `json:"inherited,omitempty"`
 	// Cleared lists the earlier runs whose defects were cleared because this run passed.
 	Cleared []Clearance `json:"cleared,omitempty"`
 	Repairs []Repair    `json:"repairs,omitempty"` // the part's repairs at this station, oldest first

@@ -32,8 +32,8 @@ type Run struct {
 	// OtherRecipe is the recipe of a later frame, if it differs from Recipe. It is usually empty.
 	OtherRecipe string
 
-	// Verdict is the part's overall verdict. It can be stricter than this run's own verdict, because unresolved defects
-	// and holds from other runs count too.
+	// Verdict is the part's overall verdict. It can be stricter than this run's own verdict, because unresolved
+	// findings from other runs count too.
 	Verdict  inspection.Verdict
 	Complete bool // Complete is true once all required images of the part have arrived.
 	Closed   bool // Closed is true if the run timed out while images were still missing.

@@ -17,12 +17,12 @@ var findings = rule{
 	remedy: "Decide the finding on the review page. If the defect is real, record its repair, and then inspect " +
 		"the part again.",
 	check: withRun(func(e evidence) Fact {
-		standing := e.Run.StandingFindings()
-		if len(standing) == 0 {
+		unresolved := e.Run.UnresolvedFindings()
+		if len(unresolved) == 0 {
 			return Clear()
 		}
-		// The part may have several unresolved defects or holds. Advise the user on the one that is hardest to clear.
-		next := slices.MaxFunc(standing, func(a, b trace.StandingFinding) int {
+		// The part may have several unresolved findings. Advise the user on the one that is hardest to clear.
+		next := slices.MaxFunc(unresolved, func(a, b trace.UnresolvedFinding) int {
 			return cmp.Compare(clearingEffort(a), clearingEffort(b))
 		})
 		reasons := describeBadViews(e.Run)
@@ -35,7 +35,7 @@ var findings = rule{
 	perUnit: true,
 	veto: func(run *trace.Run, why string) Veto {
 		verdict := inspection.Pass
-		for _, f := range run.StandingFindings() {
+		for _, f := range run.UnresolvedFindings() {
 			// Skip a finding that this run will clear if its remaining views pass. The camera needs an answer for this
 			// image now, and cannot wait for those views.
 			if !f.AwaitsViews {
@@ -51,14 +51,14 @@ var findings = rule{
 
 // clearingEffort ranks a finding, such as a defect, by how much the user has to do to resolve it. A higher value means
 // more work.
-func clearingEffort(f trace.StandingFinding) int {
+func clearingEffort(f trace.UnresolvedFinding) int {
 	if f.Repaired && !f.Kind.IsHold() {
 		return 0
 	}
 	return int(f.Kind)
 }
 
-func describeFinding(f trace.StandingFinding, serial string) string {
+func describeFinding(f trace.UnresolvedFinding, serial string) string {
 	where := fmt.Sprintf("run %d", f.Ordinal)
 	if f.View != "" {
 		where = fmt.Sprintf("view %s of run %d", f.View, f.Ordinal)
@@ -81,7 +81,7 @@ func describeFinding(f trace.StandingFinding, serial string) string {
 	}
 }
 
-func findingRemedy(f trace.StandingFinding, missing []string) string {
+func findingRemedy(f trace.UnresolvedFinding, missing []string) string {
 	const ifGone = ", or with the station's present recipe if that is gone"
 	switch {
 	case f.Kind.IsHold():

@@ -50,8 +50,8 @@ func goodPart() evidence {
 
 // inherit adds an unresolved FAIL from another run of the same part to e. It returns the new entry, so that the test
 // can modify it.
-func inherit(e *evidence, kind inspection.Finding) *trace.StandingFinding {
-	finding := trace.StandingFinding{FoundIn: "other", Ordinal: 1, Kind: kind, Verdict: inspection.Fail}
+func inherit(e *evidence, kind inspection.Finding) *trace.UnresolvedFinding {
+	finding := trace.UnresolvedFinding{FoundIn: "other", Ordinal: 1, Kind: kind, Verdict: inspection.Fail}
 	e.Run.Inherited = append(e.Run.Inherited, finding)
 	return &e.Run.Inherited[len(e.Run.Inherited)-1]
 }

@@ -427,5 +427,5 @@ func (r *resultRow) isReviewed() bool {
 func (r *resultRow) isLabelled() bool {
 	return !r.Frame.Simulated && !r.IsChallengePart &&
 		(len(inspection.IndividualDispositions(r.Dispositions)) > 0 || inspection.IsHeld(r.Dispositions) ||
-			len(inspection.StandingHolds(r.Judgements, r.Dispositions)) > 0)
+			len(inspection.UnresolvedHolds(r.Judgements, r.Dispositions)) > 0)
 }

@@ -59,7 +59,7 @@ func (s *Store) DisposeBulk(
 // heldByAnother reports whether the frame was put on hold automatically or by a different operator. It checks all
 // active holds and not just the latest, so that an operator cannot bypass a hold by adding a newer one.
 func heldByAnother(r *resultRow, operator string) bool {
-	if len(inspection.StandingHolds(r.Judgements, r.Dispositions)) > 0 {
+	if len(inspection.UnresolvedHolds(r.Judgements, r.Dispositions)) > 0 {
 		return true
 	}
 	return inspection.IsHeld(r.Dispositions) &&

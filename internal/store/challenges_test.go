@@ -247,7 +247,7 @@ func TestChallengePartsAreNoProducts(t *testing.T) {
 
 	run, err := c.s.SetSerial(t.Context(), unnamed.ID, "BAD")
 	noError(t, err)
-	if !run.IsChallengePart || run.Ordinal != 3 || run.SerialInDoubt || len(run.StandingFindings()) > 0 {
+	if !run.IsChallengePart || run.Ordinal != 3 || run.SerialInDoubt || len(run.UnresolvedFindings()) > 0 {
 		t.Errorf("a master whose serial was bound later: got %+v, want its run 3, judged alone", run)
 	}
 	c.wantRefusal("BAD", interlock.RefusalChallengePart)

@@ -81,7 +81,7 @@ func checkHolds(r *resultRow, d inspection.Disposition) error {
 			return nil // This is a retry of a decision that is already recorded.
 		}
 	}
-	if holds := inspection.StandingHolds(r.Judgements, r.Dispositions); len(holds) > 0 {
+	if holds := inspection.UnresolvedHolds(r.Judgements, r.Dispositions); len(holds) > 0 {
 		return fmt.Errorf("%w: judged_good states no revision, and containment %s holds the frame: "+
 			"show that to the person, and send the revision that was shown", inspection.ErrStale, holds[0].Bulk)
 	}

@@ -9,9 +9,9 @@ import (
 	"github.com/assay-vision/assay/inspection/trace"
 )
 
-// maxStandingPerProduct is the most runs with unresolved defects to load for one serial number. It replaces the smaller
-// trace.MaxStandingFindings when different products may share a serial number.
-const maxStandingPerProduct = 1024
+// maxUnresolvedPerProduct is the most runs with unresolved findings to load for one serial number. It replaces the
+// smaller trace.MaxUnresolvedFindings when different products may share a serial number.
+const maxUnresolvedPerProduct = 1024
 
 // serialRuns contains the earlier runs of one serial number, which are needed to record a new frame. Each list is
 // sorted newest first.
@@ -98,20 +98,20 @@ type runHistory struct {
 
 // readHistory returns the runs that can affect the verdict for a serial number:
 //   - the runs in `known`, which are already loaded;
-//   - any runs with unresolved defects;
+//   - any runs with unresolved findings;
 //   - the runs that `cleared` refers to.
 //
 // If the part never had a defect, this normally needs no query.
 func (t *Tx) readHistory(serial string, known []*runRow, cleared []trace.Clearance) (*runHistory, error) {
 	h := &runHistory{serial: serial}
 	h.add(known...)
-	// Skip the query for unresolved defects if the known rows show, by an empty Inherited field, that there are none.
+	// Skip the query for unresolved findings if the known rows show, by an empty Inherited field, that there are none.
 	// This shortcut is unsafe if several products share the serial number, because Inherited lists the defects of only
 	// one product.
 	hidden := t.rules.Findings.SerialsPerProduct && len(known) > 1
 	reachesFurther := func(r *runRow) bool { return len(r.Inherited) > 0 || r.Serial != serial }
 	if hidden || slices.ContainsFunc(known, reachesFurther) {
-		if err := t.readStanding(h); err != nil {
+		if err := t.readUnresolved(h); err != nil {
 			return nil, err
 		}
 	}
@@ -129,10 +129,10 @@ func (t *Tx) readHistory(serial string, known []*runRow, cleared []trace.Clearan
 	return h, nil
 }
 
-func (t *Tx) readStanding(h *runHistory) error {
-	limit := trace.MaxStandingFindings
+func (t *Tx) readUnresolved(h *runHistory) error {
+	limit := trace.MaxUnresolvedFindings
 	if t.rules.Findings.SerialsPerProduct {
-		limit = maxStandingPerProduct
+		limit = maxUnresolvedPerProduct
 	}
 	own := t.Dialect().Indexed("parts p", "parts_standing") +
 		" WHERE p.serial = $1 AND p.serial <> '' AND p.standing = 1 AND p.carrier = 0 ORDER BY p.n DESC"
@@ -161,7 +161,7 @@ func (h *runHistory) add(runs ...*runRow) {
 	}
 }
 
-// applyFindings finds the unresolved defects in a part's history, and carries them over to the part's current run at
+// applyFindings finds the unresolved findings in a part's history, and carries them over to the part's current run at
 // each station. If c modifies a run, pass that run as `changed`; otherwise pass nil.
 func (t *Tx) applyFindings(h *runHistory, changed *runRow, c runChange) (err error) {
 	policy := t.rules.Findings
@@ -188,7 +188,7 @@ func (t *Tx) applyFindings(h *runHistory, changed *runRow, c runChange) (err err
 	}
 	policy.Apply(h.serial, runs)
 	for _, r := range h.runs {
-		// The part's current run at each station inherits the unresolved defects. So does a newly recorded run that is
+		// The part's current run at each station inherits the unresolved findings. So does a newly recorded run that is
 		// not current, because it would otherwise be reported to other systems as a PASS.
 		current := !r.Replaced || r == changed && c.joins && r.supersededBy == 0
 		if current && r.Serial == h.serial && !r.Carrier && !r.IsChallengePart {

@@ -175,7 +175,7 @@ var findingScenarios = map[string]func(f *factory){
 	},
 	"many defects elsewhere hide no rejection": func(f *factory) {
 		f.must(f.decide(f.inspect("AOI", "A", good), inspection.JudgedBad, 0))
-		for range trace.MaxStandingFindings + 2 {
+		for range trace.MaxUnresolvedFindings + 2 {
 			f.inspect("AOI", "A", bad)
 		}
 		f.inspect("FINAL", "A", good)

@@ -17,7 +17,7 @@ const maxRepairStations = 32
 // Repair durably records that a part was repaired just now. For each affected station, it returns the run that
 // determines the part's verdict there.
 //
-// If r names no line and station, the repair affects the stations where the part has an unresolved defect or, failing
+// If r names no line and station, the repair affects the stations where the part has an unresolved finding or, failing
 // that, all stations that inspected it. If `lines` is given, only stations on those lines are affected.
 //
 // Repeating a repair with the same r.ID has no effect. An empty r.ID is replaced with a random one. The error is
@@ -78,7 +78,7 @@ func (t *Tx) runsToRepair(r trace.Repair, lines []string) ([]*runRow, error) {
 	// hasFinding ignores such a copy if the original is also in runs.
 	all := slices.Clone(runs)
 	hasFinding := func(run *runRow) bool {
-		return slices.ContainsFunc(run.StandingFindings(), func(f trace.StandingFinding) bool {
+		return slices.ContainsFunc(run.UnresolvedFindings(), func(f trace.UnresolvedFinding) bool {
 			return !slices.ContainsFunc(all, func(origin *runRow) bool {
 				sameStation := origin.Line == f.Line && origin.Station == f.Station
 				return origin != run && sameStation && t.rules.Findings.SamePart(&run.Run, &origin.Run)
@@ -87,7 +87,7 @@ func (t *Tx) runsToRepair(r trace.Repair, lines []string) ([]*runRow, error) {
 	}
 	// Choose the runs to mark as repaired. If some already have this repair, the call is a retry, so use only those.
 	// Otherwise a retry could mark a newer failure as repaired. On a first call, prefer the runs with an unresolved
-	// defect.
+	// finding.
 	for _, concerned := range [...]func(*runRow) bool{hasRepair, hasFinding} {
 		if slices.ContainsFunc(runs, concerned) {
 			runs = slices.DeleteFunc(runs, func(run *runRow) bool {
@@ -111,7 +111,7 @@ func (t *Tx) runsToRepair(r trace.Repair, lines []string) ([]*runRow, error) {
 // addRepair adds repair r to the run, saves the run, and writes an audit entry.
 func (t *Tx) addRepair(run *runRow, r trace.Repair) error {
 	before := run.Run
-	findings := len(run.StandingFindings())
+	findings := len(run.UnresolvedFindings())
 	if added, err := run.AddRepair(r); !added {
 		return err
 	}
@@ -130,7 +130,7 @@ func (t *Tx) addRepair(run *runRow, r trace.Repair) error {
 		Action:  "part.repair",
 		Subject: r.Serial,
 		Before:  fmt.Sprintf("standing findings: %d\n", findings),
-		After:   fmt.Sprintf("standing findings: %d\n", len(run.StandingFindings())),
+		After:   fmt.Sprintf("standing findings: %d\n", len(run.UnresolvedFindings())),
 		Detail:  fmt.Sprintf("at %s/%s, repaired by %s, code %q", run.Line, run.Station, r.By, r.Code),
 		Reason:  r.Note,
 		Actor:   inspection.Actor{Name: r.By},

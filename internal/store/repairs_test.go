@@ -145,7 +145,7 @@ func TestAFindingStandsUntilItsRepair(t *testing.T) {
 			s.want(true, "one repair covers all")
 		},
 		"more FAILs than one change looks at": func(s *station) {
-			for range trace.MaxStandingFindings + 5 {
+			for range trace.MaxUnresolvedFindings + 5 {
 				s.run("", bad)
 			}
 			s.repair()

@@ -10,7 +10,7 @@ import (
 // unresolved defects. If the serial number is not unique, as with a reusable carrier, the newer run may show another
 // part, so `run` stays in the queue.
 func (run *runRow) leftQueue() bool {
-	return run.supersededBy != 0 && !run.HasStandingFindings() && !run.SerialInDoubt && !run.Carrier
+	return run.supersededBy != 0 && !run.HasUnresolvedFindings() && !run.SerialInDoubt && !run.Carrier
 }
 
 // runLeftQueue is a subquery for use in an UPDATE of the results table. It yields 1 if the result's part no longer

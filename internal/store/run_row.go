@@ -181,7 +181,7 @@ func (run *runRow) changingColumns() ([]Column, error) {
 		{"superseded_by", run.supersededBy},
 		{"serial_in_doubt", run.SerialInDoubt},
 		{"rework", rework},
-		{"standing", run.HasStandingFindings()},
+		{"standing", run.HasUnresolvedFindings()},
 	}, nil
 }
 

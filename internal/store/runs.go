@@ -187,7 +187,7 @@ type runChange struct {
 }
 
 // saveRun saves the changed run, and updates the same part's other runs to match. If a part was inspected several times
-// at a station, one run decides its verdict and inherits any unresolved defects. The rest are marked as replaced.
+// at a station, one run decides its verdict and inherits any unresolved findings. The rest are marked as replaced.
 func (t *Tx) saveRun(run *runRow, runs serialRuns, c runChange) error {
 	others := runs.here
 	if run.IsChallengePart {

@@ -156,7 +156,7 @@ func (s *Store) hasSuspectRun(ctx context.Context, q Querier, run *runRow) (bool
 		AND r.freed = 0 AND r.containment = '' AND r.until > ` + d.JSONInteger("p.run_order", "start") +
 		" AND r.since <= " + d.JSONInteger("p.run_order", "latest") + ") > 0"
 	from := d.Indexed("parts p", "parts_serial") + hasStationSerial + " AND " + rowByRow(inRange) + " LIMIT $4"
-	runs, err := selectRuns(from, run.Serial, run.Line, run.Station, maxStandingPerProduct).All(ctx, q)
+	runs, err := selectRuns(from, run.Serial, run.Line, run.Station, maxUnresolvedPerProduct).All(ctx, q)
 	samePart := s.w.rules.Load().Findings.SamePart
 	return slices.ContainsFunc(runs, func(r *runRow) bool { return samePart(&run.Run, &r.Run) }), err
 }

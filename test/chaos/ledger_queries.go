@@ -85,7 +85,7 @@ func (l *ledger) answered(q *interlockQuery, a *assayv1.CheckInterlockResponse, 
 func (l *ledger) refused(q *interlockQuery, a *assayv1.CheckInterlockResponse, id int) {
 	p := q.part
 	p.refusal = a.GetRefusal() + " " + a.GetDetail()
-	// Remember whether the database knows of a defect from run id. Look for a standing finding of that run: a FAIL
+	// Remember whether the database knows of a defect from run id. Look for an unresolved finding of that run: a FAIL
 	// verdict is no proof, because it may be inherited from an earlier one.
 	own := func(f *assayv1.StandingFinding) bool {
 		return f.GetPartId() == a.GetPart().GetId()

@@ -114,9 +114,9 @@ func (c *collector) addOwn(r *inspection.Result, run int) {
 	c.addValues(r)
 }
 
-// addStanding adds the unresolved defects of r, a result from another run of the same part. They still count against
+// addUnresolved adds the unresolved defects of r, a result from another run of the same part. They still count against
 // the part, unless an operator has dismissed them as false calls.
-func (c *collector) addStanding(r *inspection.Result, run int) {
+func (c *collector) addUnresolved(r *inspection.Result, run int) {
 	if r.Effective.Verdict == inspection.Pass {
 		return
 	}

@@ -98,7 +98,7 @@ func (r Reader) details(
 		}
 	}
 	c.truncated = c.truncated || lacksResults(run)
-	if err := r.addStanding(ctx, &c, run.Inherited); err != nil {
+	if err := r.addUnresolved(ctx, &c, run.Inherited); err != nil {
 		return nil, err
 	}
 	d := c.details()
@@ -108,9 +108,9 @@ func (r Reader) details(
 	return d, nil
 }
 
-// addStanding adds the details of the findings to c. These are defects and holds from the part's other runs that are
-// still unresolved.
-func (r Reader) addStanding(ctx context.Context, c *collector, findings []trace.StandingFinding) error {
+// addUnresolved adds the details of the findings to c. These are findings from the part's other runs that are still
+// unresolved.
+func (r Reader) addUnresolved(ctx context.Context, c *collector, findings []trace.UnresolvedFinding) error {
 	views := map[inspection.ResultID][]string{}
 	// runs records the insertion order of the `views` map, so that defects are listed in a deterministic order.
 	var runs []inspection.ResultID
@@ -138,7 +138,7 @@ func (r Reader) addStanding(ctx context.Context, c *collector, findings []trace.
 			if !slices.Contains(views[id], view.View) {
 				continue
 			}
-			err := r.eachFrame(ctx, c, view, func(f *inspection.Result) { c.addStanding(f, run.Ordinal) })
+			err := r.eachFrame(ctx, c, view, func(f *inspection.Result) { c.addUnresolved(f, run.Ordinal) })
 			if err != nil {
 				return err
 			}

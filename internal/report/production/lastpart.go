@@ -170,7 +170,7 @@ func lacksOnlyAJudgement(d interlock.Decision) bool {
 	if d.Refusal() != interlock.RefusalVerdict {
 		return false
 	}
-	return d.Run().Verdict == inspection.Undetermined && len(d.Run().StandingFindings()) == 0
+	return d.Run().Verdict == inspection.Undetermined && len(d.Run().UnresolvedFindings()) == 0
 }
 
 // lastRequest returns the PLC's latest request to inspect a part, or nil. It skips requests made in setup mode, and

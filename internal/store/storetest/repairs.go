@@ -57,9 +57,9 @@ func repairs(t *testing.T, s Store) {
 		}))
 	}
 	before := latest(t, s, "S1", "A")
-	if standing := before.StandingFindings(); before.Verdict != inspection.Fail || len(standing) != 1 ||
-		standing[0].FoundIn != failed.Key.ID() {
-		t.Fatalf("without a repair: got %s with %+v, want the FAIL of run 1", before.Verdict, standing)
+	if unresolved := before.UnresolvedFindings(); before.Verdict != inspection.Fail || len(unresolved) != 1 ||
+		unresolved[0].FoundIn != failed.Key.ID() {
+		t.Fatalf("without a repair: got %s with %+v, want the FAIL of run 1", before.Verdict, unresolved)
 	}
 
 	repair := trace.Repair{

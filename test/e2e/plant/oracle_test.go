@@ -120,8 +120,8 @@ type finding struct {
 	isRetaken   bool // the part was inspected again after its repair
 }
 
-// stands reports whether the finding f still applies in run r, and so keeps the board from passing.
-func (f *finding) stands(r *run, board int) bool {
+// isUnresolved reports whether the finding f still applies in run r, and so keeps the board from passing.
+func (f *finding) isUnresolved(r *run, board int) bool {
 	isHold := (f.kind == held || f.kind == contained) && !f.isLost
 	if f.serial != r.serial || f.isRetaken && !isHold || f.run != r && !f.run.isShipped {
 		return false
@@ -192,7 +192,7 @@ func (o *oracle) againstRun(r *run, board int, forCamera bool) objection {
 		return objection{"a defect in setup mode withdraws a yes", true}
 	}
 	for _, f := range o.findings {
-		if f.stands(r, board) && !(forCamera && f.isLost) {
+		if f.isUnresolved(r, board) && !(forCamera && f.isLost) {
 			return objection{string(f.kind) + " stops its part", f.run != r}
 		}
 	}

@@ -381,8 +381,8 @@ func (c *cell) remedy(op operation) {
 }
 
 // endHolds takes a part off hold by recording an operator's decision that it is bad. The part can then be repaired.
-func (c *cell) endHolds(op operation, standing []*assayv1.StandingFinding) {
-	for _, f := range standing {
+func (c *cell) endHolds(op operation, unresolved []*assayv1.StandingFinding) {
+	for _, f := range unresolved {
 		if f.GetKind() < assayv1.FindingKind_FINDING_KIND_HELD {
 			continue
 		}
