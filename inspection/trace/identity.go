@@ -6,7 +6,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// maxOtherSerials limits how many serials of other parts are recorded for one run, in Rework.OtherSerials.
+// maxOtherSerials limits how many serials of other parts are recorded for one run, in FindingHistory.OtherSerials.
 const maxOtherSerials = 16
 
 // NoteCodes records the product and the serials that were read from barcodes in one frame of the run. The judgement may

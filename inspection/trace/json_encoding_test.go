@@ -8,7 +8,7 @@ import (
 
 func TestJSONEncodingIsStable(t *testing.T) {
 	jsontest.Pin[ChallengeState](t, "challenge_state")
-	jsontest.Pin[Rework](t, "finding_history")
+	jsontest.Pin[FindingHistory](t, "finding_history")
 	jsontest.Pin[RunOrder](t, "run_order")
 	jsontest.Pin[RunQuery](t, "run_query")
 }

@@ -64,9 +64,9 @@ func (r Repair) Validate() error {
 	)
 }
 
-// Rework tracks the defects, holds and repairs that concern one run of a part. It is zero for a part that never had a
+// FindingHistory tracks the findings and repairs that concern one run of a part. It is zero for a part that never had a
 // finding.
-type Rework struct {
+type FindingHistory struct {
 	// Findings lists the findings from this run's own frames, including those that have since been resolved.
 	Findings []ViewFinding `json:"findings,omitempty"`
 	// Inherited lists the findings from other runs of the same part that still count against this run, strictest first.
@@ -86,12 +86,12 @@ type Clearance struct {
 }
 
 // IsZero reports whether there is nothing to store.
-func (r *Rework) IsZero() bool {
+func (r *FindingHistory) IsZero() bool {
 	return len(r.Findings)+len(r.Inherited)+len(r.Cleared)+len(r.Repairs)+len(r.OtherSerials) == 0
 }
 
 // Retested reports whether this run cleared a reported defect although the part was not repaired.
-func (r *Rework) Retested() bool {
+func (r *FindingHistory) Retested() bool {
 	return slices.ContainsFunc(r.Cleared, func(c Clearance) bool { return c.Retest })
 }
 

@@ -57,7 +57,7 @@ type Run struct {
 	// do not affect it.
 	IsChallengePart bool
 
-	Rework
+	FindingHistory
 
 	Revision uint64 // Revision is the value that the store's change counter had when this record last changed.
 	// Event is the latest Revision of this run that produced an event for webhooks and other consumers, or 0 if there
@@ -242,7 +242,7 @@ func (run *Run) Merge(r Run) {
 // Clear empties `run` after its frames have been moved to another Run by Merge.
 func (run *Run) Clear() {
 	run.Views = nil
-	run.Rework = Rework{OtherSerials: run.OtherSerials}
+	run.FindingHistory = FindingHistory{OtherSerials: run.OtherSerials}
 	run.recompute()
 }
 

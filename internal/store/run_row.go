@@ -27,16 +27,16 @@ type runRow struct {
 	// hadLeftQueue is true if the part's frames were already out of the review queue when this row was read. See
 	// leftQueue.
 	hadLeftQueue bool
-	// storedRework is the JSON of the part's defects and repairs (Run.Rework), as stored in the database.
-	storedRework string
+	// storedHistory is the JSON of Run.FindingHistory, as stored in the column rework.
+	storedHistory string
 	trace.Run
 }
 
 // storedRun is the scan target for a row of the parts table.
 type storedRun struct {
 	runRow
-	views  []viewCounts
-	rework sql.NullString
+	views   []viewCounts
+	history sql.NullString
 }
 
 // columns pairs each column of the parts table with the field that receives its value. The query must give the table
@@ -75,7 +75,7 @@ func (p *storedRun) columns() []Column {
 		{"p.overruled", &p.overruled},
 		{"p.carrier", &p.Carrier},
 		{"p.master", &p.IsChallengePart},
-		{"p.rework", &p.rework},
+		{"p.rework", &p.history},
 	}
 }
 
@@ -88,12 +88,12 @@ func scanRun(rows *sql.Rows) (*runRow, error) {
 		return nil, fmt.Errorf("read a part: %w", err)
 	}
 	run := &stored.runRow
-	if stored.rework.Valid {
-		if err := json.Unmarshal([]byte(stored.rework.String), &run.Rework); err != nil {
+	if stored.history.Valid {
+		if err := json.Unmarshal([]byte(stored.history.String), &run.FindingHistory); err != nil {
 			return nil, fmt.Errorf("read a part's findings: %w", err)
 		}
 	}
-	run.storedRework = stored.rework.String
+	run.storedHistory = stored.history.String
 	run.Number = run.n
 	for _, v := range stored.views {
 		run.Views = append(run.Views, trace.ViewTally{View: v.View, Frames: v.Frames})
@@ -109,13 +109,13 @@ type viewCounts struct {
 	Frames [4]int `json:"n"` // Frames counts the view's frames, indexed by inspection.Verdict.
 }
 
-// reworkJSON returns the part's defects and repairs as JSON. It returns "" if there are none, as for most parts.
-func (run *runRow) reworkJSON() string {
-	if run.Rework.IsZero() {
+// historyJSON returns the part's defects and repairs as JSON. It returns "" if there are none, as for most parts.
+func (run *runRow) historyJSON() string {
+	if run.FindingHistory.IsZero() {
 		return ""
 	}
 	// Marshalling could fail only for an out-of-range time, and these times come from the node's own clock.
-	text, _ := json.Marshal(&run.Rework)
+	text, _ := json.Marshal(&run.FindingHistory)
 	return string(text)
 }
 
@@ -135,7 +135,7 @@ func (run *runRow) fixedColumns() []Column {
 }
 
 // changingColumns returns the columns that are written every time the row is saved. The caller must update
-// run.storedRework first.
+// run.storedHistory first.
 func (run *runRow) changingColumns() ([]Column, error) {
 	counts := make([]viewCounts, len(run.Views))
 	for i, v := range run.Views {
@@ -150,12 +150,12 @@ func (run *runRow) changingColumns() ([]Column, error) {
 		return nil, fmt.Errorf("write a part's order: %w", err)
 	}
 
-	var expectedViews, rework any // Leave these values nil if they are empty, so that they are stored as NULL.
+	var expectedViews, history any // Leave these values nil if they are empty, so that they are stored as NULL.
 	if len(run.RequiredViews) > 0 {
 		expectedViews = JSONList(run.RequiredViews)
 	}
-	if run.storedRework != "" {
-		rework = run.storedRework
+	if run.storedHistory != "" {
+		history = run.storedHistory
 	}
 
 	return []Column{
@@ -180,7 +180,7 @@ func (run *runRow) changingColumns() ([]Column, error) {
 		{"run_order", string(order)},
 		{"superseded_by", run.supersededBy},
 		{"serial_in_doubt", run.SerialInDoubt},
-		{"rework", rework},
+		{"rework", history},
 		{"standing", run.HasUnresolvedFindings()},
 	}, nil
 }

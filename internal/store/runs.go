@@ -278,7 +278,7 @@ func (t *Tx) reconcileRuns(run *runRow, others []*runRow, c runChange) (deciding
 // when another run of the same serial is saved.
 func (run *runRow) changedSince(was *runRow) bool {
 	return run.supersededBy != was.supersededBy || run.Replaced != was.Replaced || run.Ordinal != was.Ordinal ||
-		run.Order.Until != was.Order.Until || run.reworkJSON() != was.storedRework
+		run.Order.Until != was.Order.Until || run.historyJSON() != was.storedHistory
 }
 
 // orderRuns updates supersededBy after the run has changed, both in `run` and in the same part's other runs. It returns

@@ -181,7 +181,7 @@ func (t *Tx) writeRun(run *runRow, before trace.Run, revision uint64, isNew bool
 	if run.ShouldNotify(before) {
 		run.Event = revision
 	}
-	run.storedRework = run.reworkJSON()
+	run.storedHistory = run.historyJSON()
 	if !run.Complete && !run.Closed {
 		t.trackDeadline(run.deadline)
 	}

@@ -144,7 +144,7 @@ func DescribeViews(p *assayv1.Part) string {
 		}
 		views = append(views, view+state)
 	}
-	text := strings.Join(views, ", ") + describeRework(p)
+	text := strings.Join(views, ", ") + describeFindingHistory(p)
 	if p.GetReplaced() {
 		text += "; another run decides"
 	}

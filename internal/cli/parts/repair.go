@@ -90,9 +90,9 @@ var findingNames = map[assayv1.FindingKind]string{
 	assayv1.FindingKind_FINDING_KIND_CONTAINED: "containment",
 }
 
-// describeRework returns notes on a part's history: an unresolved defect or hold from another run, the latest repair,
-// and any retest. Each note starts with "; ", as in "; repaired by Li".
-func describeRework(p *assayv1.Part) (text string) {
+// describeFindingHistory returns notes on a part's history: an unresolved defect or hold from another run, the latest
+// repair, and any retest. Each note starts with "; ", as in "; repaired by Li".
+func describeFindingHistory(p *assayv1.Part) (text string) {
 	for _, f := range p.GetStanding() {
 		if f.GetPartId() != p.GetId() {
 			text = fmt.Sprintf("; inherits the %s of run %s", findingNames[f.GetKind()], runOf(f, p))
