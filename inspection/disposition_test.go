@@ -42,7 +42,7 @@ func TestWithdrawnDispositionHasNoEffect(t *testing.T) {
 		}
 		undone := frameRecord{k.js, k.as, append(slices.Clone(k.ds), undo)}
 		never := frameRecord{k.js, k.as, slices.Delete(slices.Clone(k.ds), i, i+1)}
-		if got, want := undone.effect(), never.effect(); got != want {
+		if got, want := undone.effective(), never.effective(); got != want {
 			t.Fatalf("got %v with the disposition withdrawn, %v without it", got, want)
 		}
 		got, want := NeedsReview(
@@ -141,7 +141,7 @@ func TestAWrongLengthKeepsThePartsCalledDefects(t *testing.T) {
 		t.Error("a defect counts on a part that was not located")
 	}
 	j.Detail = "1 called; " + WrongLength
-	r := Result{Judgements: []Judgement{j}, Effective: Effect{Verdict: Undetermined}}
+	r := Result{Judgements: []Judgement{j}, Effective: EffectiveVerdict{Verdict: Undetermined}}
 	if !r.State().HasFinding() || !NeedsReview(r.Judgements, nil, nil) {
 		t.Error("the defect does not wait for an operator")
 	}

@@ -4,7 +4,7 @@
 // model reports raw detections, known as candidates. A candidate is "called" when the recipe counts it as a defect, a
 // term borrowed from automated optical inspection.
 //
-// A frame's [Result] collects three kinds of record, which [Effective] combines into the final verdict:
+// A frame's [Result] collects three kinds of record, which [Effective] combines into the effective verdict:
 //
 //   - A [Judgement] is one inspector's verdict on the frame.
 //   - An [Announcement] is a verdict that was sent to the production line.

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Effective computes a frame's final verdict. It combines the judgements js, the verdicts that were sent to the line
-// (announcements), and the operators' decisions ds. The order of js and announced does not matter, except that
+// Effective computes a frame's effective verdict. It combines the judgements js, the verdicts that were sent to the
+// line (announcements), and the operators' decisions ds. The order of js and announced does not matter, except that
 // decisions refer to judgements by index.
 //
 // First, the judgements and announcements are combined. The strictest verdict wins, so a late judgement can only make
@@ -37,32 +37,32 @@ import (
 //   - A false call on a defect that is not in js has no effect.
 //
 // No decision can clear a barcode mismatch; see Defect.IsMismatch. Decisions of unknown kinds are ignored.
-func Effective(js []Judgement, announced []Announcement, ds []Disposition) Effect {
-	e := effectWithoutHolds(js, announced, ds)
+func Effective(js []Judgement, announced []Announcement, ds []Disposition) EffectiveVerdict {
+	e := effectiveWithoutHolds(js, announced, ds)
 	if e.Verdict == Pass && len(UnresolvedHolds(js, ds)) > 0 {
-		return Effect{Verdict: Review, Source: SourceRule, Reason: ReasonContained}
+		return EffectiveVerdict{Verdict: Review, Source: SourceRule, Reason: ReasonContained}
 	}
 	return e
 }
 
-func effectWithoutHolds(js []Judgement, announced []Announcement, ds []Disposition) Effect {
+func effectiveWithoutHolds(js []Judgement, announced []Announcement, ds []Disposition) EffectiveVerdict {
 	review := applyDispositions(ds)
 	if review.bad {
-		return Effect{
+		return EffectiveVerdict{
 			Verdict: Fail,
 			Source:  SourceOperator,
 			Reason:  ReasonDefect,
 		}
 	}
 	if i := slices.IndexFunc(js, Judgement.Mismatched); i >= 0 {
-		return Effect{Verdict: Fail, Source: js[i].Source, Reason: js[i].Reason}
+		return EffectiveVerdict{Verdict: Fail, Source: js[i].Source, Reason: js[i].Reason}
 	}
 	if review.frame == JudgedGood {
-		return Effect{Verdict: Pass, Source: SourceOperator}
+		return EffectiveVerdict{Verdict: Pass, Source: SourceOperator}
 	}
 	e := combineEvidence(js, announced, review)
 	if review.frame == Inconclusive && Review.StricterThan(e.Verdict) {
-		return Effect{Verdict: Review, Source: SourceOperator}
+		return EffectiveVerdict{Verdict: Review, Source: SourceOperator}
 	}
 	return e
 }
@@ -118,15 +118,15 @@ func applyDispositions(ds []Disposition) reviewState {
 
 // combineEvidence returns the strictest verdict among the judgements and the verdicts sent to the line. It ignores
 // defects that operators have dismissed.
-func combineEvidence(js []Judgement, announced []Announcement, review reviewState) Effect {
-	var effects []Effect
+func combineEvidence(js []Judgement, announced []Announcement, review reviewState) EffectiveVerdict {
+	var verdicts []EffectiveVerdict
 	inferred := false  // inferred is true if a model gave PASS when the frame was first judged.
 	repeatable := Pass // repeatable is the strictest verdict that a model gave because of defects.
 	for i, j := range js {
 		if !j.Role.Counts() {
 			continue
 		}
-		effects = append(effects, effectWithoutFalseCalls(i, j, review.falseCalls))
+		verdicts = append(verdicts, effectiveWithoutFalseCalls(i, j, review.falseCalls))
 		if j.Source != SourceModel {
 			continue
 		}
@@ -137,7 +137,7 @@ func combineEvidence(js []Judgement, announced []Announcement, review reviewStat
 		}
 	}
 	for _, a := range announced {
-		e := Effect{Verdict: a.Verdict, Source: a.Source, Reason: a.Reason}
+		e := EffectiveVerdict{Verdict: a.Verdict, Source: a.Source, Reason: a.Reason}
 		switch {
 		case !a.Verdict.Valid(), a.Verdict == Pass && !inferred:
 			e.Verdict = Undetermined
@@ -145,12 +145,12 @@ func combineEvidence(js []Judgement, announced []Announcement, review reviewStat
 			// Skip this announcement, because it only repeats the verdict of a judgement that is already counted.
 			continue
 		}
-		effects = append(effects, e)
+		verdicts = append(verdicts, e)
 	}
-	if len(effects) == 0 {
-		return Effect{}
+	if len(verdicts) == 0 {
+		return EffectiveVerdict{}
 	}
-	return slices.MaxFunc(effects, compareEffects)
+	return slices.MaxFunc(verdicts, compareEffectiveVerdicts)
 }
 
 // baseVerdict returns a judgement's verdict before any operator's decision is applied.
@@ -173,11 +173,11 @@ func (j Judgement) explainedByDefects() bool {
 		slices.ContainsFunc(j.Defects, func(d Defect) bool { return d.Called })
 }
 
-// effectWithoutFalseCalls returns the verdict of j without the defects that operators have dismissed. The argument
+// effectiveWithoutFalseCalls returns the verdict of j without the defects that operators have dismissed. The argument
 // index is the position of j among the frame's judgements.
-func effectWithoutFalseCalls(index int, j Judgement, falseCalls map[defectRef]struct{}) Effect {
+func effectiveWithoutFalseCalls(index int, j Judgement, falseCalls map[defectRef]struct{}) EffectiveVerdict {
 	whole := baseVerdict(j)
-	e := Effect{Verdict: whole, Source: j.Source, Reason: j.Reason}
+	e := EffectiveVerdict{Verdict: whole, Source: j.Source, Reason: j.Reason}
 	if j.Source != SourceModel && j.Source != SourceRule {
 		return e
 	}
@@ -227,8 +227,8 @@ var sourcePreference = [...]int{
 	SourceFallback: 0,
 }
 
-// compareEffects orders effects from the mildest to the strictest verdict. Source and reason only break ties.
-func compareEffects(a, b Effect) int {
+// compareEffectiveVerdicts orders effects from the mildest to the strictest verdict. Source and reason only break ties.
+func compareEffectiveVerdicts(a, b EffectiveVerdict) int {
 	return cmp.Or(
 		cmp.Compare(a.Verdict.rank(), b.Verdict.rank()),
 		cmp.Compare(a.Source.preference(), b.Source.preference()),

@@ -13,7 +13,7 @@ type frameRecord struct {
 	ds []Disposition
 }
 
-func (k frameRecord) effect() Effect { return Effective(k.js, k.as, k.ds) }
+func (k frameRecord) effective() EffectiveVerdict { return Effective(k.js, k.as, k.ds) }
 
 func genFrameRecord() *rapid.Generator[frameRecord] {
 	return rapid.Custom(func(t *rapid.T) frameRecord {
@@ -39,7 +39,7 @@ func hasKind(ds []Disposition, kinds ...DispositionKind) bool {
 func TestEffectivePassNeedsInferenceOrAPerson(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		k := genFrameRecord().Draw(t, "known")
-		if k.effect().Verdict != Pass || hasKind(k.ds, JudgedGood) {
+		if k.effective().Verdict != Pass || hasKind(k.ds, JudgedGood) {
 			return
 		}
 		js := counted(k.js)
@@ -61,7 +61,7 @@ func TestEffectiveIsTheStrictestOfTheEvidence(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		k := genFrameRecord().Draw(t, "known")
 		k.ds = nil
-		got := k.effect().Verdict
+		got := k.effective().Verdict
 		for _, j := range counted(k.js) {
 			if milder(got, j.Verdict) || (got == Pass && j.Source != SourceModel) {
 				t.Fatalf("got %v, a judgement of %v says %v", got, j.Source, j.Verdict)
@@ -82,16 +82,16 @@ func TestEffectiveLateEvidenceNeverSoftens(t *testing.T) {
 			// This property is about a judgement that follows an earlier verdict, so skip frames that have none.
 			return
 		}
-		before := k.effect().Verdict
+		before := k.effective().Verdict
 		late := genJudgement().Filter(func(j Judgement) bool { return j.Role != RolePrimary }).Draw(t, "late")
 		k.js = append(k.js, late)
-		if after := k.effect().Verdict; milder(after, before) {
+		if after := k.effective().Verdict; milder(after, before) {
 			t.Fatalf("a %v judgement %v of %v made %v of %v", late.Role, late.Verdict, late.Source, after, before)
 		}
-		before = k.effect().Verdict
+		before = k.effective().Verdict
 		announcement := genAnnouncement().Draw(t, "announcement")
 		k.as = append(k.as, announcement)
-		if after := k.effect().Verdict; milder(after, before) {
+		if after := k.effective().Verdict; milder(after, before) {
 			t.Fatalf("announcing %v made %v of %v", announcement.Verdict, after, before)
 		}
 	})
@@ -100,9 +100,9 @@ func TestEffectiveLateEvidenceNeverSoftens(t *testing.T) {
 func TestEffectiveRejudgementsDoNotCount(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		k := genFrameRecord().Draw(t, "known")
-		before := k.effect()
+		before := k.effective()
 		k.js = append(k.js, genJudgement().Draw(t, "rejudgement").as(RoleRejudge))
-		if after := k.effect(); after != before {
+		if after := k.effective(); after != before {
 			t.Fatalf("a rejudgement made %v of %v", after, before)
 		}
 	})
@@ -123,7 +123,7 @@ func TestEffectiveDoesNotDependOnOrder(t *testing.T) {
 		for i := range other.ds {
 			other.ds[i].Judgement = slices.Index(order, k.ds[i].Judgement)
 		}
-		if a, b := k.effect(), other.effect(); a != b {
+		if a, b := k.effective(), other.effective(); a != b {
 			t.Fatalf("got %v, in another order %v", a, b)
 		}
 	})
@@ -133,7 +133,7 @@ func TestEffectiveFalseCallsSoftenOnlyWhatDefectsExplain(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		k := genFrameRecord().Draw(t, "known")
 		k.ds = nil
-		before := k.effect().Verdict
+		before := k.effective().Verdict
 		for i, j := range k.js {
 			for _, d := range j.Defects {
 				if rapid.IntRange(0, 5).Draw(t, "false") > 0 {
@@ -141,7 +141,7 @@ func TestEffectiveFalseCallsSoftenOnlyWhatDefectsExplain(t *testing.T) {
 				}
 			}
 		}
-		after := k.effect().Verdict
+		after := k.effective().Verdict
 		if milder(before, after) {
 			t.Fatalf("false calls made %v of %v", after, before)
 		}

@@ -44,74 +44,74 @@ func TestEffectiveEvidence(t *testing.T) {
 		name      string
 		js        []Judgement
 		announced []Announcement
-		want      Effect
+		want      EffectiveVerdict
 	}{
-		{"nothing", nil, nil, Effect{}},
-		{"only a rejudgement", []Judgement{model(Pass).as(RoleRejudge)}, nil, Effect{}},
-		{"a model's PASS", []Judgement{model(Pass)}, nil, Effect{Verdict: Pass, Source: SourceModel}},
+		{"nothing", nil, nil, EffectiveVerdict{}},
+		{"only a rejudgement", []Judgement{model(Pass).as(RoleRejudge)}, nil, EffectiveVerdict{}},
+		{"a model's PASS", []Judgement{model(Pass)}, nil, EffectiveVerdict{Verdict: Pass, Source: SourceModel}},
 		{
 			"a model's PASS, announced",
 			[]Judgement{model(Pass)},
 			[]Announcement{announcement(Pass, SourceModel)},
-			Effect{Verdict: Pass, Source: SourceModel},
+			EffectiveVerdict{Verdict: Pass, Source: SourceModel},
 		},
-		{"a fallback's PASS", []Judgement{fallback(Pass)}, nil, Effect{Undetermined, SourceFallback, ReasonDeadline}},
-		{"a rule's PASS", []Judgement{model(Pass).from(SourceRule)}, nil, Effect{Undetermined, SourceRule, ReasonNone}},
+		{"a fallback's PASS", []Judgement{fallback(Pass)}, nil, EffectiveVerdict{Undetermined, SourceFallback, ReasonDeadline}},
+		{"a rule's PASS", []Judgement{model(Pass).from(SourceRule)}, nil, EffectiveVerdict{Undetermined, SourceRule, ReasonNone}},
 		{
 			"a camera's PASS beside a model's REVIEW",
 			[]Judgement{model(Review, Review)},
 			[]Announcement{announcement(Pass, SourceCamera)},
-			Effect{Verdict: Undetermined, Source: SourceCamera},
+			EffectiveVerdict{Verdict: Undetermined, Source: SourceCamera},
 		},
 		{
 			"a PASS announced before the model said it",
 			[]Judgement{fallback(Review), model(Pass).as(RoleLate)},
 			[]Announcement{announcement(Pass, SourceModel)},
-			Effect{Verdict: Undetermined, Source: SourceModel},
+			EffectiveVerdict{Verdict: Undetermined, Source: SourceModel},
 		},
 		{
 			"a PASS that only a rejudgement said",
 			[]Judgement{model(Pass).as(RoleRejudge)},
 			[]Announcement{announcement(Pass, SourceModel)},
-			Effect{Verdict: Undetermined, Source: SourceModel},
+			EffectiveVerdict{Verdict: Undetermined, Source: SourceModel},
 		},
 		{
 			"a late FAIL hardens",
 			[]Judgement{model(Pass), model(Fail, Fail).as(RoleLate)},
 			[]Announcement{announcement(Pass, SourceModel)},
-			Effect{Fail, SourceModel, ReasonDefect},
+			EffectiveVerdict{Fail, SourceModel, ReasonDefect},
 		},
 		{
 			"a late PASS does not soften",
 			[]Judgement{fallback(Review), model(Pass).as(RoleLate)},
 			[]Announcement{announcement(Review, SourceFallback)},
-			Effect{Review, SourceFallback, ReasonDeadline},
+			EffectiveVerdict{Review, SourceFallback, ReasonDeadline},
 		},
 		{
 			"a rejudgement's FAIL does not count",
 			[]Judgement{model(Pass), model(Fail, Fail).as(RoleRejudge)},
 			nil,
-			Effect{Verdict: Pass, Source: SourceModel},
+			EffectiveVerdict{Verdict: Pass, Source: SourceModel},
 		},
 		{
 			"a duplicate and a late judgement count",
 			[]Judgement{model(Pass), model(Review, Review).as(RoleDuplicate), fallback(Undetermined).as(RoleLate)},
 			nil,
-			Effect{Undetermined, SourceFallback, ReasonDeadline},
+			EffectiveVerdict{Undetermined, SourceFallback, ReasonDeadline},
 		},
 		{
 			"the camera announced FAIL",
 			[]Judgement{model(Pass).as(RoleLate)},
 			[]Announcement{announcement(Fail, SourceCamera)},
-			Effect{Verdict: Fail, Source: SourceCamera},
+			EffectiveVerdict{Verdict: Fail, Source: SourceCamera},
 		},
-		{"PASS with a called defect", []Judgement{model(Pass, Fail)}, nil, Effect{Fail, SourceModel, ReasonNone}},
-		{"no verdict at all", []Judgement{model(Verdict(7))}, nil, Effect{Undetermined, SourceModel, ReasonDefect}},
+		{"PASS with a called defect", []Judgement{model(Pass, Fail)}, nil, EffectiveVerdict{Fail, SourceModel, ReasonNone}},
+		{"no verdict at all", []Judgement{model(Verdict(7))}, nil, EffectiveVerdict{Undetermined, SourceModel, ReasonDefect}},
 		{
 			"an announcement of no verdict",
 			[]Judgement{model(Pass)},
 			[]Announcement{announcement(Verdict(7), SourceModel)},
-			Effect{Undetermined, SourceModel, ReasonNone},
+			EffectiveVerdict{Undetermined, SourceModel, ReasonNone},
 		},
 	}
 	for _, tt := range tests {

@@ -71,7 +71,7 @@ func (r *Result) State() FrameState {
 // dismissed.
 func callsDefect(js []Judgement, review reviewState) bool {
 	for i, j := range js {
-		verdict := effectWithoutFalseCalls(i, j, review.falseCalls).Verdict
+		verdict := effectiveWithoutFalseCalls(i, j, review.falseCalls).Verdict
 		// A part with the wrong length (Misshapen) gets UNDETERMINED even if it has defects that need review. Those
 		// defects must still count, or a second run could clear them without a review.
 		stands := func(d Defect) bool {

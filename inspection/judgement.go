@@ -5,7 +5,7 @@ import "time"
 // Role says why a judgement was made, and so whether it affects the verdict. The zero value is RolePrimary.
 type Role uint8
 
-// The values of Role. All except RoleRejudge affect the frame's final verdict.
+// The values of Role. All except RoleRejudge affect the frame's effective verdict.
 const (
 	RolePrimary Role = iota // RolePrimary is the judgement that was used to answer the camera.
 	RoleLate                // RoleLate is a judgement that arrived after the deadline for the answer.
@@ -24,7 +24,7 @@ var roleNames = [...]string{
 	RoleRejudge:   "rejudge",
 }
 
-// Counts reports whether a judgement with this role affects the frame's final verdict.
+// Counts reports whether a judgement with this role affects the frame's effective verdict.
 func (r Role) Counts() bool { return r != RoleRejudge }
 
 // String returns the role's name.

@@ -19,7 +19,7 @@ type Query struct {
 	ModelVersion string `json:"ModelVersion"`
 	// DefectClass matches a defect that any judgement reported, or a class that an operator chose.
 	DefectClass string `json:"DefectClass"`
-	// Verdicts is compared with the final verdict, after operators' decisions.
+	// Verdicts is compared with the effective verdict, after operators' decisions.
 	Verdicts []Verdict `json:"Verdicts"`
 	// From and To select results that were received in the range [From, To).
 	From      time.Time       `json:"From"`

@@ -170,7 +170,7 @@ func (d Drop) Validate() error {
 }
 
 // Result is the stored record of one frame. It contains the frame's metadata, all judgements in the order of recording,
-// and the final verdict. It does not contain the pixels, so Frame.Image.Data is nil.
+// and the effective verdict. It does not contain the pixels, so Frame.Image.Data is nil.
 type Result struct {
 	ID           ResultID
 	Frame        Frame
@@ -178,7 +178,7 @@ type Result struct {
 	Judgements   []Judgement
 	Announced    []Announcement
 	Dispositions []Disposition
-	Effective    Effect
+	Effective    EffectiveVerdict
 	// Received is when the frame arrived, by the wall clock of the first node that recorded it.
 	Received time.Time
 	Recorded time.Time // Recorded is the wall-clock time at which the result was committed.
@@ -200,8 +200,9 @@ func (r Result) Primary() Judgement {
 	return r.Judgements[0]
 }
 
-// Effect is a frame's final verdict, together with its source and reason.
-type Effect struct {
+// EffectiveVerdict is the verdict that counts for a frame once its judgements, announcements and dispositions are
+// combined, together with its source and reason.
+type EffectiveVerdict struct {
 	Verdict Verdict `json:"verdict"`
 	Source  Source  `json:"source"`
 	Reason  Reason  `json:"reason,omitempty"`
@@ -240,7 +241,7 @@ type Answer struct {
 	// Verdict is the verdict that the production line must act on. It is never more lenient than the frame's effective
 	// verdict when the answer is sent.
 	Verdict   Verdict
-	Effect    Effect
+	Effective EffectiveVerdict
 	Judgement Judgement // the judgement that determined the verdict
 	// Recorded is true once the result is durably stored. Until then, the camera must keep the frame.
 	Recorded bool

@@ -286,7 +286,7 @@ func ToTimings(t *assayv1.Timings) inspection.Timings {
 
 // FromEffectiveVerdict converts the verdict that currently applies to a frame, with its source and reason, to a
 // protobuf message.
-func FromEffectiveVerdict(e inspection.Effect) *assayv1.EffectiveVerdict {
+func FromEffectiveVerdict(e inspection.EffectiveVerdict) *assayv1.EffectiveVerdict {
 	return &assayv1.EffectiveVerdict{
 		Verdict: FromVerdict(e.Verdict),
 		Source:  FromSource(e.Source),
@@ -294,9 +294,9 @@ func FromEffectiveVerdict(e inspection.Effect) *assayv1.EffectiveVerdict {
 	}
 }
 
-// ToEffectiveVerdict converts a protobuf message to an Effect, which is the verdict that currently applies to a frame.
-func ToEffectiveVerdict(e *assayv1.EffectiveVerdict) inspection.Effect {
-	return inspection.Effect{
+// ToEffectiveVerdict converts a protobuf message to an EffectiveVerdict.
+func ToEffectiveVerdict(e *assayv1.EffectiveVerdict) inspection.EffectiveVerdict {
+	return inspection.EffectiveVerdict{
 		Verdict: ToVerdict(e.GetVerdict()),
 		Source:  ToSource(e.GetSource()),
 		Reason:  inspection.Reason(e.GetReason()),

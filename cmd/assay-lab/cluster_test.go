@@ -11,7 +11,7 @@ func TestClusterSummaryFailsOnLostDuplicateOrUnjudgedFrames(t *testing.T) {
 	result := func(seq uint64, source inspection.Source) inspection.Result {
 		return inspection.Result{
 			Frame:      inspection.Frame{Key: inspection.FrameKey{Seq: seq}},
-			Effective:  inspection.Effect{Verdict: inspection.Pass},
+			Effective:  inspection.EffectiveVerdict{Verdict: inspection.Pass},
 			Judgements: []inspection.Judgement{{Source: source, Node: "b"}},
 		}
 	}

@@ -35,7 +35,7 @@ func TestStoppedStationTellsNoProductPass(t *testing.T) {
 
 		challenges.stopping.Store(true)
 		check(t, "a stop during the commit", b.inspect(t, newJob(4, "d")), refused)
-		if r := b.store.result(t, newJob(4, "d").Frame.Key); effectForLine(r).Verdict == inspection.Pass {
+		if r := b.store.result(t, newJob(4, "d").Frame.Key); effectiveForLine(r).Verdict == inspection.Pass {
 			t.Error("the record has PASS for a frame that the stop has refused")
 		}
 		product := newJob(2, "b")
@@ -43,8 +43,8 @@ func TestStoppedStationTellsNoProductPass(t *testing.T) {
 		if r := b.store.result(t, product.Frame.Key); r.Primary().Verdict != inspection.Pass || !r.Stopped() {
 			t.Errorf("judgements %+v, want the model's PASS and the stop", r.Judgements)
 		}
-		if got := b.inspect(t, newJob(1, "a")); got.Effect.Reason != inspection.ReasonStationStopped {
-			t.Errorf("a frame from before the stop that is sent again: got %+v, want the stop", got.Effect)
+		if got := b.inspect(t, newJob(1, "a")); got.Effective.Reason != inspection.ReasonStationStopped {
+			t.Errorf("a frame from before the stop that is sent again: got %+v, want the stop", got.Effective)
 		}
 		challengePart := newJob(3, "c")
 		challengePart.Frame.Serial = "MASTER"

@@ -46,8 +46,8 @@ func (c *Coordinator) commit(
 		rec.Judgements = append(rec.Judgements, cutOffJudgement(j, cutOff))
 	}
 	rec.Announced = append(slices.Clone(rec.Announced), announced...)
-	effect := effectForLine(rec)
-	info := c.retention.imageInfo(f, effect.Verdict, j.Reason, j.SpotCheck || challengePart)
+	effective := effectiveForLine(rec)
+	info := c.retention.imageInfo(f, effective.Verdict, j.Reason, j.SpotCheck || challengePart)
 	info, data := f.reduce(info, passes, reduced, j.Facts)
 	received := c.cfg.Now().Add(-time.Since(f.job.Received)).Round(0)
 	entries := []inspection.Entry{{
@@ -84,7 +84,7 @@ func (c *Coordinator) commit(
 			ID:        frame.Key.ID(),
 			Key:       frame.Key,
 			Received:  received,
-			Verdict:   effect.Verdict,
+			Verdict:   effective.Verdict,
 			SpotCheck: j.SpotCheck || challengePart,
 			Unjudged:  isUnjudged(j),
 			Simulated: frame.Simulated,
@@ -163,21 +163,21 @@ func (c *Coordinator) complete(f *inFlightFrame, rec inspection.Result, repeated
 		}
 		announced, ended = f.takeAnnouncements()
 	}
-	effect := effectForLine(rec)
-	judgement := decidingJudgement(rec.Judgements, effect)
+	effective := effectiveForLine(rec)
+	judgement := decidingJudgement(rec.Judgements, effective)
 	judgement.Detail = cmp.Or(refusal.Detail, judgement.Detail)
-	if veto.Reason != "" && effect.Verdict == inspection.Pass {
-		effect = inspection.Effect{Verdict: veto.Verdict, Source: inspection.SourceRule, Reason: veto.Reason}
+	if veto.Reason != "" && effective.Verdict == inspection.Pass {
+		effective = inspection.EffectiveVerdict{Verdict: veto.Verdict, Source: inspection.SourceRule, Reason: veto.Reason}
 		// Keep the judgement's Source, because a model did judge the image.
-		judgement.Verdict = effect.Verdict
-		judgement.Reason = effect.Reason
+		judgement.Verdict = effective.Verdict
+		judgement.Reason = effective.Reason
 		judgement.Detail = veto.Detail
 	}
 	f.answer = inspection.Answer{
 		ID:        key.ID(),
 		Key:       key,
-		Verdict:   effect.Verdict,
-		Effect:    effect,
+		Verdict:   effective.Verdict,
+		Effective: effective,
 		Judgement: judgement,
 		Recorded:  recorded,
 		Repeated:  repeated,
@@ -192,7 +192,7 @@ func (c *Coordinator) complete(f *inFlightFrame, rec inspection.Result, repeated
 //   - The station has been stopped by a challenge. If the camera has just failed over to this node, the node may
 //     discover the stop only while committing the frame.
 func (c *Coordinator) lateRefusal(f *inFlightFrame, rec inspection.Result, repeated bool) interlock.Veto {
-	if effectForLine(rec).Verdict != inspection.Pass {
+	if effectiveForLine(rec).Verdict != inspection.Pass {
 		return interlock.Veto{}
 	}
 	facts := interlock.Facts{
@@ -211,7 +211,7 @@ func (c *Coordinator) lateRefusal(f *inFlightFrame, rec inspection.Result, repea
 // vetoOf checks whether a frame's PASS has to be withheld because of another problem with the same part. The veto is
 // not stored, so the PASS counts again once that problem is resolved.
 func (c *Coordinator) vetoOf(f *inFlightFrame, rec inspection.Result, repeated bool) (interlock.Veto, error) {
-	if f.job.Frame.Simulated || effectForLine(rec).Verdict != inspection.Pass {
+	if f.job.Frame.Simulated || effectiveForLine(rec).Verdict != inspection.Pass {
 		return interlock.Veto{}, nil
 	}
 	return c.store.Veto(c.storeCtx, f.job.Frame.Key, !repeated)
@@ -287,21 +287,21 @@ func announcementEntries(key inspection.FrameKey, as []inspection.Announcement, 
 	return entries
 }
 
-// effectForLine returns the verdict to send to the production line. An operator's decision can make this verdict
+// effectiveForLine returns the verdict to send to the production line. An operator's decision can make this verdict
 // stricter, but not milder. For example, a failed frame that is resent does not pass, even if an operator has since
 // judged the image good.
-func effectForLine(rec inspection.Result) inspection.Effect {
-	effect := inspection.Effective(rec.Judgements, rec.Announced, rec.Dispositions)
+func effectiveForLine(rec inspection.Result) inspection.EffectiveVerdict {
+	effective := inspection.Effective(rec.Judgements, rec.Announced, rec.Dispositions)
 	evidence := inspection.Effective(rec.Judgements, rec.Announced, nil)
-	if evidence.Verdict.StricterThan(effect.Verdict) {
+	if evidence.Verdict.StricterThan(effective.Verdict) {
 		return evidence
 	}
-	return effect
+	return effective
 }
 
 // decidingJudgement returns the judgement in js from which the effective verdict e came. If e came from elsewhere, such
 // as an operator's decision, it returns the primary judgement.
-func decidingJudgement(js []inspection.Judgement, e inspection.Effect) inspection.Judgement {
+func decidingJudgement(js []inspection.Judgement, e inspection.EffectiveVerdict) inspection.Judgement {
 	for _, j := range js {
 		if j.Role.Counts() && j.Verdict == e.Verdict && j.Source == e.Source && j.Reason == e.Reason {
 			return j

@@ -23,7 +23,7 @@ type answer struct {
 }
 
 func short(a inspection.Answer) answer {
-	return answer{a.Verdict, a.Effect.Source, a.Effect.Reason, a.Recorded, a.Repeated}
+	return answer{a.Verdict, a.Effective.Source, a.Effective.Reason, a.Recorded, a.Repeated}
 }
 
 func check(t *testing.T, what string, got inspection.Answer, want answer) {

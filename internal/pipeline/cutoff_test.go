@@ -22,8 +22,8 @@ func TestCutOffNodeTellsNoProductPass(t *testing.T) {
 
 		why.Store(new("it is cut off"))
 		check(t, "a product", b.inspect(t, newJob(2, "b")), refused)
-		if got := b.inspect(t, newJob(1, "a")); got.Effect.Reason != inspection.ReasonCutOff {
-			t.Errorf("an earlier frame that is sent again: got %+v, want a refusal", got.Effect)
+		if got := b.inspect(t, newJob(1, "a")); got.Effective.Reason != inspection.ReasonCutOff {
+			t.Errorf("an earlier frame that is sent again: got %+v, want a refusal", got.Effective)
 		}
 		challengePart := newJob(3, "c")
 		challengePart.Frame.Serial = "MASTER"

@@ -30,7 +30,7 @@ func (c *Coordinator) answerFromRecord(f *inFlightFrame, rec inspection.Result) 
 				Data:      f.image,
 			})
 		}
-		if !rec.IsChallengePart && effectForLine(rec).Verdict == inspection.Pass {
+		if !rec.IsChallengePart && effectiveForLine(rec).Verdict == inspection.Pass {
 			c.refuseIfStopped(f)
 		}
 		c.complete(f, rec, true)

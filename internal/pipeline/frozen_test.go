@@ -55,8 +55,8 @@ func TestFallbackReportsRepeatedImage(t *testing.T) {
 		job.Recipe = &reviewing
 		job.Repeated = true
 		a := b.inspect(t, job)
-		if a.Verdict != inspection.Undetermined || a.Effect.Reason != inspection.ReasonRepeatedImage {
-			t.Errorf("got %s %s, want UNDETERMINED %s", a.Verdict, a.Effect.Reason, inspection.ReasonRepeatedImage)
+		if a.Verdict != inspection.Undetermined || a.Effective.Reason != inspection.ReasonRepeatedImage {
+			t.Errorf("got %s %s, want UNDETERMINED %s", a.Verdict, a.Effective.Reason, inspection.ReasonRepeatedImage)
 		}
 	})
 }

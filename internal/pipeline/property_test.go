@@ -126,8 +126,8 @@ func (s *faultRun) deliver(
 	if late := time.Since(job.Deadline); late > 0 {
 		t.Errorf("answer %v after the deadline", late)
 	}
-	if a.Verdict == inspection.Pass && (!a.Recorded || a.Effect.Source != inspection.SourceModel) {
-		t.Errorf("PASS with recorded=%v from source %s", a.Recorded, a.Effect.Source)
+	if a.Verdict == inspection.Pass && (!a.Recorded || a.Effective.Source != inspection.SourceModel) {
+		t.Errorf("PASS with recorded=%v from source %s", a.Recorded, a.Effective.Source)
 	}
 	if a.Recorded && !b.store.has(job.Frame.Key) {
 		t.Errorf("recorded=true of a frame that is not in the store")
@@ -142,7 +142,7 @@ func (s *faultRun) deliver(
 //   - Every delivery gets one answer by its deadline.
 //   - PASS is sent only for a frame that was judged and stored.
 //   - After recovery and resending, each frame has exactly one primary judgement.
-//   - A frame's final verdict is at least as strict as every answer that was sent for it.
+//   - A frame's effective verdict is at least as strict as every answer that was sent for it.
 func TestAnswersUnderRandomFaults(t *testing.T) {
 	seeds := uint64(150)
 	if testing.Short() {
@@ -220,11 +220,11 @@ func (s *faultRun) compare(t *testing.T, store *memStore, frames uint64) {
 		if primaries != 1 {
 			t.Errorf("frame %d has %d primary judgements, want 1", seq, primaries)
 		}
-		effect := inspection.Effective(r.Judgements, r.Announced, nil)
-		if announced := inspection.Strictest(s.answers[key]...); announced.StricterThan(effect.Verdict) {
-			t.Errorf("frame %d: effective verdict %s, but the line was told %s", seq, effect.Verdict, announced)
+		effective := inspection.Effective(r.Judgements, r.Announced, nil)
+		if announced := inspection.Strictest(s.answers[key]...); announced.StricterThan(effective.Verdict) {
+			t.Errorf("frame %d: effective verdict %s, but the line was told %s", seq, effective.Verdict, announced)
 		}
-		if effect.Verdict == inspection.Pass && !s.passed[key] {
+		if effective.Verdict == inspection.Pass && !s.passed[key] {
 			t.Errorf("frame %d passes, and no model said so", seq)
 		}
 	}

@@ -64,7 +64,7 @@ func (c *Coordinator) observeAnswer(job inspection.Job, a inspection.Answer) {
 		c.cfg.Answered(job, a)
 	}
 	if !a.Recorded {
-		c.metrics.unrecorded.WithLabelValues(string(a.Effect.Reason)).Inc()
+		c.metrics.unrecorded.WithLabelValues(string(a.Effective.Reason)).Inc()
 	}
 	if a.Repeated {
 		c.metrics.repeats.Inc()
@@ -86,7 +86,7 @@ func unrecordedAnswer(job inspection.Job, j inspection.Judgement, known ...inspe
 		Key:       key,
 		Verdict:   j.Verdict,
 		Judgement: j,
-		Effect: inspection.Effect{
+		Effective: inspection.EffectiveVerdict{
 			Verdict: j.Verdict,
 			Source:  j.Source,
 			Reason:  j.Reason,
@@ -98,8 +98,8 @@ func unrecordedAnswer(job inspection.Job, j inspection.Judgement, known ...inspe
 func toAnnouncement(a inspection.Answer) inspection.Announcement {
 	return inspection.Announcement{
 		Verdict: a.Verdict,
-		Source:  a.Effect.Source,
-		Reason:  a.Effect.Reason,
+		Source:  a.Effective.Source,
+		Reason:  a.Effective.Reason,
 		At:      time.Now(),
 	}
 }

@@ -26,8 +26,8 @@ func TestSetupModeTellsNoCameraPass(t *testing.T) {
 		switchNext.Store(true)
 		check(t, "a switch during the commit", b.inspect(t, newJob(4, "c")), refused)
 		check(t, "an image from before the switch", b.inspect(t, newJob(5, "d")), refused)
-		if got := b.inspect(t, newJob(1, "a")); got.Effect.Reason != inspection.ReasonSetup {
-			t.Errorf("a PASS that is sent again: got %+v, want it refused", got.Effect)
+		if got := b.inspect(t, newJob(1, "a")); got.Effective.Reason != inspection.ReasonSetup {
+			t.Errorf("a PASS that is sent again: got %+v, want it refused", got.Effective)
 		}
 	})
 }

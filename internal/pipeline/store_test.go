@@ -102,9 +102,9 @@ func TestCoordinatorWithRealStore(t *testing.T) {
 	}
 	work.Wait()
 	a, err := d.Inspect(t.Context(), job(2, "other", time.Minute))
-	if err != nil || a.Verdict != inspection.Undetermined || a.Effect.Reason != inspection.ReasonConflict ||
+	if err != nil || a.Verdict != inspection.Undetermined || a.Effective.Reason != inspection.ReasonConflict ||
 		!a.Recorded {
-		t.Errorf("another image under key 2: %+v, %v; want a recorded conflict", a.Effect, err)
+		t.Errorf("another image under key 2: %+v, %v; want a recorded conflict", a.Effective, err)
 	}
 	err = d.Announce(t.Context(), job(4, "", 0).Frame.Key,
 		inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera, At: time.Now()}, false)
@@ -156,10 +156,10 @@ func TestEvidenceWithRealStore(t *testing.T) {
 	late.Frame.Lot = "slow"
 	a, err := d.Inspect(t.Context(), late)
 	// Also accept ReasonNotRecorded, because the commit may be late on a busy machine.
-	reason := a.Effect.Reason == inspection.ReasonDeadline ||
-		a.Effect.Reason == inspection.ReasonNotRecorded && !a.Recorded
+	reason := a.Effective.Reason == inspection.ReasonDeadline ||
+		a.Effective.Reason == inspection.ReasonNotRecorded && !a.Recorded
 	if err != nil || a.Verdict != inspection.Review || !reason {
-		t.Errorf("slow frame: %+v, recorded %v, %v; want the fallback", a.Effect, a.Recorded, err)
+		t.Errorf("slow frame: %+v, recorded %v, %v; want the fallback", a.Effective, a.Recorded, err)
 	}
 	close(e.proceed)
 	early := job(2, "a", time.Minute)

@@ -54,12 +54,12 @@ func newAnswer(job inspection.Job, v inspection.Verdict, reason inspection.Reaso
 		Model:   job.Model,
 		Node:    "fake",
 	}
-	e := inspection.Effect{Verdict: v, Source: source, Reason: reason}
+	e := inspection.EffectiveVerdict{Verdict: v, Source: source, Reason: reason}
 	return inspection.Answer{
 		ID:        job.Frame.Key.ID(),
 		Key:       job.Frame.Key,
 		Verdict:   v,
-		Effect:    e,
+		Effective: e,
 		Judgement: j,
 		Recorded:  true,
 	}

@@ -82,7 +82,7 @@ func TestProbes(t *testing.T) {
 func TestHTTPResults(t *testing.T) {
 	ts := startServer(t, nil)
 	ts.results.rows = newResults(3)
-	ts.results.rows[1].Effective = inspection.Effect{}
+	ts.results.rows[1].Effective = inspection.EffectiveVerdict{}
 	resp, body := ts.get(t, "/v1/results/"+string(ts.results.rows[1].ID))
 	var one assayv1.GetResultResponse
 	err := protojson.Unmarshal([]byte(body), &one)

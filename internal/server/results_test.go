@@ -28,7 +28,7 @@ func newResults(n int) []inspection.Result {
 		out = append(out, inspection.Result{
 			ID:    key.ID(),
 			Frame: inspection.Frame{Key: key, Serial: fmt.Sprintf("SN-%d", i+1), Attempt: 1},
-			Effective: inspection.Effect{
+			Effective: inspection.EffectiveVerdict{
 				Verdict: inspection.Fail,
 				Source:  inspection.SourceModel,
 				Reason:  inspection.ReasonDefect,

@@ -81,8 +81,8 @@ func (t *Tx) recordFrame(it *preparedEntry, now time.Time) error {
 	if it.idUse, err = t.bindReadSerial(it, now); err != nil {
 		return err
 	}
-	effect := inspection.Effective([]inspection.Judgement{*it.Judgement}, nil, nil)
-	n, err := t.insertResult(it, it.Frame, it.Image, effect, false, now)
+	effective := inspection.Effective([]inspection.Judgement{*it.Judgement}, nil, nil)
+	n, err := t.insertResult(it, it.Frame, it.Image, effective, false, now)
 	if err != nil {
 		return err
 	}
@@ -147,7 +147,7 @@ func (t *Tx) insertResult(
 	it *preparedEntry,
 	f *inspection.Frame,
 	im inspection.ImageInfo,
-	e inspection.Effect,
+	e inspection.EffectiveVerdict,
 	stub bool,
 	now time.Time,
 ) (int64, error) {

@@ -45,7 +45,7 @@ func (s *Store) ObserveAnswer(job inspection.Job, a inspection.Answer) {
 	late := int64(0)
 	if !job.Deadline.IsZero() {
 		budget = job.Deadline.Sub(job.Received)
-		if took > budget || slices.Contains(lateReasons, a.Effect.Reason) {
+		if took > budget || slices.Contains(lateReasons, a.Effective.Reason) {
 			late = 1
 		}
 	}

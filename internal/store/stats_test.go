@@ -115,7 +115,7 @@ func TestAnswerTimes(t *testing.T) {
 		s.ObserveAnswer(job, inspection.Answer{})
 	}
 	s.ObserveAnswer(job, inspection.Answer{Repeated: true})
-	s.ObserveAnswer(job, inspection.Answer{Effect: inspection.Effect{Reason: inspection.ReasonDeadline}})
+	s.ObserveAnswer(job, inspection.Answer{Effective: inspection.EffectiveVerdict{Reason: inspection.ReasonDeadline}})
 	job.Deadline = job.Received.Add(time.Millisecond)
 	s.ObserveAnswer(job, inspection.Answer{})
 	noError(t, s.ExecForTest(t.Context(), "ALTER TABLE stats_answers RENAME TO away"))

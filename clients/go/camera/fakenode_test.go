@@ -221,10 +221,10 @@ func (c *call) answer(seq uint64, v inspection.Verdict, recorded bool) error {
 		reason = inspection.ReasonNotRecorded
 	}
 	return c.answerWith(inspection.Answer{
-		Key:      inspection.FrameKey{Seq: seq},
-		Verdict:  v,
-		Recorded: recorded,
-		Effect:   inspection.Effect{Verdict: v, Source: src, Reason: reason},
+		Key:       inspection.FrameKey{Seq: seq},
+		Verdict:   v,
+		Recorded:  recorded,
+		Effective: inspection.EffectiveVerdict{Verdict: v, Source: src, Reason: reason},
 	})
 }
 

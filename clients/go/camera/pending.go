@@ -65,7 +65,7 @@ func (s *Stream) handleAnswer(pending *pendingFrame, a inspection.Answer) {
 		// verdict instead.
 		s.fallBack(pending.Ticket, inspection.ReasonNotRecorded)
 	} else {
-		pending.setVerdict(a.Verdict, a.Effect.Source, a.Effect.Reason)
+		pending.setVerdict(a.Verdict, a.Effective.Source, a.Effective.Reason)
 	}
 	switch {
 	case a.Recorded:
@@ -87,7 +87,7 @@ func (s *Stream) handleAnswer(pending *pendingFrame, a inspection.Answer) {
 		pending.outcome.Recorded = true
 		s.remove(pending)
 		s.settle(pending.Ticket)
-	case a.Effect.Reason == inspection.ReasonInvalid:
+	case a.Effective.Reason == inspection.ReasonInvalid:
 		s.dropPending(pending, reasonInvalid,
 			fmt.Errorf("%w: the node says: %s", inspection.ErrInvalid, a.Judgement.Detail))
 	default:

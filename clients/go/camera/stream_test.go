@@ -392,7 +392,7 @@ func TestStreamRejectsInvalidFrames(t *testing.T) {
 		n.frame = func(c *call, h *assayv1.FrameHeader) error {
 			return c.answerWith(inspection.Answer{
 				Key:       inspection.FrameKey{Seq: h.Seq},
-				Effect:    inspection.Effect{Source: inspection.SourceRule, Reason: inspection.ReasonInvalid},
+				Effective: inspection.EffectiveVerdict{Source: inspection.SourceRule, Reason: inspection.ReasonInvalid},
 				Judgement: inspection.Judgement{Reason: inspection.ReasonInvalid, Detail: "lot is too lucky"},
 			})
 		}

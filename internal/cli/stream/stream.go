@@ -254,7 +254,7 @@ func printOutcomeJSON(a *cli.App, acquisition camera.Acquisition, o camera.Outco
 	if o.Answer != nil {
 		line["result_id"] = o.Answer.ID
 		line["defects"] = o.Answer.Judgement.Called()
-		line["effective"] = o.Answer.Effect.Verdict
+		line["effective"] = o.Answer.Effective.Verdict
 	}
 	if o.Err != nil {
 		line["error"] = o.Err.Error()

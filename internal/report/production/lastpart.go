@@ -160,7 +160,7 @@ func answer(station readiness.StationInfo, last lastPart, h *assayv1.Handshake) 
 
 // isJudged reports whether a verdict comes from an actual inspection. It returns false for UNDETERMINED, and for the
 // fallback verdict of a frame that was not inspected in time.
-func isJudged(e inspection.Effect) bool {
+func isJudged(e inspection.EffectiveVerdict) bool {
 	return e.Verdict != inspection.Undetermined && e.Source != inspection.SourceFallback
 }
 

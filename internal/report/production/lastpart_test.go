@@ -32,22 +32,22 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 		}.Status()}
 	}
 	wentLive := readiness.StationInfo{Mode: inspection.ModeChange{At: time.Unix(1, 0)}}
-	passed := &inspection.Effect{Verdict: inspection.Pass, Source: inspection.SourceModel}
-	failed := &inspection.Effect{Verdict: inspection.Fail, Source: inspection.SourceModel}
-	late := &inspection.Effect{Verdict: inspection.Review, Source: inspection.SourceFallback}
+	passed := &inspection.EffectiveVerdict{Verdict: inspection.Pass, Source: inspection.SourceModel}
+	failed := &inspection.EffectiveVerdict{Verdict: inspection.Fail, Source: inspection.SourceModel}
+	late := &inspection.EffectiveVerdict{Verdict: inspection.Review, Source: inspection.SourceFallback}
 	notReady := told(ok)
 	notReady.Modbus = &assayv1.ModbusLink{}
 	for name, c := range map[string]struct {
 		station readiness.StationInfo
 		part    *trace.Run
 		plc     *assayv1.Handshake
-		newest  *inspection.Effect // newest is the outcome of the station's newest frame. nil means PASS.
+		newest  *inspection.EffectiveVerdict // newest is the outcome of the station's newest frame. nil means PASS.
 		want    string
 		fault   bool
 	}{
 		"good":                      {part: good},
 		"the next one is announced": {part: good, plc: told(&request{}, ok)},
-		"the newest frame is lost":  {part: good, newest: &inspection.Effect{}, want: "NOT_JUDGED", fault: true},
+		"the newest frame is lost":  {part: good, newest: &inspection.EffectiveVerdict{}, want: "NOT_JUDGED", fault: true},
 		"the newest frame was late": {part: good, newest: late, want: "NOT_JUDGED", fault: true},
 		"another view is unusable":  {part: &trace.Run{Complete: true}, want: "NOT_JUDGED", fault: true},
 		"a copy has failed":         {part: good, newest: failed, want: "VERDICT"},

@@ -380,7 +380,7 @@ func (s *InspectionService) newRejection(
 	} else if recipe != nil && recipe.Fallback.FallbackVerdict() {
 		j.Verdict = recipe.Fallback
 	}
-	effect := inspection.Effect{
+	effective := inspection.EffectiveVerdict{
 		Verdict: j.Verdict,
 		Source:  j.Source,
 		Reason:  j.Reason,
@@ -389,7 +389,7 @@ func (s *InspectionService) newRejection(
 		ID:        key.ID(),
 		Key:       key,
 		Verdict:   j.Verdict,
-		Effect:    effect,
+		Effective: effective,
 		Judgement: j,
 	}
 }

@@ -23,7 +23,7 @@ func roundTrip(t *testing.T, s Store) {
 		Image:      e.Image,
 		Judgements: []inspection.Judgement{*e.Judgement},
 		Received:   e.Received,
-		Effective: inspection.Effect{
+		Effective: inspection.EffectiveVerdict{
 			Verdict: inspection.Fail,
 			Source:  inspection.SourceModel,
 			Reason:  inspection.ReasonDefect,
@@ -227,7 +227,7 @@ func conflictingImage(t *testing.T, s Store) {
 	other.Image.XXH128 = strings.Repeat("77", 16)
 	commit(t, s, other)
 	got := get(t, s, Key(1))
-	want := inspection.Effect{
+	want := inspection.EffectiveVerdict{
 		Verdict: inspection.Undetermined,
 		Source:  inspection.SourceRule,
 		Reason:  inspection.ReasonConflict,
@@ -389,14 +389,14 @@ func checkGapAroundAFrame(t *testing.T, s Store) {
 		t.Fatalf("got results %v, want %v", seqs(got), want)
 	}
 	for _, r := range got {
-		want := inspection.Effect{
+		want := inspection.EffectiveVerdict{
 			Verdict: inspection.Undetermined,
 			Source:  inspection.SourceRule,
 			Reason:  inspection.ReasonSourceGap,
 		}
 		if r.Frame.Key.Seq == 3 {
 			// Frame 3 was recorded before it was reported lost, so it keeps its verdict.
-			want = inspection.Effect{Verdict: inspection.Pass, Source: inspection.SourceModel}
+			want = inspection.EffectiveVerdict{Verdict: inspection.Pass, Source: inspection.SourceModel}
 		}
 		if r.Effective != want || len(r.Judgements) != 1 {
 			t.Errorf("frame %d: got %+v of %d judgements, want %+v of 1",

@@ -26,7 +26,7 @@ const (
 // newest first, until visit returns false.
 type Parts interface {
 	EachRun(ctx context.Context, q trace.RunQuery, visit func(trace.Run, []inspection.Result) bool) error
-	// DecidedResults returns a recipe's latest results that an operator reviewed and whose final verdict is v. Bulk
+	// DecidedResults returns a recipe's latest results that an operator reviewed and whose effective verdict is v. Bulk
 	// decisions do not count as reviews.
 	DecidedResults(ctx context.Context, recipe string, v inspection.Verdict, limit int) ([]inspection.Result, error)
 }

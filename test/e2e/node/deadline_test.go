@@ -30,10 +30,10 @@ func TestMissedDeadlineFallsBackAndRecordsTheLateJudgement(t *testing.T) {
 	}
 	c.close()
 	for i, a := range answers {
-		late := a.Effect.Reason == inspection.ReasonDeadline || !a.Recorded
-		if i < 2 && !late || late && (a.Verdict != inspection.Review || a.Effect.Source != inspection.SourceFallback) {
+		late := a.Effective.Reason == inspection.ReasonDeadline || !a.Recorded
+		if i < 2 && !late || late && (a.Verdict != inspection.Review || a.Effective.Source != inspection.SourceFallback) {
 			t.Errorf("frame %d: %v, %q by %v, recorded %v; want the fallback REVIEW, DEADLINE",
-				i+1, a.Verdict, a.Effect.Reason, a.Effect.Source, a.Recorded)
+				i+1, a.Verdict, a.Effective.Reason, a.Effective.Source, a.Recorded)
 		}
 	}
 	var r inspection.Result

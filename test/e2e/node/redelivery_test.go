@@ -48,9 +48,9 @@ func TestDifferentImageUnderTheSameKeyIsAConflict(t *testing.T) {
 	// only once.
 	for range 2 {
 		a := c.deliver(testutil.WithImage(good, append(testutil.ImageBytes(good), 0)), 1, 2)
-		if a.Verdict != inspection.Undetermined || a.Effect.Reason != inspection.ReasonConflict || !a.Recorded {
+		if a.Verdict != inspection.Undetermined || a.Effective.Reason != inspection.ReasonConflict || !a.Recorded {
 			t.Errorf("another image: %v, %q, recorded %v; want a recorded UNDETERMINED, FRAME_CONFLICT",
-				a.Verdict, a.Effect.Reason, a.Recorded)
+				a.Verdict, a.Effective.Reason, a.Recorded)
 		}
 	}
 	a := c.deliver(good, 1, 3)
@@ -76,9 +76,9 @@ func TestPoisonFrameIsKeptWithoutInference(t *testing.T) {
 	}
 	a := c.deliver(good, 2, 3)
 	c.close()
-	if a.Verdict != inspection.Undetermined || a.Effect.Reason != inspection.ReasonPoison || !a.Recorded {
+	if a.Verdict != inspection.Undetermined || a.Effective.Reason != inspection.ReasonPoison || !a.Recorded {
 		t.Errorf("the third delivery: %v, %q, recorded %v; want a recorded UNDETERMINED, POISON",
-			a.Verdict, a.Effect.Reason, a.Recorded)
+			a.Verdict, a.Effective.Reason, a.Recorded)
 	}
 	n.WaitImageKept(a.ID)
 	code, body := n.Get("/v1/results/" + string(a.ID) + "/image")
@@ -137,8 +137,8 @@ func TestAnnouncementsAndDropsAreRecorded(t *testing.T) {
 		t.Errorf("got %d results, want %d", len(rs), len(want))
 	}
 	late := newRawCamera(n, c.key.Camera, session)
-	if a := late.deliver(n.GoodBoard(inspection.FormatPNG), 3, 1); a.Effect.Reason != inspection.ReasonSourceGap {
-		t.Errorf("a good frame of the gap came after all, and was answered %+v; want SOURCE_GAP", a.Effect)
+	if a := late.deliver(n.GoodBoard(inspection.FormatPNG), 3, 1); a.Effective.Reason != inspection.ReasonSourceGap {
+		t.Errorf("a good frame of the gap came after all, and was answered %+v; want SOURCE_GAP", a.Effective)
 	}
 	late.close()
 }

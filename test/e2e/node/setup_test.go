@@ -87,7 +87,7 @@ func testSetupMode(t *testing.T, n, console *testutil.Node) {
 	testutil.Eventually(t, "an image is surely of setup mode", func() error {
 		aimed = n.Judge(cam, board("AIMED"))
 		if !console.Result(aimed.Answer.ID).Frame.Simulated {
-			return fmt.Errorf("got %+v", aimed.Answer.Effect)
+			return fmt.Errorf("got %+v", aimed.Answer.Effective)
 		}
 		return nil
 	})
@@ -123,7 +123,7 @@ func testSetupMode(t *testing.T, n, console *testutil.Node) {
 	testutil.Eventually(t, "a good part passes", func() error {
 		after++
 		if o := n.Judge(cam, board(fmt.Sprint("AFTER", after))); o.Verdict != inspection.Pass {
-			return fmt.Errorf("got %+v", o.Answer.Effect)
+			return fmt.Errorf("got %+v", o.Answer.Effective)
 		}
 		return nil
 	})

@@ -167,7 +167,7 @@ func (c *cell) trigger(s *station, serial string, l look) *run {
 	answer := c.send(r)
 	s.hasChangedNode = s.hasChangedNode || r.node == nil || s.lastNode != nil && r.node != s.lastNode
 	s.lastNode = cmp.Or(r.node, s.lastNode)
-	isJudged := answer.Recorded && (r.toldPass || answer.Effect.Reason == inspection.ReasonDefect)
+	isJudged := answer.Recorded && (r.toldPass || answer.Effective.Reason == inspection.ReasonDefect)
 	// isCertain means that the image was definitely recorded under this serial. At an armed station, answer.Recorded
 	// does not prove that, because the node may have failed to match the image to the PLC request that carries the
 	// serial.

@@ -152,7 +152,7 @@ func testResult(v inspection.Verdict) string {
 	}
 }
 
-func verification(e inspection.Effect) string {
+func verification(e inspection.EffectiveVerdict) string {
 	switch {
 	case e.Source == inspection.SourceOperator && e.Verdict == inspection.Pass:
 		return rejected

@@ -31,7 +31,7 @@ func TestOnlyAPartThatMayPassIsPassed(t *testing.T) {
 			c.change(&p)
 		}
 		d := interlocktest.Decide(interlock.Question{}, &p)
-		frames := []inspection.Result{{Effective: inspection.Effect{Verdict: c.frame}}}
+		frames := []inspection.Result{{Effective: inspection.EffectiveVerdict{Verdict: c.frame}}}
 		u := UnitsInspected("", p, d, frames).MessageBody.(unitsInspected).InspectedUnits[0]
 		if u.OverallResult != c.want || u.Inspections[len(u.Inspections)-1].Result != c.want ||
 			u.Verification != "NotVerifiedYet" {
