@@ -272,7 +272,7 @@ func describeCall(d Defect) string {
 // see what the recipe found.
 func StoppedJudgement(primary Judgement, why string) Judgement {
 	return Judgement{
-		Role:   RoleLate,
+		Kind:   JudgementLate,
 		Source: SourceRule,
 		Reason: ReasonStationStopped,
 		Detail: why,

@@ -81,7 +81,7 @@ func TestWhatACodeFaultProvesOfAChallengePart(t *testing.T) {
 		c.code.Region = "mark"
 		box := inspection.Box{X2: 9, Y2: 9}
 		j := inspection.Judgement{
-			Role:    inspection.RolePrimary,
+			Kind:    inspection.JudgementPrimary,
 			Source:  inspection.SourceModel,
 			Verdict: inspection.Fail,
 			Codes:   []reading{c.code},

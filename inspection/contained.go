@@ -83,9 +83,9 @@ func UnresolvedHolds(js []Judgement, ds []Disposition) (holds []Disposition) {
 func (d Disposition) isHold() bool { return d.Kind == Contained }
 
 // heldDefects returns the defects for which d put a frame on hold. It returns nil unless d refers to a re-inspection of
-// the stored image (RoleRejudge).
+// the stored image (JudgementRejudge).
 func heldDefects(js []Judgement, d Disposition) []Defect {
-	if d.Judgement < 0 || d.Judgement >= len(js) || js[d.Judgement].Role != RoleRejudge {
+	if d.Judgement < 0 || d.Judgement >= len(js) || js[d.Judgement].Kind != JudgementRejudge {
 		return nil
 	}
 	return js[d.Judgement].WithValues().Called()
@@ -129,17 +129,17 @@ func holdNeedsReview(js []Judgement, active []Disposition) bool {
 }
 
 // NewEvidence reports whether j, a FAIL or REVIEW from judging r's image again, shows anything new. If not, the frame
-// need not be put on hold. It also returns a copy of j with RoleRejudge and only the new defects.
+// need not be put on hold. It also returns a copy of j with JudgementRejudge and only the new defects.
 //
 // A defect is not new if:
 //   - an operator has seen it and decided on it (bulk and blind decisions do not count), or
 //   - it was reported in production and still affects the verdict.
 func (r *Result) NewEvidence(j Judgement) (Judgement, bool) {
 	j = j.WithValues()
-	j.Role = RoleRejudge
+	j.Kind = JudgementRejudge
 	if len(j.Called()) == 0 {
 		return j, !slices.ContainsFunc(r.Judgements, func(k Judgement) bool {
-			return k.Role.Counts() && k.Verdict == j.Verdict && k.Reason == j.Reason
+			return k.Kind.Counts() && k.Verdict == j.Verdict && k.Reason == j.Reason
 		})
 	}
 	var known []Defect
@@ -167,7 +167,7 @@ func (r *Result) NewEvidence(j Judgement) (Judgement, bool) {
 // decided on it, or it still affects the verdict.
 func (r *Result) accountsFor(judgement int, defect Defect) bool {
 	j := r.Judgements[judgement]
-	counts := defect.Called && j.Role.Counts()
+	counts := defect.Called && j.Kind.Counts()
 	for _, d := range ActiveDispositions(r.Dispositions) {
 		onDefect := (d.Kind == RealDefect || d.Kind == FalseCall) && d.Judgement == judgement && d.DefectID == defect.ID
 		switch {
@@ -186,8 +186,8 @@ func (r *Result) accountsFor(judgement int, defect Defect) bool {
 // wasShown reports whether the defects in r.Judgements[judgement] were visible to the operator who made decision d.
 func (r *Result) wasShown(judgement int, d Disposition) bool {
 	j := r.Judgements[judgement]
-	if j.Role != RoleRejudge {
-		return j.Role.Counts() && (judgement == 0 || j.At.Before(d.At))
+	if j.Kind != JudgementRejudge {
+		return j.Kind.Counts() && (judgement == 0 || j.At.Before(d.At))
 	}
 	before := r.Dispositions[:slices.Index(r.Dispositions, d)]
 	return slices.ContainsFunc(ActiveDispositions(before), func(hold Disposition) bool {

@@ -89,7 +89,7 @@ func TestClearingCountsOnlyForWhatWasShown(t *testing.T) {
 
 func TestAHoldNeedsADecisionOnEachValue(t *testing.T) {
 	held := judgeRing(t, 24.3, 0.8, inspection.Box{})
-	held.Role = inspection.RoleRejudge
+	held.Kind = inspection.JudgementRejudge
 	ds := []inspection.Disposition{{Kind: inspection.Contained}}
 	for id := 1; id <= 2; id++ {
 		ds = append(ds, inspection.Disposition{Kind: inspection.FalseCall, DefectID: 3 - id})

@@ -166,7 +166,7 @@ func NeedsReview(js []Judgement, announced []Announcement, ds []Disposition) boo
 	for i, j := range js {
 		spotCheck = spotCheck || j.SpotCheck
 		for _, d := range j.Defects {
-			if d.Called && j.Role.Counts() && !decided[defectRef{i, d.ID}] {
+			if d.Called && j.Kind.Counts() && !decided[defectRef{i, d.ID}] {
 				return true
 			}
 		}

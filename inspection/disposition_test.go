@@ -70,7 +70,7 @@ func TestWithdrawnDispositionHasNoEffect(t *testing.T) {
 func TestNeedsReview(t *testing.T) {
 	one := []Judgement{model(Fail, Fail)}
 	two := []Judgement{model(Fail, Fail, Review)}
-	twice := []Judgement{model(Fail, Fail), model(Fail, Fail).as(RoleLate)}
+	twice := []Judgement{model(Fail, Fail), model(Fail, Fail).as(JudgementLate)}
 	for _, tt := range []struct {
 		name string
 		js   []Judgement
@@ -88,7 +88,7 @@ func TestNeedsReview(t *testing.T) {
 		{"both have a disposition", two, []Disposition{disposition(1, RealDefect, 0, 1), disposition(2, FalseCall, 0, 2)}, false},
 		{"a late judgement has the defect too", twice, []Disposition{disposition(1, RealDefect, 0, 1)}, true},
 		{"decided in both judgements", twice, []Disposition{disposition(1, RealDefect, 0, 1), disposition(1, RealDefect, 1, 1)}, false},
-		{"a rejudgement's defect needs no disposition", []Judgement{model(Pass), model(Fail, Fail).as(RoleRejudge)}, nil, false},
+		{"a rejudgement's defect needs no disposition", []Judgement{model(Pass), model(Fail, Fail).as(JudgementRejudge)}, nil, false},
 		{"held for an engineer", two, []Disposition{disposition(1, Inconclusive)}, false},
 		{"judged bad", two, []Disposition{disposition(1, JudgedBad)}, false},
 		{"a missed defect, and the called ones have no disposition", two, []Disposition{disposition(1, Escape)}, true},

@@ -10,7 +10,7 @@ import (
 // decisions refer to judgements by index.
 //
 // First, the judgements and announcements are combined. The strictest verdict wins, so a late judgement can only make
-// the result stricter. If there is no verdict at all, the result is UNDETERMINED. Judgements with RoleRejudge are
+// the result stricter. If there is no verdict at all, the result is UNDETERMINED. Judgements with JudgementRejudge are
 // ignored. A judgement is at least as strict as its defects.
 //
 // PASS must come from a model, or it counts as UNDETERMINED. A PASS judgement therefore needs SourceModel, and an
@@ -123,7 +123,7 @@ func combineEvidence(js []Judgement, announced []Announcement, review reviewStat
 	inferred := false  // inferred is true if a model gave PASS when the frame was first judged.
 	repeatable := Pass // repeatable is the strictest verdict that a model gave because of defects.
 	for i, j := range js {
-		if !j.Role.Counts() {
+		if !j.Kind.Counts() {
 			continue
 		}
 		verdicts = append(verdicts, effectiveWithoutFalseCalls(i, j, review.falseCalls))
@@ -131,7 +131,7 @@ func combineEvidence(js []Judgement, announced []Announcement, review reviewStat
 			continue
 		}
 		if v := baseVerdict(j); v == Pass {
-			inferred = inferred || j.Role == RolePrimary
+			inferred = inferred || j.Kind == JudgementPrimary
 		} else if j.explainedByDefects() && v.StricterThan(repeatable) {
 			repeatable = v
 		}

@@ -29,7 +29,7 @@ func genFrameRecord() *rapid.Generator[frameRecord] {
 }
 
 func counted(js []Judgement) []Judgement {
-	return slices.DeleteFunc(slices.Clone(js), func(j Judgement) bool { return !j.Role.Counts() })
+	return slices.DeleteFunc(slices.Clone(js), func(j Judgement) bool { return !j.Kind.Counts() })
 }
 
 func hasKind(ds []Disposition, kinds ...DispositionKind) bool {
@@ -83,10 +83,10 @@ func TestEffectiveLateEvidenceNeverSoftens(t *testing.T) {
 			return
 		}
 		before := k.effective().Verdict
-		late := genJudgement().Filter(func(j Judgement) bool { return j.Role != RolePrimary }).Draw(t, "late")
+		late := genJudgement().Filter(func(j Judgement) bool { return j.Kind != JudgementPrimary }).Draw(t, "late")
 		k.js = append(k.js, late)
 		if after := k.effective().Verdict; milder(after, before) {
-			t.Fatalf("a %v judgement %v of %v made %v of %v", late.Role, late.Verdict, late.Source, after, before)
+			t.Fatalf("a %v judgement %v of %v made %v of %v", late.Kind, late.Verdict, late.Source, after, before)
 		}
 		before = k.effective().Verdict
 		announcement := genAnnouncement().Draw(t, "announcement")
@@ -101,7 +101,7 @@ func TestEffectiveRejudgementsDoNotCount(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		k := genFrameRecord().Draw(t, "known")
 		before := k.effective()
-		k.js = append(k.js, genJudgement().Draw(t, "rejudgement").as(RoleRejudge))
+		k.js = append(k.js, genJudgement().Draw(t, "rejudgement").as(JudgementRejudge))
 		if after := k.effective(); after != before {
 			t.Fatalf("a rejudgement made %v of %v", after, before)
 		}
@@ -146,7 +146,7 @@ func TestEffectiveFalseCallsSoftenOnlyWhatDefectsExplain(t *testing.T) {
 			t.Fatalf("false calls made %v of %v", after, before)
 		}
 		for i, j := range k.js {
-			if !j.Role.Counts() {
+			if !j.Kind.Counts() {
 				continue
 			}
 			if (j.Verdict == Undetermined || !j.Verdict.Valid() || j.Source != SourceModel && j.Source != SourceRule && j.Verdict != Pass) &&

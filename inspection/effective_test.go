@@ -18,8 +18,8 @@ func model(v Verdict, called ...Verdict) Judgement {
 	return j
 }
 
-func (j Judgement) as(r Role) Judgement {
-	j.Role = r
+func (j Judgement) as(k JudgementKind) Judgement {
+	j.Kind = k
 	return j
 }
 
@@ -47,7 +47,7 @@ func TestEffectiveEvidence(t *testing.T) {
 		want      EffectiveVerdict
 	}{
 		{"nothing", nil, nil, EffectiveVerdict{}},
-		{"only a rejudgement", []Judgement{model(Pass).as(RoleRejudge)}, nil, EffectiveVerdict{}},
+		{"only a rejudgement", []Judgement{model(Pass).as(JudgementRejudge)}, nil, EffectiveVerdict{}},
 		{"a model's PASS", []Judgement{model(Pass)}, nil, EffectiveVerdict{Verdict: Pass, Source: SourceModel}},
 		{
 			"a model's PASS, announced",
@@ -65,43 +65,43 @@ func TestEffectiveEvidence(t *testing.T) {
 		},
 		{
 			"a PASS announced before the model said it",
-			[]Judgement{fallback(Review), model(Pass).as(RoleLate)},
+			[]Judgement{fallback(Review), model(Pass).as(JudgementLate)},
 			[]Announcement{announcement(Pass, SourceModel)},
 			EffectiveVerdict{Verdict: Undetermined, Source: SourceModel},
 		},
 		{
 			"a PASS that only a rejudgement said",
-			[]Judgement{model(Pass).as(RoleRejudge)},
+			[]Judgement{model(Pass).as(JudgementRejudge)},
 			[]Announcement{announcement(Pass, SourceModel)},
 			EffectiveVerdict{Verdict: Undetermined, Source: SourceModel},
 		},
 		{
 			"a late FAIL hardens",
-			[]Judgement{model(Pass), model(Fail, Fail).as(RoleLate)},
+			[]Judgement{model(Pass), model(Fail, Fail).as(JudgementLate)},
 			[]Announcement{announcement(Pass, SourceModel)},
 			EffectiveVerdict{Fail, SourceModel, ReasonDefect},
 		},
 		{
 			"a late PASS does not soften",
-			[]Judgement{fallback(Review), model(Pass).as(RoleLate)},
+			[]Judgement{fallback(Review), model(Pass).as(JudgementLate)},
 			[]Announcement{announcement(Review, SourceFallback)},
 			EffectiveVerdict{Review, SourceFallback, ReasonDeadline},
 		},
 		{
 			"a rejudgement's FAIL does not count",
-			[]Judgement{model(Pass), model(Fail, Fail).as(RoleRejudge)},
+			[]Judgement{model(Pass), model(Fail, Fail).as(JudgementRejudge)},
 			nil,
 			EffectiveVerdict{Verdict: Pass, Source: SourceModel},
 		},
 		{
 			"a duplicate and a late judgement count",
-			[]Judgement{model(Pass), model(Review, Review).as(RoleDuplicate), fallback(Undetermined).as(RoleLate)},
+			[]Judgement{model(Pass), model(Review, Review).as(JudgementDuplicate), fallback(Undetermined).as(JudgementLate)},
 			nil,
 			EffectiveVerdict{Undetermined, SourceFallback, ReasonDeadline},
 		},
 		{
 			"the camera announced FAIL",
-			[]Judgement{model(Pass).as(RoleLate)},
+			[]Judgement{model(Pass).as(JudgementLate)},
 			[]Announcement{announcement(Fail, SourceCamera)},
 			EffectiveVerdict{Verdict: Fail, Source: SourceCamera},
 		},
@@ -160,7 +160,7 @@ func TestEffectiveDispositions(t *testing.T) {
 		},
 		{
 			"judged good outlasts the late judgement",
-			[]Judgement{model(Pass), model(Fail, Fail).as(RoleLate)},
+			[]Judgement{model(Pass), model(Fail, Fail).as(JudgementLate)},
 			nil,
 			[]Disposition{disposition(1, JudgedGood)},
 			Pass,
@@ -251,7 +251,7 @@ func TestEffectiveDispositions(t *testing.T) {
 		},
 		{
 			"a false call in one of two judgements",
-			[]Judgement{model(Fail, Fail), model(Fail, Fail).as(RoleDuplicate)},
+			[]Judgement{model(Fail, Fail), model(Fail, Fail).as(JudgementDuplicate)},
 			nil,
 			[]Disposition{disposition(1, FalseCall, 0, 1)},
 			Fail,
@@ -259,7 +259,7 @@ func TestEffectiveDispositions(t *testing.T) {
 		},
 		{
 			"a false call in both",
-			[]Judgement{model(Fail, Fail), model(Fail, Fail).as(RoleDuplicate)},
+			[]Judgement{model(Fail, Fail), model(Fail, Fail).as(JudgementDuplicate)},
 			nil,
 			[]Disposition{disposition(1, FalseCall, 0, 1), disposition(1, FalseCall, 1, 1)},
 			Pass,
@@ -267,7 +267,7 @@ func TestEffectiveDispositions(t *testing.T) {
 		},
 		{
 			"a rejudgement's defects need no disposition",
-			[]Judgement{model(Fail, Fail), model(Fail, Fail).as(RoleRejudge)},
+			[]Judgement{model(Fail, Fail), model(Fail, Fail).as(JudgementRejudge)},
 			nil,
 			[]Disposition{disposition(1, FalseCall, 0, 1)},
 			Pass,
@@ -275,7 +275,7 @@ func TestEffectiveDispositions(t *testing.T) {
 		},
 		{
 			"false calls in a rejudgement only",
-			[]Judgement{model(Fail, Fail).as(RoleRejudge)},
+			[]Judgement{model(Fail, Fail).as(JudgementRejudge)},
 			nil,
 			[]Disposition{disposition(1, FalseCall, 0, 1)},
 			Undetermined,
@@ -308,7 +308,7 @@ func TestEffectiveDispositions(t *testing.T) {
 		},
 		{
 			"a fallback beside a false call",
-			[]Judgement{fallback(Review), model(Fail, Fail).as(RoleLate)},
+			[]Judgement{fallback(Review), model(Fail, Fail).as(JudgementLate)},
 			nil,
 			[]Disposition{disposition(1, FalseCall, 1, 1)},
 			Review,
@@ -316,7 +316,7 @@ func TestEffectiveDispositions(t *testing.T) {
 		},
 		{
 			"a fallback announced beside a false call",
-			[]Judgement{model(Fail, Fail).as(RoleLate)},
+			[]Judgement{model(Fail, Fail).as(JudgementLate)},
 			[]Announcement{announcement(Review, SourceFallback)},
 			[]Disposition{disposition(1, FalseCall, 0, 1)},
 			Review,

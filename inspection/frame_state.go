@@ -96,7 +96,7 @@ func (j Judgement) CallsDefect() bool {
 // verdicts, images repeated by a frozen camera, and later re-inspections of the stored image. It includes SourceRule,
 // because a FAIL or REVIEW with that source is still based on the model's output.
 func (j Judgement) judgesItsPart() bool {
-	return (j.Source == SourceModel || j.Source == SourceRule) && j.Role.Counts() && !j.Frozen()
+	return (j.Source == SourceModel || j.Source == SourceRule) && j.Kind.Counts() && !j.Frozen()
 }
 
 // WrongLength starts the message for a part that is too long or too short. The message appears in Observation.Misshapen
@@ -140,6 +140,6 @@ func (r *Result) Unjudged() bool {
 		return false
 	}
 	return !slices.ContainsFunc(r.Judgements, func(j Judgement) bool {
-		return j.Source == SourceModel && j.Role.Counts() || j.Reason == ReasonArming || j.Reason == ReasonConflict
+		return j.Source == SourceModel && j.Kind.Counts() || j.Reason == ReasonArming || j.Reason == ReasonConflict
 	})
 }

@@ -159,7 +159,7 @@ func genSource() *rapid.Generator[Source] {
 func genJudgement() *rapid.Generator[Judgement] {
 	return rapid.Custom(func(t *rapid.T) Judgement {
 		j := Judgement{
-			Role: rapid.SampledFrom([]Role{RolePrimary, RoleLate, RoleDuplicate, RoleRejudge}).
+			Kind: rapid.SampledFrom([]JudgementKind{JudgementPrimary, JudgementLate, JudgementDuplicate, JudgementRejudge}).
 				Draw(t, "role"),
 			Verdict: rapid.OneOf(genVerdict(), rapid.Just(Verdict(9))).Draw(t, "verdict"),
 			Source:  genSource().Draw(t, "source"),

@@ -74,9 +74,9 @@ func (j *Judgement) ReadSerials() (serials []string) {
 func (d Defect) IsMismatch() bool { return d.Called && d.Class == ClassCodeMismatch }
 
 // Mismatched reports whether j read the barcode of a different part than expected. Judgements that do not count towards
-// the verdict (see Role.Counts) always report false.
+// the verdict (see JudgementKind.Counts) always report false.
 func (j Judgement) Mismatched() bool {
-	return j.Role.Counts() && slices.ContainsFunc(j.Defects, Defect.IsMismatch)
+	return j.Kind.Counts() && slices.ContainsFunc(j.Defects, Defect.IsMismatch)
 }
 
 // ConcernsMismatch reports whether decision d confirms or dismisses a barcode mismatch that affects r's verdict.
@@ -88,7 +88,7 @@ func (r *Result) ConcernsMismatch(d Disposition) bool {
 func mismatches(js []Judgement) (all []defectRef) {
 	for i, j := range js {
 		for _, d := range j.Defects {
-			if d.IsMismatch() && j.Role.Counts() {
+			if d.IsMismatch() && j.Kind.Counts() {
 				all = append(all, defectRef{i, d.ID})
 			}
 		}

@@ -2,46 +2,47 @@ package inspection
 
 import "time"
 
-// Role says why a judgement was made, and so whether it affects the verdict. The zero value is RolePrimary.
-type Role uint8
+// JudgementKind says why a judgement was made, and so whether it affects the verdict. The zero value is
+// JudgementPrimary.
+type JudgementKind uint8
 
-// The values of Role. All except RoleRejudge affect the frame's effective verdict.
+// The values of JudgementKind. All except JudgementRejudge affect the frame's effective verdict.
 const (
-	RolePrimary Role = iota // RolePrimary is the judgement that was used to answer the camera.
-	RoleLate                // RoleLate is a judgement that arrived after the deadline for the answer.
-	// RoleDuplicate is an extra judgement of the same frame. Either a second node also judged the frame, or the camera
-	// resent it with a different image.
-	RoleDuplicate
-	// RoleRejudge comes from inspecting the stored image again later. This is done to search for wrongly passed parts,
-	// or to apply a newly trained model.
-	RoleRejudge
+	JudgementPrimary JudgementKind = iota // JudgementPrimary is the judgement that was used to answer the camera.
+	JudgementLate                         // JudgementLate is a judgement that arrived after the deadline for the answer.
+	// JudgementDuplicate is an extra judgement of the same frame. Either a second node also judged the frame, or the
+	// camera resent it with a different image.
+	JudgementDuplicate
+	// JudgementRejudge comes from inspecting the stored image again later. This is done to search for wrongly passed
+	// parts, or to apply a newly trained model.
+	JudgementRejudge
 )
 
-var roleNames = [...]string{
-	RolePrimary:   "primary",
-	RoleLate:      "late",
-	RoleDuplicate: "duplicate",
-	RoleRejudge:   "rejudge",
+var judgementKindNames = [...]string{
+	JudgementPrimary:   "primary",
+	JudgementLate:      "late",
+	JudgementDuplicate: "duplicate",
+	JudgementRejudge:   "rejudge",
 }
 
-// Counts reports whether a judgement with this role affects the frame's effective verdict.
-func (r Role) Counts() bool { return r != RoleRejudge }
+// Counts reports whether a judgement of this kind affects the frame's effective verdict.
+func (k JudgementKind) Counts() bool { return k != JudgementRejudge }
 
-// String returns the role's name.
-func (r Role) String() string { return enumName(roleNames[:], uint8(r), "Role") }
+// String returns the kind's name.
+func (k JudgementKind) String() string { return enumName(judgementKindNames[:], uint8(k), "Role") }
 
-// ParseRole is the inverse of Role.String.
-func ParseRole(s string) (Role, error) {
-	i, err := parseEnum(roleNames[:], s, "role")
-	return Role(i), err
+// ParseJudgementKind is the inverse of JudgementKind.String.
+func ParseJudgementKind(s string) (JudgementKind, error) {
+	i, err := parseEnum(judgementKindNames[:], s, "role")
+	return JudgementKind(i), err
 }
 
 // MarshalText implements encoding.TextMarshaler.
-func (r Role) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
+func (k JudgementKind) MarshalText() ([]byte, error) { return []byte(k.String()), nil }
 
 // UnmarshalText implements encoding.TextUnmarshaler.
-func (r *Role) UnmarshalText(b []byte) (err error) {
-	*r, err = ParseRole(string(b))
+func (k *JudgementKind) UnmarshalText(b []byte) (err error) {
+	*k, err = ParseJudgementKind(string(b))
 	return err
 }
 
@@ -333,13 +334,13 @@ type RecipeRef struct {
 // Judgement is the verdict from one inspection of a frame, with the evidence for it. A stored judgement is never
 // changed.
 type Judgement struct {
-	Role    Role     `json:"role"`
-	Verdict Verdict  `json:"verdict"`
-	Source  Source   `json:"source"`
-	Reason  Reason   `json:"reason,omitempty"`
-	Detail  string   `json:"detail,omitempty"`
-	Defects []Defect `json:"defects,omitempty"`
-	Heatmap *Heatmap `json:"heatmap,omitempty"`
+	Kind    JudgementKind `json:"role"`
+	Verdict Verdict       `json:"verdict"`
+	Source  Source        `json:"source"`
+	Reason  Reason        `json:"reason,omitempty"`
+	Detail  string        `json:"detail,omitempty"`
+	Defects []Defect      `json:"defects,omitempty"`
+	Heatmap *Heatmap      `json:"heatmap,omitempty"`
 	// Regions contains the result for each region that a tool inspects, in the recipe's order.
 	Regions []RegionResult `json:"regions,omitempty"`
 	Facts   *ImageFacts    `json:"facts,omitempty"`

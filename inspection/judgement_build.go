@@ -83,7 +83,7 @@ func (r Reason) DecidedByRule() bool {
 
 func newJudgement(job Job, node string, at time.Time) Judgement {
 	j := Judgement{
-		Role:    RolePrimary,
+		Kind:    JudgementPrimary,
 		Verdict: Undetermined,
 		Model:   job.Model,
 		Recipe:  job.Recipe.Ref(),

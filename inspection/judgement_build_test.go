@@ -24,7 +24,7 @@ func TestRulingJudgement(t *testing.T) {
 	}
 	got := ruling.Judgement(jobOf(r), "node-a", o.Facts, Timings{Queue: time.Millisecond}, epoch)
 	want := Judgement{
-		Role:    RolePrimary,
+		Kind:    JudgementPrimary,
 		Verdict: Fail,
 		Source:  SourceModel,
 		Reason:  ReasonDefect,

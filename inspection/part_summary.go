@@ -57,7 +57,7 @@ func SummarizePart(frames []Result, recipe *Recipe, recipeOf func(RecipeRef) *Re
 		called := 0
 		for _, j := range frame.Judgements {
 			summary.addSerial(&j)
-			if frame.Effective.Verdict != Pass && j.Role.Counts() {
+			if frame.Effective.Verdict != Pass && j.Kind.Counts() {
 				summary.addDefects(&j, recipeOf(j.Recipe))
 				called = max(called, len(j.Called()))
 			}

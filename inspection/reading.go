@@ -131,10 +131,10 @@ func (u IdentityUse) contradiction(field, read, stated string) string {
 }
 
 // ReadIdentity returns the serial and lot that were read from j's barcodes. If the barcodes disagree on a field, that
-// field is empty. The whole result is empty if j has RoleRejudge, or if the camera was frozen, since the image then
-// shows an earlier part.
+// field is empty. The whole result is empty if j has JudgementRejudge, or if the camera was frozen, since the image
+// then shows an earlier part.
 func (j *Judgement) ReadIdentity() (id Identity) {
-	if len(j.Codes) == 0 || !j.Role.Counts() || j.Frozen() {
+	if len(j.Codes) == 0 || !j.Kind.Counts() || j.Frozen() {
 		return id
 	}
 	id.Serial = agreedValue(j.Codes, func(r CodeReading) string { return r.Serial })

@@ -8,7 +8,7 @@ import "cmp"
 func (r *Result) StatedIdentity() Identity {
 	stated := r.Frame.Identity()
 	for _, j := range r.Judgements {
-		if j.Role != RolePrimary && j.Role != RoleLate {
+		if j.Kind != JudgementPrimary && j.Kind != JudgementLate {
 			continue
 		}
 		for _, c := range j.Codes {

@@ -64,7 +64,7 @@ func (r *Recipe) ExamineUnits(frames []Result, missing []string) []UnitEvidence 
 
 func (r *Recipe) judgedByOtherRevision(f Result) bool {
 	return slices.ContainsFunc(f.Judgements, func(j Judgement) bool {
-		return j.Role.Counts() && j.Recipe.Digest != "" && j.Recipe.Digest != r.Digest
+		return j.Kind.Counts() && j.Recipe.Digest != "" && j.Recipe.Digest != r.Digest
 	})
 }
 
@@ -110,7 +110,7 @@ func (r *Recipe) unitVerdict(f Result, unit string) Verdict {
 	ds := ActiveDispositions(f.Dispositions)
 	for i, j := range f.Judgements {
 		for _, d := range j.Defects {
-			isLocal := j.Role.Counts() && !r.concernsAllUnits(d)
+			isLocal := j.Kind.Counts() && !r.concernsAllUnits(d)
 			if isLocal && r.inOtherUnitsOnly(f.Frame.View, unit, j.Facts.templateShape(d)) {
 				ds = append(ds, Disposition{Kind: FalseCall, Judgement: i, DefectID: d.ID})
 			}
@@ -127,7 +127,7 @@ func (r *Recipe) unitClasses(f Result, unit string) (classes []string) {
 	for i, j := range f.Judgements {
 		for _, d := range j.Defects {
 			_, dismissed := falseCalls[defectRef{i, d.ID}]
-			if d.Called && !dismissed && j.Role.Counts() && d.Unit == unit {
+			if d.Called && !dismissed && j.Kind.Counts() && d.Unit == unit {
 				classes = append(classes, d.Class)
 			}
 		}

@@ -40,7 +40,7 @@ func TestExamineUnits(t *testing.T) {
 				continue
 			}
 			ruling := r.Judge(o)
-			f := Result{Frame: Frame{View: o.View}, Judgements: []Judgement{{Role: RolePrimary, Recipe: r.Ref()}}}
+			f := Result{Frame: Frame{View: o.View}, Judgements: []Judgement{{Kind: JudgementPrimary, Recipe: r.Ref()}}}
 			j := &f.Judgements[0]
 			j.Verdict = ruling.Verdict
 			j.Source = ruling.Source

@@ -84,7 +84,7 @@ func (v Value) String() string {
 // shows an earlier part.
 func (r *Result) MeasuredRegions() []RegionResult {
 	for _, j := range r.Judgements {
-		if j.Role.Counts() && !j.Frozen() && len(j.Regions) > 0 {
+		if j.Kind.Counts() && !j.Frozen() && len(j.Regions) > 0 {
 			return j.Regions
 		}
 	}
@@ -119,7 +119,7 @@ func (j *Judgement) acceptsImage() bool {
 // if there is none, as for a blurred or repeated image.
 func (r *Result) AcceptedJudgement() (Judgement, bool) {
 	for _, j := range r.Judgements {
-		if !j.acceptsImage() || !j.Role.Counts() || j.Frozen() {
+		if !j.acceptsImage() || !j.Kind.Counts() || j.Frozen() {
 			continue
 		}
 		if j.Source == SourceRule {

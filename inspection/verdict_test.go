@@ -13,9 +13,9 @@ import (
 func TestZeroValuesAreSafe(t *testing.T) {
 	var v Verdict
 	var s Source
-	var r Role
-	if v != Undetermined || s != SourceFallback || r != RolePrimary {
-		t.Errorf("got %v %v %v, want UNDETERMINED fallback primary", v, s, r)
+	var k JudgementKind
+	if v != Undetermined || s != SourceFallback || k != JudgementPrimary {
+		t.Errorf("got %v %v %v, want UNDETERMINED fallback primary", v, s, k)
 	}
 	if got := (Result{}).Primary().Verdict; got != Undetermined {
 		t.Errorf("a result without judgements: got %v, want UNDETERMINED", got)
@@ -98,7 +98,7 @@ func TestEnumsRoundTrip(t *testing.T) {
 	words([]string{"fallback", "model", "rule", "camera", "operator"},
 		func(s string) (fmt.Stringer, error) { return ParseSource(s) })
 	words([]string{"primary", "late", "duplicate", "rejudge"},
-		func(s string) (fmt.Stringer, error) { return ParseRole(s) })
+		func(s string) (fmt.Stringer, error) { return ParseJudgementKind(s) })
 	words([]string{"pending", "kept", "shed", "lost"},
 		func(s string) (fmt.Stringer, error) { return ParseImageState(s) })
 	words([]string{"unknown", "jpeg", "png", "raw"},
@@ -119,7 +119,7 @@ func TestEnumsAsText(t *testing.T) {
 	}{
 		{Review, new(Verdict), "REVIEW"},
 		{SourceRule, new(Source), "rule"},
-		{RoleLate, new(Role), "late"},
+		{JudgementLate, new(JudgementKind), "late"},
 		{ImageShed, new(ImageState), "shed"},
 		{FormatRaw, new(ImageFormat), "raw"},
 	}

@@ -43,8 +43,8 @@ func fill(t *rapid.T, v reflect.Value, path string) {
 		reflect.TypeFor[inspection.ImageState]():
 		v.SetUint(rapid.Uint64Range(0, 3).Draw(t, path))
 		return
-	case reflect.TypeFor[inspection.Role]():
-		v.SetUint(rapid.Uint64Range(0, uint64(inspection.RoleRejudge)).Draw(t, path))
+	case reflect.TypeFor[inspection.JudgementKind]():
+		v.SetUint(rapid.Uint64Range(0, uint64(inspection.JudgementRejudge)).Draw(t, path))
 		return
 	case reflect.TypeFor[inspection.Source]():
 		v.SetUint(rapid.Uint64Range(0, 4).Draw(t, path))
@@ -237,7 +237,7 @@ func TestEnumsAgree(t *testing.T) {
 		func(i int) string { return assayv1.Source(i).String() })
 	compare("job_class", 3, func(i int) string { return inspection.Class(i).String() },
 		func(i int) string { return assayv1.JobClass(i).String() })
-	compare("role", 4, func(i int) string { return inspection.Role(i).String() },
+	compare("role", 4, func(i int) string { return inspection.JudgementKind(i).String() },
 		func(i int) string { return assayv1.Role(i).String() })
 	compare("image_format", 5, func(i int) string { return inspection.ImageFormat(i).String() },
 		func(i int) string { return assayv1.ImageFormat(i).String() })
@@ -256,7 +256,7 @@ func TestUnknownNumbersAreSafe(t *testing.T) {
 		if got := proto.ToSource(assayv1.Source(n)); got != inspection.SourceFallback {
 			t.Errorf("source %d: got %v, want fallback", n, got)
 		}
-		if got := proto.ToRole(assayv1.Role(n)); got != inspection.RolePrimary {
+		if got := proto.ToJudgementKind(assayv1.Role(n)); got != inspection.JudgementPrimary {
 			t.Errorf("role %d: got %v, want primary", n, got)
 		}
 		if got := proto.ToImageFormat(assayv1.ImageFormat(n)); got != inspection.FormatUnknown {

@@ -8,7 +8,7 @@ import (
 // FromJudgement returns the message for a judgement.
 func FromJudgement(j inspection.Judgement) *assayv1.Judgement {
 	return &assayv1.Judgement{
-		Role:       FromRole(j.Role),
+		Role:       FromJudgementKind(j.Kind),
 		Verdict:    FromVerdict(j.Verdict),
 		Source:     FromSource(j.Source),
 		Reason:     string(j.Reason),
@@ -33,7 +33,7 @@ func FromJudgement(j inspection.Judgement) *assayv1.Judgement {
 // ToJudgement converts a protobuf message to a Judgement. A nil message gives the verdict UNDETERMINED.
 func ToJudgement(j *assayv1.Judgement) inspection.Judgement {
 	return inspection.Judgement{
-		Role:      ToRole(j.GetRole()),
+		Kind:      ToJudgementKind(j.GetRole()),
 		Verdict:   ToVerdict(j.GetVerdict()),
 		Source:    ToSource(j.GetSource()),
 		Reason:    inspection.Reason(j.GetReason()),

@@ -34,15 +34,15 @@ func ToSource(s assayv1.Source) inspection.Source {
 	return inspection.Source(validOrZero(s, assayv1.Source_name))
 }
 
-// FromRole converts a judgement's role to its protobuf enum.
-func FromRole(r inspection.Role) assayv1.Role {
-	return validOrZero(assayv1.Role(r), assayv1.Role_name)
+// FromJudgementKind converts a judgement's role to its protobuf enum. The API and the database call the kind a role.
+func FromJudgementKind(k inspection.JudgementKind) assayv1.Role {
+	return validOrZero(assayv1.Role(k), assayv1.Role_name)
 }
 
-// ToRole is the inverse of FromRole. An unknown number becomes RolePrimary, so that the judgement still affects the
-// verdict.
-func ToRole(r assayv1.Role) inspection.Role {
-	return inspection.Role(validOrZero(r, assayv1.Role_name))
+// ToJudgementKind is the inverse of FromJudgementKind. An unknown number becomes JudgementPrimary, so that the
+// judgement still affects the verdict.
+func ToJudgementKind(r assayv1.Role) inspection.JudgementKind {
+	return inspection.JudgementKind(validOrZero(r, assayv1.Role_name))
 }
 
 // FromImageFormat converts an image format to its protobuf enum.

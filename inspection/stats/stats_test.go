@@ -132,7 +132,7 @@ func TestDefectOutcomes(t *testing.T) {
 		{ID: 3, Class: "spur"},
 	}}
 	rejudgement := inspection.Judgement{
-		Role:    inspection.RoleRejudge,
+		Kind:    inspection.JudgementRejudge,
 		Defects: []inspection.Defect{{ID: 1, Class: "open", Called: true}},
 	}
 	type ds = []inspection.Disposition

@@ -12,7 +12,7 @@ import (
 func ExampleDefects() {
 	result := inspection.Result{
 		Judgements: []inspection.Judgement{{
-			Role:    inspection.RolePrimary,
+			Kind:    inspection.JudgementPrimary,
 			Source:  inspection.SourceModel,
 			Verdict: inspection.Review,
 			Defects: []inspection.Defect{{Class: "scratch", Score: 0.6, Called: true}},

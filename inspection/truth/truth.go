@@ -68,7 +68,7 @@ func Defects(r *inspection.Result) []Defect {
 		for k, d := range j.WithValues().Defects {
 			// A defect that was found only by rejudging the stored image does not count as called. It was not reported
 			// in production, so an operator's decision on the whole frame does not confirm it.
-			d.Called = d.Called && j.Role != inspection.RoleRejudge
+			d.Called = d.Called && j.Kind != inspection.JudgementRejudge
 			// A detection that was not reported as a defect matters only if an operator decided on it. Almost all
 			// frames have no decisions, so skip such detections early.
 			if !d.Called && len(uncancelled) == 0 {
@@ -178,6 +178,6 @@ func OfPart(run trace.Run, frames []inspection.Result) inspection.Truth {
 // the verdict. It returns -1 if there is none.
 func ScoredJudgementIndex(r inspection.Result) int {
 	return slices.IndexFunc(r.Judgements, func(j inspection.Judgement) bool {
-		return j.Source == inspection.SourceModel && j.Role.Counts()
+		return j.Source == inspection.SourceModel && j.Kind.Counts()
 	})
 }

@@ -22,7 +22,7 @@ func VerdictName(v assayv1.Verdict) string { return inspection.Verdict(v).String
 // re-inspections of the stored image, because they do not affect the verdict.
 func ModelJudgement(r *assayv1.Result) *assayv1.Judgement {
 	for _, j := range r.GetJudgements() {
-		if j.GetSource() == assayv1.Source_SOURCE_MODEL && inspection.Role(j.GetRole()).Counts() {
+		if j.GetSource() == assayv1.Source_SOURCE_MODEL && inspection.JudgementKind(j.GetRole()).Counts() {
 			return j
 		}
 	}

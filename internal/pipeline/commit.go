@@ -262,7 +262,7 @@ func (c *Coordinator) recordLateJudgement(f *inFlightFrame, late <-chan struct{}
 		c.metrics.late.WithLabelValues("no_record").Inc()
 		return
 	}
-	r.judgement.Role = inspection.RoleLate
+	r.judgement.Kind = inspection.JudgementLate
 	entries := []inspection.Entry{{
 		Key:       f.job.Frame.Key,
 		Judgement: &r.judgement,
@@ -303,7 +303,7 @@ func effectiveForLine(rec inspection.Result) inspection.EffectiveVerdict {
 // as an operator's decision, it returns the primary judgement.
 func decidingJudgement(js []inspection.Judgement, e inspection.EffectiveVerdict) inspection.Judgement {
 	for _, j := range js {
-		if j.Role.Counts() && j.Verdict == e.Verdict && j.Source == e.Source && j.Reason == e.Reason {
+		if j.Kind.Counts() && j.Verdict == e.Verdict && j.Source == e.Source && j.Reason == e.Reason {
 			return j
 		}
 	}

@@ -218,7 +218,7 @@ func TestLateEngine(t *testing.T) {
 		time.Sleep(3 * budget)
 		synctest.Wait()
 		r := b.store.result(t, job.Frame.Key)
-		if len(r.Judgements) != 2 || r.Judgements[1].Role != inspection.RoleLate ||
+		if len(r.Judgements) != 2 || r.Judgements[1].Kind != inspection.JudgementLate ||
 			r.Judgements[1].Verdict != inspection.Fail {
 			t.Fatalf("judgements %+v, want the fallback and a late FAIL", r.Judgements)
 		}
@@ -477,7 +477,7 @@ func TestConflictWithTheRecord(t *testing.T) {
 				check(t, "conflict", b.inspect(t, newJob(1, "other")), want)
 				check(t, "conflict again", b.inspect(t, newJob(1, "other")), want)
 				r := b.store.result(t, newJob(1, "").Frame.Key)
-				if len(r.Judgements) != 2 || r.Judgements[1].Role != inspection.RoleDuplicate {
+				if len(r.Judgements) != 2 || r.Judgements[1].Kind != inspection.JudgementDuplicate {
 					t.Errorf("judgements %+v, want the first and one duplicate", r.Judgements)
 				}
 				if r.Image.XXH128 != xxh128Of(newJob(1, "a").Frame.Image.Data) {

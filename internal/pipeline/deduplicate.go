@@ -57,7 +57,7 @@ func (c *Coordinator) refuseIfStopped(f *inFlightFrame) {
 func (c *Coordinator) recordConflict(f *inFlightFrame, rec inspection.Result, detail string) {
 	c.metrics.conflicts.Inc()
 	j := c.ruleJudgement(f.job, inspection.ReasonConflict, detail)
-	j.Role = inspection.RoleDuplicate
+	j.Kind = inspection.JudgementDuplicate
 	f.setVerdict(j.Verdict)
 	known := slices.ContainsFunc(rec.Judgements, func(r inspection.Judgement) bool {
 		return r.Reason == j.Reason && r.Detail == j.Detail

@@ -30,7 +30,7 @@ func (c *Coordinator) judge(f *inFlightFrame) (j inspection.Judgement, late <-ch
 			j.Reason = inspection.ReasonRepeatedImage
 			j.Detail = "the image equals the camera's previous frame; " + j.Detail
 		}
-		j.Role = inspection.RolePrimary
+		j.Kind = inspection.JudgementPrimary
 		if j.Timings.Receive == 0 {
 			j.Timings.Receive = received
 		}

@@ -213,7 +213,7 @@ func (s *faultRun) compare(t *testing.T, store *memStore, frames uint64) {
 		}
 		primaries := 0
 		for _, j := range r.Judgements {
-			if j.Role == inspection.RolePrimary {
+			if j.Kind == inspection.JudgementPrimary {
 				primaries++
 			}
 		}

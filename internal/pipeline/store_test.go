@@ -188,7 +188,7 @@ func TestEvidenceWithRealStore(t *testing.T) {
 			if i > 0 {
 				got += ","
 			}
-			got += fmt.Sprintf(" %s %s %s", j.Role, j.Verdict, j.Source)
+			got += fmt.Sprintf(" %s %s %s", j.Kind, j.Verdict, j.Source)
 		}
 		if got != want {
 			t.Errorf("frame %d: %s, want %s", seq, got, want)

@@ -102,7 +102,7 @@ func (t *Tx) recordFrame(it *preparedEntry, now time.Time) error {
 		return t.completeStub(r, it, now)
 	}
 	dup := *it.judgement
-	dup.Role = inspection.RoleDuplicate
+	dup.Kind = inspection.JudgementDuplicate
 	if err := t.appendJudgement(r, &dup); err != nil {
 		return err
 	}
@@ -118,7 +118,7 @@ func (t *Tx) recordFrame(it *preparedEntry, now time.Time) error {
 // the hash and the judgement of the new image.
 func (t *Tx) recordConflict(r *resultRow, xxh128 string, j inspection.Judgement) error {
 	conflict, err := encodeJudgement(inspection.Judgement{
-		Role:    inspection.RoleDuplicate,
+		Kind:    inspection.JudgementDuplicate,
 		Verdict: inspection.Undetermined,
 		Source:  inspection.SourceRule,
 		Reason:  inspection.ReasonConflict,
@@ -338,7 +338,7 @@ func (t *Tx) insertJudgement(result int64, index int, received int64, j *judgeme
 	err := t.Insert("judgements", []Column{
 		{"n", result<<judgementBits + int64(index)},
 		{"result", result},
-		{"role", j.Role.String()},
+		{"role", j.Kind.String()},
 		{"verdict", j.Verdict.String()},
 		{"source", j.Source.String()},
 		{"reason", j.Reason},

@@ -146,7 +146,7 @@ func (s *Store) inBatches(
 // decides in bulk sees only the defects reported so far, not the whole image, and so has not seen what j found. The
 // caller must call updateEffective afterwards.
 func (t *Tx) withdrawBulkGood(r *resultRow, j inspection.Judgement) error {
-	if j.Verdict == inspection.Pass || !j.Role.Counts() {
+	if j.Verdict == inspection.Pass || !j.Kind.Counts() {
 		return nil
 	}
 	for _, d := range inspection.ActiveDispositions(r.Dispositions) {

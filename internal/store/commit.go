@@ -12,7 +12,7 @@ import (
 // Commit writes all entries in order, in one transaction. On success, the entries are durable.
 //
 // Commit is idempotent: an identical judgement is not stored twice. A different judgement of an already recorded frame
-// is added with RoleDuplicate. If the image differs too, the result also gets UNDETERMINED with the reason
+// is added with JudgementDuplicate. If the image differs too, the result also gets UNDETERMINED with the reason
 // FRAME_CONFLICT.
 //
 // Two kinds of entry can arrive before their frame. They create a stub, a placeholder result that is filled in when the

@@ -100,7 +100,7 @@ func judgementsQuery(d Dialect, results string, detail heatmapDetail) Query[stor
 	return SelectRows(func(j *storedJudgement) []Column {
 		return []Column{
 			{"j.result", &j.result},
-			{"j.role", TextColumn{&j.Role}},
+			{"j.role", TextColumn{&j.Kind}},
 			{"j.verdict", TextColumn{&j.Verdict}},
 			{"j.source", TextColumn{&j.Source}},
 			{"j.reason", &j.Reason},
@@ -238,7 +238,7 @@ func encodeJudgement(j inspection.Judgement) (*judgementRow, error) {
 	return r, nil
 }
 
-// equals reports whether two judgements are equal except for their role.
+// equals reports whether two judgements are equal except for their kind.
 func (r *judgementRow) equals(other inspection.Judgement) bool {
 	o, err := encodeJudgement(other)
 	if err != nil {

@@ -185,7 +185,7 @@ func (t *Tx) checkOrders(items []preparedEntry) (err error) {
 		rule, err := prepareOne(&inspection.Entry{
 			Key: it.Key,
 			Judgement: &inspection.Judgement{
-				Role:   inspection.RoleLate,
+				Kind:   inspection.JudgementLate,
 				Source: inspection.SourceRule,
 				Reason: inspection.ReasonChangeover,
 				Node:   it.Judgement.Node,

@@ -276,7 +276,7 @@ func TestIntegrationJournalShipsALateVerdictOnASecondCopy(t *testing.T) {
 	first := entryAt("A", "SN", good)
 	second := entryAt("A", "SN", bad)
 	late := inspection.Entry{Key: second.Key, Judgement: second.Judgement}
-	late.Judgement.Role = inspection.RoleLate
+	late.Judgement.Kind = inspection.JudgementLate
 	second.Image.XXH128 = first.Image.XXH128
 	second.Judgement = &inspection.Judgement{Source: inspection.SourceFallback, Reason: inspection.ReasonDeadline}
 	a.commit(first, second, late)

@@ -80,7 +80,7 @@ func (t *Tx) dispositionsOfPart(r *resultRow) (int, error) {
 func redundantJudgement(r *resultRow, j inspection.Judgement) bool {
 	return len(r.Judgements) >= maxEvidence && len(j.Defects) == 0 &&
 		slices.ContainsFunc(r.Judgements, func(known inspection.Judgement) bool {
-			return len(known.Defects) == 0 && known.Role == j.Role &&
+			return len(known.Defects) == 0 && known.Kind == j.Kind &&
 				known.Verdict == j.Verdict && known.Source == j.Source && known.Reason == j.Reason
 		})
 }

@@ -72,7 +72,7 @@ func (t *Tx) flagExpired(it *preparedEntry, now time.Time) error {
 		return nil
 	}
 	j, err := encodeJudgement(inspection.Judgement{
-		Role:    inspection.RoleDuplicate,
+		Kind:    inspection.JudgementDuplicate,
 		Verdict: inspection.Undetermined,
 		Source:  inspection.SourceRule,
 		Reason:  inspection.ReasonExpired,

@@ -102,7 +102,7 @@ func testQueueBulkGoodYieldsToALateFail(f *reviewFixture) {
 	passInBulk()
 	for waiting, v := range []inspection.Verdict{inspection.Pass, inspection.Fail} {
 		late := r.Primary()
-		late.Role = inspection.RoleLate
+		late.Kind = inspection.JudgementLate
 		late.Verdict = v
 		late.Node = v.String()
 		f.must(f.Append(ctx, r.Frame.Key, late))

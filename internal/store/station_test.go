@@ -181,7 +181,7 @@ func (s *station) uploadJudgedLate(im image) {
 	s.t.Helper()
 	e := storetest.Entry(s.seq+1, im.verdict)
 	e.Key.Session = im.session
-	e.Judgement.Role = inspection.RoleLate
+	e.Judgement.Kind = inspection.JudgementLate
 	im.verdict = inspection.Review
 	s.upload(im, undated)
 	s.must(s.store.Commit(background, []inspection.Entry{{Key: e.Key, Judgement: e.Judgement}}))

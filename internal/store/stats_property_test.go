@@ -200,7 +200,7 @@ func randomFrame(rt *rapid.T, line string, seq uint64) inspection.Entry {
 func randomChange(ctx context.Context, rt *rapid.T, s *store.Store, e inspection.Entry, step int) (err error) {
 	d := inspection.Disposition{ID: fmt.Sprint(step), Operator: "ann"}
 	late := storetest.Judgement(inspection.Fail)
-	late.Role = inspection.RoleLate
+	late.Kind = inspection.JudgementLate
 	late.Defects[0].Class = []string{"short", "open"}[step%2]
 	what := oneOf(rt, "what", "judged_good", "serial", "frame", "false_call", "judged_bad", "late", "part", "withdrawn",
 		"escape", "real", "inconclusive", "announce", "drop", "close")

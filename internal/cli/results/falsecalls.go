@@ -107,7 +107,7 @@ func isFalseCall(r *assayv1.Result) bool {
 	}
 	for _, j := range r.GetJudgements() {
 		called := j.GetVerdict() == assayv1.Verdict_VERDICT_REVIEW || j.GetVerdict() == assayv1.Verdict_VERDICT_FAIL
-		if called && j.GetSource() == assayv1.Source_SOURCE_MODEL && inspection.Role(j.GetRole()).Counts() {
+		if called && j.GetSource() == assayv1.Source_SOURCE_MODEL && inspection.JudgementKind(j.GetRole()).Counts() {
 			return true
 		}
 	}

@@ -168,7 +168,7 @@ func classify(r *inspection.Result, outcome replay.ReplayImage) Listing {
 		return l
 	}
 	j := *outcome.Draft
-	j.Role = inspection.RolePrimary
+	j.Kind = inspection.JudgementPrimary
 	if j.Verdict == inspection.Pass && j.Source == inspection.SourceModel {
 		l.Clean = true
 		return l

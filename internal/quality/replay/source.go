@@ -174,7 +174,7 @@ func imageOfResult(r inspection.Result, baseline Side) ReplayImage {
 		// If production already judged this image with the baseline recipe and model, reuse that judgement. Skip
 		// judgements of a resent frame, whose image may have differed. Also skip verdicts that did not come from a
 		// model, because their cause may have been temporary.
-		ofThisImage := j.Role == inspection.RolePrimary || j.Role == inspection.RoleLate
+		ofThisImage := j.Kind == inspection.JudgementPrimary || j.Kind == inspection.JudgementLate
 		by := Side{Recipe: j.Recipe, Model: j.Model}
 		if ofThisImage && j.Source == inspection.SourceModel && by.Key() == baseline.Key() {
 			im.Baseline = stored(j.WithValues(), true)

@@ -108,7 +108,7 @@ func newStudy(p *assayv1.StudyPlan, r inspection.Result) (*assayv1.Study, error)
 // this is the late judgement, because the primary one is only a fallback.
 func judgementOf(r inspection.Result) inspection.Judgement {
 	for _, j := range r.Judgements {
-		if j.Role == inspection.RoleLate && j.Facts != nil {
+		if j.Kind == inspection.JudgementLate && j.Facts != nil {
 			return j
 		}
 	}

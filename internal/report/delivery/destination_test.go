@@ -100,7 +100,7 @@ func commit(t *testing.T, s delivery.SQLStore, entries ...inspection.Entry) insp
 func appendLateFail(t *testing.T, s delivery.SQLStore, key inspection.FrameKey) {
 	t.Helper()
 	late := judgement(inspection.Fail)
-	late.Role = inspection.RoleLate
+	late.Kind = inspection.JudgementLate
 	must(t, s.Append(t.Context(), key, late))
 }
 

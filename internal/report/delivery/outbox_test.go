@@ -202,7 +202,7 @@ func TestOutboxDeliversAfterReceiverOutage(t *testing.T) {
 	m.setAnswer(func(string) int { return http.StatusOK })
 	m.waitForExactly("A PASS", "B FAIL")
 	late := inspection.Judgement{
-		Role:    inspection.RoleLate,
+		Kind:    inspection.JudgementLate,
 		Verdict: inspection.Fail,
 		Source:  inspection.SourceModel,
 		Model:   inspection.ModelRef{Digest: "d"},

@@ -169,7 +169,7 @@ func (c *collector) addCause(r *inspection.Result, run int) {
 		Effective: proto.FromEffectiveVerdict(e),
 	}
 	isEffective := func(j inspection.Judgement) bool {
-		return j.Role.Counts() && j.Verdict == e.Verdict && j.Source == e.Source && j.Reason == e.Reason
+		return j.Kind.Counts() && j.Verdict == e.Verdict && j.Source == e.Source && j.Reason == e.Reason
 	}
 	if i := slices.IndexFunc(r.Judgements, isEffective); i >= 0 {
 		m.Detail = c.text(r.Judgements[i].Detail, inspection.MaxDetail)
@@ -190,7 +190,7 @@ func (c *collector) addCodes(r *inspection.Result) {
 	type reading struct{ tool, region, text, fault string }
 	seen := map[reading]bool{}
 	for _, j := range r.Judgements {
-		if !j.Role.Counts() || j.Frozen() {
+		if !j.Kind.Counts() || j.Frozen() {
 			continue
 		}
 		for _, code := range j.Codes {

@@ -119,7 +119,7 @@ func checkRefusedDispositions(t *testing.T, s Store, before inspection.Result, f
 func dispositionsOfOneCall(t *testing.T, s Store) {
 	commit(t, s, Entry(1, inspection.Fail))
 	late := Judgement(inspection.Fail)
-	late.Role, late.At = inspection.RoleLate, late.At.Add(time.Second)
+	late.Kind, late.At = inspection.JudgementLate, late.At.Add(time.Second)
 	if err := s.Append(t.Context(), Key(1), late); err != nil {
 		t.Fatal(err)
 	}

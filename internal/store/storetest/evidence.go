@@ -22,7 +22,7 @@ func masksAndHeatmaps(t *testing.T, s Store) {
 		High: 17,
 	}
 	late := Judgement(inspection.Review)
-	late.Role = inspection.RoleLate
+	late.Kind = inspection.JudgementLate
 	commit(t, s, e, inspection.Entry{Key: e.Key, Judgement: &late})
 	// Commit the entry again. The store must recognise the duplicate without loading the heatmap's PNG.
 	commit(t, s, e)

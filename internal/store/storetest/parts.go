@@ -207,7 +207,7 @@ func partsOfEvidence(t *testing.T, s Store) {
 	}
 	before := step("both are good", inspection.Pass)
 	late := Judgement(inspection.Fail)
-	late.Role = inspection.RoleLate
+	late.Kind = inspection.JudgementLate
 	if err := s.Append(t.Context(), b.Key, late); err != nil {
 		t.Fatal(err)
 	}
@@ -373,7 +373,7 @@ func partChanges(t *testing.T, s Store) {
 	}
 	take(2, "A", "B")
 	late := Judgement(inspection.Fail)
-	late.Role = inspection.RoleLate
+	late.Kind = inspection.JudgementLate
 	if err := s.Append(t.Context(), a.Key, late); err != nil {
 		t.Fatal(err)
 	}

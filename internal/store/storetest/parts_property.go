@@ -63,7 +63,7 @@ func recordRandomLot(ctx context.Context, rt *rapid.T, s Store, lot string) []in
 				rapid.SampledFrom([]inspection.Verdict{inspection.Pass, inspection.Review, inspection.Fail}).
 					Draw(rt, "late"),
 			)
-			j.Role = inspection.RoleLate
+			j.Kind = inspection.JudgementLate
 			if err := s.Append(ctx, rapid.SampledFrom(keys).Draw(rt, "key"), j); err != nil {
 				rt.Fatal(err)
 			}

@@ -26,7 +26,7 @@ func drawEntry(t *rapid.T, session string) inspection.Entry {
 	e.Key.Session = session
 	e.Frame.Key.Session = session
 	e.Judgement.Node = rapid.SampledFrom([]string{"node-a", "node-b"}).Draw(t, "node")
-	e.Judgement.Role = rapid.SampledFrom([]inspection.Role{inspection.RolePrimary, inspection.RoleLate, inspection.RoleRejudge}).
+	e.Judgement.Kind = rapid.SampledFrom([]inspection.JudgementKind{inspection.JudgementPrimary, inspection.JudgementLate, inspection.JudgementRejudge}).
 		Draw(t, "role")
 	// Use different serials in each iteration of the property test, so that its frames are not taken for duplicates of
 	// earlier ones.
@@ -240,7 +240,7 @@ func counted(r inspection.Result) bool {
 	}
 	return len(r.Announced) > 0 ||
 		slices.ContainsFunc(r.Judgements, func(j inspection.Judgement) bool {
-			return j.Role.Counts()
+			return j.Kind.Counts()
 		})
 }
 

@@ -208,7 +208,7 @@ func repeats(t *testing.T, s Store) {
 	other.Judgement.Node = "node-b"
 	commit(t, s, other)
 	got := get(t, s, first.Key)
-	if len(got.Judgements) != 2 || got.Judgements[1].Role != inspection.RoleDuplicate ||
+	if len(got.Judgements) != 2 || got.Judgements[1].Kind != inspection.JudgementDuplicate ||
 		got.Judgements[1].Node != "node-b" {
 		t.Fatalf("a second node's judgement: got %+v, want it second, as duplicate", got.Judgements)
 	}
@@ -263,7 +263,7 @@ func conflictingImage(t *testing.T, s Store) {
 func appendEvidence(t *testing.T, s Store) {
 	commit(t, s, Entry(1, inspection.Pass))
 	late := Judgement(inspection.Review)
-	late.Role = inspection.RoleLate
+	late.Kind = inspection.JudgementLate
 	if err := s.Append(t.Context(), Key(1), late); err != nil {
 		t.Fatalf("append: %v", err)
 	}
@@ -271,7 +271,7 @@ func appendEvidence(t *testing.T, s Store) {
 		t.Errorf("after late evidence: got %s at revision %d, want REVIEW at 2", got.Effective.Verdict, got.Revision)
 	}
 	rejudgement := Judgement(inspection.Fail)
-	rejudgement.Role = inspection.RoleRejudge
+	rejudgement.Kind = inspection.JudgementRejudge
 	if err := s.Append(t.Context(), Key(1), rejudgement); err != nil {
 		t.Fatalf("append: %v", err)
 	}
@@ -316,7 +316,7 @@ func announcementFirst(t *testing.T, s Store) {
 			got.Effective.Verdict, got.Frame.Serial, got.Image.State,
 		)
 	}
-	if len(got.Judgements) != 1 || got.Judgements[0].Role != inspection.RolePrimary {
+	if len(got.Judgements) != 1 || got.Judgements[0].Kind != inspection.JudgementPrimary {
 		t.Errorf("got judgements %+v, want the model's as primary", got.Judgements)
 	}
 	if rs := all(t, s, inspection.Query{Serial: frame.Frame.Serial}); len(rs) != 1 {

@@ -109,7 +109,7 @@ func watchResumes(t *testing.T, s Store) {
 		t.Fatalf("from the beginning: got %v, %v; want 1 to 4", seqs(got), err)
 	}
 	late := Judgement(inspection.Fail)
-	late.Role = inspection.RoleLate
+	late.Kind = inspection.JudgementLate
 	if err := s.Append(t.Context(), Key(2), late); err != nil {
 		t.Fatal(err)
 	}

@@ -33,7 +33,7 @@ func (s handlers) taughtJudgement(
 		return res, j, false, err
 	}
 	for _, j := range res.Judgements {
-		if len(j.Regions) == 0 && j.Model.Name != "" && j.Role.Counts() {
+		if len(j.Regions) == 0 && j.Model.Name != "" && j.Kind.Counts() {
 			return res, j, true, nil
 		}
 	}

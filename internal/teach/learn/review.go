@@ -60,7 +60,7 @@ func (s *Service) sendToReview(
 		if r, ok := unsent[f.ID]; ok && waiting+len(entries) < maxInReview {
 			delete(unsent, f.ID)
 			entries = append(entries, inspection.Entry{Key: r.Frame.Key, Judgement: &inspection.Judgement{
-				Role:      inspection.RoleRejudge,
+				Kind:      inspection.JudgementRejudge,
 				Verdict:   inspection.Review,
 				Source:    inspection.SourceModel,
 				Detail:    "a learned candidate calls this frame",

@@ -48,14 +48,14 @@ func TestMissedDeadlineFallsBackAndRecordsTheLateJudgement(t *testing.T) {
 	first := r.Judgements[0]
 	second := r.Judgements[1]
 	if first.Source != inspection.SourceFallback || first.Reason != inspection.ReasonDeadline ||
-		first.Role != inspection.RolePrimary {
+		first.Kind != inspection.JudgementPrimary {
 		t.Errorf("the first judgement: %v by %v, %q as %v; want the primary fallback, DEADLINE",
-			first.Verdict, first.Source, first.Reason, first.Role)
+			first.Verdict, first.Source, first.Reason, first.Kind)
 	}
-	if second.Source != inspection.SourceModel || second.Role != inspection.RoleLate ||
+	if second.Source != inspection.SourceModel || second.Kind != inspection.JudgementLate ||
 		second.Verdict != inspection.Fail {
 		t.Errorf("the second judgement: %v by %v as %v; want the model's FAIL, late",
-			second.Verdict, second.Source, second.Role)
+			second.Verdict, second.Source, second.Kind)
 	}
 	if r.Effective.Verdict != inspection.Fail || r.Effective.Source != inspection.SourceModel {
 		t.Errorf("effective is %+v, want the model's FAIL: late evidence hardens", r.Effective)

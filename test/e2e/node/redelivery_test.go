@@ -60,7 +60,7 @@ func TestDifferentImageUnderTheSameKeyIsAConflict(t *testing.T) {
 			a.Verdict, a.Repeated)
 	}
 	rs := n.ListResults(inspection.Query{})
-	if len(rs) != 1 || len(rs[0].Judgements) != 2 || rs[0].Judgements[1].Role != inspection.RoleDuplicate ||
+	if len(rs) != 1 || len(rs[0].Judgements) != 2 || rs[0].Judgements[1].Kind != inspection.JudgementDuplicate ||
 		rs[0].Effective.Verdict != inspection.Undetermined {
 		t.Errorf("recorded: %+v, want one UNDETERMINED result with the PASS and the duplicate", rs)
 	}

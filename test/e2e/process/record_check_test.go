@@ -85,7 +85,7 @@ func readRecord(data string) (rows []*resultRow, err error) {
 			if byNumber[n] == nil {
 				return fmt.Errorf("a judgement belongs to result %d, which is not there", n)
 			}
-			err := unmarshal(&j.Role, role, &j.Verdict, verdict, &j.Source, source)
+			err := unmarshal(&j.Kind, role, &j.Verdict, verdict, &j.Source, source)
 			byNumber[n].judgements = append(byNumber[n].judgements, j)
 			return err
 		},
@@ -219,14 +219,14 @@ func checkVerdict(r *resultRow, o camera.Outcome) (problems []string) {
 	wrong := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	primary, inferred := 0, false
 	for i, j := range r.judgements {
-		if j.Role == inspection.RolePrimary {
+		if j.Kind == inspection.JudgementPrimary {
 			primary++
 		}
 		if j.Verdict == inspection.Pass {
 			if j.Source != inspection.SourceModel || j.Model.Digest == "" {
 				wrong("judgement %d is PASS from source %s with model digest %q: nothing was inferred",
 					i, j.Source, j.Model.Digest)
-			} else if j.Role.Counts() {
+			} else if j.Kind.Counts() {
 				inferred = true
 			}
 		}

@@ -52,7 +52,7 @@ func summarize(recorded store.PartResults) (part, bool) {
 	}
 	for _, r := range recorded.Results {
 		i := slices.IndexFunc(r.Judgements, func(j inspection.Judgement) bool {
-			return j.Source == inspection.SourceModel && j.Role.Counts()
+			return j.Source == inspection.SourceModel && j.Kind.Counts()
 		})
 		if i < 0 {
 			return p, false

@@ -155,7 +155,7 @@ func wasLate(r inspection.Result) bool {
 		inspection.ReasonModelNotReady,
 	}
 	return slices.ContainsFunc(r.Judgements, func(j inspection.Judgement) bool {
-		return j.Role == inspection.RolePrimary && slices.Contains(outOfTime, j.Reason)
+		return j.Kind == inspection.JudgementPrimary && slices.Contains(outOfTime, j.Reason)
 	}) || slices.ContainsFunc(r.Announced, func(a inspection.Announcement) bool {
 		return slices.Contains(outOfTime, a.Reason)
 	})

@@ -44,7 +44,7 @@ func TestDefectsCarryTheirDispositions(t *testing.T) {
 	called := []inspection.Defect{{ID: 1, Called: true}, {ID: 2, Called: true}, {ID: 3, Called: true}, {ID: 4}}
 	var got []string
 	for _, d := range frameStep(inspection.Result{
-		Judgements: []inspection.Judgement{{Defects: called}, {Role: inspection.RoleRejudge, Defects: called}},
+		Judgements: []inspection.Judgement{{Defects: called}, {Kind: inspection.JudgementRejudge, Defects: called}},
 		Dispositions: []inspection.Disposition{
 			{ID: "a", Kind: inspection.FalseCall, DefectID: 1},
 			{ID: "b", Kind: inspection.RealDefect, DefectID: 2},
