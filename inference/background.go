@@ -21,7 +21,7 @@ func (b *Batcher) RunBackground(ctx context.Context, parallel bool, f func() err
 		work:     f,
 		done:     make(chan struct{}),
 	}
-	err := b.Do(ctx, backgroundSession{}, TaskOptions{Class: inspection.ClassBackground}, c)
+	err := b.Do(ctx, backgroundSession{}, TaskOptions{Priority: inspection.PriorityBackground}, c)
 	<-c.done // a worker may still be running f
 	if c.started && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 		return c.err

@@ -104,7 +104,7 @@ func TestFrameUsesOneThreadWhileOthersAreQueued(t *testing.T) {
 		var waits sync.WaitGroup
 		waits.Go(func() {
 			delayed := &fakeSession{sizes: []int{1, 8}, takes: ms, device: "cuda:0"}
-			err := b.Do(context.Background(), delayed, TaskOptions{Class: inspection.ClassBackground},
+			err := b.Do(context.Background(), delayed, TaskOptions{Priority: inspection.PriorityBackground},
 				&fakeTask{number: 1})
 			if err != nil {
 				t.Error(err)
@@ -274,7 +274,7 @@ func TestProfilingDelaysFramesByOneRunAtMost(t *testing.T) {
 				var took time.Duration
 				frames.Go(func() {
 					start := time.Now()
-					err := b.Do(context.Background(), s, TaskOptions{Class: inspection.Class(i % 2)},
+					err := b.Do(context.Background(), s, TaskOptions{Priority: inspection.Priority(i % 2)},
 						&fakeTask{number: 1})
 					if err != nil {
 						t.Error(err)
@@ -414,7 +414,7 @@ func TestReplayLeavesAllThreadsToLine(t *testing.T) {
 		var replay sync.WaitGroup
 		replay.Go(func() {
 			mustSucceed(t,
-				b.Do(context.Background(), s, TaskOptions{Class: inspection.ClassBulk}, &fakeTask{number: 2}))
+				b.Do(context.Background(), s, TaskOptions{Priority: inspection.PriorityBulk}, &fakeTask{number: 2}))
 		})
 		synctest.Wait()
 		if depth := b.depth(); depth != 0 {

@@ -18,7 +18,7 @@ type BatcherConfig struct {
 	// Workers is the number of batches that are filled and run concurrently. It must be at least 1. The scheduler
 	// assumes that workers run in parallel, so use a single worker for a device that runs one batch at a time.
 	Workers int
-	// Queue is the maximum number of waiting samples in each priority class. It must be at least 1.
+	// Queue is the maximum number of waiting samples in each priority. It must be at least 1.
 	Queue int
 	// MaxDelay is how long a partial batch may wait for more samples. 0 disables waiting.
 	MaxDelay time.Duration
@@ -42,7 +42,7 @@ type Task interface {
 
 // TaskOptions describes a task's priority, deadline and cost to the scheduler.
 type TaskOptions struct {
-	Class    inspection.Class
+	Priority inspection.Priority
 	Deadline time.Time // zero if the task has no deadline
 	// Source and Bytes are used to predict how long Fill will spend decoding the image. Bytes is 0 if there is nothing
 	// to decode.
@@ -57,7 +57,7 @@ type TaskOptions struct {
 	Reservation *schedule.Reservation[Session]
 }
 
-func (o TaskOptions) yields() bool { return schedule.Yields(o.Class, o.Deadline) }
+func (o TaskOptions) yields() bool { return schedule.Yields(o.Priority, o.Deadline) }
 
 // Batcher implements dynamic batching: it queues samples, groups the samples of one session into batches, and returns
 // each result to its caller. schedule.Queue decides what runs next. A sample is not started if it has been cancelled or
@@ -236,7 +236,7 @@ func (b *Batcher) await(ctx context.Context, req *request, last time.Time) error
 func (o TaskOptions) toSample(session Session, arrival time.Time) schedule.Sample[Session, *request] {
 	return schedule.Sample[Session, *request]{
 		Session:   session,
-		Class:     o.Class,
+		Priority:  o.Priority,
 		Deadline:  o.Deadline,
 		Arrival:   arrival,
 		Source:    o.Source,
@@ -346,7 +346,7 @@ func (b *Batcher) deadlineError(req *request, now time.Time) error {
 		b.metrics.expired.Inc()
 		return errExpired
 	}
-	b.metrics.dropped.WithLabelValues(req.opts.Class.String()).Inc()
+	b.metrics.dropped.WithLabelValues(req.opts.Priority.String()).Inc()
 	return errDropped
 }
 

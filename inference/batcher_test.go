@@ -35,7 +35,7 @@ type workload struct {
 
 type caller struct {
 	at       time.Duration
-	class    inspection.Class
+	priority inspection.Priority
 	session  int
 	deadline time.Duration // deadline is measured from the caller's arrival. 0 means no deadline.
 	cancel   time.Duration // cancel is how long after its arrival the caller cancels its context. 0 means never.
@@ -63,11 +63,11 @@ func drawWorkload(t *rapid.T) workload {
 	}
 	for range rapid.IntRange(1, 40).Draw(t, "callers") {
 		c := caller{
-			at:      ms("at", 0, 60),
-			class:   inspection.Class(rapid.IntRange(0, 2).Draw(t, "class")),
-			session: rapid.IntRange(0, 1).Draw(t, "session"),
-			fill:    ms("fill", 0, 3),
-			outcome: rapid.SampledFrom(outcomes).Draw(t, "fate"),
+			at:       ms("at", 0, 60),
+			priority: inspection.Priority(rapid.IntRange(0, 2).Draw(t, "class")),
+			session:  rapid.IntRange(0, 1).Draw(t, "session"),
+			fill:     ms("fill", 0, 3),
+			outcome:  rapid.SampledFrom(outcomes).Draw(t, "fate"),
 		}
 		if rapid.Bool().Draw(t, "hurries") {
 			c.deadline = ms("deadline", -1, 80)
@@ -115,7 +115,7 @@ func (p workload) play() error {
 			if c.cancel > 0 {
 				defer time.AfterFunc(c.cancel, cancel).Stop()
 			}
-			o := TaskOptions{Class: c.class}
+			o := TaskOptions{Priority: c.priority}
 			if c.deadline != 0 {
 				o.Deadline = time.Now().Add(c.deadline)
 			}
@@ -262,18 +262,18 @@ func TestBatcherPrioritizesClasses(t *testing.T) {
 		s := &fakeSession{sizes: []int{1}, takes: time.Second}
 		var wg sync.WaitGroup
 		occupyWorker(b, s, &wg)
-		do := func(n uint32, c inspection.Class) {
-			wg.Go(func() { mustSucceed(t, b.Do(context.Background(), s, TaskOptions{Class: c}, &fakeTask{number: n})) })
+		do := func(n uint32, p inspection.Priority) {
+			wg.Go(func() { mustSucceed(t, b.Do(context.Background(), s, TaskOptions{Priority: p}, &fakeTask{number: n})) })
 			synctest.Wait()
 		}
 		for n := range uint32(3) {
-			do(21+n, inspection.ClassBulk)
+			do(21+n, inspection.PriorityBulk)
 		}
-		err = b.Do(context.Background(), s, TaskOptions{Class: inspection.ClassBulk}, &fakeTask{number: 24})
+		err = b.Do(context.Background(), s, TaskOptions{Priority: inspection.PriorityBulk}, &fakeTask{number: 24})
 		if !errors.Is(err, inspection.ErrOverloaded) {
 			t.Errorf("a fourth in a queue of three: got %v, want ErrOverloaded", err)
 		}
-		do(1, inspection.ClassLine) // a full bulk queue must not block a production frame
+		do(1, inspection.PriorityLine) // a full bulk queue must not block a production frame
 		wg.Wait()
 		b.Close()
 		if got, want := fmt.Sprint(s.ran), "[[9999] [1] [21] [22] [23]]"; got != want {

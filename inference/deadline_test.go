@@ -41,7 +41,7 @@ func TestInfeasibleTaskFailsEarly(t *testing.T) {
 					context.Background(),
 					s,
 					TaskOptions{
-						Class:    inspection.ClassBulk,
+						Priority: inspection.PriorityBulk,
 						Deadline: start.Add(c.left),
 						Source:   schedule.Source{Format: inspection.FormatJPEG},
 						Bytes:    c.bytes,

@@ -28,7 +28,7 @@ type Config struct {
 	Addons inspection.AddonSource
 	// Threads is the number of native threads that decode or infer at the same time. 0 means GOMAXPROCS.
 	Threads int
-	// Queue is the number of frames in each priority class that may wait for a thread. The default is 1024.
+	// Queue is the number of frames in each priority that may wait for a thread. The default is 1024.
 	Queue int
 	// MaxBatchDelay is how long a partial batch may wait for more samples. 0 disables waiting.
 	MaxBatchDelay time.Duration
@@ -62,7 +62,7 @@ type Engine struct {
 	batcher      *Batcher // the CPU's batcher
 	workerStates []*workerState
 	limits       imaging.Limits
-	tileSlots    *classSemaphore // limits how many decoded frames are being cut into tiles or regions
+	tileSlots    *prioritySemaphore // limits how many decoded frames are being cut into tiles or regions
 	fairness     fairness
 	frameImages  imagePool
 
@@ -127,7 +127,7 @@ func New(
 		threads:     config.Threads,
 		limits:      config.Image,
 		planning:    config.Planning,
-		tileSlots:   newClassSemaphore(config.Threads, config.Queue, "to be cut into tiles or regions"),
+		tileSlots:   newPrioritySemaphore(config.Threads, config.Queue, "to be cut into tiles or regions"),
 		frameImages: imagePool{limit: config.Threads},
 		instances:   map[instanceKey]*instance{},
 		loaded:      map[string]*loadedModel{},
@@ -242,7 +242,7 @@ func taskOptionsOf(job *inspection.Job) TaskOptions {
 		Format: job.Frame.Image.Format,
 	}
 	return TaskOptions{
-		Class:    job.Class,
+		Priority: job.Priority,
 		Deadline: job.Deadline,
 		Source:   source,
 		Bytes:    job.Frame.Image.Data.Len(),
@@ -269,7 +269,7 @@ func missingTemplate(job inspection.Job) string {
 // observe records a frame's timings in the metrics. It skips low-priority work, such as inspecting stored images again,
 // so that the metrics reflect production.
 func (e *Engine) observe(job *inspection.Job, t inspection.Timings) {
-	if schedule.Yields(job.Class, job.Deadline) {
+	if schedule.Yields(job.Priority, job.Deadline) {
 		return
 	}
 	e.metrics.step("queue", t.Queue)

@@ -21,7 +21,7 @@ func (f *fairness) judge(
 	job *inspection.Job,
 	inspect func(schedule.Standing) (inspection.Judgement, error),
 ) (j inspection.Judgement, err error) {
-	if job.Class != inspection.ClassLine || job.Deadline.IsZero() {
+	if job.Priority != inspection.PriorityLine || job.Deadline.IsZero() {
 		return inspect(schedule.Standing{})
 	}
 	f.mu.Lock()

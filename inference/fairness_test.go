@@ -23,7 +23,7 @@ func (f *fairness) do(camera string, due time.Time, run func(TaskOptions) error)
 	return err
 }
 
-func (g *classSemaphore) snapshot() []slotPool {
+func (g *prioritySemaphore) snapshot() []slotPool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return slices.Clone(g.pools[:])
@@ -47,14 +47,14 @@ func twoCores(t *testing.T, withTools bool) func(TaskOptions) error {
 	if !withTools {
 		return run
 	}
-	slots := newClassSemaphore(2, 100, "")
+	slots := newPrioritySemaphore(2, 100, "")
 	slots.observe(TaskOptions{}, 2*takes)
 	return func(opts TaskOptions) error {
 		latest := func() (time.Time, bool) { return b.LatestAdmission(s, opts) }
 		if err := slots.acquire(t.Context(), opts, latest); err != nil {
 			return err
 		}
-		defer slots.release(opts.Class)
+		defer slots.release(opts.Priority)
 		if err := run(opts); err != nil {
 			return err
 		}

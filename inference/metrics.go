@@ -111,13 +111,13 @@ func newDeviceCounters(f promauto.Factory) (samples, faults *prometheus.CounterV
 	return samples, faults
 }
 
-// countRejection counts a frame that a classSemaphore rejected.
-func (m *metrics) countRejection(class inspection.Class, err error) {
+// countRejection counts a frame that a prioritySemaphore rejected.
+func (m *metrics) countRejection(priority inspection.Priority, err error) {
 	switch {
 	case errors.Is(err, inspection.ErrOverloaded):
 		m.refused.Inc()
 	case errors.Is(err, inspection.ErrDeadline):
-		m.dropped.WithLabelValues(class.String()).Inc()
+		m.dropped.WithLabelValues(priority.String()).Inc()
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // stagingBytes limits the memory of preprocessed samples that are waiting for an accelerator. The limit applies
-// separately to each model and priority class. Once it is reached, new frames wait without being decoded.
+// separately to each model and priority. Once it is reached, new frames wait without being decoded.
 const stagingBytes = 256 << 20
 
 // replica is a running copy of a model: one variant, opened on one device.
@@ -30,7 +30,7 @@ type replica struct {
 
 	// The remaining fields are used only on accelerators.
 	inputBytes   []int // inputBytes is the size of one sample in each of the model's input tensors, in bytes.
-	stagingSlots *classSemaphore
+	stagingSlots *prioritySemaphore
 	buffers      sync.Pool // contains *[]byte buffers for one sample each
 	failures     sampleFailures
 }
@@ -62,7 +62,7 @@ func (r *replica) prepareStaging(threads, queue int) error {
 	// Leave room for one running batch, one waiting batch, and the sample that each worker is filling.
 	least := 2*slices.Max(sizes) + threads
 	slots := max(least, min(stagingBytes/max(r.sampleBytes(), 1), queue))
-	r.stagingSlots = newClassSemaphore(slots, queue, "for "+r.device.ID)
+	r.stagingSlots = newPrioritySemaphore(slots, queue, "for "+r.device.ID)
 	return nil
 }
 

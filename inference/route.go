@@ -135,7 +135,7 @@ func (t *route) do(ctx context.Context, opts TaskOptions, task Task) error {
 	if opts.Reservation == nil {
 		var release func()
 		one := schedule.Reservation[Session]{
-			Class:     opts.Class,
+			Priority:  opts.Priority,
 			Deadline:  opts.Deadline,
 			Remaining: 1,
 			Arrived:   true,
@@ -145,10 +145,10 @@ func (t *route) do(ctx context.Context, opts TaskOptions, task Task) error {
 	}
 	latest := func() (time.Time, bool) { return t.latestAdmission(opts) }
 	if err := r.stagingSlots.acquire(ctx, opts, latest); err != nil {
-		r.device.batcher.metrics.countRejection(opts.Class, err)
+		r.device.batcher.metrics.countRejection(opts.Priority, err)
 		return err
 	}
-	defer r.stagingSlots.release(opts.slotClass())
+	defer r.stagingSlots.release(opts.slotPriority())
 	buffer, slots := r.stagingBuffer()
 	defer r.buffers.Put(buffer)
 	if err := t.stage(ctx, opts, task, slots); err != nil {
@@ -194,7 +194,7 @@ func (t *route) runOrFailOver(ctx context.Context, opts TaskOptions, task Task, 
 		deviceErr = err
 		t.failedOver.Store(true)
 	}
-	_, err := runStaged(ctx, t.model.cpu, TaskOptions{Class: opts.Class, Deadline: opts.Deadline}, task, slots)
+	_, err := runStaged(ctx, t.model.cpu, TaskOptions{Priority: opts.Priority, Deadline: opts.Deadline}, task, slots)
 	onlyThisSample := deviceErr != nil && r.live.Err() == nil && !errors.Is(deviceErr, inspection.ErrClosed)
 	if err == nil && onlyThisSample && r.failures.add(deviceErr) {
 		r.device.log.Warn(

@@ -231,7 +231,7 @@ func (s *TensorModel) run(ctx context.Context, task *tensorTask) error {
 		return ctx.Err()
 	}
 	task.batched = s.batched
-	opts := TaskOptions{Class: inspection.ClassBulk}
+	opts := TaskOptions{Priority: inspection.PriorityBulk}
 	return s.model.newRoute(opts, schedule.Reservation[Session]{}).do(ctx, opts, task)
 }
 

@@ -75,7 +75,7 @@ func (e *Engine) inspectTiled(ctx context.Context, opts TaskOptions, s *frameTas
 		return s.route.latestAdmission(opts)
 	})
 	if err != nil {
-		e.metrics.countRejection(opts.Class, err)
+		e.metrics.countRejection(opts.Priority, err)
 		s.Release()
 		return err
 	}
@@ -110,7 +110,7 @@ func followingTiles(opts TaskOptions, in *instance, g tiling.Grid) schedule.Rese
 	source.Format = inspection.FormatRaw
 	source.Tile = true
 	return schedule.Reservation[Session]{
-		Class:     opts.Class,
+		Priority:  opts.Priority,
 		Deadline:  opts.Deadline,
 		Source:    source,
 		Bytes:     r.Dx() * r.Dy() * in.model.specs[0].Colour.Components(),
@@ -223,7 +223,7 @@ func (f *tiledFrame) release() {
 		return
 	}
 	f.sharedImage.Close()
-	f.engine.tileSlots.release(f.opts.slotClass())
+	f.engine.tileSlots.release(f.opts.slotPriority())
 	f.Release()
 }
 

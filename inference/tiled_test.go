@@ -331,7 +331,7 @@ func startTiledFrame(t *testing.T, e *Engine, j inspection.Job) *tiledFrame {
 	mustSucceed(t, err)
 	g, err := e.tileGrid(in, noReference, j.Frame.Image)
 	mustSucceed(t, err)
-	mustSucceed(t, e.tileSlots.acquire(t.Context(), TaskOptions{Class: j.Class}, nil))
+	mustSucceed(t, e.tileSlots.acquire(t.Context(), TaskOptions{Priority: j.Priority}, nil))
 	f := newTiledFrame(newFrameTask(e, in, &route{model: in.model, replica: in.model.cpu}, &j.Frame, noReference),
 		TaskOptions{}, g)
 	return f
@@ -559,14 +559,14 @@ func TestDecodedImagesAreBounded(t *testing.T) {
 		s.onRun = func() {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			most = max(most, e.tileSlots.snapshot()[inspection.ClassLine].used)
+			most = max(most, e.tileSlots.snapshot()[inspection.PriorityLine].used)
 		}
 		var all sync.WaitGroup
 		errs := make([]error, 25)
 		for i := range errs {
 			j := job(grey(100, 80, image.Rectangle{}, 0, nil))
 			if i == 24 {
-				j.Class = inspection.ClassBulk
+				j.Priority = inspection.PriorityBulk
 			}
 			all.Go(func() { _, errs[i] = e.Inspect(context.Background(), j) })
 			synctest.Wait()
@@ -591,12 +591,12 @@ func TestDecodedImagesAreBounded(t *testing.T) {
 
 func TestClassSemaphoreHonoursDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newClassSemaphore(1, 10, "to be cut into tiles")
+		g := newPrioritySemaphore(1, 10, "to be cut into tiles")
 		never := func() (time.Time, bool) { return time.Time{}, false }
-		mustSucceed(t, g.acquire(t.Context(), TaskOptions{Class: inspection.ClassLine}, never))
+		mustSucceed(t, g.acquire(t.Context(), TaskOptions{Priority: inspection.PriorityLine}, never))
 		start := time.Now()
 		last := start.Add(20 * ms)
-		err := g.acquire(t.Context(), TaskOptions{Class: inspection.ClassLine}, func() (time.Time, bool) {
+		err := g.acquire(t.Context(), TaskOptions{Priority: inspection.PriorityLine}, func() (time.Time, bool) {
 			if time.Since(start) >= 20*ms {
 				last = start.Add(30 * ms) // simulate a new estimate that allows more time
 			}
@@ -611,10 +611,10 @@ func TestClassSemaphoreHonoursDeadline(t *testing.T) {
 			t.Errorf("a caller that left: got %v", err)
 		}
 		// Bulk work has its own slots, so it need not wait for production frames.
-		mustSucceed(t, g.acquire(t.Context(), TaskOptions{Class: inspection.ClassBulk}, never))
-		g.release(inspection.ClassLine)
-		mustSucceed(t, g.acquire(t.Context(), TaskOptions{Class: inspection.ClassLine}, never))
-		if n := len(g.snapshot()[inspection.ClassLine].waiting); n != 0 {
+		mustSucceed(t, g.acquire(t.Context(), TaskOptions{Priority: inspection.PriorityBulk}, never))
+		g.release(inspection.PriorityLine)
+		mustSucceed(t, g.acquire(t.Context(), TaskOptions{Priority: inspection.PriorityLine}, never))
+		if n := len(g.snapshot()[inspection.PriorityLine].waiting); n != 0 {
 			t.Errorf("%d are counted as waiting", n)
 		}
 	})
@@ -645,17 +645,17 @@ func TestTileProblem(t *testing.T) {
 // The two meet under overload, when frames are late and a replay holds the semaphore longest.
 func TestReplayHoldsUpNoFrameWithADeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newClassSemaphore(1, 1, "to be cut into tiles")
+		g := newPrioritySemaphore(1, 1, "to be cut into tiles")
 		noDeadline := func() (time.Time, bool) { return time.Time{}, false }
-		replayed := TaskOptions{Class: inspection.ClassBulk}
+		replayed := TaskOptions{Priority: inspection.PriorityBulk}
 		mustSucceed(t, g.acquire(t.Context(), replayed, noDeadline))
 		go func() { _ = g.acquire(t.Context(), replayed, noDeadline) }()
 		synctest.Wait()
 
-		late := TaskOptions{Class: inspection.ClassBulk, Deadline: time.Now().Add(time.Second)}
+		late := TaskOptions{Priority: inspection.PriorityBulk, Deadline: time.Now().Add(time.Second)}
 		latest := func() (time.Time, bool) { return late.Deadline, true }
 		mustSucceed(t, g.acquire(t.Context(), late, latest))
-		time.AfterFunc(time.Millisecond, func() { g.release(late.slotClass()) })
+		time.AfterFunc(time.Millisecond, func() { g.release(late.slotPriority()) })
 		// The slot is now taken, so this second task with a deadline waits for the release above.
 		mustSucceed(t, g.acquire(t.Context(), late, latest))
 	})

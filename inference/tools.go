@@ -66,7 +66,7 @@ func planTools(in *instance, frame TaskOptions) (regions []*regionTask, groups [
 		})
 		if at < 0 {
 			at = len(groups)
-			opts := TaskOptions{Class: frame.Class, Deadline: frame.Deadline, Source: frame.Source}
+			opts := TaskOptions{Priority: frame.Priority, Deadline: frame.Deadline, Source: frame.Source}
 			opts.Source.Format = inspection.FormatRaw
 			opts.Source.Tool = g.Tool
 			groups = append(groups, &toolGroup{model: t.model, opts: opts})
@@ -85,7 +85,7 @@ func planTools(in *instance, frame TaskOptions) (regions []*regionTask, groups [
 // reservation returns a request for the scheduler to reserve time for n of the group's regions.
 func (g *toolGroup) reservation(n int) schedule.Reservation[Session] {
 	return schedule.Reservation[Session]{
-		Class:     g.opts.Class,
+		Priority:  g.opts.Priority,
 		Deadline:  g.opts.Deadline,
 		Source:    g.opts.Source,
 		Bytes:     g.opts.Bytes,
@@ -134,7 +134,7 @@ func (e *Engine) inspectTools(
 	endReservations := f.reserve()
 	defer endReservations()
 	if err := e.tileSlots.acquire(ctx, f.opts, f.latestAdmission); err != nil {
-		e.metrics.countRejection(job.Class, err)
+		e.metrics.countRejection(job.Priority, err)
 		e.releaseInstance(in)
 		return inspection.Judgement{}, err
 	}
@@ -398,7 +398,7 @@ func (f *toolFrame) release() {
 		return
 	}
 	f.engine.frameImages.put(f.pixels)
-	f.engine.tileSlots.release(f.opts.slotClass())
+	f.engine.tileSlots.release(f.opts.slotPriority())
 	f.image.Data.Release()
 	f.engine.releaseInstance(f.in)
 }

@@ -5,26 +5,26 @@ import (
 	"time"
 )
 
-// Class is a job's scheduling priority. The zero value is ClassLine.
-type Class uint8
+// Priority says how urgently a job is scheduled. The zero value is PriorityLine.
+type Priority uint8
 
-// The classes, from highest to lowest priority.
+// The priorities, from highest to lowest.
 const (
-	ClassLine Class = iota // a part on a line is waiting for this verdict
-	// ClassBulk is for work that no part is waiting for: re-inspecting stored images, simulated frames, and raw tensors
-	// from clients. Such a job gives way to other jobs unless it has a deadline.
-	ClassBulk
-	ClassBackground // ClassBackground is for warming up and profiling models, and for judging frames again.
+	PriorityLine Priority = iota // a part on a line is waiting for this verdict
+	// PriorityBulk is for work that no part is waiting for: re-inspecting stored images, simulated frames, and raw
+	// tensors from clients. Such a job gives way to other jobs unless it has a deadline.
+	PriorityBulk
+	PriorityBackground // PriorityBackground is for warming up and profiling models, and for judging frames again.
 )
 
 var classNames = [...]string{
-	ClassLine:       "line",
-	ClassBulk:       "bulk",
-	ClassBackground: "background",
+	PriorityLine:       "line",
+	PriorityBulk:       "bulk",
+	PriorityBackground: "background",
 }
 
-// String returns the class's name.
-func (c Class) String() string { return enumName(classNames[:], uint8(c), "Class") }
+// String returns the priority's name.
+func (p Priority) String() string { return enumName(classNames[:], uint8(p), "Class") }
 
 // Job is a frame with everything needed to judge it. Recipe and Model are looked up when the frame arrives, so
 // activating another version later does not affect the job.
@@ -32,7 +32,7 @@ type Job struct {
 	Frame    Frame
 	Recipe   *Recipe
 	Model    ModelRef
-	Class    Class
+	Priority Priority
 	Received time.Time // Received is when the frame's last byte arrived, by the monotonic clock.
 	// Deadline is when the verdict must be sent, by the monotonic clock. Zero means no deadline.
 	Deadline time.Time

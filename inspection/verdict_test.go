@@ -138,7 +138,7 @@ func TestEnumsAsText(t *testing.T) {
 	if got := Verdict(9).String(); got != "Verdict(9)" {
 		t.Errorf("got %q, want Verdict(9)", got)
 	}
-	if got := ClassBackground.String(); got != "background" {
+	if got := PriorityBackground.String(); got != "background" {
 		t.Errorf("got %q, want background", got)
 	}
 }

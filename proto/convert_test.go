@@ -147,18 +147,18 @@ func TestRoundTrips(t *testing.T) {
 	// TestJobConversionKeepsDeadline covers its deadline.
 	t.Run("Job", func(t *testing.T) {
 		type job struct {
-			Frame inspection.Frame
-			Class inspection.Class
+			Frame    inspection.Frame
+			Priority inspection.Priority
 		}
 		roundTrip(t, func(j *job) {
 			j.Frame.Capture = inspection.Capture{}
 			j.Frame.Attempt = max(j.Frame.Attempt, 1)
 			j.Frame.Budget = max(j.Frame.Budget, 0)
-			j.Class %= 3
+			j.Priority %= 3
 		}, func(j job) job {
-			back := proto.ToJob(wire(proto.FromJob(inspection.Job{Frame: j.Frame, Class: j.Class}, 0)), nil,
+			back := proto.ToJob(wire(proto.FromJob(inspection.Job{Frame: j.Frame, Priority: j.Priority}, 0)), nil,
 				time.Time{})
-			return job{back.Frame, back.Class}
+			return job{back.Frame, back.Priority}
 		})
 	})
 	t.Run("Forecast", func(t *testing.T) {
@@ -235,7 +235,7 @@ func TestEnumsAgree(t *testing.T) {
 		func(i int) string { return assayv1.Verdict(i).String() })
 	compare("source", 5, func(i int) string { return inspection.Source(i).String() },
 		func(i int) string { return assayv1.Source(i).String() })
-	compare("job_class", 3, func(i int) string { return inspection.Class(i).String() },
+	compare("job_class", 3, func(i int) string { return inspection.Priority(i).String() },
 		func(i int) string { return assayv1.JobClass(i).String() })
 	compare("role", 4, func(i int) string { return inspection.JudgementKind(i).String() },
 		func(i int) string { return assayv1.Role(i).String() })

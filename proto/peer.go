@@ -7,15 +7,15 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// FromClass converts a job's scheduling priority to its protobuf enum.
-func FromClass(c inspection.Class) assayv1.JobClass {
-	return validOrZero(assayv1.JobClass(c), assayv1.JobClass_name)
+// FromPriority converts a job's scheduling priority to its protobuf enum. The API calls the priority a JobClass.
+func FromPriority(p inspection.Priority) assayv1.JobClass {
+	return validOrZero(assayv1.JobClass(p), assayv1.JobClass_name)
 }
 
-// ToClass converts a protobuf enum to a job's scheduling priority. An unknown number becomes ClassLine, the highest
-// priority.
-func ToClass(c assayv1.JobClass) inspection.Class {
-	return inspection.Class(validOrZero(c, assayv1.JobClass_name))
+// ToPriority converts a protobuf enum to a job's scheduling priority. An unknown number becomes PriorityLine, the
+// highest priority.
+func ToPriority(c assayv1.JobClass) inspection.Priority {
+	return inspection.Priority(validOrZero(c, assayv1.JobClass_name))
 }
 
 // FromJob builds the message that forwards an inspection job to another node. The image is not included. The argument
@@ -24,7 +24,7 @@ func FromJob(job inspection.Job, reserve time.Duration) *assayv1.Frame {
 	m := &assayv1.Job{
 		Key:         FromKey(job.Frame.Key),
 		ModelDigest: job.Model.Digest,
-		Class:       FromClass(job.Class),
+		Class:       FromPriority(job.Priority),
 		Calibration: int32(job.Frame.Calibration),
 		LocalTime:   FromLocalTime(job.Frame.LocalTime),
 	}
@@ -42,7 +42,7 @@ func ToJob(f *assayv1.Frame, image *inspection.Buffer, received time.Time) inspe
 	m := f.GetJob()
 	job := inspection.Job{
 		Frame:    ToFrame(ToKey(m.GetKey()), f.GetHeader(), image),
-		Class:    ToClass(m.GetClass()),
+		Priority: ToPriority(m.GetClass()),
 		Received: received,
 	}
 	job.Frame.Key.Seq = m.GetKey().GetSeq()

@@ -1,7 +1,7 @@
 // Package schedule implements a deadline-aware batching queue. A sample is one model input, such as a frame or a tile,
 // and an executor is a worker that runs one batch of samples at a time.
 //
-// A [Queue] shares the executors between priority classes by stride scheduling, and orders each class earliest deadline
+// A [Queue] shares the executors between priorities by stride scheduling, and orders each priority earliest deadline
 // first (EDF). It chooses batch sizes from measured latency curves, and drops samples that can no longer meet their
 // deadline. Bulk work without a deadline is throttled so that it does not delay production frames; see [Yields].
 //

@@ -11,13 +11,13 @@ import (
 // treats these samples as already queued. The caller must decrement Remaining each time it adds one of them.
 type Reservation[K comparable] struct {
 	Session   K
-	Class     inspection.Class
+	Priority  inspection.Priority
 	Deadline  time.Time // Deadline is zero if the samples have no deadline. They then run in order of arrival.
 	Source    Source    // Source and Bytes are used to predict the decoding time of one sample.
 	Bytes     int
 	Remaining int // samples not yet added
 	// Arrived is true if the reserved samples are already being decoded. If neither they nor a new sample of the same
-	// class have a deadline, Forecast then assumes that the reserved samples run first.
+	// priority have a deadline, Forecast then assumes that the reserved samples run first.
 	Arrived bool
 }
 
@@ -86,7 +86,7 @@ func (q *Queue[K, V]) forecast(
 	t time.Duration,
 ) (f inspection.Forecast) {
 	ahead, batchMates := q.backlogAhead(s, m, t)
-	all := weightedBacklog(ahead, classOf(s))
+	all := weightedBacklog(ahead, priorityOf(s))
 	free := q.timeUntilFree(t)
 	f.Wait = startDelay(free, all)
 	largest := e.current[e.efficient[len(e.efficient)-1]].Size
@@ -119,24 +119,24 @@ func (b *backlog) add(e *runEstimate, n int, fill time.Duration, m batchPolicy) 
 	b.work += time.Duration(runs)*p.Expected + time.Duration(n)*fill
 }
 
-// backlogAhead returns the work that is queued ahead of s, separately for each priority class. It also returns the
-// number of queued samples that would share a batch with s.
+// backlogAhead returns the work that is queued ahead of s, separately for each priority. It also returns the number of
+// queued samples that would share a batch with s.
 func (q *Queue[K, V]) backlogAhead(
 	s *Sample[K, V],
 	m batchPolicy,
 	t time.Duration,
-) (ahead [numClasses]backlog, batchMates int) {
-	class := classOf(s)
+) (ahead [numPriorities]backlog, batchMates int) {
+	priority := priorityOf(s)
 	for c, lanes := range q.lanes {
 		for _, l := range lanes {
 			n := len(l.samples)
 			switch c {
-			case class:
+			case priority:
 				n, _ = slices.BinarySearchFunc(l.samples, s, compareDeadlines)
 			case bulk:
 				n = l.withDeadline() // bulk samples without a deadline do not delay other work
 			}
-			if c == class && l.session == s.Session {
+			if c == priority && l.session == s.Session {
 				batchMates = n % l.estimate.current[m.sizeIndex(l.estimate, n+1)].Size
 				n -= batchMates
 			}
@@ -144,13 +144,13 @@ func (q *Queue[K, V]) backlogAhead(
 		}
 	}
 	for _, p := range q.reservations {
-		c := min(int(p.Class), numClasses-1)
+		c := min(int(p.Priority), numPriorities-1)
 		e := q.estimates[p.Session]
 		before := p.Arrived && s.due == noDeadline
 		if !p.Deadline.IsZero() {
 			before = q.clock(p.Deadline) <= s.due
 		}
-		if e != nil && (before || c != class) && (c == class || !Yields(p.Class, p.Deadline)) {
+		if e != nil && (before || c != priority) && (c == priority || !Yields(p.Priority, p.Deadline)) {
 			ahead[c].add(e, p.Remaining, q.predictFill(p, t), m)
 		}
 	}
@@ -197,21 +197,21 @@ func (e *runEstimate) batchTime(n int) time.Duration {
 	return e.current[len(e.current)-1].Expected
 }
 
-// weightedBacklog returns the total work that will run before a new sample of the given priority class. The sample
-// waits for everything ahead of it in its own class. Meanwhile the other classes also get some time, in proportion to
-// classWeights.
-func weightedBacklog(ahead [numClasses]backlog, class int) backlog {
-	all := ahead[class]
+// weightedBacklog returns the total work that will run before a new sample of the given priority. The sample waits for
+// everything ahead of it in its own priority. Meanwhile the other priorities also get some time, in proportion to
+// priorityWeights.
+func weightedBacklog(ahead [numPriorities]backlog, priority int) backlog {
+	all := ahead[priority]
 	for c, b := range ahead {
-		if c == class || b.runs == 0 {
+		if c == priority || b.runs == 0 {
 			continue
 		}
 		each := b.work / time.Duration(b.runs)
-		elapsed := ahead[class].work
-		if c < class {
-			elapsed += each // a class with higher priority goes first
+		elapsed := ahead[priority].work
+		if c < priority {
+			elapsed += each // a higher priority goes first
 		}
-		runs := min(b.runs, int(float64(elapsed)*classWeights[c]/classWeights[class]/float64(max(each, 1))))
+		runs := min(b.runs, int(float64(elapsed)*priorityWeights[c]/priorityWeights[priority]/float64(max(each, 1))))
 		all.runs += runs
 		all.work += time.Duration(runs) * each
 	}

@@ -18,22 +18,22 @@ func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 	var d Decision[K, V]
 	var waiting []int
 	longest := time.Duration(0)
-	for class := range q.lanes {
-		d.Dropped = append(d.Dropped, q.dropInfeasible(class, t)...)
-		if q.depth[class] > 0 {
-			waiting = append(waiting, class)
+	for priority := range q.lanes {
+		d.Dropped = append(d.Dropped, q.dropInfeasible(priority, t)...)
+		if q.depth[priority] > 0 {
+			waiting = append(waiting, priority)
 		}
-		for _, l := range q.lanes[class] {
+		for _, l := range q.lanes[priority] {
 			longest = max(longest, l.estimate.current[0].Expected)
 		}
 	}
 	for len(waiting) > 0 {
-		class := q.shares.next(waiting, longest)
-		l := q.earliestLane(class)
+		priority := q.shares.next(waiting, longest)
+		l := q.earliestLane(priority)
 		w := q.chooseBatch(l, t)
 		wait := q.batchDelay(l, w, t)
 		first := l.samples[w.from]
-		yields := Yields(first.Class, first.Deadline)
+		yields := Yields(first.Priority, first.Deadline)
 		if yields && wait == 0 {
 			w, wait = q.pace(l, w, t)
 		}
@@ -41,24 +41,24 @@ func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 			if d.Wait == 0 || wait < d.Wait {
 				d.Wait = wait
 			}
-			waiting = slices.DeleteFunc(waiting, func(c int) bool { return c == class })
-			continue // another class may have a batch ready
+			waiting = slices.DeleteFunc(waiting, func(c int) bool { return c == priority })
+			continue // another priority may have a batch ready
 		}
-		q.shares.charge(class, w.duration)
+		q.shares.charge(priority, w.duration)
 		q.busyUntil[executor] = t + w.duration
 		q.batches[executor] = runningBatch{
-			class:    class,
+			priority: priority,
 			start:    t,
 			expected: w.duration,
 			estimate: l.estimate,
 			count:    w.count,
 		}
 		l.estimate.extendTrust(w.duration, t)
-		d.Batch = q.take(class, l, w.from, w.from+w.count)
+		d.Batch = q.take(priority, l, w.from, w.from+w.count)
 		for _, s := range d.Batch {
 			q.noteLine(s, s.due-t-max(w.duration, s.fill+q.runTime(s, l.estimate)), t)
 		}
-		if class == line {
+		if priority == line {
 			l.estimate.calm.noteStart(first.executors > 1)
 		}
 		if !yields || t >= q.history.runningUntil {
@@ -76,14 +76,14 @@ func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 
 // runningBatch is the batch that an executor was given.
 type runningBatch struct {
-	class    int
+	priority int
 	start    time.Duration
 	expected time.Duration
 	estimate *runEstimate // estimate predicts the run times of the batch's model.
 	count    int          // number of samples
 }
 
-// finishBatch marks an executor as idle. The batch's priority class was charged the expected run time in advance, so
+// finishBatch marks an executor as idle. The batch's priority was charged the expected run time in advance, so
 // finishBatch corrects that charge to the actual time.
 func (q *Queue[K, V]) finishBatch(executor int, t time.Duration) {
 	if q.busyUntil[executor] == idle {
@@ -91,7 +91,7 @@ func (q *Queue[K, V]) finishBatch(executor int, t time.Duration) {
 	}
 	q.busyUntil[executor] = idle
 	r := q.batches[executor]
-	q.shares.adjust(r.class, t-r.start-r.expected)
+	q.shares.adjust(r.priority, t-r.start-r.expected)
 }
 
 // FinishAll marks all executors as idle, without waiting for them to call Next.
@@ -101,27 +101,27 @@ func (q *Queue[K, V]) FinishAll(now time.Time) {
 	}
 }
 
-// dropInfeasible removes and returns the samples of a priority class that can no longer meet their deadline. It checks
-// only the front of each session's queue.
-func (q *Queue[K, V]) dropInfeasible(class int, t time.Duration) []*Sample[K, V] {
+// dropInfeasible removes and returns the samples of a priority that can no longer meet their deadline. It checks only
+// the front of each session's queue.
+func (q *Queue[K, V]) dropInfeasible(priority int, t time.Duration) []*Sample[K, V] {
 	var out []*Sample[K, V]
-	for i := len(q.lanes[class]) - 1; i >= 0; i-- {
-		l := q.lanes[class][i]
+	for i := len(q.lanes[priority]) - 1; i >= 0; i-- {
+		l := q.lanes[priority][i]
 		n := 0
 		for n < len(l.samples) && q.infeasible(l.samples[n], l.estimate, t) {
 			q.noteDropped(l.samples[n], t)
 			n++
 		}
 		if n > 0 {
-			out = append(out, q.take(class, l, 0, n)...)
+			out = append(out, q.take(priority, l, 0, n)...)
 		}
 	}
 	return out
 }
 
-// earliestLane returns the lane (one session's queue) that contains the most urgent sample of a priority class.
-func (q *Queue[K, V]) earliestLane(class int) *lane[K, V] {
-	return slices.MinFunc(q.lanes[class], func(a, b *lane[K, V]) int {
+// earliestLane returns the lane (one session's queue) that contains the most urgent sample of a priority.
+func (q *Queue[K, V]) earliestLane(priority int) *lane[K, V] {
+	return slices.MinFunc(q.lanes[priority], func(a, b *lane[K, V]) int {
 		return compareDeadlines(a.samples[0], b.samples[0])
 	})
 }

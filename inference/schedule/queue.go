@@ -12,7 +12,7 @@ import (
 // Config configures a Queue.
 type Config struct {
 	Executors int // how many batches may run at the same time; at least 1
-	// Depth is the maximum number of queued samples in each priority class. It must be at least 1.
+	// Depth is the maximum number of queued samples in each priority. It must be at least 1.
 	Depth    int
 	MaxDelay time.Duration // how long a partial batch may wait for more samples; 0 disables waiting
 }
@@ -23,7 +23,7 @@ type Config struct {
 type Sample[K comparable, V any] struct {
 	Value    V
 	Session  K
-	Class    inspection.Class
+	Priority inspection.Priority
 	Deadline time.Time // Deadline is zero if the sample has no deadline.
 	Arrival  time.Time
 	Source   Source // Source and Bytes are used to predict the decoding time.
@@ -57,7 +57,7 @@ func (s *Sample[K, V]) budget() time.Duration {
 // noDeadline is the due time of a sample without a deadline.
 const noDeadline = time.Duration(math.MaxInt64)
 
-const numClasses = int(inspection.ClassBackground) + 1
+const numPriorities = int(inspection.PriorityBackground) + 1
 
 // Decision tells an idle executor what to do. The executor should run the samples in Batch, padded to Size. If Batch is
 // empty, the executor should call Next again after Wait. A Wait of 0 means to wait until a sample is added.
@@ -85,8 +85,8 @@ type Queue[K comparable, V any] struct {
 	estimates map[K]*runEstimate
 	fills     fillRates
 	shares    strideScheduler
-	lanes     [numClasses][]*lane[K, V]
-	depth     [numClasses]int
+	lanes     [numPriorities][]*lane[K, V]
+	depth     [numPriorities]int
 	// parallelUntil is when the running multi-threaded batch is expected to finish. All executors are busy until then.
 	parallelUntil time.Duration
 	closed        bool
@@ -100,8 +100,8 @@ type Queue[K comparable, V any] struct {
 // idle is the value of busyUntil for an executor without a batch.
 const idle = time.Duration(math.MinInt64)
 
-// lane is the queue for one combination of priority class and model session. Its samples are sorted by deadline, and
-// then by arrival.
+// lane is the queue for one combination of priority and model session. Its samples are sorted by deadline, and then by
+// arrival.
 type lane[K comparable, V any] struct {
 	session  K
 	estimate *runEstimate
@@ -207,8 +207,8 @@ func (q *Queue[K, V]) ObserveFill(source Source, bytes int, took time.Duration, 
 	}
 }
 
-// Add queues a sample of a registered session. It returns inspection.ErrDeadline if the sample would be late even if
-// it ran now, and inspection.ErrOverloaded if its class is full.
+// Add queues a sample of a registered session. It returns inspection.ErrDeadline if the sample would be late even if it
+// ran now, and inspection.ErrOverloaded if its priority is full.
 func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 	t := q.clock(now)
 	e := q.estimates[s.Session]
@@ -216,22 +216,22 @@ func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 		return fmt.Errorf("%w: a sample of a session that is not registered", inspection.ErrInvalid)
 	}
 	q.initSample(s, t)
-	class := classOf(s)
+	priority := priorityOf(s)
 	switch {
 	case q.infeasible(s, e, t):
 		q.noteDropped(s, t)
 		return fmt.Errorf("%w: %v are left, decoding and running take %v",
 			inspection.ErrDeadline, s.due-t, q.minLatency(s, e, t))
-	case q.depth[class] >= q.config.Depth && !q.overtakesYielding(s):
-		return fmt.Errorf("%w: %d samples of class %s wait already", inspection.ErrOverloaded, q.config.Depth, s.Class)
+	case q.depth[priority] >= q.config.Depth && !q.overtakesYielding(s):
+		return fmt.Errorf("%w: %d samples of class %s wait already", inspection.ErrOverloaded, q.config.Depth, s.Priority)
 	}
-	if q.depth[class] == 0 {
-		q.shares.join(class)
+	if q.depth[priority] == 0 {
+		q.shares.join(priority)
 	}
-	q.depth[class]++
+	q.depth[priority]++
 	s.executors = q.depth[line] + q.running(line) + s.Following
 	s.queued = true
-	l := q.ensureLane(class, s.Session, e)
+	l := q.ensureLane(priority, s.Session, e)
 	at, _ := slices.BinarySearchFunc(l.samples, s, compareDeadlines)
 	l.samples = slices.Insert(l.samples, at, s)
 	return nil
@@ -260,18 +260,18 @@ func (q *Queue[K, V]) initSample(s *Sample[K, V], t time.Duration) {
 	}
 }
 
-func classOf[K comparable, V any](s *Sample[K, V]) int {
-	return min(int(s.Class), numClasses-1)
+func priorityOf[K comparable, V any](s *Sample[K, V]) int {
+	return min(int(s.Priority), numPriorities-1)
 }
 
-func (q *Queue[K, V]) ensureLane(class int, session K, e *runEstimate) *lane[K, V] {
-	for _, l := range q.lanes[class] {
+func (q *Queue[K, V]) ensureLane(priority int, session K, e *runEstimate) *lane[K, V] {
+	for _, l := range q.lanes[priority] {
 		if l.session == session {
 			return l
 		}
 	}
 	l := &lane[K, V]{session: session, estimate: e}
-	q.lanes[class] = append(q.lanes[class], l)
+	q.lanes[priority] = append(q.lanes[priority], l)
 	return l
 }
 
@@ -361,7 +361,7 @@ func (q *Queue[K, V]) Remove(s *Sample[K, V]) bool {
 		return false
 	}
 	i := slices.Index(l.samples, s)
-	q.take(classOf(s), l, i, i+1)
+	q.take(priorityOf(s), l, i, i+1)
 	return true
 }
 
@@ -369,7 +369,7 @@ func (q *Queue[K, V]) laneOf(s *Sample[K, V]) *lane[K, V] {
 	if !s.queued {
 		return nil
 	}
-	for _, l := range q.lanes[classOf(s)] {
+	for _, l := range q.lanes[priorityOf(s)] {
 		if l.session == s.Session {
 			return l
 		}
@@ -378,15 +378,15 @@ func (q *Queue[K, V]) laneOf(s *Sample[K, V]) *lane[K, V] {
 }
 
 // take removes and returns l.samples[i:j]. It deletes the lane if it becomes empty.
-func (q *Queue[K, V]) take(class int, l *lane[K, V], i, j int) []*Sample[K, V] {
+func (q *Queue[K, V]) take(priority int, l *lane[K, V], i, j int) []*Sample[K, V] {
 	out := slices.Clone(l.samples[i:j])
 	for _, s := range out {
 		s.queued = false
 	}
 	l.samples = slices.Delete(l.samples, i, j)
-	q.depth[class] -= j - i
+	q.depth[priority] -= j - i
 	if len(l.samples) == 0 {
-		q.lanes[class] = slices.DeleteFunc(q.lanes[class], func(o *lane[K, V]) bool {
+		q.lanes[priority] = slices.DeleteFunc(q.lanes[priority], func(o *lane[K, V]) bool {
 			return o == l
 		})
 	}

@@ -20,7 +20,7 @@ type event struct {
 	// `at` is the sample's arrival time, and budget is the time from then until its deadline. A budget of 0 means no
 	// deadline.
 	at, budget time.Duration
-	class      inspection.Class
+	priority   inspection.Priority
 	session    int
 	bytes      int
 
@@ -41,15 +41,15 @@ type (
 type simulator struct {
 	queue *queue
 	curve schedule.Curve
-	// slow makes the batches of a priority class take this much longer than the queue expects.
-	slow map[inspection.Class]time.Duration
+	// slow makes the batches of a priority take this much longer than the queue expects.
+	slow map[inspection.Priority]time.Duration
 	ends []time.Duration // when each executor finishes, or 0 if it is idle
 	ran  []run
 }
 
 type run struct {
 	at, until time.Duration
-	class     inspection.Class
+	priority  inspection.Priority
 	events    []*event
 }
 
@@ -106,12 +106,12 @@ func (m *simulator) play(events []*event) error {
 			m.queue.Observe(e.session, m.curve[0].Size, m.curve[0].Expected, epoch.Add(t))
 			m.queue.ObserveFill(source, e.bytes, time.Duration(e.bytes)*10, epoch.Add(t))
 			s := &sample{
-				Value:   e,
-				Session: e.session,
-				Class:   e.class,
-				Arrival: epoch.Add(t),
-				Bytes:   e.bytes,
-				Source:  source,
+				Value:    e,
+				Session:  e.session,
+				Priority: e.priority,
+				Arrival:  epoch.Add(t),
+				Bytes:    e.bytes,
+				Source:   source,
 			}
 			if e.budget > 0 {
 				s.Deadline = epoch.Add(t + e.budget)
@@ -139,8 +139,8 @@ func (m *simulator) serve(t time.Duration) (again time.Duration) {
 		if len(d.Batch) == 0 {
 			continue
 		}
-		m.ends[i] = t + m.takes(d.Size) + m.slow[d.Batch[0].Class]
-		r := run{at: t, class: d.Batch[0].Class}
+		m.ends[i] = t + m.takes(d.Size) + m.slow[d.Batch[0].Priority]
+		r := run{at: t, priority: d.Batch[0].Priority}
 		for _, s := range d.Batch {
 			m.ends[i] += time.Duration(s.Bytes) * 10
 			r.events = append(r.events, s.Value)
@@ -173,10 +173,10 @@ func drawEvents(t *rapid.T) []*event {
 	for range rapid.IntRange(1, 120).Draw(t, "samples") {
 		at += time.Duration(rapid.IntRange(0, 8).Draw(t, "gap")) * time.Millisecond
 		e := &event{
-			at:      at + 1,
-			class:   inspection.Class(rapid.IntRange(0, 2).Draw(t, "class")),
-			session: rapid.IntRange(0, 1).Draw(t, "session"),
-			bytes:   rapid.SampledFrom([]int{0, 0, 0, 100_000}).Draw(t, "bytes"),
+			at:       at + 1,
+			priority: inspection.Priority(rapid.IntRange(0, 2).Draw(t, "class")),
+			session:  rapid.IntRange(0, 1).Draw(t, "session"),
+			bytes:    rapid.SampledFrom([]int{0, 0, 0, 100_000}).Draw(t, "bytes"),
 		}
 		if rapid.IntRange(0, 4).Draw(t, "hurries") > 0 {
 			e.budget = time.Duration(rapid.IntRange(1, 80).Draw(t, "budget")) * time.Millisecond
@@ -210,7 +210,7 @@ func TestQueueDropsOnlyInfeasibleSamples(t *testing.T) {
 		}
 		for _, r := range m.ran {
 			for _, e := range r.events {
-				if e.session != r.events[0].session || e.class != r.class {
+				if e.session != r.events[0].session || e.priority != r.priority {
 					rt.Fatal("a batch of two sessions or two classes")
 				}
 			}
@@ -251,7 +251,7 @@ func TestQueueSharesTimeByClassWeight(t *testing.T) {
 	}
 	var events []*event
 	for i := range 9000 {
-		events = append(events, &event{at: 1, budget: time.Hour, class: inspection.Class(i % 3), session: i % 3})
+		events = append(events, &event{at: 1, budget: time.Hour, priority: inspection.Priority(i % 3), session: i % 3})
 	}
 	if err := m.play(events); err != nil {
 		t.Fatal(err)
@@ -259,10 +259,10 @@ func TestQueueSharesTimeByClassWeight(t *testing.T) {
 	var got [3]int
 	lighter := 0
 	for _, r := range m.ran {
-		got[r.class]++
-		if r.class == inspection.ClassLine {
+		got[r.priority]++
+		if r.priority == inspection.PriorityLine {
 			lighter = 0
-			if got[r.class] == 2500 {
+			if got[r.priority] == 2500 {
 				break
 			}
 			continue
@@ -271,37 +271,37 @@ func TestQueueSharesTimeByClassWeight(t *testing.T) {
 			t.Fatalf("two lighter batches in a row while a line waits, after %v", got)
 		}
 	}
-	for class, want := range []int{2500, 2500 / 8, 2500 / 64} {
-		if got[class] < want-5 || got[class] > want+5 {
-			t.Errorf("class %s had %d batches, want about %d", inspection.Class(class), got[class], want)
+	for priority, want := range []int{2500, 2500 / 8, 2500 / 64} {
+		if got[priority] < want-5 || got[priority] > want+5 {
+			t.Errorf("class %s had %d batches, want about %d", inspection.Priority(priority), got[priority], want)
 		}
 	}
 }
 
-// A priority class's share of the executor must be based on measured run times, because background tasks have no
-// run-time estimate.
+// A priority's share of the executor must be based on measured run times, because background tasks have no run-time
+// estimate.
 func TestQueueChargesActualRunTime(t *testing.T) {
 	m, err := newSimulator(schedule.Config{Executors: 1, Depth: 10_000}, schedule.ProportionalCurve([]int{1}), 3)
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.slow = map[inspection.Class]time.Duration{inspection.ClassBackground: 99 * ms}
+	m.slow = map[inspection.Priority]time.Duration{inspection.PriorityBackground: 99 * ms}
 	var events []*event
 	for i := range 9000 {
-		events = append(events, &event{at: 1, class: inspection.Class(i % 3), session: i % 3})
+		events = append(events, &event{at: 1, priority: inspection.Priority(i % 3), session: i % 3})
 	}
 	if err := m.play(events); err != nil {
 		t.Fatal(err)
 	}
 	var took [3]time.Duration
 	for _, r := range m.ran {
-		if took[r.class] += r.until - r.at; took[inspection.ClassLine] == 2900*ms {
+		if took[r.priority] += r.until - r.at; took[inspection.PriorityLine] == 2900*ms {
 			break
 		}
 	}
-	if got := took[inspection.ClassBackground]; got > 2900*ms/64+100*ms {
+	if got := took[inspection.PriorityBackground]; got > 2900*ms/64+100*ms {
 		t.Errorf("background had %v while the line had %v: want a sixty-fourth, and one batch at most beyond",
-			got, took[inspection.ClassLine])
+			got, took[inspection.PriorityLine])
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	line = int(inspection.ClassLine)
-	bulk = int(inspection.ClassBulk)
+	line = int(inspection.PriorityLine)
+	bulk = int(inspection.PriorityBulk)
 
 	// toleratedRisk is the fraction of time during which low-priority work may keep the executors so busy that a new
 	// production frame could miss its deadline. It counts only inference. Replays also read images and save results, so
@@ -21,11 +21,11 @@ const (
 	maxLineMemory = 10 * time.Minute
 )
 
-// Yields reports whether work with this class and deadline must give way to production frames. Only bulk work without a
-// deadline is throttled in this way, for example a replay of stored images. Bulk work with a deadline gets the normal
-// share of its class. See docs/adr/0075.
-func Yields(class inspection.Class, deadline time.Time) bool {
-	return class == inspection.ClassBulk && deadline.IsZero()
+// Yields reports whether work with this priority and deadline must give way to production frames. Only bulk work
+// without a deadline is throttled in this way, for example a replay of stored images. Bulk work with a deadline gets
+// the normal share of its priority. See docs/adr/0075.
+func Yields(priority inspection.Priority, deadline time.Time) bool {
+	return priority == inspection.PriorityBulk && deadline.IsZero()
 }
 
 // lineHistory remembers recent production samples, to predict whether low-priority work would make the next ones late.
@@ -49,7 +49,7 @@ type lineSample struct {
 
 // noteLine adds a dequeued sample to the history, if it is a production sample with a deadline.
 func (q *Queue[K, V]) noteLine(s *Sample[K, V], slack, t time.Duration) {
-	if s.Class != inspection.ClassLine || s.due == noDeadline {
+	if s.Priority != inspection.PriorityLine || s.due == noDeadline {
 		return
 	}
 	h := &q.history
@@ -131,10 +131,10 @@ func (q *Queue[K, V]) lineCanWait(d, t time.Duration) bool {
 	return float64(takes) <= slackFraction*float64(due-t)
 }
 
-// running returns the number of executors that are working for the given priority class.
-func (q *Queue[K, V]) running(class int) (n int) {
+// running returns the number of executors that are working for the given priority.
+func (q *Queue[K, V]) running(priority int) (n int) {
 	for i, end := range q.busyUntil {
-		if end != idle && q.batches[i].class == class {
+		if end != idle && q.batches[i].priority == priority {
 			n++
 		}
 	}
@@ -164,5 +164,5 @@ func (q *Queue[K, V]) Yielding() (n int) {
 // overtakesYielding reports whether s may join the bulk queue although it is full. It may if s has a deadline and the
 // queue is full only because of samples without one, which must not crowd it out.
 func (q *Queue[K, V]) overtakesYielding(s *Sample[K, V]) bool {
-	return classOf(s) == bulk && s.due != noDeadline && q.depth[bulk]-q.Yielding() < q.config.Depth
+	return priorityOf(s) == bulk && s.due != noDeadline && q.depth[bulk]-q.Yielding() < q.config.Depth
 }

@@ -63,7 +63,7 @@ func beside(
 			}
 		}
 		for ; owed > 0; owed-- {
-			_ = q.Add(&sample{Session: draftModel, Class: inspection.ClassBulk, Arrival: at}, at)
+			_ = q.Add(&sample{Session: draftModel, Priority: inspection.PriorityBulk, Arrival: at}, at)
 		}
 		for ; next < len(trace) && trace[next].At <= now; next++ {
 			// Ignore the error. A refused frame never runs, so it counts as late.
@@ -146,7 +146,7 @@ func lineBeside(t *testing.T) (q *queue, now time.Time) {
 	now = now.Add(10 * ms)
 	q.Next(0, now)
 	for range 3 {
-		if err := q.Add(&sample{Session: draftModel, Class: inspection.ClassBulk, Arrival: now}, now); err != nil {
+		if err := q.Add(&sample{Session: draftModel, Priority: inspection.PriorityBulk, Arrival: now}, now); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -178,7 +178,7 @@ func TestForecastIgnoresQueuedReplay(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	q.Reserve(&schedule.Reservation[int]{Session: draftModel, Class: inspection.ClassBulk, Remaining: 50})
+	q.Reserve(&schedule.Reservation[int]{Session: draftModel, Priority: inspection.PriorityBulk, Remaining: 50})
 	f := q.Forecast(&sample{Arrival: now, Deadline: now.Add(time.Hour)}, schedule.Reservation[int]{}, now)
 	if f.Wait != 450*ms || q.Yielding() != 3 {
 		t.Errorf("got a wait of %v with %d that yield, want the line's own 450 ms, and 3", f.Wait, q.Yielding())
@@ -188,9 +188,9 @@ func TestForecastIgnoresQueuedReplay(t *testing.T) {
 func TestReplayLeavesRoomForBulkWorkWithADeadline(t *testing.T) {
 	q, now := lineBeside(t)
 	for full := false; !full; {
-		full = q.Add(&sample{Session: draftModel, Class: inspection.ClassBulk, Arrival: now}, now) != nil
+		full = q.Add(&sample{Session: draftModel, Priority: inspection.PriorityBulk, Arrival: now}, now) != nil
 	}
-	err := q.Add(&sample{Class: inspection.ClassBulk, Arrival: now, Deadline: now.Add(time.Second)}, now)
+	err := q.Add(&sample{Priority: inspection.PriorityBulk, Arrival: now, Deadline: now.Add(time.Second)}, now)
 	if err != nil {
 		t.Error(err)
 	}

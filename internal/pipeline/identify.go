@@ -45,7 +45,7 @@ func (c *Coordinator) identify(
 		}
 		// The engine dropped the frame at its deadline. Run it again at a low priority, so that it does not delay
 		// urgent frames.
-		late = c.startInspect(f, max(f.job.Class, inspection.ClassBulk), deadline)
+		late = c.startInspect(f, max(f.job.Priority, inspection.PriorityBulk), deadline)
 	}
 }
 

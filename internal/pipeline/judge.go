@@ -41,7 +41,7 @@ func (c *Coordinator) judge(f *inFlightFrame) (j inspection.Judgement, late <-ch
 	deadline := c.decideBy(f.job) // Stop waiting for the engine early enough to commit and reply in time.
 	by := c.timerAt(deadline)
 	defer by.stop()
-	answer := c.startInspect(f, f.job.Class, deadline)
+	answer := c.startInspect(f, f.job.Priority, deadline)
 	select {
 	case <-answer:
 		if f.engineResult.err != nil {
@@ -91,7 +91,7 @@ func (c *Coordinator) precheck(f *inFlightFrame) (inspection.Judgement, bool) {
 
 // startInspect calls the engine in a new goroutine. The returned channel is closed once the engine's answer is in
 // f.engineResult.
-func (c *Coordinator) startInspect(f *inFlightFrame, class inspection.Class, deadline time.Time) <-chan struct{} {
+func (c *Coordinator) startInspect(f *inFlightFrame, priority inspection.Priority, deadline time.Time) <-chan struct{} {
 	answered := make(chan struct{})
 	f.engineDone = answered
 	go func() {
@@ -99,7 +99,7 @@ func (c *Coordinator) startInspect(f *inFlightFrame, class inspection.Class, dea
 		defer close(answered)
 		f.engineResult.err = inspection.CatchPanic(func() error {
 			job := f.job
-			job.Class = class
+			job.Priority = priority
 			job.Deadline = deadline
 			job.Frame.Image.Data = f.image
 			if job.RefusesRepeats() {

@@ -123,17 +123,17 @@ func TestInspectFrames(t *testing.T) {
 		t.Errorf("the pipeline saw %d bytes that are not the image", len(ts.pipeline.images[0]))
 	}
 	for i, want := range []struct {
-		budget time.Duration
-		class  inspection.Class
+		budget   time.Duration
+		priority inspection.Priority
 	}{
-		{2 * time.Second, inspection.ClassLine},
-		{100 * time.Millisecond, inspection.ClassBulk},
-		{time.Nanosecond, inspection.ClassLine},
+		{2 * time.Second, inspection.PriorityLine},
+		{100 * time.Millisecond, inspection.PriorityBulk},
+		{time.Nanosecond, inspection.PriorityLine},
 	} {
 		j := jobs[i]
-		if got := j.Deadline.Sub(j.Received); got != want.budget || j.Class != want.class {
+		if got := j.Deadline.Sub(j.Received); got != want.budget || j.Priority != want.priority {
 			t.Errorf("job %d: got %v until the deadline and class %v, want %v and %v",
-				i+1, got, j.Class, want.budget, want.class)
+				i+1, got, j.Priority, want.budget, want.priority)
 		}
 		if j.Received.Before(before) || j.Recipe == nil || j.Recipe.Revision != 3 || j.Model.Version != "1" {
 			t.Errorf("job %d: received %v, recipe %+v, model %v: want it resolved by the server",

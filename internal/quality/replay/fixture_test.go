@@ -130,8 +130,8 @@ func (n node) Image(_ context.Context, info inspection.ImageInfo) (inspection.Im
 }
 
 func (n node) Inspect(ctx context.Context, job inspection.Job) (j inspection.Judgement, err error) {
-	if job.Class != inspection.ClassBulk || !job.Deadline.IsZero() {
-		n.t.Errorf("got class %v with deadline %v, want the bulk class without one", job.Class, job.Deadline)
+	if job.Priority != inspection.PriorityBulk || !job.Deadline.IsZero() {
+		n.t.Errorf("got class %v with deadline %v, want the bulk class without one", job.Priority, job.Deadline)
 	}
 	text := string(job.Frame.Image.Data.Bytes())
 	if n.judging != nil {

@@ -329,7 +329,7 @@ func (s *Service) inspect(
 		},
 		Recipe:   with.Recipe,
 		Model:    with.Model,
-		Class:    inspection.ClassBulk,
+		Priority: inspection.PriorityBulk,
 		Repeated: im.Repeated && with.Recipe.Image.RefuseRepeated,
 	}
 	if im.Item != "" {

@@ -334,7 +334,7 @@ func (st *stream) inspect(job inspection.Job, rejection error) (inspection.Answe
 	}
 	f.Image = st.svc.fillImageSize(f.Image)
 	if f.Simulated {
-		job.Class = inspection.ClassBulk
+		job.Priority = inspection.PriorityBulk
 	}
 	budget := f.Budget
 	if budget == 0 && recipe != nil {

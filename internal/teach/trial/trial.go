@@ -168,7 +168,7 @@ func (s *Service) Try(
 	}
 	f.Recipe = resolved.Recipe.Name
 	f.Simulated = true // Keep this test image out of the lighting statistics for production.
-	job := inspection.Job{Frame: *f, Recipe: resolved.Recipe, Model: resolved.Model, Class: inspection.ClassBulk}
+	job := inspection.Job{Frame: *f, Recipe: resolved.Recipe, Model: resolved.Model, Priority: inspection.PriorityBulk}
 	job.Trial = seen
 	// An uploaded image may have no lot or serial. OnlyStated makes the recipe check the printed lot or serial only if
 	// the request gave one.

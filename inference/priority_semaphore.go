@@ -12,20 +12,20 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// classSemaphore bounds memory use. A frame must acquire a slot before it gets a large buffer, such as a decoded image
-// or an input tensor. Each priority class has its own slots, so that slow bulk work cannot block a production line.
+// prioritySemaphore bounds memory use. A frame must acquire a slot before it gets a large buffer, such as a decoded
+// image or an input tensor. Each priority has its own slots, so that slow bulk work cannot block a production line.
 //
 // Slots are granted in order of arrival, except when frames are finishing late; see slotPool.next.
-type classSemaphore struct {
-	limit int // maximum number of waiting frames in each class
+type prioritySemaphore struct {
+	limit int // maximum number of waiting frames in each priority
 	// purpose completes the error message "N frames wait already ...", for example with "for cuda:0".
 	purpose string
 
 	mu    sync.Mutex
-	pools [int(inspection.ClassBackground) + 1]slotPool
+	pools [int(inspection.PriorityBackground) + 1]slotPool
 }
 
-// slotPool tracks the semaphore slots and the waiting frames of one priority class.
+// slotPool tracks the semaphore slots and the waiting frames of one priority.
 type slotPool struct {
 	size, used int
 	waiting    []*slotWaiter
@@ -41,26 +41,26 @@ type slotWaiter struct {
 	granted  chan struct{}
 }
 
-// newClassSemaphore returns a semaphore with inFlight slots for each priority class. At most `waiting` frames of each
-// class may queue for a slot.
-func newClassSemaphore(inFlight, waiting int, purpose string) *classSemaphore {
-	g := &classSemaphore{limit: waiting, purpose: purpose}
+// newPrioritySemaphore returns a semaphore with inFlight slots for each priority. At most `waiting` frames of each
+// priority may queue for a slot.
+func newPrioritySemaphore(inFlight, waiting int, purpose string) *prioritySemaphore {
+	g := &prioritySemaphore{limit: waiting, purpose: purpose}
 	for i := range g.pools {
 		g.pools[i].size = inFlight
 	}
 	return g
 }
 
-func (g *classSemaphore) poolOf(class inspection.Class) *slotPool {
-	return &g.pools[min(class, inspection.ClassBackground)]
+func (g *prioritySemaphore) poolOf(priority inspection.Priority) *slotPool {
+	return &g.pools[min(priority, inspection.PriorityBackground)]
 }
 
 // acquire waits for a slot. On success the caller must call release. The callback `latest` returns the time at which to
 // give up.
 //
 // The error is inspection.ErrOverloaded if too many frames are waiting, ErrDeadline if time runs out, or ctx's error.
-func (g *classSemaphore) acquire(ctx context.Context, opts TaskOptions, latest func() (time.Time, bool)) error {
-	p := g.poolOf(opts.slotClass())
+func (g *prioritySemaphore) acquire(ctx context.Context, opts TaskOptions, latest func() (time.Time, bool)) error {
+	p := g.poolOf(opts.slotPriority())
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if p.used < p.size {
@@ -109,18 +109,18 @@ func (w *slotWaiter) await(ctx context.Context, latest func() (time.Time, bool))
 }
 
 // release frees a slot.
-func (g *classSemaphore) release(class inspection.Class) {
+func (g *prioritySemaphore) release(priority inspection.Priority) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.poolOf(class).handOver()
+	g.poolOf(priority).handOver()
 }
 
 // observe updates the average time for which a frame occupies a slot. Call it only for fully judged frames.
-func (g *classSemaphore) observe(opts TaskOptions, took time.Duration) {
+func (g *prioritySemaphore) observe(opts TaskOptions, took time.Duration) {
 	const frames = 16 // window of the moving average
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	p := g.poolOf(opts.slotClass())
+	p := g.poolOf(opts.slotPriority())
 	if p.takes == 0 {
 		p.takes = took
 	}
@@ -172,12 +172,12 @@ func (p *slotPool) allFit(now time.Time) bool {
 	return true
 }
 
-// slotClass returns the priority class whose semaphore a frame uses, which is normally o.Class. A bulk frame without a
-// deadline may occupy its slot for minutes, so it uses the background class. That keeps bulk slots free for work with a
-// deadline, such as reading a serial number.
-func (o TaskOptions) slotClass() inspection.Class {
+// slotPriority returns the priority whose semaphore a frame uses, which is normally o.Priority. A bulk frame without a
+// deadline may occupy its slot for minutes, so it uses the background priority. That keeps bulk slots free for work
+// with a deadline, such as reading a serial number.
+func (o TaskOptions) slotPriority() inspection.Priority {
 	if o.yields() {
-		return inspection.ClassBackground
+		return inspection.PriorityBackground
 	}
-	return o.Class
+	return o.Priority
 }
