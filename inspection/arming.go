@@ -58,7 +58,7 @@ func (r OpenRequest) Validate() error {
 func (r OpenRequest) Gap(why string, at time.Time) Entry {
 	return Entry{
 		Key: r.Key(),
-		Drop: &Drop{
+		Gap: &Gap{
 			Key:    r.Key(),
 			First:  1,
 			Last:   1,

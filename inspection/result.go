@@ -92,13 +92,13 @@ type Announcement struct {
 	At     time.Time `json:"at"`
 }
 
-// MaxDrop limits the number of frames in one Drop. The limit is needed because the store reads every existing result in
-// the Drop's range.
-const MaxDrop = 10_000
+// MaxGapFrames limits the number of frames in one Gap. The limit is needed because the store reads every existing
+// result in the Gap's range.
+const MaxGapFrames = 10_000
 
-// Drop reports consecutive frames that a camera discarded or never sent. Their sequence numbers run from First to Last,
+// Gap reports consecutive frames that a camera discarded or never sent. Their sequence numbers run from First to Last,
 // inclusive.
-type Drop struct {
+type Gap struct {
 	// Key identifies the camera and its session. Key.Seq is not used.
 	Key   FrameKey `json:"Key"`
 	First uint64   `json:"First"`
@@ -121,19 +121,19 @@ type Drop struct {
 	Setup Instant `json:"Setup,omitzero"`
 }
 
-// KeyOf returns d.Key with the given sequence number.
-func (d Drop) KeyOf(seq uint64) FrameKey {
-	key := d.Key
+// KeyOf returns g.Key with the given sequence number.
+func (g Gap) KeyOf(seq uint64) FrameKey {
+	key := g.Key
 	key.Seq = seq
 	return key
 }
 
-// Contains reports whether a frame is in d's range.
-func (d Drop) Contains(key FrameKey) bool {
-	return d.First <= key.Seq && key.Seq <= d.Last && key == d.KeyOf(key.Seq)
+// Contains reports whether a frame is in g's range.
+func (g Gap) Contains(key FrameKey) bool {
+	return g.First <= key.Seq && key.Seq <= g.Last && key == g.KeyOf(key.Seq)
 }
 
-// MaxDetail bounds the detail of a Drop in bytes.
+// MaxDetail bounds the detail of a Gap in bytes.
 const MaxDetail = 512
 
 // TruncateDetail converts s to one line of printable UTF-8 of at most MaxDetail bytes.
@@ -147,26 +147,26 @@ func TruncateDetail(s string) string {
 	return strings.ToValidUTF8(s[:min(len(s), MaxDetail)], "")
 }
 
-// Validate returns an error that wraps ErrInvalid and names the first rule that d breaks, or nil.
-func (d Drop) Validate() error {
-	if err := d.KeyOf(d.First).Validate(); err != nil {
+// Validate returns an error that wraps ErrInvalid and names the first rule that g breaks, or nil.
+func (g Gap) Validate() error {
+	if err := g.KeyOf(g.First).Validate(); err != nil {
 		return err
 	}
 	switch {
-	case d.Last < d.First:
-		return fmt.Errorf("%w: frames %d to %d: last_seq must not be less than first_seq", ErrInvalid, d.First, d.Last)
-	case d.Last-d.First >= MaxDrop:
-		return fmt.Errorf("%w: frames %d to %d: split it, the limit is %d", ErrInvalid, d.First, d.Last, MaxDrop)
-	case len(d.Detail) > MaxDetail:
-		return fmt.Errorf("%w: detail has %d bytes: cut it to %d", ErrInvalid, len(d.Detail), MaxDetail)
+	case g.Last < g.First:
+		return fmt.Errorf("%w: frames %d to %d: last_seq must not be less than first_seq", ErrInvalid, g.First, g.Last)
+	case g.Last-g.First >= MaxGapFrames:
+		return fmt.Errorf("%w: frames %d to %d: split it, the limit is %d", ErrInvalid, g.First, g.Last, MaxGapFrames)
+	case len(g.Detail) > MaxDetail:
+		return fmt.Errorf("%w: detail has %d bytes: cut it to %d", ErrInvalid, len(g.Detail), MaxDetail)
 	}
-	if err := ValidName("serial", d.Serial); err != nil {
+	if err := ValidName("serial", g.Serial); err != nil {
 		return err
 	}
-	if err := ValidName("run_id", d.RunID); err != nil {
+	if err := ValidName("run_id", g.RunID); err != nil {
 		return err
 	}
-	return ValidName("recipe", d.Recipe)
+	return ValidName("recipe", g.Recipe)
 }
 
 // Result is the stored record of one frame. It contains the frame's metadata, all judgements in the order of recording,
@@ -212,7 +212,7 @@ type EffectiveVerdict struct {
 //   - Frame and Judgement, to create a result.
 //   - Judgement alone, to add a judgement to a result.
 //   - Announcement alone, to record a verdict that was sent to the line.
-//   - Drop, to record lost frames.
+//   - Gap, to record lost frames.
 //   - Request, to record that a part is about to be inspected.
 type Entry struct {
 	Key FrameKey `json:"Key"`
@@ -224,7 +224,7 @@ type Entry struct {
 	Image        ImageInfo     `json:"Image"`
 	Judgement    *Judgement    `json:"Judgement"`
 	Announcement *Announcement `json:"Announcement"`
-	Drop         *Drop         `json:"Drop"`
+	Gap          *Gap          `json:"Drop"`
 	Request      *OpenRequest  `json:"Request,omitempty"`
 	// Simulated is true if the entry belongs to a simulated frame. The flag is needed because the entry may reach the
 	// store before the frame does.

@@ -179,13 +179,13 @@ func TestRoundTrips(t *testing.T) {
 			})
 	})
 	t.Run("Drop", func(t *testing.T) {
-		roundTrip(t, func(d *inspection.Drop) {
-			d.Key.Seq = 0
-			d.Part = nil
-			d.Setup = 0
-			key = d.Key
+		roundTrip(t, func(g *inspection.Gap) {
+			g.Key.Seq = 0
+			g.Part = nil
+			g.Setup = 0
+			key = g.Key
 		},
-			func(d inspection.Drop) inspection.Drop { return proto.ToDrop(key, wire(proto.FromDrop(d))) })
+			func(g inspection.Gap) inspection.Gap { return proto.ToGap(key, wire(proto.FromGap(g))) })
 	})
 	t.Run("Result", func(t *testing.T) {
 		roundTrip(t, func(r *inspection.Result) {

@@ -176,25 +176,25 @@ func ToAnnounced(a *assayv1.Announced) inspection.Announcement {
 	}
 }
 
-// FromDrop returns the message for a range of dropped frames.
-func FromDrop(d inspection.Drop) *assayv1.Dropped {
+// FromGap returns the message for a range of dropped frames. The API calls a gap Dropped.
+func FromGap(g inspection.Gap) *assayv1.Dropped {
 	return &assayv1.Dropped{
-		FirstSeq:  d.First,
-		LastSeq:   d.Last,
-		Reason:    d.Reason,
-		Simulated: d.Simulated,
-		At:        FromTime(d.At),
-		Serial:    d.Serial,
-		RunId:     d.RunID,
-		Recipe:    d.Recipe,
-		Detail:    d.Detail,
+		FirstSeq:  g.First,
+		LastSeq:   g.Last,
+		Reason:    g.Reason,
+		Simulated: g.Simulated,
+		At:        FromTime(g.At),
+		Serial:    g.Serial,
+		RunId:     g.RunID,
+		Recipe:    g.Recipe,
+		Detail:    g.Detail,
 	}
 }
 
-// ToDrop converts a message to a range of dropped frames, using the stream's key to identify the camera.
-func ToDrop(key inspection.FrameKey, d *assayv1.Dropped) inspection.Drop {
+// ToGap converts a message to a range of dropped frames, using the stream's key to identify the camera.
+func ToGap(key inspection.FrameKey, d *assayv1.Dropped) inspection.Gap {
 	key.Seq = 0
-	return inspection.Drop{
+	return inspection.Gap{
 		Key:       key,
 		First:     d.GetFirstSeq(),
 		Last:      d.GetLastSeq(),

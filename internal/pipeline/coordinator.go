@@ -160,21 +160,21 @@ func (c *Coordinator) Announce(
 	})
 }
 
-// Drop durably records frames that the camera discarded or never sent.
-func (c *Coordinator) Drop(ctx context.Context, drop inspection.Drop) error {
-	key := drop.KeyOf(drop.First)
-	if err := drop.Validate(); err != nil {
+// RecordGap durably records frames that the camera discarded or never sent.
+func (c *Coordinator) RecordGap(ctx context.Context, gap inspection.Gap) error {
+	key := gap.KeyOf(gap.First)
+	if err := gap.Validate(); err != nil {
 		return fmt.Errorf("record drop of %s: %w", key, err)
 	}
 	return c.commitEntry(ctx, "drop", inspection.Entry{
 		Key:       key,
-		Drop:      &drop,
-		Simulated: drop.Simulated,
+		Gap:       &gap,
+		Simulated: gap.Simulated,
 	})
 }
 
-// commitEntry commits one entry for Announce or Drop, and waits for the outcome. The argument `what` names the entry in
-// error messages.
+// commitEntry commits one entry for Announce or RecordGap, and waits for the outcome. The argument `what` names the
+// entry in error messages.
 func (c *Coordinator) commitEntry(ctx context.Context, what string, e inspection.Entry) error {
 	w, err := c.committer.submit([]inspection.Entry{e}, time.Time{})
 	if err != nil {

@@ -610,7 +610,7 @@ func TestPassImagesAreKeptUpToTheRecipesRate(t *testing.T) {
 	}
 }
 
-func TestAnnounceAndDrop(t *testing.T) {
+func TestAnnounceAndRecordGap(t *testing.T) {
 	withFixture(t, after(0, inspection.Pass), nil, func(t *testing.T, b *fixture) {
 		job := newJob(1, "a")
 		b.inspect(t, job)
@@ -634,12 +634,12 @@ func TestAnnounceAndDrop(t *testing.T) {
 		if err := b.Announce(t.Context(), job.Frame.Key, a, false); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("Announce PASS: %v, want ErrInvalid", err)
 		}
-		drop := inspection.Drop{Key: job.Frame.Key, First: 2, Last: 5, Reason: "DROP_OLDEST"}
-		if err := b.Drop(t.Context(), drop); err != nil || len(b.store.drops) != 1 {
-			t.Errorf("Drop: %v with %d recorded, want 1", err, len(b.store.drops))
+		gap := inspection.Gap{Key: job.Frame.Key, First: 2, Last: 5, Reason: "DROP_OLDEST"}
+		if err := b.RecordGap(t.Context(), gap); err != nil || len(b.store.gaps) != 1 {
+			t.Errorf("Drop: %v with %d recorded, want 1", err, len(b.store.gaps))
 		}
-		drop.Last = 1
-		if err := b.Drop(t.Context(), drop); !errors.Is(err, inspection.ErrInvalid) {
+		gap.Last = 1
+		if err := b.RecordGap(t.Context(), gap); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("Drop 2 to 1: %v, want ErrInvalid", err)
 		}
 	})
@@ -679,7 +679,7 @@ func TestClose(t *testing.T) {
 				if _, err := b.Inspect(t.Context(), newJob(2, "a")); !errors.Is(err, inspection.ErrClosed) {
 					t.Errorf("Inspect after Close: %v, want ErrClosed", err)
 				}
-				err := b.Drop(t.Context(), inspection.Drop{Key: newJob(1, "").Frame.Key, First: 1, Last: 1})
+				err := b.RecordGap(t.Context(), inspection.Gap{Key: newJob(1, "").Frame.Key, First: 1, Last: 1})
 				if !errors.Is(err, inspection.ErrClosed) {
 					t.Errorf("Drop after Close: %v, want ErrClosed", err)
 				}

@@ -32,7 +32,7 @@ type memStore struct {
 	results map[inspection.FrameKey]*inspection.Result
 	// early contains verdicts that were reported before their frame was stored.
 	early   map[inspection.FrameKey][]inspection.Announcement
-	drops   []inspection.Drop
+	gaps    []inspection.Gap
 	groups  []int // groups contains the number of entries in each successful commit.
 	doubles int   // doubles counts attempts to store a second result for the same frame.
 	orphans int   // orphans counts attempts to add data to a frame that has no stored result.
@@ -87,8 +87,8 @@ func (s *memStore) apply(e inspection.Entry) {
 			Judgements: []inspection.Judgement{*e.Judgement},
 			Announced:  s.early[e.Key],
 		}
-	case e.Drop != nil:
-		s.drops = append(s.drops, *e.Drop)
+	case e.Gap != nil:
+		s.gaps = append(s.gaps, *e.Gap)
 	case e.Announcement != nil && r == nil:
 		s.early[e.Key] = append(s.early[e.Key], *e.Announcement)
 	case e.Announcement != nil:

@@ -111,14 +111,14 @@ func TestCoordinatorWithRealStore(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
-	drop := inspection.Drop{
+	gap := inspection.Gap{
 		Key:    job(1, "", 0).Frame.Key,
 		First:  99,
 		Last:   103,
 		Reason: "DROP_OLDEST",
 		At:     time.Now(),
 	}
-	if err := d.Drop(t.Context(), drop); err != nil {
+	if err := d.RecordGap(t.Context(), gap); err != nil {
 		t.Error(err)
 	}
 	page, err := st.List(t.Context(), inspection.Query{Limit: 1000, Ascending: true})

@@ -30,7 +30,7 @@ type fakePipeline struct {
 	jobs      []inspection.Job // jobs contains the received jobs, with their image data removed.
 	images    [][]byte
 	announced map[inspection.FrameKey][]inspection.Announcement
-	drops     []inspection.Drop
+	gaps      []inspection.Gap
 }
 
 // setHook sets p.hook while holding the lock. Use it if the client runs in another process, because the race detector
@@ -100,7 +100,7 @@ func (p *fakePipeline) Announce(_ context.Context, key inspection.FrameKey, a in
 	return nil
 }
 
-func (p *fakePipeline) Drop(_ context.Context, drop inspection.Drop) error {
+func (p *fakePipeline) RecordGap(_ context.Context, gap inspection.Gap) error {
 	if p.fail != nil {
 		if err := p.fail(); err != nil {
 			return err
@@ -108,7 +108,7 @@ func (p *fakePipeline) Drop(_ context.Context, drop inspection.Drop) error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.drops = append(p.drops, drop)
+	p.gaps = append(p.gaps, gap)
 	return nil
 }
 

@@ -343,7 +343,7 @@ func TestInspectProtocolErrors(t *testing.T) {
 		},
 		{
 			"too many dropped",
-			[]*assayv1.InspectRequest{good, dropped(&assayv1.Dropped{FirstSeq: 1, LastSeq: inspection.MaxDrop + 1})},
+			[]*assayv1.InspectRequest{good, dropped(&assayv1.Dropped{FirstSeq: 1, LastSeq: inspection.MaxGapFrames + 1})},
 			codes.InvalidArgument,
 			"split it",
 		},
@@ -367,7 +367,7 @@ func TestInspectProtocolErrors(t *testing.T) {
 			if status.Code(err) != tc.code || !strings.Contains(status.Convert(err).Message(), tc.text) {
 				t.Errorf("got %v, want %v that says %q", err, tc.code, tc.text)
 			}
-			if n := len(ts.pipeline.announced) + len(ts.pipeline.drops) + len(ts.pipeline.receivedJobs()); n != 0 {
+			if n := len(ts.pipeline.announced) + len(ts.pipeline.gaps) + len(ts.pipeline.receivedJobs()); n != 0 {
 				t.Errorf("the pipeline was given %d things, want none", n)
 			}
 			poll.UntilTrue(t, "the error is counted", func() bool {
@@ -493,9 +493,9 @@ func TestInspectRecordsAnnouncedAndDropped(t *testing.T) {
 		t.Errorf("got reason %q (%v), want it cut and on one line", as[0].Reason, err)
 	}
 	key.Seq = 0
-	want := (inspection.Drop{Key: key, First: 8, Last: 9, Reason: "queue full", Simulated: true})
-	if len(ts.pipeline.drops) != 1 || !reflect.DeepEqual(ts.pipeline.drops[0], want) {
-		t.Errorf("got drops %+v, want %+v", ts.pipeline.drops, want)
+	want := (inspection.Gap{Key: key, First: 8, Last: 9, Reason: "queue full", Simulated: true})
+	if len(ts.pipeline.gaps) != 1 || !reflect.DeepEqual(ts.pipeline.gaps[0], want) {
+		t.Errorf("got drops %+v, want %+v", ts.pipeline.gaps, want)
 	}
 }
 

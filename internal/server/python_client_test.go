@@ -234,8 +234,8 @@ func (s *failoverScenario) check(t *testing.T, pipelines ...*fakePipeline) {
 	reasons := map[string]string{}
 	for _, d := range pipelines {
 		d.mu.Lock()
-		for _, drop := range d.drops {
-			reasons[fmt.Sprint(drop.First, "-", drop.Last)] = drop.Reason + ": " + drop.Detail
+		for _, gap := range d.gaps {
+			reasons[fmt.Sprint(gap.First, "-", gap.Last)] = gap.Reason + ": " + gap.Detail
 		}
 		d.mu.Unlock()
 	}

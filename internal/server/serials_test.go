@@ -31,7 +31,7 @@ func TestScannedSerialsAreNormalisedEverywhere(t *testing.T) {
 	if got := c.recv().GetRecorded(); len(got.GetDropped()) != 1 {
 		t.Fatalf("got %v, want frame 2 recorded as dropped", got)
 	}
-	if got := ts.pipeline.drops[0].Serial; got != kept {
+	if got := ts.pipeline.gaps[0].Serial; got != kept {
 		t.Errorf("the drop's serial is %q, want %q", got, kept)
 	}
 	client := assayv1.NewResultServiceClient(ts.conn)

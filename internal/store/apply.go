@@ -13,7 +13,7 @@ import (
 
 // apply writes one entry of a commit, such as a frame, a later judgement or a report of lost frames.
 func (t *Tx) apply(it *preparedEntry, now time.Time) error {
-	if it.Drop == nil {
+	if it.Gap == nil {
 		if err := t.applyGap(it, now); err != nil {
 			return err
 		}

@@ -68,13 +68,13 @@ func (t *Tx) insertStub(it *preparedEntry, simulated bool, now time.Time) (*resu
 
 // recordLostFrame records that a frame never arrived. The argument `gap` is the judgement that describes the loss. If
 // the frame has no result yet, a placeholder result is created for that judgement.
-func (t *Tx) recordLostFrame(it *preparedEntry, gap *judgementRow, d *inspection.Drop, now time.Time) error {
+func (t *Tx) recordLostFrame(it *preparedEntry, gap *judgementRow, g *inspection.Gap, now time.Time) error {
 	lost := &inspection.Frame{
 		Key:       it.Key,
-		Simulated: d.Simulated,
-		Serial:    d.Serial,
-		RunID:     d.RunID,
-		Recipe:    d.Recipe,
+		Simulated: g.Simulated,
+		Serial:    g.Serial,
+		RunID:     g.RunID,
+		Recipe:    g.Recipe,
 	}
 	f, err := t.withBoundSerial(t.describeFrame(it, lost, now))
 	if err != nil {
@@ -95,7 +95,7 @@ func (t *Tx) recordLostFrame(it *preparedEntry, gap *judgementRow, d *inspection
 	}
 	// A stub row already exists, because a fallback verdict was announced for this frame. Fill in its serial number,
 	// recipe and run ID.
-	known := []Column{{"serial", f.Serial}, {"recipe", d.Recipe}, {"run_id", d.RunID}}
+	known := []Column{{"serial", f.Serial}, {"recipe", g.Recipe}, {"run_id", g.RunID}}
 	if err := t.Update("results", known, Column{"n", r.n}, Column{"serial", ""}, Column{"recipe", ""}); err != nil {
 		return fmt.Errorf("write gap: %w", err)
 	}

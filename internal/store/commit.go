@@ -18,8 +18,8 @@ import (
 // Two kinds of entry can arrive before their frame. They create a stub, a placeholder result that is filled in when the
 // frame arrives:
 //   - An Announcement (the verdict that was signalled to the production line) creates a stub for its frame.
-//   - A Drop (a range of lost frames) creates one stub, for the last frame in the range. A frame in the range gets the
-//     SOURCE_GAP judgement if it arrives after the Drop, but not if it arrived before.
+//   - A Gap creates one stub, for the last frame in the range. A frame in the range gets the SOURCE_GAP judgement if it
+//     arrives after the Gap, but not if it arrived before.
 //
 // The errors are:
 //   - ErrInvalid, which names the invalid entry.

@@ -34,7 +34,7 @@ func prepare(entries []inspection.Entry) ([]preparedEntry, error) {
 func prepareOne(e *inspection.Entry) (preparedEntry, error) {
 	it := preparedEntry{Entry: e, id: e.Key.ID()}
 	set := 0
-	for _, is := range [...]bool{e.Frame != nil || e.Judgement != nil, e.Announcement != nil, e.Drop != nil, e.Request != nil} {
+	for _, is := range [...]bool{e.Frame != nil || e.Judgement != nil, e.Announcement != nil, e.Gap != nil, e.Request != nil} {
 		if is {
 			set++
 		}
@@ -49,8 +49,8 @@ func prepareOne(e *inspection.Entry) (preparedEntry, error) {
 		)
 	case e.Frame != nil && e.Judgement == nil:
 		return it, fmt.Errorf("%w: a frame without a judgement: a result begins with one", inspection.ErrInvalid)
-	case e.Drop != nil:
-		return it, e.Drop.Validate()
+	case e.Gap != nil:
+		return it, e.Gap.Validate()
 	case e.Request != nil:
 		return it, e.Request.Validate()
 	}

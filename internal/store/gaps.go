@@ -72,14 +72,14 @@ func (t *Tx) readGaps(items []preparedEntry) error {
 func (t *Tx) applyGap(it *preparedEntry, now time.Time) error {
 	var gap *inspection.Entry
 	for _, g := range t.gaps {
-		if g.Drop.Contains(it.Key) && (gap == nil || g.Drop.First < gap.Drop.First) {
+		if g.Gap.Contains(it.Key) && (gap == nil || g.Gap.First < gap.Gap.First) {
 			gap = g
 		}
 	}
 	if gap == nil {
 		return nil
 	}
-	if it.Frame != nil && it.Key.Seq > gap.Drop.First {
+	if it.Frame != nil && it.Key.Seq > gap.Gap.First {
 		if err := t.markLost(gap, it.Key.Seq-1, now); err != nil {
 			return err
 		}
@@ -89,9 +89,9 @@ func (t *Tx) applyGap(it *preparedEntry, now time.Time) error {
 
 // recordGap records a camera's report that it has lost a range of frames.
 func (t *Tx) recordGap(it *preparedEntry, now time.Time) error {
-	d := it.Drop
-	if d.First == d.Last {
-		return t.markLost(it.Entry, d.First, now)
+	g := it.Gap
+	if g.First == g.Last {
+		return t.markLost(it.Entry, g.First, now)
 	}
 	// Work out the gap's timestamps now and save them. Results created later for frames in this gap then all get the
 	// same times, and so join the same run.
@@ -102,33 +102,33 @@ func (t *Tx) recordGap(it *preparedEntry, now time.Time) error {
 	if err != nil {
 		return fmt.Errorf("%w: the gap cannot be kept: %w", inspection.ErrInvalid, err)
 	}
-	known, err := knownFramesQuery(d).All(t.ctx, t)
+	known, err := knownFramesQuery(g).All(t.ctx, t)
 	if err != nil {
 		return fmt.Errorf("read the frames of a gap: %w", err)
 	}
 	if t.w.shared {
-		t.pipeline().invalidate(d)
+		t.pipeline().invalidate(g)
 	}
 	err = t.InsertIfNew("gaps", []Column{
-		{"line", d.Key.Line},
-		{"station", d.Key.Station},
-		{"camera", d.Key.Camera},
-		{"session", d.Key.Session},
-		{"first", int64(d.First)},
-		{"last", int64(d.Last)},
-		{"reason", d.Reason},
-		{"simulated", d.Simulated},
-		{"at", Micros(d.At)},
+		{"line", g.Key.Line},
+		{"station", g.Key.Station},
+		{"camera", g.Key.Camera},
+		{"session", g.Key.Session},
+		{"first", int64(g.First)},
+		{"last", int64(g.Last)},
+		{"reason", g.Reason},
+		{"simulated", g.Simulated},
+		{"at", Micros(g.At)},
 		{"recorded", now.UnixMicro()},
-		{"first_id", d.KeyOf(d.First).ID()},
-		{"last_id", d.KeyOf(d.Last).ID()},
+		{"first_id", g.KeyOf(g.First).ID()},
+		{"last_id", g.KeyOf(g.Last).ID()},
 		{"entry", string(entry)},
 	})
 	if err != nil {
 		return fmt.Errorf("write gap: %w", err)
 	}
 	t.gaps = append(t.gaps, &gap)
-	for _, seq := range framesToMark(d, known) {
+	for _, seq := range framesToMark(g, known) {
 		if err := t.markLost(&gap, seq, now); err != nil {
 			return err
 		}
@@ -142,20 +142,20 @@ type knownFrame struct {
 	stub bool
 }
 
-// knownFramesQuery selects the frames that d reports as dropped but that already have a result, highest sequence number
+// knownFramesQuery selects the frames that g reports as dropped but that already have a result, highest sequence number
 // first.
-func knownFramesQuery(d *inspection.Drop) Query[knownFrame] {
+func knownFramesQuery(g *inspection.Gap) Query[knownFrame] {
 	return SelectRows(func(f *knownFrame) []Column {
 		return []Column{{"seq", unsignedColumn{&f.seq}}, {"stub", &f.stub}}
-	}, "results WHERE id BETWEEN $1 AND $2 ORDER BY id DESC", d.KeyOf(d.First).ID(), d.KeyOf(d.Last).ID())
+	}, "results WHERE id BETWEEN $1 AND $2 ORDER BY id DESC", g.KeyOf(g.First).ID(), g.KeyOf(g.Last).ID())
 }
 
-// framesToMark returns the sequence numbers in d that get a result marked as lost. One frame, the last, stands for each
-// gap. For example, if d covers 1 to 9 and only frame 5 has arrived, it returns 9 and 4. It also returns any other
+// framesToMark returns the sequence numbers in g that get a result marked as lost. One frame, the last, stands for each
+// gap. For example, if g covers 1 to 9 and only frame 5 has arrived, it returns 9 and 4. It also returns any other
 // missing frames that already have a stub.
-func framesToMark(d *inspection.Drop, known []knownFrame) []uint64 {
+func framesToMark(g *inspection.Gap, known []knownFrame) []uint64 {
 	var ends, stubs []uint64
-	end := d.Last
+	end := g.Last
 	for _, f := range known {
 		switch {
 		case !f.stub:
@@ -167,45 +167,45 @@ func framesToMark(d *inspection.Drop, known []knownFrame) []uint64 {
 			stubs = append(stubs, f.seq)
 		}
 	}
-	if end >= d.First {
+	if end >= g.First {
 		ends = append(ends, end)
 	}
 	seqs := slices.Concat(ends, stubs)
 	return seqs[:min(len(seqs), maxGapResults)]
 }
 
-// gapJudgement returns the UNDETERMINED judgement that is given to the lost frames in d.
-func gapJudgement(d *inspection.Drop) inspection.Judgement {
-	detail := d.Reason + ": " + d.Detail
-	if d.Detail == "" || d.Reason == "" {
-		detail = d.Reason + d.Detail
+// gapJudgement returns the UNDETERMINED judgement that is given to the lost frames in g.
+func gapJudgement(g *inspection.Gap) inspection.Judgement {
+	detail := g.Reason + ": " + g.Detail
+	if g.Detail == "" || g.Reason == "" {
+		detail = g.Reason + g.Detail
 	}
-	if d.First != d.Last {
-		detail += fmt.Sprintf(" (%d frames are lost: %d to %d)", d.Last-d.First+1, d.First, d.Last)
+	if g.First != g.Last {
+		detail += fmt.Sprintf(" (%d frames are lost: %d to %d)", g.Last-g.First+1, g.First, g.Last)
 	}
 	return inspection.Judgement{
 		Verdict: inspection.Undetermined,
 		Source:  inspection.SourceRule,
 		Reason:  inspection.ReasonSourceGap,
 		Detail:  detail,
-		At:      d.At,
+		At:      g.At,
 	}
 }
 
-// markLost records frame seq of gap.Drop as UNDETERMINED, with the reason SOURCE_GAP. It does nothing if that frame has
+// markLost records frame seq of gap.Gap as UNDETERMINED, with the reason SOURCE_GAP. It does nothing if that frame has
 // arrived after all, or is already marked.
 func (t *Tx) markLost(gap *inspection.Entry, seq uint64, now time.Time) error {
-	d := gap.Drop
-	key := d.KeyOf(seq)
+	g := gap.Gap
+	key := g.KeyOf(seq)
 	it := &preparedEntry{Entry: &inspection.Entry{Key: key, At: gap.At, Received: gap.Received}, id: key.ID()}
-	if d.Part != nil {
-		it.Part = *d.Part
+	if g.Part != nil {
+		it.Part = *g.Part
 	}
-	judgement, err := encodeJudgement(gapJudgement(d))
+	judgement, err := encodeJudgement(gapJudgement(g))
 	if err != nil {
 		return err
 	}
-	return t.recordLostFrame(it, judgement, d, now)
+	return t.recordLostFrame(it, judgement, g, now)
 }
 
 // lostFrame builds a placeholder result for a frame that was reported as lost and has no row of its own. It returns
@@ -219,18 +219,18 @@ func lostFrame(ctx context.Context, q Querier, id inspection.ResultID) (*resultR
 	if err != nil || len(gaps) == 0 {
 		return nil, inspection.ErrNotFound
 	}
-	d := gaps[0].Drop
-	judgements := []inspection.Judgement{gapJudgement(d)}
+	g := gaps[0].Gap
+	judgements := []inspection.Judgement{gapJudgement(g)}
 	return &resultRow{
 		stub: true,
 		Result: inspection.Result{
 			ID: id,
 			Frame: inspection.Frame{
-				Key:       d.KeyOf(seq),
-				Simulated: d.Simulated,
-				Serial:    d.Serial,
-				RunID:     d.RunID,
-				Recipe:    d.Recipe,
+				Key:       g.KeyOf(seq),
+				Simulated: g.Simulated,
+				Serial:    g.Serial,
+				RunID:     g.RunID,
+				Recipe:    g.Recipe,
 			},
 			Image:      inspection.ImageInfo{State: inspection.ImageShed},
 			Judgements: judgements,

@@ -61,10 +61,10 @@ func fillEveryTable(t *testing.T) string {
 	fail := storetest.RunEntry(2, "odd\x00\xff", "1", bad)
 	showing("OTHER")(&fail)
 	unread := storetest.RunEntry(3, "", "2", good)
-	gap := inspection.Drop{Key: storetest.Key(0), First: 10, Last: 19, Reason: "buffer_full"}
+	gap := inspection.Gap{Key: storetest.Key(0), First: 10, Last: 19, Reason: "buffer_full"}
 	announcement := inspection.Announcement{Verdict: bad, Source: inspection.SourceModel}
 	record(t, s, fail, unread, requestAt("S1", "BEFORE", "1"),
-		inspection.Entry{Key: gap.Key, Drop: &gap},
+		inspection.Entry{Key: gap.Key, Gap: &gap},
 		inspection.Entry{Key: fail.Key, Announcement: &announcement},
 	)
 	var many []inspection.Entry // Add enough frames that the import needs more than one batch.

@@ -30,8 +30,8 @@ func refusedEntry(e inspection.Entry, err error) lostRecord {
 	h := lostRecord{reason: fmt.Sprintf("the database refused frame %s (%v)", e.Key, err), entry: string(body)}
 	if e.Frame != nil {
 		h.serial = e.Frame.Serial
-	} else if e.Drop != nil {
-		h.serial = e.Drop.Serial
+	} else if e.Gap != nil {
+		h.serial = e.Gap.Serial
 	} else if e.Request != nil {
 		h.serial = e.Request.Serial
 	}

@@ -109,10 +109,10 @@ func testSetupFramesAreDeleted(t *testing.T, cfg store.Config) {
 	}
 	lostKey := entryAt("A", "", bad).Key
 	lostKey.Session = "lost"
-	lost := inspection.Drop{Key: lostKey, First: 1, Last: 5, Reason: "MISSING", At: time.Now(), Simulated: true}
+	lost := inspection.Gap{Key: lostKey, First: 1, Last: 5, Reason: "MISSING", At: time.Now(), Simulated: true}
 	lost.Key.Seq = 0
 	lost.Setup = s.Mode("L1", "A").Since
-	entries = append(entries, inspection.Entry{Key: lost.KeyOf(1), Drop: &lost, Simulated: true})
+	entries = append(entries, inspection.Entry{Key: lost.KeyOf(1), Gap: &lost, Simulated: true})
 	noError(t, s.Commit(ctx, entries))
 	noError(t, s.ImageIndex().ChangeStates(ctx, written))
 
@@ -158,12 +158,12 @@ func TestSweepLeavesTheFramesOfParts(t *testing.T) {
 	created := inspection.ModeChange{Line: "L1", Station: "A", Mode: inspection.ModeSetup, Created: true}
 	noError(t, s.ChangeMode(ctx, created))
 	reportLost := func(e inspection.Entry, setup inspection.Instant) {
-		d := inspection.Drop{Key: e.Key, First: e.Key.Seq, Last: e.Key.Seq, Reason: "MISSING", At: time.Now()}
-		d.Key.Seq = 0
-		d.Serial = e.Frame.Serial
-		d.Setup = setup
-		d.Simulated = setup != 0
-		noError(t, s.Commit(ctx, []inspection.Entry{{Key: e.Key, Drop: &d, Simulated: d.Simulated}}))
+		g := inspection.Gap{Key: e.Key, First: e.Key.Seq, Last: e.Key.Seq, Reason: "MISSING", At: time.Now()}
+		g.Key.Seq = 0
+		g.Serial = e.Frame.Serial
+		g.Setup = setup
+		g.Simulated = setup != 0
+		noError(t, s.Commit(ctx, []inspection.Entry{{Key: e.Key, Gap: &g, Simulated: g.Simulated}}))
 	}
 	since := s.Mode("L1", "A").Since
 	aimed, product := entryAt("A", "AIMED", bad), entryAt("A", "PRODUCT", bad)

@@ -29,7 +29,7 @@ func TestNewestResultGoesByCaptureTime(t *testing.T) {
 			e.Frame.Simulated = true
 		}, false},
 		{"a lost frame that has no part", func(e *inspection.Entry) {
-			*e = inspection.Entry{Key: e.Key, Drop: &inspection.Drop{Key: e.Key, First: e.Key.Seq, Last: e.Key.Seq}}
+			*e = inspection.Entry{Key: e.Key, Gap: &inspection.Gap{Key: e.Key, First: e.Key.Seq, Last: e.Key.Seq}}
 		}, true},
 	} {
 		e := storetest.RunEntry(uint64(i+1), "A", "", inspection.Pass)

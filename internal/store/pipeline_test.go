@@ -92,9 +92,9 @@ func TestIntegrationSharedRoundTrips(t *testing.T) {
 			images.StateChange{ID: e.Key.ID(), From: inspection.ImagePending, To: inspection.ImageShed})
 	}
 	takesTwo("39 images", func() error { return s.ImageIndex().ChangeStates(ctx, marks) })
-	gap := inspection.Drop{Key: group[0].Key, First: 100, Last: 199, Reason: "buffer_full"}
+	gap := inspection.Gap{Key: group[0].Key, First: 100, Last: 199, Reason: "buffer_full"}
 	takesTwo("a gap of 100 frames",
-		func() error { return s.Commit(ctx, []inspection.Entry{{Key: gap.Key, Drop: &gap}}) })
+		func() error { return s.Commit(ctx, []inspection.Entry{{Key: gap.Key, Gap: &gap}}) })
 }
 
 func TestIntegrationSharedRoundTripsOfABacklog(t *testing.T) {

@@ -57,14 +57,14 @@ func (t *Tx) prefetchFrames(items []preparedEntry) {
 
 	sessions := map[inspection.FrameKey]bool{}
 	for i := range items {
-		if d := items[i].Drop; d != nil {
-			add(d.KeyOf(d.Last).ID())
+		if g := items[i].Gap; g != nil {
+			add(g.KeyOf(g.Last).ID())
 			// Prefetch the query for dropped frames that already have a result. An earlier entry of the same camera
 			// session in this commit could make the answer stale, so do not prefetch in that case.
-			if d.First != d.Last && !sessions[d.KeyOf(0)] {
-				t.prefetch(d, knownFramesQuery(d).Statement)
+			if g.First != g.Last && !sessions[g.KeyOf(0)] {
+				t.prefetch(g, knownFramesQuery(g).Statement)
 			}
-			sessions[d.KeyOf(0)] = true
+			sessions[g.KeyOf(0)] = true
 			continue
 		}
 		session := items[i].Key

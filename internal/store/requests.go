@@ -145,7 +145,7 @@ func (t *Tx) applyRequestGaps(gaps []inspection.Entry) error {
 		}
 		// t.apply closes the request only if it creates a new run. During a journal replay the run may already exist,
 		// so close the request here too.
-		if err := t.closeRequest(gaps[i].Drop.RunID); err != nil {
+		if err := t.closeRequest(gaps[i].Gap.RunID); err != nil {
 			return err
 		}
 	}

@@ -86,8 +86,8 @@ func TestIntegrationReplayedTablesComeBack(t *testing.T) {
 	failed := entryAt("A", "BAD", bad)
 	showing("OTHER")(&failed)
 	sent := inspection.Announcement{Verdict: bad, Source: inspection.SourceCamera, Reason: inspection.ReasonDeadline}
-	gap := inspection.Drop{Key: cameraOf("A"), First: 1 << 40, Last: 1<<40 + 5, Reason: "NO_IMAGE"}
-	a.commit(failed, inspection.Entry{Key: failed.Key, Announcement: &sent}, inspection.Entry{Drop: &gap})
+	gap := inspection.Gap{Key: cameraOf("A"), First: 1 << 40, Last: 1<<40 + 5, Reason: "NO_IMAGE"}
+	a.commit(failed, inspection.Entry{Key: failed.Key, Announcement: &sent}, inspection.Entry{Gap: &gap})
 	a.commit(requestAt("A", "NEXT", "1"))
 	a.eventually("a job order", func() error {
 		_, err := a.store.AddJobOrder(t.Context(), inspection.JobOrder{Line: "L1", Station: "B", Lot: "LOT"})

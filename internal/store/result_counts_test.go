@@ -52,7 +52,7 @@ func TestResultCountsFollowTheRows(t *testing.T) {
 			case 1:
 				e.Announcement = &inspection.Announcement{Verdict: v, Source: inspection.SourceCamera}
 			case 2:
-				e.Drop = &inspection.Drop{Key: key, First: key.Seq, Last: key.Seq, Simulated: sim}
+				e.Gap = &inspection.Gap{Key: key, First: key.Seq, Last: key.Seq, Simulated: sim}
 			case 3:
 				states := []inspection.ImageState{
 					inspection.ImagePending,

@@ -158,7 +158,7 @@ func testQueueBulkGoodSkipsFramesWithoutAnImage(f *reviewFixture) {
 			{
 				Key:      key,
 				Received: time.Now(),
-				Drop:     &inspection.Drop{Key: key, First: key.Seq, Last: key.Seq, Reason: "lost"},
+				Gap:      &inspection.Gap{Key: key, First: key.Seq, Last: key.Seq, Reason: "lost"},
 			},
 		}),
 	)

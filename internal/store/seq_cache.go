@@ -89,12 +89,12 @@ func (s *seqCache) beginWrite(items []preparedEntry) (done func()) {
 	for i := range items {
 		key := items[i].Key
 		last := items[i].Key.Seq
-		if d := items[i].Drop; d != nil {
-			key, last = d.Key, d.Last
+		if g := items[i].Gap; g != nil {
+			key, last = g.Key, g.Last
 		}
 		k := s.session(key)
 		k.last = max(k.last, last)
-		if items[i].Drop != nil {
+		if items[i].Gap != nil {
 			k.gapsEnd = max(k.gapsEnd, last)
 		}
 		if !slices.Contains(touched, k) {
@@ -134,7 +134,7 @@ func (s *seqCache) mayBeInGap(items []preparedEntry) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.ContainsFunc(items, func(it preparedEntry) bool {
-		if it.Drop != nil {
+		if it.Gap != nil {
 			return true
 		}
 		k := s.session(it.Key)

@@ -49,8 +49,8 @@ func TestFrameInAGapNeverPasses(t *testing.T) {
 		key := sessionKey(1, 3+3*start)
 		s.isNew(t.Context(), key) // Load the camera session's highest sequence numbers into the cache.
 		if start == 0 {
-			drop := &inspection.Drop{Key: sessionKey(1, 1), First: 1, Last: 9, Reason: "lost"}
-			err = s.Commit(t.Context(), []inspection.Entry{{Key: drop.Key, Drop: drop}})
+			gap := &inspection.Gap{Key: sessionKey(1, 1), First: 1, Last: 9, Reason: "lost"}
+			err = s.Commit(t.Context(), []inspection.Entry{{Key: gap.Key, Gap: gap}})
 		}
 		err = errors.Join(err, s.Commit(t.Context(), []inspection.Entry{passEntry(key)}))
 		r, errGet := s.Get(t.Context(), key.ID())
@@ -108,7 +108,7 @@ func TestSeqCacheAgreesWithTheDatabase(t *testing.T) {
 				})
 			case 3:
 				err = s.Commit(t.Context(),
-					[]inspection.Entry{{Drop: &inspection.Drop{Key: key, First: key.Seq, Last: key.Seq + 2}}})
+					[]inspection.Entry{{Gap: &inspection.Gap{Key: key, First: key.Seq, Last: key.Seq + 2}}})
 			case 4: // Make the whole commit fail, by including a judgement for a frame that does not exist.
 				err = s.Commit(t.Context(),
 					[]inspection.Entry{passEntry(key), {Key: sessionKey(9, 1), Judgement: passEntry(key).Judgement}})
@@ -221,7 +221,7 @@ func TestSeqCacheLoadsBetweenTransactions(t *testing.T) {
 		t.Errorf("after it: above %v, learn %v; want it to be learnt", above, learn)
 	}
 	written := s.beginWrite(
-		[]preparedEntry{{Entry: &inspection.Entry{Drop: &inspection.Drop{Key: sessionKey(1, 0), First: 6, Last: 8}}}},
+		[]preparedEntry{{Entry: &inspection.Entry{Gap: &inspection.Gap{Key: sessionKey(1, 0), First: 6, Last: 8}}}},
 	)
 	defer written()
 	if above, learn := s.isAbove(sessionKey(1, 9)); above || learn {

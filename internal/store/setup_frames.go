@@ -38,8 +38,8 @@ func (t *Tx) correctModes(items []preparedEntry) (judgements []inspection.Entry,
 	}
 	for i, it := range items {
 		key := it.Key
-		if it.Drop != nil {
-			key = it.Drop.Key
+		if it.Gap != nil {
+			key = it.Gap.Key
 		}
 		history := t.w.modes.of(key.Line, key.Station)
 		if len(history) == 0 {
@@ -63,10 +63,10 @@ func (t *Tx) correctModes(items []preparedEntry) (judgements []inspection.Entry,
 			if taken == inspection.TakenAtSwitch {
 				t.corrections = append(t.corrections, judgements[len(judgements)-1])
 			}
-		case it.Drop != nil && it.Drop.Setup != 0 && since > it.Drop.Setup:
+		case it.Gap != nil && it.Gap.Setup != 0 && since > it.Gap.Setup:
 			entry := *it.Entry
-			entry.Drop = new(*it.Drop)
-			entry.Drop.Simulated = false
+			entry.Gap = new(*it.Gap)
+			entry.Gap.Simulated = false
 			items[i].Entry = &entry
 		}
 	}
@@ -97,12 +97,12 @@ func (t *Tx) applyAll(items []preparedEntry, now time.Time) error {
 	for i := range items {
 		it := &items[i]
 		err := t.apply(it, now)
-		switch d := it.Drop; {
+		switch g := it.Gap; {
 		case err != nil:
 		case it.Frame != nil && it.Frame.IsSetup():
 			err = cmp.Or(t.listSetupFrames(it.id, it.id), t.recordSetupFailure(it.Frame, it.Entry))
-		case d != nil && d.Setup != 0:
-			err = t.listSetupFrames(d.KeyOf(d.First).ID(), d.KeyOf(d.Last).ID())
+		case g != nil && g.Setup != 0:
+			err = t.listSetupFrames(g.KeyOf(g.First).ID(), g.KeyOf(g.Last).ID())
 		}
 		if err != nil {
 			return fmt.Errorf("%w (frame %s)", err, it.Key)

@@ -106,8 +106,8 @@ func (s *stationLog) add(position int64, r journalRecord, now time.Time) {
 }
 
 func stationOf(e *inspection.Entry) [2]string {
-	if e.Drop != nil {
-		return [2]string{e.Drop.Key.Line, e.Drop.Key.Station}
+	if e.Gap != nil {
+		return [2]string{e.Gap.Key.Line, e.Gap.Key.Station}
 	}
 	return [2]string{e.Key.Line, e.Key.Station}
 }

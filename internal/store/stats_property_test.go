@@ -213,14 +213,14 @@ func randomChange(ctx context.Context, rt *rapid.T, s *store.Store, e inspection
 		a := inspection.Announcement{Verdict: inspection.Fail, Source: inspection.SourceCamera}
 		return s.Commit(ctx, []inspection.Entry{{Key: e.Key, Received: e.Received, Announcement: &a}})
 	case "drop":
-		drop := inspection.Drop{
+		gap := inspection.Gap{
 			Key:       e.Key,
 			First:     e.Key.Seq,
 			Last:      e.Key.Seq,
 			Serial:    e.Frame.Serial,
 			Simulated: e.Simulated,
 		}
-		return s.Commit(ctx, []inspection.Entry{{Key: e.Key, Received: e.Received, Drop: &drop}})
+		return s.Commit(ctx, []inspection.Entry{{Key: e.Key, Received: e.Received, Gap: &gap}})
 	case "close":
 		_, err = s.CloseRuns(ctx)
 	case "serial":

@@ -196,7 +196,7 @@ func chaos(t *testing.T, seed uint64) Stats {
 func TestReportQueue(t *testing.T) {
 	ns := newReportQueue()
 	drop := func(first, last uint64, reason string) *pendingReport {
-		return ns.drop(inspection.Drop{First: first, Last: last, Reason: reason}, time.Time{})
+		return ns.addGap(inspection.Gap{First: first, Last: last, Reason: reason}, time.Time{})
 	}
 	told := func(seq uint64) *pendingReport {
 		ticket := &Ticket{}
@@ -208,8 +208,8 @@ func TestReportQueue(t *testing.T) {
 	drop(3, 3, "B") // This drop starts a new report, because its reason differs.
 	drop(5, 5, "B") // This drop starts a new report, because frame 4 was not dropped.
 	first := ns.next()
-	if first.drop.First != 1 || first.drop.Last != 2 {
-		t.Errorf("first note is %+v, want 1 to 2", first.drop)
+	if first.gap.First != 1 || first.gap.Last != 2 {
+		t.Errorf("first note is %+v, want 1 to 2", first.gap)
 	}
 	ns.next()
 	ns.next()
@@ -219,8 +219,8 @@ func TestReportQueue(t *testing.T) {
 	}
 	drop(6, 6, "B") // The drop of frame 5 has already been reported, so frame 6 must get a report of its own.
 	for n := ns.next(); n != nil; n = ns.next() {
-		if n.drop.First == 5 && n.drop.Last != 5 {
-			t.Errorf("a drop that was sent grew to %d", n.drop.Last)
+		if n.gap.First == 5 && n.gap.Last != 5 {
+			t.Errorf("a drop that was sent grew to %d", n.gap.Last)
 		}
 	}
 	ns.acknowledge(&assayv1.Recorded{Dropped: []uint64{1, 3, 5, 6, 99}})
@@ -249,10 +249,10 @@ func TestReportQueue(t *testing.T) {
 		t.Errorf("%d notes, %d open, want %d", ns.len(), len(ns.open), maxReports)
 	}
 	ns = newReportQueue()
-	for seq := uint64(1); seq <= inspection.MaxDrop+1; seq++ {
+	for seq := uint64(1); seq <= inspection.MaxGapFrames+1; seq++ {
 		drop(seq, seq, "A")
 	}
-	if n := ns.next(); n.drop.Last != inspection.MaxDrop || ns.len() != 2 {
-		t.Errorf("first drop ends at %d in %d notes, want %d in 2", n.drop.Last, ns.len(), inspection.MaxDrop)
+	if n := ns.next(); n.gap.Last != inspection.MaxGapFrames || ns.len() != 2 {
+		t.Errorf("first drop ends at %d in %d notes, want %d in 2", n.gap.Last, ns.len(), inspection.MaxGapFrames)
 	}
 }

@@ -112,7 +112,7 @@ func (s *Stream) dropPending(pending *pendingFrame, reason string, err error) {
 	s.recordDrop(pending.Ticket, reason, err)
 }
 
-// recordDrop marks a frame as dropped, queues a drop report for the node, and wakes anyone waiting on the frame's
+// recordDrop marks a frame as dropped, queues a gap report for the node, and wakes anyone waiting on the frame's
 // ticket. A frame that has no verdict yet gets the recipe's fallback, or UNDETERMINED if the frame is invalid, as it
 // would on a node. That verdict is reported to the node too.
 func (s *Stream) recordDrop(t *Ticket, reason string, err error) {
@@ -121,7 +121,7 @@ func (s *Stream) recordDrop(t *Ticket, reason string, err error) {
 	o.Err = err
 	s.stats.Dropped++
 	seq := o.Frame.Key.Seq
-	s.discardReport(s.reports.drop(inspection.Drop{
+	s.discardReport(s.reports.addGap(inspection.Gap{
 		Key:       s.key,
 		First:     seq,
 		Last:      seq,

@@ -22,10 +22,10 @@ const (
 )
 
 // pendingReport is a report from the camera that no node has recorded yet. It contains either the verdict that the line
-// acted on (announced) or a range of dropped frames (drop).
+// acted on (announced) or a gap.
 type pendingReport struct {
 	announced *assayv1.Announced
-	drop      *inspection.Drop
+	gap       *inspection.Gap
 	// ticket belongs to the frame whose verdict is being announced. It is nil in a report of dropped frames.
 	ticket  *Ticket
 	takenAt time.Time // earliest possible capture time of the report's first frame
@@ -42,7 +42,7 @@ func (report *pendingReport) request(startedAt time.Time) *assayv1.InspectReques
 		m.Sent = sendTime(startedAt, now)
 		return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Announced{Announced: m}}
 	}
-	m := proto.FromDrop(*report.drop)
+	m := proto.FromGap(*report.gap)
 	m.Age = age
 	m.Sent = sendTime(startedAt, now)
 	return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Dropped{Dropped: m}}
@@ -55,11 +55,11 @@ type reportQueue struct {
 	// announced contains the reports of verdicts that were sent but not yet acknowledged. The key is the frame's
 	// sequence number.
 	announced map[uint64]*pendingReport
-	// drops contains the reports of dropped frames that were sent but not yet acknowledged. The key is the first
-	// dropped frame's sequence number.
-	drops map[uint64]*pendingReport
-	// lastDrop is the most recent report of dropped frames. It is nil if that report was evicted from the queue.
-	lastDrop *pendingReport
+	// gaps contains the reports of dropped frames that were sent but not yet acknowledged. The key is the first dropped
+	// frame's sequence number.
+	gaps map[uint64]*pendingReport
+	// lastGap is the most recent report of dropped frames. It is nil if that report was evicted from the queue.
+	lastGap *pendingReport
 	// open contains every unacknowledged verdict report, sent or not, keyed by the frame's sequence number.
 	open map[uint64]*pendingReport
 }
@@ -67,13 +67,13 @@ type reportQueue struct {
 func newReportQueue() reportQueue {
 	return reportQueue{
 		announced: map[uint64]*pendingReport{},
-		drops:     map[uint64]*pendingReport{},
+		gaps:      map[uint64]*pendingReport{},
 		open:      map[uint64]*pendingReport{},
 	}
 }
 
 func (q *reportQueue) len() int {
-	return len(q.waiting) + len(q.announced) + len(q.drops)
+	return len(q.waiting) + len(q.announced) + len(q.gaps)
 }
 
 // announce queues a report of the verdict that the production line acted on. If the queue is full, announce evicts and
@@ -90,22 +90,22 @@ func (q *reportQueue) announce(t *Ticket, a inspection.Announcement) *pendingRep
 	return q.evictOldest()
 }
 
-func (q *reportQueue) drop(d inspection.Drop, takenAt time.Time) *pendingReport {
+func (q *reportQueue) addGap(g inspection.Gap, takenAt time.Time) *pendingReport {
 	// Try to extend the previous report instead of adding a new one. A report that has been sent must not grow, because
 	// the node's acknowledgement would then seem to cover the added frames.
-	if last := q.lastDrop; last != nil && last.sent.IsZero() && canMergeDrops(d, *last.drop) {
-		last.drop.Last = d.Last
+	if last := q.lastGap; last != nil && last.sent.IsZero() && canMergeGaps(g, *last.gap) {
+		last.gap.Last = g.Last
 		return nil
 	}
-	q.lastDrop = &pendingReport{drop: &d, takenAt: takenAt}
-	q.waiting = append(q.waiting, q.lastDrop)
+	q.lastGap = &pendingReport{gap: &g, takenAt: takenAt}
+	q.waiting = append(q.waiting, q.lastGap)
 	return q.evictOldest()
 }
 
-// canMergeDrops reports whether two ranges of dropped frames fit in one report. The range `next` must directly follow
+// canMergeGaps reports whether two ranges of dropped frames fit in one report. The range `next` must directly follow
 // `last` and have the same metadata.
-func canMergeDrops(next, last inspection.Drop) bool {
-	return next.First == last.Last+1 && next.Last-last.First < inspection.MaxDrop && next.Reason == last.Reason &&
+func canMergeGaps(next, last inspection.Gap) bool {
+	return next.First == last.Last+1 && next.Last-last.First < inspection.MaxGapFrames && next.Reason == last.Reason &&
 		next.Detail == last.Detail &&
 		next.Simulated == last.Simulated &&
 		next.Serial == last.Serial &&
@@ -122,15 +122,15 @@ func (q *reportQueue) evictOldest() *pendingReport {
 	if report.announced != nil {
 		delete(q.open, report.announced.Seq)
 	}
-	if report == q.lastDrop {
-		q.lastDrop = nil
+	if report == q.lastGap {
+		q.lastGap = nil
 	}
 	return report
 }
 
 // next returns the report to send now, or nil.
 func (q *reportQueue) next() *pendingReport {
-	if len(q.waiting) == 0 || len(q.announced)+len(q.drops) >= maxReportsInFlight {
+	if len(q.waiting) == 0 || len(q.announced)+len(q.gaps) >= maxReportsInFlight {
 		return nil
 	}
 	report := q.waiting[0]
@@ -139,12 +139,12 @@ func (q *reportQueue) next() *pendingReport {
 	if report.announced != nil {
 		q.announced[report.announced.Seq] = report
 	} else {
-		q.drops[report.drop.First] = report
+		q.gaps[report.gap.First] = report
 	}
 	return report
 }
 
-// acknowledge removes the reports that r confirms as recorded. It returns the removed verdict reports (not the drop
+// acknowledge removes the reports that r confirms as recorded. It returns the removed verdict reports (not the gap
 // reports), so that the caller can finish their frames.
 func (q *reportQueue) acknowledge(r *assayv1.Recorded) []*pendingReport {
 	var done []*pendingReport
@@ -156,7 +156,7 @@ func (q *reportQueue) acknowledge(r *assayv1.Recorded) []*pendingReport {
 		}
 	}
 	for _, first := range r.GetDropped() {
-		delete(q.drops, first)
+		delete(q.gaps, first)
 	}
 	return done
 }
@@ -165,7 +165,7 @@ func (q *reportQueue) acknowledge(r *assayv1.Recorded) []*pendingReport {
 // These reports go to the front of the queue.
 func (q *reportQueue) requeueOlderThan(after time.Duration) {
 	var back []*pendingReport
-	for _, sent := range [...]map[uint64]*pendingReport{q.announced, q.drops} {
+	for _, sent := range [...]map[uint64]*pendingReport{q.announced, q.gaps} {
 		for id, report := range sent {
 			if time.Since(report.sent) >= after {
 				delete(sent, id)

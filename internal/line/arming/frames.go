@@ -123,12 +123,12 @@ func (s *Station) remember(key inspection.FrameKey, a *assignment) {
 	}
 }
 
-// NoteDrop handles a camera's report of lost frames. Any part that those frames may have shown is prevented from
-// passing. Call Prepare on the returned Delivery before recording d. s may be nil.
-func (s *Station) NoteDrop(ctx context.Context, d inspection.Drop) Delivery {
-	key := d.Key
-	key.Seq = d.Last
-	if s == nil || d.Simulated || d.RunID != "" || s.isRecorded(ctx, key) {
+// NoteGap handles a camera's report of lost frames. Any part that those frames may have shown is prevented from
+// passing. Call Prepare on the returned Delivery before recording g. s may be nil.
+func (s *Station) NoteGap(ctx context.Context, g inspection.Gap) Delivery {
+	key := g.Key
+	key.Seq = g.Last
+	if s == nil || g.Simulated || g.RunID != "" || s.isRecorded(ctx, key) {
 		return Delivery{}
 	}
 	s.step(func(now time.Time) {
@@ -136,11 +136,11 @@ func (s *Station) NoteDrop(ctx context.Context, d inspection.Drop) Delivery {
 			return
 		}
 		s.remember(key, &assignment{image: image{earliest: now, latest: now}})
-		if d.Part != nil {
-			s.recipe = d.Recipe
-			s.views = d.Part.Views
+		if g.Part != nil {
+			s.recipe = g.Recipe
+			s.views = g.Part.Views
 		}
-		s.seq.noteLostImages(int(d.Last-d.First+1), s.views, now)
+		s.seq.noteLostImages(int(g.Last-g.First+1), s.views, now)
 	})
 	return Delivery{station: s, inDoubt: true}
 }

@@ -92,7 +92,7 @@ func (r *Request) progress() progress {
 	p := progress{request: *r.request, inFlight: s.inFlight[r.request] > 0}
 	p.recent = time.Since(p.lastImage) < s.seq.timeout
 	p.unrecorded = slices.ContainsFunc(s.pending, func(e inspection.Entry) bool {
-		return e.Drop != nil && e.Drop.RunID == p.runID
+		return e.Gap != nil && e.Gap.RunID == p.runID
 	})
 	switch {
 	case !p.closed.IsZero() || p.complete():

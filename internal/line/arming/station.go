@@ -210,8 +210,8 @@ func (s *Station) pendingFor(serial string) interlock.Pending {
 	}
 	return func(run *trace.Run) interlock.Fact {
 		faulted := slices.ContainsFunc(pending, func(e inspection.Entry) bool {
-			// A Drop may have been created before the part's serial was known, so match by run ID too.
-			return e.Drop != nil && (e.Drop.Serial == serial || e.Drop.RunID == run.RunID)
+			// A Gap may have been created before the part's serial was known, so match by run ID too.
+			return e.Gap != nil && (e.Gap.Serial == serial || e.Gap.RunID == run.RunID)
 		})
 		return interlock.ObjectsIf(faulted || newest != nil && !s.covers(run, newest))
 	}
@@ -258,7 +258,7 @@ func (s *Station) gapEntry(r *request) inspection.Entry {
 	// If the request closed without any frames, there is nothing to wait for. A 1 ms timeout closes the part and
 	// reports it to the MES at once.
 	if r.frames == 0 && !r.closed.IsZero() {
-		gap.Drop.Part = &inspection.PartSpec{Views: s.views, Timeout: time.Millisecond}
+		gap.Gap.Part = &inspection.PartSpec{Views: s.views, Timeout: time.Millisecond}
 	}
 	// Backdate the entry to when the request was armed. With the commit time, this fault could appear newer than a
 	// later run of the same part.
@@ -314,9 +314,9 @@ func (s *Station) recordPending(ctx context.Context) error {
 			signal(s.resetTimer)
 		})
 		for _, e := range batch {
-			if d := e.Drop; d != nil {
+			if g := e.Gap; g != nil {
 				s.log.Warn("arming fault: the part may not pass",
-					"serial", d.Serial, "run_id", d.RunID, "why", d.Detail)
+					"serial", g.Serial, "run_id", g.RunID, "why", g.Detail)
 			}
 		}
 	}
@@ -326,8 +326,8 @@ func (s *Station) recordPending(ctx context.Context) error {
 // markCommitted tells the station that e has been stored. If e is for a waiting request, the request is marked as
 // recorded. Watchers of the affected part are woken. The caller must hold s.mu.
 func (s *Station) markCommitted(e inspection.Entry) {
-	if e.Drop != nil {
-		s.wake(e.Drop.RunID)
+	if e.Gap != nil {
+		s.wake(e.Gap.RunID)
 		return
 	}
 	for _, r := range s.seq.waiting {

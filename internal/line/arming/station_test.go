@@ -213,11 +213,11 @@ func TestPartWaitsForEveryAssignedFrame(t *testing.T) {
 func TestCameraGapCountsOnce(t *testing.T) {
 	onLine(t, func(l line) {
 		a := l.arm("A")
-		drop := inspection.Drop{Key: l.Capture().Frame.Key, First: 1, Last: 1}
-		l.Station.NoteDrop(context.Background(), drop)
+		gap := inspection.Gap{Key: l.Capture().Frame.Key, First: 1, Last: 1}
+		l.Station.NoteGap(context.Background(), gap)
 		l.want(a(), undetermined)
 		b := l.arm("B")
-		l.Station.NoteDrop(context.Background(), drop)
+		l.Station.NoteGap(context.Background(), gap)
 		l.Trigger(pass)
 		l.want(b(), pass)
 	})

@@ -108,7 +108,7 @@ func (n *simulatedNode) Commit(ctx context.Context, entries []inspection.Entry) 
 		time.Sleep(commitTime)
 	}
 	entries = slices.DeleteFunc(slices.Clone(entries), func(e inspection.Entry) bool {
-		return n.without == requestIsRecorded && e.Request != nil || n.without == faultIsRecorded && e.Drop != nil
+		return n.without == requestIsRecorded && e.Request != nil || n.without == faultIsRecorded && e.Gap != nil
 	})
 	return n.store.Commit(ctx, entries)
 }
@@ -196,15 +196,15 @@ func (n *simulatedNode) receive(job inspection.Job, verdict inspection.Verdict) 
 func (n *simulatedNode) lose(job inspection.Job) error {
 	key := job.Frame.Key
 	spec := job.Recipe.PartSpec()
-	drop := inspection.Drop{
+	gap := inspection.Gap{
 		Key:    key,
 		First:  key.Seq,
 		Last:   key.Seq,
 		Recipe: job.Frame.Recipe,
 		Part:   &spec,
 	}
-	if err := n.station.NoteDrop(n.t.Context(), drop).Prepare(n.t.Context()); err != nil {
+	if err := n.station.NoteGap(n.t.Context(), gap).Prepare(n.t.Context()); err != nil {
 		return err
 	}
-	return n.Commit(n.t.Context(), []inspection.Entry{{Key: key, Drop: &drop}})
+	return n.Commit(n.t.Context(), []inspection.Entry{{Key: key, Gap: &gap}})
 }

@@ -275,11 +275,11 @@ func aLostFrameThatArrivesIsLate(t *testing.T, p *plant) {
 	var frame inspection.Entry
 	p.measure("BAD", defects(), nil, func(e *inspection.Entry) {
 		frame = *e
-		lost := inspection.Drop{Key: e.Key, First: e.Key.Seq, Last: e.Key.Seq, Reason: "spool full", At: e.Received}
+		lost := inspection.Gap{Key: e.Key, First: e.Key.Seq, Last: e.Key.Seq, Reason: "spool full", At: e.Received}
 		lost.Serial = e.Frame.Serial
 		lost.RunID = e.Frame.RunID
 		lost.Recipe = e.Frame.Recipe
-		*e = inspection.Entry{Key: e.Key, Drop: &lost}
+		*e = inspection.Entry{Key: e.Key, Gap: &lost}
 	})
 	c := p.apply(p.dryRun().ID, false)
 	p.must(p.store.Commit(t.Context(), []inspection.Entry{frame}))

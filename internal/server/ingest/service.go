@@ -30,8 +30,8 @@ type Pipeline interface {
 	// Announce records a fallback verdict that the camera itself gave to the production line, for example because the
 	// node answered too late. It returns nil once the record is durable.
 	Announce(ctx context.Context, key inspection.FrameKey, a inspection.Announcement, simulated bool) error
-	// Drop records frames that the camera dropped. It returns nil once the record is durable.
-	Drop(ctx context.Context, d inspection.Drop) error
+	// RecordGap records frames that the camera dropped. It returns nil once the record is durable.
+	RecordGap(ctx context.Context, g inspection.Gap) error
 }
 
 // Catalog provides the node's recipes. Returned values are read-only.

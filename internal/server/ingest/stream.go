@@ -336,39 +336,39 @@ func (st *stream) receiveAnnounced(m *assayv1.Announced) error {
 
 // receiveDropped records frames that the camera dropped.
 func (st *stream) receiveDropped(m *assayv1.Dropped) error {
-	d := proto.ToDrop(st.key, m)
-	d.Serial = inspection.CleanName(d.Serial)
-	d.RunID = inspection.CleanName(d.RunID)
-	d.Recipe = inspection.CleanName(d.Recipe)
-	d.Reason = sanitizeText(d.Reason)
-	d.Detail = inspection.TruncateDetail(d.Detail)
-	if d.Recipe == "" && st.recipe == "" {
-		d.Recipe = st.currentOrder().Recipe
+	g := proto.ToGap(st.key, m)
+	g.Serial = inspection.CleanName(g.Serial)
+	g.RunID = inspection.CleanName(g.RunID)
+	g.Recipe = inspection.CleanName(g.Recipe)
+	g.Reason = sanitizeText(g.Reason)
+	g.Detail = inspection.TruncateDetail(g.Detail)
+	if g.Recipe == "" && st.recipe == "" {
+		g.Recipe = st.currentOrder().Recipe
 	}
-	if err := d.Validate(); err != nil {
+	if err := g.Validate(); err != nil {
 		return status.Error(codes.InvalidArgument, "dropped: "+err.Error())
 	}
 	// Look up which views the recipe expects of a part. A missing recipe is not an error, because it may have been
 	// removed since the frames were dropped.
-	if recipe, _, _ := st.svc.deps.Catalog.Resolve(d.Recipe); recipe != nil {
+	if recipe, _, _ := st.svc.deps.Catalog.Resolve(g.Recipe); recipe != nil {
 		spec := recipe.PartSpec()
-		d.Part = &spec
+		g.Part = &spec
 	}
-	d.Setup = st.setupOf(m, d.First)
-	d.Simulated = d.Simulated || d.Setup != 0
-	armed := st.armedStation().NoteDrop(st.ctx, d)
+	g.Setup = st.setupOf(m, g.First)
+	g.Simulated = g.Simulated || g.Setup != 0
+	armed := st.armedStation().NoteGap(st.ctx, g)
 	slots := st.svc.reportSlots
 	// Recording a range of dropped frames may read thousands of results. Record only one range at a time, so that other
 	// frames in the same commit are not delayed for long.
-	if d.First != d.Last {
+	if g.First != g.Last {
 		slots = st.svc.rangeSlot
 	}
-	return st.recordReport("dropped", &assayv1.Recorded{Dropped: []uint64{d.First}}, func() error {
+	return st.recordReport("dropped", &assayv1.Recorded{Dropped: []uint64{g.First}}, func() error {
 		if err := armed.Prepare(st.ctx); err != nil {
 			return err
 		}
 		return st.withSemaphore(slots, func(ctx context.Context) error {
-			return st.svc.deps.Pipeline.Drop(ctx, d)
+			return st.svc.deps.Pipeline.RecordGap(ctx, g)
 		})
 	})
 }

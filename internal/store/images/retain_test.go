@@ -150,7 +150,7 @@ func TestStats(t *testing.T) {
 		e.Image.State = inspection.ImageShed
 	})
 	err := s.Commit(t.Context(),
-		[]inspection.Entry{{Drop: &inspection.Drop{Key: storetest.Key(0), First: 10, Last: 14}}})
+		[]inspection.Entry{{Gap: &inspection.Gap{Key: storetest.Key(0), First: 10, Last: 14}}})
 	if err != nil {
 		t.Fatal(err)
 	}

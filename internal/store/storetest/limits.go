@@ -16,10 +16,10 @@ import (
 func longGap() inspection.Entry {
 	return inspection.Entry{
 		Received: epoch,
-		Drop: &inspection.Drop{
+		Gap: &inspection.Gap{
 			Key:    Key(0),
 			First:  1,
-			Last:   inspection.MaxDrop,
+			Last:   inspection.MaxGapFrames,
 			Reason: "QUEUE_FULL",
 			Serial: "LOST",
 			RunID:  "run-1",
@@ -59,7 +59,7 @@ func gapIsOneResult(t *testing.T, s Store) {
 	if !errors.Is(err, inspection.ErrNotFound) || r.Primary().Reason != inspection.ReasonSourceGap {
 		t.Errorf("look up a lost frame: got %+v, %v; want the gap and ErrNotFound", r.Judgements, err)
 	}
-	if _, err := s.Get(t.Context(), Key(inspection.MaxDrop+1).ID()); !errors.Is(err, inspection.ErrNotFound) {
+	if _, err := s.Get(t.Context(), Key(inspection.MaxGapFrames+1).ID()); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("get the frame after the gap: got %v, want ErrNotFound", err)
 	}
 	commit(t, s, lateFrame(5000))
@@ -72,17 +72,17 @@ func gapIsOneResult(t *testing.T, s Store) {
 // gapOutlastsItsLastFrame checks that a gap (a range of lost frames) survives when its last frame arrives late and is
 // judged good. The last frame is a special case because the gap is stored under that frame's ID.
 func gapOutlastsItsLastFrame(t *testing.T, s Store) {
-	commit(t, s, longGap(), lateFrame(inspection.MaxDrop))
+	commit(t, s, longGap(), lateFrame(inspection.MaxGapFrames))
 	good := inspection.Disposition{
 		ID:       "good",
 		Kind:     inspection.JudgedGood,
 		Operator: "op",
 	}
-	if _, err := s.Dispose(t.Context(), Key(inspection.MaxDrop).ID(), good); err != nil {
+	if _, err := s.Dispose(t.Context(), Key(inspection.MaxGapFrames).ID(), good); err != nil {
 		t.Fatal(err)
 	}
 	wantLostPart(t, s, "after one of its frames was judged good")
-	if got := seqs(all(t, s, inspection.Query{Open: true})); !slices.Equal(got, []uint64{inspection.MaxDrop - 1}) {
+	if got := seqs(all(t, s, inspection.Query{Open: true})); !slices.Equal(got, []uint64{inspection.MaxGapFrames - 1}) {
 		t.Errorf("the queue has frames %v, want the last one that is still lost", got)
 	}
 }
@@ -148,7 +148,7 @@ func evidenceIsBounded(t *testing.T, s Store) {
 	var entries []inspection.Entry
 	for i := range repeats {
 		at := epoch.Add(time.Duration(i) * time.Second)
-		drop := inspection.Entry{Drop: &inspection.Drop{Key: Key(0), First: 1, Last: 1, At: at}}
+		drop := inspection.Entry{Gap: &inspection.Gap{Key: Key(0), First: 1, Last: 1, At: at}}
 		entries = append(entries, announce(inspection.Review, at), drop)
 	}
 	commit(t, s, append(entries, announce(inspection.Fail, epoch))...)

@@ -233,7 +233,7 @@ func partsOfEvidence(t *testing.T, s Store) {
 	commit(t, s, inspection.Entry{
 		Key:      gap,
 		Received: a.Received,
-		Drop: &inspection.Drop{
+		Gap: &inspection.Gap{
 			Key:    gap,
 			First:  gap.Seq,
 			Last:   gap.Seq,

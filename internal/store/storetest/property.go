@@ -49,7 +49,7 @@ func drawEntry(t *rapid.T, session string) inspection.Entry {
 			Announcement: &inspection.Announcement{Verdict: v, Source: source, At: at},
 		}
 	case 4:
-		d := &inspection.Drop{
+		g := &inspection.Gap{
 			Key:    e.Key,
 			First:  seq,
 			Last:   min(seq+rapid.Uint64Range(0, 3).Draw(t, "more"), 5),
@@ -57,10 +57,10 @@ func drawEntry(t *rapid.T, session string) inspection.Entry {
 			Reason: "test",
 		}
 		if seq == 6 {
-			d.Last = 6
-			d.Simulated = true
+			g.Last = 6
+			g.Simulated = true
 		}
-		return inspection.Entry{Drop: d, Received: e.Received}
+		return inspection.Entry{Gap: g, Received: e.Received}
 	default:
 		return inspection.Entry{Key: e.Key, Judgement: e.Judgement}
 	}
@@ -78,12 +78,12 @@ func commitDrawn(t *rapid.T, s Store, entries []inspection.Entry) map[inspection
 				continue
 			}
 			group = append(group, e)
-			if e.Drop == nil {
+			if e.Gap == nil {
 				keys[e.Key] = true
 				continue
 			}
-			for seq := e.Drop.First; seq <= e.Drop.Last; seq++ {
-				k := e.Drop.Key
+			for seq := e.Gap.First; seq <= e.Gap.Last; seq++ {
+				k := e.Gap.Key
 				k.Seq = seq
 				keys[k] = true
 			}

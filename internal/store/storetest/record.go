@@ -168,17 +168,17 @@ func invalidEntries() []invalidEntry {
 			return e
 		}},
 		{"a drop that ends before it begins", "less than first", func() inspection.Entry {
-			return inspection.Entry{Drop: &inspection.Drop{Key: Key(0), First: 5, Last: 4}}
+			return inspection.Entry{Gap: &inspection.Gap{Key: Key(0), First: 5, Last: 4}}
 		}},
 		{"a drop of too many", "split", func() inspection.Entry {
-			return inspection.Entry{Drop: &inspection.Drop{
+			return inspection.Entry{Gap: &inspection.Gap{
 				Key:   Key(0),
 				First: 1,
-				Last:  inspection.MaxDrop + 1,
+				Last:  inspection.MaxGapFrames + 1,
 			}}
 		}},
 		{"a drop of the whole range", "split", func() inspection.Entry {
-			return inspection.Entry{Drop: &inspection.Drop{Key: Key(0), First: 1, Last: math.MaxUint64}}
+			return inspection.Entry{Gap: &inspection.Gap{Key: Key(0), First: 1, Last: math.MaxUint64}}
 		}},
 	}
 }
@@ -328,7 +328,7 @@ func announcementFirst(t *testing.T, s Store) {
 	}
 }
 
-func drop(t *testing.T, s Store) {
+func gapEntry(t *testing.T, s Store) {
 	notified := inspection.Announcement{
 		Verdict: inspection.Undetermined,
 		Source:  inspection.SourceCamera,
@@ -342,7 +342,7 @@ func drop(t *testing.T, s Store) {
 		Simulated:    true,
 		Announcement: &notified,
 	})
-	one := inspection.Drop{
+	one := inspection.Gap{
 		Key:    Key(0),
 		First:  9,
 		Last:   9,
@@ -355,7 +355,7 @@ func drop(t *testing.T, s Store) {
 	commit(t, s, inspection.Entry{
 		Received:  epoch,
 		Simulated: true,
-		Drop: func() *inspection.Drop {
+		Gap: func() *inspection.Gap {
 			one.Simulated = true
 			return &one
 		}(),
@@ -371,7 +371,7 @@ func checkGapAroundAFrame(t *testing.T, s Store) {
 	commit(t, s, Entry(3, inspection.Pass))
 	d := inspection.Entry{
 		Received: epoch,
-		Drop: &inspection.Drop{
+		Gap: &inspection.Gap{
 			Key:    Key(0),
 			First:  2,
 			Last:   5,

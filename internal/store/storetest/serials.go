@@ -240,7 +240,7 @@ func checkNoDispositionOfAGap(t *testing.T, s Store, good inspection.Disposition
 	gap := Key(8_000_000)
 	commit(t, s, inspection.Entry{
 		Key: gap,
-		Drop: &inspection.Drop{
+		Gap: &inspection.Gap{
 			Key:    gap,
 			First:  gap.Seq,
 			Last:   gap.Seq,

@@ -154,7 +154,7 @@ func unseenImages(t *testing.T, s Store) {
 	gap := func(seq uint64) inspection.Entry {
 		return inspection.Entry{
 			Key: Key(seq),
-			Drop: &inspection.Drop{
+			Gap: &inspection.Gap{
 				Key:    Key(seq),
 				First:  seq,
 				Last:   seq,

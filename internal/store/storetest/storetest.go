@@ -62,7 +62,7 @@ func Run(t *testing.T, open func(t *testing.T) Store) {
 		"conflicting image":                  conflictingImage,
 		"append":                             appendEvidence,
 		"announcement before frame":          announcementFirst,
-		"drop":                               drop,
+		"drop":                               gapEntry,
 		"a gap is one result":                gapIsOneResult,
 		"a gap outlasts its last frame":      gapOutlastsItsLastFrame,
 		"dispositions are bounded":           dispositionsAreBounded,

@@ -277,7 +277,7 @@ func largestUploads() []routeCall {
 	}
 	gaps := repeated(6, "\n", func(i int) string {
 		return fmt.Sprintf(`{"dropped": {"firstSeq": %d, "lastSeq": %d}}`,
-			(i-1)*inspection.MaxDrop+1, i*inspection.MaxDrop)
+			(i-1)*inspection.MaxGapFrames+1, i*inspection.MaxGapFrames)
 	})
 	frame := `{"frame": {"header": {"seq": 1, "format": "IMAGE_FORMAT_PNG"}, "image": "` +
 		zerosBase64(largestMessage-100) + `"}}`

@@ -88,7 +88,7 @@ func TestPoisonFrameIsKeptWithoutInference(t *testing.T) {
 	}
 }
 
-func TestAnnouncementsAndDropsAreRecorded(t *testing.T) {
+func TestAnnouncementsAndGapsAreRecorded(t *testing.T) {
 	t.Parallel()
 	n := testutil.SharedNode(t)
 	c := newRawCamera(n, "cam-1", session)
