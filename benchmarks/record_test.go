@@ -143,7 +143,7 @@ func recordEntries(writer int, last *atomic.Uint64) []inspection.Entry {
 		e.Received = time.Now()
 		e.Frame.Key = e.Key
 		e.Frame.RunID = ""
-		e.Image.State = inspection.ImageShed
+		e.Image.State = inspection.ImageEvicted
 		entries[i] = e
 	}
 	return entries

@@ -14,16 +14,16 @@ type ImageState uint8
 const (
 	ImagePending ImageState = iota // the image has not been written yet
 	ImageKept                      // the image is safely on disk, and its SHA-256 is known
-	// ImageShed means that the image was discarded on purpose. For example, only a sample of PASS images is kept, the
-	// disk could not keep up, or the retention period ended.
-	ImageShed
+	// ImageEvicted means that the image was discarded on purpose. For example, only a sample of PASS images is kept,
+	// the disk could not keep up, or the retention period ended. The API and the database call this state "shed".
+	ImageEvicted
 	ImageLost // missing unexpectedly
 )
 
 var imageStateNames = [...]string{
 	ImagePending: "pending",
 	ImageKept:    "kept",
-	ImageShed:    "shed",
+	ImageEvicted: "shed",
 	ImageLost:    "lost",
 }
 

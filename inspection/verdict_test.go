@@ -120,7 +120,7 @@ func TestEnumsAsText(t *testing.T) {
 		{Review, new(Verdict), "REVIEW"},
 		{SourceRule, new(Source), "rule"},
 		{JudgementLate, new(JudgementKind), "late"},
-		{ImageShed, new(ImageState), "shed"},
+		{ImageEvicted, new(ImageState), "shed"},
 		{FormatRaw, new(ImageFormat), "raw"},
 	}
 	for _, tt := range tests {

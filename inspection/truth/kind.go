@@ -96,7 +96,7 @@ func Item(r inspection.Result, part []inspection.Result) inspection.TestItem {
 	it.Image.Ref = ""
 	it.Image.Node = ""
 	it.Image.State = inspection.ImagePending
-	if r.Image.Size == 0 || r.Image.State == inspection.ImageShed || r.Image.State == inspection.ImageLost {
+	if r.Image.Size == 0 || r.Image.State == inspection.ImageEvicted || r.Image.State == inspection.ImageLost {
 		it.Image.State = inspection.ImageLost
 		it.Missing = "the image was no longer kept when the item was added"
 	}

@@ -94,7 +94,7 @@ func TestRecordWithoutAChecksum(t *testing.T) {
 				Judgements: []inspection.Judgement{modelReturns(job, inspection.Pass)},
 			}
 			r.Frame.Image.Data = nil
-			r.Image = inspection.ImageInfo{XXH128: c.known, State: inspection.ImageShed}
+			r.Image = inspection.ImageInfo{XXH128: c.known, State: inspection.ImageEvicted}
 			b.store.results[job.Frame.Key] = &r
 			check(t, fmt.Sprintf("%d bytes on a record with checksum %q", len(c.came), c.known),
 				b.inspect(t, withImage(seq, c.came)), c.want)

@@ -65,7 +65,7 @@ func TestModelAnswerIsRecordedThenSent(t *testing.T) {
 			if r.Image.SHA256 != "" {
 				t.Errorf("recorded SHA-256 %q, want none: only an image that is kept gets it", r.Image.SHA256)
 			}
-			if r.Image.State != inspection.ImageShed || len(b.album.keptImages()) != 0 {
+			if r.Image.State != inspection.ImageEvicted || len(b.album.keptImages()) != 0 {
 				t.Errorf("PASS image is %s and %d were kept, want shed and none: the recipe keeps none",
 					r.Image.State, len(b.album.keptImages()))
 			}
@@ -549,7 +549,7 @@ func TestOverload(t *testing.T) {
 		}
 		wg.Wait()
 		r := b.store.result(t, newJob(2, "").Frame.Key)
-		if r.Image.State != inspection.ImageShed || len(b.album.keptImages()) != 0 {
+		if r.Image.State != inspection.ImageEvicted || len(b.album.keptImages()) != 0 {
 			t.Errorf("image of the overloaded frame is %s, want shed: its bytes are not held", r.Image.State)
 		}
 		check(t, "a place is free again", b.inspect(t, newJob(4, "a")), want[0])

@@ -57,7 +57,7 @@ func newImageRetention(simulated bool) *imageRetention {
 }
 
 // imageInfo decides whether to keep a frame's image. The returned State is ImagePending if the image will be stored,
-// and ImageShed if not.
+// and ImageEvicted if not.
 //
 // Setting isEvidence keeps the image whatever the verdict. It is used for spot checks and challenge parts.
 func (k *imageRetention) imageInfo(
@@ -69,7 +69,7 @@ func (k *imageRetention) imageInfo(
 	info := f.job.Frame.Image.Info()
 	info.Size = int64(f.size)
 	info.XXH128 = f.xxh128
-	info.State = inspection.ImageShed
+	info.State = inspection.ImageEvicted
 	if f.image.Len() > 0 && (isEvidence || k.shouldKeep(f, v, reason)) {
 		info.State = inspection.ImagePending
 	}
@@ -122,7 +122,7 @@ func (f *inFlightFrame) reduce(
 	reduced []byte,
 	facts *inspection.ImageFacts,
 ) (inspection.ImageInfo, *inspection.Buffer) {
-	if !passes || info.State != inspection.ImageShed || f.job.Frame.Simulated || !f.job.Recipe.Keep.Reduced {
+	if !passes || info.State != inspection.ImageEvicted || f.job.Frame.Simulated || !f.job.Recipe.Keep.Reduced {
 		return info, f.image
 	}
 	info.State = inspection.ImagePending

@@ -175,7 +175,7 @@ func TestHTTPImage(t *testing.T) {
 		Stride:      200,
 		PixelFormat: inspection.Mono8,
 	}, nil)
-	put(4, inspection.ImageInfo{State: inspection.ImageShed}, inspection.ErrNotFound)
+	put(4, inspection.ImageInfo{State: inspection.ImageEvicted}, inspection.ErrNotFound)
 	put(5, inspection.ImageInfo{}, errors.New("open /var/images/5: input/output error"))
 
 	resp, body := ts.get(t, "/v1/results/"+id(1)+"/image")

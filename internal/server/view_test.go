@@ -69,7 +69,7 @@ func TestImageCrop(t *testing.T) {
 		info: inspection.ImageInfo{Format: inspection.FormatPNG, Width: 1000, Height: 500},
 	}
 	ts.images["00000000000000000000000000000002"] = storedImage{
-		info: inspection.ImageInfo{State: inspection.ImageShed},
+		info: inspection.ImageInfo{State: inspection.ImageEvicted},
 		err:  inspection.ErrNotFound,
 	}
 	for query, want := range map[string]struct{ w, h, red, green int }{

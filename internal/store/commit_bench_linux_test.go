@@ -127,7 +127,7 @@ func benchEntry(seq uint64, line bool) inspection.Entry {
 		f.Product = ""
 		f.Encoder = nil
 		f.Simulated = true
-		e.Image.State = inspection.ImageShed
+		e.Image.State = inspection.ImageEvicted
 		e.Simulated = true
 	}
 	return e

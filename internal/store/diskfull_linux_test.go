@@ -186,8 +186,8 @@ func TestIntegrationARejectionOnAFullDiskSurvivesARestore(t *testing.T) {
 	a.answers("A", "ESCAPE", "lost a disposition")
 }
 
-// On a full disk, new images must be marked as discarded (ImageShed), and stored images must stay intact. Deleting old
-// images must work even with no free space at all.
+// On a full disk, new images must be marked as discarded (ImageEvicted), and stored images must stay intact. Deleting
+// old images must work even with no free space at all.
 func TestImagesOnAFullDisk(t *testing.T) {
 	disk := smallDisk(t, "16m")
 	dir := filepath.Join(disk, "data")
@@ -211,7 +211,7 @@ func TestImagesOnAFullDisk(t *testing.T) {
 	}
 	for _, p := range pending {
 		storetest.WaitUntil(t, "image to be shed",
-			func() bool { return storetest.ImageState(t, s, p.Key.Seq) == inspection.ImageShed })
+			func() bool { return storetest.ImageState(t, s, p.Key.Seq) == inspection.ImageEvicted })
 	}
 	storetest.CheckKeptImages(t, s, im)
 	if err := im.Close(); err != nil {
@@ -347,7 +347,7 @@ func TestImagesThatCannotBeKeptAreReported(t *testing.T) {
 		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, ReserveSize: reserve, MinFree: minFree})
 	im.Keep(storetest.CommitWithImage(t, s, 1, inspection.Fail, size, nil))
 	storetest.WaitUntil(t, "image to be shed",
-		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageShed })
+		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageEvicted })
 	st, err := im.Stats(t.Context())
 	if want := "free 2 MiB on the data disk, or lower images.min_free by as much"; err != nil || st.NotKept != want {
 		t.Fatalf("the status says %q, %v; want %q", st.NotKept, err, want)

@@ -232,7 +232,7 @@ func lostFrame(ctx context.Context, q Querier, id inspection.ResultID) (*resultR
 				RunID:     g.RunID,
 				Recipe:    g.Recipe,
 			},
-			Image:      inspection.ImageInfo{State: inspection.ImageShed},
+			Image:      inspection.ImageInfo{State: inspection.ImageEvicted},
 			Judgements: judgements,
 			Effective:  inspection.Effective(judgements, nil, nil),
 			Received:   gaps[0].Received.UTC(),

@@ -95,7 +95,7 @@ func (t *Tx) forgetObject(id inspection.ResultID) error {
 	if err != nil || r.Image.Node != images.BucketNode {
 		return err
 	}
-	return t.writeImageState(&r, images.StateChange{To: inspection.ImageShed}, images.BucketNode)
+	return t.writeImageState(&r, images.StateChange{To: inspection.ImageEvicted}, images.BucketNode)
 }
 
 func (s imageIndex) QueuedUploads(ctx context.Context, limit int) ([]images.Object, error) {

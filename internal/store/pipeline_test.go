@@ -89,7 +89,7 @@ func TestIntegrationSharedRoundTrips(t *testing.T) {
 	var marks []images.StateChange
 	for _, e := range group {
 		marks = append(marks,
-			images.StateChange{ID: e.Key.ID(), From: inspection.ImagePending, To: inspection.ImageShed})
+			images.StateChange{ID: e.Key.ID(), From: inspection.ImagePending, To: inspection.ImageEvicted})
 	}
 	takesTwo("39 images", func() error { return s.ImageIndex().ChangeStates(ctx, marks) })
 	gap := inspection.Gap{Key: group[0].Key, First: 100, Last: 199, Reason: "buffer_full"}
@@ -109,7 +109,7 @@ func TestIntegrationSharedRoundTripsOfABacklog(t *testing.T) {
 			e.Frame.RunID = e.Frame.Serial
 			e.Frame.View = "bottom"
 		}
-		r.Marks = append(r.Marks, journalImageState{ID: e.Key.ID(), To: inspection.ImageShed})
+		r.Marks = append(r.Marks, journalImageState{ID: e.Key.ID(), To: inspection.ImageEvicted})
 	}
 	items, err := prepare(r.Entries)
 	noError(t, err)

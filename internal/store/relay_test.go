@@ -90,11 +90,11 @@ func TestIntegrationAFarNodeWritesThroughANearOne(t *testing.T) {
 	check(inspection.ImagePending)
 	relayed("an image's state is relayed", pass, func() string {
 		measure()
-		shed := images.StateChange{ID: last.Key.ID(), From: inspection.ImagePending, To: inspection.ImageShed}
-		noError(t, far.store.ImageIndex().ChangeStates(t.Context(), []images.StateChange{shed}))
-		return `"Images":[{"ID":"` + string(shed.ID)
+		evicted := images.StateChange{ID: last.Key.ID(), From: inspection.ImagePending, To: inspection.ImageEvicted}
+		noError(t, far.store.ImageIndex().ChangeStates(t.Context(), []images.StateChange{evicted}))
+		return `"Images":[{"ID":"` + string(evicted.ID)
 	})
-	check(inspection.ImageShed)
+	check(inspection.ImageEvicted)
 
 	noRead, cancel := context.WithCancel(t.Context())
 	cancel()

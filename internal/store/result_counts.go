@@ -93,7 +93,7 @@ func (s imageIndex) Totals(ctx context.Context) (images.Totals, error) {
 		if err != nil {
 			return images.Totals{}, fmt.Errorf("store: read the result counts: %w", err)
 		}
-		if c.origin == originSimulated && state == inspection.ImageShed {
+		if c.origin == originSimulated && state == inspection.ImageEvicted {
 			continue // simulated images are discarded on purpose, so do not report them as lost
 		}
 		sum := totals.Images[state]

@@ -57,7 +57,7 @@ func TestResultCountsFollowTheRows(t *testing.T) {
 				states := []inspection.ImageState{
 					inspection.ImagePending,
 					inspection.ImageKept,
-					inspection.ImageShed,
+					inspection.ImageEvicted,
 					inspection.ImageLost,
 				}
 				err = s.ImageIndex().ChangeStates(t.Context(), []images.StateChange{{

@@ -8,7 +8,7 @@ import (
 )
 
 // stateNone is the image state that is stored for a frame without image data. The API reports this state as
-// inspection.ImageShed (discarded).
+// inspection.ImageEvicted (discarded).
 const stateNone = "none"
 
 // imageState returns the stored form of an image's state.
@@ -114,7 +114,7 @@ func scanResult(rows *sql.Rows) (*resultRow, error) {
 	r.Number = r.n
 	im := &r.Image
 	if r.imageState == stateNone {
-		im.State = inspection.ImageShed
+		im.State = inspection.ImageEvicted
 	} else if err := im.State.UnmarshalText([]byte(r.imageState)); err != nil {
 		return nil, fmt.Errorf("read result %s: %w", r.ID, err)
 	}

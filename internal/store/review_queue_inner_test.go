@@ -45,7 +45,7 @@ func (f *reviewFixture) add(
 			Key:      key,
 			Frame:    &inspection.Frame{Key: key, Serial: serial, Recipe: "r"},
 			Received: time.Now().Add(time.Duration(f.seq)*time.Minute - time.Hour),
-			Image:    inspection.ImageInfo{Size: 1, State: inspection.ImageShed},
+			Image:    inspection.ImageInfo{Size: 1, State: inspection.ImageEvicted},
 			Judgement: &inspection.Judgement{
 				Verdict: v,
 				Source:  inspection.SourceModel,
@@ -150,8 +150,8 @@ func TestIntegrationQueueBulkGoodSkipsFramesWithoutAnImage(t *testing.T) {
 
 func testQueueBulkGoodSkipsFramesWithoutAnImage(f *reviewFixture) {
 	ctx := f.t.Context()
-	shed := f.add("shed", inspection.Review)
-	key := shed.Frame.Key
+	evicted := f.add("shed", inspection.Review)
+	key := evicted.Frame.Key
 	key.Seq++
 	f.must(
 		f.Commit(ctx, []inspection.Entry{
@@ -164,7 +164,7 @@ func testQueueBulkGoodSkipsFramesWithoutAnImage(f *reviewFixture) {
 	)
 	gap, err := f.Get(ctx, key.ID())
 	f.must(err)
-	targets := []inspection.BulkTarget{{ID: gap.ID, Revision: gap.Revision}, {ID: shed.ID, Revision: shed.Revision}}
+	targets := []inspection.BulkTarget{{ID: gap.ID, Revision: gap.Revision}, {ID: evicted.ID, Revision: evicted.Revision}}
 	out, err := f.DisposeBulk(ctx, inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
 		targets, true)
 	if err != nil || !slices.Equal(out.Skipped, []inspection.ResultID{gap.ID}) {

@@ -56,7 +56,7 @@ func scaleEntry(day, i int, received time.Time) inspection.Entry {
 	e.Key.Session = fmt.Sprintf("%03d", day)
 	e.Received = received
 	e.Part.Views = []string{"top", "bottom"}
-	e.Image.State = inspection.ImageShed
+	e.Image.State = inspection.ImageEvicted
 	e.Image.XXH128 = fmt.Sprintf("%032d", i)
 	f := e.Frame
 	f.Key = e.Key

@@ -119,7 +119,7 @@ func TestDrawReadsEveryImageFormat(t *testing.T) {
 		GetResultResponse: &assayv1.GetResultResponse{
 			Result: &assayv1.Result{
 				Id:    "r",
-				Image: proto.FromImageInfo(inspection.ImageInfo{Size: 7, State: inspection.ImageShed}),
+				Image: proto.FromImageInfo(inspection.ImageInfo{Size: 7, State: inspection.ImageEvicted}),
 			},
 		},
 	}

@@ -188,7 +188,7 @@ func (n *simulatedNode) receive(job inspection.Job, verdict inspection.Verdict) 
 		Frame:     &job.Frame,
 		Judgement: &j,
 		Part:      job.Recipe.PartSpec(),
-		Image:     inspection.ImageInfo{XXH128: fmt.Sprintf("%032x", job.Frame.Key.Seq), State: inspection.ImageShed},
+		Image:     inspection.ImageInfo{XXH128: fmt.Sprintf("%032x", job.Frame.Key.Seq), State: inspection.ImageEvicted},
 	}})
 }
 

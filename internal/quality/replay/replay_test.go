@@ -140,7 +140,7 @@ func filterListsPagesAndUsesTheRecord(t *testing.T, p *plant) {
 		e.Received = time.Now().Add(-time.Hour)
 		e.Frame.Recipe = "boards"
 		e.Frame.Lot = "lot"
-		e.Image.State = inspection.ImageShed
+		e.Image.State = inspection.ImageEvicted
 		switch seq {
 		case 0:
 			e.Image.State = inspection.ImagePending

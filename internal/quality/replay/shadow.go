@@ -165,7 +165,7 @@ func (r *runner) settleLive(ctx context.Context, s *shadow, with *sides, f *insp
 	f.Image = image.Info()
 	f.Image.State = inspection.ImagePending
 	im := imageOfResult(*f, s.Baseline)
-	im.Image.State = inspection.ImageShed
+	im.Image.State = inspection.ImageEvicted
 	// No operator has labelled this frame yet. LaterTruth adds the label when the report is computed.
 	im.Truth = inspection.TruthUndecided
 	err := inspection.CatchPanic(func() error { return r.compareImage(ctx, with, &im, image) })

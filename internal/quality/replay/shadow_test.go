@@ -33,7 +33,7 @@ func liveFrame(seq int) inspection.Entry {
 	e.Frame.Image.Format = inspection.FormatPNG
 	e.Judgement.Recipe = activeSide.Recipe
 	e.Judgement.Model = activeSide.Model
-	e.Image.State = inspection.ImageShed
+	e.Image.State = inspection.ImageEvicted
 	// A live replay ignores frames from before its start. Date the frame a minute ahead, in case the database's clock
 	// is ahead of ours.
 	e.Received = time.Now().Add(time.Minute)

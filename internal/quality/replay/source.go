@@ -160,7 +160,7 @@ func imageOfResult(r inspection.Result, baseline Side) ReplayImage {
 	switch {
 	case r.Image.Size == 0:
 		im.Problem = "no image of this frame has arrived"
-	case r.Image.State == inspection.ImageShed:
+	case r.Image.State == inspection.ImageEvicted:
 		im.Problem = "the image was not kept, or retention has deleted it"
 	case r.Image.State == inspection.ImageLost:
 		im.Problem = "the image is lost"

@@ -196,7 +196,7 @@ func TestImagesOutliveEviction(t *testing.T) {
 		evicted := func(seq uint64) {
 			storetest.WaitUntil(p.t, "eviction", func() bool {
 				p.check(p.images.Retain(p.t.Context()))
-				return storetest.ImageState(p.t, p.store.Store, seq) == inspection.ImageShed
+				return storetest.ImageState(p.t, p.store.Store, seq) == inspection.ImageEvicted
 			})
 		}
 		p.inspect(1, inspection.Pass, size, nil)

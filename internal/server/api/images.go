@@ -118,7 +118,7 @@ func (s *ResultService) openImage(
 		return nil, inspection.ImageInfo{}, err
 	}
 	content, info, err := s.Images.Open(ctx, id)
-	if errors.Is(err, inspection.ErrNotFound) && info.State == inspection.ImageShed {
+	if errors.Is(err, inspection.ErrNotFound) && info.State == inspection.ImageEvicted {
 		err = apierror.ErrImageDiscarded
 	}
 	if err != nil {

@@ -189,7 +189,7 @@ func TestBucketOutlivesTheFile(t *testing.T) {
 	n.run(91 * aDay)
 	n.syncBucket()
 	s3.holds(t, 0)
-	if got := storetest.ImageState(t, n.s, 1); got != inspection.ImageShed {
+	if got := storetest.ImageState(t, n.s, 1); got != inspection.ImageEvicted {
 		t.Errorf("got %v, want shed", got)
 	}
 }

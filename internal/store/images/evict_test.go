@@ -52,7 +52,7 @@ func newEvictionFixture(t *testing.T) *evictionFixture {
 }
 
 // Eviction can delete an image after Open has read its database row, but before Open has opened the file. The image
-// must then be reported as deliberately deleted (ImageShed), not as lost.
+// must then be reported as deliberately deleted (ImageEvicted), not as lost.
 func TestOpenDuringEviction(t *testing.T) {
 	f := newEvictionFixture(t)
 	id := f.files[0].ID
@@ -61,7 +61,7 @@ func TestOpenDuringEviction(t *testing.T) {
 	noError(t, f.images.EvictForTest(t.Context(), f.files))
 
 	got, err := f.images.OpenKeptForTest(t.Context(), id, info)
-	if !errors.Is(err, inspection.ErrNotFound) || got.State != inspection.ImageShed {
+	if !errors.Is(err, inspection.ErrNotFound) || got.State != inspection.ImageEvicted {
 		t.Errorf("got %v, state %s; want ErrNotFound, shed", err, got.State)
 	}
 	noError(t, f.images.Close()) // Close the store first, so that nothing writes to the log while it is read.

@@ -22,10 +22,10 @@ func (q *QueueForTest) Add(p Pending) { q.q.add(p, time.Time{}) }
 // Waiting returns the sequence numbers of the queued images, in the order in which they will be written.
 func (q *QueueForTest) Waiting() []uint64 { return seqs(slices.Concat(q.q.ready[:]...)) }
 
-// Shed returns the sequence numbers of the images that the queue has discarded since the last call.
-func (q *QueueForTest) Shed() []uint64 {
-	out := seqs(q.q.shed)
-	q.q.shed = nil
+// Evicted returns the sequence numbers of the images that the queue has discarded since the last call.
+func (q *QueueForTest) Evicted() []uint64 {
+	out := seqs(q.q.evicted)
+	q.q.evicted = nil
 	return out
 }
 

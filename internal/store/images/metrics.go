@@ -77,7 +77,7 @@ func (c *imageCollector) Collect(ch chan<- prometheus.Metric) {
 	states := []inspection.ImageState{
 		inspection.ImagePending,
 		inspection.ImageKept,
-		inspection.ImageShed,
+		inspection.ImageEvicted,
 		inspection.ImageLost,
 	}
 	for _, s := range states {

@@ -51,8 +51,8 @@ type queue struct {
 	ready    [numPriorities][]Pending
 	deferred []deferredImage // deferred lists the images whose write is postponed, oldest first.
 	// bytes is the total size of all queued images, including the one that is being written.
-	bytes int64
-	shed  []Pending // shed lists the images that were dropped because the queue was full. Their Data is nil.
+	bytes   int64
+	evicted []Pending // evicted lists the images that were dropped because the queue was full. Their Data is nil.
 }
 
 // deferredImage is an image whose write is postponed while frames are being inspected.
@@ -79,7 +79,7 @@ func (q *queue) add(p Pending, now time.Time) (wake bool) {
 	}
 	if !space() {
 		p.Data = nil
-		q.shed = append(q.shed, p)
+		q.evicted = append(q.evicted, p)
 		return true
 	}
 	p.Data = p.Data.Ref()
@@ -96,7 +96,7 @@ func (q *queue) drop(p Pending) {
 	q.bytes -= int64(p.Data.Len())
 	p.Data.Release()
 	p.Data = nil
-	q.shed = append(q.shed, p)
+	q.evicted = append(q.evicted, p)
 }
 
 // undefer moves q.deferred[at] to the images that are ready to be written.
@@ -118,20 +118,20 @@ func (q *queue) hurry(id inspection.ResultID) bool {
 	return at >= 0
 }
 
-// take returns the next image to write, and the images shed since the last call. While busy is true, deferred images
+// take returns the next image to write, and the images evicted since the last call. While busy is true, deferred images
 // stay queued until they are due or q.deferLimit is exceeded. After writing p, the caller must subtract its size from
 // q.bytes.
-func (q *queue) take(busy bool, now time.Time) (p Pending, ok bool, shed []Pending) {
-	shed = q.shed
-	q.shed = nil
+func (q *queue) take(busy bool, now time.Time) (p Pending, ok bool, evicted []Pending) {
+	evicted = q.evicted
+	q.evicted = nil
 	if len(q.deferred) > 0 && (!busy || q.bytes > q.deferLimit || !now.Before(q.deferred[0].until)) {
 		q.undefer(0)
 	}
 	for i, images := range q.ready {
 		if len(images) > 0 {
 			q.ready[i] = images[1:]
-			return images[0], true, shed
+			return images[0], true, evicted
 		}
 	}
-	return Pending{}, false, shed
+	return Pending{}, false, evicted
 }

@@ -55,7 +55,7 @@ func TestOnlyUnjudgedAndPassedImagesWait(t *testing.T) {
 	add(12, 500, unjudged)
 	add(13, 500, defect)
 	add(14, 500, defect)
-	if got := seqs(q.shed); !slices.Equal(got, []uint64{11, 10}) {
+	if got := seqs(q.evicted); !slices.Equal(got, []uint64{11, 10}) {
 		t.Errorf("a full queue shed %v, want the passed image 11 and then the unjudged image 10", got)
 	}
 	expect("when the disk is behind", false, 13, 14, 12)

@@ -234,7 +234,7 @@ func (im *Store) sharedFilesToKeep(ctx context.Context, files []string, rows []F
 	var renamed []StateChange
 	for _, file := range files {
 		switch r := byID[idOfFile(file)]; r.State {
-		case inspection.ImageShed.String():
+		case inspection.ImageEvicted.String():
 		case inspection.ImagePending.String():
 			wanted[file] = true
 		case inspection.ImageKept.String():

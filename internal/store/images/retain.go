@@ -141,7 +141,7 @@ func (im *Store) evict(ctx context.Context, rows []File, cause string) error {
 		changes[i] = StateChange{
 			ID:   r.ID,
 			From: inspection.ImageKept,
-			To:   inspection.ImageShed,
+			To:   inspection.ImageEvicted,
 		}
 	}
 	if im.cfg.BeforeEviction != nil && len(ids) > 0 {
@@ -150,7 +150,7 @@ func (im *Store) evict(ctx context.Context, rows []File, cause string) error {
 	if err := im.changeStates(ctx, changes); err != nil {
 		return fmt.Errorf("evict images for %s: %w", cause, err)
 	}
-	im.m.discarded.WithLabelValues(inspection.ImageShed.String(), cause).Add(float64(len(rows)))
+	im.m.discarded.WithLabelValues(inspection.ImageEvicted.String(), cause).Add(float64(len(rows)))
 	var left int
 	var first error
 	for _, r := range rows {

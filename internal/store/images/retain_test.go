@@ -59,7 +59,7 @@ func TestBudgetEvictsByRank(t *testing.T) {
 		if err := im.Retain(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := storetest.ImageState(t, s, order); got != inspection.ImageShed {
+		if got := storetest.ImageState(t, s, order); got != inspection.ImageEvicted {
 			t.Errorf("budget for %d: image %d is %s, want it shed now", 6-step, order, got)
 		}
 		if got := im.Warnings(); (len(got) > 0) != (order == 1) {
@@ -147,7 +147,7 @@ func TestStats(t *testing.T) {
 	// Add a simulated frame whose image was discarded on purpose. That image must not be counted.
 	storetest.CommitWithImage(t, s, 5, inspection.Pass, 70, func(e *inspection.Entry) {
 		e.Frame.Simulated = true
-		e.Image.State = inspection.ImageShed
+		e.Image.State = inspection.ImageEvicted
 	})
 	err := s.Commit(t.Context(),
 		[]inspection.Entry{{Gap: &inspection.Gap{Key: storetest.Key(0), First: 10, Last: 14}}})
@@ -166,7 +166,7 @@ func TestStats(t *testing.T) {
 	for is, want := range map[inspection.ImageState]images.Amount{
 		inspection.ImageKept:    {Count: 3, Bytes: 300},
 		inspection.ImagePending: {Count: 1, Bytes: 50},
-		inspection.ImageShed:    {},
+		inspection.ImageEvicted: {},
 		inspection.ImageLost:    {},
 	} {
 		if st.Images[is] != want {

@@ -155,7 +155,7 @@ func (im *Store) remedy(free, size int64) string {
 // refusal in a row. Set `refusing` if the disk actually rejected a write.
 func (g *writeGroup) refuse(p Pending, cause string, refusing bool) {
 	im := g.im
-	g.discard(p, inspection.ImageShed, cause)
+	g.discard(p, inspection.ImageEvicted, cause)
 	if im.space.recordRefused(p.Info.Size, refusing) {
 		free, _ := datadir.FreeBytes(im.dir)
 		im.log.Warn("no images are kept",

@@ -108,7 +108,7 @@ func TestImagesWrongBytesAreLost(t *testing.T) {
 	}
 }
 
-func TestImagesBackPressureShedsPassFirst(t *testing.T) {
+func TestImagesBackPressureEvictsPassFirst(t *testing.T) {
 	s := storetest.Open(t, t.TempDir())
 	var queued []images.Pending
 	for seq := uint64(1); seq <= 4; seq++ {
@@ -125,12 +125,12 @@ func TestImagesBackPressureShedsPassFirst(t *testing.T) {
 	if got, want := q.Waiting(), []uint64{5, 6, 7, 8, 4}; !slices.Equal(got, want) {
 		t.Errorf("waiting: got %v, want %v", got, want)
 	}
-	if got, want := q.Shed(), []uint64{1, 2, 3}; !slices.Equal(got, want) {
+	if got, want := q.Evicted(), []uint64{1, 2, 3}; !slices.Equal(got, want) {
 		t.Errorf("shed: got %v, want %v", got, want)
 	}
 	big := storetest.CommitWithImage(t, s, 9, inspection.Review, 9000, nil)
 	q.Add(big) // The queue discards the remaining PASS image, but the large image still does not fit.
-	if got, want := q.Shed(), []uint64{4, 9}; !slices.Equal(got, want) {
+	if got, want := q.Evicted(), []uint64{4, 9}; !slices.Equal(got, want) {
 		t.Errorf("shed: got %v, want %v", got, want)
 	}
 	if got := q.Bytes(); got != 4000 {
@@ -140,7 +140,7 @@ func TestImagesBackPressureShedsPassFirst(t *testing.T) {
 	for _, p := range queued[:3] {
 		full.Add(p) // A PASS image does not displace another PASS image.
 	}
-	if got := full.Shed(); !slices.Equal(got, []uint64{3}) {
+	if got := full.Evicted(); !slices.Equal(got, []uint64{3}) {
 		t.Errorf("a third PASS where two fit: shed %v, want itself", got)
 	}
 	empty := images.NewQueueForTest(5000)
@@ -150,14 +150,14 @@ func TestImagesBackPressureShedsPassFirst(t *testing.T) {
 	}
 }
 
-func TestImagesShedOnesAreMarked(t *testing.T) {
+func TestImagesEvictedOnesAreMarked(t *testing.T) {
 	s := storetest.Open(t, t.TempDir())
 	// MinFree is larger than any disk.
 	im := storetest.OpenImages(t, s, images.Config{SyncEvery: time.Millisecond, MinFree: 1 << 60})
 	p := storetest.CommitWithImage(t, s, 1, inspection.Fail, 1000, nil)
 	im.Keep(p)
 	storetest.WaitUntil(t, "image to be shed",
-		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageShed })
+		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageEvicted })
 }
 
 // Opening an image whose file was removed marks it as lost. An evicted image is not reported as lost.
@@ -169,8 +169,8 @@ func TestImagesOpenSaysWhyThereIsNone(t *testing.T) {
 	im.Keep(kept)
 	storetest.WaitUntil(t, "image to be kept",
 		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageKept })
-	shed := storetest.CommitWithImage(t, s, 2, inspection.Pass, 1000,
-		func(e *inspection.Entry) { e.Image.State = inspection.ImageShed })
+	evicted := storetest.CommitWithImage(t, s, 2, inspection.Pass, 1000,
+		func(e *inspection.Entry) { e.Image.State = inspection.ImageEvicted })
 	// This image stays pending, because it is never passed to Keep.
 	pending := storetest.CommitWithImage(t, s, 3, inspection.Fail, 1000, nil)
 	for _, name := range storetest.ImageFiles(t, dir) {
@@ -180,7 +180,7 @@ func TestImagesOpenSaysWhyThereIsNone(t *testing.T) {
 	}
 	for id, want := range map[inspection.ResultID]inspection.ImageState{
 		kept.ID:    inspection.ImageLost,
-		shed.ID:    inspection.ImageShed,
+		evicted.ID: inspection.ImageEvicted,
 		pending.ID: inspection.ImagePending,
 	} {
 		for range 2 {

@@ -101,15 +101,15 @@ func (g *writeGroup) writeNext() bool {
 	im := g.im
 	im.mu.Lock()
 	busy := len(im.queue.deferred) > 0 && !im.closed && im.cfg.Busy()
-	p, ok, shed := im.queue.take(busy, time.Now())
+	p, ok, evicted := im.queue.take(busy, time.Now())
 	g.deferring = len(im.queue.deferred) > 0
 	im.mu.Unlock()
 	if len(g.files) == 0 && len(g.newChanges) == 0 {
 		g.began = time.Now()
 	}
-	for _, s := range shed {
+	for _, s := range evicted {
 		g.taken = append(g.taken, s.ID)
-		g.discard(s, inspection.ImageShed, causeQueue)
+		g.discard(s, inspection.ImageEvicted, causeQueue)
 	}
 	if !ok {
 		return false

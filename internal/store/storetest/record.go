@@ -69,7 +69,7 @@ func roundTrip(t *testing.T, s Store) {
 		r.Effective.Verdict != inspection.Undetermined {
 		t.Errorf("got %+v: want the key as it was, no capture time, no encoder, UNDETERMINED", r)
 	}
-	if r.Image.State != inspection.ImageShed {
+	if r.Image.State != inspection.ImageEvicted {
 		t.Errorf("a frame without bytes: got image state %s, want shed", r.Image.State)
 	}
 	if _, err := s.Lookup(t.Context(), Key(99)); !errors.Is(err, inspection.ErrNotFound) {
@@ -247,7 +247,7 @@ func conflictingImage(t *testing.T, s Store) {
 	without := func(seq uint64) inspection.Entry {
 		e := Entry(seq, inspection.Pass)
 		e.Judgement.At = e.Judgement.At.Add(time.Second)
-		e.Image.State = inspection.ImageShed
+		e.Image.State = inspection.ImageEvicted
 		e.Image.XXH128 = ""
 		return e
 	}

@@ -136,7 +136,7 @@ func seededRecords() (entries []inspection.Entry) {
 			e := storetest.Entry(uint64(seq), inspection.Review)
 			e.Received = time.Now()
 			e.Image.XXH128 = fmt.Sprintf("%032x", seq)
-			e.Image.State = inspection.ImageShed
+			e.Image.State = inspection.ImageEvicted
 			e.Frame.Recipe = testutil.Boards
 			e.Judgement.Recipe = inspection.RecipeRef{Name: testutil.Boards}
 			change(e.Frame)

@@ -184,7 +184,7 @@ func TestSimulatedFramesAreExcludedByDefault(t *testing.T) {
 			t.Errorf("filter %d: got %v, want %v", c.filter, got, c.want)
 		}
 	}
-	if st := n.Result(b.Answer.ID).Image.State; st != inspection.ImageShed {
+	if st := n.Result(b.Answer.ID).Image.State; st != inspection.ImageEvicted {
 		t.Errorf("the simulated image is %v, want shed", st)
 	}
 	var frames uint64

@@ -98,7 +98,7 @@ func TestFullDiskAcknowledgesOnlyCommittedResults(t *testing.T) {
 	}
 	t.Logf("%d frames, %d of them refused on the full disk, %d by the node in time; "+
 		"in the end %d recorded once and judged; images %d kept, %d shed, %d lost",
-		len(tickets), len(refused), byNode, sum.rows, sum.kept, sum.shed, sum.lost)
+		len(tickets), len(refused), byNode, sum.rows, sum.kept, sum.evicted, sum.lost)
 }
 
 // waitVerdict waits for a frame's verdict, which may be a fallback.

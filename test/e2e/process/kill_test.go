@@ -95,7 +95,7 @@ func TestKilledNodeRecordsEveryFrameExactlyOnce(t *testing.T) {
 		t.Error("no frame was answered from the record although the node was killed between a commit and its reply")
 	// Each time the node is killed, it loses the images that it has not written yet, so allow some to be missing.
 	case sum.kept < frames-4*64:
-		t.Errorf("%d images are kept, %d lost, %d shed: want nearly all of %d", sum.kept, sum.lost, sum.shed, frames)
+		t.Errorf("%d images are kept, %d lost, %d shed: want nearly all of %d", sum.kept, sum.lost, sum.evicted, frames)
 	}
 	if t.Failed() {
 		return // Skip the summary below, which would claim success.

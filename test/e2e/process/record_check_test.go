@@ -150,7 +150,7 @@ type cameraView struct {
 
 // recordCounts counts results by outcome, for the assertions of each test.
 type recordCounts struct {
-	rows, judged, kept, lost, shed int
+	rows, judged, kept, lost, evicted int
 	// unjudged counts the frames whose first judgement did not come from the model, by reason.
 	unjudged map[inspection.Reason]int
 }
@@ -201,7 +201,7 @@ func checkRecord(data string, rows []*resultRow, want cameraView) (sum recordCou
 		case "lost":
 			sum.lost++
 		case "shed":
-			sum.shed++
+			sum.evicted++
 		default:
 			wrong("%s: its image is %s and no node is writing it", r.key, r.imageState)
 		}

@@ -145,7 +145,7 @@ func (l *Line) Deliver(job inspection.Job, v inspection.Verdict) error {
 		Frame:     &job.Frame,
 		Judgement: &j,
 		Part:      job.Recipe.PartSpec(),
-		Image:     inspection.ImageInfo{XXH128: fmt.Sprintf("%032x", job.Frame.Key.Seq), State: inspection.ImageShed},
+		Image:     inspection.ImageInfo{XXH128: fmt.Sprintf("%032x", job.Frame.Key.Seq), State: inspection.ImageEvicted},
 	}})
 }
 
