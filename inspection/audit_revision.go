@@ -18,8 +18,8 @@ const (
 )
 
 // AuditEntry returns the audit entry for the change between two revisions. For a newly created item, pass the zero
-// Revision as `before`.
-func (c ConfigChange) AuditEntry(before, after Revision) AuditEntry {
+// ConfigRevision as `before`.
+func (c ConfigChange) AuditEntry(before, after ConfigRevision) AuditEntry {
 	detail := fmt.Sprintf("revision %d", after.Number)
 	if c.Detail != "" {
 		detail += ", " + c.Detail
@@ -37,7 +37,7 @@ func (c ConfigChange) AuditEntry(before, after Revision) AuditEntry {
 	}
 }
 
-func (r Revision) auditAction() string {
+func (r ConfigRevision) auditAction() string {
 	switch {
 	case r.Kind == RevisionRecipe && r.Digest == RetiredDigest:
 		return "recipe.retire"
@@ -58,14 +58,14 @@ func (r Revision) auditAction() string {
 }
 
 // Activation decodes r.Body. The revision must be of kind RevisionActivation.
-func (r Revision) Activation() Activation {
+func (r ConfigRevision) Activation() Activation {
 	a := Activation{Act: ActivationSet}
 	_ = json.Unmarshal(r.Body, &a) // an unreadable body is treated as having no active version
 	return a
 }
 
 // auditText renders the revision as text that is suitable for a line diff and contains no secrets.
-func (r Revision) auditText() string {
+func (r ConfigRevision) auditText() string {
 	switch {
 	case r.Number == 0, r.Digest == RetiredDigest, r.Digest == NoModelDigest:
 		return ""

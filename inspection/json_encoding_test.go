@@ -12,7 +12,7 @@ func TestJSONEncodingIsStable(t *testing.T) {
 	jsontest.Pin[Query](t, "query")
 	jsontest.Pin[AuditEntry](t, "audit_entry")
 	jsontest.Pin[SharedRecord](t, "shared_record")
-	jsontest.Pin[Revision](t, "config_revision")
+	jsontest.Pin[ConfigRevision](t, "config_revision")
 	jsontest.Pin[ContainmentScope](t, "containment_scope")
 	jsontest.Pin[DecidedCalls](t, "decided_calls")
 	jsontest.Pin[CameraReport](t, "camera_report")

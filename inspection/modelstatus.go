@@ -21,7 +21,7 @@ type RecipeStatus struct {
 	Message string // Message explains why the recipe is not ready, or why the recipe's local file is not in use.
 	// Revision is the recipe's stored revision. Revision.Number is 0 if the recipe comes from a local file that has not
 	// been accepted into the database yet.
-	Revision Revision
+	Revision ConfigRevision
 }
 
 // Warm reports whether the recipe is ready and in memory, so that a frame need not wait for a model to load.

@@ -8,7 +8,7 @@ import (
 )
 
 // FromRevision converts a revision's metadata to a protobuf message. The revision's content is not included.
-func FromRevision(r inspection.Revision) *assayv1.Revision {
+func FromRevision(r inspection.ConfigRevision) *assayv1.Revision {
 	return &assayv1.Revision{
 		Name:     r.Name,
 		Number:   int32(r.Number),
@@ -21,7 +21,7 @@ func FromRevision(r inspection.Revision) *assayv1.Revision {
 }
 
 // FromHistory converts revisions to messages, and reverses their order from oldest first to newest first.
-func FromHistory(history []inspection.Revision) (all []*assayv1.Revision) {
+func FromHistory(history []inspection.ConfigRevision) (all []*assayv1.Revision) {
 	for _, r := range slices.Backward(history) {
 		all = append(all, FromRevision(r))
 	}

@@ -20,7 +20,7 @@ func Retirement(name string) inspection.ConfigChange {
 }
 
 // IsRetirement reports whether the revision retires its recipe.
-func IsRetirement(r inspection.Revision) bool { return r.Digest == inspection.RetiredDigest }
+func IsRetirement(r inspection.ConfigRevision) bool { return r.Digest == inspection.RetiredDigest }
 
 // Change returns the configuration change that makes recipe r active. The argument `text` is the YAML from which r was
 // parsed. Its first line may name the revision on which the edit is based (see inspection.SplitBase). The caller sets
@@ -63,7 +63,7 @@ func content(text []byte) []byte {
 
 // FromRevision parses the recipe in a stored revision, and is the inverse of Change. It does not load images: each
 // template's Data is taken from the revision's attachment and may be empty. The error wraps inspection.ErrInvalid.
-func FromRevision(rev inspection.Revision) (*inspection.Recipe, error) {
+func FromRevision(rev inspection.ConfigRevision) (*inspection.Recipe, error) {
 	d := read(rev.Key().String(), rev.Body)
 	if len(rev.Attachments) > 0 {
 		d.recipe.Reference.Templates = map[string]inspection.Template{}

@@ -24,7 +24,7 @@ func TestRevisionRoundTrip(t *testing.T) {
 	if c.Base != 7 || string(c.Body) != text || len(c.Attachments) != 1 || c.Attachments[0].Path != "t/top.JPG" {
 		t.Fatalf("got %+v, want base 7, the bare text, and the template's own name", c)
 	}
-	rev := inspection.Revision{
+	rev := inspection.ConfigRevision{
 		Name:        c.Name,
 		Number:      8,
 		Digest:      c.Digest,

@@ -55,9 +55,9 @@ type Service struct {
 func New(deps Deps) *Service { return &Service{deps: deps} }
 
 // installed returns the plant's add-ons, the newest first.
-func (s *Service) installed() []inspection.Revision {
+func (s *Service) installed() []inspection.ConfigRevision {
 	all := s.deps.Plant.AllActive(inspection.RevisionAddon)
-	slices.SortStableFunc(all, func(a, b inspection.Revision) int { return b.At.Compare(a.At) })
+	slices.SortStableFunc(all, func(a, b inspection.ConfigRevision) int { return b.At.Compare(a.At) })
 	return all
 }
 

@@ -130,7 +130,7 @@ func partRules(c config.Parts, revision int) store.PartRules {
 }
 
 // parsePartRules implements store.Config.ParsePartRules.
-func parsePartRules(r inspection.Revision) (store.PartRules, error) {
+func parsePartRules(r inspection.ConfigRevision) (store.PartRules, error) {
 	plant, _, err := settings.Parse(r.Body, true)
 	return partRules(plant.Parts, r.Number), err
 }
@@ -186,7 +186,7 @@ func (p plantSettings) Apply(
 	ctx context.Context,
 	req inspection.SettingsRequest,
 	texts ...inspection.SettingsText,
-) ([]inspection.Revision, []bool, error) {
+) ([]inspection.ConfigRevision, []bool, error) {
 	active, added, err := p.Service.Apply(ctx, req, texts...)
 	if err == nil {
 		p.updateFollowers(ctx)
@@ -199,7 +199,7 @@ func (p plantSettings) Rollback(
 	req inspection.SettingsRequest,
 	section string,
 	to, base int,
-) (inspection.Revision, bool, error) {
+) (inspection.ConfigRevision, bool, error) {
 	active, added, err := p.Service.Rollback(ctx, req, section, to, base)
 	if err == nil {
 		p.updateFollowers(ctx)

@@ -127,15 +127,17 @@ func startSecureServerWith(t *testing.T, configure func(*server.Config), replace
 // noSettings is an empty set of settings that rejects every change.
 type noSettings struct{}
 
-func (noSettings) Active() []inspection.Revision { return nil }
+func (noSettings) Active() []inspection.ConfigRevision { return nil }
 
-func (noSettings) History(string) ([]inspection.Revision, error) { return nil, inspection.ErrNotFound }
+func (noSettings) History(string) ([]inspection.ConfigRevision, error) {
+	return nil, inspection.ErrNotFound
+}
 
 func (noSettings) Apply(
 	context.Context,
 	inspection.SettingsRequest,
 	...inspection.SettingsText,
-) ([]inspection.Revision, []bool, error) {
+) ([]inspection.ConfigRevision, []bool, error) {
 	return nil, nil, inspection.ErrInvalid
 }
 
@@ -145,8 +147,8 @@ func (noSettings) Rollback(
 	string,
 	int,
 	int,
-) (inspection.Revision, bool, error) {
-	return inspection.Revision{}, false, inspection.ErrNotFound
+) (inspection.ConfigRevision, bool, error) {
+	return inspection.ConfigRevision{}, false, inspection.ErrNotFound
 }
 
 func (secure *secureServer) createKey(t *testing.T, p access.Principal) string {

@@ -48,8 +48,8 @@ func (e echoRecipe) Recipe(context.Context, string, int) (inspection.RecipeStatu
 	return e.recipes()[0], "name: pcb\nmodel: m\nbudget: 1s\nclasses:\n  open: {review_at: 0.3}\n", nil
 }
 
-func (echoRecipe) ApplyRecipe(_ context.Context, c inspection.RecipeChange) (inspection.Revision, bool, error) {
-	return inspection.Revision{}, false, fmt.Errorf("%w: by %s", inspection.ErrRefused, c.By)
+func (echoRecipe) ApplyRecipe(_ context.Context, c inspection.RecipeChange) (inspection.ConfigRevision, bool, error) {
+	return inspection.ConfigRevision{}, false, fmt.Errorf("%w: by %s", inspection.ErrRefused, c.By)
 }
 
 func TestExportAndThresholdsFollowTheCredential(t *testing.T) {

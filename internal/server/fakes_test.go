@@ -154,7 +154,7 @@ func (c *fakeCatalog) recipes() []inspection.RecipeStatus {
 	}
 	ref := inspection.ModelRef{Name: "pcb-pair", Version: "1", Digest: "m"}
 	return []inspection.RecipeStatus{
-		{Recipe: recipe("pcb"), Model: ref, Ready: c.ready, Revision: inspection.Revision{Number: 3, Author: "ann"}},
+		{Recipe: recipe("pcb"), Model: ref, Ready: c.ready, Revision: inspection.ConfigRevision{Number: 3, Author: "ann"}},
 		{Recipe: recipe("cold"), Message: "model is loading"},
 	}
 }
@@ -206,28 +206,28 @@ func (c *fakeCatalog) Template(_ context.Context, name string, revision int, key
 	}, nil
 }
 
-func (*fakeCatalog) RecipeHistory(string) ([]inspection.Revision, error) { return nil, nil }
+func (*fakeCatalog) RecipeHistory(string) ([]inspection.ConfigRevision, error) { return nil, nil }
 
-func (*fakeCatalog) Revision(context.Context, string, int) (inspection.Revision, error) {
-	return inspection.Revision{}, inspection.ErrNotFound
+func (*fakeCatalog) Revision(context.Context, string, int) (inspection.ConfigRevision, error) {
+	return inspection.ConfigRevision{}, inspection.ErrNotFound
 }
 
 // ApplyRecipe stores nothing. It copies the change's author and templates into the returned revision, so that tests can
 // check them.
-func (*fakeCatalog) ApplyRecipe(_ context.Context, c inspection.RecipeChange) (inspection.Revision, bool, error) {
-	r := inspection.Revision{Number: c.Base + 1, Author: c.By}
+func (*fakeCatalog) ApplyRecipe(_ context.Context, c inspection.RecipeChange) (inspection.ConfigRevision, bool, error) {
+	r := inspection.ConfigRevision{Number: c.Base + 1, Author: c.By}
 	for _, t := range c.Templates {
 		r.Reason += fmt.Sprintf("%s=%s;", t.Key, t.Data)
 	}
 	return r, true, nil
 }
 
-func (*fakeCatalog) RollBackRecipe(context.Context, inspection.RecipeRequest, int) (inspection.Revision, bool, error) {
-	return inspection.Revision{}, false, inspection.ErrStale
+func (*fakeCatalog) RollBackRecipe(context.Context, inspection.RecipeRequest, int) (inspection.ConfigRevision, bool, error) {
+	return inspection.ConfigRevision{}, false, inspection.ErrStale
 }
 
-func (*fakeCatalog) RetireRecipe(context.Context, inspection.RecipeRequest, bool) (inspection.Revision, bool, error) {
-	return inspection.Revision{}, false, inspection.ErrStale
+func (*fakeCatalog) RetireRecipe(context.Context, inspection.RecipeRequest, bool) (inspection.ConfigRevision, bool, error) {
+	return inspection.ConfigRevision{}, false, inspection.ErrStale
 }
 
 func (c *fakeCatalog) Models() []inspection.ModelStatus {

@@ -61,7 +61,7 @@ func (r *challengeRules) asOf(ctx context.Context, q Querier, stamp string) (*ch
 
 // challengeRuleOf returns the challenge rule of a recipe revision. It returns nil if the revision is not a recipe or
 // has no challenge. The recipe's model versions are looked up in `active`.
-func challengeRuleOf(revision inspection.Revision, active []inspection.Revision) *trace.ChallengeRule {
+func challengeRuleOf(revision inspection.ConfigRevision, active []inspection.ConfigRevision) *trace.ChallengeRule {
 	if revision.Kind != inspection.RevisionRecipe || !bytes.Contains(revision.Body, []byte("challenge")) {
 		return nil
 	}

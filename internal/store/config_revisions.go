@@ -37,8 +37,8 @@ func (s *Store) ConfigState(ctx context.Context) (ConfigState, error) {
 	return state, nil
 }
 
-func selectRevisions(terms string, args ...any) Query[inspection.Revision] {
-	return SelectRows(func(r *inspection.Revision) []Column {
+func selectRevisions(terms string, args ...any) Query[inspection.ConfigRevision] {
+	return SelectRows(func(r *inspection.ConfigRevision) []Column {
 		return []Column{
 			{"kind", &r.Kind},
 			{"name", &r.Name},
@@ -56,13 +56,13 @@ func selectRevisions(terms string, args ...any) Query[inspection.Revision] {
 	}, "config_revisions "+terms, args...)
 }
 
-func selectRevision(k inspection.RevisionKey) Query[inspection.Revision] {
+func selectRevision(k inspection.RevisionKey) Query[inspection.ConfigRevision] {
 	return selectRevisions("WHERE kind = $1 AND name = $2 AND revision = $3", string(k.Kind), k.Name, k.Number)
 }
 
 // RevisionDigests returns the digest of every revision.
 func (s *Store) RevisionDigests(ctx context.Context) (map[inspection.RevisionKey]string, error) {
-	all, err := ReadAll(ctx, s.nodePool, SelectRows(func(r *inspection.Revision) []Column {
+	all, err := ReadAll(ctx, s.nodePool, SelectRows(func(r *inspection.ConfigRevision) []Column {
 		return []Column{{"kind", &r.Kind}, {"name", &r.Name}, {"revision", &r.Number}, {"digest", &r.Digest}}
 	}, "config_revisions"))
 	if err != nil {
@@ -76,7 +76,7 @@ func (s *Store) RevisionDigests(ctx context.Context) (map[inspection.RevisionKey
 }
 
 // Revision returns a revision without the data of its attachments, or ErrNotFound.
-func (s *Store) Revision(ctx context.Context, k inspection.RevisionKey) (inspection.Revision, error) {
+func (s *Store) Revision(ctx context.Context, k inspection.RevisionKey) (inspection.ConfigRevision, error) {
 	r, err := ReadFirst(ctx, s.nodePool, selectRevision(k))
 	if err == nil && r.Number == 0 {
 		err = inspection.ErrNotFound
@@ -105,7 +105,7 @@ func (s *Store) Attachment(ctx context.Context, digest string) ([]byte, error) {
 //
 // It returns ErrInvalid for an incomplete change, and ErrStale for a change whose base is no longer the active
 // revision. To make retries safe, a change whose content is already active is skipped, whatever its base.
-func (s *Store) AddRevisions(ctx context.Context, changes ...inspection.ConfigChange) ([]inspection.Revision, error) {
+func (s *Store) AddRevisions(ctx context.Context, changes ...inspection.ConfigChange) ([]inspection.ConfigRevision, error) {
 	var attachments []inspection.Attachment
 	for _, c := range changes {
 		if err := c.Validate(); err != nil {
@@ -116,7 +116,7 @@ func (s *Store) AddRevisions(ctx context.Context, changes ...inspection.ConfigCh
 	if err := s.DB().StageAttachments(ctx, attachments); err != nil {
 		return nil, err
 	}
-	active := make([]inspection.Revision, len(changes))
+	active := make([]inspection.ConfigRevision, len(changes))
 	err := s.w.transact(ctx, func(t *Tx) (err error) {
 		if err := t.beginRelease(changes); err != nil {
 			return err
@@ -135,7 +135,7 @@ func (s *Store) AddRevisions(ctx context.Context, changes ...inspection.ConfigCh
 	return active, nil
 }
 
-func (t *Tx) addRevision(c inspection.ConfigChange) (inspection.Revision, error) {
+func (t *Tx) addRevision(c inspection.ConfigChange) (inspection.ConfigRevision, error) {
 	const latest = "WHERE kind = $1 AND name = $2 ORDER BY revision DESC LIMIT 1"
 	active, err := selectRevisions(latest, string(c.Kind), c.Name).First(t.ctx, t)
 	// Skip a change that equals the active revision. For a model activation, equal digests are not enough, because two
@@ -151,7 +151,7 @@ func (t *Tx) addRevision(c inspection.ConfigChange) (inspection.Revision, error)
 	if err != nil {
 		return active, err
 	}
-	r := inspection.Revision{
+	r := inspection.ConfigRevision{
 		Kind:        c.Kind,
 		Name:        c.Name,
 		Number:      max(active.Number, floor) + 1,
@@ -225,7 +225,7 @@ func (t *Tx) revisionsLostAt() (inspection.Instant, error) {
 
 // RestoreRevisions writes back revisions that the database has lost, including their attachments. Existing revisions
 // are left unchanged.
-func (s *Store) RestoreRevisions(ctx context.Context, lost ...inspection.Revision) error {
+func (s *Store) RestoreRevisions(ctx context.Context, lost ...inspection.ConfigRevision) error {
 	err := s.w.transact(ctx, func(t *Tx) error {
 		for _, r := range lost {
 			if err := t.insertRevision(r); err != nil {
@@ -240,7 +240,7 @@ func (s *Store) RestoreRevisions(ctx context.Context, lost ...inspection.Revisio
 	return nil
 }
 
-func (t *Tx) insertRevision(r inspection.Revision) error {
+func (t *Tx) insertRevision(r inspection.ConfigRevision) error {
 	if err := t.InsertAttachments(r.Attachments); err != nil {
 		return err
 	}

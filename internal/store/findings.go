@@ -233,7 +233,7 @@ func (t *Tx) succeeds(run, old *trace.Run, f trace.ViewFinding) (bool, error) {
 //
 // It searches up to 100 earlier revisions. Checking only old.RecipeRevision is not enough, because a camera can send a
 // view before it is added to the recipe, or after it is removed.
-func (t *Tx) hasDropped(revision inspection.Revision, view string, old *trace.Run) (bool, error) {
+func (t *Tx) hasDropped(revision inspection.ConfigRevision, view string, old *trace.Run) (bool, error) {
 	// A parse error can be ignored here, because the node's status already reports it.
 	r, _ := recipe.FromRevision(revision)
 	switch {
@@ -246,7 +246,7 @@ func (t *Tx) hasDropped(revision inspection.Revision, view string, old *trace.Ru
 	}
 	const nearest = "WHERE kind = 'recipe' AND name = $1 AND revision < $2 ORDER BY abs(revision - $3) LIMIT 100"
 	revisions, err := selectRevisions(nearest, r.Name, revision.Number, old.RecipeRevision).All(t.ctx, t)
-	return slices.ContainsFunc(revisions, func(revision inspection.Revision) bool {
+	return slices.ContainsFunc(revisions, func(revision inspection.ConfigRevision) bool {
 		then, _ := recipe.FromRevision(revision)
 		return then != nil && slices.Contains(then.Views, view)
 	}), err

@@ -19,7 +19,7 @@ func revise(
 	kind inspection.RevisionKind,
 	name, body string,
 	base int,
-) inspection.Revision {
+) inspection.ConfigRevision {
 	t.Helper()
 	change := inspection.ConfigChange{
 		Kind:   kind,
@@ -30,7 +30,7 @@ func revise(
 		Author: "anna",
 		Reason: "a test",
 	}
-	var added []inspection.Revision
+	var added []inspection.ConfigRevision
 	var err error
 	// Retry, because the database may just have been restarted.
 	poll.Until(t, "the node reaches the database", func() error {
@@ -51,7 +51,7 @@ func TestIntegrationPassByAReplacedRevisionDoesNotCount(t *testing.T) {
 	loose := revise(t, a.store, recipe, "board", "model: net # loose", 0)
 	pinned := revise(t, a.store, recipe, "pinned", "model: net@1", 0)
 	revise(t, a.store, activation, "net", "1", 0)
-	pass := func(serial string, by inspection.Revision, version string) {
+	pass := func(serial string, by inspection.ConfigRevision, version string) {
 		e := entryAt("A", serial, good)
 		e.Judgement.Node = "a"
 		e.Judgement.Recipe = inspection.RecipeRef{Name: by.Name, Revision: by.Number, Digest: by.Digest}

@@ -42,7 +42,7 @@ func (s *Store) SetPartRules(r PartRules) { s.w.rules.adopt(&r) }
 type latestRules struct {
 	atomic.Pointer[PartRules]
 	// parse converts a settings revision to rules. It comes from Config.ParsePartRules, and may be nil.
-	parse func(inspection.Revision) (PartRules, error)
+	parse func(inspection.ConfigRevision) (PartRules, error)
 }
 
 func (l *latestRules) adopt(r *PartRules) {

@@ -29,7 +29,7 @@ func TestIntegrationInterlockAndCommitUseTheDatabasesPartRules(t *testing.T) {
 		Dir:    t.TempDir(),
 		Node:   "a",
 		Shared: pgtest.Database(t),
-		ParsePartRules: func(r inspection.Revision) (store.PartRules, error) {
+		ParsePartRules: func(r inspection.ConfigRevision) (store.PartRules, error) {
 			return store.PartRules{Revision: r.Number, NoRead: []string{string(r.Body)}}, nil
 		},
 	}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())

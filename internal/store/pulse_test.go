@@ -57,7 +57,7 @@ func TestIntegrationAChangeStampsOnlyItsTopic(t *testing.T) {
 			return writer.SaveClockOffsets(ctx, map[inspection.CameraName]time.Duration{{}: 1})
 		}},
 		{"a revision", TopicConfig, func() error {
-			return writer.RestoreRevisions(ctx, inspection.Revision{Kind: "recipe", Number: 1, Body: []byte("x")})
+			return writer.RestoreRevisions(ctx, inspection.ConfigRevision{Kind: "recipe", Number: 1, Body: []byte("x")})
 		}},
 		{"a job order", TopicJobOrders, func() error {
 			_, err := writer.AddJobOrder(ctx, inspection.JobOrder{Line: "l", Station: "s"})

@@ -12,7 +12,7 @@ import (
 // CalibrationAt returns the revision number of the camera calibration to use for a frame. This is the calibration that
 // applied to recipe r when the image was taken. r may be nil. The call does not block.
 func (s *Service) CalibrationAt(r *inspection.Recipe, f *inspection.Frame, at inspection.CaptureTime) int {
-	return s.choose(r, f.View, f.Optics(), func(revision inspection.Revision) bool {
+	return s.choose(r, f.View, f.Optics(), func(revision inspection.ConfigRevision) bool {
 		// Accept a revision that took effect before the image was taken. Also accept one dated in the future, which
 		// means that the clock has gone back, for example after a database restore.
 		return revision.Since <= at.Taken || at.Received < revision.Since
@@ -24,7 +24,7 @@ func (s *Service) CalibrationAt(r *inspection.Recipe, f *inspection.Frame, at in
 func (s *Service) CalibrationOfResult(r *inspection.Recipe, f *inspection.Frame, received time.Time) int {
 	recorded := f.Optics()
 	chosen := recorded
-	chosen.Calibration = s.choose(r, f.View, recorded, func(revision inspection.Revision) bool {
+	chosen.Calibration = s.choose(r, f.View, recorded, func(revision inspection.ConfigRevision) bool {
 		return revision.Number <= recorded.Calibration || !revision.At.After(received)
 	})
 	if s.calibrations.NameOf(chosen) == s.calibrations.NameOf(recorded) {
@@ -55,7 +55,7 @@ func (p replayer) Inspect(ctx context.Context, job inspection.Job) (inspection.J
 	return p.next.Inspect(ctx, job)
 }
 
-func anyRevision(inspection.Revision) bool { return true }
+func anyRevision(inspection.ConfigRevision) bool { return true }
 
 // choose selects the camera calibration for recipe r, and returns its revision number, or 0 for none. It takes the
 // latest revision for which counts returns true.
@@ -63,7 +63,7 @@ func (s *Service) choose(
 	r *inspection.Recipe,
 	view string,
 	o inspection.Optics,
-	counts func(inspection.Revision) bool,
+	counts func(inspection.ConfigRevision) bool,
 ) int {
 	name := ""
 	if r != nil {

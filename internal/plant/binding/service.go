@@ -141,7 +141,7 @@ func (s *Service) storedLedger(name string) ledger {
 	return l
 }
 
-func (s *Service) decode(r inspection.Revision) (l ledger) {
+func (s *Service) decode(r inspection.ConfigRevision) (l ledger) {
 	if err := json.Unmarshal(r.Body, &l); err != nil && r.Number != 0 {
 		s.log.Error("the bindings of a recipe cannot be read", "recipe", r.Name, "error", err)
 	}
@@ -218,7 +218,7 @@ func (s *Service) isProven(o inspection.Optics) bool {
 		sameCalibration := b.Camera == o.Camera && b.Calibration == o.Calibration
 		return sameCalibration && b.Origin == byKnownPart && b.Epoch == s.epoch.Number
 	}
-	return slices.ContainsFunc(s.plant.AllActive(inspection.RevisionBinding), func(r inspection.Revision) bool {
+	return slices.ContainsFunc(s.plant.AllActive(inspection.RevisionBinding), func(r inspection.ConfigRevision) bool {
 		return s.storedLedger(r.Name).has(proves)
 	})
 }

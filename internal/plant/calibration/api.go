@@ -66,7 +66,7 @@ func (s handlers) CalibrateCamera(
 	}
 	b.Fit.Sensor = result.Frame.Sensor
 	if r.GetDryRun() {
-		return b.message(inspection.Revision{}), nil
+		return b.message(inspection.ConfigRevision{}), nil
 	}
 	return s.save(ctx, b, r.GetBy(), fmt.Sprintf("%d points fit within %.2f px", b.Fit.Count, b.Fit.ErrorPx))
 }
@@ -122,7 +122,7 @@ func (s handlers) RemoveCalibration(
 	if err != nil {
 		return nil, err
 	}
-	exists := slices.ContainsFunc(s.history(camera.String()), func(revision inspection.Revision) bool {
+	exists := slices.ContainsFunc(s.history(camera.String()), func(revision inspection.ConfigRevision) bool {
 		return nameOf(revision) == cmp.Or(name, inspection.DefaultCalibration)
 	})
 	if !access.Caller(ctx).CanAccessLine(camera.Line) || !exists {
@@ -170,7 +170,7 @@ func (s handlers) ListCalibrations(
 	return resp, nil
 }
 
-func (b body) message(r inspection.Revision) *assayv1.Calibration {
+func (b body) message(r inspection.ConfigRevision) *assayv1.Calibration {
 	m := &assayv1.Calibration{
 		Line:     b.Camera.Line,
 		Station:  b.Camera.Station,

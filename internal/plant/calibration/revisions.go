@@ -34,19 +34,19 @@ type body struct {
 // NewRevisions returns a Revisions that reads calibrations from the given configuration log.
 func NewRevisions(plant *revisions.Log) *Revisions { return &Revisions{plant: plant} }
 
-func (r *Revisions) history(camera string) []inspection.Revision {
+func (r *Revisions) history(camera string) []inspection.ConfigRevision {
 	return r.plant.History(inspection.RevisionCalibration, camera)
 }
 
 // nameOf returns the calibration's name from revision r. For calibrations, r.Digest is a hexadecimal SHA-256 followed
 // by the name.
-func nameOf(r inspection.Revision) string {
+func nameOf(r inspection.ConfigRevision) string {
 	return cmp.Or(r.Digest[min(len(r.Digest), 2*sha256.Size):], inspection.DefaultCalibration)
 }
 
 // Latest returns the number of the newest revision of the named calibration for which counts(revision) is true. It
 // returns 0 if the camera has no such revision.
-func (r *Revisions) Latest(camera, name string, counts func(inspection.Revision) bool) int {
+func (r *Revisions) Latest(camera, name string, counts func(inspection.ConfigRevision) bool) int {
 	for _, revision := range slices.Backward(r.history(camera)) {
 		if nameOf(revision) == name && counts(revision) {
 			return revision.Number
@@ -100,7 +100,7 @@ func (r *Revisions) Find(o inspection.Optics) (*inspection.Calibration, error) {
 		inspection.ErrNotReady, o.Calibration, o.Camera)
 }
 
-func (r *Revisions) read(revision inspection.Revision) (*body, error) {
+func (r *Revisions) read(revision inspection.ConfigRevision) (*body, error) {
 	if known, ok := r.parsed.Load(revision.Digest); ok {
 		return known.(*body), nil
 	}
@@ -113,7 +113,7 @@ func (r *Revisions) read(revision inspection.Revision) (*body, error) {
 }
 
 // add submits b as a new revision, unless it equals the active revision.
-func (r *Revisions) add(ctx context.Context, b body, by, reason string) (none inspection.Revision, _ error) {
+func (r *Revisions) add(ctx context.Context, b body, by, reason string) (none inspection.ConfigRevision, _ error) {
 	text, err := json.Marshal(b)
 	if err != nil {
 		return none, err

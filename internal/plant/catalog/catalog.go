@@ -113,12 +113,12 @@ type binding struct {
 // candidate is a revision together with its parsed recipe.
 type candidate struct {
 	recipe   *inspection.Recipe
-	revision inspection.Revision
+	revision inspection.ConfigRevision
 }
 
 // serves reports whether b is up to date with the recipe's active revision. A nil b is up to date if the recipe is
 // retired or unknown.
-func (b *binding) serves(active inspection.Revision) bool {
+func (b *binding) serves(active inspection.ConfigRevision) bool {
 	if b == nil {
 		return active.Number == 0 || recipe.IsRetirement(active)
 	}

@@ -19,7 +19,7 @@ const inUseFor = 10 * time.Minute
 func (c *Catalog) ApplyRecipe(
 	ctx context.Context,
 	req inspection.RecipeChange,
-) (active inspection.Revision, changed bool, err error) {
+) (active inspection.ConfigRevision, changed bool, err error) {
 	d, err := c.newDraft(ctx, draft.Request{Recipes: []inspection.RecipeChange{req}})
 	if err != nil {
 		return active, false, err
@@ -34,7 +34,7 @@ func (c *Catalog) releaseRecipe(
 	ctx context.Context,
 	name string,
 	r release,
-) (active inspection.Revision, changed bool, err error) {
+) (active inspection.ConfigRevision, changed bool, err error) {
 	added, err := c.release(ctx, r)
 	for _, rev := range added {
 		if rev.Kind == inspection.RevisionRecipe && rev.Name == name {
@@ -49,7 +49,7 @@ func (c *Catalog) RollBackRecipe(
 	ctx context.Context,
 	req inspection.RecipeRequest,
 	to int,
-) (active inspection.Revision, changed bool, err error) {
+) (active inspection.ConfigRevision, changed bool, err error) {
 	if err := c.Sync(ctx); err != nil {
 		return active, false, err
 	}
@@ -86,7 +86,7 @@ func (c *Catalog) RollBackRecipe(
 
 // revisionBefore returns the revision to roll back to, and the revision that followed it. It picks the newest revision
 // with a number below `base`, skipping those that retire the recipe.
-func (c *Catalog) revisionBefore(name string, base int) (previous, next inspection.Revision, _ error) {
+func (c *Catalog) revisionBefore(name string, base int) (previous, next inspection.ConfigRevision, _ error) {
 	history, err := c.RecipeHistory(name)
 	if err != nil {
 		return previous, next, err
@@ -106,7 +106,7 @@ func (c *Catalog) RetireRecipe(
 	ctx context.Context,
 	req inspection.RecipeRequest,
 	force bool,
-) (active inspection.Revision, changed bool, err error) {
+) (active inspection.ConfigRevision, changed bool, err error) {
 	if _, err := c.RecipeHistory(req.Name); err != nil {
 		return active, false, err
 	}
@@ -168,7 +168,7 @@ func (c *Catalog) awaitSwitch(ctx context.Context, name string) {
 }
 
 // RecipeHistory implements api.RecipeCatalog.
-func (c *Catalog) RecipeHistory(name string) ([]inspection.Revision, error) {
+func (c *Catalog) RecipeHistory(name string) ([]inspection.ConfigRevision, error) {
 	if name != "" {
 		history := c.plant.History(inspection.RevisionRecipe, name)
 		if len(history) > 0 {
@@ -177,18 +177,18 @@ func (c *Catalog) RecipeHistory(name string) ([]inspection.Revision, error) {
 		return nil, fmt.Errorf("%w %q: the plant has no revision of it: see 'assay recipes history'",
 			inspection.ErrUnknownRecipe, name)
 	}
-	var all []inspection.Revision
+	var all []inspection.ConfigRevision
 	for _, r := range c.plant.AllActive(inspection.RevisionRecipe) {
 		all = append(all, c.plant.History(inspection.RevisionRecipe, r.Name)...)
 	}
-	slices.SortStableFunc(all, func(a, b inspection.Revision) int {
+	slices.SortStableFunc(all, func(a, b inspection.ConfigRevision) int {
 		return a.At.Compare(b.At)
 	})
 	return all, nil
 }
 
 // Revision implements api.RecipeCatalog.
-func (c *Catalog) Revision(ctx context.Context, name string, number int) (rev inspection.Revision, err error) {
+func (c *Catalog) Revision(ctx context.Context, name string, number int) (rev inspection.ConfigRevision, err error) {
 	if number == 0 {
 		history, err := c.RecipeHistory(name)
 		if err != nil {
@@ -207,7 +207,7 @@ func (c *Catalog) Revision(ctx context.Context, name string, number int) (rev in
 	return rev, err
 }
 
-func retiredError(rev inspection.Revision) error {
+func retiredError(rev inspection.ConfigRevision) error {
 	return fmt.Errorf("%w %q: %s retired it in revision %d: 'assay recipes rollback' brings it back",
 		inspection.ErrUnknownRecipe, rev.Name, rev.Author, rev.Number)
 }

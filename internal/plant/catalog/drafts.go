@@ -137,7 +137,7 @@ func draftOfChange(c inspection.ConfigChange, base int) draft.Recipe {
 	return draft.Recipe{Name: c.Name, Base: base, Digest: c.Digest, Body: c.Body, Attachments: c.Attachments}
 }
 
-func draftRecipe(r inspection.Revision, base int) draft.Recipe {
+func draftRecipe(r inspection.ConfigRevision, base int) draft.Recipe {
 	return draft.Recipe{Name: r.Name, Base: base, Digest: r.Digest, Body: r.Body, Attachments: r.Attachments}
 }
 

@@ -143,7 +143,7 @@ func (c *Catalog) Load(
 			known = append(known, proposed.Revision())
 		}
 	}
-	i := slices.IndexFunc(known, func(rev inspection.Revision) bool { return rev.Digest == r.Digest })
+	i := slices.IndexFunc(known, func(rev inspection.ConfigRevision) bool { return rev.Digest == r.Digest })
 	if i < 0 {
 		return s, nil, fmt.Errorf("%w %q: the plant has none with the digest %.12s",
 			inspection.ErrUnknownRecipe, r.Name, r.Digest)

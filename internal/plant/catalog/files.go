@@ -125,7 +125,7 @@ func (c *Catalog) scan() {
 		case old != nil && old.recipe.Digest == f.Recipe.Digest:
 			pending[f.Defines] = old
 		case active.Number == 0:
-			text := inspection.Revision{Name: f.Defines, Body: f.change.Body}
+			text := inspection.ConfigRevision{Name: f.Defines, Body: f.change.Body}
 			pending[f.Defines] = &binding{candidate: candidate{recipe: f.Recipe, revision: text}, err: errLoading}
 		case !c.scanned:
 			c.unsubmitted[f.Defines] = true

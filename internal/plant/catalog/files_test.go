@@ -100,19 +100,23 @@ func TestChangesNeedTheActiveBaseAndARecipeThatCanJudge(t *testing.T) {
 		return nil
 	}
 	s.start()
-	type step func() (inspection.Revision, bool, error)
+	type step func() (inspection.ConfigRevision, bool, error)
 	apply := func(base int, budget string) step {
 		change := inspection.RecipeChange{YAML: []byte(recipeText("x", budget)), Base: base, By: "ann", Reason: "why"}
-		return func() (inspection.Revision, bool, error) { return s.ApplyRecipe(t.Context(), change) }
+		return func() (inspection.ConfigRevision, bool, error) { return s.ApplyRecipe(t.Context(), change) }
 	}
 	request := func(base int) inspection.RecipeRequest {
 		return inspection.RecipeRequest{Name: "x", Base: base, By: "ann", Reason: "why"}
 	}
 	rollBack := func(base, to int) step {
-		return func() (inspection.Revision, bool, error) { return s.RollBackRecipe(t.Context(), request(base), to) }
+		return func() (inspection.ConfigRevision, bool, error) {
+			return s.RollBackRecipe(t.Context(), request(base), to)
+		}
 	}
 	retire := func(base int) step {
-		return func() (inspection.Revision, bool, error) { return s.RetireRecipe(t.Context(), request(base), false) }
+		return func() (inspection.ConfigRevision, bool, error) {
+			return s.RetireRecipe(t.Context(), request(base), false)
+		}
 	}
 	for _, c := range []struct {
 		what      string

@@ -71,7 +71,7 @@ func (c *Catalog) register(ctx context.Context) {
 
 // parseRevision parses a revision without loading its template data. On error, it also returns a placeholder recipe
 // that only identifies the revision.
-func parseRevision(rev inspection.Revision) (candidate, error) {
+func parseRevision(rev inspection.ConfigRevision) (candidate, error) {
 	r, err := recipe.FromRevision(rev)
 	if err != nil { // the revision may have been written by a later version of Assay
 		r = &inspection.Recipe{
@@ -86,7 +86,7 @@ func parseRevision(rev inspection.Revision) (candidate, error) {
 
 // newCandidate parses a recipe revision and loads its template images. On error it still returns a candidate, which
 // cannot inspect frames but supplies their fallback verdict.
-func (c *Catalog) newCandidate(ctx context.Context, rev inspection.Revision) (candidate, error) {
+func (c *Catalog) newCandidate(ctx context.Context, rev inspection.ConfigRevision) (candidate, error) {
 	n, err := parseRevision(rev)
 	if err != nil {
 		return n, err

@@ -103,7 +103,7 @@ func (c *Catalog) Release(
 	ctx context.Context,
 	d draft.Draft,
 	req draft.ReleaseRequest,
-) ([]inspection.Revision, error) {
+) ([]inspection.ConfigRevision, error) {
 	if err := checkNotDiscarded(d); err != nil {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func (c *Catalog) Release(
 
 // release checks and commits a draft. All recipe edits, model activations and rollbacks go through it. The caller must
 // have called Sync.
-func (c *Catalog) release(ctx context.Context, r release) (_ []inspection.Revision, err error) {
+func (c *Catalog) release(ctx context.Context, r release) (_ []inspection.ConfigRevision, err error) {
 	ctx, cancel, err := c.untilShutdown(ctx)
 	if err != nil {
 		return nil, err
@@ -356,7 +356,7 @@ func checkNotDiscarded(d draft.Draft) error {
 }
 
 // switchTo loads the draft's model versions on all nodes, and then commits the draft.
-func (c *Catalog) switchTo(ctx context.Context, r *release) (added []inspection.Revision, err error) {
+func (c *Catalog) switchTo(ctx context.Context, r *release) (added []inspection.ConfigRevision, err error) {
 	var warm []inspection.ModelRef
 	if v := c.versions; len(r.draft.Models) > 0 {
 		if err := r.turn.take(ctx, v); err != nil {
@@ -385,7 +385,7 @@ func (c *Catalog) switchTo(ctx context.Context, r *release) (added []inspection.
 
 // commit runs the release checks, and then writes the draft's revisions to the log. It fails with ErrStale if an
 // affected recipe or model changes between the two steps.
-func (c *Catalog) commit(ctx context.Context, r *release, warm []inspection.ModelRef) ([]inspection.Revision, error) {
+func (c *Catalog) commit(ctx context.Context, r *release, warm []inspection.ModelRef) ([]inspection.ConfigRevision, error) {
 	if err := c.Sync(ctx); err != nil {
 		return nil, err
 	}
@@ -433,7 +433,7 @@ func (c *Catalog) commit(ctx context.Context, r *release, warm []inspection.Mode
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	added, err := c.plant.SubmitIf(ctx, func() error { return c.checkUnchanged(r.draft, effects) }, changes...)
-	return slices.DeleteFunc(added, func(rev inspection.Revision) bool {
+	return slices.DeleteFunc(added, func(rev inspection.ConfigRevision) bool {
 		return rev.Kind == inspection.RevisionModel
 	}), err
 }

@@ -12,7 +12,7 @@ import (
 // undo makes r a rollback of the whole release that created the revision `undone`. Recipes and models that were
 // released together must be rolled back together, because, for example, a new model's thresholds do not suit the old
 // model. Any that have changed again since are left alone.
-func (c *Catalog) undo(r *release, undone inspection.Revision) error {
+func (c *Catalog) undo(r *release, undone inspection.ConfigRevision) error {
 	r.undoes = &undone.Since
 	r.redoes = undone.Rollback
 	recipes := r.draft.Recipes
@@ -52,13 +52,13 @@ func (c *Catalog) undo(r *release, undone inspection.Revision) error {
 // This is not true of every rollback. For example, a retired recipe may come back with a model version that was
 // activated in the meantime.
 func (c *Catalog) restores(e draft.Effect, before inspection.Instant) bool {
-	then := func(kind inspection.RevisionKind, name string) inspection.Revision {
+	then := func(kind inspection.RevisionKind, name string) inspection.ConfigRevision {
 		for _, rev := range slices.Backward(c.plant.History(kind, name)) {
 			if rev.Since < before {
 				return rev
 			}
 		}
-		return inspection.Revision{}
+		return inspection.ConfigRevision{}
 	}
 	// Only this recipe's own history counts. So ignore e.Active if it is a different recipe that is being replaced.
 	if e.Active.Recipe.Ref().Name != e.Draft.Recipe.Name {

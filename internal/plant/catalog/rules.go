@@ -18,7 +18,7 @@ type releaseTerms struct {
 
 // termsOf returns the Release and Replaces settings of the recipe in rev, or nil if the recipe is invalid. It caches
 // the result, because parsing the recipe on every call would delay frames.
-func (c *Catalog) termsOf(rev inspection.Revision) *releaseTerms {
+func (c *Catalog) termsOf(rev inspection.ConfigRevision) *releaseTerms {
 	known, _ := c.terms.Load(rev.Digest)
 	terms, parsed := known.(*releaseTerms)
 	if !parsed {
@@ -64,7 +64,7 @@ func (c *Catalog) Predecessors(name string) []string {
 
 // Protects implements testset.ReleaseRules.
 func (c *Catalog) Protects(name string) bool {
-	return slices.ContainsFunc(c.plant.AllActive(inspection.RevisionRecipe), func(rev inspection.Revision) bool {
+	return slices.ContainsFunc(c.plant.AllActive(inspection.RevisionRecipe), func(rev inspection.ConfigRevision) bool {
 		names, rule := c.lineage(rev.Name)
 		return rule != nil && slices.Contains(names, name)
 	})

@@ -181,7 +181,7 @@ func (t *turn) end() {
 }
 
 // activate activates or rolls back a model version, as the argument `by` requests.
-func (v *Versions) activate(ctx context.Context, by inspection.Activation) (_ []inspection.Revision, err error) {
+func (v *Versions) activate(ctx context.Context, by inspection.Activation) (_ []inspection.ConfigRevision, err error) {
 	c := v.catalog
 	turn := &turn{}
 	// Wait for any other activation on this node to finish. Otherwise it could change the active version after we read

@@ -58,8 +58,8 @@ type Recipe struct {
 }
 
 // Revision returns the recipe as a revision without a number.
-func (r Recipe) Revision() inspection.Revision {
-	return inspection.Revision{
+func (r Recipe) Revision() inspection.ConfigRevision {
+	return inspection.ConfigRevision{
 		Kind:        inspection.RevisionRecipe,
 		Name:        r.Name,
 		Digest:      r.Digest,

@@ -163,7 +163,7 @@ func (s handlers) TestIoModule(ctx context.Context, r *assayv1.TestIoModuleReque
 // node that has the station's lease, which may be this node.
 func (s handlers) askHolder(
 	ctx context.Context,
-	active inspection.Revision,
+	active inspection.ConfigRevision,
 	step assayv1.WiringStep,
 ) (*assayv1.ForwardIoResponse, error) {
 	name := stationOf(active)

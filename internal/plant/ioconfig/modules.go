@@ -60,7 +60,7 @@ type stored struct {
 }
 
 // configOf returns the settings in a revision, or nil if the station has no module.
-func configOf(r inspection.Revision) *iomodule.Config {
+func configOf(r inspection.ConfigRevision) *iomodule.Config {
 	var body stored
 	if len(r.Body) > 0 && json.Unmarshal(r.Body, &body) != nil {
 		// Returning nil would mean that the station has no I/O module, and it would inspect without one. An empty
@@ -70,12 +70,12 @@ func configOf(r inspection.Revision) *iomodule.Config {
 	return body.Module
 }
 
-func stationOf(r inspection.Revision) arming.Name {
+func stationOf(r inspection.ConfigRevision) arming.Name {
 	line, station, _ := strings.Cut(r.Name, "/")
 	return arming.Name{Line: line, Station: station}
 }
 
-func (m *Modules) active(name arming.Name) inspection.Revision {
+func (m *Modules) active(name arming.Name) inspection.ConfigRevision {
 	return m.deps.Plant.Active(inspection.RevisionIO, name.String())
 }
 
@@ -146,7 +146,7 @@ func (m *Modules) run(ctx context.Context) {
 	}
 }
 
-func (m *Modules) start(ctx context.Context, r inspection.Revision, cfg *iomodule.Config) {
+func (m *Modules) start(ctx context.Context, r inspection.ConfigRevision, cfg *iomodule.Config) {
 	router := m.deps.Router()
 	deps := iomodule.Deps{Stations: router.Stations, Handshakes: router.Handshakes(), Dial: iomodule.DialTCP}
 	driver := iomodule.New(stationOf(r), *cfg, deps)

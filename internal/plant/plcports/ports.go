@@ -43,7 +43,8 @@ type Ports struct {
 	adapter  atomic.Pointer[adapterPorts]
 }
 
-// port is the configuration of one PLC port. Ports are stored as a JSON array in the Body of an inspection.Revision.
+// port is the configuration of one PLC port. Ports are stored as a JSON array in the Body of an
+// inspection.ConfigRevision.
 type port struct {
 	Node         string         `json:"node"`
 	Protocol     plc.Protocol   `json:"protocol"`
@@ -81,12 +82,12 @@ func New(deps Deps) *Ports {
 // noPorts is the revision body for a station without ports.
 const noPorts = "[]\n"
 
-func stationOf(r inspection.Revision) arming.Name {
+func stationOf(r inspection.ConfigRevision) arming.Name {
 	line, station, _ := strings.Cut(r.Name, "/")
 	return arming.Name{Line: line, Station: station}
 }
 
-func portsOf(r inspection.Revision) (ports []port) {
+func portsOf(r inspection.ConfigRevision) (ports []port) {
 	// Treat an unreadable body as an empty list of ports. The station then still counts as PLC-controlled.
 	_ = json.Unmarshal(r.Body, &ports)
 	return ports

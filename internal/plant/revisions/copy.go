@@ -38,18 +38,18 @@ func (c diskCopy) writeJSON(name string, v any) error {
 }
 
 // fileName returns the file name for a revision. The revision's name is hashed, because it may contain any character.
-func fileName(r inspection.Revision) string {
+func fileName(r inspection.ConfigRevision) string {
 	sum := sha256.Sum256([]byte(r.Name))
 	return fmt.Sprintf("%s-%x-%d%s", r.Kind, sum[:8], r.Number, revisionSuffix)
 }
 
-func (c diskCopy) writeRevision(r inspection.Revision) error {
+func (c diskCopy) writeRevision(r inspection.ConfigRevision) error {
 	return c.writeJSON(fileName(r), r)
 }
 
 // setAside backs up revision r, which is about to be overwritten by another with the same number. It returns text to
 // log: the backup's path, or an error message.
-func (c diskCopy) setAside(r inspection.Revision) string {
+func (c diskCopy) setAside(r inspection.ConfigRevision) string {
 	name := fmt.Sprintf("%s.replaced-%d", fileName(r), r.At.Unix())
 	if err := c.writeJSON(name, r); err != nil {
 		return err.Error()
@@ -59,7 +59,7 @@ func (c diskCopy) setAside(r inspection.Revision) string {
 
 // readRevisions reads all revisions from the node's disk. It skips unreadable files and reports them in the result
 // `damaged`. Such files are not fatal, because the database has the same revisions.
-func (c diskCopy) readRevisions() (all []inspection.Revision, damaged, err error) {
+func (c diskCopy) readRevisions() (all []inspection.ConfigRevision, damaged, err error) {
 	entries, err := os.ReadDir(c.dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, fmt.Errorf("read the node's copy of the configuration: %w", err)
@@ -69,7 +69,7 @@ func (c diskCopy) readRevisions() (all []inspection.Revision, damaged, err error
 			continue
 		}
 		path := filepath.Join(c.dir, e.Name())
-		var r inspection.Revision
+		var r inspection.ConfigRevision
 		text, err := os.ReadFile(path)
 		if err == nil {
 			err = json.Unmarshal(text, &r)

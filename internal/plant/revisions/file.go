@@ -30,7 +30,7 @@ type FileStatus struct {
 	State FileState
 	Base  int // the revision that the file last matched, or 0
 	// Active is the active revision of the recipe or settings section that the file defines.
-	Active inspection.Revision
+	Active inspection.ConfigRevision
 	Added  bool // the active revision was created by this call
 	// Refused is true if this version of the file was passed to RefuseFile. It must then not be activated
 	// automatically, but only by a person.
@@ -146,15 +146,15 @@ func (l *Log) checkAndSubmit(
 	ctx context.Context,
 	c inspection.ConfigChange,
 	check func() error,
-) (inspection.Revision, error) {
+) (inspection.ConfigRevision, error) {
 	if check != nil {
 		if err := check(); err != nil {
-			return inspection.Revision{}, err
+			return inspection.ConfigRevision{}, err
 		}
 	}
 	active, err := l.Submit(inspection.WithActor(ctx, inspection.Actor{From: "file"}), c)
 	if err != nil {
-		return inspection.Revision{}, err
+		return inspection.ConfigRevision{}, err
 	}
 	return active[0], nil
 }

@@ -21,10 +21,10 @@ import (
 type Database interface {
 	ConfigState(ctx context.Context) (store.ConfigState, error)
 	RevisionDigests(ctx context.Context) (map[inspection.RevisionKey]string, error)
-	Revision(ctx context.Context, k inspection.RevisionKey) (inspection.Revision, error)
+	Revision(ctx context.Context, k inspection.RevisionKey) (inspection.ConfigRevision, error)
 	Attachment(ctx context.Context, digest string) ([]byte, error)
-	AddRevisions(ctx context.Context, changes ...inspection.ConfigChange) ([]inspection.Revision, error)
-	RestoreRevisions(ctx context.Context, lost ...inspection.Revision) error
+	AddRevisions(ctx context.Context, changes ...inspection.ConfigChange) ([]inspection.ConfigRevision, error)
+	RestoreRevisions(ctx context.Context, lost ...inspection.ConfigRevision) error
 	OpenedRestored() bool
 }
 
@@ -53,7 +53,7 @@ type Log struct {
 	files      map[string]fileRecord
 
 	mu       sync.RWMutex
-	history  map[subject][]inspection.Revision // oldest first; the slices are copied on write
+	history  map[subject][]inspection.ConfigRevision // oldest first; the slices are copied on write
 	warnings []string
 	changed  syncutil.Broadcast
 }
@@ -71,7 +71,7 @@ func Open(ctx context.Context, db Database, dir string, log *slog.Logger) (*Log,
 		copy:    diskCopy{filepath.Join(dir, state.Plant)},
 		plant:   state.Plant,
 		saved:   map[inspection.RevisionKey]bool{},
-		history: map[subject][]inspection.Revision{},
+		history: map[subject][]inspection.ConfigRevision{},
 	}
 	copied, damaged, err := l.copy.readRevisions()
 	if err != nil {
@@ -99,7 +99,7 @@ func (l *Log) Changed() <-chan struct{} { return l.changed.Next() }
 
 // History returns all revisions of one configuration item, such as a recipe, oldest first. The caller must not change
 // the slice.
-func (l *Log) History(kind inspection.RevisionKind, name string) []inspection.Revision {
+func (l *Log) History(kind inspection.RevisionKind, name string) []inspection.ConfigRevision {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return l.history[subject{kind, name}]
@@ -107,16 +107,16 @@ func (l *Log) History(kind inspection.RevisionKind, name string) []inspection.Re
 
 // Active returns the active revision of one configuration item, such as a recipe. For an unknown item, the result's
 // Number is 0.
-func (l *Log) Active(kind inspection.RevisionKind, name string) inspection.Revision {
+func (l *Log) Active(kind inspection.RevisionKind, name string) inspection.ConfigRevision {
 	history := l.History(kind, name)
 	if len(history) == 0 {
-		return inspection.Revision{}
+		return inspection.ConfigRevision{}
 	}
 	return history[len(history)-1]
 }
 
 // AllActive returns the active revision of every configuration item of the given kind, sorted by name.
-func (l *Log) AllActive(kind inspection.RevisionKind) (all []inspection.Revision) {
+func (l *Log) AllActive(kind inspection.RevisionKind) (all []inspection.ConfigRevision) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	for s, history := range l.history {
@@ -124,31 +124,31 @@ func (l *Log) AllActive(kind inspection.RevisionKind) (all []inspection.Revision
 			all = append(all, history[len(history)-1])
 		}
 	}
-	slices.SortFunc(all, func(a, b inspection.Revision) int {
+	slices.SortFunc(all, func(a, b inspection.ConfigRevision) int {
 		return strings.Compare(a.Name, b.Name)
 	})
 	return all
 }
 
 // Get returns one revision, or ErrNotFound. It queries the database only if this node has not seen the revision yet.
-func (l *Log) Get(ctx context.Context, k inspection.RevisionKey) (inspection.Revision, error) {
+func (l *Log) Get(ctx context.Context, k inspection.RevisionKey) (inspection.ConfigRevision, error) {
 	if r, ok := l.lookup(k); ok {
 		return r, nil
 	}
 	return l.db.Revision(ctx, k)
 }
 
-func (l *Log) lookup(k inspection.RevisionKey) (inspection.Revision, bool) {
+func (l *Log) lookup(k inspection.RevisionKey) (inspection.ConfigRevision, bool) {
 	history := l.History(k.Kind, k.Name)
 	i, ok := search(history, k.Number)
 	if !ok {
-		return inspection.Revision{}, false
+		return inspection.ConfigRevision{}, false
 	}
 	return history[i], true
 }
 
-func search(history []inspection.Revision, number int) (i int, found bool) {
-	return slices.BinarySearchFunc(history, number, func(r inspection.Revision, number int) int {
+func search(history []inspection.ConfigRevision, number int) (i int, found bool) {
+	return slices.BinarySearchFunc(history, number, func(r inspection.ConfigRevision, number int) int {
 		return cmp.Compare(r.Number, number)
 	})
 }
@@ -162,7 +162,7 @@ func (l *Log) Attachment(ctx context.Context, digest string) ([]byte, error) {
 }
 
 // WithData returns r with the data of its attachments.
-func (l *Log) WithData(ctx context.Context, r inspection.Revision) (_ inspection.Revision, err error) {
+func (l *Log) WithData(ctx context.Context, r inspection.ConfigRevision) (_ inspection.ConfigRevision, err error) {
 	r.Attachments = slices.Clone(r.Attachments)
 	for i, a := range r.Attachments {
 		if r.Attachments[i].Data, err = l.Attachment(ctx, a.Digest); err != nil {
@@ -177,7 +177,7 @@ func (l *Log) WithData(ctx context.Context, r inspection.Revision) (_ inspection
 //
 // The error wraps ErrStale if a change is not based on the active revision, and ErrNotReady if the database is
 // unreachable.
-func (l *Log) Submit(ctx context.Context, changes ...inspection.ConfigChange) ([]inspection.Revision, error) {
+func (l *Log) Submit(ctx context.Context, changes ...inspection.ConfigChange) ([]inspection.ConfigRevision, error) {
 	return l.SubmitIf(ctx, nil, changes...)
 }
 
@@ -187,7 +187,7 @@ func (l *Log) SubmitIf(
 	ctx context.Context,
 	check func() error,
 	changes ...inspection.ConfigChange,
-) ([]inspection.Revision, error) {
+) ([]inspection.ConfigRevision, error) {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
 	// Sync first, because a freshly restored database may lack the revision on which the change is based.
@@ -220,7 +220,7 @@ func (l *Log) SubmitIf(
 	return active, nil
 }
 
-func withoutData(r inspection.Revision) inspection.Revision {
+func withoutData(r inspection.ConfigRevision) inspection.ConfigRevision {
 	r.Attachments = slices.Clone(r.Attachments)
 	for i := range r.Attachments {
 		r.Attachments[i].Data = nil
@@ -283,7 +283,7 @@ func (l *Log) sync(ctx context.Context) error {
 func (l *Log) fetch(
 	ctx context.Context,
 	stored map[inspection.RevisionKey]string,
-) (fetched []inspection.Revision, warnings []string, err error) {
+) (fetched []inspection.ConfigRevision, warnings []string, err error) {
 	for k, digest := range stored {
 		own, ok := l.lookup(k)
 		if ok && own.Digest == digest {
@@ -311,7 +311,7 @@ func (l *Log) fetch(
 func (l *Log) writeBack(ctx context.Context, stored map[inspection.RevisionKey]string) (warnings []string, _ error) {
 	all := l.all()
 	// Write the newest first, so that other nodes never mistake an older revision for the active one.
-	slices.SortFunc(all, func(a, b inspection.Revision) int {
+	slices.SortFunc(all, func(a, b inspection.ConfigRevision) int {
 		return cmp.Compare(b.Since, a.Since)
 	})
 	for _, r := range all {
@@ -336,7 +336,7 @@ func (l *Log) writeBack(ctx context.Context, stored map[inspection.RevisionKey]s
 	return warnings, nil
 }
 
-func (l *Log) all() []inspection.Revision {
+func (l *Log) all() []inspection.ConfigRevision {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return slices.Concat(slices.Collect(maps.Values(l.history))...)
@@ -344,7 +344,7 @@ func (l *Log) all() []inspection.Revision {
 
 // save writes a revision's attachments, and then the revision itself, to the node's disk. The caller must hold
 // l.syncing.
-func (l *Log) save(ctx context.Context, r inspection.Revision) (err error) {
+func (l *Log) save(ctx context.Context, r inspection.ConfigRevision) (err error) {
 	for _, a := range r.Attachments {
 		if _, err := l.copy.readAttachment(a.Digest); err == nil {
 			continue
@@ -366,7 +366,7 @@ func (l *Log) save(ctx context.Context, r inspection.Revision) (err error) {
 }
 
 // publish atomically adds revisions to the in-memory log, and notifies the goroutines that wait on Changed.
-func (l *Log) publish(revisions []inspection.Revision) {
+func (l *Log) publish(revisions []inspection.ConfigRevision) {
 	if len(revisions) == 0 {
 		return
 	}

@@ -48,7 +48,7 @@ func change(text string, base int) inspection.ConfigChange {
 	}
 }
 
-func submit(t *testing.T, l *revisions.Log, text string, base int) inspection.Revision {
+func submit(t *testing.T, l *revisions.Log, text string, base int) inspection.ConfigRevision {
 	t.Helper()
 	active, err := l.Submit(t.Context(), change(text, base))
 	noError(t, err)

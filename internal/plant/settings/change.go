@@ -24,7 +24,7 @@ func (s *Service) Apply(
 	ctx context.Context,
 	req inspection.SettingsRequest,
 	texts ...inspection.SettingsText,
-) (active []inspection.Revision, added []bool, err error) {
+) (active []inspection.ConfigRevision, added []bool, err error) {
 	return s.submit(ctx, req, false, texts...)
 }
 
@@ -34,7 +34,7 @@ func (s *Service) submit(
 	req inspection.SettingsRequest,
 	rollback bool,
 	texts ...inspection.SettingsText,
-) (active []inspection.Revision, added []bool, err error) {
+) (active []inspection.ConfigRevision, added []bool, err error) {
 	if len(texts) == 0 {
 		return nil, nil, fmt.Errorf("%w: there is nothing to apply: send at least one section", inspection.ErrInvalid)
 	}
@@ -126,7 +126,7 @@ func (s *Service) Rollback(
 	req inspection.SettingsRequest,
 	section string,
 	to, base int,
-) (active inspection.Revision, added bool, err error) {
+) (active inspection.ConfigRevision, added bool, err error) {
 	if err := s.plant.Sync(ctx); err != nil {
 		return active, false, err
 	}
@@ -139,7 +139,7 @@ func (s *Service) Rollback(
 	}
 	i := len(history) - 2
 	if to != 0 {
-		i = slices.IndexFunc(history, func(r inspection.Revision) bool {
+		i = slices.IndexFunc(history, func(r inspection.ConfigRevision) bool {
 			return r.Number == to
 		})
 	}

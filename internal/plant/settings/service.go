@@ -164,13 +164,13 @@ func (s *Service) read() *Values {
 
 // isActive reports whether v is still up to date, that is, whether every section in v comes from the active revision.
 func (s *Service) isActive(v *Values) bool {
-	return !slices.ContainsFunc(s.Active(), func(r inspection.Revision) bool {
+	return !slices.ContainsFunc(s.Active(), func(r inspection.ConfigRevision) bool {
 		return r.Number != v.Revisions[r.Name] || r.Digest != v.digests[r.Name]
 	})
 }
 
 // readSection puts the latest usable revision of a section into v, and returns it.
-func (s *Service) readSection(v *Values, section string) inspection.Revision {
+func (s *Service) readSection(v *Values, section string) inspection.ConfigRevision {
 	for _, r := range slices.Backward(s.plant.History(inspection.RevisionSettings, section)) {
 		parsed, name, err := Parse(r.Body, s.shared)
 		if err == nil && name == section {
@@ -184,11 +184,11 @@ func (s *Service) readSection(v *Values, section string) inspection.Revision {
 				"or run 'assay settings rollback %s'", r.Key(), err, section)
 		}
 	}
-	return inspection.Revision{}
+	return inspection.ConfigRevision{}
 }
 
 // Active returns the active revision of each section.
-func (s *Service) Active() (all []inspection.Revision) {
+func (s *Service) Active() (all []inspection.ConfigRevision) {
 	for _, section := range config.Sections() {
 		all = append(all, s.plant.Active(inspection.RevisionSettings, section))
 	}
@@ -196,7 +196,7 @@ func (s *Service) Active() (all []inspection.Revision) {
 }
 
 // History returns the revisions of a section, the oldest first, or ErrNotFound. The caller must not change the slice.
-func (s *Service) History(section string) ([]inspection.Revision, error) {
+func (s *Service) History(section string) ([]inspection.ConfigRevision, error) {
 	history := s.plant.History(inspection.RevisionSettings, section)
 	if len(history) == 0 {
 		return nil, fmt.Errorf("section %q: %w: name one of %s",

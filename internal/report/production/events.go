@@ -47,7 +47,7 @@ func (s handlers) ListLineEvents(
 // releases returns an event for each recipe change and each switch of model version. A model switch gets one event per
 // recipe that uses the model, except for recipes that pin a version.
 func (s handlers) releases() (events []*assayv1.LineEvent) {
-	add := func(r inspection.Revision, recipe, subject string) {
+	add := func(r inspection.ConfigRevision, recipe, subject string) {
 		e := &assayv1.LineEvent{Kind: "release", Time: proto.FromTime(r.At), Recipe: recipe, Subject: subject}
 		events = append(events, e)
 	}

@@ -33,7 +33,7 @@ func (b NodesBehind) Warning(ctx context.Context) string {
 
 // revision converts a new revision to its API message, and adds a warning if some nodes have not seen the revision yet.
 // A zero r means that the change failed, so no warning is added.
-func (b NodesBehind) revision(ctx context.Context, r inspection.Revision) *assayv1.Revision {
+func (b NodesBehind) revision(ctx context.Context, r inspection.ConfigRevision) *assayv1.Revision {
 	m := proto.FromRevision(r)
 	if r.Number != 0 {
 		m.Warning = b.Warning(ctx)

@@ -31,26 +31,26 @@ const templateChunk = 1 << 20
 //   - ErrInvalid if validation fails
 type RecipeChanges interface {
 	// RecipeHistory returns a recipe's revisions, oldest first, or ErrUnknownRecipe. An empty name selects all recipes.
-	RecipeHistory(name string) ([]inspection.Revision, error)
+	RecipeHistory(name string) ([]inspection.ConfigRevision, error)
 	// Revision returns one revision of a recipe, unparsed. Number 0 selects the active revision. The error is
 	// ErrNotFound or ErrUnknownRecipe if the revision does not exist, or merely records that the recipe was withdrawn.
-	Revision(ctx context.Context, name string, number int) (inspection.Revision, error)
+	Revision(ctx context.Context, name string, number int) (inspection.ConfigRevision, error)
 	// ApplyRecipe saves new content as a revision.
-	ApplyRecipe(ctx context.Context, c inspection.RecipeChange) (active inspection.Revision, changed bool, err error)
+	ApplyRecipe(ctx context.Context, c inspection.RecipeChange) (active inspection.ConfigRevision, changed bool, err error)
 	// RollBackRecipe creates a new revision with the content of an earlier one. The argument `to` is the number of that
 	// earlier revision, and 0 selects the revision before r.Base.
 	RollBackRecipe(
 		ctx context.Context,
 		r inspection.RecipeRequest,
 		to int,
-	) (active inspection.Revision, changed bool, err error)
+	) (active inspection.ConfigRevision, changed bool, err error)
 	// RetireRecipe creates a revision that withdraws the recipe from all nodes. It returns ErrRefused if the recipe is
 	// in use, unless force is set.
 	RetireRecipe(
 		ctx context.Context,
 		r inspection.RecipeRequest,
 		force bool,
-	) (active inspection.Revision, changed bool, err error)
+	) (active inspection.ConfigRevision, changed bool, err error)
 }
 
 // ListRecipeRevisions implements assayv1.RecipeServiceServer.

@@ -16,19 +16,19 @@ import (
 
 // Settings reads and changes the plant's settings. settings.Service documents the methods.
 type Settings interface {
-	Active() []inspection.Revision
-	History(section string) ([]inspection.Revision, error)
+	Active() []inspection.ConfigRevision
+	History(section string) ([]inspection.ConfigRevision, error)
 	Apply(
 		ctx context.Context,
 		req inspection.SettingsRequest,
 		texts ...inspection.SettingsText,
-	) (active []inspection.Revision, added []bool, err error)
+	) (active []inspection.ConfigRevision, added []bool, err error)
 	Rollback(
 		ctx context.Context,
 		req inspection.SettingsRequest,
 		section string,
 		to, base int,
-	) (active inspection.Revision, added bool, err error)
+	) (active inspection.ConfigRevision, added bool, err error)
 }
 
 // SettingsService shows and changes the plant's settings.
@@ -55,7 +55,7 @@ func (s *SettingsService) GetSettings(
 			return nil, err
 		}
 		number := cmp.Or(int(r.GetRevision()), history[len(history)-1].Number)
-		i := slices.IndexFunc(history, func(r inspection.Revision) bool {
+		i := slices.IndexFunc(history, func(r inspection.ConfigRevision) bool {
 			return r.Number == number
 		})
 		if i < 0 {
@@ -82,7 +82,7 @@ func (s *SettingsService) ListSettingsRevisions(
 		history, err := s.Settings.History(section)
 		return &assayv1.ListSettingsRevisionsResponse{Revisions: proto.FromHistory(history)}, err
 	}
-	var all []inspection.Revision
+	var all []inspection.ConfigRevision
 	for _, active := range s.Settings.Active() {
 		history, err := s.Settings.History(active.Name)
 		if err != nil {
@@ -90,7 +90,7 @@ func (s *SettingsService) ListSettingsRevisions(
 		}
 		all = append(all, history...)
 	}
-	slices.SortStableFunc(all, func(a, b inspection.Revision) int {
+	slices.SortStableFunc(all, func(a, b inspection.ConfigRevision) int {
 		return cmp.Compare(a.Since, b.Since)
 	})
 	return &assayv1.ListSettingsRevisionsResponse{Revisions: proto.FromHistory(all)}, nil

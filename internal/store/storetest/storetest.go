@@ -30,8 +30,8 @@ type Store interface {
 		q inspection.Query,
 		send func(r inspection.Result, cursor string) error,
 	) error
-	AddRevisions(ctx context.Context, changes ...inspection.ConfigChange) ([]inspection.Revision, error)
-	Revision(ctx context.Context, k inspection.RevisionKey) (inspection.Revision, error)
+	AddRevisions(ctx context.Context, changes ...inspection.ConfigChange) ([]inspection.ConfigRevision, error)
+	Revision(ctx context.Context, k inspection.RevisionKey) (inspection.ConfigRevision, error)
 	Attachment(ctx context.Context, digest string) ([]byte, error)
 	GetRun(ctx context.Context, id inspection.ResultID) (trace.Run, error)
 	interlocktest.Record

@@ -317,20 +317,20 @@ func (c *fakeCatalog) Recipe(context.Context, string, int) (inspection.RecipeSta
 	return c.status, c.text, nil
 }
 
-func (c *fakeCatalog) ApplyRecipe(_ context.Context, to inspection.RecipeChange) (inspection.Revision, bool, error) {
+func (c *fakeCatalog) ApplyRecipe(_ context.Context, to inspection.RecipeChange) (inspection.ConfigRevision, bool, error) {
 	r, err := recipe.Parse("part", to.YAML, nil)
 	if err == nil && to.Base != c.status.Revision.Number {
 		err = inspection.ErrStale
 	}
 	if err != nil {
-		return inspection.Revision{}, false, err
+		return inspection.ConfigRevision{}, false, err
 	}
 	r.Revision = to.Base + 1
 	c.text = string(to.YAML)
 	c.status = inspection.RecipeStatus{
 		Recipe:   r,
 		Model:    inspection.ModelRef{Name: "part", Version: "1"},
-		Revision: inspection.Revision{Number: r.Revision, At: time.Now().Add(time.Second)},
+		Revision: inspection.ConfigRevision{Number: r.Revision, At: time.Now().Add(time.Second)},
 	}
 	return c.status.Revision, true, nil
 }
@@ -346,7 +346,7 @@ func (*fakeCatalog) DiscardDraft(context.Context, string, string, string) (draft
 
 func (c *fakeCatalog) Release(
 	ctx context.Context, _ draft.Draft, a draft.ReleaseRequest,
-) ([]inspection.Revision, error) {
+) ([]inspection.ConfigRevision, error) {
 	m := c.draft.Models[0]
 	_, _, err := c.versions.Activate(ctx, inspection.Activation{Model: m.Name, To: m.Version, By: a.By})
 	for _, change := range c.draft.Recipes {

@@ -79,7 +79,7 @@ func describe(t inspection.Thresholds) string {
 }
 
 // describeHistory returns a line for each of the latest revisions, the newest first.
-func describeHistory(history []inspection.Revision) (lines []string) {
+func describeHistory(history []inspection.ConfigRevision) (lines []string) {
 	for _, r := range slices.Backward(history[max(len(history)-maxHistory, 0):]) {
 		at := r.At.UTC().Format(time.RFC3339)
 		lines = append(lines, fmt.Sprintf("%s revision %d by %s: %s", at, r.Number, r.Author, r.Reason))

@@ -51,11 +51,11 @@ func (l *fakeLine) Resolve(string) (*inspection.Recipe, inspection.ModelRef, err
 	return st.Recipe, l.model, err
 }
 
-func (*fakeLine) RecipeHistory(string) ([]inspection.Revision, error) { return nil, nil }
+func (*fakeLine) RecipeHistory(string) ([]inspection.ConfigRevision, error) { return nil, nil }
 
-func (l *fakeLine) ApplyRecipe(_ context.Context, c inspection.RecipeChange) (inspection.Revision, bool, error) {
+func (l *fakeLine) ApplyRecipe(_ context.Context, c inspection.RecipeChange) (inspection.ConfigRevision, bool, error) {
 	l.applied = append(l.applied, c)
-	return inspection.Revision{Number: c.Base + 1}, true, nil
+	return inspection.ConfigRevision{Number: c.Base + 1}, true, nil
 }
 
 func (l *fakeLine) EachRun(

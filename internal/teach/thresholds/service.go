@@ -36,9 +36,9 @@ type Catalog interface {
 	// Recipe returns a revision of a recipe and its YAML text. Revision 0 means the active revision.
 	Recipe(ctx context.Context, name string, revision int) (inspection.RecipeStatus, string, error)
 	// RecipeHistory returns a recipe's revisions, the oldest first.
-	RecipeHistory(name string) ([]inspection.Revision, error)
+	RecipeHistory(name string) ([]inspection.ConfigRevision, error)
 	// ApplyRecipe commits a change, and waits until it is active on this node.
-	ApplyRecipe(ctx context.Context, c inspection.RecipeChange) (active inspection.Revision, changed bool, err error)
+	ApplyRecipe(ctx context.Context, c inspection.RecipeChange) (active inspection.ConfigRevision, changed bool, err error)
 }
 
 // Deps holds the dependencies of a Service.

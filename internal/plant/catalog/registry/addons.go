@@ -69,7 +69,7 @@ func (r *Registry) InstallAddon(ctx context.Context, kind string, files AddonFil
 	if err := r.deps.Store.Put(ref.Digest, body.Files, read); err != nil {
 		return err
 	}
-	first := inspection.Revision{Kind: inspection.RevisionAddon, Name: ref.Name}
+	first := inspection.ConfigRevision{Kind: inspection.RevisionAddon, Name: ref.Name}
 	if _, err := r.deps.Plant.Submit(ctx, change(first, ref.Digest, body, by)); err != nil {
 		return err
 	}

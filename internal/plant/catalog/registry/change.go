@@ -53,7 +53,7 @@ func (u upload) Commit(ctx context.Context) (ref inspection.ModelRef, existed bo
 	}
 	if !existed {
 		body := versionBody{Files: u.Files(), Peer: u.by.Peer}
-		_, err = r.deps.Plant.Submit(ctx, change(v.Revision, ref.Digest, body, u.by))
+		_, err = r.deps.Plant.Submit(ctx, change(v.ConfigRevision, ref.Digest, body, u.by))
 		v = r.latest(ref.Name, ref.Version)
 	}
 	if errors.Is(err, inspection.ErrStale) && v.exists() {
@@ -124,7 +124,7 @@ func (r *Registry) ActivationChanges(
 	}
 	// Guard against a concurrent removal of the version. stillThere rewrites the version's record unchanged. It is
 	// normally a no-op, but fails with ErrStale if the version has been removed.
-	stillThere := change(v.Revision, v.Digest, json.RawMessage(v.Body), by)
+	stillThere := change(v.ConfigRevision, v.Digest, json.RawMessage(v.Body), by)
 	return []inspection.ConfigChange{stillThere, activationChange(by)}, nil
 }
 
@@ -147,7 +147,7 @@ func (r *Registry) Remove(ctx context.Context, by inspection.Activation) error {
 	if e, _ := r.foundEntry(v.ref()); isBundled(e) && e.Digest == v.Digest {
 		return fmt.Errorf("%w: %s is part of the program: it cannot be removed", inspection.ErrRefused, v.Name)
 	}
-	changes := []inspection.ConfigChange{change(r.latest(by.Model, by.To).Revision, "", versionBody{Peer: by.Peer}, by)}
+	changes := []inspection.ConfigChange{change(r.latest(by.Model, by.To).ConfigRevision, "", versionBody{Peer: by.Peer}, by)}
 	if active.To == by.To {
 		by.Act = inspection.ActivationDeactivate
 		by.Base = active.Revision

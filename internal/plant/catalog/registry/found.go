@@ -42,7 +42,7 @@ func (r *Registry) checkFound() []models.Entry {
 func (r *Registry) isNew(e models.Entry) bool {
 	v := r.latest(e.Name, e.Version)
 	return e.Err == nil && !v.exists() &&
-		!slices.ContainsFunc(r.deps.Plant.History(v.Kind, v.Name), func(earlier inspection.Revision) bool {
+		!slices.ContainsFunc(r.deps.Plant.History(v.Kind, v.Name), func(earlier inspection.ConfigRevision) bool {
 			return earlier.Digest == e.Digest
 		})
 }
@@ -99,7 +99,7 @@ func (r *Registry) foundChanges() (changes []inspection.ConfigChange, _ error) {
 		if isBundled(e) {
 			a.Reason = "bundled with Assay"
 		}
-		changes = append(changes, change(r.latest(e.Name, e.Version).Revision, e.Digest, body, a))
+		changes = append(changes, change(r.latest(e.Name, e.Version).ConfigRevision, e.Digest, body, a))
 		if e.Active && r.Active(e.Name).Revision == 0 {
 			a.Reason = "the model's first active version, " + a.Reason
 			changes = append(changes, activationChange(a))

@@ -23,7 +23,7 @@ type versionBody struct {
 }
 
 // version is a revision that adds or removes a model version.
-type version struct{ inspection.Revision }
+type version struct{ inspection.ConfigRevision }
 
 func versionName(model, number string) string { return model + "@" + number }
 
@@ -46,7 +46,7 @@ func (v version) body() (b versionBody, err error) {
 }
 
 // change returns a ConfigChange that creates the next revision after base, with body as its JSON content.
-func change(base inspection.Revision, digest string, body any, by inspection.Activation) inspection.ConfigChange {
+func change(base inspection.ConfigRevision, digest string, body any, by inspection.Activation) inspection.ConfigChange {
 	text, _ := json.Marshal(body) // cannot fail: the body has only strings and numbers
 	return inspection.ConfigChange{
 		Kind:   base.Kind,
@@ -60,7 +60,7 @@ func change(base inspection.Revision, digest string, body any, by inspection.Act
 }
 
 func activationChange(a inspection.Activation) inspection.ConfigChange {
-	base := inspection.Revision{
+	base := inspection.ConfigRevision{
 		Kind:   inspection.RevisionActivation,
 		Name:   a.Model,
 		Number: a.Base,
@@ -69,7 +69,7 @@ func activationChange(a inspection.Activation) inspection.ConfigChange {
 }
 
 // activationOf decodes a RevisionActivation. An unreadable revision is treated as having no active version.
-func activationOf(r inspection.Revision) inspection.Activation {
+func activationOf(r inspection.ConfigRevision) inspection.Activation {
 	var a inspection.Activation
 	if json.Unmarshal(r.Body, &a) != nil {
 		a = inspection.Activation{}
@@ -77,7 +77,7 @@ func activationOf(r inspection.Revision) inspection.Activation {
 	return withOrigin(a, r.Name, r)
 }
 
-func withOrigin(a inspection.Activation, model string, r inspection.Revision) inspection.Activation {
+func withOrigin(a inspection.Activation, model string, r inspection.ConfigRevision) inspection.Activation {
 	a.Model = model
 	a.Revision = r.Number
 	a.At = r.At
@@ -154,7 +154,7 @@ func (r *Registry) Activations(model string, withVersions bool) (history []inspe
 	if withVersions {
 		kinds = append(kinds, inspection.RevisionModel)
 	}
-	var all []inspection.Revision
+	var all []inspection.ConfigRevision
 	for _, kind := range kinds {
 		for _, active := range r.deps.Plant.AllActive(kind) {
 			if name, _, _ := strings.Cut(active.Name, "@"); model == "" || name == model {
@@ -164,7 +164,7 @@ func (r *Registry) Activations(model string, withVersions bool) (history []inspe
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b inspection.Revision) int {
+	slices.SortStableFunc(all, func(a, b inspection.ConfigRevision) int {
 		return cmp.Compare(b.Since, a.Since)
 	})
 	for _, revision := range all {
@@ -193,5 +193,5 @@ func (v version) historyEntry() inspection.Activation {
 			Peer: body.Peer,
 		}
 	}
-	return withOrigin(a, ref.Name, v.Revision)
+	return withOrigin(a, ref.Name, v.ConfigRevision)
 }

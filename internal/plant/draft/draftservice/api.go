@@ -28,7 +28,7 @@ type Catalog interface {
 	SaveDraft(ctx context.Context, r draft.Request) (draft.Draft, error)
 	Effects(ctx context.Context, d draft.Draft) ([]draft.Effect, error)
 	CheckDraft(ctx context.Context, d draft.Draft) (draft.GateResult, error)
-	Release(ctx context.Context, d draft.Draft, r draft.ReleaseRequest) ([]inspection.Revision, error)
+	Release(ctx context.Context, d draft.Draft, r draft.ReleaseRequest) ([]inspection.ConfigRevision, error)
 }
 
 // Feature returns the API feature that serves drafts over gRPC and HTTP.
@@ -225,7 +225,7 @@ func (s handlers) GetDraft(
 func (s handlers) message(d draft.Draft, full bool) *assayv1.Draft {
 	m := fromDraft(d)
 	for i, r := range d.Recipes {
-		var active inspection.Revision
+		var active inspection.ConfigRevision
 		history, err := s.Catalog.RecipeHistory(r.Name)
 		if err == nil { // an error means that the recipe is new
 			active = history[len(history)-1]
@@ -240,11 +240,11 @@ func (s handlers) message(d draft.Draft, full bool) *assayv1.Draft {
 			out.Templates = append(out.Templates, api.FromAttachment(a))
 		}
 		base := active
-		at := slices.IndexFunc(history, func(rev inspection.Revision) bool { return rev.Number == r.Base })
+		at := slices.IndexFunc(history, func(rev inspection.ConfigRevision) bool { return rev.Number == r.Base })
 		if at >= 0 {
 			base = history[at]
 		} else if d.State == draft.Released { // the draft created the recipe, so diff against nothing
-			base = inspection.Revision{}
+			base = inspection.ConfigRevision{}
 		}
 		out.Diff = udiff.Unified(
 			fmt.Sprintf("%s revision %d", r.Name, base.Number),
@@ -258,7 +258,7 @@ func (s handlers) message(d draft.Draft, full bool) *assayv1.Draft {
 
 // comparableText returns the text from which a recipe's diff is made. This is the YAML, plus a comment line with the
 // digest of each template image.
-func comparableText(r inspection.Revision) string {
+func comparableText(r inspection.ConfigRevision) string {
 	text := slices.Clone(r.Body)
 	if len(text) > 0 && text[len(text)-1] != '\n' {
 		text = append(text, '\n')
@@ -293,7 +293,7 @@ func (s handlers) ReleaseDraft(
 	if err != nil {
 		return nil, err
 	}
-	added, err := api.AbortOnDrain(ctx, s.Drain, func(ctx context.Context) ([]inspection.Revision, error) {
+	added, err := api.AbortOnDrain(ctx, s.Drain, func(ctx context.Context) ([]inspection.ConfigRevision, error) {
 		return s.drafts.Release(ctx, d, a)
 	})
 	if err != nil {

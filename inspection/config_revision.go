@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// RevisionKind says what a Revision configures, and so what its Name and Body mean.
+// RevisionKind says what a ConfigRevision configures, and so what its Name and Body mean.
 type RevisionKind string
 
 // The kinds of revisions.
@@ -39,9 +39,9 @@ const (
 	RevisionIO RevisionKind = "io"
 )
 
-// Revision is an immutable version of one configuration item, such as a recipe. For each kind and name, the revision
-// with the highest number is active on all nodes.
-type Revision struct {
+// ConfigRevision is an immutable version of one configuration item, such as a recipe. For each kind and name, the
+// revision with the highest number is active on all nodes.
+type ConfigRevision struct {
 	Kind RevisionKind `json:"kind"`
 	Name string       `json:"name"`
 	// Number starts at 1 and increases. It skips ahead if the database may have lost revisions, so that no number is
@@ -65,7 +65,7 @@ type Revision struct {
 	Rollback bool `json:"rollback,omitempty"`
 }
 
-// Attachment is a file that belongs to a Revision. It is stored once, however many revisions have it.
+// Attachment is a file that belongs to a ConfigRevision. It is stored once, however many revisions have it.
 type Attachment struct {
 	Key string `json:"key"` // unique within the revision
 	// Path is where the file is written on export, relative to the revision's main file. It uses forward slashes.
@@ -75,7 +75,7 @@ type Attachment struct {
 	Data   []byte `json:"-"`      // set only while the attachment is being stored
 }
 
-// RevisionKey identifies a Revision.
+// RevisionKey identifies a ConfigRevision.
 type RevisionKey struct {
 	Kind   RevisionKind
 	Name   string
@@ -83,14 +83,14 @@ type RevisionKey struct {
 }
 
 // Key returns the revision's unique key.
-func (r Revision) Key() RevisionKey { return RevisionKey{r.Kind, r.Name, r.Number} }
+func (r ConfigRevision) Key() RevisionKey { return RevisionKey{r.Kind, r.Name, r.Number} }
 
 // String returns a text such as `revision 3 of recipe "board"`.
 func (k RevisionKey) String() string {
 	return fmt.Sprintf("revision %d of %s %q", k.Number, k.Kind, k.Name)
 }
 
-// ConfigChange asks for a new Revision.
+// ConfigChange asks for a new ConfigRevision.
 type ConfigChange struct {
 	Kind RevisionKind
 	Name string
@@ -129,8 +129,8 @@ func (c ConfigChange) Validate() error {
 }
 
 // CheckBase returns an error that wraps ErrStale unless c is based on the active revision. If there is no revision yet,
-// as for a new recipe, pass the zero Revision.
-func (c ConfigChange) CheckBase(active Revision) error {
+// as for a new recipe, pass the zero ConfigRevision.
+func (c ConfigChange) CheckBase(active ConfigRevision) error {
 	if c.Base == active.Number {
 		return nil
 	}
