@@ -20,9 +20,9 @@ type Member struct {
 	// Protocol is the node's inspection.Protocol version. Nodes work together only if their versions are equal.
 	Protocol int
 	Database string // ID of the shared database; empty if unknown
-	// Timeline is the newest PostgreSQL timeline that the node has seen, or zero if unknown. A database failover starts
-	// a new timeline.
-	Timeline Timeline
+	// FencingToken is the highest fencing token that the node has seen, or zero if unknown. A database failover raises
+	// the token.
+	FencingToken FencingToken
 	// Verified is true if the node has proved its name and gRPC address in a TLS handshake. The other fields come from
 	// gossip and are not checked.
 	Verified       bool

@@ -28,7 +28,7 @@ func encodeMeta(m Member) ([]byte, error) {
 		Draining: m.Draining,
 		Ready:    m.Ready[:],
 		Database: m.Database,
-		Timeline: m.Timeline.encode(),
+		Timeline: m.FencingToken.encode(),
 		PeerHost: m.PeerHost,
 	})
 	if err != nil {
@@ -61,17 +61,17 @@ func decodeMember(name string, meta []byte) (Member, bool) {
 		return Member{}, false
 	}
 	got := Member{
-		Name:     name[:cut],
-		ID:       name[cut+1:],
-		Store:    m.GetStore(),
-		GRPC:     m.GetGrpc(),
-		HTTP:     m.GetHttp(),
-		Version:  m.GetVersion(),
-		Protocol: int(m.GetProtocol()),
-		Draining: m.GetDraining(),
-		Database: m.GetDatabase(),
-		Timeline: decodeTimeline(m.GetTimeline()),
-		PeerHost: m.GetPeerHost(),
+		Name:         name[:cut],
+		ID:           name[cut+1:],
+		Store:        m.GetStore(),
+		GRPC:         m.GetGrpc(),
+		HTTP:         m.GetHttp(),
+		Version:      m.GetVersion(),
+		Protocol:     int(m.GetProtocol()),
+		Draining:     m.GetDraining(),
+		Database:     m.GetDatabase(),
+		FencingToken: decodeFencingToken(m.GetTimeline()),
+		PeerHost:     m.GetPeerHost(),
 	}
 	// Ready is a Bloom filter of fixed size. Leave it empty if the other node sent a different size.
 	if len(m.GetReady()) == readyBytes {

@@ -25,9 +25,9 @@ const (
 	DatabaseFile = "assay.db"
 	// JournalFile is the node's local log of the records that it writes to the shared PostgreSQL database.
 	JournalFile = "journal.db"
-	// TimelinesFile records the highest PostgreSQL timeline IDs that the node has seen. The ID rises with each database
+	// FencingTokensFile records the highest fencing tokens that the node has seen. The token rises with each database
 	// failover, so a lower ID reveals an outdated primary.
-	TimelinesFile = "timelines.json"
+	FencingTokensFile = "timelines.json"
 	// ImagesDir holds the images, as YYYY/MM/DD/<result id>.<format>.
 	ImagesDir = "images"
 	// ImagesTempDir contains the images that are still being written. It is a subdirectory of ImagesDir, so that both

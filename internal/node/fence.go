@@ -12,40 +12,40 @@ import (
 	"github.com/assay-vision/assay/internal/store"
 )
 
-// startTimelineGossip keeps this node from using an old primary after a database failover. It exchanges the fencing
-// token (the highest known PostgreSQL timeline) with the other nodes until ctx is done. The first exchange is complete
-// before the call returns, in case this node has missed a failover.
-func (n *Node) startTimelineGossip(ctx context.Context, work *sync.WaitGroup) {
+// startFencingTokenGossip keeps this node from using an old primary after a database failover. It exchanges the fencing
+// token with the other nodes until ctx is done. The first exchange is complete before the call returns, in case this
+// node has missed a failover.
+func (n *Node) startFencingTokenGossip(ctx context.Context, work *sync.WaitGroup) {
 	fence := n.store.Fence()
 	if fence == nil {
 		return
 	}
 	database := n.members.Self().Database
-	var announced postgres.Timeline
-	exchange := func() (members, timelines <-chan struct{}) {
+	var announced postgres.FencingToken
+	exchange := func() (members, tokens <-chan struct{}) {
 		members = n.members.Changed()
 		for _, m := range n.members.Members() {
-			fence.Raise(postgres.Position{Database: m.Database, Timeline: postgres.Timeline(m.Timeline)})
+			fence.Raise(postgres.Position{Database: m.Database, FencingToken: postgres.FencingToken(m.FencingToken)})
 		}
-		latest, timelines := fence.Latest(database)
+		latest, tokens := fence.Latest(database)
 		if latest != announced {
 			announced = latest
-			n.members.SetTimeline(cluster.Timeline(latest))
+			n.members.SetFencingToken(cluster.FencingToken(latest))
 			n.log.Info("the shared database's timeline is known, and lower ones are refused",
-				"system", latest.System, "timeline", latest.ID)
+				"system", latest.System, "timeline", latest.TimelineID)
 		}
-		return members, timelines
+		return members, tokens
 	}
-	members, timelines := exchange()
+	members, tokens := exchange()
 	work.Go(func() {
 		for {
 			select {
 			case <-members:
-			case <-timelines:
+			case <-tokens:
 			case <-ctx.Done():
 				return
 			}
-			members, timelines = exchange()
+			members, tokens = exchange()
 		}
 	})
 }

@@ -368,7 +368,7 @@ func (n *Node) Run(ctx context.Context) error {
 			n.runEverySecond(ctx, "the database does not list this node", n.followDirectory)
 		})
 		work.Go(func() { n.advertiseReady(ctx) })
-		n.startTimelineGossip(ctx, &work)
+		n.startFencingTokenGossip(ctx, &work)
 		n.watchCutOff(ctx, &work)
 	}
 	// Wait until the recipe files have been read once. Otherwise a camera's first frames would find no recipe.

@@ -12,8 +12,8 @@ import (
 // Accept makes the nodes trust the writable server in cfg as the primary, by giving it a fencing token higher than all
 // earlier ones. It returns the server's address.
 //
-// To publish the token, Accept runs the SQL statement `update`, with the new Timeline.Accepted as $1. cfg.Fence must be
-// set, although Accept bypasses it when connecting.
+// To publish the token, Accept runs the SQL statement `update`, with the new FencingToken.Accepted as $1. cfg.Fence
+// must be set, although Accept bypasses it when connecting.
 //
 // Accept returns ErrRefused if several hosts are writable or the database is empty.
 func Accept(ctx context.Context, cfg Config, update string) (host string, err error) {

@@ -19,29 +19,29 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
-// Timeline is a fencing token. Of two servers with copies of the same database, the server with the higher Timeline is
-// the current primary. See ADR 0064.
-type Timeline struct {
-	System int64  `json:"system"` // PostgreSQL's system identifier, which replicas and base backups share
-	ID     uint32 `json:"id"`     // PostgreSQL's timeline ID, which each promotion raises
+// FencingToken tells the current primary from a former one. Of two servers with copies of the same database, the server
+// with the higher FencingToken is the current primary. See ADR 0064.
+type FencingToken struct {
+	System     int64  `json:"system"` // PostgreSQL's system identifier, which replicas and base backups share
+	TimelineID uint32 `json:"id"`     // PostgreSQL's timeline ID, which each promotion raises
 	// Accepted is when an admin last declared this copy of the database authoritative, in Unix microseconds. It is 0 if
 	// that never happened.
 	Accepted int64 `json:"accepted"`
 }
 
-func (t Timeline) supersedes(other Timeline) bool {
-	return t.Accepted > other.Accepted || t.Accepted == other.Accepted && t.System == other.System && t.ID > other.ID
+func (t FencingToken) supersedes(other FencingToken) bool {
+	return t.Accepted > other.Accepted || t.Accepted == other.Accepted && t.System == other.System && t.TimelineID > other.TimelineID
 }
 
-// Position is the ID of the database on a PostgreSQL server, plus the server's fencing token (Timeline). It is zero for
-// an empty database.
+// Position is the ID of the database on a PostgreSQL server, plus the server's fencing token. It is zero for an empty
+// database.
 type Position struct {
-	Database string `json:"database"` // the database's ID, shared by its replicas and backups
-	Timeline `json:"timeline"`
+	Database     string `json:"database"` // the database's ID, shared by its replicas and backups
+	FencingToken `json:"timeline"`
 }
 
 func (p Position) supersedes(other Position) bool {
-	return p.Database == other.Database && p.Timeline.supersedes(other.Timeline)
+	return p.Database == other.Database && p.FencingToken.supersedes(other.FencingToken)
 }
 
 // ErrFenced means that a server is no longer the primary. Either there was a failover, or an admin declared another
@@ -52,8 +52,8 @@ var ErrFenced = errors.New("the server is outdated")
 // that it may have missed a failover. The value must exceed the heartbeat interval.
 const quietAfter = time.Second
 
-// Fence keeps a node from using a former primary. It remembers the highest fencing tokens (Timeline values) seen, and
-// refuses servers with a lower token. It is safe for concurrent use.
+// Fence keeps a node from using a former primary. It remembers the highest fencing tokens seen, and refuses servers
+// with a lower token. It is safe for concurrent use.
 type Fence struct {
 	file, query string
 	log         *slog.Logger
@@ -72,7 +72,7 @@ type Fence struct {
 }
 
 // OpenFence loads a Fence from a file, which need not exist. The argument `query` is the SQL that reads
-// Position.Database and Timeline.Accepted from a server.
+// Position.Database and FencingToken.Accepted from a server.
 func OpenFence(file, query string, log *slog.Logger) (*Fence, error) {
 	f := &Fence{
 		file:    file,
@@ -97,7 +97,7 @@ func (f *Fence) Raise(p Position) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	// Ignore p if it is invalid. A huge p.Accepted, for example, would fence off every real server for ever.
-	valid := p.Database != "" && p.ID != 0 && p.Accepted >= 0 && p.Accepted < math.MaxInt64/2
+	valid := p.Database != "" && p.TimelineID != 0 && p.Accepted >= 0 && p.Accepted < math.MaxInt64/2
 	if !valid || slices.Contains(f.highest, p) || f.check(p) != nil {
 		return
 	}
@@ -143,15 +143,15 @@ func (f *Fence) save() {
 
 // Latest returns the last fencing token recorded for a database, or the zero value. The returned channel is closed when
 // the Fence records another token.
-func (f *Fence) Latest(database string) (Timeline, <-chan struct{}) {
+func (f *Fence) Latest(database string) (FencingToken, <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, p := range slices.Backward(f.highest) {
 		if p.Database == database {
-			return p.Timeline, f.changed.Next()
+			return p.FencingToken, f.changed.Next()
 		}
 	}
-	return Timeline{}, f.changed.Next()
+	return FencingToken{}, f.changed.Next()
 }
 
 // Check returns an error that wraps ErrFenced if p's fencing token is older than one that f has seen. A nil Fence
@@ -172,7 +172,7 @@ func (f *Fence) check(p Position) error {
 		case !known.supersedes(p):
 		case known.Accepted == p.Accepted:
 			return fmt.Errorf("%w: it is on timeline %d, and a failover has begun timeline %d: %s",
-				ErrFenced, p.ID, known.ID, remedy)
+				ErrFenced, p.TimelineID, known.TimelineID, remedy)
 		default:
 			return fmt.Errorf("%w: it lacks the database that an admin accepted at %s: %s",
 				ErrFenced, time.UnixMicro(known.Accepted).UTC().Format(time.RFC3339), remedy)

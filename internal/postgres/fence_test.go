@@ -13,8 +13,8 @@ import (
 func TestFenceRefusesSupersededServers(t *testing.T) {
 	at := func(system int64, id uint32, accepted int64) postgres.Position {
 		return postgres.Position{
-			Database: "db",
-			Timeline: postgres.Timeline{System: system, ID: id, Accepted: accepted},
+			Database:     "db",
+			FencingToken: postgres.FencingToken{System: system, TimelineID: id, Accepted: accepted},
 		}
 	}
 	type heard = []postgres.Position

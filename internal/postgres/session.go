@@ -120,7 +120,7 @@ func (s *session) readPosition(ctx context.Context) error {
 	query := `SELECT d.*, c.system_identifier, ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint
 		FROM (` + s.fence.query + `) d, pg_control_system() c`
 	p := &s.position
-	err := s.QueryRow(ctx, query, pgx.QueryExecModeExec).Scan(&p.Database, &p.Accepted, &p.System, &p.ID)
+	err := s.QueryRow(ctx, query, pgx.QueryExecModeExec).Scan(&p.Database, &p.Accepted, &p.System, &p.TimelineID)
 	if pe, ok := errors.AsType[*pgconn.PgError](err); err == nil || ok && pe.Code == undefinedTable {
 		return nil
 	}

@@ -16,7 +16,7 @@ func openFence(dir string, log *slog.Logger) (*postgres.Fence, error) {
 		return nil, nil
 	}
 	const query = "SELECT f.file_id, s.accepted FROM database_file f, server s WHERE f.one = 1 AND s.one = 1"
-	return postgres.OpenFence(filepath.Join(dir, datadir.TimelinesFile), query, log)
+	return postgres.OpenFence(filepath.Join(dir, datadir.FencingTokensFile), query, log)
 }
 
 // Fence returns the fence that keeps this node from using a former PostgreSQL primary, or nil on SQLite.

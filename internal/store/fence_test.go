@@ -18,7 +18,7 @@ func (n *journalNode) position() postgres.Position {
 	id, err := n.store.DatabaseID(n.t.Context())
 	noError(n.t, err)
 	timeline, _ := n.store.Fence().Latest(id)
-	return postgres.Position{Database: id, Timeline: timeline}
+	return postgres.Position{Database: id, FencingToken: timeline}
 }
 
 func (n *journalNode) warns(want string) {
@@ -57,7 +57,7 @@ func TestIntegrationAnOldPrimaryIsFencedUntilItIsAccepted(t *testing.T) {
 	both := at(old.Addr() + "," + promoted.Addr())
 	a := startNode(t, at(promoted.Addr()), "a")
 	gossip := a.position()
-	if gossip.ID != 2 {
+	if gossip.TimelineID != 2 {
 		t.Fatalf("got %+v after a promotion, want timeline 2", gossip)
 	}
 
@@ -83,7 +83,7 @@ func TestIntegrationAnOldPrimaryIsFencedUntilItIsAccepted(t *testing.T) {
 	a.eventually("a node that has heard of nothing compares the hosts", func() error {
 		s, err := storetest.TryOpenShared(t, both, "c", t.TempDir())
 		noError(t, err)
-		if got, _ := s.Fence().Latest(gossip.Database); got != gossip.Timeline {
+		if got, _ := s.Fence().Latest(gossip.Database); got != gossip.FencingToken {
 			return errors.Join(fmt.Errorf("got %+v", got), s.Close())
 		}
 		return s.Close()
