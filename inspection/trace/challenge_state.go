@@ -150,9 +150,9 @@ func (g *GraceClock) pause(now inspection.Instant) {
 	}
 }
 
-// ChallengeState tracks the challenges of one station and recipe. Its instants are on the store's monotonic timeline,
-// so changes to the wall clock have no effect. If the recipe no longer requires challenges, pass a nil *ChallengeRule
-// to the methods.
+// ChallengeState tracks the challenges of one station and recipe. Its instants are on the store's monotonic clock, so
+// changes to the wall clock have no effect. If the recipe no longer requires challenges, pass a nil *ChallengeRule to
+// the methods.
 type ChallengeState struct {
 	Line    string `json:"line"`
 	Station string `json:"station"`

@@ -260,7 +260,7 @@ func (s *Store) Stopped(f *inspection.Frame) (why string) {
 	if len(states) == 0 && rule == nil || f.Simulated || v.challengeParts[f.Serial] {
 		return ""
 	}
-	taken := s.w.timeline.Load().entryCaptureTime(&inspection.Entry{Frame: f}).Taken
+	taken := s.w.monotonic.Load().entryCaptureTime(&inspection.Entry{Frame: f}).Taken
 	own := trace.ChallengeState{Recipe: f.Recipe}
 	for i := range states {
 		if why := states[i].Refuses(f.Recipe, taken); why != "" {
@@ -449,7 +449,7 @@ func (t *Tx) waive(c *challengeRow, w trace.ChallengeWaiver) error {
 	if c.StoppedAt(inspection.ChallengeWrong) != 0 {
 		what = "failed check"
 	}
-	now := trace.RunStart{Taken: t.w.timeline.now(), Received: t.w.wall().UTC().Truncate(time.Microsecond)}
+	now := trace.RunStart{Taken: t.w.monotonic.now(), Received: t.w.wall().UTC().Truncate(time.Microsecond)}
 	if err := t.loadTransitions(c, now.Taken); err != nil {
 		return err
 	}

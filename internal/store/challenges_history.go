@@ -146,7 +146,7 @@ func (t *Tx) auditStop(c *challengeRow, m trace.ChallengeTransition, at inspecti
 	// If the stop or resumption happened before a database restore, we are recreating a lost audit entry. Backdate it
 	// to `at`.
 	if at < c.Restored {
-		entry.At = t.w.wall().Add(at.Sub(t.w.timeline.now()))
+		entry.At = t.w.wall().Add(at.Sub(t.w.monotonic.now()))
 	}
 	return t.Audit(entry)
 }

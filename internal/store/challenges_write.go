@@ -230,7 +230,7 @@ func (t *Tx) checkChallengePart(set *challengeSet, note pendingChallenge) error 
 		return err
 	}
 	if e.Kind == inspection.ChallengeRight {
-		c.NoteRight(rule, &run.Run, t.w.timeline.now())
+		c.NoteRight(rule, &run.Run, t.w.monotonic.now())
 	}
 	if e.Kind == inspection.ChallengeWrong {
 		c.NoteWrong(&run.Run, e.Detail)
@@ -311,7 +311,7 @@ func (t *Tx) recordChangeover(o inspection.JobOrder) error {
 		return err
 	}
 	for _, c := range set.states {
-		c.NoteChangeover(o, t.w.timeline.now())
+		c.NoteChangeover(o, t.w.monotonic.now())
 	}
 	return t.saveChallenges(set)
 }
@@ -325,7 +325,7 @@ func (t *Tx) followRules() error {
 		return err
 	}
 	for _, c := range set.states {
-		c.FollowRule(set.byRecipe[c.Recipe], t.w.timeline.now())
+		c.FollowRule(set.byRecipe[c.Recipe], t.w.monotonic.now())
 	}
 	return t.saveChallenges(set)
 }

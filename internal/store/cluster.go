@@ -31,7 +31,7 @@ var knownJournals = selectJournals("forgotten = '' ORDER BY node")
 //
 // Every table read here needs a database trigger that updates the version of topicCluster, because the heartbeat caches
 // the results until that version changes.
-func (p *clusterState) reads(clock *timeline, terms string, args ...any) readBatch {
+func (p *clusterState) reads(clock *monotonicClock, terms string, args ...any) readBatch {
 	return readBatch{
 		{serverQuery.Statement, func(ctx context.Context, from RowSource) (err error) {
 			p.server, err = serverQuery.One(ctx, from)
@@ -151,7 +151,7 @@ func (j *Journal) Warnings(ctx context.Context) (warnings []string) {
 	var p clusterState
 	var lost []string
 	err := s.nodePool.Snapshot(ctx, func(q Querier) error {
-		return append(p.reads(s.w.timeline, ""), lostRecordWarningsQuery(s.Now()).allInto(&lost)).run(ctx, q)
+		return append(p.reads(s.w.monotonic, ""), lostRecordWarningsQuery(s.Now()).allInto(&lost)).run(ctx, q)
 	})
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -180,7 +180,7 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 		if _, err := t.Exec("LOCK TABLE registrations, journals IN EXCLUSIVE MODE"); err != nil {
 			return err
 		}
-		if err := p.reads(t.w.timeline, "").run(t.ctx, t); err != nil {
+		if err := p.reads(t.w.monotonic, "").run(t.ctx, t); err != nil {
 			return err
 		}
 		var errs []error
@@ -238,7 +238,7 @@ func (s *Store) NodesBehind(ctx context.Context) ([]string, error) {
 	var began inspection.Instant
 	for {
 		var p clusterState
-		read := func(q Querier) error { return p.reads(s.w.timeline, "WHERE false").run(ctx, q) }
+		read := func(q Querier) error { return p.reads(s.w.monotonic, "WHERE false").run(ctx, q) }
 		if err := s.nodePool.Snapshot(ctx, read); err != nil {
 			return nil, fmt.Errorf("store: read the leases of the nodes: %w", err)
 		}
@@ -279,7 +279,7 @@ func (s *Store) AwayNodes(ctx context.Context) (map[string]time.Time, error) {
 	}
 	var nodes clusterState
 	err := s.nodePool.Snapshot(ctx, func(q Querier) error {
-		return nodes.reads(s.w.timeline, "WHERE false").run(ctx, q)
+		return nodes.reads(s.w.monotonic, "WHERE false").run(ctx, q)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("store: list the nodes that are away: %w", err)

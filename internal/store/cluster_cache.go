@@ -54,7 +54,7 @@ func (c *clusterCache) refresh(ctx context.Context, s *Store, beat *pulse, own s
 	}
 	if version := beat.version(topicCluster); version != c.version {
 		var p clusterState
-		read := func(q Querier) error { return p.reads(s.w.timeline, "").run(ctx, q) }
+		read := func(q Querier) error { return p.reads(s.w.monotonic, "").run(ctx, q) }
 		if err := sharedSnapshot(ctx, s.leases, read); err != nil {
 			return err
 		}

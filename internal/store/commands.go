@@ -23,14 +23,14 @@ type arrival struct {
 	clock *clockSync
 }
 
-func (a arrival) onTimeline() inspection.CaptureTime {
+func (a arrival) onMonotonicClock() inspection.CaptureTime {
 	return a.clock.captureTime(inspection.Capture{Received: a.at})
 }
 
 // arrivedBefore reports whether the request behind this transaction was certainly received before the given time. With
 // SQLite it always returns false.
 func (t *Tx) arrivedBefore(instant inspection.Instant) bool {
-	return t.w.shared && t.arrival.onTimeline().Latest < instant
+	return t.w.shared && t.arrival.onMonotonicClock().Latest < instant
 }
 
 // checkLatestCommand returns ErrStale if a newer command for the same subject, such as a station, has already been
@@ -57,7 +57,7 @@ func (t *Tx) recordCommand(subject string) error {
 	if !t.w.shared {
 		return nil
 	}
-	received := t.arrival.onTimeline().Earliest
+	received := t.arrival.onMonotonicClock().Earliest
 	_, err := t.Exec(`WITH expired AS (DELETE FROM commands WHERE received < $3 AND subject <> $1)
 		INSERT INTO commands (subject, received) VALUES ($1, $2)
 		ON CONFLICT (subject) DO UPDATE SET received = greatest(commands.received, excluded.received)`,

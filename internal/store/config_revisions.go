@@ -161,7 +161,7 @@ func (t *Tx) addRevision(c inspection.ConfigChange) (inspection.ConfigRevision, 
 		Author:      c.Author,
 		Reason:      c.Reason,
 		At:          t.w.wall().UTC().Truncate(time.Microsecond),
-		Since:       t.w.timeline.now(),
+		Since:       t.w.monotonic.now(),
 		Draft:       c.Draft,
 		Rollback:    c.Rollback,
 	}
@@ -213,7 +213,7 @@ func (t *Tx) revisionsLostAt() (inspection.Instant, error) {
 		return restored, err
 	}
 	var p clusterState
-	if err := p.reads(t.w.timeline, "").run(t.ctx, t); err != nil {
+	if err := p.reads(t.w.monotonic, "").run(t.ctx, t); err != nil {
 		return 0, err
 	}
 	isBehind := func(j journalRow) bool { return !p.inCurrentGeneration(j) && !p.isReplaced(j) }

@@ -141,7 +141,7 @@ func (db DB) AwaitsJournal(ctx context.Context, q Querier, since, now time.Time)
 // readNodes reads the state of the cluster's nodes. With SQLite there is no cluster, so the result is empty.
 func (db DB) readNodes(ctx context.Context, q Querier) (nodes clusterState, err error) {
 	if db.Shared {
-		err = nodes.reads(db.store.w.timeline, "WHERE false").run(ctx, q)
+		err = nodes.reads(db.store.w.monotonic, "WHERE false").run(ctx, q)
 	}
 	return nodes, err
 }

@@ -17,8 +17,8 @@ import (
 func (n *journalNode) position() postgres.Position {
 	id, err := n.store.DatabaseID(n.t.Context())
 	noError(n.t, err)
-	timeline, _ := n.store.Fence().Latest(id)
-	return postgres.Position{Database: id, FencingToken: timeline}
+	monotonic, _ := n.store.Fence().Latest(id)
+	return postgres.Position{Database: id, FencingToken: monotonic}
 }
 
 func (n *journalNode) warns(want string) {

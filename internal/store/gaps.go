@@ -96,7 +96,7 @@ func (t *Tx) recordGap(it *preparedEntry, now time.Time) error {
 	// Work out the gap's timestamps now and save them. Results created later for frames in this gap then all get the
 	// same times, and so join the same run.
 	gap := *it.Entry
-	gap.At = t.w.timeline.Load().entryCaptureTime(it.Entry)
+	gap.At = t.w.monotonic.Load().entryCaptureTime(it.Entry)
 	gap.Received = time.UnixMicro(receivedAt(it.Received, now))
 	entry, err := json.Marshal(gap)
 	if err != nil {

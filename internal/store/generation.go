@@ -79,7 +79,7 @@ func (t *Tx) beginGeneration() error {
 	first := t.server.generation == ""
 	t.server.generation = rand.Text()
 	t.server.current = true
-	t.server.since = t.w.timeline.now()
+	t.server.since = t.w.monotonic.now()
 	if first { // A new database has no nodes that need time to reconnect, so skip startGrace.
 		t.server.since = 0
 	}
@@ -100,7 +100,7 @@ func (t *Tx) beginGeneration() error {
 // flagDataLoss records that the database has lost commits. As a result, parts are refused until the affected nodes have
 // replayed their journals, and every station is due to be challenged.
 func (t *Tx) flagDataLoss() error {
-	now := int64(t.w.timeline.now())
+	now := int64(t.w.monotonic.now())
 	// Several nodes may report the same loss. Do the following only for the first report.
 	if t.server.dataLoss <= t.server.since {
 		if err := t.skipLostRevisions(); err != nil {

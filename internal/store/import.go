@@ -178,7 +178,7 @@ func (im *importer) transact(ctx context.Context) error {
 		im.copyImages,
 		im.addPartitions,
 		im.copyTables,
-		im.continueTimeline,
+		im.continueClock,
 		im.markIfRestored,
 	} {
 		if err := step(ctx); err != nil {
@@ -329,10 +329,10 @@ func normalizeBlobs(values []any) (size int) {
 	return size
 }
 
-// continueTimeline keeps the store's clock from going backwards after an import. If PostgreSQL's time is behind the
-// last imported instant, it adds the difference to clock_offset. It also records the start of a new clock epoch, as a
+// continueClock keeps the store's clock from going backwards after an import. If PostgreSQL's time is behind the last
+// imported instant, it adds the difference to clock_offset. It also records the start of a new clock epoch, as a
 // restart does.
-func (im *importer) continueTimeline(ctx context.Context) error {
+func (im *importer) continueClock(ctx context.Context) error {
 	var last inspection.Instant
 	err := im.source.QueryRowContext(ctx, "SELECT instant FROM revision_counter").Scan(&last)
 	if err != nil || last == 0 {

@@ -115,7 +115,7 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 		reads = append(reads, s.readSetup(about.Line, about.Station, &setup))
 		reads = append(
 			reads,
-			nodes.reads(s.w.timeline, "WHERE line = $1 AND station = $2", about.Line, about.Station)...)
+			nodes.reads(s.w.monotonic, "WHERE line = $1 AND station = $2", about.Line, about.Station)...)
 	}
 	if err := reads.run(ctx, q); err != nil {
 		return f, err

@@ -182,7 +182,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 		return nil, errors.Join(fmt.Errorf("store: open the journal: %w", err), j.file.db.Close())
 	}
 	j.writer = newWriter(postgres.Open(s.cfg.Shared, 1, max(shortTimeout, 2*cfg.Lease)), s.cfg)
-	j.writer.timeline = s.w.timeline
+	j.writer.monotonic = s.w.monotonic
 	j.writer.deadlines = s.w.deadlines
 	j.writer.lockQueue = s.w.lockQueue
 	j.writer.challenges = s.w.challenges
@@ -261,7 +261,7 @@ func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err e
 // newRecord builds a journal record for entries. Their capture times are based on this process's monotonic clock, which
 // means nothing after a restart, so newRecord converts them to cluster time.
 func (j *Journal) newRecord(entries []inspection.Entry) journalRecord {
-	clock := j.store.w.timeline.Load()
+	clock := j.store.w.monotonic.Load()
 	r := journalRecord{Epoch: clock.epoch(), Entries: slices.Clone(entries)}
 	for i := range r.Entries {
 		e := &r.Entries[i]

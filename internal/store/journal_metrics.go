@@ -44,7 +44,7 @@ func (j *Journal) countStationsInDoubt(ctx context.Context) {
 	defer cancel()
 	s := j.store
 	var p clusterState
-	read := func(q Querier) error { return p.reads(s.w.timeline, "").run(ctx, q) }
+	read := func(q Querier) error { return p.reads(s.w.monotonic, "").run(ctx, q) }
 	if s.nodePool.Snapshot(ctx, read) != nil {
 		return
 	}

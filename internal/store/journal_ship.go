@@ -289,12 +289,12 @@ func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 // was detected after they were written.
 func (j *Journal) prepare(ctx context.Context, b shipment) ([]preparedEntry, error) {
 	// Resynchronise with the database's clock if the last reading is old, because that clock may have jumped since.
-	if time.Since(j.writer.timeline.Load().local) > j.cfg.Lease {
+	if time.Since(j.writer.monotonic.Load().local) > j.cfg.Lease {
 		if _, err := j.store.syncClock(ctx, ""); err != nil {
 			return nil, err
 		}
 	}
-	clock := j.writer.timeline.Load()
+	clock := j.writer.monotonic.Load()
 	var entries []inspection.Entry
 	for _, r := range b.records {
 		for _, e := range r.Entries {

@@ -42,7 +42,7 @@ func (t *Tx) insertLostRecords(lost ...lostRecord) error {
 	for _, h := range lost {
 		err := t.Insert("holds", []Column{
 			{"serial", h.serial},
-			{"since", int64(t.w.timeline.now())},
+			{"since", int64(t.w.monotonic.now())},
 			{"reason", h.reason},
 			{"entry", h.entry},
 		})

@@ -200,7 +200,7 @@ func (t *Tx) changeMode(c inspection.ModeChange) (inspection.ModeChange, error) 
 		return last, nil
 	}
 	c.At = t.w.wall().UTC().Truncate(time.Microsecond)
-	c.Since = t.w.timeline.now()
+	c.Since = t.w.monotonic.now()
 	if t.w.shared {
 		c.Since = c.Since.Add(JobOrderDelay)
 	}
@@ -308,7 +308,7 @@ func (s *Store) CutOffNodes(ctx context.Context, line, station string) (names []
 	}
 	var nodes clusterState
 	err = s.nodePool.Snapshot(ctx, func(q Querier) error {
-		return nodes.reads(s.w.timeline, "WHERE line = $1 AND station = $2", line, station).run(ctx, q)
+		return nodes.reads(s.w.monotonic, "WHERE line = $1 AND station = $2", line, station).run(ctx, q)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("store: read the nodes of %s/%s: %w", line, station, err)

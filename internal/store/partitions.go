@@ -58,7 +58,7 @@ func (t *Tx) ensurePartition() error {
 	if !t.w.shared || t.revision < t.bounds.next {
 		return nil
 	}
-	_, err := t.Exec(addPartition, t.revision, t.w.wall().UnixMicro(), int64(t.w.timeline.now()))
+	_, err := t.Exec(addPartition, t.revision, t.w.wall().UnixMicro(), int64(t.w.monotonic.now()))
 	if err != nil {
 		return err
 	}

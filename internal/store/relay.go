@@ -61,7 +61,7 @@ type relayedVeto struct {
 }
 
 // roundTrip is the shortest recent round trip to the shared database.
-func (s *Store) roundTrip() time.Duration { return 2 * s.w.timeline.Load().uncertainty }
+func (s *Store) roundTrip() time.Duration { return 2 * s.w.monotonic.Load().uncertainty }
 
 func (s *Store) isFar() bool { return s.roundTrip() > farRoundTrip }
 

@@ -13,7 +13,7 @@ import (
 // openRequest records that a PLC has asked a station to inspect a part. It is idempotent.
 func (t *Tx) openRequest(it *preparedEntry, now time.Time) error {
 	r := it.Request
-	at := t.w.timeline.Load().entryCaptureTime(it.Entry)
+	at := t.w.monotonic.Load().entryCaptureTime(it.Entry)
 	deadline := at.Received.Add(r.Lifetime)
 	t.trackDeadline(deadline)
 	err := t.InsertIfNew("open_requests", []Column{

@@ -28,7 +28,7 @@ func (t *Tx) recordRestore(evidence string, at time.Time) error {
 	if err := t.skipLostRevisions(); err != nil {
 		return err
 	}
-	return t.Insert("restores", restoreColumns(revision, at, t.w.timeline.now(), evidence))
+	return t.Insert("restores", restoreColumns(revision, at, t.w.monotonic.now(), evidence))
 }
 
 func restoreColumns(revision uint64, at time.Time, instant inspection.Instant, evidence string) []Column {
@@ -183,7 +183,7 @@ func (s *Store) recordStart(ctx context.Context) error {
 			err = t.skipLostRevisions()
 		}
 		if err == nil && evidence != "" { // Do this after every restore, even if the backup contains no results.
-			_, err = t.raiseRevisionFloor(t.w.timeline.now())
+			_, err = t.raiseRevisionFloor(t.w.monotonic.now())
 			err = cmp.Or(err, t.auditDatabase(inspection.ActionRestore, "the store was restored: "+evidence))
 		}
 		return err

@@ -32,7 +32,7 @@ func (t *Tx) describeFrame(it *preparedEntry, f *inspection.Frame, now time.Time
 		judged:   it.Judgement,
 		xxh128:   it.Image.XXH128,
 		received: receivedAt(it.Received, now),
-		at:       t.w.timeline.Load().entryCaptureTime(it.Entry),
+		at:       t.w.monotonic.Load().entryCaptureTime(it.Entry),
 		inferred: it.inferred,
 		idUse:    it.idUse,
 	}

@@ -107,7 +107,7 @@ func (t *Tx) updateRunOfFrame(r *resultRow, was inspection.FrameState, revision 
 			run.noteCodesOf(r)
 			run.extendTimeRange(r.Received)
 			run.Add(inspection.PartSpec{}, view, is.Verdict)
-			run.CountFindings(&r.Frame, inspection.FrameState{}, is, t.w.timeline.now())
+			run.CountFindings(&r.Frame, inspection.FrameState{}, is, t.w.monotonic.now())
 		})
 	}
 	hasLateCodes := len(r.Judgements) > 1 && len(r.Judgements[len(r.Judgements)-1].Codes) > 0
@@ -117,7 +117,7 @@ func (t *Tx) updateRunOfFrame(r *resultRow, was inspection.FrameState, revision 
 	return t.changeRun(r.run, revision, func(run *runRow) {
 		run.noteCodesOf(r)
 		run.Change(view, was.Verdict, view, is.Verdict)
-		run.CountFindings(&r.Frame, was, is, t.w.timeline.now())
+		run.CountFindings(&r.Frame, was, is, t.w.monotonic.now())
 	})
 }
 

@@ -45,7 +45,7 @@ func (t *Tx) correctModes(items []preparedEntry) (judgements []inspection.Entry,
 		if len(history) == 0 {
 			continue
 		}
-		taken, since := history.At(t.w.timeline.Load().entryCaptureTime(it.Entry))
+		taken, since := history.At(t.w.monotonic.Load().entryCaptureTime(it.Entry))
 		switch {
 		case it.Frame != nil && since > it.Frame.Capture.Mode:
 			if taken == inspection.TakenInSetup && t.mayHaveLeftAsGood(it.Entry) {
@@ -173,7 +173,7 @@ func (t *Tx) recordSetupFailure(f *inspection.Frame, e *inspection.Entry) error 
 	}
 	const upsert = `INSERT INTO setup_failures (serial, line, station, taken) VALUES ($1, $2, $3, $4)
 		ON CONFLICT (serial, line, station) DO UPDATE SET taken = $4 WHERE setup_failures.taken < $4`
-	taken := t.w.timeline.Load().entryCaptureTime(e).Latest
+	taken := t.w.monotonic.Load().entryCaptureTime(e).Latest
 	for _, serial := range serials {
 		if _, err := t.Exec(upsert, serial, f.Key.Line, f.Key.Station, int64(taken)); err != nil {
 			return err

@@ -50,7 +50,7 @@ func (t *Tx) nextTerm(name armedStation, last inspection.StationTerm) inspection
 	return inspection.StationTerm{
 		Line:    name.line,
 		Station: name.station,
-		Since:   max(t.w.timeline.now(), last.Since+1),
+		Since:   max(t.w.monotonic.now(), last.Since+1),
 	}
 }
 

@@ -104,7 +104,7 @@ func Open(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Regi
 	if err := open(ctx); err != nil {
 		return nil, err
 	}
-	if err := s.resumeTimeline(ctx); err != nil {
+	if err := s.resumeClock(ctx); err != nil {
 		return nil, err
 	}
 	if err := s.recordStart(ctx); err != nil {

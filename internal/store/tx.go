@@ -166,7 +166,7 @@ func (t *Tx) flushCounters() error {
 		}
 		err := t.updateHot("revision_counter", []Column{
 			{"revision", t.revision},
-			{"instant", int64(t.w.timeline.now())},
+			{"instant", int64(t.w.monotonic.now())},
 			{"wall", t.w.wall().UnixMicro()},
 		}, Column{"one", 1})
 		if err != nil {

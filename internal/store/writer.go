@@ -32,7 +32,7 @@ type writer struct {
 	modes        *modeCache
 	vetoes       *vetoCache
 	wall         func() time.Time
-	timeline     *timeline
+	monotonic    *monotonicClock
 	deadlines    *deadlineFloor
 	lockQueue    *lockQueue
 	seenRevision *highWaterMark
@@ -69,7 +69,7 @@ func newWriter(db *sql.DB, cfg Config) *writer {
 		name:         cfg.Node,
 		wall:         cfg.Now,
 		seenRevision: &highWaterMark{},
-		timeline:     &timeline{},
+		monotonic:    &monotonicClock{},
 		challenges:   newChallengeCache(),
 		modes:        newModeCache(),
 		vetoes:       &vetoCache{},
@@ -103,7 +103,7 @@ func (w *writer) checkReachable() error {
 // Callers queue on w.turn before they take the write lock. Frames skip that queue by using transactFirst, so a frame
 // waits for at most one call of transact.
 func (w *writer) transact(ctx context.Context, fn func(t *Tx) error) error {
-	arrived := arrival{time.Now(), w.timeline.Load()}
+	arrived := arrival{time.Now(), w.monotonic.Load()}
 	if err := w.checkReachable(); err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ const (
 func (s *Store) WallClock() time.Time { return s.cfg.Now() }
 
 func (s *Store) sharedWall() time.Time {
-	c := s.w.timeline.Load()
+	c := s.w.monotonic.Load()
 	return c.wall.Add(time.Since(c.local))
 }
 
@@ -42,7 +42,7 @@ type clockSample struct {
 // sampleClock reads the database server's clock, together with the state of the given journal. It reloads the list of
 // clock jumps (epochs) only if that list has changed.
 func (s *Store) sampleClock(ctx context.Context, journal string) (c clockSample, err error) {
-	if known := s.w.timeline.Load(); known != nil {
+	if known := s.w.monotonic.Load(); known != nil {
 		before := time.Now()
 		if c.pulse, err = s.readPulse(ctx, s.leases, journal); err != nil {
 			return c, err
@@ -86,7 +86,7 @@ func (s *Store) syncClock(ctx context.Context, journal string) (pulse, error) {
 	if err != nil {
 		return pulse{}, fmt.Errorf("read the database's clock: %w", err)
 	}
-	known := s.w.timeline.Load()
+	known := s.w.monotonic.Load()
 	if raise, begin := c.correction(known); raise > 0 || begin != nil {
 		if err = s.correctClock(ctx, c.pulse.server, raise, begin); err == nil {
 			c, err = s.sampleClock(ctx, journal)
@@ -107,7 +107,7 @@ func (s *Store) syncClock(ctx context.Context, journal string) (pulse, error) {
 			c.uncertainty = slack
 		}
 	}
-	s.w.timeline.Store(&c.clockSync)
+	s.w.monotonic.Store(&c.clockSync)
 	return c.pulse, nil
 }
 

@@ -15,13 +15,13 @@ const (
 	// maxEpochGap caps how far the store's clock advances across a restart, in case the wall clock is wrong. It is
 	// still long enough for every unfinished part to time out.
 	maxEpochGap = 48 * time.Hour
-	// maxEpochs is how many breaks in the timeline, such as restarts, are used to estimate capture times. An image
-	// taken before the oldest of these breaks is treated as arbitrarily old.
+	// maxEpochs is how many breaks in the monotonic clock, such as restarts, are used to estimate capture times. An
+	// image taken before the oldest of these breaks is treated as arbitrarily old.
 	maxEpochs = 64
 )
 
-// timeline maps this process's monotonic clock to inspection.Instant.
-type timeline struct{ atomic.Pointer[clockSync] }
+// monotonicClock maps this process's monotonic clock to inspection.Instant.
+type monotonicClock struct{ atomic.Pointer[clockSync] }
 
 // clockSync is an immutable pair of simultaneous readings of this process's monotonic clock and the store's clock. It
 // is used to convert from the first to the second.
@@ -30,7 +30,7 @@ type clockSync struct {
 	at          inspection.Instant
 	uncertainty time.Duration // uncertainty is the maximum error of the field `at`. It is 0 with SQLite.
 	wall        time.Time     // wall is the shared database's wall time at the moment `local`.
-	// epochs lists the interruptions of the timeline, such as restarts, newest first.
+	// epochs lists the interruptions of the monotonic clock, such as restarts, newest first.
 	epochs []epoch
 	// epochsVersion is the version of the table from which `epochs` was loaded. If the table's version differs,
 	// `epochs` is stale.
@@ -38,8 +38,8 @@ type clockSync struct {
 	first         inspection.Instant // when this process first read the shared database's clock
 }
 
-// epoch records a break in the store's timeline, such as a restart. No monotonic clock ran during the break, so its
-// duration is uncertain.
+// epoch records a break in the store's monotonic clock, such as a restart. No monotonic clock ran during the break, so
+// its duration is uncertain.
 type epoch struct {
 	start inspection.Instant
 	gap   time.Duration // gap is the length of the interruption, estimated from the wall clock.
@@ -52,14 +52,14 @@ func (c *clockSync) instant(t time.Time) inspection.Instant {
 	return c.at.Add(t.Sub(c.local))
 }
 
-func (l *timeline) now() inspection.Instant { return l.Load().instant(time.Now()) }
+func (l *monotonicClock) now() inspection.Instant { return l.Load().instant(time.Now()) }
 
 // Now returns the current time on the store's own clock, which is used to order runs.
-func (s *Store) Now() inspection.Instant { return s.w.timeline.now() }
+func (s *Store) Now() inspection.Instant { return s.w.monotonic.now() }
 
 // CaptureTime converts the time at which an image was captured to the store's clock, with error bounds.
 func (s *Store) CaptureTime(c inspection.Capture) inspection.CaptureTime {
-	return s.w.timeline.Load().captureTime(c)
+	return s.w.monotonic.Load().captureTime(c)
 }
 
 func (c *clockSync) captureTime(of inspection.Capture) inspection.CaptureTime {
@@ -112,8 +112,8 @@ func (c *clockSync) entryCaptureTime(e *inspection.Entry) inspection.CaptureTime
 // above zero, so that subtracting an image's age still gives a positive time.
 const firstInstant = inspection.Instant(1 << 50)
 
-// resumeTimeline initialises the timeline so that it continues after the last recorded instant.
-func (s *Store) resumeTimeline(ctx context.Context) error {
+// resumeClock initialises the monotonic clock so that it continues after the last recorded instant.
+func (s *Store) resumeClock(ctx context.Context) error {
 	if s.cfg.shared() {
 		p, err := s.syncClock(ctx, "")
 		if err == nil {
@@ -144,7 +144,7 @@ func (s *Store) resumeTimeline(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("store: read the timeline: %w", err)
 	}
-	s.w.timeline.Store(sync)
+	s.w.monotonic.Store(sync)
 	s.w.newEpoch = len(sync.epochs) > 0
 	return nil
 }
@@ -156,13 +156,13 @@ var epochsQuery = SelectRows(func(e *epoch) []Column {
 
 const insertEpoch = "INSERT INTO epochs (start, gap_ns) VALUES ($1, $2) ON CONFLICT DO NOTHING"
 
-// writeEpoch records the break in the timeline that this node's restart caused. It does so once, with the node's first
-// write. Doing it at startup would prevent a node from starting on a full disk.
+// writeEpoch records the break in the monotonic clock that this node's restart caused. It does so once, with the node's
+// first write. Doing it at startup would prevent a node from starting on a full disk.
 func (t *Tx) writeEpoch() error {
 	if !t.w.newEpoch {
 		return nil
 	}
-	e := t.w.timeline.Load().epochs[0]
+	e := t.w.monotonic.Load().epochs[0]
 	_, err := t.Exec(insertEpoch, int64(e.start), int64(e.gap))
 	return err
 }
