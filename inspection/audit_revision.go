@@ -49,7 +49,7 @@ func (r ConfigRevision) auditAction() string {
 		return "model." + string(r.Activation().Act)
 	case r.Kind == RevisionAddon:
 		return "model.install"
-	case r.Kind == RevisionBindingEpoch:
+	case r.Kind == RevisionRestorePeriod:
 		return "binding.reset"
 	case r.Rollback:
 		return string(r.Kind) + ".rollback"

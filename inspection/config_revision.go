@@ -27,9 +27,9 @@ const (
 	// RevisionBinding records which cameras may use a recipe's camera-specific settings, such as its scale. The
 	// revision's Name is the recipe's name, and its Body is JSON.
 	RevisionBinding RevisionKind = "binding"
-	// RevisionBindingEpoch records a database restore, after which the camera-specific settings in every
+	// RevisionRestorePeriod records a database restore, after which the camera-specific settings in every
 	// RevisionBinding must be confirmed again. The revision's Name is "plant", and its Body is JSON.
-	RevisionBindingEpoch RevisionKind = "binding_epoch"
+	RevisionRestorePeriod RevisionKind = "binding_epoch"
 	// RevisionAddon installs an add-on, which is a pretrained model for reading text or extracting features. Name is
 	// the add-on's ID, and Body lists its files.
 	RevisionAddon RevisionKind = "addon"

@@ -330,8 +330,7 @@ func normalizeBlobs(values []any) (size int) {
 }
 
 // continueClock keeps the store's clock from going backwards after an import. If PostgreSQL's time is behind the last
-// imported instant, it adds the difference to clock_offset. It also records the start of a new clock epoch, as a
-// restart does.
+// imported instant, it adds the difference to clock_offset. It also records a clock break, as a restart does.
 func (im *importer) continueClock(ctx context.Context) error {
 	var last inspection.Instant
 	err := im.source.QueryRowContext(ctx, "SELECT instant FROM revision_counter").Scan(&last)
@@ -345,7 +344,7 @@ func (im *importer) continueClock(ctx context.Context) error {
 
 	start := max(server.now(), last+1)
 	return errors.Join(im.target.queue("UPDATE server SET clock_offset = clock_offset + $1", int64(start-server.now())),
-		im.target.queue(insertEpoch, int64(start), int64(start.Sub(last))))
+		im.target.queue(insertClockBreak, int64(start), int64(start.Sub(last))))
 }
 
 // markIfRestored handles an import from a backup or a copied database, which may lack recent results. It records a

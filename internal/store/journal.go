@@ -132,16 +132,16 @@ type Journal struct {
 // journalRecord is one record of the journal. It is stored as JSON and read by later versions, so its JSON keys
 // must never change. TestJSONEncodingIsStable pins them.
 type journalRecord struct {
-	// Epoch is the clock epoch in which the record was written. Each clock jump starts a new epoch, so this shows which
+	// LastClockBreak is the start of the latest clock break that was known when the record was written. It shows which
 	// jumps the record's times must still be corrected for.
-	Epoch      inspection.Instant       `json:"epoch,omitempty"`
-	Entries    []inspection.Entry       `json:"entries,omitempty"`
-	Marks      []journalImageState      `json:"marks,omitempty"`
-	Orders     []inspection.JobOrder    `json:"orders,omitempty"`
-	Modes      []inspection.ModeChange  `json:"modes,omitempty"`
-	Challenges challengeRecord          `json:"checks,omitzero"`
-	Terms      []inspection.StationTerm `json:"terms,omitempty"`
-	Receipt    *receipt                 `json:"receipt,omitempty"`
+	LastClockBreak inspection.Instant       `json:"epoch,omitempty"`
+	Entries        []inspection.Entry       `json:"entries,omitempty"`
+	Marks          []journalImageState      `json:"marks,omitempty"`
+	Orders         []inspection.JobOrder    `json:"orders,omitempty"`
+	Modes          []inspection.ModeChange  `json:"modes,omitempty"`
+	Challenges     challengeRecord          `json:"checks,omitzero"`
+	Terms          []inspection.StationTerm `json:"terms,omitempty"`
+	Receipt        *receipt                 `json:"receipt,omitempty"`
 }
 
 // journalImageState records the outcome of saving an image to disk.
@@ -262,7 +262,7 @@ func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err e
 // means nothing after a restart, so newRecord converts them to cluster time.
 func (j *Journal) newRecord(entries []inspection.Entry) journalRecord {
 	clock := j.store.w.monotonic.Load()
-	r := journalRecord{Epoch: clock.epoch(), Entries: slices.Clone(entries)}
+	r := journalRecord{LastClockBreak: clock.lastBreak(), Entries: slices.Clone(entries)}
 	for i := range r.Entries {
 		e := &r.Entries[i]
 		e.At = clock.entryCaptureTime(e)

@@ -198,7 +198,7 @@ func (j *Journal) shipOneByOne(ctx context.Context, b shipment) error {
 			err := j.applyAndAdvance(ctx, shipment{
 				from:    b.from,
 				to:      b.from,
-				records: []journalRecord{{Epoch: r.Epoch, Entries: []inspection.Entry{e}}},
+				records: []journalRecord{{LastClockBreak: r.LastClockBreak, Entries: []inspection.Entry{e}}},
 			})
 			if isPermanent(err) {
 				j.store.log.Error("the shared database refuses an entry: it is set aside in the table 'holds'",
@@ -298,7 +298,7 @@ func (j *Journal) prepare(ctx context.Context, b shipment) ([]preparedEntry, err
 	var entries []inspection.Entry
 	for _, r := range b.records {
 		for _, e := range r.Entries {
-			e.At = clock.widenByEpochs(e.At, r.Epoch)
+			e.At = clock.widenByBreaks(e.At, r.LastClockBreak)
 			// For fault injection tests only: order frames by arrival instead of capture time.
 			if omitted("bounds") {
 				e.At = clock.captureTime(inspection.Capture{Received: time.Now()})

@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	// maxEpochGap caps how far the store's clock advances across a restart, in case the wall clock is wrong. It is
+	// maxClockBreakGap caps how far the store's clock advances across a restart, in case the wall clock is wrong. It is
 	// still long enough for every unfinished part to time out.
-	maxEpochGap = 48 * time.Hour
-	// maxEpochs is how many breaks in the monotonic clock, such as restarts, are used to estimate capture times. An
-	// image taken before the oldest of these breaks is treated as arbitrarily old.
-	maxEpochs = 64
+	maxClockBreakGap = 48 * time.Hour
+	// maxClockBreaks is how many breaks in the monotonic clock, such as restarts, are used to estimate capture times.
+	// An image taken before the oldest of these breaks is treated as arbitrarily old.
+	maxClockBreaks = 64
 )
 
 // monotonicClock maps this process's monotonic clock to inspection.Instant.
@@ -30,17 +30,17 @@ type clockSync struct {
 	at          inspection.Instant
 	uncertainty time.Duration // uncertainty is the maximum error of the field `at`. It is 0 with SQLite.
 	wall        time.Time     // wall is the shared database's wall time at the moment `local`.
-	// epochs lists the interruptions of the monotonic clock, such as restarts, newest first.
-	epochs []epoch
-	// epochsVersion is the version of the table from which `epochs` was loaded. If the table's version differs,
-	// `epochs` is stale.
-	epochsVersion string
+	// breaks lists the interruptions of the monotonic clock, such as restarts, newest first.
+	breaks []clockBreak
+	// breaksVersion is the version of the table from which `breaks` was loaded. If the table's version differs,
+	// `breaks` is stale.
+	breaksVersion string
 	first         inspection.Instant // when this process first read the shared database's clock
 }
 
-// epoch records a break in the store's monotonic clock, such as a restart. No monotonic clock ran during the break, so
-// its duration is uncertain.
-type epoch struct {
+// clockBreak records a break in the store's monotonic clock, such as a restart. No monotonic clock ran during the
+// break, so its duration is uncertain.
+type clockBreak struct {
 	start inspection.Instant
 	gap   time.Duration // gap is the length of the interruption, estimated from the wall clock.
 	// continuous is true if `gap` is reliable, because this process was running throughout the gap and saw no clock
@@ -74,20 +74,20 @@ func (c *clockSync) captureTime(of inspection.Capture) inspection.CaptureTime {
 	slack := c.uncertaintyAt(of.Received)
 	at.Earliest = at.Earliest.Add(-slack)
 	at.Latest = at.Latest.Add(slack)
-	// c.epochs[0].start is when the store's clock last resumed after an interruption, such as a restart. The
+	// c.breaks[0].start is when the store's clock last resumed after an interruption, such as a restart. The
 	// interruption's length is only an estimate, so an image that seems to predate it may really have been taken during
 	// it. Extend the latest possible time accordingly.
-	if len(c.epochs) > 0 {
-		at.Latest = max(at.Latest, c.epochs[0].start)
-		at.Received = max(at.Received, c.epochs[0].start)
+	if len(c.breaks) > 0 {
+		at.Latest = max(at.Latest, c.breaks[0].start)
+		at.Received = max(at.Received, c.breaks[0].start)
 	}
 	// The interruptions may also have been shorter than estimated. Assume the worst case, that they took no time, and
-	// move at.Earliest back by the gap of every epoch that starts after it.
-	for i, e := range c.epochs {
+	// move at.Earliest back by the gap of every clock break that starts after it.
+	for i, e := range c.breaks {
 		if at.Earliest >= e.start {
 			break
 		}
-		if at.Earliest = at.Earliest.Add(-e.gap); i == maxEpochs-1 {
+		if at.Earliest = at.Earliest.Add(-e.gap); i == maxClockBreaks-1 {
 			at.Earliest = 0
 		}
 	}
@@ -135,34 +135,34 @@ func (s *Store) resumeClock(ctx context.Context) error {
 			sync.at = max(inspection.Instant(wall.UnixMicro()), firstInstant)
 			return nil
 		}
-		gap := min(max(wall.Sub(lastWall), time.Microsecond), maxEpochGap)
+		gap := min(max(wall.Sub(lastWall), time.Microsecond), maxClockBreakGap)
 		sync.at = last.Add(gap)
-		sync.epochs, err = epochsQuery.All(ctx, q)
-		sync.epochs = slices.Insert(sync.epochs, 0, epoch{start: sync.at, gap: gap})
+		sync.breaks, err = clockBreaksQuery.All(ctx, q)
+		sync.breaks = slices.Insert(sync.breaks, 0, clockBreak{start: sync.at, gap: gap})
 		return err
 	})
 	if err != nil {
 		return fmt.Errorf("store: read the timeline: %w", err)
 	}
 	s.w.monotonic.Store(sync)
-	s.w.newEpoch = len(sync.epochs) > 0
+	s.w.hasUnsavedBreak = len(sync.breaks) > 0
 	return nil
 }
 
-// epochsQuery selects the latest interruptions of the store's clock, newest first.
-var epochsQuery = SelectRows(func(e *epoch) []Column {
+// clockBreaksQuery selects the latest interruptions of the store's clock, newest first. Their table is named epochs.
+var clockBreaksQuery = SelectRows(func(e *clockBreak) []Column {
 	return []Column{{"start", &e.start}, {"gap_ns", &e.gap}}
-}, "epochs ORDER BY start DESC LIMIT $1", maxEpochs)
+}, "epochs ORDER BY start DESC LIMIT $1", maxClockBreaks)
 
-const insertEpoch = "INSERT INTO epochs (start, gap_ns) VALUES ($1, $2) ON CONFLICT DO NOTHING"
+const insertClockBreak = "INSERT INTO epochs (start, gap_ns) VALUES ($1, $2) ON CONFLICT DO NOTHING"
 
-// writeEpoch records the break in the monotonic clock that this node's restart caused. It does so once, with the node's
-// first write. Doing it at startup would prevent a node from starting on a full disk.
-func (t *Tx) writeEpoch() error {
-	if !t.w.newEpoch {
+// writeClockBreak records the break in the monotonic clock that this node's restart caused. It does so once, with the
+// node's first write. Doing it at startup would prevent a node from starting on a full disk.
+func (t *Tx) writeClockBreak() error {
+	if !t.w.hasUnsavedBreak {
 		return nil
 	}
-	e := t.w.monotonic.Load().epochs[0]
-	_, err := t.Exec(insertEpoch, int64(e.start), int64(e.gap))
+	e := t.w.monotonic.Load().breaks[0]
+	_, err := t.Exec(insertClockBreak, int64(e.start), int64(e.gap))
 	return err
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // In a cluster, all nodes order events by the database server's clock plus an offset. Each node detects jumps of that
-// clock by comparing it with its own monotonic clock, and records each jump as an "epoch". After a backward jump the
+// clock by comparing it with its own monotonic clock, and records each jump as a clock break. After a backward jump the
 // node also raises the offset, so that time never goes backwards.
 
 const (
@@ -34,21 +34,21 @@ func (s *Store) sharedWall() time.Time {
 type clockSample struct {
 	clockSync
 	pulse pulse
-	// newest is the latest timestamp stored in the database. sampleClock reads it only when it reloads the epochs, and
-	// otherwise leaves it zero.
+	// newest is the latest timestamp stored in the database. sampleClock reads it only when it reloads the clock
+	// breaks, and otherwise leaves it zero.
 	newest inspection.Instant
 }
 
 // sampleClock reads the database server's clock, together with the state of the given journal. It reloads the list of
-// clock jumps (epochs) only if that list has changed.
+// clock breaks only if that list has changed.
 func (s *Store) sampleClock(ctx context.Context, journal string) (c clockSample, err error) {
 	if known := s.w.monotonic.Load(); known != nil {
 		before := time.Now()
 		if c.pulse, err = s.readPulse(ctx, s.leases, journal); err != nil {
 			return c, err
 		}
-		if c.setClock(before); c.epochsVersion == known.epochsVersion {
-			c.epochs = slices.Clone(known.epochs)
+		if c.setClock(before); c.breaksVersion == known.breaksVersion {
+			c.breaks = slices.Clone(known.breaks)
 			return c, nil
 		}
 	}
@@ -58,7 +58,7 @@ func (s *Store) sampleClock(ctx context.Context, journal string) (c clockSample,
 		before := time.Now()
 		err := readBatch{
 			pulseQuery(journal).oneInto(&c.pulse),
-			epochsQuery.allInto(&c.epochs),
+			clockBreaksQuery.allInto(&c.breaks),
 			SelectValues[inspection.Instant](newestInstant).oneInto(&c.newest),
 		}.run(ctx, q)
 		c.setClock(before)
@@ -74,7 +74,7 @@ func (c *clockSample) setClock(before time.Time) {
 	c.local = before.Add(c.uncertainty)
 	c.at = c.pulse.server.now()
 	c.wall = c.pulse.server.clock
-	c.epochsVersion = c.pulse.version(topicEpochs)
+	c.breaksVersion = c.pulse.version(topicClockBreaks)
 }
 
 // syncClock synchronises this process with the cluster's clock. It also returns the current status of the database and
@@ -95,7 +95,7 @@ func (s *Store) syncClock(ctx context.Context, journal string) (pulse, error) {
 			return pulse{}, fmt.Errorf("follow a step of the database's clock: %w", err)
 		}
 	}
-	c.markContinuousEpochs(known)
+	c.markContinuousBreaks(known)
 	// A slow round trip makes a clock reading imprecise. If the previous reading (`known`) is still more precise than c
 	// and agrees with it, keep using that one.
 	if known != nil {
@@ -112,16 +112,16 @@ func (s *Store) syncClock(ctx context.Context, journal string) (pulse, error) {
 }
 
 // correction checks whether the database server's clock has jumped between the previous reading, `known` (nil at
-// startup), and c. If so, `raise` is the amount to add to the clock offset, and `begin` is the new epoch that marks the
-// jump.
-func (c *clockSample) correction(known *clockSync) (raise time.Duration, begin *epoch) {
+// startup), and c. If so, `raise` is the amount to add to the clock offset, and `begin` is the new clock break that
+// marks the jump.
+func (c *clockSample) correction(known *clockSync) (raise time.Duration, begin *clockBreak) {
 	if known == nil {
 		switch gap := c.at.Sub(c.newest); {
 		case gap < -stepTolerance:
-			return -gap, &epoch{start: c.newest + 1}
+			return -gap, &clockBreak{start: c.newest + 1}
 		// No node has been running for a while, so the clock may have jumped unnoticed.
 		case c.newest > 0 && gap > DefaultLease:
-			return 0, &epoch{start: c.at, gap: gap}
+			return 0, &clockBreak{start: c.at, gap: gap}
 		}
 		return 0, nil
 	}
@@ -135,33 +135,33 @@ func (c *clockSample) correction(known *clockSync) (raise time.Duration, begin *
 		// The clock jumped backwards. The size of the jump is known only to within ±slack, so assume the worst case.
 		// The correction may then be up to 2*slack too large.
 		raise = slack - step
-		return raise, &epoch{start: latest.Add(raise), gap: 2 * slack}
+		return raise, &clockBreak{start: latest.Add(raise), gap: 2 * slack}
 	// The clock jumped forwards, and no other node has recorded the jump yet.
-	case step > slack+stepTolerance && c.epoch() <= known.epoch():
-		return 0, &epoch{start: latest, gap: step + slack}
+	case step > slack+stepTolerance && c.lastBreak() <= known.lastBreak():
+		return 0, &clockBreak{start: latest, gap: step + slack}
 	}
 	return 0, nil
 }
 
-// markContinuousEpochs marks the recorded clock jumps (epochs) that are false alarms. A node that starts after a
-// database outage records a jump just in case. If this process ran through the outage and saw a steady clock, it can
-// ignore that jump. Its frames from the outage then keep their exact order.
-func (c *clockSync) markContinuousEpochs(known *clockSync) {
+// markContinuousBreaks marks the recorded clock breaks that are false alarms. A node that starts after a database
+// outage records a jump just in case. If this process ran through the outage and saw a steady clock, it can ignore that
+// jump. Its frames from the outage then keep their exact order.
+func (c *clockSync) markContinuousBreaks(known *clockSync) {
 	if c.first = c.at; known == nil {
 		return
 	}
 	c.first = known.first
 	steady := c.at.Sub(known.instant(c.local)).Abs() <= known.uncertaintyAt(c.local)+c.uncertainty+stepTolerance
-	for i, e := range c.epochs {
+	for i, e := range c.breaks {
 		e.continuous = true
-		c.epochs[i].continuous = slices.Contains(known.epochs, e) ||
-			steady && e.start > known.epoch() && e.start.Add(-e.gap) >= known.first
+		c.breaks[i].continuous = slices.Contains(known.breaks, e) ||
+			steady && e.start > known.lastBreak() && e.start.Add(-e.gap) >= known.first
 	}
 }
 
-func (s *Store) correctClock(ctx context.Context, server serverRow, raise time.Duration, begin *epoch) error {
+func (s *Store) correctClock(ctx context.Context, server serverRow, raise time.Duration, begin *clockBreak) error {
 	if begin != nil {
-		if _, err := s.leases.ExecContext(ctx, insertEpoch, int64(begin.start), int64(begin.gap)); err != nil {
+		if _, err := s.leases.ExecContext(ctx, insertClockBreak, int64(begin.start), int64(begin.gap)); err != nil {
 			return err
 		}
 	}
@@ -186,19 +186,19 @@ func (c *clockSync) uncertaintyAt(t time.Time) time.Duration {
 	return c.uncertainty + t.Sub(c.local).Abs()/driftDivisor
 }
 
-// epoch returns when the store's clock was last interrupted, for example by a restart. It returns 0 if that has never
-// happened.
-func (c *clockSync) epoch() inspection.Instant {
-	if len(c.epochs) == 0 {
+// lastBreak returns when the store's clock was last interrupted, for example by a restart. It returns 0 if that has
+// never happened.
+func (c *clockSync) lastBreak() inspection.Instant {
+	if len(c.breaks) == 0 {
 		return 0
 	}
-	return c.epochs[0].start
+	return c.breaks[0].start
 }
 
-// widenByEpochs widens the error bounds of `at` to cover clock jumps (epochs) that were unknown when `at` was computed.
-// `known` is the start of the latest epoch that was known then.
-func (c *clockSync) widenByEpochs(at inspection.CaptureTime, known inspection.Instant) inspection.CaptureTime {
-	for _, e := range slices.Backward(c.epochs) {
+// widenByBreaks widens the error bounds of `at` to cover clock breaks that were unknown when `at` was computed. `known`
+// is the start of the latest clock break that was known then.
+func (c *clockSync) widenByBreaks(at inspection.CaptureTime, known inspection.Instant) inspection.CaptureTime {
+	for _, e := range slices.Backward(c.breaks) {
 		// A clock jump may have happened up to DefaultLease before it was recorded, so include frames received in that
 		// period.
 		if e.start > known && !e.continuous && at.Received > e.start.Add(-e.gap-DefaultLease) {

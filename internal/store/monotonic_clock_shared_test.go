@@ -24,7 +24,7 @@ func TestACorrectedStepOfTheClockReordersNoFrames(t *testing.T) {
 			raise, begin := sample.correction(&known)
 			corrected := clockSync{local: noticed, at: server.Add(raise), uncertainty: time.Microsecond}
 			if begin != nil {
-				corrected.epochs = []epoch{*begin}
+				corrected.breaks = []clockBreak{*begin}
 			}
 			if corrected.captureTime(first).Earliest > known.captureTime(second).Latest {
 				t.Errorf("step of %v, misread by %v: a frame that is recorded late counts as taken after a newer one",

@@ -30,7 +30,7 @@ func TestIntegrationAChangeStampsOnlyItsTopic(t *testing.T) {
 		return journal.Commit(ctx, newParts(1, 1))
 	}
 	topics := []Topic{
-		TopicAlarms, TopicClockOffsets, TopicConfig, TopicJobOrders, TopicSharedRecords, topicEpochs, topicCluster,
+		TopicAlarms, TopicClockOffsets, TopicConfig, TopicJobOrders, TopicSharedRecords, topicClockBreaks, topicCluster,
 	}
 	sql := func(text string) func() error {
 		return func() error { return writer.ExecForTest(ctx, text) }
@@ -67,7 +67,7 @@ func TestIntegrationAChangeStampsOnlyItsTopic(t *testing.T) {
 			_, err := writer.SaveSharedRecords(ctx, inspection.SharedRecord{Count: 1, Body: []byte("x")})
 			return err
 		}},
-		{"an epoch", topicEpochs, sql("INSERT INTO epochs VALUES (1, 1)")},
+		{"an epoch", topicClockBreaks, sql("INSERT INTO epochs VALUES (1, 1)")},
 	} {
 		before, err := reader.readPulse(ctx, reader.nodePool.db, "")
 		noError(t, errors.Join(err, c.do()))

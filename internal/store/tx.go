@@ -161,7 +161,7 @@ func (t *Tx) flushCounters() error {
 		return fmt.Errorf("update statistics: %w", err)
 	}
 	if t.hasChanges {
-		if err := t.writeEpoch(); err != nil {
+		if err := t.writeClockBreak(); err != nil {
 			return fmt.Errorf("write the epoch: %w", err)
 		}
 		err := t.updateHot("revision_counter", []Column{

@@ -45,15 +45,14 @@ type writer struct {
 
 	// The following fields are guarded by w.lock.
 	metrics *lineMetrics
-	// newEpoch is true while the current clock epoch has yet to be written to the database. An epoch records an
-	// interruption of the store's clock, such as a restart.
-	newEpoch bool
-	conn     *sql.Conn
-	stmts    map[string]*sql.Stmt   // stmts caches the prepared statements that return rows.
-	execs    map[string]driver.Stmt // execs caches the prepared statements that return no rows.
-	inserts  map[insertKind]*insertStatement
-	args     []driver.NamedValue // a reusable argument buffer
-	done     bool
+	// hasUnsavedBreak is true while the current clock break has yet to be written to the database.
+	hasUnsavedBreak bool
+	conn            *sql.Conn
+	stmts           map[string]*sql.Stmt   // stmts caches the prepared statements that return rows.
+	execs           map[string]driver.Stmt // execs caches the prepared statements that return no rows.
+	inserts         map[insertKind]*insertStatement
+	args            []driver.NamedValue // a reusable argument buffer
+	done            bool
 	// revision caches the database's last revision number. Zero means that the number must be read again.
 	revision uint64
 }
@@ -207,7 +206,7 @@ func (w *writer) transactFirst(ctx context.Context, prefetch func(t *Tx), fn fun
 	if len(t.modes) > 0 { // update the cache before the next frame is recorded
 		w.modes.add("", t.modes...)
 	}
-	w.newEpoch = w.newEpoch && !t.hasChanges
+	w.hasUnsavedBreak = w.hasUnsavedBreak && !t.hasChanges
 	w.metrics.observeCommit(&t.stats)
 	return nil
 }

@@ -119,7 +119,7 @@ func isFromCamera(r *inspection.Result) bool {
 // and neither simulated nor a repeat from a frozen camera.
 func (s *Service) checkImage(r *inspection.Result) error {
 	s.lock()
-	marks := s.epoch.Marks
+	marks := s.period.Marks
 	s.mu.Unlock()
 	const remedy = "take a new image of the known part"
 	switch {

@@ -7,6 +7,6 @@ import (
 )
 
 func TestJSONEncodingIsStable(t *testing.T) {
-	jsontest.Pin[epoch](t, "restore_period")
+	jsontest.Pin[restorePeriod](t, "restore_period")
 	jsontest.Pin[ledger](t, "ledger")
 }

@@ -26,8 +26,9 @@ type subject struct {
 	Camera string `json:"camera"`
 	// Values identifies the tool's camera-specific values, such as its scale. It is copied from inspection.Constants.
 	Values string `json:"constants,omitempty"`
-	// Epoch increases with each database restore. Including it here invalidates all earlier bindings after a restore.
-	Epoch int `json:"epoch,omitempty"`
+	// RestorePeriod increases with each database restore. Including it here invalidates all earlier bindings after a
+	// restore.
+	RestorePeriod int `json:"epoch,omitempty"`
 
 	// Settings are the camera settings that the recipe requires, such as the exposure. They affect what the tool
 	// measures, so the tool must be confirmed again when they change.
@@ -177,7 +178,7 @@ type circumstances struct {
 // overcome an objection, a person must check the tool with a known good part.
 func (c circumstances) objection(s subject, constants inspection.Constants) cause {
 	here := c.ledger.at(s.Camera, s.View)
-	confirmed := here.has(func(b binding) bool { return b.Origin == byKnownPart && b.Epoch == s.Epoch })
+	confirmed := here.has(func(b binding) bool { return b.Origin == byKnownPart && b.RestorePeriod == s.RestorePeriod })
 	switch {
 	case s.Values == "":
 		// The tool has no camera-specific values for a person to check. The ledger lists such a tool only to record

@@ -16,14 +16,14 @@ import (
 )
 
 const (
-	saveTimeout = 10 * time.Second
-	retryEvery  = time.Second
-	epochName   = "plant"
+	saveTimeout       = 10 * time.Second
+	retryEvery        = time.Second
+	restorePeriodName = "plant"
 )
 
-// epoch describes the period since the last database restore. A restore starts a new epoch, and only bindings from the
-// current epoch are valid.
-type epoch struct {
+// restorePeriod describes the period since the last database restore. A restore starts a new restore period, and only
+// bindings from the current restore period are valid.
+type restorePeriod struct {
 	Number int `json:"number"`
 	// Marks identifies the database restore that started this period.
 	Marks store.RestoreMarks `json:"marks"`
@@ -33,10 +33,10 @@ type epoch struct {
 	Calibrations map[string]int `json:"calibrations,omitempty"`
 }
 
-// followRestores starts a new epoch if the database has been restored from a backup. This invalidates all bindings, so
-// camera-specific values from the backup must be checked again with a known good part.
-// If isUpgrade is true, no check is required, because the restore happened under an earlier version of Assay and
-// production has run since.
+// followRestores starts a new restore period if the database has been restored from a backup. This invalidates all
+// bindings, so camera-specific values from the backup must be checked again with a known good part. If isUpgrade is
+// true, no check is required, because the restore happened under an earlier version of Assay and production has run
+// since.
 func (s *Service) followRestores(ctx context.Context, isUpgrade bool) error {
 	marks, err := s.store.RestoreMarks(ctx)
 	if err != nil {
@@ -45,19 +45,19 @@ func (s *Service) followRestores(ctx context.Context, isUpgrade bool) error {
 	recipes := s.recipesWithConstants()
 	s.lock()
 	defer s.mu.Unlock()
-	if !marks.RestoredSince(s.epoch.Marks) {
+	if !marks.RestoredSince(s.period.Marks) {
 		return nil
 	}
-	next := epoch{Marks: marks, Calibrations: map[string]int{}}
+	next := restorePeriod{Marks: marks, Calibrations: map[string]int{}}
 	if !isUpgrade {
-		next.Number = s.epoch.Number + 1
+		next.Number = s.period.Number + 1
 		next.Recipes = recipes
 		for _, r := range s.plant.AllActive(inspection.RevisionCalibration) {
 			next.Calibrations[r.Name] = r.Number
 		}
 	}
-	s.epoch = next
-	s.epochSaved = false
+	s.period = next
+	s.periodSaved = false
 	s.reread()
 	return nil
 }
@@ -95,7 +95,7 @@ func (s *Service) saveAll(ctx context.Context) {
 	s.lock()
 	names := slices.Sorted(maps.Keys(s.unsaved))
 	s.mu.Unlock()
-	err := s.saveEpoch(ctx)
+	err := s.savePeriod(ctx)
 	for _, name := range names {
 		err = cmp.Or(err, s.save(ctx, name, nil, s.author(), "the cameras have used the recipe"))
 	}
@@ -111,18 +111,18 @@ func (s *Service) endAttempt(err error) {
 
 func (s *Service) author() string { return "node " + s.store.DB().NodeName }
 
-// saveEpoch saves s.epoch, which records the last database restore, unless it is already saved. A restore matters only
-// to calibrations and to recipes with camera-specific settings, so nothing is saved until one of those exists.
-func (s *Service) saveEpoch(ctx context.Context) error {
-	base := s.plant.Active(inspection.RevisionBindingEpoch, epochName).Number
+// savePeriod saves s.period, which records the last database restore, unless it is already saved. A restore matters
+// only to calibrations and to recipes with camera-specific settings, so nothing is saved until one of those exists.
+func (s *Service) savePeriod(ctx context.Context) error {
+	base := s.plant.Active(inspection.RevisionRestorePeriod, restorePeriodName).Number
 	s.lock()
-	e := s.epoch
-	saved := s.epochSaved
+	e := s.period
+	saved := s.periodSaved
 	s.mu.Unlock()
 	if saved || len(e.Calibrations) == 0 && len(s.recipesWithConstants()) == 0 {
 		return nil
 	}
-	c := inspection.ConfigChange{Kind: inspection.RevisionBindingEpoch, Name: epochName, Base: base, Author: s.author()}
+	c := inspection.ConfigChange{Kind: inspection.RevisionRestorePeriod, Name: restorePeriodName, Base: base, Author: s.author()}
 	c.Reason = "a backup was restored, so known parts must confirm the tools again"
 	if e.Number == 0 {
 		c.Reason = "the restores before the first binding ask for no known part"
@@ -136,7 +136,7 @@ func (s *Service) saveEpoch(ctx context.Context) error {
 func (s *Service) save(ctx context.Context, name string, confirmed ledger, by, reason string) error {
 	s.saving.Lock()
 	defer s.saving.Unlock()
-	if err := s.saveEpoch(ctx); err != nil {
+	if err := s.savePeriod(ctx); err != nil {
 		return err
 	}
 	for {

@@ -44,9 +44,9 @@ type Service struct {
 	saveErr     error // the error from the last attempt to save
 	// conflicts contains warnings about bindings made during a database outage. In each case, this node bound a recipe
 	// to a camera, but another camera turned out to have been first.
-	conflicts  []string
-	epoch      epoch
-	epochSaved bool
+	conflicts   []string
+	period      restorePeriod
+	periodSaved bool
 }
 
 // source is a cache key that combines a frame's recipe revision, view and optics.
@@ -92,14 +92,14 @@ func Open(
 		log:          log,
 		unsaved:      map[string]ledger{},
 		provisional:  map[string]bool{},
-		epochSaved:   true,
+		periodSaved:  true,
 	}
 	s.reread()
 	if err := s.adopt(ctx); err != nil {
 		return nil, err
 	}
 	isUpgrade := !st.OpenedRestored() && len(plant.AllActive(inspection.RevisionBinding)) == 0 &&
-		plant.Active(inspection.RevisionBindingEpoch, epochName).Number == 0
+		plant.Active(inspection.RevisionRestorePeriod, restorePeriodName).Number == 0
 	if err := s.followRestores(ctx, isUpgrade); err != nil {
 		return nil, err
 	}
@@ -123,11 +123,11 @@ func (s *Service) reread() {
 	s.stored = map[string]ledger{}
 	s.assessments = map[source][]toolState{}
 	s.choices = map[source]bool{}
-	var latest epoch
-	body := s.plant.Active(inspection.RevisionBindingEpoch, epochName).Body
-	if json.Unmarshal(body, &latest) == nil && latest.Number >= s.epoch.Number {
-		s.epoch = latest
-		s.epochSaved = true
+	var latest restorePeriod
+	body := s.plant.Active(inspection.RevisionRestorePeriod, restorePeriodName).Body
+	if json.Unmarshal(body, &latest) == nil && latest.Number >= s.period.Number {
+		s.period = latest
+		s.periodSaved = true
 	}
 }
 
@@ -172,15 +172,15 @@ func (s *Service) assessWith(l ledger, r *inspection.Recipe, view string, o insp
 	c := circumstances{
 		ledger:                l.as(r),
 		imported:              r.Imported || s.parsed(r.Name).imported,
-		fromBackup:            slices.Contains(s.epoch.Recipes, r.Name),
-		calibrationFromBackup: o.Calibration != 0 && o.Calibration <= s.epoch.Calibrations[o.Camera],
+		fromBackup:            slices.Contains(s.period.Recipes, r.Name),
+		calibrationFromBackup: o.Calibration != 0 && o.Calibration <= s.period.Calibrations[o.Camera],
 	}
 	c.calibrationProven = c.calibrationFromBackup && s.isProven(o)
 	isNewHere := len(s.storedLedger(r.Name).as(r).at(o.Camera, namedView(r, view))) == 0
 	var states []toolState
 	constants := r.ConstantsOf(view, o)
 	for _, tool := range slices.Sorted(maps.Keys(constants)) {
-		t := toolState{subject: newSubject(tool, view, o, constants[tool], s.epoch.Number), constants: constants[tool]}
+		t := toolState{subject: newSubject(tool, view, o, constants[tool], s.period.Number), constants: constants[tool]}
 		if dependsOnLight(t.constants) {
 			t.subject.Settings = r.SettingsFor(view)
 		}
@@ -202,8 +202,8 @@ func (s *Service) assessWith(l ledger, r *inspection.Recipe, view string, o insp
 	return states
 }
 
-func newSubject(tool, view string, o inspection.Optics, c inspection.Constants, epoch int) subject {
-	s := subject{Tool: tool, View: view, Camera: o.Camera, Values: c.Values, Epoch: epoch, Geometric: c.Geometric}
+func newSubject(tool, view string, o inspection.Optics, c inspection.Constants, period int) subject {
+	s := subject{Tool: tool, View: view, Camera: o.Camera, Values: c.Values, RestorePeriod: period, Geometric: c.Geometric}
 	if c.Geometric {
 		s.Sensor = o.Sensor
 		s.Calibration = o.Calibration
@@ -216,7 +216,7 @@ func newSubject(tool, view string, o inspection.Optics, c inspection.Constants, 
 func (s *Service) isProven(o inspection.Optics) bool {
 	proves := func(b binding) bool {
 		sameCalibration := b.Camera == o.Camera && b.Calibration == o.Calibration
-		return sameCalibration && b.Origin == byKnownPart && b.Epoch == s.epoch.Number
+		return sameCalibration && b.Origin == byKnownPart && b.RestorePeriod == s.period.Number
 	}
 	return slices.ContainsFunc(s.plant.AllActive(inspection.RevisionBinding), func(r inspection.ConfigRevision) bool {
 		return s.storedLedger(r.Name).has(proves)

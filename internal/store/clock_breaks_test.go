@@ -7,7 +7,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestAnEpochWidensJournaledTimesOnlyWhereTheClockMayHaveStepped(t *testing.T) {
+func TestAClockBreakWidensJournaledTimesOnlyWhereTheClockMayHaveStepped(t *testing.T) {
 	const outage = time.Minute
 	for name, c := range map[string]struct {
 		step, startedAfter time.Duration
@@ -22,7 +22,7 @@ func TestAnEpochWidensJournaledTimesOnlyWhereTheClockMayHaveStepped(t *testing.T
 			at:          firstInstant.Add(c.startedAfter),
 			uncertainty: time.Millisecond,
 		}
-		known.markContinuousEpochs(nil)
+		known.markContinuousBreaks(nil)
 		back := firstInstant.Add(outage + c.step)
 		local := known.local.Add(outage - c.startedAfter)
 		at := known.captureTime(inspection.Capture{Received: local.Add(-time.Second)})
@@ -31,12 +31,12 @@ func TestAnEpochWidensJournaledTimesOnlyWhereTheClockMayHaveStepped(t *testing.T
 				local:       local,
 				at:          back,
 				uncertainty: time.Millisecond,
-				epochs:      []epoch{{start: back, gap: outage + c.step}},
+				breaks:      []clockBreak{{start: back, gap: outage + c.step}},
 			}
-			next.markContinuousEpochs(known)
-			if known = next; (next.widenByEpochs(at, 0) != at) != c.widened {
+			next.markContinuousBreaks(known)
+			if known = next; (next.widenByBreaks(at, 0) != at) != c.widened {
 				t.Errorf("%s, look %d: %+v became %+v, want widened %v",
-					name, look, at, next.widenByEpochs(at, 0), c.widened)
+					name, look, at, next.widenByBreaks(at, 0), c.widened)
 			}
 		}
 	}
