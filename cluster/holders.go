@@ -25,13 +25,13 @@ func (p *Peers) Connect(node string) (grpc.ClientConnInterface, error) {
 	return p.conns.get(members[i])
 }
 
-// StationTerms asks the other nodes which node currently runs each station, and since when. Only the fields Line,
+// LeaseChanges asks the other nodes which node currently runs each station, and since when. Only the fields Line,
 // Station, Node and Since are set in the results. Nodes that do not answer within a second are skipped.
-func (p *Peers) StationTerms(ctx context.Context) []inspection.StationTerm {
+func (p *Peers) LeaseChanges(ctx context.Context) []inspection.LeaseChange {
 	ctx, cancel := context.WithTimeout(ctx, holdersTimeout)
 	defer cancel()
 	members := p.liveMembers()
-	terms := make([][]inspection.StationTerm, len(members))
+	changes := make([][]inspection.LeaseChange, len(members))
 	var calls sync.WaitGroup
 	for i, m := range members {
 		calls.Go(func() {
@@ -41,7 +41,7 @@ func (p *Peers) StationTerms(ctx context.Context) []inspection.StationTerm {
 			}
 			resp, _ := assayv1.NewStationServiceClient(conn).ListHolders(ctx, &assayv1.ListHoldersRequest{})
 			for _, h := range resp.GetHolders() {
-				terms[i] = append(terms[i], inspection.StationTerm{
+				changes[i] = append(changes[i], inspection.LeaseChange{
 					Line:    h.GetLine(),
 					Station: h.GetStation(),
 					Node:    h.GetNode(),
@@ -51,5 +51,5 @@ func (p *Peers) StationTerms(ctx context.Context) []inspection.StationTerm {
 		})
 	}
 	calls.Wait()
-	return slices.Concat(terms...)
+	return slices.Concat(changes...)
 }

@@ -1,8 +1,8 @@
 package inspection
 
-// StationTerm records that a node acquired or gave up a station's lease. Only the lease holder may answer the station's
+// LeaseChange records that a node acquired or gave up a station's lease. Only the lease holder may answer the station's
 // PLC. Each record applies until the station's next record. See ADR 0063.
-type StationTerm struct {
+type LeaseChange struct {
 	Line    string `json:"Line"`
 	Station string `json:"Station"`
 	// Since is when the lease changed hands. A station's records are ordered by this field.

@@ -22,11 +22,11 @@ func (n *Node) armingCluster() *arming.Cluster {
 		Leases:  n.journal.Stations(),
 		Cameras: n.cameras.ListByStation,
 		Address: n.peerAddress,
-		AskPeers: func(ctx context.Context) []inspection.StationTerm {
+		AskPeers: func(ctx context.Context) []inspection.LeaseChange {
 			if n.peers == nil {
 				return nil
 			}
-			return n.peers.StationTerms(ctx)
+			return n.peers.LeaseChanges(ctx)
 		},
 	}
 }

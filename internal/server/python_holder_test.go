@@ -33,20 +33,20 @@ func startArmedServer(t *testing.T, state armingtest.ClusterState, onFrame func(
 
 func TestIntegrationPythonClientFollowsTheHolder(t *testing.T) {
 	t.Parallel()
-	own := inspection.StationTerm{Since: 1, Node: "self", Own: true}
-	other := inspection.StationTerm{Since: 2, Node: "other"}
+	own := inspection.LeaseChange{Since: 1, Node: "self", Own: true}
+	other := inspection.LeaseChange{Since: 2, Node: "other"}
 	var firstLine *armingtest.Line
 	arrived := make(chan struct{}, 1)
-	next, _ := startArmedServer(t, armingtest.ClusterState{Term: own}, func() {
+	next, _ := startArmedServer(t, armingtest.ClusterState{LastChange: own}, func() {
 		select {
 		case arrived <- struct{}{}:
 		default:
 		}
 	})
-	first, firstLine := startArmedServer(t, armingtest.ClusterState{Term: own, Address: next.GRPCAddr()}, func() {
-		firstLine.Cluster.Change(func(s *armingtest.ClusterState) { s.Term = other })
+	first, firstLine := startArmedServer(t, armingtest.ClusterState{LastChange: own, Address: next.GRPCAddr()}, func() {
+		firstLine.Cluster.Change(func(s *armingtest.ClusterState) { s.LastChange = other })
 	})
-	home, _ := startArmedServer(t, armingtest.ClusterState{Term: other, Address: first.GRPCAddr()}, func() {
+	home, _ := startArmedServer(t, armingtest.ClusterState{LastChange: other, Address: first.GRPCAddr()}, func() {
 		t.Error("a frame went to a node that has never held the station")
 	})
 	const script = `

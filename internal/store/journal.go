@@ -140,7 +140,7 @@ type journalRecord struct {
 	Orders         []inspection.JobOrder    `json:"orders,omitempty"`
 	Modes          []inspection.ModeChange  `json:"modes,omitempty"`
 	Challenges     challengeRecord          `json:"checks,omitzero"`
-	Terms          []inspection.StationTerm `json:"terms,omitempty"`
+	LeaseChanges   []inspection.LeaseChange `json:"terms,omitempty"`
 	Receipt        *receipt                 `json:"receipt,omitempty"`
 }
 
@@ -367,7 +367,7 @@ func (j *Journal) append(ctx context.Context, r journalRecord) (position int64, 
 	}
 	j.stations.add(position, r, time.Now())
 	j.last = position
-	isCommitted := r.Receipt != nil || len(r.Orders)+len(r.Modes)+len(r.Terms)+len(r.Challenges.Audit) > 0
+	isCommitted := r.Receipt != nil || len(r.Orders)+len(r.Modes)+len(r.LeaseChanges)+len(r.Challenges.Audit) > 0
 	if isCommitted || len(r.Challenges.Failed) > 0 {
 		j.confirmed = position
 	}

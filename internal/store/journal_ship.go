@@ -240,7 +240,7 @@ func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 		}
 		applies := row.position == b.from && (b.generation == "" || b.generation == t.server.generation)
 		if applies {
-			if applies, err = t.restoreTerms(b); err != nil {
+			if applies, err = t.restoreLeaseChanges(b); err != nil {
 				return err
 			}
 		}
@@ -349,7 +349,7 @@ func (j *Journal) attach(t *Tx, known journalRow) (journalRow, error) {
 
 func (t *Tx) prefetchShipment(b shipment, items []preparedEntry) {
 	t.prefetchFrames(items)
-	t.prefetchTerms(items)
+	t.prefetchLeaseChanges(items)
 	frames := map[inspection.ResultID]bool{}
 	for _, it := range items {
 		if frames[it.id] = true; it.Frame != nil && it.Frame.Capture.Order != 0 {

@@ -49,8 +49,8 @@ const (
 	TopicReplays       Topic = "replays"
 	TopicSharedRecords Topic = "shared_records"
 
-	topicClockBreaks Topic = "epochs"
-	topicTerms       Topic = "terms" // topicTerms covers which node serves each PLC-triggered station.
+	topicClockBreaks  Topic = "epochs"
+	topicLeaseChanges Topic = "terms" // topicLeaseChanges covers which node serves each PLC-triggered station.
 	// topicCluster signals a change to the tables from which clusterState is read. It does not signal lease renewals or
 	// journal progress.
 	topicCluster Topic = "cluster"

@@ -123,7 +123,7 @@ func (j *Journal) relayShipment(ctx context.Context, b shipment, items []prepare
 	if b.to == b.from || b.trimmed || b.generation != "" || len(b.refused) > 0 {
 		return false
 	}
-	if slices.ContainsFunc(b.records, func(r journalRecord) bool { return len(r.Terms) > 0 }) {
+	if slices.ContainsFunc(b.records, func(r journalRecord) bool { return len(r.LeaseChanges) > 0 }) {
 		// The batch includes a change of lease holder. Writing that may take several transactions, so it cannot be
 		// relayed.
 		return false

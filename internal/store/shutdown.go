@@ -95,9 +95,9 @@ func (s *stationLog) add(position int64, r journalRecord, now time.Time) {
 	for i := range r.Entries {
 		note(stationOf(&r.Entries[i]))
 	}
-	for _, term := range r.Terms {
-		if term.Own {
-			note([2]string{term.Line, term.Station})
+	for _, change := range r.LeaseChanges {
+		if change.Own {
+			note([2]string{change.Line, change.Station})
 		}
 	}
 	for _, o := range r.Orders {

@@ -31,8 +31,8 @@ type StationLeases struct {
 	// contact is the database server's state at the last heartbeat. It is zero if that heartbeat failed.
 	contact serverRow
 
-	// terms says which node currently serves each station. Every element has already been written to the journal.
-	terms    []inspection.StationTerm
+	// changes says which node currently serves each station. Every element has already been written to the journal.
+	changes  []inspection.LeaseChange
 	silences map[armedStation]silence
 }
 
@@ -98,7 +98,7 @@ func (l *StationLeases) observeRenewal(p *clusterState, granted lease) {
 		l.last.steadySince = now
 	}
 	l.last.generation = granted.generation
-	l.last.version = l.journal.store.Version(topicTerms)
+	l.last.version = l.journal.store.Version(topicLeaseChanges)
 	l.last.leased = leased
 	l.last.expires = granted.expires
 	l.renewed.Notify()
@@ -107,8 +107,8 @@ func (l *StationLeases) observeRenewal(p *clusterState, granted lease) {
 // Renewed returns a channel that is closed at the next renewal of the lease.
 func (l *StationLeases) Renewed() <-chan struct{} { return l.renewed.Next() }
 
-// Valid reports whether the result of the last call to Terms is still reliable, that is, whether this node has kept its
-// own lease ever since.
+// Valid reports whether the result of the last call to LastChanges is still reliable, that is, whether this node has
+// kept its own lease ever since.
 func (l *StationLeases) Valid() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -125,35 +125,36 @@ func (l *StationLeases) current() (renewal, error) {
 	return l.last, nil
 }
 
-// Terms returns each station's latest term, which says what node serves it. It returns ErrNotReady if this node's own
-// lease has expired, because this node's journal may then contain terms that the database lacks.
-func (l *StationLeases) Terms(ctx context.Context) ([]inspection.StationTerm, error) {
+// LastChanges returns each station's latest lease change, which says what node serves it. It returns ErrNotReady if
+// this node's own lease has expired, because this node's journal may then contain lease changes that the database
+// lacks.
+func (l *StationLeases) LastChanges(ctx context.Context) ([]inspection.LeaseChange, error) {
 	now, err := l.current()
 	if err != nil {
 		return nil, err
 	}
 	if now.version == "" || now.version != l.read.version || now.steadySince != l.read.steadySince {
-		if err := l.readTerms(ctx, now); err != nil {
+		if err := l.readLastChanges(ctx, now); err != nil {
 			return nil, fmt.Errorf("store: read the holders of stations: %w", err)
 		}
 	}
-	terms := slices.Clone(l.terms)
-	for i := range terms {
-		t := &terms[i]
+	changes := slices.Clone(l.changes)
+	for i := range changes {
+		t := &changes[i]
 		t.Own = t.Journal == l.journal.file.id
 		t.Lapsed = t.Journal != "" && !t.Own && !slices.Contains(now.leased, t.Journal)
 		// An abrupt takeover (one without a release of the lease) no longer matters if it happened before this process
 		// started, because the journal has been replayed since.
 		t.Abrupt = t.Abrupt && t.Since >= now.first
 	}
-	return terms, nil
+	return changes, nil
 }
 
-func (l *StationLeases) readTerms(ctx context.Context, now renewal) error {
+func (l *StationLeases) readLastChanges(ctx context.Context, now renewal) error {
 	var server serverRow
-	var terms []inspection.StationTerm
+	var changes []inspection.LeaseChange
 	err := sharedSnapshot(ctx, l.journal.store.leases, func(q Querier) error {
-		return readBatch{serverQuery.oneInto(&server), newestTermsQuery.allInto(&terms)}.run(ctx, q)
+		return readBatch{serverQuery.oneInto(&server), lastLeaseChangesQuery.allInto(&changes)}.run(ctx, q)
 	})
 	if err != nil {
 		return err
@@ -161,28 +162,28 @@ func (l *StationLeases) readTerms(ctx context.Context, now renewal) error {
 	if !server.current || server.generation != now.generation {
 		return errDetached
 	}
-	// Journal each new lease term, so that after a database restore it is replayed before the results that depend on
-	// it. Include other nodes' terms, in case those nodes never return to replay their own journals.
-	var news []inspection.StationTerm
-	for _, t := range terms {
-		if !slices.Contains(l.terms, t) {
+	// Journal each new lease change, so that after a database restore it is replayed before the results that depend on
+	// it. Include other nodes' lease changes, in case those nodes never return to replay their own journals.
+	var news []inspection.LeaseChange
+	for _, t := range changes {
+		if !slices.Contains(l.changes, t) {
 			t.Own = t.Journal == l.journal.file.id
 			news = append(news, t)
 		}
 	}
 	if len(news) > 0 {
-		if _, err := l.journal.append(ctx, journalRecord{Terms: news}); err != nil {
+		if _, err := l.journal.append(ctx, journalRecord{LeaseChanges: news}); err != nil {
 			return err
 		}
 	}
-	l.terms = terms
+	l.changes = changes
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.read = now
 	return nil
 }
 
-// Take tries to acquire a station's lease for this node. Call Terms afterwards to see whether it succeeded.
+// Take tries to acquire a station's lease for this node. Call LastChanges afterwards to see whether it succeeded.
 //
 // The lease can be taken if it is free or its holder is dead. Detecting a dead holder takes two calls, at least half a
 // lease TTL apart. On takeover, the station's pending inspection requests become UNDETERMINED.
@@ -192,7 +193,7 @@ func (l *StationLeases) Take(ctx context.Context, line, station string) error {
 		return nil
 	}
 	j := l.journal
-	return l.change(ctx, name, func(t *Tx, last inspection.StationTerm, now renewal) error {
+	return l.change(ctx, name, func(t *Tx, last inspection.LeaseChange, now renewal) error {
 		if last.Journal == j.file.id {
 			return nil
 		}
@@ -206,11 +207,11 @@ func (l *StationLeases) Take(ctx context.Context, line, station string) error {
 				return err
 			}
 		}
-		term := t.nextTerm(name, last)
-		term.Node = j.store.cfg.Node
-		term.Journal = j.file.id
-		term.Abrupt = last.Journal != ""
-		if err := t.insertTerms(term); err != nil {
+		change := t.nextLeaseChange(name, last)
+		change.Node = j.store.cfg.Node
+		change.Journal = j.file.id
+		change.Abrupt = last.Journal != ""
+		if err := t.insertLeaseChanges(change); err != nil {
 			return err
 		}
 		return t.closeRequestsOf(name)
@@ -251,20 +252,20 @@ func (l *StationLeases) isGone(name armedStation, holder journalRow, server serv
 // caller must first commit all of the station's inspection requests.
 func (l *StationLeases) Release(ctx context.Context, line, station string) error {
 	name := armedStation{line, station}
-	return l.change(ctx, name, func(t *Tx, last inspection.StationTerm, _ renewal) error {
+	return l.change(ctx, name, func(t *Tx, last inspection.LeaseChange, _ renewal) error {
 		if last.Journal != l.journal.file.id {
 			return nil
 		}
-		return t.insertTerms(t.nextTerm(name, last))
+		return t.insertLeaseChanges(t.nextLeaseChange(name, last))
 	})
 }
 
-// change runs fn in a write transaction, passing the station's most recent lease term as `last`. It uses the journal's
-// database connection, which has a short timeout.
+// change runs fn in a write transaction, passing the station's most recent lease change as `last`. It uses the
+// journal's database connection, which has a short timeout.
 func (l *StationLeases) change(
 	ctx context.Context,
 	name armedStation,
-	fn func(t *Tx, last inspection.StationTerm, now renewal) error,
+	fn func(t *Tx, last inspection.LeaseChange, now renewal) error,
 ) error {
 	if _, err := l.current(); err != nil {
 		return err
@@ -278,7 +279,7 @@ func (l *StationLeases) change(
 		if t.server.generation != now.generation {
 			return errDetached
 		}
-		last, err := newestTermQuery(name).First(t.ctx, t)
+		last, err := lastLeaseChangeQuery(name).First(t.ctx, t)
 		if err != nil {
 			return err
 		}

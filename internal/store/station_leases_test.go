@@ -13,20 +13,20 @@ import (
 
 // seesHolder waits until n sees the named node as the lease holder of station A, and returns the lease. If `take` is
 // true, n keeps trying to acquire the lease meanwhile.
-func (n *journalNode) seesHolder(node string, take bool) (term inspection.StationTerm) {
+func (n *journalNode) seesHolder(node string, take bool) (change inspection.LeaseChange) {
 	n.t.Helper()
 	n.eventually(fmt.Sprintf("%s sees the holder %q", n.name, node), func() (err error) {
 		if take {
 			err = n.journal.Stations().Take(n.t.Context(), "L1", "A")
 		}
-		terms, readErr := n.journal.Stations().Terms(n.t.Context())
-		if len(terms) != 1 || terms[0].Node != node {
-			return errors.Join(fmt.Errorf("it has %+v", terms), err, readErr)
+		changes, readErr := n.journal.Stations().LastChanges(n.t.Context())
+		if len(changes) != 1 || changes[0].Node != node {
+			return errors.Join(fmt.Errorf("it has %+v", changes), err, readErr)
 		}
-		term = terms[0]
+		change = changes[0]
 		return nil
 	})
-	return term
+	return change
 }
 
 // request stores a PLC's request to inspect a part at station A, and returns the same RunID.
@@ -65,8 +65,8 @@ func TestIntegrationFormerHolderIsFenced(t *testing.T) {
 	b := startNode(t, db, "b")
 	a := startNode(t, db, "a")
 	a.connect("A")
-	if term := a.seesHolder("a", true); !term.Own || term.Abrupt {
-		t.Errorf("got %+v, want an own term that follows none", term)
+	if change := a.seesHolder("a", true); !change.Own || change.Abrupt {
+		t.Errorf("got %+v, want an own term that follows none", change)
 	}
 	a.request("OPEN")
 	a.link.Cut(true)
@@ -85,8 +85,8 @@ func TestIntegrationFormerHolderIsFenced(t *testing.T) {
 		return nil
 	})
 
-	if term := b.seesHolder("b", true); !term.Abrupt {
-		t.Errorf("got %+v, want an abrupt term", term)
+	if change := b.seesHolder("b", true); !change.Abrupt {
+		t.Errorf("got %+v, want an abrupt term", change)
 	}
 	b.hasVerdict("OPEN", inspection.Undetermined)
 	// Node a does not know that it has lost the lease, so it assigns the next image to its request OPEN. But node b now
@@ -118,8 +118,8 @@ func TestIntegrationTermsSurviveARestore(t *testing.T) {
 	a.eventually("a gives the station up", func() error {
 		return a.journal.Stations().Release(t.Context(), "L1", "A")
 	})
-	if term := b.seesHolder("b", true); term.Abrupt {
-		t.Errorf("got %+v, want a term after a release", term)
+	if change := b.seesHolder("b", true); change.Abrupt {
+		t.Errorf("got %+v, want a term after a release", change)
 	}
 	b.request("SN")
 	b.answerRequest("SN", good)

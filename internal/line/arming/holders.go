@@ -19,36 +19,36 @@ const claimTimeout = time.Second
 //   - This node is standalone, and so uses no leases.
 //   - The station is not configured here, and no other node has a valid lease.
 func (s *Stations) Holder(line, station string) (inspection.StationHolder, bool) {
-	if s == nil || s.keeper == nil {
+	if s == nil || s.leaseManager == nil {
 		return inspection.StationHolder{}, false
 	}
-	term := s.keeper.term(Name{line, station})
-	if s.Station(line, station) == nil && (term.Node == "" || term.Own || term.Lapsed) {
+	change := s.leaseManager.lastChange(Name{line, station})
+	if s.Station(line, station) == nil && (change.Node == "" || change.Own || change.Lapsed) {
 		return inspection.StationHolder{}, false
 	}
 	h := inspection.StationHolder{
 		Line:      line,
 		Station:   station,
-		Node:      term.Node,
-		Since:     term.Since,
-		Here:      term.Own,
-		Confirmed: term.Own && s.keeper.Leases.Valid(),
+		Node:      change.Node,
+		Since:     change.Since,
+		Here:      change.Own,
+		Confirmed: change.Own && s.leaseManager.Leases.Valid(),
 	}
-	if term.Node != "" && !term.Lapsed {
-		h.Address = s.keeper.Address(term.Node)
+	if change.Node != "" && !change.Lapsed {
+		h.Address = s.leaseManager.Address(change.Node)
 	}
 	return h, true
 }
 
 // Holders returns the lease holders of all stations, sorted by line and station. s may be nil.
 func (s *Stations) Holders() (all []inspection.StationHolder) {
-	if s == nil || s.keeper == nil {
+	if s == nil || s.leaseManager == nil {
 		return nil
 	}
 	names := s.Names()
-	s.keeper.mu.Lock()
-	names = slices.AppendSeq(names, maps.Keys(s.keeper.terms))
-	s.keeper.mu.Unlock()
+	s.leaseManager.mu.Lock()
+	names = slices.AppendSeq(names, maps.Keys(s.leaseManager.changes))
+	s.leaseManager.mu.Unlock()
 	slices.SortFunc(names, func(a, b Name) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Station, b.Station))
 	})
@@ -63,17 +63,17 @@ func (s *Stations) Holders() (all []inspection.StationHolder) {
 // HoldersChanged returns a channel that is closed when any station's lease holder next changes. Call it before Holder,
 // so that no change is missed. Changes to Address and Confirmed alone do not close the channel. s may be nil.
 func (s *Stations) HoldersChanged() <-chan struct{} {
-	if s == nil || s.keeper == nil {
+	if s == nil || s.leaseManager == nil {
 		return nil
 	}
-	return s.keeper.changed.Next()
+	return s.leaseManager.changed.Next()
 }
 
 // NoteController records that a station's line controller, such as a PLC, has contacted this node. A node tries to
 // acquire a station's lease only after recent contact from a controller or camera. s may be nil.
 func (s *Stations) NoteController(line, station string) {
-	if s.Station(line, station) != nil && s.keeper != nil {
-		s.keeper.noteDemand(Name{line, station}, false)
+	if s.Station(line, station) != nil && s.leaseManager != nil {
+		s.leaseManager.noteDemand(Name{line, station}, false)
 	}
 }
 
@@ -83,18 +83,18 @@ func (s *Stations) NoteController(line, station string) {
 // Call it every few seconds while the camera is connected, but only if this node can judge the camera's frames. s may
 // be nil.
 func (s *Stations) NoteCamera(ctx context.Context, line, station string) {
-	if s.Station(line, station) == nil || s.keeper == nil {
+	if s.Station(line, station) == nil || s.leaseManager == nil {
 		return
 	}
-	k := s.keeper
+	m := s.leaseManager
 	name := Name{line, station}
-	k.noteDemand(name, true)
+	m.noteDemand(name, true)
 	for timeout := time.After(claimTimeout); ; {
-		changed := k.changed.Next()
-		if k.term(name).Node != "" || !k.Leases.Valid() {
+		changed := m.changed.Next()
+		if m.lastChange(name).Node != "" || !m.Leases.Valid() {
 			return
 		}
-		signal(k.wake)
+		signal(m.wake)
 		select {
 		case <-changed:
 		case <-timeout:

@@ -51,7 +51,7 @@ type Station struct {
 	mu sync.Mutex
 	// term is the current period in which this node serves the station. It is nil while the node does not serve the
 	// station.
-	term      *Term
+	term      *LeaseTerm
 	seq       sequencer
 	requests  []*request // recent requests, oldest first
 	seen      map[inspection.FrameKey]*assignment

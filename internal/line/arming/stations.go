@@ -69,9 +69,9 @@ type Stations struct {
 	check    interlock.CheckFunc
 	log      *slog.Logger
 	faults   *prometheus.CounterVec
-	// keeper manages the stations' leases. It is nil on a standalone node, which needs no leases.
-	keeper *keeper
-	added  chan struct{} // added wakes the Run method when a station has been added.
+	// leaseManager manages the stations' leases. It is nil on a standalone node, which needs no leases.
+	leaseManager *leaseManager
+	added        chan struct{} // added wakes the Run method when a station has been added.
 
 	mu    sync.Mutex
 	armed map[Name]*Station
@@ -107,7 +107,7 @@ func New(
 		s.recipes = func(context.Context, string, int) *inspection.Recipe { return nil }
 	}
 	if cluster != nil {
-		s.keeper = newKeeper(*cluster, s)
+		s.leaseManager = newLeaseManager(*cluster, s)
 	}
 	s.Configure(cfg)
 	return s
@@ -136,15 +136,15 @@ func (s *Stations) Configure(cfg Config) {
 // configured and the node has its lease. The caller must hold s.mu.
 func (s *Stations) syncTerms() {
 	for _, st := range s.all {
-		record := inspection.StationTerm{Own: true}
-		if s.keeper != nil {
-			record = s.keeper.term(st.name)
+		record := inspection.LeaseChange{Own: true}
+		if s.leaseManager != nil {
+			record = s.leaseManager.lastChange(st.name)
 		}
 		if s.armed[st.name] == nil {
 			st.endTerm("the station was removed from arming.stations")
 			continue
 		}
-		if term := st.Term(); term != nil && (!record.Own || term.since != record.Since) {
+		if term := st.LeaseTerm(); term != nil && (!record.Own || term.since != record.Since) {
 			st.endTerm("another node took the station over")
 		}
 		if record.Own {
@@ -155,7 +155,7 @@ func (s *Stations) syncTerms() {
 
 // hasLease reports whether this node's lease is valid. While the lease is valid, no other node can have taken over this
 // node's stations.
-func (s *Stations) hasLease() bool { return s.keeper == nil || s.keeper.Leases.Valid() }
+func (s *Stations) hasLease() bool { return s.leaseManager == nil || s.leaseManager.Leases.Valid() }
 
 // findOrAdd returns the named station, creating it if needed. The caller must hold s.mu.
 func (s *Stations) findOrAdd(name Name) *Station {
@@ -219,8 +219,8 @@ func (s *Stations) Names() []Name {
 func (s *Stations) Run(ctx context.Context) {
 	var work sync.WaitGroup
 	defer work.Wait()
-	if s.keeper != nil {
-		work.Go(func() { s.keeper.run(ctx) })
+	if s.leaseManager != nil {
+		work.Go(func() { s.leaseManager.run(ctx) })
 	}
 	for running := 0; ctx.Err() == nil; {
 		for _, st := range s.list()[running:] {
@@ -239,8 +239,8 @@ func (s *Stations) Run(ctx context.Context) {
 // Close records the requests that are still waiting for images as UNDETERMINED, and releases this node's station
 // leases. Run must have returned.
 func (s *Stations) Close(ctx context.Context) (err error) {
-	if s.keeper != nil {
-		s.keeper.releaseAll(ctx)
+	if s.leaseManager != nil {
+		s.leaseManager.releaseAll(ctx)
 	}
 	for _, st := range s.list() {
 		st.endTerm(stoppedReason)

@@ -23,7 +23,7 @@ const (
 type session struct {
 	*Driver
 	station *arming.Station
-	term    *arming.Term
+	term    *arming.LeaseTerm
 	state   atomic.Pointer[assayv1.HandshakeState]
 
 	module    *client
@@ -41,7 +41,7 @@ func (d *Driver) runSession(ctx context.Context) error {
 	if s.station == nil {
 		return errNoLease
 	}
-	s.term = s.station.Term()
+	s.term = s.station.LeaseTerm()
 	if err := s.dial(ctx); err != nil {
 		return err
 	}

@@ -39,7 +39,7 @@ func (u *unit) follow(ctx context.Context, visit func() (more bool, _ error)) er
 	defer stop()
 	beat := time.NewTicker(heartbeatInterval)
 	defer beat.Stop()
-	for u.station.Term() == u.term && duringLease.Err() == nil {
+	for u.station.LeaseTerm() == u.term && duringLease.Err() == nil {
 		changed := u.changed.Next()
 		if more, err := visit(); !more || err != nil {
 			return err

@@ -58,7 +58,7 @@ func (s *Server) ServeForwarded(via string, req *assayv1.ForwardModbusRequest) (
 		return nil, fmt.Errorf("%w: give an IP address and a PDU of 1 to %d bytes", inspection.ErrInvalid, maxPDUSize)
 	}
 	station := s.cfg.Router.Stations.Station(req.GetLine(), req.GetStation())
-	if station == nil || station.Term() == nil {
+	if station == nil || station.LeaseTerm() == nil {
 		return nil, fmt.Errorf("%w: this node lacks the station's lease: see assay status", inspection.ErrNotReady)
 	}
 	format := plcdata.StringFormat{

@@ -23,12 +23,12 @@ func startInCluster(t *testing.T) *fixture {
 }
 
 func (f *fixture) beginTerm(abrupt bool) {
-	before := f.Station.Term()
+	before := f.Station.LeaseTerm()
 	f.Cluster.Change(func(s *armingtest.ClusterState) {
-		s.Term = inspection.StationTerm{Since: s.Term.Since + 1, Node: "self", Own: true, Abrupt: abrupt}
+		s.LastChange = inspection.LeaseChange{Since: s.LastChange.Since + 1, Node: "self", Own: true, Abrupt: abrupt}
 	})
 	poll.UntilTrue(f.t, "the term begins", func() bool {
-		term := f.Station.Term()
+		term := f.Station.LeaseTerm()
 		return term != nil && term != before
 	})
 }

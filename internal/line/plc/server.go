@@ -156,7 +156,7 @@ func (s *Server) Warnings() (warnings []string) {
 	units := slices.Collect(maps.Values(s.units))
 	s.mu.Unlock()
 	for _, u := range units {
-		if u.term == u.station.Term() && u.heartbeatStopped() {
+		if u.term == u.station.LeaseTerm() && u.heartbeatStopped() {
 			warnings = append(warnings, u.subject()+": its heartbeat has stopped: check that it runs and is connected")
 		}
 	}

@@ -58,7 +58,7 @@ type unit struct {
 	station *arming.Station
 	// term is the period in which this node has the station's lease. It is nil if the node has no lease, and the PLC's
 	// writes are then refused.
-	term    *arming.Term
+	term    *arming.LeaseTerm
 	id      string
 	changed syncutil.Broadcast
 
@@ -91,7 +91,7 @@ type watchedRequest struct {
 func (s *Server) unitOf(station *arming.Station) *unit {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	term := station.Term()
+	term := station.LeaseTerm()
 	u := s.units[station]
 	if u == nil || u.term != term {
 		u = &unit{

@@ -15,12 +15,12 @@ const self = "self"
 
 // ClusterState is the simulated state of the test station "l/s" and of the other nodes.
 type ClusterState struct {
-	// Term is the station's lease as stored in the database. Its Line and Station are ignored.
-	Term    inspection.StationTerm
-	Peers   inspection.StationTerm // Peers is the station's lease as reported by the other nodes.
-	NoLease bool
-	Cameras readiness.StationCameras
-	Address string // Address is the address that all other nodes appear to have.
+	// LastChange is the station's lease as stored in the database. Its Line and Station are ignored.
+	LastChange inspection.LeaseChange
+	Peers      inspection.LeaseChange // Peers is the station's lease as reported by the other nodes.
+	NoLease    bool
+	Cameras    readiness.StationCameras
+	Address    string // Address is the address that all other nodes appear to have.
 }
 
 // Cluster fakes the shared database and the other nodes. In the zero value, the station has no lease holder.
@@ -62,16 +62,16 @@ func (c *Cluster) Deps() *arming.Cluster {
 			}
 			return c.State().Address
 		},
-		AskPeers: func(context.Context) []inspection.StationTerm {
+		AskPeers: func(context.Context) []inspection.LeaseChange {
 			return ofStation(c.State().Peers)
 		},
 	}
 }
 
-func ofStation(t inspection.StationTerm) []inspection.StationTerm {
+func ofStation(t inspection.LeaseChange) []inspection.LeaseChange {
 	t.Line = "l"
 	t.Station = "s"
-	return []inspection.StationTerm{t}
+	return []inspection.LeaseChange{t}
 }
 
 // Renewed implements arming.Leases.
@@ -80,22 +80,22 @@ func (c *Cluster) Renewed() <-chan struct{} { return c.renewed.Next() }
 // Valid implements arming.Leases.
 func (c *Cluster) Valid() bool { return !c.State().NoLease }
 
-// Terms implements arming.Leases.
-func (c *Cluster) Terms(context.Context) ([]inspection.StationTerm, error) {
+// LastChanges implements arming.Leases.
+func (c *Cluster) LastChanges(context.Context) ([]inspection.LeaseChange, error) {
 	if !c.Valid() {
 		return nil, inspection.ErrNotReady
 	}
-	return ofStation(c.State().Term), nil
+	return ofStation(c.State().LastChange), nil
 }
 
 // Take implements arming.Leases. It always succeeds.
 func (c *Cluster) Take(context.Context, string, string) error {
 	c.Change(func(s *ClusterState) {
-		s.Term = inspection.StationTerm{
-			Since:  s.Term.Since + 1,
+		s.LastChange = inspection.LeaseChange{
+			Since:  s.LastChange.Since + 1,
 			Node:   self,
 			Own:    true,
-			Abrupt: s.Term.Node != "",
+			Abrupt: s.LastChange.Node != "",
 		}
 	})
 	return nil
@@ -104,7 +104,7 @@ func (c *Cluster) Take(context.Context, string, string) error {
 // Release implements arming.Leases.
 func (c *Cluster) Release(context.Context, string, string) error {
 	c.Change(func(s *ClusterState) {
-		s.Term = inspection.StationTerm{Since: s.Term.Since + 1}
+		s.LastChange = inspection.LeaseChange{Since: s.LastChange.Since + 1}
 	})
 	return nil
 }

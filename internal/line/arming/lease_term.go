@@ -8,9 +8,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Term is one continuous period during which this node has a station's lease and accepts inspection requests. When the
-// period ends, unfinished requests are cancelled.
-type Term struct {
+// LeaseTerm is one continuous period during which this node has a station's lease and accepts inspection requests. When
+// the period ends, unfinished requests are cancelled.
+type LeaseTerm struct {
 	// Abrupt means that the previous lease holder failed, so its last requests may be missing from the store.
 	Abrupt bool
 
@@ -20,16 +20,16 @@ type Term struct {
 }
 
 // Bind returns a child of ctx that is also cancelled when this node stops serving the station.
-func (t *Term) Bind(ctx context.Context) (context.Context, context.CancelFunc) {
+func (t *LeaseTerm) Bind(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(t.ctx, cancel)
 	context.AfterFunc(ctx, func() { stop() })
 	return ctx, cancel
 }
 
-// Term returns the current period in which this node serves the station. It returns nil if the node is not serving the
-// station.
-func (s *Station) Term() *Term {
+// LeaseTerm returns the current period in which this node serves the station. It returns nil if the node is not serving
+// the station.
+func (s *Station) LeaseTerm() *LeaseTerm {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.term
@@ -37,16 +37,17 @@ func (s *Station) Term() *Term {
 
 // HasLease reports whether this node has served the station without interruption since `term` began, and still has a
 // valid lease. If so, no other node can have taken over the station.
-func (s *Station) HasLease(term *Term) bool { return term != nil && s.Term() == term && s.hasLease() }
+func (s *Station) HasLease(term *LeaseTerm) bool {
+	return term != nil && s.LeaseTerm() == term && s.hasLease()
+}
 
-// beginTerm starts a term, the period in which this node handles the station's requests. It does nothing if a term is
-// already running.
-func (s *Station) beginTerm(record inspection.StationTerm) {
+// beginTerm starts a term. It does nothing if a term is already running.
+func (s *Station) beginTerm(record inspection.LeaseChange) {
 	s.step(func(time.Time) {
 		if s.term != nil {
 			return
 		}
-		s.term = &Term{Abrupt: record.Abrupt, since: record.Since}
+		s.term = &LeaseTerm{Abrupt: record.Abrupt, since: record.Since}
 		s.term.ctx, s.term.end = context.WithCancel(context.Background())
 		signal(s.termBegan)
 	})
@@ -101,7 +102,7 @@ func (s *Station) watchTerms(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if term := s.Term(); term != nil {
+		if term := s.LeaseTerm(); term != nil {
 			duringLease, cancel := term.Bind(ctx)
 			s.watchRuns(duringLease)
 			cancel()

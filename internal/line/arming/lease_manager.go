@@ -31,7 +31,7 @@ const (
 type Leases interface {
 	Renewed() <-chan struct{}
 	Valid() bool
-	Terms(ctx context.Context) ([]inspection.StationTerm, error)
+	LastChanges(ctx context.Context) ([]inspection.LeaseChange, error)
 	Take(ctx context.Context, line, station string) error
 	Release(ctx context.Context, line, station string) error
 }
@@ -45,23 +45,23 @@ type Cluster struct {
 	Address func(node string) string
 	// AskPeers asks the other nodes who has each station's lease. In the results, only Line, Station, Node and Since
 	// are set.
-	AskPeers func(ctx context.Context) []inspection.StationTerm
+	AskPeers func(ctx context.Context) []inspection.LeaseChange
 }
 
-// keeper acquires and releases station leases for this node, and tracks the lease holders of all stations. See ADR
-// 0063.
-type keeper struct {
+// leaseManager acquires and releases station leases for this node, and tracks the lease holders of all stations. See
+// ADR 0063.
+type leaseManager struct {
 	Cluster
 	stations *Stations
 	wake     chan struct{}
 	changed  syncutil.Broadcast
 
-	mu     sync.Mutex // mu guards terms and demand. Do not lock Stations.mu while holding mu.
-	terms  map[Name]inspection.StationTerm
-	demand map[Name]demand
+	mu      sync.Mutex // mu guards changes and demand. Do not lock Stations.mu while holding mu.
+	changes map[Name]inspection.LeaseChange
+	demand  map[Name]demand
 
 	// freeSince records, for each station that this node wants to serve, when it first saw that no node had the lease.
-	// This field and those below need no lock, because only the keeper.run goroutine uses them.
+	// This field and those below need no lock, because only the leaseManager.run goroutine uses them.
 	freeSince map[Name]time.Time
 	// desertedSince records when each station was first seen deserted. A station is deserted if this node has its
 	// lease, but all its cameras are connected to other nodes.
@@ -73,56 +73,56 @@ type keeper struct {
 // PLC).
 type demand struct{ camera, any time.Time }
 
-func newKeeper(cluster Cluster, stations *Stations) *keeper {
-	return &keeper{
+func newLeaseManager(cluster Cluster, stations *Stations) *leaseManager {
+	return &leaseManager{
 		Cluster:       cluster,
 		stations:      stations,
 		wake:          make(chan struct{}, 1),
-		terms:         map[Name]inspection.StationTerm{},
+		changes:       map[Name]inspection.LeaseChange{},
 		demand:        map[Name]demand{},
 		freeSince:     map[Name]time.Time{},
 		desertedSince: map[Name]time.Time{},
 	}
 }
 
-// term returns which node has a station's lease, and since when. It returns the zero value if no node has ever had the
-// lease.
-func (k *keeper) term(name Name) inspection.StationTerm {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.terms[name]
+// lastChange returns which node has a station's lease, and since when. It returns the zero value if no node has ever
+// had the lease.
+func (m *leaseManager) lastChange(name Name) inspection.LeaseChange {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.changes[name]
 }
 
-func (k *keeper) snapshot() map[Name]inspection.StationTerm {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return maps.Clone(k.terms)
+func (m *leaseManager) snapshot() map[Name]inspection.LeaseChange {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return maps.Clone(m.changes)
 }
 
-func (k *keeper) noteDemand(name Name, byCamera bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	d := k.demand[name]
+func (m *leaseManager) noteDemand(name Name, byCamera bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	d := m.demand[name]
 	d.any = time.Now()
 	if byCamera {
 		d.camera = d.any
 	}
-	k.demand[name] = d
+	m.demand[name] = d
 }
 
-func (k *keeper) run(ctx context.Context) {
+func (m *leaseManager) run(ctx context.Context) {
 	for failing := false; ctx.Err() == nil; {
-		renewed := k.Leases.Renewed()
-		err := inspection.CatchPanic(func() error { return k.step(ctx) })
+		renewed := m.Leases.Renewed()
+		err := inspection.CatchPanic(func() error { return m.step(ctx) })
 		// Log only the first error of a series. Do not log ErrNotReady: the store already reports that this node's
 		// database lease is invalid.
 		if err != nil && !failing && ctx.Err() == nil && !errors.Is(err, inspection.ErrNotReady) {
-			k.stations.log.Error("station leases cannot be updated; retrying", "error", err)
+			m.stations.log.Error("station leases cannot be updated; retrying", "error", err)
 		}
 		failing = err != nil
 		select {
 		case <-renewed:
-		case <-k.wake:
+		case <-m.wake:
 		case <-time.After(askPeersEvery):
 		case <-ctx.Done():
 		}
@@ -130,67 +130,67 @@ func (k *keeper) run(ctx context.Context) {
 }
 
 // step reads the current leases, and acquires or releases each station's lease as needed.
-func (k *keeper) step(ctx context.Context) error {
-	if err := k.refresh(ctx); err != nil {
-		k.learnFromPeers(ctx)
+func (m *leaseManager) step(ctx context.Context) error {
+	if err := m.refresh(ctx); err != nil {
+		m.learnFromPeers(ctx)
 		return err
 	}
 	var errs []error
-	for _, st := range k.stations.list() {
-		switch term := k.term(st.name); {
-		case term.Own && k.mustGiveUp(st.name):
-			errs = append(errs, k.release(ctx, st, "the node gave the station up"))
-		case k.mayTake(st.name, term):
-			errs = append(errs, k.Leases.Take(ctx, st.name.Line, st.name.Station))
+	for _, st := range m.stations.list() {
+		switch change := m.lastChange(st.name); {
+		case change.Own && m.mustGiveUp(st.name):
+			errs = append(errs, m.release(ctx, st, "the node gave the station up"))
+		case m.mayTake(st.name, change):
+			errs = append(errs, m.Leases.Take(ctx, st.name.Line, st.name.Station))
 		}
 	}
-	return errors.Join(append(errs, k.refresh(ctx))...)
+	return errors.Join(append(errs, m.refresh(ctx))...)
 }
 
-func (k *keeper) refresh(ctx context.Context) error {
-	list, err := k.Leases.Terms(ctx)
+func (m *leaseManager) refresh(ctx context.Context) error {
+	list, err := m.Leases.LastChanges(ctx)
 	if err != nil {
 		return err
 	}
-	terms := map[Name]inspection.StationTerm{}
+	changes := map[Name]inspection.LeaseChange{}
 	for _, t := range list {
-		terms[Name{t.Line, t.Station}] = t
+		changes[Name{t.Line, t.Station}] = t
 	}
-	k.adopt(terms)
+	m.adopt(changes)
 	return nil
 }
 
 // learnFromPeers asks the other nodes who has each station's lease. This lets a node learn of a failover while it
 // cannot reach the database. The node never acquires a lease this way.
-func (k *keeper) learnFromPeers(ctx context.Context) {
-	if time.Since(k.askedPeers) < askPeersEvery || len(k.stations.Names()) == 0 {
+func (m *leaseManager) learnFromPeers(ctx context.Context) {
+	if time.Since(m.askedPeers) < askPeersEvery || len(m.stations.Names()) == 0 {
 		return
 	}
-	k.askedPeers = time.Now()
-	terms := k.snapshot()
-	for _, t := range k.AskPeers(ctx) {
-		if name := (Name{t.Line, t.Station}); t.Since > terms[name].Since {
-			terms[name] = t
+	m.askedPeers = time.Now()
+	changes := m.snapshot()
+	for _, t := range m.AskPeers(ctx) {
+		if name := (Name{t.Line, t.Station}); t.Since > changes[name].Since {
+			changes[name] = t
 		}
 	}
-	k.adopt(terms)
+	m.adopt(changes)
 }
 
 // adopt replaces this node's view of who has each station's lease. It then starts or stops serving stations to match.
-func (k *keeper) adopt(terms map[Name]inspection.StationTerm) {
-	before := k.snapshot()
-	if maps.Equal(terms, before) {
+func (m *leaseManager) adopt(changes map[Name]inspection.LeaseChange) {
+	before := m.snapshot()
+	if maps.Equal(changes, before) {
 		return
 	}
-	s := k.stations
+	s := m.stations
 	s.mu.Lock()
-	k.mu.Lock()
-	k.terms = terms
-	k.mu.Unlock()
+	m.mu.Lock()
+	m.changes = changes
+	m.mu.Unlock()
 	s.syncTerms()
 	s.mu.Unlock()
-	k.changed.Notify()
-	for name, t := range terms {
+	m.changed.Notify()
+	for name, t := range changes {
 		if t.Node != before[name].Node {
 			s.log.Info("the holder of a station has changed", "line", name.Line, "station", name.Station,
 				"holder", t.Node, "before", before[name].Node)
@@ -200,31 +200,31 @@ func (k *keeper) adopt(terms map[Name]inspection.StationTerm) {
 
 // mayTake reports whether this node should try to acquire a station's lease now. The lease must be free, and one of the
 // station's cameras or PLCs must have contacted this node recently, which shows that they can reach it.
-func (k *keeper) mayTake(name Name, term inspection.StationTerm) bool {
-	k.mu.Lock()
-	d := k.demand[name]
-	k.mu.Unlock()
-	wanted := time.Since(d.any) < demandTTL && k.stations.Station(name.Line, name.Station) != nil
-	free := term.Node == "" || term.Lapsed
+func (m *leaseManager) mayTake(name Name, change inspection.LeaseChange) bool {
+	m.mu.Lock()
+	d := m.demand[name]
+	m.mu.Unlock()
+	wanted := time.Since(d.any) < demandTTL && m.stations.Station(name.Line, name.Station) != nil
+	free := change.Node == "" || change.Lapsed
 	if !wanted || !free {
-		delete(k.freeSince, name)
+		delete(m.freeSince, name)
 		return false
 	}
-	hasCamera := time.Since(d.camera) < demandTTL && len(k.Cameras(name.Line, name.Station).Local) > 0
-	return lasted(k.freeSince, name) >= camerasFirst || hasCamera
+	hasCamera := time.Since(d.camera) < demandTTL && len(m.Cameras(name.Line, name.Station).Local) > 0
+	return lasted(m.freeSince, name) >= camerasFirst || hasCamera
 }
 
 // mustGiveUp reports whether this node should release a station's lease, because the station is no longer configured or
 // its cameras stay connected to other nodes.
-func (k *keeper) mustGiveUp(name Name) bool {
-	if k.stations.Station(name.Line, name.Station) == nil {
+func (m *leaseManager) mustGiveUp(name Name) bool {
+	if m.stations.Station(name.Line, name.Station) == nil {
 		return true
 	}
-	if cameras := k.Cameras(name.Line, name.Station); len(cameras.Local) > 0 || len(cameras.Remote) == 0 {
-		delete(k.desertedSince, name)
+	if cameras := m.Cameras(name.Line, name.Station); len(cameras.Local) > 0 || len(cameras.Remote) == 0 {
+		delete(m.desertedSince, name)
 		return false
 	}
-	return lasted(k.desertedSince, name) >= desertedAfter
+	return lasted(m.desertedSince, name) >= desertedAfter
 }
 
 // lasted returns how long ago since[name] was set. A missing entry is first set to the current time.
@@ -236,29 +236,29 @@ func lasted(since map[Name]time.Time, name Name) time.Duration {
 }
 
 // release gives up a station's lease, first locally and then in the database.
-func (k *keeper) release(ctx context.Context, st *Station, why string) error {
-	delete(k.desertedSince, st.name)
+func (m *leaseManager) release(ctx context.Context, st *Station, why string) error {
+	delete(m.desertedSince, st.name)
 	st.endTerm(why)
-	terms := k.snapshot()
-	terms[st.name] = inspection.StationTerm{
+	changes := m.snapshot()
+	changes[st.name] = inspection.LeaseChange{
 		Line:    st.name.Line,
 		Station: st.name.Station,
-		Since:   terms[st.name].Since,
+		Since:   changes[st.name].Since,
 	}
-	k.adopt(terms)
+	m.adopt(changes)
 	if err := st.recordPending(ctx); err != nil {
 		return err
 	}
-	return k.Leases.Release(ctx, st.name.Line, st.name.Station)
+	return m.Leases.Release(ctx, st.name.Line, st.name.Station)
 }
 
 // releaseAll releases this node's station leases at shutdown. A lease that cannot be released expires after its TTL.
-func (k *keeper) releaseAll(ctx context.Context) {
-	for _, st := range k.stations.list() {
-		if !k.term(st.name).Own {
+func (m *leaseManager) releaseAll(ctx context.Context) {
+	for _, st := range m.stations.list() {
+		if !m.lastChange(st.name).Own {
 			continue
 		}
-		if err := k.release(ctx, st, stoppedReason); err != nil {
+		if err := m.release(ctx, st, stoppedReason); err != nil {
 			st.log.Warn("the station was not handed over: another node takes it when the lease has ended", "error", err)
 		}
 	}

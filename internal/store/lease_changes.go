@@ -9,8 +9,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func selectTerms(terms string, args ...any) Query[inspection.StationTerm] {
-	return SelectRows(func(t *inspection.StationTerm) []Column {
+func selectLeaseChanges(terms string, args ...any) Query[inspection.LeaseChange] {
+	return SelectRows(func(t *inspection.LeaseChange) []Column {
 		return []Column{
 			{"line", &t.Line},
 			{"station", &t.Station},
@@ -22,57 +22,57 @@ func selectTerms(terms string, args ...any) Query[inspection.StationTerm] {
 	}, "station_terms t "+terms, args...)
 }
 
-var newestTermsQuery = selectTerms(`WHERE (line, station, since) IN
+var lastLeaseChangesQuery = selectLeaseChanges(`WHERE (line, station, since) IN
 	(SELECT line, station, max(since) FROM station_terms GROUP BY line, station)`)
 
-func newestTermQuery(name armedStation) Query[inspection.StationTerm] {
-	return selectTerms("WHERE line = $1 AND station = $2 ORDER BY since DESC LIMIT 1", name.line, name.station)
+func lastLeaseChangeQuery(name armedStation) Query[inspection.LeaseChange] {
+	return selectLeaseChanges("WHERE line = $1 AND station = $2 ORDER BY since DESC LIMIT 1", name.line, name.station)
 }
 
-// foreignTermQuery returns a query for the latest term in which another node had the station's lease between `from` and
-// `to`. A term is another node's if its journal ID differs from the given one. Periods without a lease holder count
-// towards the preceding term.
-func foreignTermQuery(name armedStation, journal string, from, to inspection.Instant) Query[inspection.StationTerm] {
+// foreignLeaseQuery returns a query for the latest lease change by which another node had the station's lease between
+// `from` and `to`. A lease change is another node's if its journal ID differs from the given one. Periods without a
+// lease holder count towards the preceding lease change.
+func foreignLeaseQuery(name armedStation, journal string, from, to inspection.Instant) Query[inspection.LeaseChange] {
 	const leased = "WHERE line = $1 AND station = $2 AND journal <> ''"
 	const overlapping = leased + ` AND journal <> $3 AND since <= $5
 		AND since >= (SELECT coalesce(max(since), 0) FROM station_terms ` + leased + ` AND since <= $4)
 		ORDER BY since DESC LIMIT 1`
-	return selectTerms(overlapping, name.line, name.station, journal, int64(from), int64(to))
+	return selectLeaseChanges(overlapping, name.line, name.station, journal, int64(from), int64(to))
 }
 
-// termScope is the cache tag for rows prefetched from station_terms. Writing to that table invalidates the rows with
-// this tag.
-type termScope struct{}
+// leaseChangeScope is the cache tag for rows prefetched from station_terms. Writing to that table invalidates the rows
+// with this tag.
+type leaseChangeScope struct{}
 
-// nextTerm returns the lease term that follows `last`, starting now. The caller sets the node that gets the station's
-// lease, or leaves it empty to release the lease.
-func (t *Tx) nextTerm(name armedStation, last inspection.StationTerm) inspection.StationTerm {
-	return inspection.StationTerm{
+// nextLeaseChange returns the lease change that follows `last`, starting now. The caller sets the node that gets the
+// station's lease, or leaves it empty to release the lease.
+func (t *Tx) nextLeaseChange(name armedStation, last inspection.LeaseChange) inspection.LeaseChange {
+	return inspection.LeaseChange{
 		Line:    name.line,
 		Station: name.station,
 		Since:   max(t.w.monotonic.now(), last.Since+1),
 	}
 }
 
-// insertTerms records changes of a station's lease holder. It skips changes that are already recorded.
-func (t *Tx) insertTerms(terms ...inspection.StationTerm) error {
-	for _, term := range terms {
+// insertLeaseChanges records changes of a station's lease holder. It skips changes that are already recorded.
+func (t *Tx) insertLeaseChanges(changes ...inspection.LeaseChange) error {
+	for _, change := range changes {
 		abrupt := 0
-		if term.Abrupt {
+		if change.Abrupt {
 			abrupt = 1
 		}
 		err := t.InsertIfNew("station_terms", []Column{
-			{"line", term.Line},
-			{"station", term.Station},
-			{"since", int64(term.Since)},
-			{"node", term.Node},
-			{"journal", term.Journal},
+			{"line", change.Line},
+			{"station", change.Station},
+			{"since", int64(change.Since)},
+			{"node", change.Node},
+			{"journal", change.Journal},
 			{"abrupt", abrupt},
 		})
 		if err != nil {
 			return fmt.Errorf("write the holder of a station: %w", err)
 		}
-		t.pipeline().invalidate(termScope{})
+		t.pipeline().invalidate(leaseChangeScope{})
 	}
 	return nil
 }
@@ -104,15 +104,15 @@ func requestOf(e *inspection.Entry) (r inspection.OpenRequest, ok bool) {
 	return r, false
 }
 
-// prefetchTerms prefetches the rows that Tx.fence will need for items: the current lease holder of each PLC-triggered
-// station.
-func (t *Tx) prefetchTerms(items []preparedEntry) {
+// prefetchLeaseChanges prefetches the rows that Tx.fence will need for items: the current lease holder of each
+// PLC-triggered station.
+func (t *Tx) prefetchLeaseChanges(items []preparedEntry) {
 	seen := map[armedStation]bool{}
 	for _, it := range items {
 		r, ok := requestOf(it.Entry)
 		if name := (armedStation{r.Line, r.Station}); ok && !seen[name] {
 			seen[name] = true
-			t.prefetch(termScope{}, newestTermQuery(name).Statement)
+			t.prefetch(leaseChangeScope{}, lastLeaseChangeQuery(name).Statement)
 		}
 	}
 }
@@ -121,7 +121,7 @@ func (t *Tx) prefetchTerms(items []preparedEntry) {
 // over. The PLC requests that it handled in that time become UNDETERMINED. Its frames are detached from their requests,
 // because they may show a different part.
 //
-// Call restoreTerms first.
+// Call restoreLeaseChanges first.
 func (t *Tx) applyFenced(journal string, b shipment, items []preparedEntry) error {
 	gaps, err := t.fence(journal, items)
 	if err != nil {
@@ -137,7 +137,7 @@ func (t *Tx) applyFenced(journal string, b shipment, items []preparedEntry) erro
 // their station. For each, it returns a lost-frame entry that keeps the part from passing. It also clears such a
 // frame's RunID, because the frame may show another part.
 func (t *Tx) fence(journal string, items []preparedEntry) (gaps []inspection.Entry, err error) {
-	newest := map[armedStation]inspection.StationTerm{}
+	newest := map[armedStation]inspection.LeaseChange{}
 	for i := range items {
 		it := &items[i]
 		r, ok := requestOf(it.Entry)
@@ -145,14 +145,14 @@ func (t *Tx) fence(journal string, items []preparedEntry) (gaps []inspection.Ent
 			continue
 		}
 		name := armedStation{r.Line, r.Station}
-		term, read := newest[name]
+		change, read := newest[name]
 		if !read {
-			if term, err = newestTermQuery(name).First(t.ctx, t); err != nil {
+			if change, err = lastLeaseChangeQuery(name).First(t.ctx, t); err != nil {
 				return nil, err
 			}
-			newest[name] = term
+			newest[name] = change
 		}
-		if it.Request != nil && term.Journal != "" && term.Journal != journal {
+		if it.Request != nil && change.Journal != "" && change.Journal != journal {
 			// Another node has taken over the station. Clear Number, so that this old request does not overwrite the
 			// station's current request number.
 			r.Number = 0
@@ -161,16 +161,16 @@ func (t *Tx) fence(journal string, items []preparedEntry) (gaps []inspection.Ent
 		// The nodes' clocks may differ, so add leaseMargin. An entry made just before another node took over the
 		// station then counts as made after the takeover.
 		from := min(it.At.Taken, it.At.Received).Add(leaseMargin)
-		if term.Since > from || term.Since != 0 && term.Journal == "" {
-			foreign := foreignTermQuery(name, journal, from, it.At.Received.Add(leaseMargin))
-			if term, err = foreign.First(t.ctx, t); err != nil {
+		if change.Since > from || change.Since != 0 && change.Journal == "" {
+			foreign := foreignLeaseQuery(name, journal, from, it.At.Received.Add(leaseMargin))
+			if change, err = foreign.First(t.ctx, t); err != nil {
 				return nil, err
 			}
 		}
-		if term.Journal == "" || term.Journal == journal {
+		if change.Journal == "" || change.Journal == journal {
 			continue
 		}
-		gaps = append(gaps, fencingGap(term, r, it.Received, it.At))
+		gaps = append(gaps, fencingGap(change, r, it.Received, it.At))
 		if it.Frame != nil {
 			it.Frame = new(*it.Frame) // copy, because the journal record may be applied again
 			it.Frame.RunID = ""
@@ -183,13 +183,13 @@ func (t *Tx) fence(journal string, items []preparedEntry) (gaps []inspection.Ent
 }
 
 func fencingGap(
-	term inspection.StationTerm,
+	change inspection.LeaseChange,
 	r inspection.OpenRequest,
 	received time.Time,
 	at inspection.CaptureTime,
 ) inspection.Entry {
 	why := fmt.Sprintf("node %s had taken the station over, so the image may show another part: "+
-		"inspect the part again", term.Node)
+		"inspect the part again", change.Node)
 	gap := r.Gap(why, received)
 	gap.Received = received
 	gap.At = at
@@ -204,12 +204,12 @@ const (
 	lateViewWindow = 10 * time.Minute
 )
 
-// restoreTerms copies the station lease terms in the journal batch b back into the database. If done is false, it has
-// not finished, and the caller must retry b in a new transaction.
-func (t *Tx) restoreTerms(b shipment) (done bool, _ error) {
+// restoreLeaseChanges copies the station lease changes in the journal batch b back into the database. If done is false,
+// it has not finished, and the caller must retry b in a new transaction.
+func (t *Tx) restoreLeaseChanges(b shipment) (done bool, _ error) {
 	for _, r := range b.records {
-		for _, term := range r.Terms {
-			if done, err := t.restoreTerm(term); !done || err != nil {
+		for _, change := range r.LeaseChanges {
+			if done, err := t.restoreLeaseChange(change); !done || err != nil {
 				return false, err
 			}
 		}
@@ -217,24 +217,24 @@ func (t *Tx) restoreTerms(b shipment) (done bool, _ error) {
 	return true, nil
 }
 
-// restoreTerm reinserts a term (a period in which one node had a station's lease) that the database has lost.
+// restoreLeaseChange reinserts a lease change that the database has lost.
 //
-// First it invalidates any runs that other nodes made at the station during the term. It does only a few per call, so
-// call it repeatedly until done is true.
-func (t *Tx) restoreTerm(term inspection.StationTerm) (done bool, _ error) {
+// First it invalidates any runs that other nodes made at the station during that lease term. It does only a few per
+// call, so call it repeatedly until done is true.
+func (t *Tx) restoreLeaseChange(change inspection.LeaseChange) (done bool, _ error) {
 	const fromThenOn = "WHERE line = $1 AND station = $2 AND since >= $3 AND journal <> '' ORDER BY since LIMIT 1"
-	next, err := selectTerms(fromThenOn, term.Line, term.Station, int64(term.Since)).First(t.ctx, t)
-	if err != nil || next.Since == term.Since {
+	next, err := selectLeaseChanges(fromThenOn, change.Line, change.Station, int64(change.Since)).First(t.ctx, t)
+	if err != nil || next.Since == change.Since {
 		return true, err
 	}
 	var runs []*runRow
-	if term.Journal != "" {
-		if runs, err = unfencedRunsQuery(term, cmp.Or(next.Since, math.MaxInt64)).All(t.ctx, t); err != nil {
+	if change.Journal != "" {
+		if runs, err = unfencedRunsQuery(change, cmp.Or(next.Since, math.MaxInt64)).All(t.ctx, t); err != nil {
 			return false, err
 		}
 	}
 	if len(runs) == 0 {
-		return true, t.insertTerms(term)
+		return true, t.insertLeaseChanges(change)
 	}
 	var gaps []inspection.Entry
 	for _, run := range runs {
@@ -243,24 +243,24 @@ func (t *Tx) restoreTerm(term inspection.StationTerm) (done bool, _ error) {
 		r.Station = run.Station
 		r.Serial = run.Serial
 		r.Recipe = run.Recipe
-		gaps = append(gaps, fencingGap(term, r, run.First, exactlyAt(run.Order.Start)))
+		gaps = append(gaps, fencingGap(change, r, run.First, exactlyAt(run.Order.Start)))
 	}
 	return false, t.applyRequestGaps(gaps)
 }
 
 // unfencedRunsQuery finds the runs that must be invalidated because a node handled them without the station's lease.
-// These are the PLC-triggered runs between term.Since and `until` that have frames from a node other than term.Node,
-// and are not invalidated yet.
+// These are the PLC-triggered runs between change.Since and `until` that have frames from a node other than
+// change.Node, and are not invalidated yet.
 //
 // In the SQL, p.deadline - p.until is the offset from wall time to inspection.Instant.
-func unfencedRunsQuery(term inspection.StationTerm, until inspection.Instant) Query[*runRow] {
+func unfencedRunsQuery(change inspection.LeaseChange, until inspection.Instant) Query[*runRow] {
 	const frames = "(SELECT count(*) FROM results r WHERE r.run_id = p.run_id AND r.run_id <> '' AND "
 	taken := postgresDialect{}.JSONInteger("p.run_order", "start")
 	from := "parts p WHERE p.line = $1 AND p.station = $2 AND p.run_id LIKE '" + inspection.ArmedRunPrefix + `%'
 		AND p.deadline >= $3 AND p.last + p.deadline - p.until >= $4 AND ` + taken + ` < $5
 		AND ` + frames + rowByRow("r.camera = $6") + ") = 0 AND " + frames + rowByRow("r.image_node <> $7") + `) > 0
 		LIMIT $8`
-	return selectRuns(from, term.Line, term.Station, int64(term.Since.Add(-lateViewWindow)),
-		int64(term.Since.Add(-leaseMargin)), int64(until.Add(-leaseMargin)),
-		inspection.ArmingCamera, term.Node, fenceBatch)
+	return selectRuns(from, change.Line, change.Station, int64(change.Since.Add(-lateViewWindow)),
+		int64(change.Since.Add(-leaseMargin)), int64(until.Add(-leaseMargin)),
+		inspection.ArmingCamera, change.Node, fenceBatch)
 }

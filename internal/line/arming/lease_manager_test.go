@@ -37,8 +37,8 @@ func (l line) wantHolder(after time.Duration, node string) {
 	time.Sleep(after)
 	synctest.Wait()
 	h, _ := l.Stations.Holder("l", "s")
-	if h.Node != node || (l.Station.Term() != nil) != (node == "self") {
-		l.t.Fatalf("got the holder %+v and the term %v, want node %q", h, l.Station.Term(), node)
+	if h.Node != node || (l.Station.LeaseTerm() != nil) != (node == "self") {
+		l.t.Fatalf("got the holder %+v and the term %v, want node %q", h, l.Station.LeaseTerm(), node)
 	}
 }
 
@@ -53,10 +53,10 @@ func TestOnlyANodeThatClientsReachTakesAStation(t *testing.T) {
 		l.wantHolder(time.Second, "")
 		l.wantHolder(3*time.Second, "self")
 
-		l.Cluster.Change(func(s *clusterState) { s.Term = inspection.StationTerm{Since: 5, Node: "other"} })
+		l.Cluster.Change(func(s *clusterState) { s.LastChange = inspection.LeaseChange{Since: 5, Node: "other"} })
 		l.connectCamera()
 		l.wantHolder(5*time.Second, "other")
-		l.Cluster.Change(func(s *clusterState) { s.Term.Lapsed = true })
+		l.Cluster.Change(func(s *clusterState) { s.LastChange.Lapsed = true })
 		l.wantHolder(0, "self")
 	})
 }
@@ -74,7 +74,7 @@ func TestHolderWithoutALeaseGoesOnUntilItHearsOfATakeover(t *testing.T) {
 		l.want(first(), pass)
 
 		open := l.arm("B")
-		l.Cluster.Change(func(s *clusterState) { s.Peers = inspection.StationTerm{Since: 5, Node: "other"} })
+		l.Cluster.Change(func(s *clusterState) { s.Peers = inspection.LeaseChange{Since: 5, Node: "other"} })
 		l.wantHolder(2*time.Second, "other")
 		l.want(open(), undetermined)
 		l.wantStored("B", undetermined)
@@ -114,8 +114,8 @@ func TestHolderGivesUpAStationThatItCannotServe(t *testing.T) {
 				l.connectCamera()
 				leave(l)
 				l.wantHolder(2*time.Second, "")
-				if term := l.Cluster.State().Term; term.Node != "" {
-					t.Errorf("the database has %+v, want no holder", term)
+				if change := l.Cluster.State().LastChange; change.Node != "" {
+					t.Errorf("the database has %+v, want no holder", change)
 				}
 			})
 		})
