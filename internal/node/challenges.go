@@ -21,14 +21,14 @@ func (n *Node) followChallenges(ctx context.Context) {
 	}
 	n.alarms.Refresh(ctx) // catch up on changes from before this goroutine started
 	for known := ""; ; {
-		pulse := n.store.NextPulse()
+		polled := n.store.NextPoll()
 		version := n.store.Version(store.TopicChallenges) + n.store.Version(store.TopicConfig)
 		stale := version != known || n.store.ChallengesAhead()
 		if version != "" && stale && n.store.RefreshChallenges(ctx) == nil {
 			known = version
 		}
 		select {
-		case <-pulse:
+		case <-polled:
 		case <-changed:
 			changed = n.store.NextChallengeChange()
 			n.alarms.Refresh(ctx)

@@ -99,7 +99,7 @@ func (j *jobOrders) add(orders []inspection.JobOrder) {
 // here, because the journal warns about the outage.
 func (j *jobOrders) poll(ctx context.Context) {
 	for known := ""; ; {
-		next := j.store.NextPulse()
+		next := j.store.NextPoll()
 		if version := j.store.Version(store.TopicJobOrders); version != "" && version != known {
 			if orders, err := j.store.JobOrders(ctx, orderHistory); err == nil {
 				known = version

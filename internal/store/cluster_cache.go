@@ -46,7 +46,7 @@ func (j *Journal) readClusterState(ctx context.Context) (clusterState, error) {
 
 // refresh reloads the cache if the cluster's version number has changed. Lease renewals do not change that number, so a
 // cached lease can wrongly look expired. When a lease looks expired, refresh rereads the leases.
-func (c *clusterCache) refresh(ctx context.Context, s *Store, beat *pulse, own string) error {
+func (c *clusterCache) refresh(ctx context.Context, s *Store, beat *changePoll, own string) error {
 	setClock := func() {
 		// Take the server's time from the heartbeat, because that reading has been checked for clock jumps.
 		c.server = beat.server

@@ -51,7 +51,7 @@ func TestIntegrationHotRowsAreFoundWithoutTheirOldVersions(t *testing.T) {
 			noError(t, tx.openRequest(request, time.Now()))
 			noError(t, tx.updateHot("journals", []Column{{"position", 1}}, Column{"id", "j"}))
 			reads := []Statement{
-				lockRevision.Statement, pulseQuery("j").Statement, selectJournal("j").Statement,
+				lockRevision.Statement, changePollQuery("j").Statement, selectJournal("j").Statement,
 				knownJournals.Statement,
 				{Text: "SELECT * FROM " + countRows(tx.Dialect())},
 			}

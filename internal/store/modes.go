@@ -101,8 +101,8 @@ func (s *Store) refreshModes(ctx context.Context, stamp string) error {
 // the cache is updated before the new mode takes effect. During a database outage, the cache keeps its last values.
 func (s *Store) FollowModes(ctx context.Context) {
 	for {
-		next := s.NextPulse()
-		if p := s.lastPulse.Load(); p != nil && p.server.modes != s.w.modes.Load().stamp {
+		next := s.NextPoll()
+		if p := s.lastPoll.Load(); p != nil && p.server.modes != s.w.modes.Load().stamp {
 			_ = s.refreshModes(ctx, p.server.modes) // Ignore an error, because the next iteration tries again.
 		}
 		select {

@@ -117,7 +117,7 @@ func (s *Store) resumeClock(ctx context.Context) error {
 	if s.cfg.shared() {
 		p, err := s.syncClock(ctx, "")
 		if err == nil {
-			s.lastPulse.Store(&p)
+			s.lastPoll.Store(&p)
 		}
 		return err
 	}

@@ -33,7 +33,7 @@ func (s *Store) sharedWall() time.Time {
 // clockSample is one reading of the server's clock.
 type clockSample struct {
 	clockSync
-	pulse pulse
+	poll changePoll
 	// newest is the latest timestamp stored in the database. sampleClock reads it only when it reloads the clock
 	// breaks, and otherwise leaves it zero.
 	newest inspection.Instant
@@ -44,7 +44,7 @@ type clockSample struct {
 func (s *Store) sampleClock(ctx context.Context, journal string) (c clockSample, err error) {
 	if known := s.w.monotonic.Load(); known != nil {
 		before := time.Now()
-		if c.pulse, err = s.readPulse(ctx, s.leases, journal); err != nil {
+		if c.poll, err = s.pollChanges(ctx, s.leases, journal); err != nil {
 			return c, err
 		}
 		if c.setClock(before); c.breaksVersion == known.breaksVersion {
@@ -57,7 +57,7 @@ func (s *Store) sampleClock(ctx context.Context, journal string) (c clockSample,
 			FROM revision_counter`
 		before := time.Now()
 		err := readBatch{
-			pulseQuery(journal).oneInto(&c.pulse),
+			changePollQuery(journal).oneInto(&c.poll),
 			clockBreaksQuery.allInto(&c.breaks),
 			SelectValues[inspection.Instant](newestInstant).oneInto(&c.newest),
 		}.run(ctx, q)
@@ -67,32 +67,32 @@ func (s *Store) sampleClock(ctx context.Context, journal string) (c clockSample,
 	return c, err
 }
 
-// setClock fills in the sample's times from the server's reply in c.pulse. The argument `before` is the local time at
+// setClock fills in the sample's times from the server's reply in c.poll. The argument `before` is the local time at
 // which the query was sent.
 func (c *clockSample) setClock(before time.Time) {
 	c.uncertainty = time.Since(before)/2 + time.Microsecond
 	c.local = before.Add(c.uncertainty)
-	c.at = c.pulse.server.now()
-	c.wall = c.pulse.server.clock
-	c.breaksVersion = c.pulse.version(topicClockBreaks)
+	c.at = c.poll.server.now()
+	c.wall = c.poll.server.clock
+	c.breaksVersion = c.poll.version(topicClockBreaks)
 }
 
 // syncClock synchronises this process with the cluster's clock. It also returns the current status of the database and
 // of the given journal.
-func (s *Store) syncClock(ctx context.Context, journal string) (pulse, error) {
+func (s *Store) syncClock(ctx context.Context, journal string) (changePoll, error) {
 	s.syncing.Lock()
 	defer s.syncing.Unlock()
 	c, err := s.sampleClock(ctx, journal)
 	if err != nil {
-		return pulse{}, fmt.Errorf("read the database's clock: %w", err)
+		return changePoll{}, fmt.Errorf("read the database's clock: %w", err)
 	}
 	known := s.w.monotonic.Load()
 	if raise, begin := c.correction(known); raise > 0 || begin != nil {
-		if err = s.correctClock(ctx, c.pulse.server, raise, begin); err == nil {
+		if err = s.correctClock(ctx, c.poll.server, raise, begin); err == nil {
 			c, err = s.sampleClock(ctx, journal)
 		}
 		if err != nil {
-			return pulse{}, fmt.Errorf("follow a step of the database's clock: %w", err)
+			return changePoll{}, fmt.Errorf("follow a step of the database's clock: %w", err)
 		}
 	}
 	c.markContinuousBreaks(known)
@@ -108,7 +108,7 @@ func (s *Store) syncClock(ctx context.Context, journal string) (pulse, error) {
 		}
 	}
 	s.w.monotonic.Store(&c.clockSync)
-	return c.pulse, nil
+	return c.poll, nil
 }
 
 // correction checks whether the database server's clock has jumped between the previous reading, `known` (nil at

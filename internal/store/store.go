@@ -41,10 +41,10 @@ type Store struct {
 	// The following fields are used only with a shared PostgreSQL database.
 	names       []string // all names that the node has used with this data directory
 	stopPolling func()
-	// lastPulse is the result of the latest database poll, or nil if that poll failed.
-	lastPulse atomic.Pointer[pulse]
-	contact   atomic.Pointer[inspection.DatabaseContact]
-	pulsed    syncutil.Broadcast
+	// lastPoll is the result of the latest database poll, or nil if that poll failed.
+	lastPoll atomic.Pointer[changePoll]
+	contact  atomic.Pointer[inspection.DatabaseContact]
+	polled   syncutil.Broadcast
 
 	clock   clockWatch
 	closing chan struct{}

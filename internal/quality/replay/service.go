@@ -381,7 +381,7 @@ func (s *Service) watch() func(ctx context.Context, d time.Duration) {
 	return func(ctx context.Context, d time.Duration) {
 		timeout := time.After(d)
 		for {
-			pulse := s.deps.Store.NextPulse()
+			pulse := s.deps.Store.NextPoll()
 			if s.deps.Store.Version(store.TopicReplays) != version {
 				return
 			}

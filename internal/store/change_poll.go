@@ -12,8 +12,8 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
-// Each node polls the shared database with one cheap query, called the pulse, which shows what has changed. The node
-// then rereads only that data. See ADR 0065.
+// Each node polls the shared database with one cheap query, called the change poll, which shows what has changed. The
+// node then rereads only that data. See ADR 0065.
 
 const (
 	// pollEvery is how often the database is polled for other nodes' commits while someone is waiting for changes.
@@ -25,8 +25,8 @@ const (
 	// wakeWatchersEvery is how often all watchers are woken without a change, to find out whether anyone is still
 	// watching.
 	wakeWatchersEvery = 10 * time.Second
-	// maxPulseAge is how long Store.Version trusts the result of the last database poll.
-	maxPulseAge = time.Second
+	// maxPollAge is how long Store.Version trusts the result of the last database poll.
+	maxPollAge = time.Second
 	// contactBreak is the time without a successful poll after which contact with the database counts as interrupted.
 	contactBreak = 1500 * time.Millisecond
 )
@@ -56,9 +56,9 @@ const (
 	topicCluster Topic = "cluster"
 )
 
-// pulse is a one-row summary of the shared database, which each node polls to detect changes. Its size does not depend
-// on the size of the cluster.
-type pulse struct {
+// changePoll is a one-row summary of the shared database, which each node polls to detect changes. Its size does not
+// depend on the size of the cluster.
+type changePoll struct {
 	server   serverRow
 	revision uint64
 	// accepted changes whenever an admin declares this database to be the valid copy, for example after a restore.
@@ -68,14 +68,14 @@ type pulse struct {
 	stamps string
 
 	// position is how far this node's journal has been copied to the database. Like the lease times `renewed` and
-	// `expires`, it is 0 unless pulseQuery was given a journal ID.
+	// `expires`, it is 0 unless changePollQuery was given a journal ID.
 	position         int64
 	renewed, expires inspection.Instant
 
 	received time.Time
 }
 
-func (p *pulse) columns() []Column {
+func (p *changePoll) columns() []Column {
 	return slices.Concat(p.server.columns(), []Column{
 		{"(" + lastRevisionSQL(postgresDialect{}) + ")", &p.revision},
 		{"(SELECT coalesce(string_agg(topic || '=' || stamp, ' ' ORDER BY stamp), '') FROM change_stamps)", &p.stamps},
@@ -86,25 +86,25 @@ func (p *pulse) columns() []Column {
 	})
 }
 
-var pulseSQL = "SELECT " + selectList(new(pulse).columns()) + ` FROM server
+var changePollSQL = "SELECT " + selectList(new(changePoll).columns()) + ` FROM server
 	LEFT JOIN (SELECT position, renewed, expires FROM journals WHERE ` + postgresDialect{}.LiveRow("journals", "id = $1") +
 	") own (own_position, own_renewed, own_expires) ON true WHERE one = 1"
 
-// pulseQuery returns the query that nodes poll to detect changes in the database. If a journal ID is given, the query
-// also reads that journal's state. It fails if the database schema is too new for this program.
-func pulseQuery(journal string) Query[pulse] {
-	return NewQuery(func(rows *sql.Rows) (p pulse, err error) {
+// changePollQuery returns the query that nodes poll to detect changes in the database. If a journal ID is given, the
+// query also reads that journal's state. It fails if the database schema is too new for this program.
+func changePollQuery(journal string) Query[changePoll] {
+	return NewQuery(func(rows *sql.Rows) (p changePoll, err error) {
 		if err := ScanColumns(rows, p.columns()); err != nil {
 			return p, err
 		}
 		p.received = time.Now()
 		return p, p.server.check()
-	}, pulseSQL, journal)
+	}, changePollSQL, journal)
 }
 
 // version returns a token that changes whenever the topic's tables change. It also changes after every database
 // restore. Otherwise a write followed by a restore could bring back the old token, and a poller would notice neither.
-func (p *pulse) version(topic Topic) string {
+func (p *changePoll) version(topic Topic) string {
 	version := fmt.Sprint(p.server.generation, " ", p.server.current, " ", p.accepted)
 	for stamp := range strings.FieldsSeq(p.stamps) {
 		if rest, ok := strings.CutPrefix(stamp, string(topic)+"="); ok {
@@ -114,12 +114,12 @@ func (p *pulse) version(topic Topic) string {
 	return version
 }
 
-// readPulse polls the database once for changes, caches the result, and wakes the goroutines that wait for changes.
-func (s *Store) readPulse(ctx context.Context, from RowSource, journal string) (pulse, error) {
-	p, err := pulseQuery(journal).One(ctx, from)
+// pollChanges polls the database once for changes, caches the result, and wakes the goroutines that wait for changes.
+func (s *Store) pollChanges(ctx context.Context, from RowSource, journal string) (changePoll, error) {
+	p, err := changePollQuery(journal).One(ctx, from)
 	if err != nil {
 		if ctx.Err() == nil {
-			s.lastPulse.Store(nil)
+			s.lastPoll.Store(nil)
 		}
 		return p, err
 	}
@@ -129,10 +129,10 @@ func (s *Store) readPulse(ctx context.Context, from RowSource, journal string) (
 		contact.Length = before.Length + p.received.Sub(before.Last)
 	}
 	s.contact.Store(&contact)
-	if last := s.lastPulse.Swap(&p); last == nil || last.revision != p.revision {
+	if last := s.lastPoll.Swap(&p); last == nil || last.revision != p.revision {
 		s.changes.Notify()
 	}
-	s.pulsed.Notify()
+	s.polled.Notify()
 	return p, nil
 }
 
@@ -141,20 +141,20 @@ func (s *Store) readPulse(ctx context.Context, from RowSource, journal string) (
 //
 // Version does no I/O. It returns "" on SQLite and while the shared database is unreachable.
 func (s *Store) Version(topic Topic) string {
-	p := s.lastPulse.Load()
-	if p == nil || time.Since(p.received) > maxPulseAge {
+	p := s.lastPoll.Load()
+	if p == nil || time.Since(p.received) > maxPollAge {
 		return ""
 	}
 	return p.version(topic)
 }
 
-// NextPulse returns a channel that is closed when the result of Version may have changed. Call NextPulse before
-// Version, so that no change is missed.
-func (s *Store) NextPulse() <-chan struct{} { return s.pulsed.Next() }
+// NextPoll returns a channel that is closed when the result of Version may have changed. Call NextPoll before Version,
+// so that no change is missed.
+func (s *Store) NextPoll() <-chan struct{} { return s.polled.Next() }
 
 // AnsweredWithin reports whether the last poll of the database succeeded and is no older than age.
 func (s *Store) AnsweredWithin(age time.Duration) bool {
-	p := s.lastPulse.Load()
+	p := s.lastPoll.Load()
 	return p != nil && time.Since(p.received) <= age
 }
 
@@ -175,7 +175,7 @@ func (s *Store) poll(ctx context.Context) {
 		if !failing && !s.changes.Awaited() && s.AnsweredWithin(idlePollEvery) {
 			continue
 		}
-		_, err := s.readPulse(ctx, s.nodePool.db, "")
+		_, err := s.pollChanges(ctx, s.nodePool.db, "")
 		switch {
 		case ctx.Err() != nil:
 			return

@@ -69,9 +69,9 @@ func TestIntegrationAChangeStampsOnlyItsTopic(t *testing.T) {
 		}},
 		{"an epoch", topicClockBreaks, sql("INSERT INTO epochs VALUES (1, 1)")},
 	} {
-		before, err := reader.readPulse(ctx, reader.nodePool.db, "")
+		before, err := reader.pollChanges(ctx, reader.nodePool.db, "")
 		noError(t, errors.Join(err, c.do()))
-		after, err := reader.readPulse(ctx, reader.nodePool.db, "")
+		after, err := reader.pollChanges(ctx, reader.nodePool.db, "")
 		noError(t, err)
 		for _, topic := range topics {
 			if got := before.version(topic) != after.version(topic); got != (topic == c.topic) {
