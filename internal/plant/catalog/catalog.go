@@ -88,10 +88,10 @@ type Catalog struct {
 	mu      sync.RWMutex
 	changed syncutil.Broadcast
 	// active maps each recipe name to its active revision and model. Entries are replaced, never modified.
-	active map[string]*binding
+	active map[string]*recipeEntry
 	// pending contains recipes that have been read from a file but not yet saved to the database. They cannot be used
 	// yet, so a frame for such a recipe waits or gets the recipe's fallback verdict.
-	pending map[string]*binding
+	pending map[string]*recipeEntry
 	files   map[string]fileStatus // keyed by file name
 	// unsubmitted is the set of recipes that must not be loaded yet, because their file has not been compared with the
 	// database since startup. Somebody may have tightened the file's rules while the node was off.
@@ -102,9 +102,9 @@ type Catalog struct {
 	scanErr     error // scanErr is the error from the last scan of the recipe directory.
 }
 
-// binding is the catalog's entry for one recipe. It contains the recipe's revision, and either the loaded model version
-// or the reason why the recipe is not ready.
-type binding struct {
+// recipeEntry is the catalog's entry for one recipe. It contains the recipe's revision, and either the loaded model
+// version or the reason why the recipe is not ready.
+type recipeEntry struct {
 	candidate
 	model inspection.ModelRef
 	err   error // nil if the recipe is ready
@@ -116,13 +116,13 @@ type candidate struct {
 	revision inspection.ConfigRevision
 }
 
-// serves reports whether b is up to date with the recipe's active revision. A nil b is up to date if the recipe is
-// retired or unknown.
-func (b *binding) serves(active inspection.ConfigRevision) bool {
-	if b == nil {
+// serves reports whether `entry` is up to date with the recipe's active revision. A nil `entry` is up to date if the
+// recipe is retired or unknown.
+func (entry *recipeEntry) serves(active inspection.ConfigRevision) bool {
+	if entry == nil {
 		return active.Number == 0 || recipe.IsRetirement(active)
 	}
-	return b.revision.Number == active.Number && b.revision.Digest == active.Digest
+	return entry.revision.Number == active.Number && entry.revision.Digest == active.Digest
 }
 
 // New returns a catalog of the plant's recipes, which Run loads.
@@ -146,7 +146,7 @@ func New(
 		firstScan:   make(chan struct{}),
 		switchLock:  make(chan struct{}, 1),
 		done:        make(chan struct{}),
-		active:      map[string]*binding{},
+		active:      map[string]*recipeEntry{},
 		unsubmitted: map[string]bool{},
 	}
 	if cfg.Dir != "" {
@@ -193,28 +193,28 @@ func (c *Catalog) Resolve(name string) (*inspection.Recipe, inspection.ModelRef,
 	active := c.plant.Active(inspection.RevisionRecipe, name)
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	b := c.bindingOf(name)
+	entry := c.entryOf(name)
 	switch {
 	case recipe.IsRetirement(active):
 		return nil, inspection.ModelRef{}, retiredError(active)
-	case active.Number != 0 && (b == nil || b.revision.Number <= active.Number && !b.serves(active)):
+	case active.Number != 0 && (entry == nil || entry.revision.Number <= active.Number && !entry.serves(active)):
 		// The catalog has not caught up with the new revision yet, so report the recipe as loading.
-		b = &binding{err: errLoading}
-		b.candidate, _ = parseRevision(active)
+		entry = &recipeEntry{err: errLoading}
+		entry.candidate, _ = parseRevision(active)
 		if c.stopped {
-			b.err = errStopped
+			entry.err = errStopped
 		}
-	case b == nil:
+	case entry == nil:
 		return nil, inspection.ModelRef{}, c.unknownRecipeError(name)
 	}
-	if b.err != nil {
-		return b.recipe, b.model, fmt.Errorf("recipe %q: %w", name, b.err)
+	if entry.err != nil {
+		return entry.recipe, entry.model, fmt.Errorf("recipe %q: %w", name, entry.err)
 	}
-	return b.recipe, b.model, nil
+	return entry.recipe, entry.model, nil
 }
 
-// bindingOf returns a recipe's entry in c.active, or else in c.pending, or nil. The caller must hold mu.
-func (c *Catalog) bindingOf(name string) *binding {
+// entryOf returns a recipe's entry in c.active, or else in c.pending, or nil. The caller must hold mu.
+func (c *Catalog) entryOf(name string) *recipeEntry {
 	return cmp.Or(c.active[name], c.pending[name])
 }
 

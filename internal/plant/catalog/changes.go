@@ -151,10 +151,10 @@ func (c *Catalog) RetireRecipe(
 func (c *Catalog) awaitSwitch(ctx context.Context, name string) {
 	for {
 		c.mu.RLock()
-		b := c.active[name]
+		entry := c.active[name]
 		changed := c.changed.Next()
 		c.mu.RUnlock()
-		if b.serves(c.plant.Active(inspection.RevisionRecipe, name)) && (b == nil || !b.isDue()) {
+		if entry.serves(c.plant.Active(inspection.RevisionRecipe, name)) && (entry == nil || !entry.isDue()) {
 			return
 		}
 		select {

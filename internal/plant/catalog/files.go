@@ -117,7 +117,7 @@ func (c *Catalog) scan() {
 	defer c.mu.Unlock()
 	c.scanErr = err
 	c.files = next
-	pending := map[string]*binding{}
+	pending := map[string]*recipeEntry{}
 	for _, f := range next {
 		active := c.plant.Active(inspection.RevisionRecipe, f.Defines)
 		switch old := c.pending[f.Defines]; {
@@ -126,7 +126,7 @@ func (c *Catalog) scan() {
 			pending[f.Defines] = old
 		case active.Number == 0:
 			text := inspection.ConfigRevision{Name: f.Defines, Body: f.change.Body}
-			pending[f.Defines] = &binding{candidate: candidate{recipe: f.Recipe, revision: text}, err: errLoading}
+			pending[f.Defines] = &recipeEntry{candidate: candidate{recipe: f.Recipe, revision: text}, err: errLoading}
 		case !c.scanned:
 			c.unsubmitted[f.Defines] = true
 		}
@@ -199,8 +199,8 @@ func (c *Catalog) submitFile(ctx context.Context, f fileStatus, hurry bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.files[f.Name] = next
-	if b := c.pending[f.Defines]; b != nil && err != nil {
-		c.pending[f.Defines] = &binding{candidate: b.candidate, err: errors.New(next.problem)}
+	if entry := c.pending[f.Defines]; entry != nil && err != nil {
+		c.pending[f.Defines] = &recipeEntry{candidate: entry.candidate, err: errors.New(next.problem)}
 		c.notifyChanged()
 	}
 	if c.unsubmitted[f.Defines] {

@@ -26,9 +26,9 @@ const (
 // warmVersion is a model version that is loaded and prepared for its recipes in advance, so that activating it does not
 // delay any frame.
 type warmVersion struct {
-	release  func()
-	bindings []*binding
-	expires  time.Time
+	release func()
+	entries []*recipeEntry
+	expires time.Time
 }
 
 // Run switches recipes to newly activated model versions until ctx ends.
@@ -75,13 +75,13 @@ func (v *Versions) follow() {
 	for ref, w := range v.warm {
 		switch {
 		case resolve(inspection.ModelSelector{Name: ref.Name}) == ref:
-			var current []*binding
-			w.bindings = slices.DeleteFunc(w.bindings, func(b *binding) bool {
-				// A recipe can use several models. Install the preloaded recipe b only if all of its model versions are
-				// still the active ones.
-				isCurrent := b.model == b.recipe.ResolveModels(resolve)
+			var current []*recipeEntry
+			w.entries = slices.DeleteFunc(w.entries, func(entry *recipeEntry) bool {
+				// A recipe can use several models. Install the preloaded recipe `entry` only if all of its model
+				// versions are still the active ones.
+				isCurrent := entry.model == entry.recipe.ResolveModels(resolve)
 				if isCurrent {
-					current = append(current, b)
+					current = append(current, entry)
 				}
 				return isCurrent
 			})
@@ -98,19 +98,19 @@ func (v *Versions) follow() {
 		}
 		return expired
 	})
-	for _, b := range c.readyBindings() {
-		outdated := b.model != b.recipe.ResolveModels(resolve)
-		if outdated && c.replaceIf(b, &binding{candidate: b.candidate, err: errLoading}) {
-			c.log.Info("recipe waits for the model version that is active now", "recipe", b.recipe.Name)
+	for _, entry := range c.readyEntries() {
+		outdated := entry.model != entry.recipe.ResolveModels(resolve)
+		if outdated && c.replaceIf(entry, &recipeEntry{candidate: entry.candidate, err: errLoading}) {
+			c.log.Info("recipe waits for the model version that is active now", "recipe", entry.recipe.Name)
 		}
 	}
 }
 
-func (c *Catalog) readyBindings() []*binding {
+func (c *Catalog) readyEntries() []*recipeEntry {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return slices.DeleteFunc(slices.Collect(maps.Values(c.active)), func(b *binding) bool {
-		return b.err != nil
+	return slices.DeleteFunc(slices.Collect(maps.Values(c.active)), func(entry *recipeEntry) bool {
+		return entry.err != nil
 	})
 }
 
@@ -122,18 +122,18 @@ func (v *Versions) warmUp(ctx context.Context, ref inspection.ModelRef) error {
 	if err != nil {
 		return err
 	}
-	bindings, err := c.prepareOn(ctx, ref)
+	entries, err := c.prepareOn(ctx, ref)
 	if err != nil {
-		c.releaseAll(bindings)
+		c.releaseAll(entries)
 		release()
 		return err
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.replaceWarm(ref, &warmVersion{
-		release:  release,
-		bindings: bindings,
-		expires:  time.Now().Add(warmLifetime),
+		release: release,
+		entries: entries,
+		expires: time.Now().Add(warmLifetime),
 	})
 	return nil
 }
@@ -142,7 +142,7 @@ func (v *Versions) warmUp(ctx context.Context, ref inspection.ModelRef) error {
 // entry. The caller must hold mu.
 func (v *Versions) replaceWarm(ref inspection.ModelRef, next *warmVersion) {
 	if old := v.warm[ref]; old != nil {
-		v.catalog.releaseAll(old.bindings)
+		v.catalog.releaseAll(old.entries)
 		old.release()
 		delete(v.warm, ref)
 	}
@@ -215,7 +215,7 @@ func (v *Versions) Warm(ctx context.Context, ref inspection.ModelRef, forRecipe 
 		}
 		return v.preload(ctx, ref)
 	}
-	following := v.catalog.outdatedBindings(ref)
+	following := v.catalog.outdatedEntries(ref)
 	if err == nil && len(following) > 0 {
 		err = v.warmUp(ctx, ref)
 		v.follow() // the version may have been activated during the warm-up
@@ -224,7 +224,7 @@ func (v *Versions) Warm(ctx context.Context, ref inspection.ModelRef, forRecipe 
 		return nil
 	}
 	// Don't wrap err, because the caller distinguishes the two cases below by their error code.
-	isLoaded := func(b *binding) bool { return b.err == nil }
+	isLoaded := func(entry *recipeEntry) bool { return entry.err == nil }
 	if ctx.Err() == nil && slices.ContainsFunc(following, isLoaded) {
 		return fmt.Errorf("%w: it cannot judge with %s@%s, so its lines would stop (%s)",
 			inspection.ErrRefused, ref.Name, ref.Version, err.Error())

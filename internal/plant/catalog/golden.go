@@ -38,13 +38,13 @@ func (c *Catalog) modelUses() (uses []modelUse) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	for _, name := range slices.Sorted(maps.Keys(c.active)) {
-		b := c.active[name]
-		model := c.modelOf(b)
+		entry := c.active[name]
+		model := c.modelOf(entry)
 		if model == (inspection.ModelRef{}) {
 			continue
 		}
-		for _, tool := range b.recipe.ModelTools() {
-			uses = append(uses, modelUse{b.recipe.ModelOf(tool, model), b.recipe.Tool(tool)})
+		for _, tool := range entry.recipe.ModelTools() {
+			uses = append(uses, modelUse{entry.recipe.ModelOf(tool, model), entry.recipe.Tool(tool)})
 		}
 	}
 	return uses

@@ -61,9 +61,9 @@ func (c *Catalog) register(ctx context.Context) {
 			n, err := c.newCandidate(ctx, rev)
 			if err != nil {
 				c.logFailure(n.recipe, err)
-				c.replace(rev.Name, &binding{candidate: n, err: err})
+				c.replace(rev.Name, &recipeEntry{candidate: n, err: err})
 			} else if !c.takeOver(ctx, n, old) {
-				c.replace(rev.Name, &binding{candidate: n, err: errLoading})
+				c.replace(rev.Name, &recipeEntry{candidate: n, err: errLoading})
 			}
 		}
 	}
@@ -116,8 +116,8 @@ func (c *Catalog) templatesInMemory(name string) map[string][]byte {
 			images[t.Digest] = t.Data
 		}
 	}
-	if b := c.active[name]; b != nil {
-		add(b.recipe)
+	if entry := c.active[name]; entry != nil {
+		add(entry.recipe)
 	}
 	for _, f := range c.files {
 		if f.Defines == name && f.Recipe != nil {
@@ -129,7 +129,7 @@ func (c *Catalog) templatesInMemory(name string) map[string][]byte {
 
 // takeOver is a fast path for switching a recipe from revision `old` to n. If both use the same models and templates,
 // nothing needs to be loaded. It reports whether it made the switch.
-func (c *Catalog) takeOver(ctx context.Context, n candidate, old *binding) bool {
+func (c *Catalog) takeOver(ctx context.Context, n candidate, old *recipeEntry) bool {
 	otherModels := old == nil || old.err != nil || !slices.Equal(old.recipe.Models(), n.recipe.Models())
 	otherInputs := otherModels || !old.recipe.SameReference(n.recipe)
 	if otherInputs || c.versions != nil && old.model != n.recipe.ResolveModels(c.resolve) {
@@ -139,7 +139,7 @@ func (c *Catalog) takeOver(ctx context.Context, n candidate, old *binding) bool 
 	if err != nil {
 		return false // Catalog.load will try again and report the error.
 	}
-	next := &binding{candidate: n, model: model}
+	next := &recipeEntry{candidate: n, model: model}
 	if !c.replaceIf(old, next) { // Give up if a concurrent model activation has replaced `old`.
 		c.engine.Release(n.recipe, model)
 		return false
@@ -153,28 +153,28 @@ func (c *Catalog) takeOver(ctx context.Context, n candidate, old *binding) bool 
 }
 
 // replace sets a recipe's entry in c.active, or removes the entry if `next` is nil.
-func (c *Catalog) replace(name string, next *binding) {
+func (c *Catalog) replace(name string, next *recipeEntry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.setBinding(name, next)
+	c.setEntry(name, next)
 }
 
 // replaceIf is a compare-and-swap on a recipe's entry in c.active. It stores `next` only if the entry is still `old`,
 // and reports whether it did.
-func (c *Catalog) replaceIf(old, next *binding) bool {
+func (c *Catalog) replaceIf(old, next *recipeEntry) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	name := old.recipe.Name
 	if c.active[name] != old {
 		return false
 	}
-	c.setBinding(name, next)
+	c.setEntry(name, next)
 	return true
 }
 
-// setBinding sets a recipe's entry in c.active, or removes the entry if `next` is nil. The previous entry is unloaded
+// setEntry sets a recipe's entry in c.active, or removes the entry if `next` is nil. The previous entry is unloaded
 // after a delay. The caller must hold mu.
-func (c *Catalog) setBinding(name string, next *binding) {
+func (c *Catalog) setEntry(name string, next *recipeEntry) {
 	if old := c.active[name]; old != nil && old.err == nil {
 		c.wg.Go(func() { c.retire(old) })
 	}
@@ -189,10 +189,10 @@ func (c *Catalog) setBinding(name string, next *binding) {
 func (c *Catalog) loadRecipes(ctx context.Context) {
 	tick := time.NewTicker(firstRetry)
 	defer tick.Stop()
-	retries := map[*binding]backoff{}
+	retries := map[*recipeEntry]backoff{}
 	modelsChanged := c.modelsChanged.Next()
 	r := residency{Catalog: c, Memory: c.cfg.Memory, costs: map[string]int64{}}
-	isDue := func(b *binding) bool { return errors.Is(b.err, errLoading) || retries[b].due() }
+	isDue := func(entry *recipeEntry) bool { return errors.Is(entry.err, errLoading) || retries[entry].due() }
 	for ctx.Err() == nil {
 		select {
 		case <-modelsChanged:
@@ -205,7 +205,7 @@ func (c *Catalog) loadRecipes(ctx context.Context) {
 		needed := c.needed.Next()
 		r.unloadExcess()
 		waiting := r.queue()
-		maps.DeleteFunc(retries, func(b *binding, _ backoff) bool { return !slices.Contains(waiting, b) })
+		maps.DeleteFunc(retries, func(entry *recipeEntry, _ backoff) bool { return !slices.Contains(waiting, entry) })
 		// Load one recipe per iteration, because a new job order may change the priorities.
 		if i := slices.IndexFunc(waiting, isDue); i >= 0 {
 			next := r.loadOrYield(ctx, waiting[i])
@@ -232,40 +232,40 @@ func (c *Catalog) loadRecipes(ctx context.Context) {
 func (c *Catalog) expectModels() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for name, b := range c.active {
-		if errors.Is(b.err, inspection.ErrUnknownModel) || errors.Is(b.err, models.ErrFetching) {
-			c.setBinding(name, &binding{candidate: b.candidate, err: errLoading})
+	for name, entry := range c.active {
+		if errors.Is(entry.err, inspection.ErrUnknownModel) || errors.Is(entry.err, models.ErrFetching) {
+			c.setEntry(name, &recipeEntry{candidate: entry.candidate, err: errLoading})
 		}
 	}
 }
 
-// load loads the templates and model of b's recipe. It replaces b in c.active with a new binding that records the
-// outcome, and returns that binding. If nothing was replaced, it returns b.
-func (c *Catalog) load(ctx context.Context, b *binding) *binding {
-	if errors.Is(b.err, errLoading) {
-		c.loadSizes(ctx, b.recipe)
+// load loads the templates and model of the entry's recipe. It replaces `entry` in c.active with a new entry that
+// records the outcome, and returns that entry. If nothing was replaced, it returns `entry`.
+func (c *Catalog) load(ctx context.Context, entry *recipeEntry) *recipeEntry {
+	if errors.Is(entry.err, errLoading) {
+		c.loadSizes(ctx, entry.recipe)
 	}
 	done, err := c.lockSwitch(ctx)
 	if err != nil {
-		return b
+		return entry
 	}
 	defer done()
 	// Refresh the model versions first, because a new version may have been activated together with this revision.
 	if c.versions != nil {
 		c.versions.registry.Refresh()
 	}
-	next := &binding{}
-	if next.candidate, next.err = c.newCandidate(ctx, b.revision); next.err == nil {
+	next := &recipeEntry{}
+	if next.candidate, next.err = c.newCandidate(ctx, entry.revision); next.err == nil {
 		next.model, next.err = c.engine.Prepare(ctx, next.recipe)
 	}
 	switch {
-	case next.err != nil && next.err.Error() == b.err.Error():
-		return b
-	case ctx.Err() != nil || !c.replaceIf(b, next):
+	case next.err != nil && next.err.Error() == entry.err.Error():
+		return entry
+	case ctx.Err() != nil || !c.replaceIf(entry, next):
 		if next.err == nil {
 			c.engine.Release(next.recipe, next.model)
 		}
-		return b
+		return entry
 	case next.err != nil:
 		c.logFailure(next.recipe, next.err)
 	default:
@@ -278,10 +278,10 @@ func (c *Catalog) logFailure(r *inspection.Recipe, err error) {
 	c.log.Error("recipe cannot judge", "recipe", r.Name, "revision", r.Revision, "error", err)
 }
 
-func (c *Catalog) logActive(b *binding) {
-	r := b.recipe
+func (c *Catalog) logActive(entry *recipeEntry) {
+	r := entry.recipe
 	c.log.Info("recipe is active",
-		"recipe", r.Name, "revision", r.Revision, "model", b.model.Name, "version", b.model.Version)
+		"recipe", r.Name, "revision", r.Revision, "model", entry.model.Name, "version", entry.model.Version)
 	if advice := c.sizes.missingSizeHint(r); advice != "" {
 		c.log.Warn("recipe lacks image.size", "recipe", r.Name, "advice", advice)
 	}
@@ -289,7 +289,7 @@ func (c *Catalog) logActive(b *binding) {
 
 // retire waits for retireDelay and then unloads a recipe revision that has been replaced. If the node shuts down first,
 // frames may still be using the revision, so retire leaves it for the engine's Close to unload.
-func (c *Catalog) retire(old *binding) {
+func (c *Catalog) retire(old *recipeEntry) {
 	timer := time.NewTimer(c.retireDelay)
 	defer timer.Stop()
 	select {

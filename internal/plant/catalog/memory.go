@@ -41,18 +41,20 @@ const (
 // needs the recipe waits for it to load.
 var errUnloaded = fmt.Errorf("%w", errLoading)
 
-func (b *binding) isUnloaded() bool { return errors.Is(b.err, errUnloaded) }
+func (entry *recipeEntry) isUnloaded() bool { return errors.Is(entry.err, errUnloaded) }
 
 // isDue reports whether the recipe is being loaded or is queued for loading.
-func (b *binding) isDue() bool { return errors.Is(b.err, errLoading) && !b.isUnloaded() }
+func (entry *recipeEntry) isDue() bool {
+	return errors.Is(entry.err, errLoading) && !entry.isUnloaded()
+}
 
-// modelOf returns the model versions that b's recipe uses. For an unloaded recipe, it returns the versions that would
-// be loaded.
-func (c *Catalog) modelOf(b *binding) inspection.ModelRef {
-	if b.isUnloaded() {
-		return b.recipe.ResolveModels(c.resolve)
+// modelOf returns the model versions that the entry's recipe uses. For an unloaded recipe, it returns the versions that
+// would be loaded.
+func (c *Catalog) modelOf(entry *recipeEntry) inspection.ModelRef {
+	if entry.isUnloaded() {
+		return entry.recipe.ResolveModels(c.resolve)
 	}
-	return b.model
+	return entry.model
 }
 
 // residency decides which recipes are kept in memory. It is used only by loadRecipes.
@@ -89,8 +91,8 @@ func (c *Catalog) lastUsed(name string) time.Time {
 	return at
 }
 
-func (r *residency) isNeeded(b *binding) bool {
-	return time.Since(r.lastUsed(b.recipe.Name)) < r.recentUse || r.isNamed(b.recipe.Name)
+func (r *residency) isNeeded(entry *recipeEntry) bool {
+	return time.Since(r.lastUsed(entry.recipe.Name)) < r.recentUse || r.isNamed(entry.recipe.Name)
 }
 
 func (r *residency) isNamed(name string) bool {
@@ -105,7 +107,7 @@ func (r *residency) readDemand() {
 
 // queue returns the recipes to load. Recipes that stations need now come first. The rest are left out if memory is
 // short, or if a starting node is still loading the recipes for its job orders.
-func (r *residency) queue() []*binding {
+func (r *residency) queue() []*recipeEntry {
 	r.readDemand()
 	used := r.usedBytes()
 	r.mu.Lock()
@@ -113,59 +115,59 @@ func (r *residency) queue() []*binding {
 	ordersFirst := !r.startupDone && slices.ContainsFunc(r.demand.Ordered, func(name string) bool {
 		return r.active[name] != nil
 	})
-	var needed, others []*binding
+	var needed, others []*recipeEntry
 	for _, name := range r.names() {
-		b := r.active[name]
+		entry := r.active[name]
 		if r.isNamed(name) {
 			r.lastUse.Store(name, time.Now())
 		}
-		if b == nil || b.err == nil {
+		if entry == nil || entry.err == nil {
 			continue
 		}
-		isNeeded := r.isNeeded(b)
+		isNeeded := r.isNeeded(entry)
 		switch {
-		case isNeeded && b.isUnloaded():
-			r.setBinding(name, &binding{candidate: b.candidate, err: errLoading})
-		case !isNeeded && b.isDue() && (ordersFirst || !r.hasRoom(used, name)):
-			r.setBinding(name, &binding{candidate: b.candidate, err: errUnloaded})
+		case isNeeded && entry.isUnloaded():
+			r.setEntry(name, &recipeEntry{candidate: entry.candidate, err: errLoading})
+		case !isNeeded && entry.isDue() && (ordersFirst || !r.hasRoom(used, name)):
+			r.setEntry(name, &recipeEntry{candidate: entry.candidate, err: errUnloaded})
 		}
-		switch b = r.active[name]; {
+		switch entry = r.active[name]; {
 		case r.unsubmitted[name]:
 		case isNeeded:
-			needed = append(needed, b)
-		case !b.isUnloaded() || !ordersFirst && r.hasRoom(used, name):
-			others = append(others, b)
+			needed = append(needed, entry)
+		case !entry.isUnloaded() || !ordersFirst && r.hasRoom(used, name):
+			others = append(others, entry)
 		}
 	}
 	if ordersFirst {
 		r.endStartupIfServed()
 	}
 	// Load new and changed recipes before the recipes that were unloaded or postponed.
-	due := slices.DeleteFunc(slices.Clone(others), (*binding).isUnloaded)
-	return slices.Concat(needed, due, slices.DeleteFunc(others, func(b *binding) bool { return !b.isUnloaded() }))
+	due := slices.DeleteFunc(slices.Clone(others), (*recipeEntry).isUnloaded)
+	return slices.Concat(needed, due, slices.DeleteFunc(others, func(entry *recipeEntry) bool { return !entry.isUnloaded() }))
 }
 
 // endStartupIfServed marks startup as done once every recipe that a station needs has finished loading. Unused recipes
 // may still be loading. The caller must hold mu.
 func (r *residency) endStartupIfServed() {
-	isAwaited := func(name string) bool { return r.isNamed(name) && r.bindingOf(name).isDue() }
+	isAwaited := func(name string) bool { return r.isNamed(name) && r.entryOf(name).isDue() }
 	if r.scanned && !slices.ContainsFunc(r.names(), isAwaited) {
 		r.startupDone = true
 		r.notifyChanged()
 	}
 }
 
-// loadOrYield loads b's recipe. Loading an unused recipe has low priority, and is cancelled as soon as a station is
-// waiting for another recipe.
-func (r *residency) loadOrYield(ctx context.Context, b *binding) *binding {
+// loadOrYield loads the entry's recipe. Loading an unused recipe has low priority, and is cancelled as soon as a
+// station is waiting for another recipe.
+func (r *residency) loadOrYield(ctx context.Context, entry *recipeEntry) *recipeEntry {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	done := make(chan *binding)
-	go func() { done <- r.load(ctx, b) }()
+	done := make(chan *recipeEntry)
+	go func() { done <- r.load(ctx, entry) }()
 	for {
 		needed := r.needed.Next()
 		r.readDemand()
-		if !r.isNeeded(b) && r.isAnyAwaited() {
+		if !r.isNeeded(entry) && r.isAnyAwaited() {
 			cancel()
 		}
 		select {
@@ -180,8 +182,8 @@ func (r *residency) loadOrYield(ctx context.Context, b *binding) *binding {
 func (r *residency) isAnyAwaited() bool {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	for name, b := range r.active {
-		if errors.Is(b.err, errLoading) && !r.unsubmitted[name] && r.isNeeded(b) {
+	for name, entry := range r.active {
+		if errors.Is(entry.err, errLoading) && !r.unsubmitted[name] && r.isNeeded(entry) {
 			return true
 		}
 	}
@@ -229,17 +231,17 @@ func (r *residency) unloadExcess() {
 	}
 	r.wasFull = true
 	r.readDemand()
-	idle := slices.DeleteFunc(r.readyBindings(), r.isNeeded)
-	slices.SortFunc(idle, func(a, b *binding) int {
-		byUse := r.lastUsed(a.recipe.Name).Compare(r.lastUsed(b.recipe.Name))
-		return cmp.Or(byUse, cmp.Compare(b.recipe.Name, a.recipe.Name))
+	idle := slices.DeleteFunc(r.readyEntries(), r.isNeeded)
+	slices.SortFunc(idle, func(a, entry *recipeEntry) int {
+		byUse := r.lastUsed(a.recipe.Name).Compare(r.lastUsed(entry.recipe.Name))
+		return cmp.Or(byUse, cmp.Compare(entry.recipe.Name, a.recipe.Name))
 	})
 	r.overLimit.Store(len(idle) == 0)
-	for _, b := range idle {
-		cost := r.engine.Memory(b.recipe, b.model)
-		if excess > 0 && r.replaceIf(b, &binding{candidate: b.candidate, err: errUnloaded}) {
-			r.log.Info("recipe is unloaded to stay within models.memory_limit", "recipe", b.recipe.Name)
-			r.costs[b.recipe.Name] = cost.Own + cost.Shared
+	for _, entry := range idle {
+		cost := r.engine.Memory(entry.recipe, entry.model)
+		if excess > 0 && r.replaceIf(entry, &recipeEntry{candidate: entry.candidate, err: errUnloaded}) {
+			r.log.Info("recipe is unloaded to stay within models.memory_limit", "recipe", entry.recipe.Name)
+			r.costs[entry.recipe.Name] = cost.Own + cost.Shared
 			excess -= cost.Own
 			r.wasOver = false
 		}

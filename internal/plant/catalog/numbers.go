@@ -73,8 +73,8 @@ func (c *Catalog) NameOfNumber(number uint16) (string, error) {
 func (c *Catalog) pendingWithNumber(number uint16) (names []string) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	for name, b := range c.pending {
-		if b.recipe.Number == number {
+	for name, entry := range c.pending {
+		if entry.recipe.Number == number {
 			names = append(names, name)
 		}
 	}

@@ -135,8 +135,8 @@ func (c *Catalog) release(ctx context.Context, r release) (_ []inspection.Config
 	if err != nil {
 		return nil, err
 	}
-	prepared, err := c.prepareDraft(ctx, &r, effects)
-	defer c.releaseAll(prepared)
+	entries, err := c.prepareDraft(ctx, &r, effects)
+	defer c.releaseAll(entries)
 	if err != nil {
 		return nil, err
 	}
@@ -144,8 +144,8 @@ func (c *Catalog) release(ctx context.Context, r release) (_ []inspection.Config
 	if _, err := c.consult(ctx, &r, effects); err != nil {
 		return nil, err
 	}
-	for _, b := range prepared {
-		c.preloadPeers(ctx, draft.ResolvedRecipe{Recipe: b.recipe, Model: b.model})
+	for _, entry := range entries {
+		c.preloadPeers(ctx, draft.ResolvedRecipe{Recipe: entry.recipe, Model: entry.model})
 	}
 	added, err := c.switchTo(ctx, &r)
 	if err != nil {
@@ -153,7 +153,7 @@ func (c *Catalog) release(ctx context.Context, r release) (_ []inspection.Config
 	}
 	r.beginWaiting()
 	for _, proposed := range r.draft.Recipes {
-		// Wait until the recipe is in use. Returning earlier would release `prepared`, and its model would have to be
+		// Wait until the recipe is in use. Returning earlier would release `entries`, and its model would have to be
 		// loaded again.
 		c.awaitSwitch(ctx, proposed.Name)
 	}
@@ -250,7 +250,7 @@ func (c *Catalog) prepareDraft(
 	ctx context.Context,
 	r *release,
 	effects []draft.Effect,
-) (all []*binding, _ error) {
+) (all []*recipeEntry, _ error) {
 	if len(r.draft.Recipes) == 0 {
 		return nil, nil
 	}
@@ -265,14 +265,14 @@ func (c *Catalog) prepareDraft(
 		}
 		_ = c.obtain(ctx, e.Draft.Model) // the engine will report any model that is still missing
 		n, err := c.newCandidate(ctx, rev)
-		b := &binding{candidate: n}
+		entry := &recipeEntry{candidate: n}
 		switch {
 		case err != nil:
 			return all, err
 		case len(r.draft.Models) == 0:
-			b.model, err = c.engine.Prepare(ctx, n.recipe)
+			entry.model, err = c.engine.Prepare(ctx, n.recipe)
 		default:
-			b.model, err = c.engine.PrepareOn(ctx, n.recipe, e.Draft.Model.Version)
+			entry.model, err = c.engine.PrepareOn(ctx, n.recipe, e.Draft.Model.Version)
 		}
 		if err != nil && ctx.Err() == nil && !errors.Is(err, inspection.ErrClosed) && !r.Unattended {
 			c.log.Warn("a change of a recipe is refused", "recipe", name, "by", r.By, "error", err)
@@ -281,7 +281,7 @@ func (c *Catalog) prepareDraft(
 		if err != nil {
 			return all, err
 		}
-		all = append(all, b)
+		all = append(all, entry)
 	}
 	return all, nil
 }

@@ -22,7 +22,7 @@ func (c *Catalog) Recipes() []inspection.RecipeStatus {
 	defer c.mu.RUnlock()
 	var list []inspection.RecipeStatus
 	for _, name := range c.names() {
-		list = append(list, c.status(c.bindingOf(name), steps))
+		list = append(list, c.status(c.entryOf(name), steps))
 	}
 	return list
 }
@@ -32,7 +32,7 @@ func (c *Catalog) ReadsSerials() bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	for _, name := range c.names() {
-		r := c.bindingOf(name).recipe
+		r := c.entryOf(name).recipe
 		for _, region := range r.Regions {
 			if r.ReadsSerial(region.View) {
 				return true
@@ -59,21 +59,21 @@ func (c *Catalog) StatusForFrames(name string) (s inspection.RecipeStatus) {
 	return s
 }
 
-// status returns the status of the recipe in b. The caller must hold mu.
-func (c *Catalog) status(b *binding, steps loadSteps) inspection.RecipeStatus {
+// status returns the status of the recipe in `entry`. The caller must hold mu.
+func (c *Catalog) status(entry *recipeEntry, steps loadSteps) inspection.RecipeStatus {
 	var messages []string
-	if b.err != nil && !b.isUnloaded() {
-		messages = append(messages, b.notReadyReason(steps))
+	if entry.err != nil && !entry.isUnloaded() {
+		messages = append(messages, entry.notReadyReason(steps))
 	}
-	messages = append(messages, c.warnings(b)...)
+	messages = append(messages, c.warnings(entry)...)
 	return inspection.RecipeStatus{
-		Recipe:   b.recipe,
-		Model:    c.modelOf(b),
-		Ready:    b.err == nil || b.isUnloaded(),
-		Unloaded: b.isUnloaded(),
-		Loading:  b.isDue(),
+		Recipe:   entry.recipe,
+		Model:    c.modelOf(entry),
+		Ready:    entry.err == nil || entry.isUnloaded(),
+		Unloaded: entry.isUnloaded(),
+		Loading:  entry.isDue(),
 		Message:  strings.Join(messages, "\n"),
-		Revision: b.revision,
+		Revision: entry.revision,
 	}
 }
 
@@ -91,30 +91,30 @@ func (c *Catalog) loadSteps() loadSteps {
 }
 
 // notReadyReason returns why a recipe is not ready, and what it waits for.
-func (b *binding) notReadyReason(steps loadSteps) string {
-	for _, m := range b.recipe.Models() {
-		if step := steps[m.Name]; step != "" && errors.Is(b.err, errLoading) {
-			return fmt.Sprintf("%v: %s", b.err, step)
+func (entry *recipeEntry) notReadyReason(steps loadSteps) string {
+	for _, m := range entry.recipe.Models() {
+		if step := steps[m.Name]; step != "" && errors.Is(entry.err, errLoading) {
+			return fmt.Sprintf("%v: %s", entry.err, step)
 		}
 	}
-	return b.err.Error()
+	return entry.err.Error()
 }
 
 // warnings returns the warnings for one recipe, such as an unusable recipe file or unsafe settings. The caller must
 // hold mu.
-func (c *Catalog) warnings(b *binding) (messages []string) {
+func (c *Catalog) warnings(entry *recipeEntry) (messages []string) {
 	for _, f := range c.files {
-		// Revision 0 means that the recipe exists only as a file. In that case b.err already reports the file's
+		// Revision 0 means that the recipe exists only as a file. In that case entry.err already reports the file's
 		// problem, so do not repeat it.
-		if f.Defines == b.recipe.Name && f.problem != "" && b.revision.Number != 0 {
+		if f.Defines == entry.recipe.Name && f.problem != "" && entry.revision.Number != 0 {
 			messages = append(messages, f.problem)
 		}
 	}
 	slices.Sort(messages)
-	if advice := c.sizes.missingSizeHint(b.recipe); advice != "" {
+	if advice := c.sizes.missingSizeHint(entry.recipe); advice != "" {
 		messages = append(messages, advice)
 	}
-	return slices.Concat(messages, b.recipe.Risks(), b.recipe.ChallengePartWarnings())
+	return slices.Concat(messages, entry.recipe.Risks(), entry.recipe.ChallengePartWarnings())
 }
 
 // Recipe implements server.Catalog. For a revision that is no longer active, the template images are not loaded.
@@ -147,21 +147,21 @@ func (c *Catalog) currentStatus(name string) (_ inspection.RecipeStatus, ok bool
 	steps := c.loadSteps()
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	b := c.bindingOf(name)
-	if b == nil {
+	entry := c.entryOf(name)
+	if entry == nil {
 		return inspection.RecipeStatus{}, false
 	}
-	return c.status(b, steps), true
+	return c.status(entry, steps), true
 }
 
 // Template implements server.Catalog. It takes the image from the revision's attachments instead of parsing the recipe,
 // because an old revision may no longer parse.
 func (c *Catalog) Template(ctx context.Context, name string, revision int, key string) (inspection.Template, error) {
 	c.mu.RLock()
-	b := c.bindingOf(name)
+	entry := c.entryOf(name)
 	c.mu.RUnlock()
-	if b != nil && (revision == 0 || revision == b.recipe.Revision) {
-		if t := b.recipe.Reference.Templates[key]; t.Data != nil {
+	if entry != nil && (revision == 0 || revision == entry.recipe.Revision) {
+		if t := entry.recipe.Reference.Templates[key]; t.Data != nil {
 			return t, nil
 		}
 	}
@@ -198,17 +198,17 @@ func (c *Catalog) Readiness() (reasons, warnings []string) {
 	var notReady []string
 	var anyLoaded, anyUnloaded, anyFailed bool
 	for _, name := range names {
-		b := c.bindingOf(name)
+		entry := c.entryOf(name)
 		switch {
-		case b.err == nil:
+		case entry.err == nil:
 			anyLoaded = true
-		case b.isUnloaded():
+		case entry.isUnloaded():
 			anyUnloaded = true
 		default:
-			anyFailed = anyFailed || !b.isDue()
-			notReady = append(notReady, fmt.Sprintf("recipe %q: %s", name, b.notReadyReason(steps)))
+			anyFailed = anyFailed || !entry.isDue()
+			notReady = append(notReady, fmt.Sprintf("recipe %q: %s", name, entry.notReadyReason(steps)))
 		}
-		for _, note := range c.warnings(b) {
+		for _, note := range c.warnings(entry) {
 			warnings = append(warnings, fmt.Sprintf("recipe %q: %s", name, note))
 		}
 	}
@@ -248,7 +248,7 @@ func (c *Catalog) Problems() []string {
 			fmt.Sprintf("recipes.dir cannot be read, the active recipes stay as they are: %v", c.scanErr))
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.files)) {
-		if f := c.files[name]; f.problem != "" && c.bindingOf(f.Defines) == nil {
+		if f := c.files[name]; f.problem != "" && c.entryOf(f.Defines) == nil {
 			list = append(list, "recipe file not taken: "+f.problem)
 		}
 	}

@@ -286,15 +286,15 @@ func (v *Versions) warmPeers(
 }
 
 // prepareOn gets ready to activate the model version ref. It prepares each affected recipe with that version, and
-// returns the new bindings. Errors from recipes that were already failing are ignored. The caller must pass the
-// bindings to releaseAll, even on error.
-func (c *Catalog) prepareOn(ctx context.Context, ref inspection.ModelRef) ([]*binding, error) {
-	var next []*binding
-	for _, r := range c.outdatedBindings(ref) {
+// returns the new entries. Errors from recipes that were already failing are ignored. The caller must pass the entries
+// to releaseAll, even on error.
+func (c *Catalog) prepareOn(ctx context.Context, ref inspection.ModelRef) ([]*recipeEntry, error) {
+	var next []*recipeEntry
+	for _, r := range c.outdatedEntries(ref) {
 		got, err := c.engine.PrepareOn(ctx, r.recipe, versionsWith(r.recipe, ref))
 		switch {
 		case err == nil:
-			next = append(next, &binding{
+			next = append(next, &recipeEntry{
 				candidate: r.candidate,
 				model:     got,
 			})
@@ -318,11 +318,11 @@ func versionsWith(r *inspection.Recipe, ref inspection.ModelRef) string {
 	return strings.Join(versions, inspection.ModelSeparator)
 }
 
-// outdatedBindings returns the recipes that must be reloaded if ref becomes its model's active version.
-func (c *Catalog) outdatedBindings(ref inspection.ModelRef) []*binding {
+// outdatedEntries returns the recipes that must be reloaded if ref becomes its model's active version.
+func (c *Catalog) outdatedEntries(ref inspection.ModelRef) []*recipeEntry {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	var out []*binding
+	var out []*recipeEntry
 	for _, r := range c.active {
 		at := slices.Index(r.recipe.Models(), inspection.ModelSelector{Name: ref.Name})
 		if at >= 0 && (r.err != nil || r.model.Members()[at] != ref) {
@@ -332,7 +332,7 @@ func (c *Catalog) outdatedBindings(ref inspection.ModelRef) []*binding {
 	return out
 }
 
-func (c *Catalog) releaseAll(all []*binding) {
+func (c *Catalog) releaseAll(all []*recipeEntry) {
 	for _, r := range all {
 		if r.err == nil {
 			c.engine.Release(r.recipe, r.model)
@@ -342,8 +342,8 @@ func (c *Catalog) releaseAll(all []*binding) {
 
 // installAll atomically puts prepared recipes into use, and unloads the replaced entries after a delay. It skips any
 // recipe that has been edited or removed since it was prepared.
-func (c *Catalog) installAll(next []*binding) {
-	var replaced, withdrawn []*binding
+func (c *Catalog) installAll(next []*recipeEntry) {
+	var replaced, withdrawn []*recipeEntry
 	c.mu.Lock()
 	for _, n := range next {
 		old := c.active[n.recipe.Name]
@@ -352,7 +352,7 @@ func (c *Catalog) installAll(next []*binding) {
 			// The recipe was edited while n was being prepared. The edited recipe was loaded with the old model
 			// version, so load it again.
 			if old != nil && old.err == nil {
-				c.setBinding(old.recipe.Name, &binding{candidate: old.candidate, err: errLoading})
+				c.setEntry(old.recipe.Name, &recipeEntry{candidate: old.candidate, err: errLoading})
 			}
 			continue
 		}

@@ -84,7 +84,7 @@ func (c *Catalog) waitUntilLoaded(
 func (c *Catalog) notifyChanged() {
 	if c.scanned && !c.startupDone {
 		c.startupDone = !slices.ContainsFunc(c.names(), func(name string) bool {
-			return c.bindingOf(name).isDue()
+			return c.entryOf(name).isDue()
 		})
 	}
 	c.changed.Notify()
@@ -96,10 +96,10 @@ func (c *Catalog) failLoading() {
 	defer c.mu.Unlock()
 	defer c.notifyChanged()
 	c.stopped = true
-	for _, bindings := range []map[string]*binding{c.active, c.pending} {
-		for name, b := range bindings {
-			if errors.Is(b.err, errLoading) {
-				bindings[name] = &binding{candidate: b.candidate, err: errStopped}
+	for _, entries := range []map[string]*recipeEntry{c.active, c.pending} {
+		for name, entry := range entries {
+			if errors.Is(entry.err, errLoading) {
+				entries[name] = &recipeEntry{candidate: entry.candidate, err: errStopped}
 			}
 		}
 	}
