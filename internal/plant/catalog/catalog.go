@@ -69,8 +69,8 @@ type Catalog struct {
 	gate Gate
 	// learner proposes recipe thresholds for models that Assay has retrained. It may be nil.
 	learner Learner
-	// terms is the cache for termsOf. It maps a recipe revision's digest to its *releaseTerms.
-	terms sync.Map
+	// releaseConditions is the cache for conditionsOf. It maps a recipe revision's digest to its *releaseConditions.
+	releaseConditions sync.Map
 
 	wg        sync.WaitGroup // wg tracks the background goroutines.
 	firstScan chan struct{}  // firstScan is closed once Run has first read the recipes.

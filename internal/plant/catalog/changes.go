@@ -25,7 +25,7 @@ func (c *Catalog) ApplyRecipe(
 		return active, false, err
 	}
 	request := draft.ReleaseRequest{By: req.By, Reason: req.Reason, Override: req.Override}
-	return c.releaseRecipe(ctx, d.Recipes[0].Name, release{draft: d, ReleaseRequest: request})
+	return c.releaseRecipe(ctx, d.Recipes[0].Name, releaseAttempt{draft: d, ReleaseRequest: request})
 }
 
 // releaseRecipe puts the change in r into production. It returns the named recipe's active revision, and whether the
@@ -33,7 +33,7 @@ func (c *Catalog) ApplyRecipe(
 func (c *Catalog) releaseRecipe(
 	ctx context.Context,
 	name string,
-	r release,
+	r releaseAttempt,
 ) (active inspection.ConfigRevision, changed bool, err error) {
 	added, err := c.release(ctx, r)
 	for _, rev := range added {
@@ -67,7 +67,7 @@ func (c *Catalog) RollBackRecipe(
 	if err != nil {
 		return active, false, err
 	}
-	r := release{
+	r := releaseAttempt{
 		draft:    draft.New([]draft.Recipe{draftRecipe(target, req.Base)}, nil),
 		rollback: true,
 		ReleaseRequest: draft.ReleaseRequest{

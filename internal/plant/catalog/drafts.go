@@ -65,7 +65,7 @@ func (c *Catalog) CheckDraft(ctx context.Context, d draft.Draft) (none draft.Gat
 	if err = cmp.Or(err, c.checkThresholds(ctx, d)); err != nil || c.gate == nil {
 		return none, err
 	}
-	return c.gate.DryRun(ctx, d, c.toCheck(&release{draft: d}, effects))
+	return c.gate.DryRun(ctx, d, c.toCheck(&releaseAttempt{draft: d}, effects))
 }
 
 // newDraft parses a request into a draft, and loads the template images that the draft's recipes refer to.

@@ -216,7 +216,7 @@ func (c *Catalog) releaseFile(ctx context.Context, f fileStatus, status revision
 	ctx, cancel := context.WithCancel(ctx)
 	a := &fileAttempt{draft: d.ID, cancel: cancel, done: make(chan struct{})}
 	waits := make(chan struct{})
-	r := release{
+	r := releaseAttempt{
 		draft:          d,
 		ReleaseRequest: draft.ReleaseRequest{By: f.change.Author, Reason: f.change.Reason, Unattended: true},
 		waits:          sync.OnceFunc(func() { close(waits) }),
@@ -268,7 +268,7 @@ func (c *Catalog) checkUndecided(ctx context.Context, f fileStatus, id string) e
 // refuseAgain blocks a recipe edit that the release gate has blocked before, after the database has forgotten this, for
 // example in a restore. It stores the refusal and returns a *draft.GateError. Running the gate again would be unsafe,
 // because the test images that the edit failed may have been lost too.
-func (c *Catalog) refuseAgain(ctx context.Context, r release) error {
+func (c *Catalog) refuseAgain(ctx context.Context, r releaseAttempt) error {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	if _, err := c.keep(ctx, &r); err != nil {

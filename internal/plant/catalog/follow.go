@@ -26,9 +26,9 @@ const (
 // warmVersion is a model version that is loaded and prepared for its recipes in advance, so that activating it does not
 // delay any frame.
 type warmVersion struct {
-	release func()
-	entries []*recipeEntry
-	expires time.Time
+	freeModels func()
+	entries    []*recipeEntry
+	expires    time.Time
 }
 
 // Run switches recipes to newly activated model versions until ctx ends.
@@ -94,7 +94,7 @@ func (v *Versions) follow() {
 	v.preloaded = slices.DeleteFunc(v.preloaded, func(w *warmVersion) bool {
 		expired := time.Now().After(w.expires)
 		if expired {
-			w.release()
+			w.freeModels()
 		}
 		return expired
 	})
@@ -124,16 +124,16 @@ func (v *Versions) warmUp(ctx context.Context, ref inspection.ModelRef) error {
 	}
 	entries, err := c.prepareOn(ctx, ref)
 	if err != nil {
-		c.releaseAll(entries)
+		c.freeModels(entries)
 		release()
 		return err
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.replaceWarm(ref, &warmVersion{
-		release: release,
-		entries: entries,
-		expires: time.Now().Add(warmLifetime),
+		freeModels: release,
+		entries:    entries,
+		expires:    time.Now().Add(warmLifetime),
 	})
 	return nil
 }
@@ -142,8 +142,8 @@ func (v *Versions) warmUp(ctx context.Context, ref inspection.ModelRef) error {
 // entry. The caller must hold mu.
 func (v *Versions) replaceWarm(ref inspection.ModelRef, next *warmVersion) {
 	if old := v.warm[ref]; old != nil {
-		v.catalog.releaseAll(old.entries)
-		old.release()
+		v.catalog.freeModels(old.entries)
+		old.freeModels()
 		delete(v.warm, ref)
 	}
 	if next != nil {
@@ -186,7 +186,7 @@ func (v *Versions) preload(ctx context.Context, ref inspection.ModelRef) error {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.preloaded = append(v.preloaded, &warmVersion{release: release, expires: time.Now().Add(warmLifetime)})
+	v.preloaded = append(v.preloaded, &warmVersion{freeModels: release, expires: time.Now().Add(warmLifetime)})
 	return nil
 }
 

@@ -33,8 +33,8 @@ func (c *Catalog) SetGate(g Gate) { c.gate = g }
 // draft is being checked.
 const commitAttempts = 5
 
-// release tracks one attempt to activate a draft, which is a set of recipe and model changes.
-type release struct {
+// releaseAttempt tracks one attempt to activate a draft, which is a set of recipe and model changes.
+type releaseAttempt struct {
 	draft draft.Draft
 	draft.ReleaseRequest
 	peer     string // the requester's network address
@@ -58,14 +58,14 @@ type release struct {
 	warnings map[string]string
 }
 
-func (r *release) act() inspection.ActivationKind {
+func (r *releaseAttempt) act() inspection.ActivationKind {
 	if r.undoes != nil {
 		return inspection.ActivationRollback
 	}
 	return inspection.ActivationSet
 }
 
-func (r *release) activates(ref inspection.ModelRef) bool {
+func (r *releaseAttempt) activates(ref inspection.ModelRef) bool {
 	base := r.bases[ref.Name]
 	return base.To != ref.Version || base.Digest != ref.Digest
 }
@@ -76,7 +76,7 @@ func (r *release) activates(ref inspection.ModelRef) bool {
 //   - the first revision loaded from a file, without which the line would have no recipe.
 //
 // The node's status warns about unsafe settings either way.
-func (r *release) answersForRisks(recipe string) bool {
+func (r *releaseAttempt) answersForRisks(recipe string) bool {
 	if r.rollback || r.undoes != nil {
 		return false
 	}
@@ -86,7 +86,7 @@ func (r *release) answersForRisks(recipe string) bool {
 	})
 }
 
-func (r *release) beginWaiting() {
+func (r *releaseAttempt) beginWaiting() {
 	if r.waits != nil {
 		r.waits()
 	}
@@ -113,12 +113,12 @@ func (c *Catalog) Release(
 	if err := c.checkThresholds(ctx, d); err != nil {
 		return nil, err
 	}
-	return c.release(ctx, release{draft: d, ReleaseRequest: req, peer: inspection.ActorOf(ctx).From})
+	return c.release(ctx, releaseAttempt{draft: d, ReleaseRequest: req, peer: inspection.ActorOf(ctx).From})
 }
 
 // release checks and commits a draft. All recipe edits, model activations and rollbacks go through it. The caller must
 // have called Sync.
-func (c *Catalog) release(ctx context.Context, r release) (_ []inspection.ConfigRevision, err error) {
+func (c *Catalog) release(ctx context.Context, r releaseAttempt) (_ []inspection.ConfigRevision, err error) {
 	ctx, cancel, err := c.untilShutdown(ctx)
 	if err != nil {
 		return nil, err
@@ -136,7 +136,7 @@ func (c *Catalog) release(ctx context.Context, r release) (_ []inspection.Config
 		return nil, err
 	}
 	entries, err := c.prepareDraft(ctx, &r, effects)
-	defer c.releaseAll(entries)
+	defer c.freeModels(entries)
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +153,7 @@ func (c *Catalog) release(ctx context.Context, r release) (_ []inspection.Config
 	}
 	r.beginWaiting()
 	for _, proposed := range r.draft.Recipes {
-		// Wait until the recipe is in use. Returning earlier would release `entries`, and its model would have to be
+		// Wait until the recipe is in use. Returning earlier would free the entries, and their model would have to be
 		// loaded again.
 		c.awaitSwitch(ctx, proposed.Name)
 	}
@@ -162,7 +162,7 @@ func (c *Catalog) release(ctx context.Context, r release) (_ []inspection.Config
 
 // begin prepares to put a change into production. It validates the request, fills in r, and fetches the template images
 // and model files that the change needs.
-func (c *Catalog) begin(ctx context.Context, r *release) (err error) {
+func (c *Catalog) begin(ctx context.Context, r *releaseAttempt) (err error) {
 	if r.Override && strings.TrimSpace(r.Reason) == "" {
 		return fmt.Errorf("%w: an override has no reason: say why it is made", inspection.ErrInvalid)
 	}
@@ -188,7 +188,7 @@ func (c *Catalog) begin(ctx context.Context, r *release) (err error) {
 
 // changes returns the configuration changes that a release must commit. The error wraps inspection.ErrStale if the
 // active revision is no longer the one that the author started from.
-func (c *Catalog) changes(r *release) (all []inspection.ConfigChange, _ error) {
+func (c *Catalog) changes(r *releaseAttempt) (all []inspection.ConfigChange, _ error) {
 	for _, proposed := range r.draft.Recipes {
 		change := inspection.ConfigChange{
 			Kind:        inspection.RevisionRecipe,
@@ -244,11 +244,10 @@ func (c *Catalog) changes(r *release) (all []inspection.ConfigChange, _ error) {
 
 // prepareDraft checks that a draft works by loading the recipes that it edits, and every other working recipe that
 // would switch to one of its model versions. It does nothing for a draft that only changes models, which
-// Versions.warmAll checks instead.
-// The caller must pass the result to releaseAll, even on error.
+// Versions.warmAll checks instead. The caller must pass the result to freeModels, even on error.
 func (c *Catalog) prepareDraft(
 	ctx context.Context,
-	r *release,
+	r *releaseAttempt,
 	effects []draft.Effect,
 ) (all []*recipeEntry, _ error) {
 	if len(r.draft.Recipes) == 0 {
@@ -289,7 +288,7 @@ func (c *Catalog) prepareDraft(
 // toCheck returns the recipe changes that the release gate must check. A recipe needs no check if it is unchanged, or
 // if a rollback only returns it to its previous state. Undoing a rollback is checked against the known defects, but is
 // exempt from the recipe's ReleaseRule.
-func (c *Catalog) toCheck(r *release, effects []draft.Effect) (checked []draft.Effect) {
+func (c *Catalog) toCheck(r *releaseAttempt, effects []draft.Effect) (checked []draft.Effect) {
 	for _, e := range effects {
 		returns := r.undoes != nil && c.restores(e, *r.undoes)
 		if returns {
@@ -311,7 +310,7 @@ func (c *Catalog) toCheck(r *release, effects []draft.Effect) (checked []draft.E
 // a draft, so that any node can run the test.
 func (c *Catalog) consult(
 	ctx context.Context,
-	r *release,
+	r *releaseAttempt,
 	effects []draft.Effect,
 ) (none draft.GateResult, _ error) {
 	if c.gate == nil {
@@ -339,7 +338,7 @@ func (c *Catalog) consult(
 
 // keep saves r.draft if it is not stored yet, and returns the stored draft. It fails if the draft has since been
 // discarded.
-func (c *Catalog) keep(ctx context.Context, r *release) (draft.Draft, error) {
+func (c *Catalog) keep(ctx context.Context, r *releaseAttempt) (draft.Draft, error) {
 	if !r.stored {
 		r.stored = true
 		return c.save(ctx, r.draft, r.By, r.Reason)
@@ -356,7 +355,7 @@ func checkNotDiscarded(d draft.Draft) error {
 }
 
 // switchTo loads the draft's model versions on all nodes, and then commits the draft.
-func (c *Catalog) switchTo(ctx context.Context, r *release) (added []inspection.ConfigRevision, err error) {
+func (c *Catalog) switchTo(ctx context.Context, r *releaseAttempt) (added []inspection.ConfigRevision, err error) {
 	var warm []inspection.ModelRef
 	if v := c.versions; len(r.draft.Models) > 0 {
 		if err := r.turn.take(ctx, v); err != nil {
@@ -385,7 +384,7 @@ func (c *Catalog) switchTo(ctx context.Context, r *release) (added []inspection.
 
 // commit runs the release checks, and then writes the draft's revisions to the log. It fails with ErrStale if an
 // affected recipe or model changes between the two steps.
-func (c *Catalog) commit(ctx context.Context, r *release, warm []inspection.ModelRef) ([]inspection.ConfigRevision, error) {
+func (c *Catalog) commit(ctx context.Context, r *releaseAttempt, warm []inspection.ModelRef) ([]inspection.ConfigRevision, error) {
 	if err := c.Sync(ctx); err != nil {
 		return nil, err
 	}

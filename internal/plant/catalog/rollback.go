@@ -12,7 +12,7 @@ import (
 // undo makes r a rollback of the whole release that created the revision `undone`. Recipes and models that were
 // released together must be rolled back together, because, for example, a new model's thresholds do not suit the old
 // model. Any that have changed again since are left alone.
-func (c *Catalog) undo(r *release, undone inspection.ConfigRevision) error {
+func (c *Catalog) undo(r *releaseAttempt, undone inspection.ConfigRevision) error {
 	r.undoes = &undone.Since
 	r.redoes = undone.Rollback
 	recipes := r.draft.Recipes

@@ -9,25 +9,25 @@ import (
 	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
-// releaseTerms says how changes to a recipe are tested before release. A change has to satisfy `rule`. The recipe also
-// inherits the conditions of its predecessor, which `replaces` names.
-type releaseTerms struct {
+// releaseConditions says how changes to a recipe are tested before release. A change has to satisfy `rule`. The recipe
+// also inherits the conditions of its predecessor, which `replaces` names.
+type releaseConditions struct {
 	rule     *inspection.ReleaseRule
 	replaces string
 }
 
-// termsOf returns the Release and Replaces settings of the recipe in rev, or nil if the recipe is invalid. It caches
-// the result, because parsing the recipe on every call would delay frames.
-func (c *Catalog) termsOf(rev inspection.ConfigRevision) *releaseTerms {
-	known, _ := c.terms.Load(rev.Digest)
-	terms, parsed := known.(*releaseTerms)
+// conditionsOf returns the Release and Replaces settings of the recipe in rev, or nil if the recipe is invalid. It
+// caches the result, because parsing the recipe on every call would delay frames.
+func (c *Catalog) conditionsOf(rev inspection.ConfigRevision) *releaseConditions {
+	known, _ := c.releaseConditions.Load(rev.Digest)
+	conditions, parsed := known.(*releaseConditions)
 	if !parsed {
 		if r, err := recipe.FromRevision(rev); err == nil {
-			terms = &releaseTerms{rule: r.Release, replaces: r.Replaces}
+			conditions = &releaseConditions{rule: r.Release, replaces: r.Replaces}
 		}
-		c.terms.Store(rev.Digest, terms)
+		c.releaseConditions.Store(rev.Digest, conditions)
 	}
-	return terms
+	return conditions
 }
 
 // lineage returns the named recipes and all recipes that they replace, directly or indirectly, in breadth-first order.
@@ -42,12 +42,12 @@ func (c *Catalog) lineage(of ...string) (names []string, rule *inspection.Releas
 		}
 		names = append(names, of[0])
 		for _, rev := range slices.Backward(c.plant.History(inspection.RevisionRecipe, of[0])) {
-			terms := c.termsOf(rev)
-			if terms == nil {
+			conditions := c.conditionsOf(rev)
+			if conditions == nil {
 				continue
 			}
-			rule = rule.Stricter(terms.rule)
-			of = append(of, terms.replaces)
+			rule = rule.Stricter(conditions.rule)
+			of = append(of, conditions.replaces)
 			if !rev.Rollback {
 				break
 			}

@@ -213,7 +213,7 @@ func (v *Versions) activate(ctx context.Context, by inspection.Activation) (_ []
 	if err != nil {
 		return nil, err
 	}
-	r := release{
+	r := releaseAttempt{
 		draft:          draft.New(nil, []inspection.ModelRef{ref}),
 		ReleaseRequest: draft.ReleaseRequest{By: by.By, Reason: by.Reason, Override: by.Override},
 		peer:           by.Peer,
@@ -235,7 +235,7 @@ func (v *Versions) activate(ctx context.Context, by inspection.Activation) (_ []
 // warmAll preloads a draft's model versions on all nodes. Nodes that were not ready in time are noted in r.warnings. It
 // returns the versions that work with the current recipes. The caller must later pass each returned version to
 // v.discard, to free its memory.
-func (v *Versions) warmAll(ctx context.Context, r *release) (warm []inspection.ModelRef, err error) {
+func (v *Versions) warmAll(ctx context.Context, r *releaseAttempt) (warm []inspection.ModelRef, err error) {
 	for _, ref := range r.draft.Models {
 		switch err := v.warmUp(ctx, ref); {
 		case err != nil && len(r.draft.Recipes) > 0 && ctx.Err() == nil:
@@ -287,7 +287,7 @@ func (v *Versions) warmPeers(
 
 // prepareOn gets ready to activate the model version ref. It prepares each affected recipe with that version, and
 // returns the new entries. Errors from recipes that were already failing are ignored. The caller must pass the entries
-// to releaseAll, even on error.
+// to freeModels, even on error.
 func (c *Catalog) prepareOn(ctx context.Context, ref inspection.ModelRef) ([]*recipeEntry, error) {
 	var next []*recipeEntry
 	for _, r := range c.outdatedEntries(ref) {
@@ -332,7 +332,7 @@ func (c *Catalog) outdatedEntries(ref inspection.ModelRef) []*recipeEntry {
 	return out
 }
 
-func (c *Catalog) releaseAll(all []*recipeEntry) {
+func (c *Catalog) freeModels(all []*recipeEntry) {
 	for _, r := range all {
 		if r.err == nil {
 			c.engine.Release(r.recipe, r.model)
@@ -363,7 +363,7 @@ func (c *Catalog) installAll(next []*recipeEntry) {
 	}
 	c.notifyChanged()
 	c.mu.Unlock()
-	c.releaseAll(withdrawn)
+	c.freeModels(withdrawn)
 	for _, old := range replaced {
 		c.wg.Go(func() { c.retire(old) })
 	}
