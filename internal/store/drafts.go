@@ -22,7 +22,7 @@ func SelectDrafts(terms string, args ...any) Query[draft.Draft] {
 			{"reason", &d.Reason},
 			{"at", TimeColumn{&d.At}},
 			{"state", &d.State},
-			{"held", &d.WhyRefused},
+			{"held", &d.BlockedReason},
 			{"closed_by", &d.ClosedBy},
 			{"closed_at", TimeColumn{&d.ClosedAt}},
 		}

@@ -63,7 +63,7 @@ func draftIsReleasedOnlyAsChecked(t *testing.T, s *store.Store) {
 		t.Errorf("a revision came between check and commit: got %v, want ErrStale", err)
 	}
 	open, err := drafts(s).Drafts(ctx, false, 0, 10)
-	if err != nil || len(open) != 1 || open[0].WhyRefused != refused.Why() {
+	if err != nil || len(open) != 1 || open[0].BlockedReason != refused.Why() {
 		t.Errorf("got %+v, %v; want the one open draft, refused", open, err)
 	}
 

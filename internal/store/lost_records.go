@@ -27,24 +27,24 @@ type lostRecord struct {
 
 func refusedEntry(e inspection.Entry, err error) lostRecord {
 	body, _ := json.Marshal(e) // Marshalling cannot fail, because the entry was decoded from JSON.
-	h := lostRecord{reason: fmt.Sprintf("the database refused frame %s (%v)", e.Key, err), entry: string(body)}
+	record := lostRecord{reason: fmt.Sprintf("the database refused frame %s (%v)", e.Key, err), entry: string(body)}
 	if e.Frame != nil {
-		h.serial = e.Frame.Serial
+		record.serial = e.Frame.Serial
 	} else if e.Gap != nil {
-		h.serial = e.Gap.Serial
+		record.serial = e.Gap.Serial
 	} else if e.Request != nil {
-		h.serial = e.Request.Serial
+		record.serial = e.Request.Serial
 	}
-	return h
+	return record
 }
 
 func (t *Tx) insertLostRecords(lost ...lostRecord) error {
-	for _, h := range lost {
+	for _, record := range lost {
 		err := t.Insert("holds", []Column{
-			{"serial", h.serial},
+			{"serial", record.serial},
 			{"since", int64(t.w.monotonic.now())},
-			{"reason", h.reason},
-			{"entry", h.entry},
+			{"reason", record.reason},
+			{"entry", record.entry},
 		})
 		if err != nil {
 			return err
@@ -55,28 +55,28 @@ func (t *Tx) insertLostRecords(lost ...lostRecord) error {
 
 // lastLostRecordQuery returns a query for the most recent data loss that affects a serial number.
 func lastLostRecordQuery(serial string) Query[lostRecord] {
-	return SelectRows(func(h *lostRecord) []Column {
-		return []Column{{"since", &h.since}, {"reason", &h.reason}}
+	return SelectRows(func(record *lostRecord) []Column {
+		return []Column{{"since", &record.since}, {"reason", &record.reason}}
 	}, "holds WHERE serial = $1 ORDER BY since DESC LIMIT 1", serial)
 }
 
-// fact returns an objection if the lost record h means that the run must not pass. A zero h means that nothing was
+// fact returns an objection if the lost record means that the run must not pass. A zero `record` means that nothing was
 // lost. There are two cases:
 //   - `run` began before the loss.
 //   - `run` began later, but the part was also inspected before the loss, at any station, and has not been repaired
 //     since. The lost record may have shown a defect.
-func (h lostRecord) fact(ctx context.Context, q Querier, run *runRow) (interlock.Fact, error) {
-	if h.since == 0 {
+func (record lostRecord) fact(ctx context.Context, q Querier, run *runRow) (interlock.Fact, error) {
+	if record.since == 0 {
 		return interlock.Clear(), nil
 	}
-	if began, _ := run.Order.StartTimes(); began <= h.since {
-		return interlock.Refuse(h.reason), nil
+	if began, _ := run.Order.StartTimes(); began <= record.since {
+		return interlock.Refuse(record.reason), nil
 	}
 	runs, err := selectRuns(currentRuns(q.Dialect(), "$1"), run.Serial).All(ctx, q)
-	ranBefore := slices.ContainsFunc(runs, func(r *runRow) bool { return r.Ordinal > 1 || r.Order.Start <= h.since })
-	repaired := slices.ContainsFunc(runs, func(r *runRow) bool { return r.RepairedSince(h.since) })
+	ranBefore := slices.ContainsFunc(runs, func(r *runRow) bool { return r.Ordinal > 1 || r.Order.Start <= record.since })
+	repaired := slices.ContainsFunc(runs, func(r *runRow) bool { return r.RepairedSince(record.since) })
 	if ranBefore && !repaired && !run.Carrier {
-		return interlock.Refuse(h.reason), err
+		return interlock.Refuse(record.reason), err
 	}
 	return interlock.Clear(), err
 }
@@ -84,14 +84,14 @@ func (h lostRecord) fact(ctx context.Context, q Querier, run *runRow) (interlock
 // lostRecordWarningsQuery returns a query that yields warning messages for the three most recent data losses of the
 // past week.
 func lostRecordWarningsQuery(now inspection.Instant) Query[string] {
-	var h lostRecord
+	var record lostRecord
 	var total int
-	columns := []Column{{"serial", &h.serial}, {"reason", &h.reason}, {"count(*) OVER ()", &total}}
+	columns := []Column{{"serial", &record.serial}, {"reason", &record.reason}, {"count(*) OVER ()", &total}}
 	scan := func(rows *sql.Rows) (string, error) {
 		const warning = "part %q needs a repair and a new measurement: %s; " +
 			"the table 'holds' lists %d such parts of the last week"
 		err := ScanColumns(rows, columns)
-		return fmt.Sprintf(warning, h.serial, h.reason, total), err
+		return fmt.Sprintf(warning, record.serial, record.reason, total), err
 	}
 
 	text := "SELECT " + selectList(columns) + " FROM holds WHERE since > $1 ORDER BY since DESC LIMIT 3"

@@ -258,9 +258,9 @@ func (c *Catalog) checkUndecided(ctx context.Context, f fileStatus, id string) e
 		c.plant.RefuseFile(f.change)
 		return fmt.Errorf("%s has discarded its draft %s: edit the file, or run 'assay recipes export %s --dir %s'",
 			d.ClosedBy, id, d.Recipes[0].Name, c.cfg.Dir)
-	case d.WhyRefused != "":
+	case d.BlockedReason != "":
 		c.plant.RefuseFile(f.change)
-		return fileRefused(id, d.WhyRefused)
+		return fileRefused(id, d.BlockedReason)
 	}
 	return c.Sync(ctx)
 }

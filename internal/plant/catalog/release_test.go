@@ -175,7 +175,7 @@ func TestNoWayLeadsRoundTheGate(t *testing.T) {
 			if !ok {
 				t.Fatal("the change was not refused")
 			}
-			if d, err := s.Draft(t.Context(), refused.Draft); err != nil || d.WhyRefused != "no: ask" {
+			if d, err := s.Draft(t.Context(), refused.Draft); err != nil || d.BlockedReason != "no: ask" {
 				t.Errorf("got %+v, %v; want the draft with its refusal", d, err)
 			}
 			if r, m, _ := s.Resolve("x"); m.Version == "2" || r != nil && r.Budget.String() == "3s" {

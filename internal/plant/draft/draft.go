@@ -39,11 +39,11 @@ type Draft struct {
 	At            time.Time
 
 	State State
-	// WhyRefused says why the draft last failed the release checks, and what to do. It is empty if the draft never
-	// failed them.
-	WhyRefused string
-	ClosedBy   string // ClosedBy is who released or discarded the draft.
-	ClosedAt   time.Time
+	// BlockedReason says why the draft last failed the release checks, and what to do. It is empty if the draft never
+	// failed them. The API and the database call it "held".
+	BlockedReason string
+	ClosedBy      string // ClosedBy is who released or discarded the draft.
+	ClosedAt      time.Time
 }
 
 // Recipe is the revision that a draft proposes for one recipe.

@@ -338,7 +338,7 @@ func fromDraft(d draft.Draft) *assayv1.Draft {
 		Reason:        d.Reason,
 		Time:          proto.FromTime(d.At),
 		State:         draftStates[d.State],
-		Held:          d.WhyRefused,
+		Held:          d.BlockedReason,
 		ClosedBy:      d.ClosedBy,
 		CloseTime:     proto.FromTime(d.ClosedAt),
 	}
