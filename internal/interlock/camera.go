@@ -25,7 +25,7 @@ var cameraRules = []*rule{&setupMode, &cutOffNode, &stationStopped, &otherProduc
 func CameraVeto(f Facts) Veto {
 	for _, r := range cameraRules {
 		fact := r.check(evidence{Facts: f})
-		if !fact.Objects() {
+		if !fact.Refuses() {
 			continue
 		}
 		if veto := r.veto(f.Run, fact.why); veto.Reason != "" {

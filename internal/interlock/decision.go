@@ -72,7 +72,7 @@ func (d Decision) Why() string {
 func (d Decision) Run() *trace.Run { return d.run }
 
 // decide allows a part only if every rule is satisfied. A rule that could not be checked also refuses the part, but the
-// reason given is that of the first rule that definitely objects.
+// reason given is that of the first rule that definitely refuses.
 func decide(e evidence) Decision {
 	d := Decision{allowed: true, run: e.Run, separable: e.Run != nil && len(e.Run.Inherited) == 0}
 	for _, r := range rules {
@@ -82,7 +82,7 @@ func decide(e evidence) Decision {
 		}
 		d.allowed = false
 		d.separable = d.separable && r.perUnit
-		if fact.Objects() && d.refusal == "" {
+		if fact.Refuses() && d.refusal == "" {
 			d.refusal = r.code
 			d.why = fact.why
 		}

@@ -19,28 +19,28 @@ type factState uint8
 const (
 	stateUnknown factState = iota
 	stateClear
-	stateObjects
+	stateRefuses
 )
 
 // Clear returns the Fact for a check that found no problem or does not apply.
 func Clear() Fact { return Fact{state: stateClear} }
 
-// ObjectsIf returns a Fact that refuses the part if condition is true, and Clear() otherwise. The Fact has no message,
+// RefuseIf returns a Fact that refuses the part if condition is true, and Clear() otherwise. The Fact has no message,
 // so the rule that uses it must add one.
-func ObjectsIf(condition bool) Fact {
+func RefuseIf(condition bool) Fact {
 	if condition {
-		return Fact{state: stateObjects}
+		return Fact{state: stateRefuses}
 	}
 	return Clear()
 }
 
-// Refuse returns a Fact that refuses the part, even if the message is empty. Prefer Refuse to ObjectsIf when only the
+// Refuse returns a Fact that refuses the part, even if the message is empty. Prefer Refuse to RefuseIf when only the
 // caller knows the details for the message, such as a node's name.
-func Refuse(why string) Fact { return Fact{state: stateObjects, why: why} }
+func Refuse(why string) Fact { return Fact{state: stateRefuses, why: why} }
 
-// Objects reports whether the check found a reason to refuse the part. It returns false both when the check passed and
+// Refuses reports whether the check found a reason to refuse the part. It returns false both when the check passed and
 // when the result is unknown.
-func (f Fact) Objects() bool { return f.state == stateObjects }
+func (f Fact) Refuses() bool { return f.state == stateRefuses }
 
 // The because method returns a copy of f with an explanation attached. The explanation is shown if f causes a part to
 // be refused.
@@ -49,7 +49,7 @@ func (f Fact) because(why string) Fact {
 	return f
 }
 
-func objectf(format string, args ...any) Fact { return Refuse(fmt.Sprintf(format, args...)) }
+func refusef(format string, args ...any) Fact { return Refuse(fmt.Sprintf(format, args...)) }
 
 // Facts contains what the rules need to know from the database about one run and its station.
 type Facts struct {
@@ -59,7 +59,7 @@ type Facts struct {
 	// much.
 	ClockSteps time.Duration
 
-	// The following facts have no message of their own. Create them with ObjectsIf.
+	// The following facts have no message of their own. Create them with RefuseIf.
 
 	Setup        Fact // Setup refuses the part if the station is currently in setup mode.
 	NotInspected Fact // NotInspected refuses the part if the database has no matching run.

@@ -150,7 +150,7 @@ func TestUnitOfARefusedPanelIsGoodOnlyWithoutOtherDoubts(t *testing.T) {
 	}{
 		{"only the other unit is bad", func(*evidence) {}, true},
 		{"in doubt", func(e *evidence) { e.CutOffNode = Refuse("node b") }, false},
-		{"restored", func(e *evidence) { e.Restored = ObjectsIf(true) }, false},
+		{"restored", func(e *evidence) { e.Restored = RefuseIf(true) }, false},
 		{"a fact is unknown", func(e *evidence) { e.pendingFrame = Fact{} }, false},
 		{"an earlier finding", func(e *evidence) { inherit(e, inspection.FindingCalled) }, false},
 		{"a frame was not read", func(e *evidence) { e.Run.Add(twoViews, "top", inspection.Fail) }, false},

@@ -15,10 +15,10 @@ var badVerdict = rule{
 	remedy: "Remove the cause, and inspect the part in a new run. No repair is needed.",
 	check: withRun(func(e evidence) Fact {
 		if views := describeBadViews(e.Run); len(views) > 0 {
-			return objectf("the part is %s: %s: measure it again", e.Run.Verdict, strings.Join(views, ", "))
+			return refusef("the part is %s: %s: measure it again", e.Run.Verdict, strings.Join(views, ", "))
 		}
 		if e.Run.Complete && e.Run.Verdict != inspection.Pass {
-			return objectf("the part is %s: measure it again", e.Run.Verdict)
+			return refusef("the part is %s: measure it again", e.Run.Verdict)
 		}
 		return Clear()
 	}),

@@ -6,6 +6,6 @@ var failedInSetup = rule{
 	remedy: "Inspect the part again while the station is live.",
 	check: withRun(func(e evidence) Fact {
 		const why = "the part had a defect in setup mode after its last run: measure it again"
-		return ObjectsIf(e.Run.Withdrawn()).because(why)
+		return RefuseIf(e.Run.Withdrawn()).because(why)
 	}),
 }

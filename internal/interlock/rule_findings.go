@@ -30,7 +30,7 @@ var findings = rule{
 			reasons = append(reasons, describeFinding(next, e.Run.Serial))
 		}
 		remedy := findingRemedy(next, e.Run.Missing())
-		return objectf("the part is %s: %s: %s", e.Run.Verdict, strings.Join(reasons, ", "), remedy)
+		return refusef("the part is %s: %s: %s", e.Run.Verdict, strings.Join(reasons, ", "), remedy)
 	}),
 	perUnit: true,
 	veto: func(run *trace.Run, why string) Veto {

@@ -11,7 +11,7 @@ var incomplete = rule{
 			return Clear()
 		}
 		if missing := e.Run.Missing(); len(missing) > 0 {
-			return objectf("the part is not complete: view %s is missing: send it, or measure the part again",
+			return refusef("the part is not complete: view %s is missing: send it, or measure the part again",
 				strings.Join(missing, ", "))
 		}
 		return Refuse("the part is not complete: wait for its images, or measure it again")

@@ -6,10 +6,10 @@ var lostEvidence = rule{
 		"decision, made after the last backup, that the part is bad.",
 	remedy: "Check the part, record that as a repair, and inspect the part again.",
 	check: func(e evidence) Fact {
-		if !e.LostEvidence.Objects() {
+		if !e.LostEvidence.Refuses() {
 			return e.LostEvidence
 		}
-		return objectf("%s: check the part, record that with 'assay parts repair', and measure it again",
+		return refusef("%s: check the part, record that with 'assay parts repair', and measure it again",
 			e.LostEvidence.why)
 	},
 }

@@ -8,7 +8,7 @@ var mixedParts = rule{
 		if !e.Run.MixesParts() {
 			return Clear()
 		}
-		return objectf("two serials were read under run id %q within part_timeout, so the images of two parts "+
+		return refusef("two serials were read under run id %q within part_timeout, so the images of two parts "+
 			"may be mixed: give each part a run id of its own, and measure the part again", e.Run.RunID)
 	}),
 }

@@ -14,7 +14,7 @@ var otherProduct = rule{
 		if e.Run.Order.SecondProduct == nil {
 			return Clear()
 		}
-		return objectf("serial %q is that of a part with %s, and this part has %s: "+
+		return refusef("serial %q is that of a part with %s, and this part has %s: "+
 			"check its code, or set parts.serials_per_product if each product counts its own serials",
 			e.Run.Serial, e.Run.Order.Product, e.Run.Order.SecondProduct)
 	}),

@@ -6,7 +6,7 @@ var replaced = rule{
 	remedy: "Ask by the serial.",
 	check: withRun(func(e evidence) Fact {
 		if e.Run.Replaced {
-			return objectf("run %d of the part was replaced by a later one: ask by its serial", e.Run.Ordinal)
+			return refusef("run %d of the part was replaced by a later one: ask by its serial", e.Run.Ordinal)
 		}
 		return Clear()
 	}),

@@ -10,13 +10,13 @@ func TestRuleRestored(t *testing.T) {
 	testRule(t, "RESTORED", []ruleCase{
 		{
 			name:   "a good run",
-			change: func(e *evidence) { e.Restored = ObjectsIf(true) },
+			change: func(e *evidence) { e.Restored = RefuseIf(true) },
 			want:   "assay release",
 		},
 		{
 			name: "a bad run",
 			change: func(e *evidence) {
-				e.Restored = ObjectsIf(true)
+				e.Restored = RefuseIf(true)
 				e.Run.Add(twoViews, "top", inspection.Fail)
 			},
 			want: "assay release",

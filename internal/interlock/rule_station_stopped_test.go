@@ -18,7 +18,7 @@ func TestRuleStationStopped(t *testing.T) {
 			name: "the stop is named before the suspicion",
 			change: func(e *evidence) {
 				e.Stopped = Refuse("the check has failed")
-				e.Suspect = ObjectsIf(true)
+				e.Suspect = RefuseIf(true)
 			},
 			want: "the check has failed",
 			veto: Veto{Verdict: inspection.Undetermined, Reason: inspection.ReasonStationStopped},

@@ -10,14 +10,14 @@ func TestRuleSuspect(t *testing.T) {
 	testRule(t, "SUSPECT", []ruleCase{
 		{
 			name:   "a good part",
-			change: func(e *evidence) { e.Suspect = ObjectsIf(true) },
+			change: func(e *evidence) { e.Suspect = RefuseIf(true) },
 			want:   "hold or free it",
 			veto:   Veto{Verdict: inspection.Undetermined, Reason: inspection.ReasonSuspect},
 		},
 		{
 			name: "a part without a serial",
 			change: func(e *evidence) {
-				e.Suspect = ObjectsIf(true)
+				e.Suspect = RefuseIf(true)
 				e.Run.Serial = ""
 			},
 			want: "hold or free it",
@@ -26,7 +26,7 @@ func TestRuleSuspect(t *testing.T) {
 		{
 			name: "the camera is told a known defect first",
 			change: func(e *evidence) {
-				e.Suspect = ObjectsIf(true)
+				e.Suspect = RefuseIf(true)
 				inherit(e, inspection.FindingCalled)
 			},
 			want: "hold or free it",

@@ -16,13 +16,13 @@ var tooOld = rule{
 		delay := received.Sub(taken)
 		switch {
 		case !began.After(since):
-			return objectf("the part was last inspected at %s, not after %s: measure it again",
+			return refusef("the part was last inspected at %s, not after %s: measure it again",
 				began.Format(time.RFC3339), since.Format(time.RFC3339))
 		case !began.Add(-e.ClockSteps).After(since):
-			return objectf("the part was last inspected at %s, by a clock that was set by %v since: measure it again",
+			return refusef("the part was last inspected at %s, by a clock that was set by %v since: measure it again",
 				began.Format(time.RFC3339), e.ClockSteps.Round(time.Second))
 		case !began.Add(-e.ClockSteps - delay).After(since):
-			return objectf("an image of the part came up to %v late, and may be from before %s: measure it again",
+			return refusef("an image of the part came up to %v late, and may be from before %s: measure it again",
 				delay.Round(time.Millisecond), since.Format(time.RFC3339))
 		}
 		return Clear()

@@ -6,7 +6,7 @@ var unreadSerial = rule{
 	remedy: "Bind the part's serial to the run, or inspect the part again.",
 	check: withRun(func(e evidence) Fact {
 		if announced := e.question.Serial; announced != "" && e.Run.Serial == "" {
-			return objectf(
+			return refusef(
 				"%q stands for a code that was not read: bind the part's serial, or inspect it again",
 				announced,
 			)

@@ -9,9 +9,9 @@ var wrongRecipe = rule{
 		switch want := e.question.Recipe; {
 		case want == "":
 		case e.Run.Recipe != want:
-			return objectf("the part was judged by recipe %q, not by %q: %s", e.Run.Recipe, want, remedy)
+			return refusef("the part was judged by recipe %q, not by %q: %s", e.Run.Recipe, want, remedy)
 		case e.Run.OtherRecipe != "":
-			return objectf(
+			return refusef(
 				"a frame of the part was judged by recipe %q, not by %q: %s",
 				e.Run.OtherRecipe,
 				want,

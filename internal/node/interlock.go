@@ -44,7 +44,7 @@ func (n *Node) pendingFrames(ctx context.Context, q interlock.Question) (interlo
 	return func(run *trace.Run) interlock.Fact {
 		taken, _ := run.Order.StartTimes()
 		resentBy := n.store.CaptureTime(inspection.Capture{Received: received}).Latest.Add(resendTimeout)
-		return interlock.ObjectsIf(taken < resentBy)
+		return interlock.RefuseIf(taken < resentBy)
 	}, nil
 }
 

@@ -196,7 +196,7 @@ func (c *Coordinator) lateRefusal(f *inFlightFrame, rec inspection.Result, repea
 		return interlock.Veto{}
 	}
 	facts := interlock.Facts{
-		Setup:      interlock.ObjectsIf(c.touchesSetup(&f.job.Frame)),
+		Setup:      interlock.RefuseIf(c.touchesSetup(&f.job.Frame)),
 		CutOffNode: interlock.Clear(),
 	}
 	if why := c.cutOff(&rec.Frame); why != "" {

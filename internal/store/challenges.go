@@ -339,7 +339,7 @@ func (s *Store) readChallengeFacts(
 	return reads, func(ctx context.Context) error {
 		rules, err := known.asOf(ctx, q, stamp)
 		run.IsChallengePart = run.IsChallengePart || err == nil && rules.challengeParts[run.Serial]
-		f.ChallengePart = interlock.ObjectsIf(run.IsChallengePart)
+		f.ChallengePart = interlock.RefuseIf(run.IsChallengePart)
 		return cmp.Or(err, suspectDone(ctx))
 	}
 }

@@ -44,7 +44,7 @@ func TestIntegrationAHistoryBeginsInARunningSharedDatabase(t *testing.T) {
 	}
 	for _, held := range []bool{true, false} {
 		p, err := s.InterlockFacts(ctx, interlock.Question{Line: "l", Station: "s", Serial: "SN1"})
-		if err != nil || p.Restored.Objects() != held || (len(s.RestoreWarnings(ctx)) > 0) != held {
+		if err != nil || p.Restored.Refuses() != held || (len(s.RestoreWarnings(ctx)) > 0) != held {
 			t.Errorf("got %+v, %v and %q; want held: %v", p, err, s.RestoreWarnings(ctx), held)
 		}
 		check(s.FreeParts(ctx, trace.RestoreWaiver{All: true, By: "root", Reason: "r"}))

@@ -49,7 +49,7 @@ func (s *Store) InterlockFacts(ctx context.Context, about interlock.Question) (i
 	// recorded under it before it was added to the no-read list. This check comes last because the query above
 	// refreshes that list.
 	if asksBySerial(about) && s.w.rules.Load().isNoRead(about.Serial) {
-		return interlock.Facts{NotInspected: interlock.ObjectsIf(true)}, nil
+		return interlock.Facts{NotInspected: interlock.RefuseIf(true)}, nil
 	}
 	return facts, nil
 }
@@ -120,8 +120,8 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 	if err := reads.run(ctx, q); err != nil {
 		return f, err
 	}
-	f.Setup = interlock.ObjectsIf(setup)
-	f.NotInspected = interlock.ObjectsIf(run == nil)
+	f.Setup = interlock.RefuseIf(setup)
+	f.NotInspected = interlock.RefuseIf(run == nil)
 	if run == nil {
 		return f, nil
 	}

@@ -60,7 +60,7 @@ func lastLostRecordQuery(serial string) Query[lostRecord] {
 	}, "holds WHERE serial = $1 ORDER BY since DESC LIMIT 1", serial)
 }
 
-// fact returns an objection if the lost record means that the run must not pass. A zero `record` means that nothing was
+// fact returns a refusal if the lost record means that the run must not pass. A zero `record` means that nothing was
 // lost. There are two cases:
 //   - `run` began before the loss.
 //   - `run` began later, but the part was also inspected before the loss, at any station, and has not been repaired

@@ -74,7 +74,7 @@ func replacedModels(instant string) string {
 	)
 }
 
-// readOutdated returns a query that sets *fact to an objection if `run` was inspected with an outdated recipe, model or
+// readOutdated returns a query that sets *fact to a refusal if `run` was inspected with an outdated recipe, model or
 // calibration. Outdated means replaced more than ChangeGrace before the run's images arrived.
 //
 // The query also covers frames that failed, because their parts can still pass: an operator may overrule a FAIL, and a

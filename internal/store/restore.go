@@ -45,13 +45,13 @@ func restoreColumns(revision uint64, at time.Time, instant inspection.Instant, e
 const unwaived = `restores r WHERE r.revision = (SELECT max(revision) FROM restores)
 	AND NOT EXISTS (SELECT 1 FROM restore_waivers WHERE restore_revision = r.revision AND serial IN ('', $1))`
 
-// readRestored prepares the interlock's check for database restores. It sets *fact to an objection if `run` may have
-// been inspected before the last restore and has not been freed by a waiver.
+// readRestored prepares the interlock's check for database restores. It sets *fact to a refusal if `run` may have been
+// inspected before the last restore and has not been freed by a waiver.
 func readRestored(run *runRow, fact *interlock.Fact) batchedRead {
 	const query = "SELECT 1 FROM " + unwaived + " AND (r.revision >= $2 OR r.instant > $3)"
 	taken, _ := run.Order.StartTimes()
 	return SelectValues[int](query, run.Serial, run.Number, int64(taken)).then(func(restores []int) {
-		*fact = interlock.ObjectsIf(len(restores) > 0)
+		*fact = interlock.RefuseIf(len(restores) > 0)
 	})
 }
 

@@ -139,7 +139,7 @@ func (s *Store) readSuspect(
 			}
 			suspect = suspect || !slices.Contains(states, ItemHeld) || slices.Contains(states, ItemListed)
 		}
-		*fact = interlock.ObjectsIf(suspect)
+		*fact = interlock.RefuseIf(suspect)
 		return nil
 	}
 }

@@ -70,7 +70,7 @@ func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed boo
 			suspect, err = s.hasSuspectRun(ctx, q, run)
 		}
 		facts.Run = &run.Run
-		facts.Suspect = interlock.ObjectsIf(suspect)
+		facts.Suspect = interlock.RefuseIf(suspect)
 		if !containing || err != nil {
 			return err
 		}

@@ -59,7 +59,7 @@ func (r oneRun) InterlockFacts(context.Context, interlock.Question) (interlock.F
 	return interlock.Facts{
 		Run:            r.run,
 		Setup:          interlock.Clear(),
-		NotInspected:   interlock.ObjectsIf(r.run == nil),
+		NotInspected:   interlock.RefuseIf(r.run == nil),
 		ChallengePart:  interlock.Clear(),
 		Suspect:        interlock.Clear(),
 		Restored:       interlock.Clear(),

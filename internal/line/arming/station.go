@@ -213,7 +213,7 @@ func (s *Station) pendingFor(serial string) interlock.Pending {
 			// A Gap may have been created before the part's serial was known, so match by run ID too.
 			return e.Gap != nil && (e.Gap.Serial == serial || e.Gap.RunID == run.RunID)
 		})
-		return interlock.ObjectsIf(faulted || newest != nil && !s.covers(run, newest))
+		return interlock.RefuseIf(faulted || newest != nil && !s.covers(run, newest))
 	}
 }
 
