@@ -181,7 +181,7 @@ func (n *Node) openStore(ctx context.Context) error {
 		return err
 	}
 	// Open the configuration log before the journal. Opening the log restores any revisions that the database has lost.
-	// That must come first, because other nodes take a replayed journal to mean that this node has nothing left to
+	// That must come first, because other nodes take a shipped journal to mean that this node has nothing left to
 	// restore.
 	if n.plant, err = revisions.Open(ctx, st, filepath.Join(n.cfg.Node.DataDir, revisionsDir), n.log); err != nil {
 		return err

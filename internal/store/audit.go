@@ -125,7 +125,7 @@ func (t *Tx) Audit(entries ...inspection.AuditEntry) error {
 }
 
 // AuditInJournal is like Audit, but also writes the entry to the node's local journal. If a database restore loses the
-// entry, the node replays the entry from the journal before renewing its lease.
+// entry, the node ships the entry from the journal before renewing its lease.
 func (t *Tx) AuditInJournal(e inspection.AuditEntry) error {
 	e = t.completeAuditEntry(e)
 	t.challengeTracker.command.Audit = append(t.challengeTracker.command.Audit, e)

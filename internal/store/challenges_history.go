@@ -128,7 +128,7 @@ func (t *Tx) saveTransition(c *challengeRow, was, m trace.ChallengeTransition) e
 	return cmp.Or(errs...)
 }
 
-// idOf derives a deterministic ID for an alarm or audit entry, so that replaying the journal after a restore creates no
+// idOf derives a deterministic ID for an alarm or audit entry, so that shipping the journal after a restore creates no
 // duplicate.
 func (c *challengeRow) idOf(what string, at inspection.Instant) string {
 	return uuid.NewSHA1(uuid.Nil, fmt.Appendf(nil, "%q %q %q %s %d", c.Line, c.Station, c.Recipe, what, at)).String()

@@ -15,7 +15,7 @@ import (
 // so that recording a failed challenge and stopping its station are atomic.
 type challengeTracker struct {
 	pending []pendingChallenge
-	// failed is filled while the journal is replayed. It contains the states of stations that failed a challenge while
+	// failed is filled while the journal is shipped. It contains the states of stations that failed a challenge while
 	// the database was unreachable.
 	failed []trace.ChallengeState
 	// changed is true if the transaction has written data that challengeCache must reload.
@@ -188,7 +188,7 @@ func (t *Tx) countAgainstGrace(set *challengeSet, note pendingChallenge) error {
 		return nil
 	}
 	// Check whether the station was stopped when the frame was captured. The current state does not matter, because the
-	// frame may be replayed from a journal much later.
+	// frame may be shipped from a journal much later.
 	order := trace.RunOrder{Start: note.taken, Latest: note.taken}
 	run := trace.Run{Line: note.at.line, Station: note.at.name, Recipe: f.Recipe, Order: order}
 	stop, err := selectStop(&run, false).First(t.ctx, t)

@@ -52,7 +52,7 @@ func (p *clusterState) journal(id string) journalRow {
 	return journalRow{}
 }
 
-// inCurrentGeneration reports whether a node has replayed its journal since the database last started or lost commits.
+// inCurrentGeneration reports whether a node has shipped its journal since the database last started or lost commits.
 func (p *clusterState) inCurrentGeneration(j journalRow) bool {
 	return p.server.current && j.generation == p.server.generation || omitted("generation")
 }
@@ -135,7 +135,7 @@ func (p *clusterState) listDoubts(began inspection.Instant, station string) (dou
 }
 
 // describeStopped returns a phrase for error messages, such as "no part of L1/S1". It names the stations that are
-// blocked until this journal is replayed.
+// blocked until this journal is shipped.
 func (j journalRow) describeStopped() string {
 	if own, known := j.ownStations(); known {
 		return "no part of " + strings.Join(own, ", ")

@@ -66,7 +66,7 @@ func (t *Tx) Context() context.Context { return t.ctx }
 // WallClock returns the current time on the clock that timestamps results.
 func (t *Tx) WallClock() time.Time { return t.w.wall() }
 
-// AwaitedNode returns a node that has not replayed its journal since the shared database restarted, or "" if all have.
+// AwaitedNode returns a node that has not shipped its journal since the shared database restarted, or "" if all have.
 // If the database has just lost commits, it may not know all the nodes yet, so AwaitedNode returns ErrNotReady.
 func (db DB) AwaitedNode(ctx context.Context, q Querier) (string, error) {
 	nodes, err := db.readNodes(ctx, q)

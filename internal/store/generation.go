@@ -98,7 +98,7 @@ func (t *Tx) beginGeneration() error {
 }
 
 // flagDataLoss records that the database has lost commits. As a result, parts are refused until the affected nodes have
-// replayed their journals, and every station is due to be challenged.
+// shipped their journals, and every station is due to be challenged.
 func (t *Tx) flagDataLoss() error {
 	now := int64(t.w.monotonic.now())
 	// Several nodes may report the same loss. Do the following only for the first report.

@@ -32,7 +32,7 @@ type JournalConfig struct {
 	// the node acknowledges a frame only after PostgreSQL has committed the frame.
 	Lease time.Duration
 	// Size limits the journal's size in bytes. Zero means DefaultJournalSize. While there is room, the journal keeps
-	// records even after they reach the database, so that it can replay them after a database restore.
+	// records even after they reach the database, so that it can ship them again after a database restore.
 	Size int64
 	// Cameras provides the node's camera connections. If it is nil, no frame is acknowledged while the database is
 	// unreachable.
@@ -51,9 +51,9 @@ type Cameras interface {
 }
 
 // Journal is a node's local write-ahead log for the shared database. A background goroutine, the shipper, copies the
-// journal's records to the database.
-// The journal lets inspection continue while the database is unreachable, and is replayed if the database loses
-// commits. A Journal also renews the node's lease. It is safe for concurrent use. See ADR 0028.
+// journal's records to the database. The journal lets inspection continue while the database is unreachable, and is
+// shipped again if the database loses commits. A Journal also renews the node's lease. It is safe for concurrent use.
+// See ADR 0028.
 type Journal struct {
 	cfg   JournalConfig
 	store *Store
@@ -199,7 +199,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 		return nil, errors.Join(fmt.Errorf("store: ship the journal: %w", err), j.Close(ctx))
 	}
 	s.w.journal.Store(j)
-	// Refresh the cached station state, because the replayed records may include a failed challenge.
+	// Refresh the cached station state, because the shipped records may include a failed challenge.
 	s.DB().FollowOwnChange(ctx)
 	j.registerMetrics(reg)
 	return j, nil

@@ -14,9 +14,9 @@ import (
 
 // This file writes the outcomes of challenges to the journal. See ADR 0078.
 //
-// After a database restore, the nodes may replay their journals in any order. So each node journals a station's
-// challenge state before acting on it, even if the state came from another node. For example, a user overrides a failed
-// challenge on node A, and node B then passes parts. B journals the override before those parts, so its replay does not
+// After a database restore, the nodes may ship their journals in any order. So each node journals a station's challenge
+// state before acting on it, even if the state came from another node. For example, a user overrides a failed challenge
+// on node A, and node B then passes parts. B journals the override before those parts, so shipping B's journal does not
 // depend on A's.
 
 // challengeRecord contains a journal record's data about challenges.
@@ -24,11 +24,11 @@ type challengeRecord struct {
 	States   []trace.ChallengeState `json:"states,omitempty"`
 	Suspects []trace.SuspectRange   `json:"suspects,omitempty"`
 	// Freed lists the suspect ranges whose parts a user has allowed to pass again. It stores whole ranges instead of
-	// IDs, because this record may be replayed before the record that created a range.
+	// IDs, because this record may be shipped before the record that created a range.
 	Freed []trace.SuspectRange `json:"freed,omitempty"`
 	// Audit contains audit log entries that must survive a database restore.
 	Audit []inspection.AuditEntry `json:"audit,omitempty"`
-	// Failed lists the challenges that failed while the database was unreachable. Replaying their frames might not
+	// Failed lists the challenges that failed while the database was unreachable. Shipping their frames might not
 	// reproduce the failure, for example if the challenge part has since been replaced or a restore has lost the recipe
 	// revision.
 	Failed []trace.ChallengeState `json:"failed,omitempty"`
@@ -52,7 +52,7 @@ type journalChallenges struct {
 }
 
 // auditOverride writes the audit entry for a user's override, such as resuming a stopped station. The entry also goes
-// into the journal, so that a replay restores the entry together with the override.
+// into the journal, so that shipping the journal restores the entry together with the override.
 func (t *Tx) auditOverride(e inspection.AuditEntry) error {
 	e.Override = true
 	return t.AuditInJournal(e)

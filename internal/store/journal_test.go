@@ -157,7 +157,7 @@ func TestIntegrationJournalKeepsTheImagesOfAnOutage(t *testing.T) {
 	}
 }
 
-func TestIntegrationJournalsReplayIntoARestoredDatabase(t *testing.T) {
+func TestIntegrationJournalsShipToARestoredDatabase(t *testing.T) {
 	t.Parallel()
 	server, db := pgtest.Server(t)
 	a, b := twoNodes(t, db)

@@ -141,7 +141,7 @@ func mayBeEscaped(s string) bool {
 }
 
 // prefetchKnownSerials prefetches the queries that are needed only when a station sees a serial again, as in a retest.
-// This saves three round trips per frame when the journal is replayed. Call it after prefetchFrames.
+// This saves three round trips per frame when the journal is shipped. Call it after prefetchFrames.
 func (t *Tx) prefetchKnownSerials(items []preparedEntry) error {
 	seen := map[string]bool{}
 	for _, it := range items {

@@ -143,8 +143,8 @@ func (t *Tx) applyRequestGaps(gaps []inspection.Entry) error {
 		if err := t.apply(&preparedEntry{Entry: &gaps[i], id: gaps[i].Key.ID()}, t.w.wall()); err != nil {
 			return err
 		}
-		// t.apply closes the request only if it creates a new run. During a journal replay the run may already exist,
-		// so close the request here too.
+		// t.apply closes the request only if it creates a new run. While a journal is shipped, the run may already
+		// exist, so close the request here too.
 		if err := t.closeRequest(gaps[i].Gap.RunID); err != nil {
 			return err
 		}

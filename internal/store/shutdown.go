@@ -9,7 +9,7 @@ import (
 )
 
 // This file records which stations a node was serving when it shut down cleanly. If the database loses commits, all
-// stations must normally wait until every node has replayed its journal. With this record, a stopped node holds up only
+// stations must normally wait until every node has shipped its journal. With this record, a stopped node holds up only
 // its own stations. See ADR 0028.
 
 // At shutdown, a node lists the stations that it was serving. These are the stations that appear in the last

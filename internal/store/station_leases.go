@@ -144,7 +144,7 @@ func (l *StationLeases) LastChanges(ctx context.Context) ([]inspection.LeaseChan
 		t.Own = t.Journal == l.journal.file.id
 		t.Lapsed = t.Journal != "" && !t.Own && !slices.Contains(now.leased, t.Journal)
 		// An abrupt takeover (one without a release of the lease) no longer matters if it happened before this process
-		// started, because the journal has been replayed since.
+		// started, because the journal has been shipped since.
 		t.Abrupt = t.Abrupt && t.Since >= now.first
 	}
 	return changes, nil
@@ -162,8 +162,8 @@ func (l *StationLeases) readLastChanges(ctx context.Context, now renewal) error 
 	if !server.current || server.generation != now.generation {
 		return errDetached
 	}
-	// Journal each new lease change, so that after a database restore it is replayed before the results that depend on
-	// it. Include other nodes' lease changes, in case those nodes never return to replay their own journals.
+	// Journal each new lease change, so that after a database restore it is shipped before the results that depend on
+	// it. Include other nodes' lease changes, in case those nodes never return to ship their own journals.
 	var news []inspection.LeaseChange
 	for _, t := range changes {
 		if !slices.Contains(l.changes, t) {

@@ -130,7 +130,7 @@ func TestIntegrationTermsSurviveARestore(t *testing.T) {
 
 func TestIntegrationFormerHolderStaysFencedThroughARestore(t *testing.T) {
 	t.Parallel()
-	for _, order := range []string{"ab", "ba"} { // Try both orders in which the nodes can replay their journals.
+	for _, order := range []string{"ab", "ba"} { // Try both orders in which the nodes can ship their journals.
 		t.Run(order, func(t *testing.T) {
 			t.Parallel()
 			server, db := pgtest.Server(t)

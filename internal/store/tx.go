@@ -55,7 +55,7 @@ type Tx struct {
 	// information. For example, the node had missed a new job order, a mode switch or a halt.
 	//
 	// Corrections are written to the journal too. They cannot always be recomputed after a restore, because the frame
-	// may be replayed before the event that the node missed.
+	// may be shipped before the event that the node missed.
 	corrections []inspection.Entry
 
 	// stopped lists the serials of parts that got a verdict other than PASS in this transaction. The list is copied to

@@ -12,7 +12,7 @@ import (
 )
 
 // maxCachedVetoes keeps vetoCache from growing forever. An entry is removed when its frame is answered, and frames
-// replayed from the journal never are.
+// shipped from the journal never are.
 const maxCachedVetoes = 4096
 
 // vetoCache contains the vetoes of newly committed frames. A veto is a reason not to answer PASS. It is computed during

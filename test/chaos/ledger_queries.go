@@ -98,7 +98,7 @@ func (l *ledger) refused(q *interlockQuery, a *assayv1.CheckInterlockResponse, i
 	}
 	inspected := id == q.last.id && a.GetPart().GetComplete()
 	if inspected && p.repaired < id && strings.Contains(a.GetDetail(), "assay parts repair") {
-		// The node still demands a repair, so send another. The previous repair was lost, or a FAIL was replayed from a
+		// The node still demands a repair, so send another. The previous repair was lost, or a FAIL was shipped from a
 		// node's journal after it.
 		l.inRepair = append(l.inRepair, p)
 		return

@@ -118,8 +118,8 @@ func readSerials(t *testing.T, s Store) {
 					commit(t, s, e)
 				}
 			}
-			// Commit all entries in one batch. If they were already committed one by one above, this repeats them as a
-			// journal replay would.
+			// Commit all entries in one batch. If they were already committed one by one above, this repeats them as
+			// shipping a journal would.
 			commit(t, s, entries...)
 			if got := passing(t, s, station, "A", "B", "C", "D"); !slices.Equal(got, c.pass) {
 				t.Errorf("%s: %q may pass, want %q", station, got, c.pass)

@@ -202,9 +202,9 @@ func (c *cell) settle() {
 	}
 	for r, before := range c.verdicts {
 		now := c.result(r).GetEffective()
-		// If an image was taken just as its station was stopped, a restore may replay the two events in the other
-		// order. The verdict's reason then becomes ReasonStationStopped. Tolerate this one change, because the
-		// interlock refuses the part either way.
+		// If an image was taken just as its station was stopped, the nodes may, after a restore, ship the two events in
+		// the other order. The verdict's reason then becomes ReasonStationStopped. Tolerate this one change, because
+		// the interlock refuses the part either way.
 		isCorrected := r.isDoubtful && now.GetReason() == string(inspection.ReasonStationStopped)
 		if now.GetVerdict() != before && !isCorrected {
 			c.fail("a restore keeps each verdict", "result %s of %s was %v, and is %v", r.id, r.serial, before, now)
@@ -309,7 +309,7 @@ func (c *cell) audit(runs []*run) {
 		c.await(promise, func() error {
 			parts := assayv1.NewPartServiceClient(c.plant.nodes[c.home].conn)
 			_, err := parts.GetPart(c.plant.ctx, &assayv1.GetPartRequest{Id: r.id})
-			// Fail without retrying. Every node has replayed its journal to the database, so a missing part will never
+			// Fail without retrying. Every node has shipped its journal to the database, so a missing part will never
 			// appear.
 			if isRefusal(err) && !c.plant.hasStalled() {
 				c.fail(promise, "%s of %s: %v", r.id, r.serial, err)

@@ -168,7 +168,7 @@ func contentDigest(file []byte) string {
 	return fmt.Sprintf("sha256:%x", sha256.Sum256(file))
 }
 
-// waitShipped waits until the node has replayed its whole journal to the shared database.
+// waitShipped waits until the node has shipped its whole journal to the shared database.
 func (f fixture) waitShipped() {
 	testutil.Eventually(f.t, "the interlock is in no doubt", func() error {
 		if e := f.ask(interlockRequest("aoi", "LAST")); e.Status != http.StatusOK {
