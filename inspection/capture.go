@@ -15,8 +15,8 @@ func (i Instant) Sub(earlier Instant) time.Duration {
 	return time.Duration(i-earlier) * time.Microsecond
 }
 
-// MaxAge caps the durations Capture.Age and Capture.Doubt, so that adding them cannot overflow. A Doubt of MaxAge means
-// that the image could be of any age.
+// MaxAge caps the durations Capture.Age and Capture.Uncertainty, so that adding them cannot overflow. An Uncertainty of
+// MaxAge means that the image could be of any age.
 const MaxAge = 60 * 365 * 24 * time.Hour
 
 // Capture records what the node knows about when an image was taken and who sent it.
@@ -24,10 +24,10 @@ type Capture struct {
 	// Received is when the image arrived, by the node's monotonic clock.
 	Received time.Time     `json:"Received"`
 	Age      time.Duration `json:"Age"` // the minimum age of the image when it was received
-	// Doubt is the uncertainty of Age. The image's true age is between Age and Age+Doubt.
-	Doubt    time.Duration `json:"Doubt"`
-	Host     string        `json:"Host"` // the sender's network address, without port
-	Conflict Conflict      `json:"Conflict"`
+	// Uncertainty bounds the error of Age. The image's true age is between Age and Age+Uncertainty.
+	Uncertainty time.Duration `json:"Doubt"`
+	Host        string        `json:"Host"` // the sender's network address, without port
+	Conflict    Conflict      `json:"Conflict"`
 	// Order is the start time of the job order that applied to the frame. (A job order assigns a recipe and production
 	// lot to a station.) It is BeforeOrders if the node knew of no job order, and 0 if the frame is exempt from job
 	// orders.

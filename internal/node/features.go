@@ -120,7 +120,7 @@ func (n *Node) stamp(f *inspection.Frame, r *inspection.Recipe) {
 	// If the capture time is so uncertain that the image may be from yesterday, treat the local time as unknown rather
 	// than risk a wrong date. This can happen with an old image file or a wrong camera clock.
 	midnight := f.LocalTime.Truncate(24 * time.Hour)
-	if f.Capture.Doubt > f.LocalTime.Sub(midnight)+time.Minute {
+	if f.Capture.Uncertainty > f.LocalTime.Sub(midnight)+time.Minute {
 		f.LocalTime = time.Time{}
 	}
 }

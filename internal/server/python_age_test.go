@@ -35,15 +35,15 @@ camera.close(300)
 	ts.pipeline.mu.Lock()
 	defer ts.pipeline.mu.Unlock()
 	jobs := ts.pipeline.jobs
-	wants := []inspection.Capture{{}, {Doubt: 2 * time.Hour}, {Age: time.Hour}, {Age: time.Hour}}
+	wants := []inspection.Capture{{}, {Uncertainty: 2 * time.Hour}, {Age: time.Hour}, {Age: time.Hour}}
 	if len(jobs) != len(wants) {
 		t.Fatalf("got %d frames, want three and one repeat", len(jobs))
 	}
 	for i, want := range wants {
 		got := jobs[i].Frame.Capture
-		if got.Age <= 0 || got.Age.Round(time.Hour) != want.Age || got.Doubt.Round(time.Hour) != want.Doubt {
+		if got.Age <= 0 || got.Age.Round(time.Hour) != want.Age || got.Uncertainty.Round(time.Hour) != want.Uncertainty {
 			t.Errorf("%s: got age %v and doubt %v, want about %v and %v",
-				jobs[i].Frame.Serial, got.Age, got.Doubt, want.Age, want.Doubt)
+				jobs[i].Frame.Serial, got.Age, got.Uncertainty, want.Age, want.Uncertainty)
 		}
 	}
 	if first, again := jobs[2].Frame.Age, jobs[3].Frame.Age; again <= first {

@@ -66,7 +66,7 @@ func (c *clockSync) captureTime(of inspection.Capture) inspection.CaptureTime {
 	received := c.instant(of.Received)
 	taken := received.Add(-of.Age)
 	at := inspection.CaptureTime{
-		Earliest: taken.Add(-of.Doubt),
+		Earliest: taken.Add(-of.Uncertainty),
 		Taken:    taken,
 		Latest:   taken,
 		Received: received,

@@ -103,7 +103,7 @@ func imageOf(job *inspection.Job) image {
 		requiredViews: job.Recipe.PartSpec().Views,
 		latest:        f.Capture.Received.Add(-f.Capture.Age),
 	}
-	im.earliest = im.latest.Add(-max(0, f.Capture.Doubt-tick))
+	im.earliest = im.latest.Add(-max(0, f.Capture.Uncertainty-tick))
 	if f.Exposure > 0 {
 		im.exposed = im.earliest.Add(-f.Exposure)
 	}

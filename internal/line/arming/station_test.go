@@ -250,9 +250,9 @@ func TestRequestFrameSelection(t *testing.T) {
 				f.Segments = 2
 			}, true},
 			"old":     {func(f *inspection.Frame) { f.Capture.Age = time.Second }, false},
-			"held up": {func(f *inspection.Frame) { f.Capture.Doubt = time.Second }, false},
+			"held up": {func(f *inspection.Frame) { f.Capture.Uncertainty = time.Second }, false},
 			"whole seconds": {func(f *inspection.Frame) {
-				f.Capture.Doubt = time.Second
+				f.Capture.Uncertainty = time.Second
 				f.CapturedAt = time.Unix(1, 0)
 			}, true},
 		} {

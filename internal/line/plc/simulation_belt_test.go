@@ -374,7 +374,7 @@ func (b *belt) send(s capturedImage) error {
 	// client noticed the file.
 	if b.Files {
 		frame.Capture.Age = time.Since(s.seen)
-		frame.Capture.Doubt = s.seen.Sub(s.taken)
+		frame.Capture.Uncertainty = s.seen.Sub(s.taken)
 		frame.Exposure = 0
 	}
 	serial, err := b.node.receive(s.job, s.verdict)

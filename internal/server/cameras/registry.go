@@ -196,17 +196,17 @@ func (c *Conn) EstimateCapture(f *inspection.Frame, sent *inspection.SendTime, r
 	}
 	senderNow := r.now().Round(0).Add(-time.Since(received))
 	if sent != nil {
-		at.Doubt = min(c.transit.observe(sent.Monotonic, received), inspection.MaxAge)
+		at.Uncertainty = min(c.transit.observe(sent.Monotonic, received), inspection.MaxAge)
 		senderNow = sent.Wall
 	}
 	switch {
 	case !f.CapturedAt.IsZero() && f.CapturedAt.UnixMicro() != 0:
-		c.camera.lastDelay = c.camera.clock.estimateDelay(clockSample{received.Add(-at.Age - at.Doubt), f.CapturedAt},
+		c.camera.lastDelay = c.camera.clock.estimateDelay(clockSample{received.Add(-at.Age - at.Uncertainty), f.CapturedAt},
 			senderNow.Add(-at.Age))
-		at.Doubt = min(at.Doubt+c.camera.lastDelay, inspection.MaxAge)
+		at.Uncertainty = min(at.Uncertainty+c.camera.lastDelay, inspection.MaxAge)
 	// The frame is a retry and states neither its capture time nor its age, so it could be arbitrarily old.
 	case f.Age <= 0 && f.Attempt > 1:
-		at.Doubt = inspection.MaxAge
+		at.Uncertainty = inspection.MaxAge
 	}
 	return at
 }

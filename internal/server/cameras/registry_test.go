@@ -62,15 +62,15 @@ func TestCaptureTimeUncertainty(t *testing.T) {
 				f := inspection.Frame{CapturedAt: sent.Add(im.camera - im.late)}
 				got := c.EstimateCapture(&f,
 					&inspection.SendTime{Monotonic: sent.Sub(began), Wall: sent.Add(im.sender)}, time.Now())
-				if got.Doubt.Round(s/10) != im.want {
-					t.Errorf("%s, image %d: got an uncertainty of %v, want %v", name, i+1, got.Doubt, im.want)
+				if got.Uncertainty.Round(s/10) != im.want {
+					t.Errorf("%s, image %d: got an uncertainty of %v, want %v", name, i+1, got.Uncertainty, im.want)
 				}
 			}
 		})
 	}
 	c := connect(NewRegistry(nil, time.Now), "c", "", "1")
-	if got := c.EstimateCapture(&inspection.Frame{Attempt: 2}, nil, time.Now()); got.Doubt != inspection.MaxAge {
-		t.Errorf("sent again without an age: got an uncertainty of %v, want any age", got.Doubt)
+	if got := c.EstimateCapture(&inspection.Frame{Attempt: 2}, nil, time.Now()); got.Uncertainty != inspection.MaxAge {
+		t.Errorf("sent again without an age: got an uncertainty of %v, want any age", got.Uncertainty)
 	}
 }
 

@@ -72,7 +72,7 @@ func TestIntegrationRetentionDropsWholeParts(t *testing.T) {
 	// old FAIL.
 	late.Part.Views = []string{"top", "bottom"}
 	late.Frame.View = "bottom"
-	late.Frame.Capture.Doubt = aDay
+	late.Frame.Capture.Uncertainty = aDay
 	record(t, a.s, late, storetest.RunEntry(11, "SPLIT", "1", pass), storetest.RunEntry(12, "", "unread", pass),
 		storetest.TakenNow(storetest.RunEntry(13, "REPAIRED", "2", pass), a.s),
 		storetest.RunEntry(14, "NEW", "1", pass),
