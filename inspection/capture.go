@@ -33,11 +33,11 @@ type Capture struct {
 	// orders.
 	Order Instant `json:"Order"`
 
-	// The following fields are set by Frame.SetTaken.
-	Taken Taken `json:"Taken,omitzero"`
-	// Mode identifies the station mode (setup or production) that the node assumed for this image. It is the time at
-	// which that mode began: ModeChange.Since.
-	Mode Instant `json:"Mode,omitzero"`
+	// The following fields are set by Frame.SetModeAtCapture.
+	ModeAtCapture ModeAtCapture `json:"Taken,omitzero"`
+	// ModeSince identifies the station mode (setup or production) that the node assumed for this image. It is the time
+	// at which that mode began: ModeChange.Since.
+	ModeSince Instant `json:"Mode,omitzero"`
 	// Simulated preserves the sender's own Simulated flag for a frame taken in setup mode. It is needed because the
 	// node marks all setup frames as simulated.
 	Simulated bool `json:"Simulated,omitzero"`

@@ -83,57 +83,57 @@ func (h ModeHistory) Latest() ModeChange {
 	return h[0]
 }
 
-// Taken is the mode that the station was in when an image was taken. The values are stored on disk, so they must not
-// change.
-type Taken uint8
+// ModeAtCapture is the mode that the station was in when an image was taken. The values are stored on disk, so they
+// must not change.
+type ModeAtCapture uint8
 
-// The values of Taken.
+// The values of ModeAtCapture.
 const (
-	TakenInProduction Taken = iota
-	TakenInSetup
-	// TakenAtSwitch means that the image was taken around a mode change, so its mode is uncertain. The frame is
+	CapturedInProduction ModeAtCapture = iota
+	CapturedInSetup
+	// CapturedAtSwitch means that the image was taken around a mode change, so its mode is uncertain. The frame is
 	// recorded with its part, but cannot pass.
-	TakenAtSwitch
+	CapturedAtSwitch
 )
 
 // At returns the mode that the station was in when an image was taken. The result `since` is the time of the last mode
 // change before the image, or 0 if there was none.
-func (h ModeHistory) At(at CaptureTime) (taken Taken, since Instant) {
+func (h ModeHistory) At(at CaptureTime) (captured ModeAtCapture, since Instant) {
 	for _, c := range h {
 		if c.Since > at.Latest {
 			continue
 		}
-		mode := TakenInProduction
+		mode := CapturedInProduction
 		if c.Mode == ModeSetup {
-			mode = TakenInSetup
+			mode = CapturedInSetup
 		}
 		if since == 0 {
-			taken = mode
+			captured = mode
 			since = c.Since
 		}
-		if mode != taken {
-			return TakenAtSwitch, since
+		if mode != captured {
+			return CapturedAtSwitch, since
 		}
 		if c.Since <= at.Earliest || c.Created {
-			return taken, since
+			return captured, since
 		}
 	}
 	// The image may predate the first mode change, when the station was still in production.
-	if taken == TakenInSetup {
-		return TakenAtSwitch, since
+	if captured == CapturedInSetup {
+		return CapturedAtSwitch, since
 	}
-	return taken, since
+	return captured, since
 }
 
-// SetTaken records which mode the station was in when the frame was taken. The arguments come from [ModeHistory.At]. A
-// frame from setup mode is also marked as simulated, so that it is not counted, reviewed, delivered or added to a part.
-// SetTaken may be called more than once.
-func (f *Frame) SetTaken(taken Taken, since Instant) {
+// SetModeAtCapture records which mode the station was in when the frame was taken. The arguments come from
+// [ModeHistory.At]. A frame from setup mode is also marked as simulated, so that it is not counted, reviewed, delivered
+// or added to a part. SetModeAtCapture may be called more than once.
+func (f *Frame) SetModeAtCapture(mode ModeAtCapture, since Instant) {
 	if f.IsSetup() {
 		f.Simulated = f.Capture.Simulated
 	}
-	f.Capture.Taken = taken
-	f.Capture.Mode = since
+	f.Capture.ModeAtCapture = mode
+	f.Capture.ModeSince = since
 	if f.IsSetup() {
 		f.Capture.Simulated = f.Simulated
 		f.Simulated = true
@@ -142,14 +142,14 @@ func (f *Frame) SetTaken(taken Taken, since Instant) {
 
 // IsSetup reports whether the frame was taken in setup mode. It is always false for a frame that was loaded from the
 // database.
-func (f *Frame) IsSetup() bool { return f.Capture.Taken == TakenInSetup }
+func (f *Frame) IsSetup() bool { return f.Capture.ModeAtCapture == CapturedInSetup }
 
 // SetupJudgement returns the judgement that keeps a frame from passing if its station was in setup mode. It does not
 // replace `primary`, the recipe's own judgement. Both are stored, so that users can still see what the recipe found.
-func SetupJudgement(primary Judgement, taken Taken) Judgement {
+func SetupJudgement(primary Judgement, mode ModeAtCapture) Judgement {
 	j := StoppedJudgement(primary, "the station was in setup mode around the time of the image: measure the part again")
 	j.Reason = ReasonSetup
-	if taken == TakenInSetup {
+	if mode == CapturedInSetup {
 		j.Detail = "the station is in setup mode"
 	}
 	return j

@@ -15,18 +15,18 @@ func TestModeAtCaptureTime(t *testing.T) {
 	for name, c := range map[string]struct {
 		history          inspection.ModeHistory
 		earliest, latest inspection.Instant
-		want             inspection.Taken
+		want             inspection.ModeAtCapture
 		since            inspection.Instant
 	}{
-		"never switched":        {nil, 0, 150, inspection.TakenInProduction, 0},
-		"before setup":          {switched, 90, 99, inspection.TakenInProduction, 0},
-		"at its start":          {switched, 99, 100, inspection.TakenAtSwitch, 100},
-		"in setup":              {switched, 100, 199, inspection.TakenInSetup, 100},
-		"at its end":            {switched, 199, 200, inspection.TakenAtSwitch, 200},
-		"around all of it":      {switched, 50, 250, inspection.TakenAtSwitch, 200},
-		"after it":              {switched, 200, 300, inspection.TakenInProduction, 200},
-		"of any age, if new":    {created, 0, 150, inspection.TakenInSetup, 100},
-		"from before it is new": {created, 0, 99, inspection.TakenInProduction, 0},
+		"never switched":        {nil, 0, 150, inspection.CapturedInProduction, 0},
+		"before setup":          {switched, 90, 99, inspection.CapturedInProduction, 0},
+		"at its start":          {switched, 99, 100, inspection.CapturedAtSwitch, 100},
+		"in setup":              {switched, 100, 199, inspection.CapturedInSetup, 100},
+		"at its end":            {switched, 199, 200, inspection.CapturedAtSwitch, 200},
+		"around all of it":      {switched, 50, 250, inspection.CapturedAtSwitch, 200},
+		"after it":              {switched, 200, 300, inspection.CapturedInProduction, 200},
+		"of any age, if new":    {created, 0, 150, inspection.CapturedInSetup, 100},
+		"from before it is new": {created, 0, 99, inspection.CapturedInProduction, 0},
 	} {
 		got, since := c.history.At(inspection.CaptureTime{Earliest: c.earliest, Latest: c.latest})
 		if got != c.want || since != c.since {
@@ -38,10 +38,10 @@ func TestModeAtCaptureTime(t *testing.T) {
 func TestCorrectedSetupFrameIsSimulatedOnlyIfItsSenderSaidSo(t *testing.T) {
 	for _, simulated := range []bool{false, true} {
 		f := inspection.Frame{Simulated: simulated}
-		f.SetTaken(inspection.TakenInSetup, 1)
-		f.SetTaken(inspection.TakenInSetup, 2)
+		f.SetModeAtCapture(inspection.CapturedInSetup, 1)
+		f.SetModeAtCapture(inspection.CapturedInSetup, 2)
 		inSetup := f.Simulated
-		f.SetTaken(inspection.TakenInProduction, 3)
+		f.SetModeAtCapture(inspection.CapturedInProduction, 3)
 		if !inSetup || f.Simulated != simulated {
 			t.Errorf("sent with simulated %v: got %v in setup, then %v", simulated, inSetup, f.Simulated)
 		}

@@ -40,7 +40,7 @@ func (c *Coordinator) commit(
 		rec.Judgements = append(rec.Judgements, inspection.StoppedJudgement(j, stopped))
 	}
 	if setup {
-		rec.Judgements = append(rec.Judgements, inspection.SetupJudgement(j, frame.Capture.Taken))
+		rec.Judgements = append(rec.Judgements, inspection.SetupJudgement(j, frame.Capture.ModeAtCapture))
 	}
 	if cutOff != "" {
 		rec.Judgements = append(rec.Judgements, cutOffJudgement(j, cutOff))
@@ -113,7 +113,7 @@ func (c *Coordinator) challengeOf(frame *inspection.Frame) (challengePart bool, 
 
 // touchesSetup reports whether a frame's station is in setup mode, or may have been when the image was taken.
 func (c *Coordinator) touchesSetup(frame *inspection.Frame) bool {
-	return frame.Capture.Taken != inspection.TakenInProduction ||
+	return frame.Capture.ModeAtCapture != inspection.CapturedInProduction ||
 		c.cfg.InSetup != nil && c.cfg.InSetup(frame.Key.Line, frame.Key.Station)
 }
 

@@ -17,9 +17,9 @@ func TestSetupModeTellsNoCameraPass(t *testing.T) {
 		passed := answer{inspection.Pass, inspection.SourceModel, inspection.ReasonNone, true, false}
 		refused := answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonSetup, true, false}
 		check(t, "in production", b.inspect(t, newJob(1, "a")), passed)
-		for i, taken := range []inspection.Taken{inspection.TakenInSetup, inspection.TakenAtSwitch} {
+		for i, mode := range []inspection.ModeAtCapture{inspection.CapturedInSetup, inspection.CapturedAtSwitch} {
 			late := newJob(uint64(2+i), "b")
-			late.Frame.SetTaken(taken, 1)
+			late.Frame.SetModeAtCapture(mode, 1)
 			check(t, "an image that comes after the station went live", b.inspect(t, late), refused)
 		}
 

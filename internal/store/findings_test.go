@@ -87,11 +87,11 @@ func (f *factory) take(station, serial string, v inspection.Verdict, options ...
 	for _, option := range options {
 		option(&e)
 	}
-	// A frame taken right at a switch to or from setup mode (TakenAtSwitch) counts as production. Retry with a later
+	// A frame taken right at a switch to or from setup mode (CapturedAtSwitch) counts as production. Retry with a later
 	// capture time, so that the frame gets the station's current mode.
 	for {
 		entries := sortedBy(f.s, storetest.TakenNow(e, f.s))
-		if entries[0].Frame.Capture.Taken != inspection.TakenAtSwitch {
+		if entries[0].Frame.Capture.ModeAtCapture != inspection.CapturedAtSwitch {
 			return entries
 		}
 		e.Frame.Capture.Received = time.Now()

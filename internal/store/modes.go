@@ -130,10 +130,10 @@ func (s *Store) Mode(line, station string) inspection.ModeChange {
 
 // ModeAt reports whether a station was in setup mode or in production when an image was captured (see
 // inspection.ModeHistory.At). It is called for every frame, and does no I/O.
-func (s *Store) ModeAt(line, station string, c inspection.Capture) (inspection.Taken, inspection.Instant) {
+func (s *Store) ModeAt(line, station string, c inspection.Capture) (inspection.ModeAtCapture, inspection.Instant) {
 	history := s.w.modes.of(line, station)
 	if len(history) == 0 {
-		return inspection.TakenInProduction, 0
+		return inspection.CapturedInProduction, 0
 	}
 	return history.At(s.CaptureTime(c))
 }
@@ -143,8 +143,8 @@ func (s *Store) InSetup(line, station string) bool {
 	if len(s.w.modes.of(line, station)) == 0 {
 		return false
 	}
-	taken, _ := s.ModeAt(line, station, inspection.Capture{Received: time.Now()})
-	return taken != inspection.TakenInProduction
+	mode, _ := s.ModeAt(line, station, inspection.Capture{Received: time.Now()})
+	return mode != inspection.CapturedInProduction
 }
 
 // ChangeMode changes a station's mode, and blocks until the change is in effect. It does nothing if the station is

@@ -24,12 +24,12 @@ func modeChange(station string, mode inspection.Mode) inspection.ModeChange {
 // sortedBy marks e as captured in setup or production mode, according to store s, and returns the entries that a node
 // would commit. Outside production, these include an extra SetupJudgement.
 func sortedBy(s *store.Store, e inspection.Entry) []inspection.Entry {
-	e.Frame.SetTaken(s.ModeAt(e.Key.Line, e.Key.Station, e.Frame.Capture))
+	e.Frame.SetModeAtCapture(s.ModeAt(e.Key.Line, e.Key.Station, e.Frame.Capture))
 	e.Simulated = e.Frame.Simulated
-	if e.Frame.Capture.Taken == inspection.TakenInProduction {
+	if e.Frame.Capture.ModeAtCapture == inspection.CapturedInProduction {
 		return []inspection.Entry{e}
 	}
-	refusal := inspection.SetupJudgement(*e.Judgement, e.Frame.Capture.Taken)
+	refusal := inspection.SetupJudgement(*e.Judgement, e.Frame.Capture.ModeAtCapture)
 	return []inspection.Entry{e, {Key: e.Key, Judgement: &refusal, Simulated: e.Simulated}}
 }
 
@@ -170,7 +170,7 @@ func TestSweepLeavesTheFramesOfParts(t *testing.T) {
 	// This report does not say that `aimed` was taken in setup mode, so the store creates a production part for it.
 	reportLost(aimed, 0)
 	reportLost(product, since)
-	product.Frame.SetTaken(inspection.TakenAtSwitch, since)
+	product.Frame.SetModeAtCapture(inspection.CapturedAtSwitch, since)
 	noError(t, s.Commit(ctx, append(sortedBy(s, aimed), product)))
 
 	ahead.Store(int64(inspection.SetupFrameAge + time.Hour))

@@ -45,22 +45,22 @@ func (t *Tx) correctModes(items []preparedEntry) (judgements []inspection.Entry,
 		if len(history) == 0 {
 			continue
 		}
-		taken, since := history.At(t.w.monotonic.Load().entryCaptureTime(it.Entry))
+		mode, since := history.At(t.w.monotonic.Load().entryCaptureTime(it.Entry))
 		switch {
-		case it.Frame != nil && since > it.Frame.Capture.Mode:
-			if taken == inspection.TakenInSetup && t.mayHaveLeftAsGood(it.Entry) {
+		case it.Frame != nil && since > it.Frame.Capture.ModeSince:
+			if mode == inspection.CapturedInSetup && t.mayHaveLeftAsGood(it.Entry) {
 				// The part may already have passed, so it must stay in the production records.
-				taken = inspection.TakenAtSwitch
+				mode = inspection.CapturedAtSwitch
 			}
 			entry := *it.Entry // do not modify the caller's entry
 			entry.Frame = new(*it.Frame)
-			entry.Frame.SetTaken(taken, since)
+			entry.Frame.SetModeAtCapture(mode, since)
 			items[i].Entry = &entry
-			if taken != inspection.TakenInProduction {
-				j := inspection.SetupJudgement(*it.Judgement, taken)
+			if mode != inspection.CapturedInProduction {
+				j := inspection.SetupJudgement(*it.Judgement, mode)
 				judgements = append(judgements, inspection.Entry{Key: it.Key, Judgement: &j})
 			}
-			if taken == inspection.TakenAtSwitch {
+			if mode == inspection.CapturedAtSwitch {
 				t.corrections = append(t.corrections, judgements[len(judgements)-1])
 			}
 		case it.Gap != nil && it.Gap.Setup != 0 && since > it.Gap.Setup:
@@ -76,7 +76,7 @@ func (t *Tx) correctModes(items []preparedEntry) (judgements []inspection.Entry,
 // mayHaveLeftAsGood reports whether the production line may already have been told that e passed, although e is not
 // committed yet. This can happen only in a cluster, where a node may answer once the result is in its local journal.
 func (t *Tx) mayHaveLeftAsGood(e *inspection.Entry) bool {
-	passed := e.Frame.Capture.Taken == inspection.TakenInProduction && e.Judgement.Verdict == inspection.Pass
+	passed := e.Frame.Capture.ModeAtCapture == inspection.CapturedInProduction && e.Judgement.Verdict == inspection.Pass
 	return passed && t.w.shared && !t.challenges.challengeParts[e.Frame.Serial]
 }
 

@@ -19,7 +19,7 @@ func TestSetupModeLeavesNoPartAndHarmsNone(t *testing.T) {
 		}
 		setupImage := func() {
 			job := l.Capture()
-			job.Frame.SetTaken(l.ModeAt("l", "s", job.Frame.Capture))
+			job.Frame.SetModeAtCapture(l.ModeAt("l", "s", job.Frame.Capture))
 			l.must(l.Deliver(job, pass))
 		}
 		before := l.arm("BEFORE")

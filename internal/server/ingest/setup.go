@@ -15,7 +15,7 @@ type Modes interface {
 	// Mode returns a station's latest mode change.
 	Mode(line, station string) inspection.ModeChange
 	// ModeAt returns the station's mode at the time of a capture. See inspection.ModeHistory.At.
-	ModeAt(line, station string, c inspection.Capture) (inspection.Taken, inspection.Instant)
+	ModeAt(line, station string, c inspection.Capture) (inspection.ModeAtCapture, inspection.Instant)
 }
 
 // setupStart identifies the first frame that a camera took after its station entered setup mode.
@@ -32,8 +32,8 @@ func (st *stream) takenInSetup(f *inspection.Frame) bool {
 	if st.svc.deps.Modes == nil {
 		return false
 	}
-	taken, _ := st.svc.deps.Modes.ModeAt(st.key.Line, st.key.Station, f.Capture)
-	return taken == inspection.TakenInSetup
+	mode, _ := st.svc.deps.Modes.ModeAt(st.key.Line, st.key.Station, f.Capture)
+	return mode == inspection.CapturedInSetup
 }
 
 // applyMode marks the job's frame as a setup frame if its image was taken in setup mode.
@@ -42,14 +42,14 @@ func (st *stream) applyMode(job *inspection.Job) {
 	if st.svc.deps.Modes == nil {
 		return
 	}
-	f.SetTaken(st.svc.deps.Modes.ModeAt(st.key.Line, st.key.Station, f.Capture))
+	f.SetModeAtCapture(st.svc.deps.Modes.ModeAt(st.key.Line, st.key.Station, f.Capture))
 	if !f.IsSetup() {
 		return
 	}
 	// Do not treat a repeated image as a sign of a frozen camera. Identical images are normal during setup.
 	job.Repeated = false
-	if st.setup.since != f.Capture.Mode {
-		st.setup = setupStart{since: f.Capture.Mode, seq: f.Key.Seq}
+	if st.setup.since != f.Capture.ModeSince {
+		st.setup = setupStart{since: f.Capture.ModeSince, seq: f.Key.Seq}
 	}
 }
 
@@ -80,8 +80,8 @@ func (st *stream) setupOf(m frameReport, seq uint64) inspection.Instant {
 	if !sure && m.GetAge() != nil {
 		first := &inspection.Frame{Age: proto.ToDuration(m.GetAge())}
 		at := st.camera.EstimateCapture(first, proto.ToSendTime(m.GetSent()), time.Now())
-		taken, since := modes.ModeAt(st.key.Line, st.key.Station, at)
-		sure = taken == inspection.TakenInSetup && since == c.Since
+		mode, since := modes.ModeAt(st.key.Line, st.key.Station, at)
+		sure = mode == inspection.CapturedInSetup && since == c.Since
 	}
 	if !sure {
 		return 0
