@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// Position is a result's place in a paged list. Results are sorted by Received, and then by Number.
-type Position struct {
+// PageKey is a result's place in a paged list. Results are sorted by Received, and then by Number.
+type PageKey struct {
 	Received time.Time // Received is when the frame arrived, with microsecond precision.
 	Number   int64     // the result's number, starting at 1
 }
 
-// cursorPayload is the content of a page token. It contains a Position and a hash of the query's filter.
+// cursorPayload is the content of a page token. It contains a PageKey and a hash of the query's filter.
 type cursorPayload struct {
 	Filter   string `json:"f"`
 	Received int64  `json:"r"`
@@ -23,10 +23,10 @@ type cursorPayload struct {
 }
 
 // After returns the opaque cursor of the page that follows p.
-func (q Query) After(p Position) string { return p.Cursor(q.filter()) }
+func (q Query) After(p PageKey) string { return p.Cursor(q.filter()) }
 
-// Position parses the query's cursor. It returns ErrInvalid if the cursor is malformed or belongs to another filter.
-func (q Query) Position() (Position, error) { return ParseCursor(q.Cursor, q.filter()) }
+// PageKey parses the query's cursor. It returns ErrInvalid if the cursor is malformed or belongs to another filter.
+func (q Query) PageKey() (PageKey, error) { return ParseCursor(q.Cursor, q.filter()) }
 
 // filter returns the query without its cursor and page size, which may change between pages.
 func (q Query) filter() any {
@@ -37,7 +37,7 @@ func (q Query) filter() any {
 }
 
 // Cursor returns an opaque cursor for fetching the page after p. The request for that page must use the same filter.
-func (p Position) Cursor(filter any) string {
+func (p PageKey) Cursor(filter any) string {
 	b, err := json.Marshal(cursorPayload{
 		Filter:   digestOf(filter),
 		Received: p.Received.UnixMicro(),
@@ -49,26 +49,26 @@ func (p Position) Cursor(filter any) string {
 	return base64.RawURLEncoding.EncodeToString(b)
 }
 
-// ParseCursor is the inverse of Position.Cursor. It returns ErrInvalid if the cursor is malformed, or was created for a
+// ParseCursor is the inverse of PageKey.Cursor. It returns ErrInvalid if the cursor is malformed, or was created for a
 // different filter.
-func ParseCursor(cursor string, filter any) (Position, error) {
+func ParseCursor(cursor string, filter any) (PageKey, error) {
 	var p cursorPayload
 	b, err := base64.RawURLEncoding.DecodeString(cursor)
 	if err == nil {
 		err = json.Unmarshal(b, &p)
 	}
 	if err != nil || p.Number == 0 {
-		return Position{}, fmt.Errorf(
+		return PageKey{}, fmt.Errorf(
 			"%w: page_token %.40q is malformed: pass the previous page's next_page_token unchanged", ErrInvalid, cursor,
 		)
 	}
 	if p.Filter != digestOf(filter) {
-		return Position{}, fmt.Errorf(
+		return PageKey{}, fmt.Errorf(
 			"%w: page_token belongs to another filter: keep the filter for all pages, or begin without a token",
 			ErrInvalid,
 		)
 	}
-	return Position{Received: time.UnixMicro(p.Received).UTC(), Number: p.Number}, nil
+	return PageKey{Received: time.UnixMicro(p.Received).UTC(), Number: p.Number}, nil
 }
 
 func digestOf(filter any) string {

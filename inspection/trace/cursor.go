@@ -2,12 +2,12 @@ package trace
 
 import "github.com/assay-vision/assay/inspection"
 
-// After returns an opaque cursor for the page that follows position p. For p, pass the position of the first frame of
+// After returns an opaque cursor for the page that follows page key p. For p, pass the page key of the first frame of
 // the current page's last run.
-func (q RunQuery) After(p inspection.Position) string { return p.Cursor(q.filter()) }
+func (q RunQuery) After(p inspection.PageKey) string { return p.Cursor(q.filter()) }
 
-// Position parses the query's cursor, like Query.Position.
-func (q RunQuery) Position() (inspection.Position, error) {
+// PageKey parses the query's cursor, like Query.PageKey.
+func (q RunQuery) PageKey() (inspection.PageKey, error) {
 	return inspection.ParseCursor(q.Cursor, q.filter())
 }
 

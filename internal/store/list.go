@@ -59,7 +59,7 @@ func (s *Store) List(ctx context.Context, q inspection.Query) (inspection.Page, 
 	}
 	if len(rs) > limit {
 		last := rs[limit-1]
-		page.Next = q.After(inspection.Position{Received: last.Received, Number: last.n})
+		page.Next = q.After(inspection.PageKey{Received: last.Received, Number: last.n})
 	}
 	return page, nil
 }
@@ -84,14 +84,14 @@ func (s *Store) pageStart(q inspection.Query) (*position, error) {
 	if q.Cursor == "" {
 		return nil, nil //nolint:nilnil // see above
 	}
-	at, err := q.Position()
+	at, err := q.PageKey()
 	if err != nil {
 		return nil, err
 	}
 	return positionOf(at), nil
 }
 
-func positionOf(at inspection.Position) *position {
+func positionOf(at inspection.PageKey) *position {
 	return &position{Received: at.Received.UnixMicro(), N: at.Number}
 }
 

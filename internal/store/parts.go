@@ -111,7 +111,7 @@ func (s *Store) ListRuns(ctx context.Context, q trace.RunQuery) (page trace.RunP
 	}
 	var after *position
 	if q.Cursor != "" {
-		at, err := q.Position()
+		at, err := q.PageKey()
 		if err != nil {
 			return page, err
 		}
@@ -136,7 +136,7 @@ func (s *Store) ListRuns(ctx context.Context, q trace.RunQuery) (page trace.RunP
 	}
 	if len(runs) > limit {
 		last := runs[limit-1]
-		page.Next = q.After(inspection.Position{Received: last.First, Number: last.n})
+		page.Next = q.After(inspection.PageKey{Received: last.First, Number: last.n})
 	}
 	return page, nil
 }
