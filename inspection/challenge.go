@@ -133,7 +133,7 @@ const (
 // non-empty doubt says why those frames cannot be trusted, and makes the outcome ChallengeUnproven.
 //
 // The check uses each frame's first judgement, because that is what the production line acted on. Late judgements and
-// operators' decisions are ignored.
+// dispositions are ignored.
 func (r *Recipe) JudgeChallengePart(serial string, frames []Result, doubt string) (outcome ChallengeEventKind, why string) {
 	m, listed := r.Challenge.partBySerial(serial)
 	if !listed {

@@ -38,14 +38,13 @@ func (d Defect) Same(o Defect) bool {
 	return equal || Shape{d.Box, d.Polygon}.Overlap(Shape{o.Box, o.Polygon}) >= SameDefectIoU
 }
 
-// maxExcessRatio keeps an operator's decision valid when a new recipe revision measures a part slightly differently.
-// For example, if the operator accepted a part at 0.04 mm over the limit, the decision covers up to 1.25 * 0.04 = 0.05
+// maxExcessRatio keeps a disposition valid when a new recipe revision measures a part slightly differently. For
+// example, if the operator accepted a part at 0.04 mm over the limit, the disposition covers up to 1.25 * 0.04 = 0.05
 // mm.
 const maxExcessRatio = 1.25
 
-// isCoveredBy reports whether an operator's decision on the earlier defect `seen` also applies to d. For example, an
-// operator accepts 24.06 mm at a limit of 24.05 mm. If a corrected scale then gives 24.3 mm, that decision does not
-// apply.
+// isCoveredBy reports whether a disposition on the earlier defect `seen` also applies to d. For example, an operator
+// accepts 24.06 mm at a limit of 24.05 mm. If a corrected scale then gives 24.3 mm, that disposition does not apply.
 func (d Defect) isCoveredBy(seen Defect) bool {
 	if !d.Same(seen) {
 		return false
@@ -92,8 +91,8 @@ func heldDefects(js []Judgement, d Disposition) []Defect {
 }
 
 func decidesHold(js []Judgement, defects []Defect, later []Disposition) bool {
-	// Collect the defects that operators decided on after this hold was placed. A decision made for another hold counts
-	// too, because two holds can name the same defect.
+	// Collect the defects that operators decided on after this hold was placed. A disposition made for another hold
+	// counts too, because two holds can name the same defect.
 	var decided []Defect
 	for _, d := range later {
 		switch {
@@ -117,7 +116,7 @@ func decidesHold(js []Judgement, defects []Defect, later []Disposition) bool {
 }
 
 // holdNeedsReview reports whether the frame has a hold that still awaits an operator. It ignores holds from before the
-// last Inconclusive decision, because that decision escalated them.
+// last Inconclusive disposition, because that disposition escalated them.
 func holdNeedsReview(js []Judgement, active []Disposition) bool {
 	for i, d := range slices.Backward(active) {
 		if d.Kind == Inconclusive {
@@ -132,7 +131,7 @@ func holdNeedsReview(js []Judgement, active []Disposition) bool {
 // need not be put on hold. It also returns a copy of j with JudgementRejudge and only the new defects.
 //
 // A defect is not new if:
-//   - an operator has seen it and decided on it (bulk and blind decisions do not count), or
+//   - an operator has seen it and decided on it (bulk and blind dispositions do not count), or
 //   - it was reported in production and still affects the verdict.
 func (r *Result) NewEvidence(j Judgement) (Judgement, bool) {
 	j = j.WithValues()
@@ -183,7 +182,7 @@ func (r *Result) accountsFor(judgement int, defect Defect) bool {
 	return counts
 }
 
-// wasShown reports whether the defects in r.Judgements[judgement] were visible to the operator who made decision d.
+// wasShown reports whether the defects in r.Judgements[judgement] were visible to the operator who made disposition d.
 func (r *Result) wasShown(judgement int, d Disposition) bool {
 	j := r.Judgements[judgement]
 	if j.Kind != JudgementRejudge {

@@ -67,7 +67,7 @@ func (j *Judgement) Fails(d Defect, c Characteristic) bool {
 // checks and recipes without tools.
 type DecidedCalls struct {
 	// Confirmed lists the regions and measurements that operators confirmed as defective. It is empty if an operator
-	// judged the whole part bad or drew a defect by hand, because such a decision is not tied to one tool.
+	// judged the whole part bad or drew a defect by hand, because such a disposition is not tied to one tool.
 	Confirmed []Characteristic `json:"confirmed,omitempty"`
 	// Cleared lists the regions and measurements whose defects operators dismissed as false alarms. It is set only if
 	// Confirmed is empty.

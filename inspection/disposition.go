@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// DispositionKind is the type of an operator's decision on a result.
+// DispositionKind is the type of a disposition on a result.
 type DispositionKind string
 
-// These are the kinds of decision. RealDefect confirms a defect, and FalseCall dismisses one. Escape reports a missed
-// defect. Withdrawn cancels another decision. The other kinds apply to the whole frame.
+// These are the kinds of disposition. RealDefect confirms a defect, and FalseCall dismisses one. Escape reports a
+// missed defect. Withdrawn cancels another disposition. The other kinds apply to the whole frame.
 //
 // Contained means that a containment (a search for wrongly passed parts) has put the frame on hold. Disposition.Bulk is
 // the containment's ID. Disposition.Judgement is the index of the judgement that the containment added, or 0 if it
@@ -29,8 +29,8 @@ const (
 // MaxComment bounds the comment of a Disposition in bytes.
 const MaxComment = 1000
 
-// MaxDispositions limits the number of decisions that one request can record. A decision on a whole part counts once
-// for each of the part's frames.
+// MaxDispositions limits the number of dispositions that one request can record. A disposition on a whole part counts
+// once for each of the part's frames.
 const MaxDispositions = 256
 
 // Disposition is an operator's decision on a result or on one of its defects. Dispositions are only ever appended,
@@ -38,7 +38,7 @@ const MaxDispositions = 256
 type Disposition struct {
 	ID   string          `json:"id"` // idempotency key from the client, unique per result
 	Kind DispositionKind `json:"kind"`
-	// Judgement is the index in Result.Judgements of the judgement that this decision refers to.
+	// Judgement is the index in Result.Judgements of the judgement that this disposition refers to.
 	Judgement int `json:"judgement,omitempty"`
 	// DefectID is the ID of the defect that was decided on. It is unique only within one judgement.
 	DefectID int `json:"defect_id,omitempty"`
@@ -52,11 +52,12 @@ type Disposition struct {
 	Blind    bool      `json:"blind,omitempty"`
 	Operator string    `json:"operator"`
 	Comment  string    `json:"comment,omitempty"`
-	At       time.Time `json:"at"` // At is when the decision was recorded. It is never used to order decisions.
+	At       time.Time `json:"at"` // At is when the disposition was recorded. It is never used to order dispositions.
 	// Revision is the version of the result or part that the operator was looking at, or 0 if unknown. CheckConflict
 	// uses it to detect concurrent changes.
 	Revision uint64 `json:"revision,omitempty"`
-	// Bulk is an ID shared by all decisions that were made in one bulk action. It is empty for an individual decision.
+	// Bulk is an ID shared by all dispositions that were made in one bulk action. It is empty for an individual
+	// disposition.
 	Bulk string `json:"bulk,omitempty"`
 }
 
@@ -107,14 +108,14 @@ func (d Disposition) validateBox() error {
 	return nil
 }
 
-// AppliesToWholeFrame reports whether d is a decision on the frame as a whole, not on one defect or location. Only such
-// a decision can be applied to all frames of a part.
+// AppliesToWholeFrame reports whether d is a disposition on the frame as a whole, not on one defect or location. Only
+// such a disposition can be applied to all frames of a part.
 func (d Disposition) AppliesToWholeFrame() bool {
 	return slices.Contains([]DispositionKind{JudgedGood, JudgedBad, Inconclusive, Withdrawn}, d.Kind)
 }
 
-// ActiveDispositions returns the decisions in ds that have not been withdrawn. The withdrawals themselves are left out
-// too. Withdrawing a withdrawal restores the original decision.
+// ActiveDispositions returns the dispositions in ds that have not been withdrawn. The withdrawals themselves are left
+// out too. Withdrawing a withdrawal restores the original disposition.
 func ActiveDispositions(ds []Disposition) []Disposition {
 	withdrawn := make([]bool, len(ds))
 	var targets map[string]bool // Walk backwards, collecting in targets the IDs that later entries have withdrawn.
@@ -140,12 +141,12 @@ func ActiveDispositions(ds []Disposition) []Disposition {
 	return active
 }
 
-// NeedsReview reports whether a frame awaits an operator's decision. It takes the same arguments as Effective. The
-// first of these rules that applies gives the answer:
+// NeedsReview reports whether a frame awaits a disposition. It takes the same arguments as Effective. The first of
+// these rules that applies gives the answer:
 //   - A frame needs review if a containment (a search for wrongly passed parts) has put it on hold.
 //   - It needs no review once an operator has decided on the whole frame.
 //   - It needs review if an undecided defect affects the verdict.
-//   - It needs no review if an operator's decision determines the verdict.
+//   - It needs no review if a disposition determines the verdict.
 //   - Otherwise, it needs review if it did not pass or was picked for a spot check.
 func NeedsReview(js []Judgement, announced []Announcement, ds []Disposition) bool {
 	active := ActiveDispositions(ds)

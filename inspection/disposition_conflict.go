@@ -5,13 +5,15 @@ import (
 	"slices"
 )
 
-// CheckConflict returns an error wrapping ErrStale if the new decision d could overrule a decision that its author has
-// not seen. revision is the current revision of the result or part, and recorded lists the decisions so far.
+// CheckConflict returns an error wrapping ErrStale if the new disposition d could overrule a disposition that its
+// author has not seen. revision is the current revision of the result or part, and recorded lists the dispositions so
+// far.
 //
-// If d.Revision is set, it must equal revision. The author has then seen every decision, and may overrule any of them.
+// If d.Revision is set, it must equal revision. The author has then seen every disposition, and may overrule any of
+// them.
 //
-// If d.Revision is 0, d must not relax another operator's decision. It may still make the verdict stricter, or change
-// the author's own decisions.
+// If d.Revision is 0, d must not relax another operator's disposition. It may still make the verdict stricter, or
+// change the author's own dispositions.
 func (d Disposition) CheckConflict(revision uint64, recorded []Disposition) error {
 	if d.Revision != 0 {
 		if d.Revision == revision {
@@ -32,8 +34,8 @@ func (d Disposition) CheckConflict(revision uint64, recorded []Disposition) erro
 	if !slices.ContainsFunc(recorded, conflicts) {
 		return nil
 	}
-	// Compare the decisions that are in force before and after adding d. Looking at d alone is not enough, because a
-	// withdrawal can also restore an earlier decision.
+	// Compare the dispositions that are in force before and after adding d. Looking at d alone is not enough, because a
+	// withdrawal can also restore an earlier disposition.
 	before := ActiveDispositions(recorded)
 	after := ActiveDispositions(append(slices.Clip(recorded), d))
 	remains := make(map[string]bool, len(before))
@@ -66,7 +68,7 @@ func (d Disposition) CheckConflict(revision uint64, recorded []Disposition) erro
 	return nil
 }
 
-// Softens reports whether d would replace the earlier disposition with a more lenient decision.
+// Softens reports whether d would replace the earlier disposition with a more lenient disposition.
 func (d Disposition) Softens(earlier Disposition) bool {
 	switch d.Kind {
 	case JudgedGood:

@@ -11,8 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// genRecordWithWithdrawals generates a frame record in which some reviewer decisions (dispositions) withdraw an earlier
-// decision.
+// genRecordWithWithdrawals generates a frame record in which some dispositions withdraw an earlier disposition.
 func genRecordWithWithdrawals() *rapid.Generator[frameRecord] {
 	return rapid.Custom(func(t *rapid.T) frameRecord {
 		k := genFrameRecord().Draw(t, "known")

@@ -6,8 +6,8 @@ import (
 )
 
 // Effective computes a frame's effective verdict. It combines the judgements js, the verdicts that were sent to the
-// line (announcements), and the operators' decisions ds. The order of js and announced does not matter, except that
-// decisions refer to judgements by index.
+// line (announcements), and the dispositions ds. The order of js and announced does not matter, except that
+// dispositions refer to judgements by index.
 //
 // First, the judgements and announcements are combined. The strictest verdict wins, so a late judgement can only make
 // the result stricter. If there is no verdict at all, the result is UNDETERMINED. Judgements with JudgementRejudge are
@@ -16,8 +16,7 @@ import (
 // PASS must come from a model, or it counts as UNDETERMINED. A PASS judgement therefore needs SourceModel, and an
 // announced PASS needs a primary judgement of that kind.
 //
-// Then the operators' decisions are applied in the order of ds, never by timestamp. The last decision on each target
-// wins:
+// Then the dispositions are applied in the order of ds, never by timestamp. The last disposition on each target wins:
 //
 //	target       decision      effect
 //	frame        judged_good   PASS, overriding earlier decisions, judgements and announcements
@@ -36,7 +35,7 @@ import (
 //   - An announced REVIEW or FAIL with SourceModel is lowered together with the judgement that it repeats.
 //   - A false call on a defect that is not in js has no effect.
 //
-// No decision can clear a barcode mismatch; see Defect.IsMismatch. Decisions of unknown kinds are ignored.
+// No disposition can clear a barcode mismatch; see Defect.IsMismatch. Dispositions of unknown kinds are ignored.
 func Effective(js []Judgement, announced []Announcement, ds []Disposition) EffectiveVerdict {
 	e := effectiveWithoutHolds(js, announced, ds)
 	if e.Verdict == Pass && len(UnresolvedHolds(js, ds)) > 0 {
@@ -70,9 +69,9 @@ func effectiveWithoutHolds(js []Judgement, announced []Announcement, ds []Dispos
 // defectRef identifies a defect of a frame, by the index of its judgement and its Defect.ID.
 type defectRef struct{ judgement, defect int }
 
-// reviewState is the net effect of all operators' decisions on a frame.
+// reviewState is the net effect of all dispositions on a frame.
 type reviewState struct {
-	// frame is the last decision on the frame as a whole, or empty if there is none.
+	// frame is the last disposition on the frame as a whole, or empty if there is none.
 	frame DispositionKind
 	// bad is true if an operator has judged the frame bad, confirmed a defect or reported a missed defect.
 	bad        bool
@@ -82,7 +81,7 @@ type reviewState struct {
 func applyDispositions(ds []Disposition) reviewState {
 	ds = ActiveDispositions(ds)
 	review := reviewState{falseCalls: map[defectRef]struct{}{}}
-	// real maps each confirmed defect to the index in ds of the decision that confirmed it.
+	// real maps each confirmed defect to the index in ds of the disposition that confirmed it.
 	real := map[defectRef]int{}
 	frameAt, escapeAt := -1, -1
 	for at, d := range ds {
@@ -153,7 +152,7 @@ func combineEvidence(js []Judgement, announced []Announcement, review reviewStat
 	return slices.MaxFunc(verdicts, compareEffectiveVerdicts)
 }
 
-// baseVerdict returns a judgement's verdict before any operator's decision is applied.
+// baseVerdict returns a judgement's verdict before any operator's disposition is applied.
 func baseVerdict(j Judgement) Verdict {
 	v := j.Verdict
 	if !v.Valid() || (v == Pass && j.Source != SourceModel) {

@@ -123,7 +123,7 @@ func TestEffectiveEvidence(t *testing.T) {
 	}
 }
 
-// disposition returns a reviewer's decision of kind k, made s seconds after the tests' fixed start time. For a decision
+// disposition returns a disposition of kind k, made s seconds after the tests' fixed start time. For a disposition
 // about one defect, pass two more arguments: the judgement's index and the defect's ID.
 func disposition(s int, k DispositionKind, jd ...int) Disposition {
 	w := Disposition{Kind: k, At: epoch.Add(time.Duration(s) * time.Second)}

@@ -49,7 +49,8 @@ var (
 	ErrExists = errors.New("exists already")
 	// ErrRefused means that a precondition is not met. The message says which.
 	ErrRefused = errors.New("refused")
-	// ErrStale means that a decision or change was based on an outdated revision. The author must reload and try again.
+	// ErrStale means that a disposition or change was based on an outdated revision. The author must reload and try
+	// again.
 	ErrStale = errors.New("stale")
 	// ErrUnauthenticated means that the call needs a valid credential and has none.
 	ErrUnauthenticated = errors.New("no valid credential")

@@ -22,14 +22,14 @@ const (
 	FindingContained
 )
 
-// IsHold reports whether f puts the part on hold. Only a person's decision on the frame can end a hold.
+// IsHold reports whether f puts the part on hold. Only a person's disposition on the frame can end a hold.
 func (f Finding) IsHold() bool { return f >= FindingHeld }
 
 // FrameState is the summary of a frame from which its part's verdict is computed. It is comparable with ==.
 type FrameState struct {
 	Verdict Verdict
 	// Findings[k] is the number of findings of kind k against the part. It is a count rather than a flag, because each
-	// new decision that the part is bad requires another repair.
+	// new disposition that the part is bad requires another repair.
 	Findings [FindingContained + 1]int
 }
 
@@ -46,8 +46,8 @@ func (r *Result) State() FrameState {
 	if r.Effective.Reason == ReasonContained {
 		return state // The frame would pass if it were not on hold, so it has no other findings.
 	}
-	// Do not count barcode mismatches, or operators' decisions on them, as defects. A mismatch means only that the
-	// image may show the wrong part.
+	// Do not count barcode mismatches, or dispositions on them, as defects. A mismatch means only that the image may
+	// show the wrong part.
 	dispositions := slices.DeleteFunc(ActiveDispositions(r.Dispositions), r.ConcernsMismatch)
 	review := applyDispositions(dispositions)
 	for _, mismatch := range mismatches(r.Judgements) {

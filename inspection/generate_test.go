@@ -191,7 +191,7 @@ func genAnnouncement() *rapid.Generator[Announcement] {
 	})
 }
 
-// genDisposition generates a reviewer's decision about one of n judgements. Different decisions sometimes get the same
+// genDisposition generates a disposition about one of n judgements. Different dispositions sometimes get the same
 // timestamp.
 func genDisposition(n int) *rapid.Generator[Disposition] {
 	return rapid.Custom(func(t *rapid.T) Disposition {

@@ -79,7 +79,7 @@ func (j Judgement) Mismatched() bool {
 	return j.Kind.Counts() && slices.ContainsFunc(j.Defects, Defect.IsMismatch)
 }
 
-// ConcernsMismatch reports whether decision d confirms or dismisses a barcode mismatch that affects r's verdict.
+// ConcernsMismatch reports whether disposition d confirms or dismisses a barcode mismatch that affects r's verdict.
 func (r *Result) ConcernsMismatch(d Disposition) bool {
 	ofDefect := d.Kind == FalseCall || d.Kind == RealDefect
 	return ofDefect && slices.Contains(mismatches(r.Judgements), defectRef{d.Judgement, d.DefectID})

@@ -19,7 +19,7 @@ type Query struct {
 	ModelVersion string `json:"ModelVersion"`
 	// DefectClass matches a defect that any judgement reported, or a class that an operator chose.
 	DefectClass string `json:"DefectClass"`
-	// Verdicts is compared with the effective verdict, after operators' decisions.
+	// Verdicts is compared with the effective verdict, after dispositions.
 	Verdicts []Verdict `json:"Verdicts"`
 	// From and To select results that were received in the range [From, To).
 	From      time.Time       `json:"From"`
@@ -29,7 +29,7 @@ type Query struct {
 	Open bool `json:"Open"`
 	// Held selects only results that an operator has put on hold for an engineer. See IsHeld.
 	Held bool `json:"Held,omitempty"`
-	// Decided selects only results with an operator's decision that has not been withdrawn.
+	// Decided selects only results with a disposition that has not been withdrawn.
 	Decided bool `json:"Decided,omitempty"`
 	// Flagged selects the results that drew attention: those that did not pass, those picked for a spot check, and
 	// those on which an operator has ever decided.

@@ -18,7 +18,7 @@ const (
 	// TestGood is a passed image that an operator confirmed as good, or a file from the good/ folder.
 	TestGood TestKind = "good"
 	// TestUndecided is a test image with no label. It results when an image is added to a test set by hand, and an
-	// operator later withdraws the decision that labelled it.
+	// operator later withdraws the disposition that labelled it.
 	TestUndecided TestKind = "undecided"
 )
 

@@ -16,7 +16,7 @@ func TestExamineUnits(t *testing.T) {
 	truncated.TruncationScore = 0.8
 	for name, c := range map[string]struct {
 		top, third Observation
-		ds         []Disposition // ds contains the reviewer's decisions about the top view.
+		ds         []Disposition // ds contains the reviewer's dispositions about the top view.
 		change     func([]Result)
 		good       string
 	}{

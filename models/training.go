@@ -77,8 +77,8 @@ type TrainingImage struct {
 	Region string `yaml:"region,omitempty"`
 	// The operators who reviewed the frame.
 	Operators []string `yaml:"operators,omitempty,flow"`
-	// The ids of the operators' review decisions on this frame. If a decision later disappears, retraining uses its id
-	// to tell whether it was withdrawn or lost in a database restore.
+	// The ids of the dispositions on this frame. If a disposition later disappears, retraining uses its id to tell
+	// whether it was withdrawn or lost in a database restore.
 	Dispositions []string `yaml:"dispositions,omitempty,flow"`
 	// Hashes that identify the physical part, made from its serial number, run id and image. They keep other frames of
 	// the same part from counting as unseen test data.

@@ -13,7 +13,7 @@ import (
 // them to protobuf enums by name, for example "false_call" to DISPOSITION_KIND_FALSE_CALL. An unknown name maps to
 // UNSPECIFIED, and UNSPECIFIED maps to the empty string.
 
-// FromDispositionKind converts the kind of an operator's decision to its protobuf enum.
+// FromDispositionKind converts the kind of a disposition to its protobuf enum.
 func FromDispositionKind(k inspection.DispositionKind) assayv1.DispositionKind {
 	return EnumByName[assayv1.DispositionKind](k)
 }

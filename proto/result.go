@@ -195,8 +195,8 @@ func toDisposition(d *assayv1.Disposition) inspection.Disposition {
 	}
 }
 
-// ToDispositions converts review decisions from a request, and attributes them to the given operator. Their timestamps
-// are left unset.
+// ToDispositions converts dispositions from a request, and attributes them to the given operator. Their timestamps are
+// left unset.
 func ToDispositions(operator string, dispositions []*assayv1.NewDisposition) []inspection.Disposition {
 	return MapSlice(dispositions, func(d *assayv1.NewDisposition) inspection.Disposition {
 		return inspection.Disposition{

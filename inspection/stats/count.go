@@ -39,8 +39,8 @@ func (p *Parts) Counters() []*int64 {
 	}
 }
 
-// Overruled tells how operators' decisions changed a frame's verdict. It returns 1 for a change to PASS, -1 for a
-// change away from PASS, and otherwise 0.
+// Overruled tells how dispositions changed a frame's verdict. It returns 1 for a change to PASS, -1 for a change away
+// from PASS, and otherwise 0.
 func Overruled(r *inspection.Result) int64 {
 	unreviewed := inspection.Effective(r.Judgements, r.Announced, nil)
 	return oneIf(r.Effective.Verdict == inspection.Pass) - oneIf(unreviewed.Verdict == inspection.Pass)
@@ -52,7 +52,7 @@ func CountPart(run *trace.Run, overruled int64) Parts {
 	if run.IsChallengePart || len(run.Views) == 0 || !run.Complete && !run.Closed {
 		return Parts{}
 	}
-	// Count the frames that would not be PASS if operators' decisions were ignored.
+	// Count the frames that would not be PASS if dispositions were ignored.
 	stopped := int64(run.Frames()) + overruled
 	for _, v := range run.Views {
 		stopped -= int64(v.Frames[inspection.Pass])
@@ -124,7 +124,7 @@ type Defect struct {
 
 // Defects returns the defects of a frame that count in the statistics: those that Assay reported, and those that only
 // an operator found. Each is listed once, however often the frame was judged. If an operator corrected a defect's
-// class, the corrected class is used. Decisions made on many frames at once are ignored.
+// class, the corrected class is used. Dispositions made on many frames at once are ignored.
 func Defects(r *inspection.Result) (all []Defect) {
 	for _, d := range truth.Defects(r) {
 		class, code := d.Named()

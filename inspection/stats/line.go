@@ -7,7 +7,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// LineFrame describes a production frame's verdict and the operators' decision on it.
+// LineFrame describes a production frame's verdict and the disposition on it.
 type LineFrame struct {
 	Passed    bool    // the frame passed in production
 	SpotCheck bool    // SpotCheck is true if the frame passed and was picked at random for review.

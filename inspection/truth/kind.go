@@ -9,8 +9,8 @@ import (
 // Kind says what kind of test item r's image is, such as a false call or an escape. `part` lists all frames of the same
 // part, and may be nil.
 //
-// Kind returns TestUndecided if no operator has judged the frame, or if the operator's decision may not apply to this
-// image:
+// Kind returns TestUndecided if no operator has judged the frame, or if the operator's disposition may not apply to
+// this image:
 //   - The camera repeated an old image, which shows another part.
 //   - The part is good, but no model scored the image, so it may be unusable, for example blurred.
 //   - The whole part was judged bad, but this frame passed and the defect is in another frame.
@@ -52,7 +52,7 @@ func defectIsElsewhere(r inspection.Result, part []inspection.Result) bool {
 	return true
 }
 
-// SaysDefective reports whether an operator's decision says that there is a real defect.
+// SaysDefective reports whether a disposition says that there is a real defect.
 func SaysDefective(d inspection.Disposition) bool {
 	return d.Kind == inspection.RealDefect || d.Kind == inspection.Escape || d.Kind == inspection.JudgedBad
 }
@@ -101,7 +101,7 @@ func Item(r inspection.Result, part []inspection.Result) inspection.TestItem {
 		it.Missing = "the image was no longer kept when the item was added"
 	}
 	for _, d := range r.Dispositions {
-		// Record who made the last individual decision, and when. Withdrawing a decision counts too.
+		// Record who made the last individual disposition, and when. Withdrawing a disposition counts too.
 		if d.Bulk == "" {
 			it.By = d.Operator
 			it.At = d.At

@@ -17,8 +17,8 @@ type Region struct {
 	Suspect bool
 }
 
-// Regions labels each tool's region in a frame as good, defective or undecided, from the operators' decisions. It
-// returns nil if the recipe has no tools.
+// Regions labels each tool's region in a frame as good, defective or undecided, from the dispositions. It returns nil
+// if the recipe has no tools.
 //
 // A region is defective if an operator confirmed or drew a defect in it. Marking the whole frame as bad does not say
 // where the defect is, so it labels a region only if the frame has no other regions.

@@ -8,8 +8,8 @@ import (
 	"github.com/assay-vision/assay/inspection/truth"
 )
 
-// A reviewer's decision must label a region as good or bad only if the decision clearly refers to that region. The test
-// part is rotated by 180 degrees. It has defect 1 in region "a", defect 2 in region "b", and no defect in region "c".
+// A disposition must label a region as good or bad only if the disposition clearly refers to that region. The test part
+// is rotated by 180 degrees. It has defect 1 in region "a", defect 2 in region "b", and no defect in region "c".
 func TestRegionsAreLabelledOnlyByDecisionsThatHaveAPlace(t *testing.T) {
 	j := inspection.Judgement{
 		Source:  inspection.SourceModel,

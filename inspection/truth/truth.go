@@ -1,6 +1,6 @@
-// Package truth derives ground-truth labels (good, defective or undecided) from operators' decisions on a result. It
-// ignores decisions that were made in bulk or withdrawn. It also ignores the challenge parts. A frame that passed
-// without being reviewed remains undecided.
+// Package truth derives ground-truth labels (good, defective or undecided) from dispositions on a result. It ignores
+// dispositions that were made in bulk or withdrawn. It also ignores the challenge parts. A frame that passed without
+// being reviewed remains undecided.
 package truth
 
 import (
@@ -19,8 +19,8 @@ type Frame struct {
 	Defects []Defect
 }
 
-// Defect is a defect together with an operator's decision on it. Either Assay detected the defect, or Assay missed it
-// and an operator added it.
+// Defect is a defect together with a disposition on it. Either Assay detected the defect, or Assay missed it and an
+// operator added it.
 type Defect struct {
 	inspection.Defect // For a defect that an operator added, only Box may be set.
 	// Judgement is an index into Result.Judgements, or -1 for a defect that an operator added.
@@ -44,7 +44,7 @@ func (d Defect) Named() (class, code string) {
 	return d.By.Class, d.By.Code
 }
 
-// Of returns the ground truth of a frame, derived from operators' decisions. Conflicting decisions are resolved as in
+// Of returns the ground truth of a frame, derived from dispositions. Conflicting dispositions are resolved as in
 // inspection.Effective.
 func Of(r inspection.Result) Frame {
 	all := inspection.IndividualDispositions(r.Dispositions)
@@ -67,10 +67,10 @@ func Defects(r *inspection.Result) []Defect {
 	for i, j := range r.Judgements {
 		for k, d := range j.WithValues().Defects {
 			// A defect that was found only by rejudging the stored image does not count as called. It was not reported
-			// in production, so an operator's decision on the whole frame does not confirm it.
+			// in production, so a disposition on the whole frame does not confirm it.
 			d.Called = d.Called && j.Kind != inspection.JudgementRejudge
 			// A detection that was not reported as a defect matters only if an operator decided on it. Almost all
-			// frames have no decisions, so skip such detections early.
+			// frames have no dispositions, so skip such detections early.
 			if !d.Called && len(uncancelled) == 0 {
 				continue
 			}
@@ -95,8 +95,8 @@ func Defects(r *inspection.Result) []Defect {
 }
 
 // add appends d to f.Defects. If an earlier judgement of the frame found the same defect, add keeps that entry instead,
-// with the stronger of the two operator decisions. From strongest to weakest, these are RealDefect, FalseCall, and a
-// decision about the whole frame.
+// with the stronger of the two dispositions. From strongest to weakest, these are RealDefect, FalseCall, and a
+// disposition about the whole frame.
 func (f *Frame) add(d Defect) {
 	i := slices.IndexFunc(f.Defects, func(k Defect) bool {
 		return k.Judgement < d.Judgement && k.Called == d.Called && k.Same(d.Defect)
@@ -111,8 +111,8 @@ func (f *Frame) add(d Defect) {
 	}
 }
 
-// lastFrameDisposition returns the latest decision about the frame as a whole. It also returns the decisions still in
-// effect, which is all of them unless onFrame is JudgedGood. JudgedGood cancels everything before it.
+// lastFrameDisposition returns the latest disposition about the frame as a whole. It also returns the dispositions
+// still in effect, which is all of them unless onFrame is JudgedGood. JudgedGood cancels everything before it.
 func lastFrameDisposition(
 	all []inspection.Disposition,
 ) (onFrame inspection.Disposition, uncancelled []inspection.Disposition) {

@@ -42,7 +42,7 @@ const (
 	Inspect                 // send frames
 	Observe                 // read the status of the node and its recipes
 	Read                    // read results, images, recipes and models
-	Decide                  // record review decisions on results
+	Decide                  // record dispositions on results
 	Repair                  // record repairs
 	// Assign allows a caller to request a part's inspection, to set serials, and to resend results to consumers such as
 	// webhooks.

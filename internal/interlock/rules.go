@@ -19,7 +19,7 @@ var rules = []*rule{
 	&tooOld,
 	&wrongRecipe,
 
-	// Rules about inspection results and operators' decisions.
+	// Rules about inspection results and dispositions.
 	&findings,
 	&failedInSetup,
 	&badVerdict,
@@ -45,7 +45,7 @@ type rule struct {
 	when, remedy string
 	check        func(evidence) Fact
 	// perUnit is true if the rule can refuse individual units, such as one board of a panel, while the other units stay
-	// good. See Decision.Units.
+	// good. See Disposition.Units.
 	perUnit bool
 	// veto lets the rule override PASS in the answer to a camera; see CameraVeto. It is nil if the rule never does so.
 	veto vetoFunc

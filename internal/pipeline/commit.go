@@ -287,9 +287,9 @@ func announcementEntries(key inspection.FrameKey, as []inspection.Announcement, 
 	return entries
 }
 
-// effectiveForLine returns the verdict to send to the production line. An operator's decision can make this verdict
-// stricter, but not milder. For example, a failed frame that is resent does not pass, even if an operator has since
-// judged the image good.
+// effectiveForLine returns the verdict to send to the production line. A disposition can make this verdict stricter,
+// but not milder. For example, a failed frame that is resent does not pass, even if an operator has since judged the
+// image good.
 func effectiveForLine(rec inspection.Result) inspection.EffectiveVerdict {
 	effective := inspection.Effective(rec.Judgements, rec.Announced, rec.Dispositions)
 	evidence := inspection.Effective(rec.Judgements, rec.Announced, nil)
@@ -300,7 +300,7 @@ func effectiveForLine(rec inspection.Result) inspection.EffectiveVerdict {
 }
 
 // decidingJudgement returns the judgement in js from which the effective verdict e came. If e came from elsewhere, such
-// as an operator's decision, it returns the primary judgement.
+// as a disposition, it returns the primary judgement.
 func decidingJudgement(js []inspection.Judgement, e inspection.EffectiveVerdict) inspection.Judgement {
 	for _, j := range js {
 		if j.Kind.Counts() && j.Verdict == e.Verdict && j.Source == e.Source && j.Reason == e.Reason {

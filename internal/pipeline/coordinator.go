@@ -21,8 +21,8 @@ type Store interface {
 	// succeeded. It returns ErrDiskFull if nothing can be written until space is freed.
 	Commit(ctx context.Context, entries []inspection.Entry) error
 	// Lookup returns the recorded result of a frame, or inspection.ErrNotFound if the frame has not been judged. The
-	// Result is useful even with ErrNotFound. It then contains any fallback verdicts and operators' decisions stored
-	// for the frame.
+	// Result is useful even with ErrNotFound. It then contains any fallback verdicts and dispositions stored for the
+	// frame.
 	Lookup(ctx context.Context, key inspection.FrameKey) (inspection.Result, error)
 	// Resend reports whether the same image is already recorded for the frame's part and view.
 	Resend(ctx context.Context, f *inspection.Frame, xxh128 string) inspection.Resend

@@ -301,8 +301,8 @@ func TestPartChangesLongPoll(t *testing.T) {
 	// The stream is left open on purpose, because closing the server must end it.
 }
 
-// A client can assign a serial to an inspected part, and record a reviewer's decision, over both HTTP and gRPC.
-// Cross-origin requests must be refused.
+// A client can assign a serial to an inspected part, and record a disposition, over both HTTP and gRPC. Cross-origin
+// requests must be refused.
 func TestPartSerialAndDispositionUpdates(t *testing.T) {
 	ts := startServer(t, nil)
 	ts.parts.rows = []trace.Run{newPart("", inspection.Pass)}

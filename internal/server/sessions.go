@@ -57,8 +57,7 @@ func (a *authenticator) routeSessions(mux *router) {
 			}
 		}
 		setSessionCookie(w, r, "", -1)
-		// Leave the browser's local storage alone, because it may contain an operator's decisions that have not been
-		// sent yet.
+		// Leave the browser's local storage alone, because it may contain a dispositions that have not been sent yet.
 		// Clear the browser's cache, so that the next user of this PC cannot see cached images.
 		w.Header().Set("Clear-Site-Data", `"cache"`)
 		w.WriteHeader(http.StatusNoContent)

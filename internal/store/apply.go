@@ -42,8 +42,8 @@ func (t *Tx) apply(it *preparedEntry, now time.Time) error {
 	}
 }
 
-// loadForUpdate reads a result that the transaction is about to change, including its judgements and operators'
-// decisions. It returns ErrNotFound if there is no such result.
+// loadForUpdate reads a result that the transaction is about to change, including its judgements and dispositions. It
+// returns ErrNotFound if there is no such result.
 func (t *Tx) loadForUpdate(id inspection.ResultID) (*resultRow, error) {
 	rs, err := readWithEvidence(t.ctx, t, resultByID(id))
 	if err != nil {
@@ -166,7 +166,7 @@ func (t *Tx) insertResult(
 		part = cmp.Or(to.run.n, n) // a new part takes the number of its first frame
 	}
 	duplicate := to.copyOf != 0
-	// This is inspection.NeedsReview, simplified for a new result, which has no operator decisions yet.
+	// This is inspection.NeedsReview, simplified for a new result, which has no dispositions yet.
 	needsReview := e.Verdict != inspection.Pass || it.Judgement != nil && it.Judgement.SpotCheck
 	challengePart := t.isChallengePart(f, to)
 
@@ -323,7 +323,7 @@ func (t *Tx) appendJudgement(r *resultRow, j *judgementRow) error {
 	}
 	if redundantJudgement(r, j.Judgement) {
 		// Skip storing a redundant judgement. The verdict may still have changed, because the call to withdrawBulkGood
-		// above can cancel an operator's decision.
+		// above can cancel a disposition.
 		return t.updateEffective(r)
 	}
 	if err := t.insertJudgement(r.n, len(r.Judgements), r.Received.UnixMicro(), j); err != nil {
@@ -381,7 +381,7 @@ func (t *Tx) insertJudgement(result int64, index int, received int64, j *judgeme
 	return nil
 }
 
-// updateEffective recomputes a result's verdict from all its judgements and decisions, and saves the verdict under a
+// updateEffective recomputes a result's verdict from all its judgements and dispositions, and saves the verdict under a
 // new revision. The result must be fully loaded, as by loadForUpdate.
 func (t *Tx) updateEffective(r *resultRow) error {
 	e := inspection.Effective(r.Judgements, r.Announced, r.Dispositions)
@@ -413,7 +413,7 @@ func (t *Tx) updateEffective(r *resultRow) error {
 	return t.updateRunOfFrame(r, was, revision)
 }
 
-// isReviewed computes the column "reviewed": whether a person has made a decision on the frame. An automatic hold
+// isReviewed computes the column "reviewed": whether a person has made a disposition on the frame. An automatic hold
 // (inspection.Contained) does not count.
 func (r *resultRow) isReviewed() bool {
 	return slices.ContainsFunc(inspection.ActiveDispositions(r.Dispositions), func(d inspection.Disposition) bool {
@@ -422,7 +422,7 @@ func (r *resultRow) isReviewed() bool {
 }
 
 // isLabelled computes the column "labelled", which marks the images that are deleted last. A frame is labelled if an
-// operator has made an individual decision about it. A frame on hold also counts, because an operator still needs to
+// operator has made an individual disposition about it. A frame on hold also counts, because an operator still needs to
 // see its image.
 func (r *resultRow) isLabelled() bool {
 	return !r.Frame.Simulated && !r.IsChallengePart &&

@@ -14,17 +14,16 @@ import (
 // number is small because incoming frames wait for each transaction.
 const BulkBatch = 8
 
-// DisposeBulk records one operator's decision d on many results. The field d.Bulk identifies the whole operation; d.ID
-// and d.Revision are ignored.
-// A result is skipped in these cases:
+// DisposeBulk records one operator's disposition d on many results. The field d.Bulk identifies the whole operation;
+// d.ID and d.Revision are ignored. A result is skipped in these cases:
 //   - The result is unknown, or its revision differs from the target's.
-//   - The decision would weaken an earlier decision that the part is bad.
-//   - The decision is JudgedGood, and the frame never had an image.
-//   - The decision is JudgedGood, and the frame was put on hold automatically or by someone else. Set overruleHolds to
-//     include such frames.
+//   - The disposition would weaken an earlier disposition that the part is bad.
+//   - The disposition is JudgedGood, and the frame never had an image.
+//   - The disposition is JudgedGood, and the frame was put on hold automatically or by someone else. Set overruleHolds
+//     to include such frames.
 //
 // DisposeBulk is idempotent but not atomic. After an error, repeat the call or undo it with WithdrawBulk. The error is
-// ErrInvalid for an invalid decision, and ErrExists if a different decision has the same ID.
+// ErrInvalid for an invalid disposition, and ErrExists if a different disposition has the same ID.
 func (s *Store) DisposeBulk(
 	ctx context.Context,
 	d inspection.Disposition,
@@ -41,7 +40,7 @@ func (s *Store) DisposeBulk(
 	return s.inBatches(ctx, d, targets, func(r *resultRow, target inspection.BulkTarget) bool {
 		sameID := func(known inspection.Disposition) bool { return known.ID == d.ID }
 		if slices.ContainsFunc(r.Dispositions, sameID) {
-			return true // An earlier attempt has already recorded this decision, so count it as done.
+			return true // An earlier attempt has already recorded this disposition, so count it as done.
 		}
 		if d.Kind == inspection.JudgedGood && (r.Image.Size == 0 || !overruleHolds && heldByAnother(r, d.Operator)) {
 			return false
@@ -68,9 +67,9 @@ func heldByAnother(r *resultRow, operator string) bool {
 		})
 }
 
-// WithdrawBulk undoes a decision that an operator made with DisposeBulk. Other decisions are kept. If `lines` is not
-// empty, only results from those production lines are changed.
-// WithdrawBulk is idempotent. It returns ErrNotFound if the operator made no such decision.
+// WithdrawBulk undoes a disposition that an operator made with DisposeBulk. Other dispositions are kept. If `lines` is
+// not empty, only results from those production lines are changed. WithdrawBulk is idempotent. It returns ErrNotFound
+// if the operator made no such disposition.
 func (s *Store) WithdrawBulk(
 	ctx context.Context,
 	bulk, operator string,
@@ -104,7 +103,7 @@ func (s *Store) WithdrawBulk(
 	})
 }
 
-// inBatches records the decision d on the target results, using one transaction per batch. It skips a result if the
+// inBatches records the disposition d on the target results, using one transaction per batch. It skips a result if the
 // callback `admit` returns false.
 func (s *Store) inBatches(
 	ctx context.Context,
@@ -142,7 +141,7 @@ func (s *Store) inBatches(
 	return out, nil
 }
 
-// withdrawBulkGood cancels a bulk "good" decision on a frame if the new judgement j is not PASS. An operator who
+// withdrawBulkGood cancels a bulk "good" disposition on a frame if the new judgement j is not PASS. An operator who
 // decides in bulk sees only the defects reported so far, not the whole image, and so has not seen what j found. The
 // caller must call updateEffective afterwards.
 func (t *Tx) withdrawBulkGood(r *resultRow, j inspection.Judgement) error {

@@ -71,10 +71,10 @@ func stationSubject(line, station string) string {
 
 func resultSubject(id inspection.ResultID) string { return "result " + string(id) }
 
-// checkLateDisposition returns an error if decision d was delayed, and a newer command has changed the result in the
-// meantime. Two kinds of decision are exempt:
+// checkLateDisposition returns an error if disposition d was delayed, and a newer command has changed the result in the
+// meantime. Two kinds of disposition are exempt:
 //   - A report of a defect, which must never be dropped.
-//   - A decision with d.Revision set, which has already been checked for conflicts.
+//   - A disposition with d.Revision set, which has already been checked for conflicts.
 func (t *Tx) checkLateDisposition(id inspection.ResultID, d inspection.Disposition) error {
 	callsDefect := d.Kind == inspection.JudgedBad || d.Kind == inspection.RealDefect || d.Kind == inspection.Escape
 	if callsDefect || d.Revision != 0 {

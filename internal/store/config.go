@@ -25,8 +25,8 @@ type Config struct {
 	// ParsePartRules, if set, converts a stored revision of the "parts" settings to PartRules. The store uses it to
 	// pick up changes made by other nodes, whenever it records frames or checks the interlock.
 	ParsePartRules func(inspection.ConfigRevision) (PartRules, error)
-	// OnDecisions is an optional hook that runs inside each transaction that records operators' decisions. It receives
-	// the IDs of the affected results. If it returns an error, the transaction is rolled back.
+	// OnDecisions is an optional hook that runs inside each transaction that records dispositions. It receives the IDs
+	// of the affected results. If it returns an error, the transaction is rolled back.
 	OnDecisions func(t *Tx, decided []inspection.ResultID) error
 
 	// BusyTimeout is how long SQLite waits for a lock held by another program, such as a backup tool. Zero means 5 s.

@@ -5,13 +5,12 @@ import (
 	"fmt"
 )
 
-// confirmedWindow is how many recent operator decisions ConfirmedModels examines. The limit keeps status requests
-// cheap.
+// confirmedWindow is how many recent dispositions ConfirmedModels examines. The limit keeps status requests cheap.
 const confirmedWindow = 5000
 
 // ConfirmedModels returns the digests of the models that have recently found a real defect, meaning that an operator
-// confirmed the defect or judged the frame bad. It examines at most 5,000 decisions, starting from the newest result,
-// and ignores withdrawn and bulk decisions.
+// confirmed the defect or judged the frame bad. It examines at most 5,000 dispositions, starting from the newest
+// result, and ignores withdrawn and bulk dispositions.
 func (s *Store) ConfirmedModels(ctx context.Context) (digests []string, err error) {
 	first := FirstJudgement("d.result")
 	query := `WITH latest AS MATERIALIZED (

@@ -7,8 +7,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// RecordHold records decision d, with which a containment puts a frame on hold or takes it off hold. evidence, if not
-// nil, is the new judgement that justifies the hold.
+// RecordHold records disposition d, with which a containment puts a frame on hold or takes it off hold. evidence, if
+// not nil, is the new judgement that justifies the hold.
 //
 // It records nothing if the frame or its part has been deleted, or if d would put a challenge part on hold.
 func (t *Tx) RecordHold(
@@ -26,8 +26,8 @@ func (t *Tx) RecordHold(
 	}
 
 	if evidence != nil {
-		// Insert the judgement directly. Calling appendJudgement could withdraw operators' earlier decisions, and
-		// undoing the hold would not bring those decisions back.
+		// Insert the judgement directly. Calling appendJudgement could withdraw operators' earlier dispositions, and
+		// undoing the hold would not bring those dispositions back.
 		j, err := encodeJudgement(*evidence)
 		if err != nil {
 			return false, err
@@ -64,9 +64,9 @@ func (t *Tx) announceRun(r *resultRow) error {
 	return t.resaveRun(run, before, r.Revision)
 }
 
-// checkHolds returns an error if decision d would bypass a containment, which puts suspect frames on hold in bulk. It
-// refuses two kinds of decision:
-//   - A decision about the hold itself, rather than about the frame.
+// checkHolds returns an error if disposition d would bypass a containment, which puts suspect frames on hold in bulk.
+// It refuses two kinds of disposition:
+//   - A disposition about the hold itself, rather than about the frame.
 //   - JudgedGood on a held frame without d.Revision, which would show that the operator has seen the hold.
 func checkHolds(r *resultRow, d inspection.Disposition) error {
 	if d.OfContainment() {
@@ -78,7 +78,7 @@ func checkHolds(r *resultRow, d inspection.Disposition) error {
 	}
 	for _, known := range r.Dispositions {
 		if known.ID == d.ID {
-			return nil // This is a retry of a decision that is already recorded.
+			return nil // This is a retry of a disposition that is already recorded.
 		}
 	}
 	if holds := inspection.UnresolvedHolds(r.Judgements, r.Dispositions); len(holds) > 0 {
@@ -88,8 +88,8 @@ func checkHolds(r *resultRow, d inspection.Disposition) error {
 	return nil
 }
 
-// NeverPasses reports whether no operator decision could make the frame pass, so that only a new run can help. Do not
-// put such a frame on hold, because nobody could end the hold.
+// NeverPasses reports whether no disposition could make the frame pass, so that only a new run can help. Do not put
+// such a frame on hold, because nobody could end the hold.
 func NeverPasses(r *inspection.Result) bool {
 	good := inspection.Disposition{Kind: inspection.JudgedGood}
 	return r.Effective.Verdict != inspection.Pass && checkShowsItsPart(&resultRow{Result: *r}, good) != nil

@@ -93,8 +93,8 @@ func (db DB) Search(ctx context.Context, fn func(context.Context, Querier) error
 	})
 }
 
-// ReadResults reads results with their judgements and decisions, but without heatmap images. The argument `from` is the
-// SQL that follows FROM. It must give the results table the alias r.
+// ReadResults reads results with their judgements and dispositions, but without heatmap images. The argument `from` is
+// the SQL that follows FROM. It must give the results table the alias r.
 func ReadResults(ctx context.Context, q Querier, from string, args ...any) ([]inspection.Result, error) {
 	rows, err := readWithEvidence(ctx, q, selectResults(from, args...))
 	return resultsOf(rows), err

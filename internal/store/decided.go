@@ -9,7 +9,7 @@ import (
 )
 
 // DecidedResults returns a recipe's operator-reviewed results that now have verdict v, newest first and without heatmap
-// images. It returns at most limit (1 to 1000) results. It ignores bulk decisions, simulated frames and challenge
+// images. It returns at most limit (1 to 1000) results. It ignores bulk dispositions, simulated frames and challenge
 // parts.
 func (s *Store) DecidedResults(
 	ctx context.Context,
@@ -21,7 +21,7 @@ func (s *Store) DecidedResults(
 	if err != nil {
 		return nil, err
 	}
-	// Start the query from the table of operators' decisions, which has far fewer rows than the results table.
+	// Start the query from the table of dispositions, which has far fewer rows than the results table.
 	from := "results r WHERE r.n IN (SELECT result FROM dispositions WHERE bulk = '') AND " +
 		rowByRow("r.recipe = $1", "r.effective_verdict = $2", "r.simulated = 0", "r.master = 0") +
 		" ORDER BY r.n DESC LIMIT $3"
@@ -38,15 +38,15 @@ func (s *Store) DecidedResults(
 	return resultsOf(rows), nil
 }
 
-// trackDecision queues r for the hook Config.OnDecisions, which updates test sets from operators' decisions. Results
-// that have only bulk decisions are skipped, because the hook ignores those.
+// trackDecision queues r for the hook Config.OnDecisions, which updates test sets from dispositions. Results that have
+// only bulk dispositions are skipped, because the hook ignores those.
 func (t *Tx) trackDecision(r *resultRow) {
 	if slices.ContainsFunc(r.Dispositions, func(d inspection.Disposition) bool { return d.Bulk == "" }) {
 		t.decided = append(t.decided, r.ID)
 	}
 }
 
-// reportDecisions calls the hook Config.OnDecisions if the transaction has recorded any operator's decision.
+// reportDecisions calls the hook Config.OnDecisions if the transaction has recorded any operator's disposition.
 func (t *Tx) reportDecisions() error {
 	if len(t.decided) == 0 || t.w.onDecisions == nil {
 		return nil

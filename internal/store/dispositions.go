@@ -14,18 +14,17 @@ import (
 	"github.com/assay-vision/assay/inspection/truth"
 )
 
-// systemOperator is the operator name that is recorded when the store itself withdraws someone's decision.
+// systemOperator is the operator name that is recorded when the store itself withdraws someone's disposition.
 const systemOperator = "assay"
 
-// Dispose records operators' decisions (dispositions) on a result, in one durable transaction. It returns the updated
-// result without heatmap images. Decisions take effect in the order in which they are recorded, and their time defaults
-// to now. A decision that is already recorded is ignored.
-// The errors are:
-//   - ErrExists if a different decision has the same ID
+// Dispose records dispositions on a result, in one durable transaction. It returns the updated result without heatmap
+// images. Dispositions take effect in the order in which they are recorded, and their time defaults to now. A
+// disposition that is already recorded is ignored. The errors are:
+//   - ErrExists if a different disposition has the same ID
 //   - ErrNotFound for an unknown result
-//   - ErrInvalid if a decision is invalid or refers to something that does not exist
-//   - ErrStale if a newer decision was committed first, or if inspection.Disposition.CheckConflict finds a conflict
-//   - ErrRefused if the decision is "good" but the image may show a different part
+//   - ErrInvalid if a disposition is invalid or refers to something that does not exist
+//   - ErrStale if a newer disposition was committed first, or if inspection.Disposition.CheckConflict finds a conflict
+//   - ErrRefused if the disposition is "good" but the image may show a different part
 func (s *Store) Dispose(
 	ctx context.Context,
 	id inspection.ResultID,
@@ -53,14 +52,14 @@ func (s *Store) Dispose(
 	return r.Result, nil
 }
 
-// DisposePart applies operator decisions to every frame of a part, in one transaction, and returns the updated part.
-// The part is identified by the result ID of any of its frames.
+// DisposePart applies dispositions to every frame of a part, in one transaction, and returns the updated part. The part
+// is identified by the result ID of any of its frames.
 //
-// Each decision must be about a whole frame (see inspection.Disposition.AppliesToWholeFrame), and its Revision field
-// refers to the part's revision. No decision can make up for a missing image.
+// Each disposition must be about a whole frame (see inspection.Disposition.AppliesToWholeFrame), and its Revision field
+// refers to the part's revision. No disposition can make up for a missing image.
 //
-// Retrying a decision does not apply it to frames that have arrived since, because the operator never saw them.
-// Likewise, withdrawing a decision affects only the frames that have it.
+// Retrying a disposition does not apply it to frames that have arrived since, because the operator never saw them.
+// Likewise, withdrawing a disposition affects only the frames that have it.
 //
 // DisposePart returns the same errors as Dispose, and ErrRefused if the part has no image at all.
 func (s *Store) DisposePart(
@@ -105,8 +104,8 @@ func (t *Tx) addPartDispositions(
 			repeated[d.ID] = true
 		}
 	}
-	// withdrawn detects attempts to withdraw a decision that does not exist. It maps each withdrawn ID to whether any
-	// of the part's frames has that decision.
+	// withdrawn detects attempts to withdraw a disposition that does not exist. It maps each withdrawn ID to whether
+	// any of the part's frames has that disposition.
 	withdrawn := map[string]bool{}
 	for _, r := range rs {
 		recorded := map[string]bool{}
@@ -147,8 +146,8 @@ func (t *Tx) addPartDispositions(
 	return nil
 }
 
-// addDispositions adds operators' decisions to r, which must be fully loaded, and recomputes its verdict. To refuse
-// decisions based on stale data, it needs the current revision number of r or of r's part.
+// addDispositions adds dispositions to r, which must be fully loaded, and recomputes its verdict. To refuse
+// dispositions based on stale data, it needs the current revision number of r or of r's part.
 func (t *Tx) addDispositions(
 	r *resultRow,
 	revision uint64,
@@ -170,7 +169,7 @@ func (t *Tx) addDispositions(
 			return err
 		}
 		if len(r.Dispositions) == len(before) {
-			continue // The decision was already recorded, so it needs no further checks.
+			continue // The disposition was already recorded, so it needs no further checks.
 		}
 		if err := d.CheckConflict(revision, before); err != nil {
 			return err // Returning the error rolls back the insert above.
@@ -199,7 +198,7 @@ func (t *Tx) addDispositions(
 		return nil
 	}
 	// Give the part a new revision even if its verdict is unchanged, for example when an operator confirms a FAIL.
-	// Other decisions that are based on the old revision are then refused as stale.
+	// Other dispositions that are based on the old revision are then refused as stale.
 	return t.changeRun(r.run, r.Revision, func(*runRow) {})
 }
 
@@ -242,10 +241,11 @@ func (t *Tx) indexNamedClasses(r *resultRow) error {
 	return nil
 }
 
-// checkShowsItsPart returns an error if an operator is not allowed to make decision d on frame r. An operator may not:
+// checkShowsItsPart returns an error if an operator is not allowed to make disposition d on frame r. An operator may
+// not:
 //   - judge a frame good if it may show the wrong part, because looking at the image cannot settle that;
 //   - judge a frame good if its station was stopped;
-//   - decide on a challenge part, except to withdraw a decision.
+//   - decide on a challenge part, except to withdraw a disposition.
 func checkShowsItsPart(r *resultRow, d inspection.Disposition) error {
 	armingFault := func(j inspection.Judgement) bool {
 		return j.Reason == inspection.ReasonSourceGap &&
@@ -272,9 +272,9 @@ func checkShowsItsPart(r *resultRow, d inspection.Disposition) error {
 	return nil
 }
 
-// clearsMismatch reports whether the operator's decision d would overrule a code mismatch, such as an image that shows
-// another part's serial. If the frame was put on hold, JudgedGood does not count as overruling: it only lifts the hold,
-// and the frame still fails.
+// clearsMismatch reports whether the operator's disposition d would overrule a code mismatch, such as an image that
+// shows another part's serial. If the frame was put on hold, JudgedGood does not count as overruling: it only lifts the
+// hold, and the frame still fails.
 func clearsMismatch(r *resultRow, d inspection.Disposition) bool {
 	if d.Kind != inspection.JudgedGood {
 		return d.Kind == inspection.FalseCall && r.ConcernsMismatch(d)
@@ -285,7 +285,8 @@ func clearsMismatch(r *resultRow, d inspection.Disposition) bool {
 	return !wasHeld && slices.ContainsFunc(r.Judgements, inspection.Judgement.Mismatched)
 }
 
-// insertDisposition stores one operator's decision. The caller must then call updateEffective to recompute the verdict.
+// insertDisposition stores one operator's disposition. The caller must then call updateEffective to recompute the
+// verdict.
 func (t *Tx) insertDisposition(r *resultRow, d inspection.Disposition) error {
 	if err := checkDisposition(r.Result, d); err != nil {
 		return err
@@ -333,7 +334,7 @@ func (t *Tx) insertDisposition(r *resultRow, d inspection.Disposition) error {
 }
 
 // appendUnseen adds judgement j to an existing result, when j is about an image that operators have not seen. That
-// happens if a frame arrives late or a camera reuses a frame key. Unless j is a PASS, earlier "good" decisions are
+// happens if a frame arrives late or a camera reuses a frame key. Unless j is a PASS, earlier "good" dispositions are
 // withdrawn, because they were made without this image.
 func (t *Tx) appendUnseen(r *resultRow, j *judgementRow) error {
 	for _, d := range inspection.ActiveDispositions(r.Dispositions) {
@@ -356,8 +357,8 @@ func (t *Tx) appendUnseen(r *resultRow, j *judgementRow) error {
 	return t.appendJudgement(r, j)
 }
 
-// checkDisposition validates an operator's decision. Any judgement, defect or earlier decision that it refers to must
-// exist in r.
+// checkDisposition validates a disposition. Any judgement, defect or earlier disposition that it refers to must exist
+// in r.
 func checkDisposition(r inspection.Result, d inspection.Disposition) error {
 	if err := d.Validate(); err != nil {
 		return err

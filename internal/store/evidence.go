@@ -64,8 +64,8 @@ func loadEvidence(ctx context.Context, q Querier, rs []*resultRow, detail heatma
 	return nil
 }
 
-// readWithEvidence runs a query for results, and then loads each result's judgements and decisions. Heatmap images are
-// not loaded.
+// readWithEvidence runs a query for results, and then loads each result's judgements and dispositions. Heatmap images
+// are not loaded.
 func readWithEvidence(ctx context.Context, q Querier, results Query[*resultRow]) ([]*resultRow, error) {
 	rs, err := results.All(ctx, q)
 	if err != nil {
@@ -154,7 +154,7 @@ func announcementsQuery(d Dialect, results string) Query[storedAnnouncement] {
 	}, "announced WHERE "+d.InIntegers("result", "$1")+" ORDER BY result, n", results)
 }
 
-// storedDisposition is the scan target for a row of the dispositions table, which contains operators' decisions.
+// storedDisposition is the scan target for a row of the dispositions table, which contains dispositions.
 type storedDisposition struct {
 	inspection.Disposition
 	result int64

@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Get returns a result with all its judgements and decisions, or an error that wraps inspection.ErrNotFound. For a
+// Get returns a result with all its judgements and dispositions, or an error that wraps inspection.ErrNotFound. For a
 // frame that was reported lost but has no row in the database, it builds a result with Revision 0 that describes the
 // loss.
 func (s *Store) Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error) {

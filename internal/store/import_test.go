@@ -208,7 +208,7 @@ func TestIntegrationImportCopiesEveryTable(t *testing.T) {
 	if err != nil || r.Effective.Reason != inspection.ReasonSourceGap {
 		t.Errorf("a frame inside the gap: got %+v, %v; want SOURCE_GAP", r.Effective, err)
 	}
-	decideFrame(t, s, 2, inspection.Escape, "") // A new decision must be numbered after the imported ones.
+	decideFrame(t, s, 2, inspection.Escape, "") // A new disposition must be numbered after the imported ones.
 	wantNumber(t, s, 2, "max(n) FROM dispositions")
 }
 

@@ -66,7 +66,7 @@ func TestIntegrationALateCommandDoesNotOverruleALaterOne(t *testing.T) {
 	if !errors.Is(err, inspection.ErrStale) {
 		t.Errorf("a late judged_good: got %v, want ErrStale", err)
 	}
-	// A decision that was overtaken by an identical decision is not stale.
+	// A disposition that was overtaken by an identical disposition is not stale.
 	noError(t, overtaken(dispose("3", inspection.JudgedGood), dispose("3", inspection.JudgedGood)))
 	noError(t, overtaken(dispose("4", inspection.JudgedBad), dispose("5", inspection.JudgedGood)))
 }

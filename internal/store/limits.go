@@ -8,9 +8,9 @@ import (
 )
 
 // These limits keep write transactions short, because incoming frames wait for them. They cap the totals over all
-// calls, because every change to a result rereads all of its judgements and decisions.
+// calls, because every change to a result rereads all of its judgements and dispositions.
 const (
-	// maxPartDispositions limits the total number of operator decisions across all frames of a part.
+	// maxPartDispositions limits the total number of dispositions across all frames of a part.
 	maxPartDispositions = 2000
 	// maxEvidence is a soft limit on the length of a result's Judgements and Announced lists. Beyond the limit, an
 	// entry is added only if it says something new, such as a different verdict.
@@ -19,7 +19,7 @@ const (
 	maxBoundFrames = 1000
 )
 
-// checkCallSize returns an error if one call would record too many operator decisions.
+// checkCallSize returns an error if one call would record too many dispositions.
 func checkCallSize(dispositions, frames int) error {
 	if dispositions*frames <= inspection.MaxDispositions {
 		return nil
@@ -29,11 +29,11 @@ func checkCallSize(dispositions, frames int) error {
 		inspection.ErrInvalid, dispositions*frames, dispositions, frames, inspection.MaxDispositions)
 }
 
-// countDisposition returns an error if d, which was just added to r, gives the part too many operator decisions. Some
-// decisions are exempt, because they cannot be repeated endlessly:
-//   - the first decision on a frame
+// countDisposition returns an error if d, which was just added to r, gives the part too many dispositions. Some
+// dispositions are exempt, because they cannot be repeated endlessly:
+//   - the first disposition on a frame
 //   - marking a frame as bad
-//   - undoing a bulk decision
+//   - undoing a bulk disposition
 func (t *Tx) countDisposition(r *resultRow, d inspection.Disposition) error {
 	count, err := t.dispositionsOfPart(r)
 	switch {

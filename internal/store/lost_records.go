@@ -98,8 +98,8 @@ func lostRecordWarningsQuery(now inspection.Instant) Query[string] {
 	return NewQuery(scan, text, int64(now.Add(-restoreWarningFor)))
 }
 
-// receipt protects against the loss of a database write that blocks parts, such as an operator's "bad" decision. Such a
-// write cannot be shipped from one node's journal, because it depends on data from all nodes.
+// receipt protects against the loss of a database write that blocks parts, such as an operator's "bad" disposition.
+// Such a write cannot be shipped from one node's journal, because it depends on data from all nodes.
 //
 // Instead, Token is saved both in the database and in the journal. If the database later lacks the token, it has lost
 // the write, and the parts in Serials are refused.

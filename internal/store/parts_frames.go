@@ -82,8 +82,8 @@ func (s *Store) readFrameBatch(ctx context.Context, runs []trace.Run) (frames []
 	return frames, nil
 }
 
-// WithToolsOrDispositions reports which of the given results contain output from an inspection tool or a decision by an
-// operator. This is much cheaper than loading the results. If ids is empty, no query is run.
+// WithToolsOrDispositions reports which of the given results contain output from an inspection tool or a disposition.
+// This is much cheaper than loading the results. If ids is empty, no query is run.
 func (s *Store) WithToolsOrDispositions(
 	ctx context.Context,
 	ids []inspection.ResultID,

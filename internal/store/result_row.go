@@ -33,7 +33,7 @@ func JudgementsOf(result string) string {
 	return fmt.Sprintf("BETWEEN %[1]s AND %[1]s + %d", first, 1<<judgementBits-1)
 }
 
-// resultRow is a row of the results table, together with related records such as judgements and operators' decisions.
+// resultRow is a row of the results table, together with related records such as judgements and dispositions.
 type resultRow struct {
 	n          int64
 	stub       bool

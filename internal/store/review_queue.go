@@ -88,7 +88,7 @@ func (s *filterSQL) scanFlagIndex(flags, simulated []string) {
 }
 
 // flaggedResult is the SQL condition for inspection.Query.Flagged. It matches results that did not pass, were picked
-// for a spot check, or have an operator's decision (disposition). To save time, it looks for decisions only if the
-// result has changed since it was inserted.
+// for a spot check, or have a disposition. To save time, it looks for dispositions only if the result has changed since
+// it was inserted.
 const flaggedResult = "(r.effective_verdict <> 'PASS' OR r.open + r.superseded > 0 OR r.revision <> r.n AND " +
 	"(SELECT count(*) FROM dispositions d WHERE d.result = r.n) > 0)"

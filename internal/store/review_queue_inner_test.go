@@ -106,7 +106,7 @@ func testQueueBulkGoodYieldsToALateFail(f *reviewFixture) {
 		late.Verdict = v
 		late.Node = v.String()
 		f.must(f.Append(ctx, r.Frame.Key, late))
-		passInBulk() // Repeating the bulk decision must not override the late verdict.
+		passInBulk() // Repeating the bulk disposition must not override the late verdict.
 		run, err := f.GetRun(ctx, r.ID)
 		f.must(err)
 		page, err := f.List(ctx, inspection.Query{Open: true})

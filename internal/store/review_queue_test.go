@@ -53,7 +53,7 @@ func wantListed(t *testing.T, s *store.Store, q inspection.Query, want ...uint64
 	return page.Results
 }
 
-// decideFrame records a reviewer's decision about frame seq. For simplicity, the decision's kind also serves as its ID.
+// decideFrame records a disposition about frame seq. For simplicity, the disposition's kind also serves as its ID.
 func decideFrame(
 	t *testing.T,
 	s *store.Store,
@@ -206,7 +206,7 @@ func testQueueBulkDecisions(t *testing.T, a, b *store.Store) {
 	for _, r := range wantListed(t, a, inspection.Query{Open: true}, seqs...) {
 		targets = append(targets, inspection.BulkTarget{ID: r.ID, Revision: r.Revision})
 	}
-	// Change one result after it has been selected for the bulk decision.
+	// Change one result after it has been selected for the bulk disposition.
 	decideFrame(t, b, 2, inspection.Inconclusive, "")
 	for range 2 {
 		out, err := a.DisposeBulk(t.Context(),

@@ -20,7 +20,7 @@ type runRow struct {
 	// supersededBy is the row number of a later run of the same part. It is 0 if no run is known for certain to be
 	// later.
 	supersededBy int64
-	// overruled is the net number of frames that operators' decisions have turned into PASS. Only flushStats writes it.
+	// overruled is the net number of frames that dispositions have turned into PASS. Only flushStats writes it.
 	overruled int64
 	// stored is what this row contributed to the statistics at the time it was read.
 	stored partCount

@@ -90,8 +90,8 @@ func (t *Tx) resaveRun(run *runRow, before trace.Run, revision uint64) error {
 	return t.saveRun(run, others, runChange{before: before, revision: revision})
 }
 
-// updateRunOfFrame updates a run after one of its frames has changed, for example through an operator's decision. The
-// argument `was` is the frame's previous state.
+// updateRunOfFrame updates a run after one of its frames has changed, for example through a disposition. The argument
+// `was` is the frame's previous state.
 func (t *Tx) updateRunOfFrame(r *resultRow, was inspection.FrameState, revision uint64) error {
 	view := r.Frame.View
 	is := r.counted

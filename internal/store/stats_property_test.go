@@ -195,8 +195,8 @@ func randomFrame(rt *rapid.T, line string, seq uint64) inspection.Entry {
 	return e
 }
 
-// randomChange applies one random operation to frame e, such as storing it or recording a reviewer's decision. The
-// frame need not be stored yet.
+// randomChange applies one random operation to frame e, such as storing it or recording a disposition. The frame need
+// not be stored yet.
 func randomChange(ctx context.Context, rt *rapid.T, s *store.Store, e inspection.Entry, step int) (err error) {
 	d := inspection.Disposition{ID: fmt.Sprint(step), Operator: "ann"}
 	late := storetest.Judgement(inspection.Fail)

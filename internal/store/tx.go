@@ -35,11 +35,10 @@ type Tx struct {
 	statements int // statements counts the SQL statements executed so far.
 	// gaps caches the recorded ranges of lost frames that overlap the frames being written.
 	gaps []*inspection.Entry
-	// dispositions caches the number of operator decisions on each part, keyed by the part's row number.
+	// dispositions caches the number of dispositions on each part, keyed by the part's row number.
 	dispositions map[int64]int
 
-	// decided lists the results that got an operator's decision in this transaction. It is passed to
-	// Config.OnDecisions.
+	// decided lists the results that got a disposition in this transaction. It is passed to Config.OnDecisions.
 	decided []inspection.ResultID
 
 	// firstDeadline is the earliest time at which an incomplete part or open request from this transaction will time

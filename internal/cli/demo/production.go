@@ -112,7 +112,7 @@ func produce(ctx context.Context, a *cli.App, station string, boards synthetic.S
 	})
 }
 
-// decideByTruth returns the decisions of a simulated operator who knows the planted defects.
+// decideByTruth returns the dispositions of a simulated operator who knows the planted defects.
 func decideByTruth(answer *inspection.Answer, truth []synthetic.Defect) *assayv1.RecordDispositionsRequest {
 	req := &assayv1.RecordDispositionsRequest{Id: string(answer.ID), Operator: "simulated operator"}
 	for _, d := range answer.Judgement.Called() {

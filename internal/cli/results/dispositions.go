@@ -10,8 +10,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// printDispositions lists the review decisions (dispositions) on a result, in order. A decision that was later taken
-// back is labelled "(withdrawn)".
+// printDispositions lists the dispositions on a result, in order. A disposition that was later taken back is labelled
+// "(withdrawn)".
 func printDispositions(a *cli.App, result *assayv1.Result) error {
 	r := proto.ToResult(result)
 	if len(r.Dispositions) == 0 {
@@ -39,8 +39,8 @@ func printDispositions(a *cli.App, result *assayv1.Result) error {
 	})
 }
 
-// describeTarget says what the review decision d applies to: a reported defect, a missed defect, an earlier decision,
-// or the whole frame.
+// describeTarget says what the disposition d applies to: a reported defect, a missed defect, an earlier disposition, or
+// the whole frame.
 func describeTarget(r inspection.Result, d inspection.Disposition) string {
 	switch d.Kind {
 	case inspection.RealDefect, inspection.FalseCall:

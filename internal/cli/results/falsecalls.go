@@ -94,7 +94,7 @@ func saveFalseCalls(
 }
 
 // isFalseCall reports whether a model found a defect in the frame but an operator then passed the frame. A bulk
-// decision, made for many frames at once, does not count.
+// disposition, made for many frames at once, does not count.
 func isFalseCall(r *assayv1.Result) bool {
 	if r.GetEffective().GetVerdict() != assayv1.Verdict_VERDICT_PASS {
 		return false

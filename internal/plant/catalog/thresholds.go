@@ -11,8 +11,8 @@ import (
 	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
-// Learner proposes thresholds for model versions that were learned from operators' decisions. It is implemented and
-// documented by learn.Service.
+// Learner proposes thresholds for model versions that were learned from dispositions. It is implemented and documented
+// by learn.Service.
 type Learner interface {
 	Proposed(ctx context.Context, m inspection.ModelRef, r *inspection.Recipe) ([]inspection.RuleChange, error)
 }

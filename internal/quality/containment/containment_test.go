@@ -196,8 +196,8 @@ func lateFramesAreListedAndHeld(t *testing.T, p *plant) {
 		e.Frame.CapturedAt = p.start.Add(time.Minute)
 		e.Received = e.Received.Add(time.Minute)
 	})
-	// An operator's decision makes an old result look recently changed. The containment must not mistake it for a newly
-	// arrived frame and put its part on hold.
+	// A disposition makes an old result look recently changed. The containment must not mistake it for a newly arrived
+	// frame and put its part on hold.
 	p.decide(storetest.Key(2).ID(), good)
 	p.wantVerdicts(pass, "EARLY", "CLEAN", "SLOW-CLOCK")
 	p.wantRefused("S1", "JOURNAL", "SPOOL")

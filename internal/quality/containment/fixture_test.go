@@ -238,7 +238,7 @@ func (p *plant) result(id inspection.ResultID) inspection.Result {
 	return r
 }
 
-// decide records an operator's decision on the current state of a result.
+// decide records a disposition on the current state of a result.
 func (p *plant) decide(id inspection.ResultID, d inspection.Disposition) {
 	p.t.Helper()
 	r := p.result(id)

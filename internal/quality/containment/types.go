@@ -65,8 +65,8 @@ type Step struct {
 type Count struct {
 	Frames, Parts int
 	NoSerial      int // parts without a serial
-	// Held counts the frames that the containment has put on hold. Undoing the containment lowers the count, but an
-	// operator's decision on a frame does not.
+	// Held counts the frames that the containment has put on hold. Undoing the containment lowers the count, but a
+	// disposition on a frame does not.
 	Held int
 }
 

@@ -43,8 +43,8 @@ type check struct {
 	// request is the template for the recipe's test requests. Each test fills in which images to use.
 	request replay.Request
 	budget  time.Duration // budget is the time that the draft's recipe allows for one frame.
-	// ownRead caches the replay of the recipe's own test set, which is collected from operators' decisions. It is zero
-	// until the method `rule` sets it.
+	// ownRead caches the replay of the recipe's own test set, which is collected from dispositions. It is zero until
+	// the method `rule` sets it.
 	ownRead replay.Replay
 	done    []replay.Replay // the recipe's completed replays, newest first
 }
@@ -181,7 +181,7 @@ func (c *check) approver(ctx context.Context) {
 //   - every set on which this draft was replayed, so that the author cannot just pick the easiest;
 //   - every set on which another draft of the active revision was replayed, so that a trivial edit does not escape a
 //     hard set;
-//   - `own`, the set collected from operators' decisions, if it contains a defect.
+//   - `own`, the set collected from dispositions, if it contains a defect.
 func (c *check) replayedSets(ctx context.Context, own testset.Set) (sets []testset.Set, _ error) {
 	var names []string
 	replayed := false

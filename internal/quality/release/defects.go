@@ -92,7 +92,7 @@ func callsAt(im replay.ReplayImage, j *inspection.Judgement, b inspection.Box, a
 }
 
 // confirmedDefects blocks a draft that would miss a confirmed defect which the active recipe finds. It uses the
-// recipe's own test set, which is collected from operators' decisions. rule may be nil.
+// recipe's own test set, which is collected from dispositions. rule may be nil.
 func (c *check) confirmedDefects(
 	ctx context.Context,
 	own testset.Set,

@@ -56,8 +56,9 @@ func (s *Service) WithLiveReport(ctx context.Context, r Replay) (_ Replay, err e
 	return r, err
 }
 
-// LaterTruth returns a function that updates an image's Truth from the operators' latest decisions. A live replay needs
-// this because it judges frames before anyone has reviewed them. For other replays, the returned function does nothing.
+// LaterTruth returns a function that updates an image's Truth from the operators' latest dispositions. A live replay
+// needs this because it judges frames before anyone has reviewed them. For other replays, the returned function does
+// nothing.
 func (s *Service) LaterTruth(ctx context.Context, r Replay) (func(*ReplayImage), error) {
 	decided := map[inspection.ResultID]inspection.Truth{}
 	calls := map[inspection.ResultID]inspection.DecidedCalls{}

@@ -104,7 +104,7 @@ func keepEvidence(old, now inspection.TestItem) (_ inspection.TestItem, added bo
 	return now, added
 }
 
-// keepDecided merges the old decisions on a defective image into the new ones, so that every previously confirmed
+// keepDecided merges the old dispositions on a defective image into the new ones, so that every previously confirmed
 // defect stays confirmed.
 func keepDecided(old, now inspection.DecidedCalls) inspection.DecidedCalls {
 	if len(old.Confirmed) == 0 {

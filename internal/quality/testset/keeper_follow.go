@@ -16,7 +16,7 @@ import (
 // Follow updates the test sets after operators have decided on the given results. It relabels existing test items, and
 // adds each result to its recipe's automatically collected set. It implements store.Config.OnDecisions.
 //
-// Follow runs in the same transaction as the decision, so that a draft is never tested against outdated labels.
+// Follow runs in the same transaction as the disposition, so that a draft is never tested against outdated labels.
 func (k *Keeper) Follow(t *store.Tx, results []inspection.ResultID) error {
 	decided, err := readTruth(t, results)
 	if err != nil {
@@ -65,8 +65,8 @@ func (k *Keeper) Follow(t *store.Tx, results []inspection.ResultID) error {
 // explicitly.
 func (k *Keeper) relabelTestItem(t *store.Tx, old testItemRow, now inspection.TestItem) error {
 	// If the new label would make a protected test set easier to pass, keep the old label unless the user is an admin.
-	// Do not return an error: the decision must still take effect for the part, because production cannot wait for an
-	// admin.
+	// Do not return an error: the disposition must still take effect for the part, because production cannot wait for
+	// an admin.
 	if kept, added := keepEvidence(old.TestItem, now); added && !k.mayWeaken(t, old.set) {
 		err := t.Audit(inspection.AuditEntry{
 			Action:  "testset.keep",
@@ -159,7 +159,7 @@ func (k *Keeper) limitOwnSet(t *store.Tx, set string) error {
 }
 
 // readTruth converts the given results to labelled test items. It may return extra items: if an operator judged a whole
-// part bad, all frames covered by that decision have to be labelled together.
+// part bad, all frames covered by that disposition have to be labelled together.
 func readTruth(t *store.Tx, ids []inspection.ResultID) (map[inspection.ResultID]inspection.TestItem, error) {
 	from := t.Dialect().StringTable("$1", "wanted") + t.Dialect().LookupJoin("results", "r", "r.id = wanted.value")
 	distinct := slices.Compact(slices.Sorted(slices.Values(ids)))
@@ -184,8 +184,7 @@ func readTruth(t *store.Tx, ids []inspection.ResultID) (map[inspection.ResultID]
 	return items, nil
 }
 
-// framesJudgedWith returns the frames that were judged bad together with r, by a single operator decision about their
-// part.
+// framesJudgedWith returns the frames that were judged bad together with r, by a single disposition about their part.
 func framesJudgedWith(t *store.Tx, r inspection.Result) (frames []inspection.Result, _ error) {
 	shared := func(d inspection.Disposition) bool {
 		return d.Kind == inspection.JudgedBad && d.Bulk == "" &&

@@ -132,8 +132,8 @@ func (s *Service) AddResults(
 	return s.finish(ctx, c.Set, sum, ids)
 }
 
-// AddMatching is like AddResults, but adds every result that matches q and has an operator's decision. If q names no
-// recipe, the set's recipe is used.
+// AddMatching is like AddResults, but adds every result that matches q and has a disposition. If q names no recipe, the
+// set's recipe is used.
 func (s *Service) AddMatching(
 	ctx context.Context,
 	c Change,
@@ -279,8 +279,8 @@ func (s *Service) Remove(ctx context.Context, c Change, ids []string) (int, erro
 	return s.store.RemoveTestItems(ctx, c, ids)
 }
 
-// Delete removes all items of a test set. If the set is collected automatically from operators' decisions, it starts to
-// fill again.
+// Delete removes all items of a test set. If the set is collected automatically from dispositions, it starts to fill
+// again.
 func (s *Service) Delete(ctx context.Context, c Change) (int, error) {
 	return s.store.RemoveTestItems(ctx, c, nil)
 }

@@ -304,7 +304,7 @@ func insertTestItem(t *store.Tx, set string, it inspection.TestItem) error {
 	}...))
 }
 
-// labelColumns returns the columns that an operator's decision can change.
+// labelColumns returns the columns that a disposition can change.
 func labelColumns(it inspection.TestItem) ([]store.Column, error) {
 	decided, _ := json.Marshal(it.Decided) // marshalling strings cannot fail
 	boxes, err := json.Marshal(it.Boxes)

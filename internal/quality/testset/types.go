@@ -11,7 +11,7 @@ import (
 )
 
 // Set summarises a named set of labelled images for one recipe. The recipe's own set has the recipe's name and grows
-// automatically from operator decisions. Other sets are named RECIPE:LABEL, which cannot collide with a recipe name.
+// automatically from dispositions. Other sets are named RECIPE:LABEL, which cannot collide with a recipe name.
 type Set struct {
 	Name    string
 	Recipe  string
@@ -26,7 +26,7 @@ type Set struct {
 	Digest, DefectDigest string
 }
 
-// Own reports whether s is the recipe's main test set, which grows automatically from operators' decisions.
+// Own reports whether s is the recipe's main test set, which grows automatically from dispositions.
 func (s Set) Own() bool { return s.Name == s.Recipe }
 
 // Defective returns the number of defective items.

@@ -1,6 +1,6 @@
 // Package export writes recorded parts, results, defects and measured values as tables (CSV, NDJSON, Parquet or DFQ),
-// and operator decisions as training data (COCO or YOLO). It writes to an io.Writer, and leaves transport and access
-// control to its callers. See docs/how-to/export.md.
+// and dispositions as training data (COCO or YOLO). It writes to an io.Writer, and leaves transport and access control
+// to its callers. See docs/how-to/export.md.
 package export
 
 import (

@@ -149,7 +149,7 @@ func (c *collector) addDefect(r *inspection.Result, run int, d truth.Defect) {
 	}
 	rank := rankUsual
 	switch {
-	// List a defect last if it was dismissed or its frame now passes, for example after a bulk decision.
+	// List a defect last if it was dismissed or its frame now passes, for example after a bulk disposition.
 	case d.Decision == inspection.FalseCall, r.Effective.Verdict == inspection.Pass:
 		rank = rankLast
 	// Give top rank to a defect that Assay missed and an operator found. It has no severity or score, so it would

@@ -23,8 +23,8 @@ import (
 type Store interface {
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	GetRun(ctx context.Context, id inspection.ResultID) (trace.Run, error)
-	// WithToolsOrDispositions reports which of the given results contain output from an inspection tool or a decision
-	// by an operator.
+	// WithToolsOrDispositions reports which of the given results contain output from an inspection tool or a
+	// disposition.
 	WithToolsOrDispositions(ctx context.Context, ids []inspection.ResultID) (map[inspection.ResultID]bool, error)
 }
 
@@ -47,7 +47,7 @@ type Reader struct {
 }
 
 // Messages returns a detailed message for each part, in order. To save database reads, it loads a passed frame only if
-// the frame has tool output or an operator's decision.
+// the frame has tool output or a disposition.
 func (r Reader) Messages(ctx context.Context, runs ...trace.Run) ([]*assayv1.Part, error) {
 	var passed []inspection.ResultID
 	for _, run := range runs {
@@ -71,7 +71,7 @@ func (r Reader) Messages(ctx context.Context, runs ...trace.Run) ([]*assayv1.Par
 	return messages, nil
 }
 
-// isPlain reports whether `run` is certain to have no tool output and no operator's decision, so that the caller can
+// isPlain reports whether `run` is certain to have no tool output and no operator's disposition, so that the caller can
 // skip reading them from the database.
 func (r Reader) isPlain(run *trace.Run) bool {
 	if r.Recipe == nil || run.Frames() != 1 || run.Revision != uint64(run.Number) {

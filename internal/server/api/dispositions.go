@@ -29,8 +29,8 @@ func (s *ResultService) RecordDispositions(
 	return &assayv1.RecordDispositionsResponse{Result: fromResult(s.Node, res)}, nil
 }
 
-// parseDispositions converts the operator's decisions in a request to their internal form. It fails if the caller may
-// not decide in that operator's name.
+// parseDispositions converts the operator's dispositions in a request to their internal form. It fails if the caller
+// may not decide in that operator's name.
 func parseDispositions(
 	ctx context.Context,
 	operator string,
@@ -47,14 +47,14 @@ func parseDispositions(
 	return proto.ToDispositions(by, dispositions), nil
 }
 
-// resolveOperator returns the name to record as the author of a decision. Authenticated callers can use only their own
-// name. Local callers are anonymous, so their operator argument is taken on trust.
+// resolveOperator returns the name to record as the author of a disposition. Authenticated callers can use only their
+// own name. Local callers are anonymous, so their operator argument is taken on trust.
 func resolveOperator(ctx context.Context, operator string) (string, error) {
 	stated := inspection.CleanName(operator) // Clean the name, because a badge scanner may add stray characters.
 	by := inspection.CleanName(AuthorName(ctx, stated))
 	if stated != "" && stated != by {
-		// The caller may not record a decision under another operator's name. This can happen by accident, if the
-		// browser still has unsent decisions from the previous user.
+		// The caller may not record a disposition under another operator's name. This can happen by accident, if the
+		// browser still has unsent dispositions from the previous user.
 		return "", fmt.Errorf(
 			"%w: operator is %q, but the credential is that of %q: "+
 				"let the author send it, or leave operator out to decide as %[3]q",

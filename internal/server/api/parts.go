@@ -23,7 +23,7 @@ import (
 // maxLongPoll is the longest time that a long-polling request may wait for a change.
 const maxLongPoll = time.Minute
 
-// Parts queries parts, and records operator decisions and serial numbers that arrive after the run.
+// Parts queries parts, and records dispositions and serial numbers that arrive after the run.
 type Parts interface {
 	// GetRun takes the result ID of a frame and returns the part to which that frame belongs, or ErrNotFound.
 	GetRun(ctx context.Context, id inspection.ResultID) (trace.Run, error)
@@ -35,7 +35,7 @@ type Parts interface {
 	// SetSerial assigns a serial to a part that was inspected without one. It returns ErrNotFound for an unknown part,
 	// and ErrExists if the part has a different serial.
 	SetSerial(ctx context.Context, id inspection.ResultID, serial string) (trace.Run, error)
-	// DisposePart records an operator's decisions on every frame of a part, as Results.Dispose does for one frame.
+	// DisposePart records a dispositions on every frame of a part, as Results.Dispose does for one frame.
 	DisposePart(
 		ctx context.Context,
 		id inspection.ResultID,

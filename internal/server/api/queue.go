@@ -173,8 +173,8 @@ func (s *QueueService) RecordBulkDecision(
 	return fromBulkOutcome(out), err
 }
 
-// checkBulk validates a decision that covers many results at once. A user who marks images as good without viewing them
-// needs the Manage right, and must give a comment.
+// checkBulk validates a disposition that covers many results at once. A user who marks images as good without viewing
+// them needs the Manage right, and must give a comment.
 func checkBulk(who access.Principal, body *assayv1.BulkDecisionRequest) error {
 	if n := len(body.GetResults()); n == 0 || n > maxBulkResults {
 		return fmt.Errorf("%w: results has %d entries: give 1 to %d, and the rest in further calls with the same id",
@@ -215,7 +215,7 @@ func (s *QueueService) RemoveBulkDecision(
 	if err != nil {
 		return nil, err
 	}
-	// Ignore cancellation, so that closing the browser cannot leave the decision half withdrawn.
+	// Ignore cancellation, so that closing the browser cannot leave the disposition half withdrawn.
 	ctx, cancel := s.Drain.Context(context.WithoutCancel(ctx))
 	defer cancel()
 	out, err := s.Queue.WithdrawBulk(ctx, r.GetId(), by, access.Caller(ctx).Lines)

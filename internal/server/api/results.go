@@ -25,13 +25,12 @@ type ResultGetter interface {
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 }
 
-// Results queries inspection results and records operators' decisions on them.
+// Results queries inspection results and records dispositions on them.
 type Results interface {
 	ResultLister
-	// Dispose records an operator's decisions on a result, with the current time, and returns the updated result. The
-	// call is atomic and idempotent.
-	// It returns ErrExists if a different decision already has the same ID. It may also return ErrNotFound or
-	// ErrInvalid.
+	// Dispose records a dispositions on a result, with the current time, and returns the updated result. The call is
+	// atomic and idempotent. It returns ErrExists if a different disposition already has the same ID. It may also
+	// return ErrNotFound or ErrInvalid.
 	Dispose(
 		ctx context.Context,
 		id inspection.ResultID,
@@ -48,7 +47,7 @@ type Results interface {
 	) error
 }
 
-// ResultService serves inspection results and their images, and records operators' decisions.
+// ResultService serves inspection results and their images, and records dispositions.
 type ResultService struct {
 	assayv1.UnsafeResultServiceServer
 	*Env

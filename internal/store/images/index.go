@@ -96,7 +96,7 @@ type Rank int
 // The database assigns one of these ranks to each image.
 const (
 	RankPass Rank = iota // RankPass is for frames that passed, and for simulated frames.
-	// RankBulk is for frames whose only review was a bulk decision, and for spot checks that await review.
+	// RankBulk is for frames whose only review was a bulk disposition, and for spot checks that await review.
 	RankBulk
 	// RankUnreviewed is for frames that still need review, and for frames of challenge parts.
 	RankUnreviewed

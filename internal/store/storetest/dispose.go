@@ -59,8 +59,8 @@ func disposition(t *testing.T, s Store) {
 	checkRefusedDispositions(t, s, before, falseCall)
 }
 
-// checkRefusedDispositions checks that the store refuses invalid operator decisions on the result `before`, and leaves
-// that result unchanged. The decision falseCall must already be recorded for it.
+// checkRefusedDispositions checks that the store refuses invalid dispositions on the result `before`, and leaves that
+// result unchanged. The disposition falseCall must already be recorded for it.
 func checkRefusedDispositions(t *testing.T, s Store, before inspection.Result, falseCall inspection.Disposition) {
 	other := falseCall
 	other.Kind = inspection.RealDefect
@@ -96,7 +96,7 @@ func checkRefusedDispositions(t *testing.T, s Store, before inspection.Result, f
 		}, inspection.ErrInvalid},
 		"another disposition by that id": {other, inspection.ErrExists},
 	} {
-		// Send a valid decision together with the invalid one. Neither may be recorded.
+		// Send a valid disposition together with the invalid one. Neither may be recorded.
 		valid := inspection.Disposition{
 			ID:       "y",
 			Kind:     inspection.JudgedBad,
@@ -149,8 +149,8 @@ func dispositionsOfOneCall(t *testing.T, s Store) {
 	if err != nil || again.Revision != first.Revision || !slices.Equal(again.Dispositions, first.Dispositions) {
 		t.Errorf("sent again: got %+v, %v; want nothing new: %+v", again.Dispositions, err, first.Dispositions)
 	}
-	// Date the first decision in the future, as if the clock were set back afterwards. The second decision must still
-	// win.
+	// Date the first disposition in the future, as if the clock were set back afterwards. The second disposition must
+	// still win.
 	ahead := inspection.Disposition{
 		ID:       "c",
 		Kind:     inspection.JudgedBad,
@@ -172,7 +172,7 @@ func dispositionsOfOneCall(t *testing.T, s Store) {
 }
 
 // openResults checks that a result leaves the review queue when an operator decides on it, and comes back when the
-// decision is withdrawn.
+// disposition is withdrawn.
 func openResults(t *testing.T, s Store) {
 	commit(t, s, Entry(1, inspection.Pass), Entry(2, inspection.Fail), Entry(3, inspection.Review),
 		Entry(4, inspection.Undetermined))

@@ -111,7 +111,7 @@ func dispositionsAreBounded(t *testing.T, s Store) {
 		t.Fatalf("too many in one call: got %v and %v, want ErrInvalid", ofFrame, ofPart)
 	}
 	var last []inspection.Disposition
-	for range 8 { // Reach the limit of 2,000 decisions per part: 8 calls, with 125 decisions for each of 2 frames.
+	for range 8 { // Reach the limit of 2,000 dispositions per part: 8 calls, with 125 dispositions for each of 2 frames.
 		last = next(125, inspection.JudgedGood)
 		if _, err := s.DisposePart(t.Context(), id, last...); err != nil {
 			t.Fatal(err)

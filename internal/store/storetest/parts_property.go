@@ -125,7 +125,7 @@ func checkFramesOfPart(ctx context.Context, rt *rapid.T, s Store, run trace.Run,
 }
 
 // checkDefectsStand checks that a part's final verdict reflects the defects from all of its runs. It assumes that there
-// were no repairs or operator decisions.
+// were no repairs or dispositions.
 func checkDefectsStand(rt *rapid.T, runs []trace.Run) {
 	for _, run := range runs {
 		want := run.OwnVerdict()

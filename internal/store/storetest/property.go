@@ -188,8 +188,7 @@ func opened(t *testing.T, rt *rapid.T, s Store, q inspection.Query) {
 }
 
 // effectiveMatchesEvidence makes random changes, and checks after each one that the stored verdict equals a freshly
-// computed verdict. It also checks that no records disappear, and that only an operator's decision makes a verdict less
-// strict.
+// computed verdict. It also checks that no records disappear, and that only a disposition makes a verdict less strict.
 func effectiveMatchesEvidence(t *testing.T, s Store) {
 	round := 0
 	rapid.Check(t, func(rt *rapid.T) {

@@ -145,8 +145,8 @@ func serialsOfRuns(t *testing.T, s Store) {
 	}
 }
 
-// partDispositions checks that one operator decision can change a whole part's verdict, with a single notification. The
-// decision must not let a part pass while one of its images is missing.
+// partDispositions checks that one disposition can change a whole part's verdict, with a single notification. The
+// disposition must not let a part pass while one of its images is missing.
 func partDispositions(t *testing.T, s Store) {
 	both := []string{"top", "bottom"}
 	top := inPart(shot{

@@ -7,7 +7,7 @@ import (
 )
 
 // RecordSpotChecks records a mix of frames: some with defects, some that passed and were sampled for review, and some
-// that simply passed. Several also get an operator's decision.
+// that simply passed. Several also get a disposition.
 func RecordSpotChecks(t *testing.T, s Store) {
 	frames := []struct {
 		verdict  inspection.Verdict

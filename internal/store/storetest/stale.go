@@ -9,10 +9,10 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// staleDispositions checks that an operator's decision is refused if the result has changed since the operator saw it.
-// The same decision must be accepted when it names the current revision.
+// staleDispositions checks that a disposition is refused if the result has changed since the operator saw it. The same
+// disposition must be accepted when it names the current revision.
 func staleDispositions(t *testing.T, s Store) {
-	// The stale decision comes first from another person, and then from the same engineer, who may be using two PCs.
+	// The stale disposition comes first from another person, and then from the same engineer, who may be using two PCs.
 	for i, author := range []string{"Li", "engineer"} {
 		key := Key(uint64(i + 1))
 		commit(t, s, Entry(key.Seq, inspection.Fail))
@@ -56,11 +56,11 @@ func staleDispositions(t *testing.T, s Store) {
 	}
 }
 
-// dispositionsWithoutRevision checks when an operator's decision may omit the revision of the result. In each case,
-// only the last decision omits it.
+// dispositionsWithoutRevision checks when a disposition may omit the revision of the result. In each case, only the
+// last disposition omits it.
 //
 // In the table, "a judged_bad" means that operator a judges the frame bad, and "b withdrawn 0" means that operator b
-// withdraws the first decision.
+// withdraws the first disposition.
 func dispositionsWithoutRevision(t *testing.T, s Store) {
 	seq := uint64(0)
 	for steps, refused := range map[string]bool{
@@ -110,7 +110,7 @@ func dispositionsWithoutRevision(t *testing.T, s Store) {
 	}
 }
 
-// stalePartDispositions checks that a decision on a part is refused if someone has meanwhile decided on one of its
+// stalePartDispositions checks that a disposition on a part is refused if someone has meanwhile decided on one of its
 // frames. This applies even if the part's verdict did not change.
 func stalePartDispositions(t *testing.T, s Store) {
 	commit(t, s, Entry(1, inspection.Fail))
@@ -149,7 +149,7 @@ func stalePartDispositions(t *testing.T, s Store) {
 	}
 }
 
-// unseenImages checks that an operator's "good" decision does not apply to a failing image that arrives afterwards.
+// unseenImages checks that an operator's "good" disposition does not apply to a failing image that arrives afterwards.
 func unseenImages(t *testing.T, s Store) {
 	gap := func(seq uint64) inspection.Entry {
 		return inspection.Entry{
@@ -175,8 +175,8 @@ func unseenImages(t *testing.T, s Store) {
 		"another image under the key":     {one, another, inspection.Fail},
 	} {
 		commit(t, s, c.first)
-		// Judge the frame good twice. The first decision comes before c.later, which may overrule it. The second comes
-		// after c.later, so it must always give PASS.
+		// Judge the frame good twice. The first disposition comes before c.later, which may overrule it. The second
+		// comes after c.later, so it must always give PASS.
 		for i, want := range []inspection.Verdict{c.want, inspection.Pass} {
 			good := inspection.Disposition{
 				ID:       strconv.Itoa(i),

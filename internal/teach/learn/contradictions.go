@@ -16,7 +16,7 @@ import (
 
 const (
 	// After a check that took time t, WatchContradictions pauses for pauseFactor * t. This limits its load, since each
-	// check reads many operator decisions.
+	// check reads many dispositions.
 	pauseFactor        = 30
 	minPause, maxPause = 2 * time.Second, 5 * time.Minute
 
@@ -72,7 +72,7 @@ func (s *Service) checkContradictions(ctx context.Context) error {
 	return nil
 }
 
-// watchedVersion is a model version that is monitored for operator decisions that contradict its training labels.
+// watchedVersion is a model version that is monitored for dispositions that contradict its training labels.
 type watchedVersion struct {
 	product
 	inUse bool // inUse is true if a recipe uses this version, and false if the version was recently replaced.

@@ -11,7 +11,7 @@ import (
 )
 
 // label says how a frame is used in training, for example as good or defective. It follows from the operators' current
-// decisions about the frame.
+// dispositions about the frame.
 type label uint8
 
 const (
@@ -34,7 +34,7 @@ type frame struct {
 	label  label
 	called bool // called is true if the frame was flagged, that is, its first verdict was not PASS.
 	usable bool
-	// rejected is true if the frame was marked as bad in a bulk decision. Bulk decisions are not used as training
+	// rejected is true if the frame was marked as bad in a bulk disposition. Bulk dispositions are not used as training
 	// labels.
 	rejected  bool
 	operators []string
@@ -45,8 +45,8 @@ type frame struct {
 	// this was the only region flagged. The inference may be wrong, so the region is not used for training. A new model
 	// version is still required to flag it.
 	presumed bool
-	// dispositions lists the IDs of the operator decisions on this frame. It includes withdrawn decisions, but not bulk
-	// decisions.
+	// dispositions lists the IDs of the dispositions on this frame. It includes withdrawn dispositions, but not bulk
+	// dispositions.
 	dispositions []string
 }
 
@@ -57,8 +57,8 @@ func (s *Service) noRead() []string {
 	return s.deps.NoRead()
 }
 
-// newFrame converts result r to a training frame, labelled according to the operators' decisions. `part` contains the
-// results of the same physical part. noRead lists further texts that scanners send in place of an unreadable serial.
+// newFrame converts result r to a training frame, labelled according to the dispositions. `part` contains the results
+// of the same physical part. noRead lists further texts that scanners send in place of an unreadable serial.
 func newFrame(r inspection.Result, noRead []string, part ...inspection.Result) frame {
 	f := frame{
 		Frame: worker.Frame{
@@ -97,8 +97,8 @@ func newFrame(r inspection.Result, noRead []string, part ...inspection.Result) f
 			// Even if the part is good, this image may be unfit for training.
 			f.item.Kind != inspection.TestUndecided
 	case inspection.Effective(r.Judgements, r.Announced, individual) != r.Effective:
-		// A bulk decision changed this frame's verdict. It is possible that nobody looked at the image, so do not train
-		// on it.
+		// A bulk disposition changed this frame's verdict. It is possible that nobody looked at the image, so do not
+		// train on it.
 		f.usable = false
 		f.rejected = r.Effective.Verdict == inspection.Fail
 	}

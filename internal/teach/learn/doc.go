@@ -1,4 +1,4 @@
-// Package learn teaches anomaly models on a running node, and retrains them from the decisions that operators make
+// Package learn teaches anomaly models on a running node, and retrains them from the dispositions that operators make
 // during review (ADR 0046). Package worker does the training, and package replay runs model versions on stored images.
 //
 // The package uses these terms:

@@ -17,9 +17,9 @@ import (
 // limit.
 const maxConsidered = 8000
 
-// Learn retrains a model on operators' decisions and on the files in req, and compares the new version with the active
-// version on stored images. If the new version is better, Learn proposes it for activation, in place of any earlier
-// proposal. Otherwise the new version is deleted. Learn never activates a version itself.
+// Learn retrains a model on dispositions and on the files in req, and compares the new version with the active version
+// on stored images. If the new version is better, Learn proposes it for activation, in place of any earlier proposal.
+// Otherwise the new version is deleted. Learn never activates a version itself.
 //
 // Frames that passed in production but are flagged by the new version are sent to operators for review.
 //
@@ -74,7 +74,7 @@ type round struct {
 	by     string
 	files  map[string][]byte // the active version's files
 	base   models.Training
-	frames []frame // frames with operator decisions, followed by the uploaded files
+	frames []frame // frames with dispositions, followed by the uploaded files
 	images worker.Source
 
 	grade    taught.Grade

@@ -30,8 +30,8 @@ type linePart struct {
 	skipped bool
 }
 
-// lineSample is a sample of recent production parts, used to choose a threshold. Operator decisions alone would be a
-// biased sample, because operators mostly see parts with high scores.
+// lineSample is a sample of recent production parts, used to choose a threshold. Dispositions alone would be a biased
+// sample, because operators mostly see parts with high scores.
 type lineSample struct {
 	// parts lists the passed parts first, and then the flagged ones. Each group is in ascending order of score.
 	parts []linePart

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// maxLearnedGood limits the good training images that come from operators' decisions. The oldest are dropped first.
+	// maxLearnedGood limits the good training images that come from dispositions. The oldest are dropped first.
 	maxLearnedGood = 200
-	maxLearnedBad  = 100 // maxLearnedBad limits the defective training images that come from operators' decisions.
+	maxLearnedBad  = 100 // maxLearnedBad limits the defective training images that come from dispositions.
 )
 
 // plan lists the images on which a new model version will be trained, and those on which it will be tested.
@@ -131,9 +131,9 @@ func (p *plan) images() iter.Seq2[string, models.TrainingImage] {
 	}
 }
 
-// lostDecision reports whether training image im was labelled by an operator's decision that a database restore has
-// since lost. (Decisions are otherwise kept, even when withdrawn.) It returns false if a newer decision on f settles
-// the label anyway.
+// lostDecision reports whether training image im was labelled by a disposition that a database restore has since lost.
+// (Dispositions are otherwise kept, even when withdrawn.) It returns false if a newer disposition on f settles the
+// label anyway.
 func lostDecision(f frame, im models.TrainingImage) bool {
 	isLost := func(id string) bool { return !slices.Contains(f.dispositions, id) }
 	isLater := func(id string) bool { return !slices.Contains(im.Dispositions, id) }
@@ -142,9 +142,9 @@ func lostDecision(f frame, im models.TrainingImage) bool {
 	return slices.ContainsFunc(im.Dispositions, isLost) && !isSettled
 }
 
-// supports reports whether the frame's current decision still matches the training image's label.
+// supports reports whether the frame's current disposition still matches the training image's label.
 func supports(f frame, im models.TrainingImage) bool {
-	if len(im.Operators) == 0 { // an engineer supplied this image, so it needs no operator decision
+	if len(im.Operators) == 0 { // an engineer supplied this image, so it needs no disposition
 		return !im.Defective() || f.label != good
 	}
 	if im.Defective() {

@@ -14,8 +14,8 @@ import (
 
 var calledBox, drawnBox = inspection.Box{X2: 9, Y2: 9}, inspection.Box{X1: 20, Y1: 20, X2: 30, Y2: 30}
 
-// decided returns a result with one reported defect and the given operator decisions. A withdrawal cancels the
-// preceding decision.
+// decided returns a result with one reported defect and the given dispositions. A withdrawal cancels the preceding
+// disposition.
 func decided(id, serial string, kinds ...inspection.DispositionKind) inspection.Result {
 	r := inspection.Result{
 		ID: inspection.ResultID(id),

@@ -94,8 +94,7 @@ func (s *Service) samples(
 	}, nil
 }
 
-// recordedSample loads a recorded result and applies the user's label. It fails if the label contradicts an operator's
-// decision.
+// recordedSample loads a recorded result and applies the user's label. It fails if the label contradicts a disposition.
 func (s *Service) recordedSample(ctx context.Context, id inspection.ResultID, l SampleLabel) (frame, error) {
 	r, err := s.deps.Results.Get(ctx, id)
 	if err != nil {

@@ -99,8 +99,8 @@ func (p *serviceFixture) check(err error) {
 	}
 }
 
-// decide stores one reviewed frame for each ID in a list such as "a1 a2". Each frame gets the given decisions, and uses
-// its ID as its serial number.
+// decide stores one reviewed frame for each ID in a list such as "a1 a2". Each frame gets the given dispositions, and
+// uses its ID as its serial number.
 func (p *serviceFixture) decide(ids string, kinds ...inspection.DispositionKind) {
 	for id := range strings.FieldsSeq(ids) {
 		r := decided(id, id, kinds...)
@@ -432,7 +432,7 @@ func TestDefectThatOnlyTheTestSetHasStopsAProposal(t *testing.T) {
 
 func TestActivateRechecksProposal(t *testing.T) {
 	for name, tc := range map[string]struct {
-		// After the new model version is proposed, a reviewer makes the decisions in `kinds` on this frame.
+		// After the new model version is proposed, a reviewer makes the dispositions in `kinds` on this frame.
 		frame   string
 		kinds   []inspection.DispositionKind
 		refusal string

@@ -55,7 +55,7 @@ func (s SQLStore) LearningReport(ctx context.Context, m inspection.ModelRef) (*R
 // gives 2,500 spot checks.
 const ratedFrames = 50_000
 
-// reviewGroup counts frames that have the same model verdict and the same operator decision.
+// reviewGroup counts frames that have the same model verdict and the same disposition.
 type reviewGroup struct {
 	verdict, effective        inspection.Verdict
 	source                    inspection.Source
@@ -79,11 +79,11 @@ func (g reviewGroup) truth() inspection.Truth {
 	return inspection.TruthUndecided
 }
 
-// CountReviews computes the error rates of a recipe revision and model, as shown by operators' decisions. It scans the
-// recipe's latest 50,000 frames, which saves keeping counters up to date on every commit.
+// CountReviews computes the error rates of a recipe revision and model, as shown by dispositions. It scans the recipe's
+// latest 50,000 frames, which saves keeping counters up to date on every commit.
 //
-// It ignores simulated frames, challenge parts, duplicates and bulk decisions. If a station saw the same view of a part
-// several times, only the first frame counts.
+// It ignores simulated frames, challenge parts, duplicates and bulk dispositions. If a station saw the same view of a
+// part several times, only the first frame counts.
 func (s SQLStore) CountReviews(
 	ctx context.Context, recipe inspection.RecipeRef, model inspection.ModelRef,
 ) (inspection.LineRates, error) {
@@ -99,8 +99,8 @@ func (s SQLStore) CountReviews(
 }
 
 func lineRatesOf(groups []reviewGroup) (r inspection.LineRates) {
-	// A bad part counts as caught if the model flagged any of its images. The part's other images are not escapes: an
-	// operator's decision marks them all as bad, even those that do not show the defect.
+	// A bad part counts as caught if the model flagged any of its images. The part's other images are not escapes: a
+	// disposition marks them all as bad, even those that do not show the defect.
 	caught := map[int64]bool{}
 	for _, g := range groups {
 		if g.part != 0 && g.verdict != inspection.Pass && g.truth() == inspection.TruthDefective {

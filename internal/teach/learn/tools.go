@@ -49,7 +49,7 @@ func (p product) examplesOf(r inspection.Result, part ...inspection.Result) []fr
 }
 
 // cropOf returns the labelled training example for one region of a frame. The argument `decided` lists the regions as
-// they were at inspection time, with the operators' decisions.
+// they were at inspection time, with the dispositions.
 func cropOf(whole frame, region string, crop inspection.Box, decided []truth.Region) frame {
 	f := whole
 	f.Region = region

@@ -8,8 +8,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// Product describes a model that can be retrained, and how many operator decisions have been made since its last
-// training.
+// Product describes a model that can be retrained, and how many dispositions have been made since its last training.
 type Product struct {
 	Model   inspection.ModelRef // the active version
 	Recipes []string            // the recipes that use the active version
@@ -23,7 +22,7 @@ type Product struct {
 	HeldOut  models.HeldOut // the active version's cross-validation counts; zero if unknown
 }
 
-// Request asks Service.Learn to retrain a model. Retraining uses the operators' decisions, plus any images in Files.
+// Request asks Service.Learn to retrain a model. Retraining uses the dispositions, plus any images in Files.
 type Request struct {
 	Name  string
 	By    string
@@ -68,12 +67,12 @@ type Report struct {
 	Base    string  `json:"base"` // the version that was active
 	// Version is the new model version. It is empty if that version was discarded.
 	Version string `json:"version"`
-	// Operators names the people whose decisions supplied new training labels.
+	// Operators names the people whose dispositions supplied new training labels.
 	Operators []string    `json:"operators"`
 	Added     FrameCounts `json:"added"` // frames added to the training images
-	// Retracted counts the training images that were removed because their decision was withdrawn or contradicted.
+	// Retracted counts the training images that were removed because their disposition was withdrawn or contradicted.
 	Retracted int `json:"retracted"`
-	// Disputed counts the frames that were left out because the decisions on their part conflict.
+	// Disputed counts the frames that were left out because the dispositions on their part conflict.
 	Disputed int `json:"disputed"`
 	// Unusable counts the frames that were left out because the image is missing or could not be judged.
 	Unusable int `json:"unusable"`
@@ -131,7 +130,7 @@ type ImageLabel struct {
 	Score float64 `json:"score"`
 }
 
-// FrameCounts counts frames by their operator's decision.
+// FrameCounts counts frames by their operator's disposition.
 type FrameCounts struct {
 	Good      int `json:"good"`
 	Defective int `json:"defective"`

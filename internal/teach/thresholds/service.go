@@ -27,7 +27,7 @@ const (
 type Parts interface {
 	EachRun(ctx context.Context, q trace.RunQuery, visit func(trace.Run, []inspection.Result) bool) error
 	// DecidedResults returns a recipe's latest results that an operator reviewed and whose effective verdict is v. Bulk
-	// decisions do not count as reviews.
+	// dispositions do not count as reviews.
 	DecidedResults(ctx context.Context, recipe string, v inspection.Verdict, limit int) ([]inspection.Result, error)
 }
 

@@ -155,7 +155,7 @@ func TestLateSerialAndDispositionReachInterlockAndWebhook(t *testing.T) {
 	testutil.WaitFor(t, "the MES was told that the part failed", func() bool { return len(delivered("SN9")) > 0 })
 	disposition := `{"operator": "Li",
 		"dispositions": [{"id": "7f3a", "kind": "DISPOSITION_KIND_JUDGED_GOOD", "code": "FC-7"}]}`
-	for range 2 { // Send the operator's decision twice. The repeat must have no further effect.
+	for range 2 { // Send the operator's disposition twice. The repeat must have no further effect.
 		if status := n.Call("POST", "/v1/parts/"+id+"/dispositions", disposition, nil); status != http.StatusOK {
 			t.Errorf("the disposition: got %d, want 200", status)
 		}

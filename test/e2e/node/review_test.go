@@ -11,7 +11,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// recordDispositions posts an operator's decisions (as JSON) on a result, and returns the updated result.
+// recordDispositions posts a dispositions (as JSON) on a result, and returns the updated result.
 func recordDispositions(n *testutil.Node, id string, dispositions ...string) *assayv1.Result {
 	n.T.Helper()
 	body := `{"operator": "Li Wei", "dispositions": [` + strings.Join(dispositions, ", ") + `]}`
@@ -21,7 +21,7 @@ func recordDispositions(n *testutil.Node, id string, dispositions ...string) *as
 }
 
 // The test reviews a failed board over HTTP, as the web console does. It finds the result, fetches the image and its
-// template, and decides on each defect. It then withdraws a decision and decides again.
+// template, and decides on each defect. It then withdraws a disposition and decides again.
 func TestBoardIsReviewedOverHTTP(t *testing.T) {
 	t.Parallel()
 	n := testutil.StartNode(t)

@@ -282,8 +282,8 @@ func (d *dueChallenge) notePart(taken time.Time) {
 	d.isOverdue = d.isOverdue || used > challengeGrace+clockMargin
 }
 
-// noteDecision tells the oracle that an operator has decided on run r. The decision replaces all earlier decisions and
-// holds on r.
+// noteDecision tells the oracle that an operator has decided on run r. The disposition replaces all earlier
+// dispositions and holds on r.
 func (o *oracle) noteDecision(r *run) {
 	r.isDecided = true
 	o.dropFindings(func(f *finding) bool { return f.run == r && f.kind != called })

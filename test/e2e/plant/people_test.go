@@ -80,8 +80,8 @@ func call[Client, Request, Response any](
 	})
 }
 
-// decide records an operator's decision on the part's latest recorded run. It returns that run, or nil if no decision
-// was recorded.
+// decide records a disposition on the part's latest recorded run. It returns that run, or nil if no disposition was
+// recorded.
 func (c *cell) decide(op operation, kind assayv1.DispositionKind) *run {
 	for _, r := range slices.Backward(c.runs) {
 		if r.serial != c.serial(op.part) || !r.isCertain {
@@ -96,7 +96,7 @@ func (c *cell) decide(op operation, kind assayv1.DispositionKind) *run {
 	return nil
 }
 
-// decideResult records an operator's decision on a result. Like the web console, it fetches the result first.
+// decideResult records a disposition on a result. Like the web console, it fetches the result first.
 func (c *cell) decideResult(op operation, id string, kind assayv1.DispositionKind) *assayv1.RecordDispositionsResponse {
 	key := c.newID()
 	return command(c, op, func(ctx context.Context, n *node) (*assayv1.RecordDispositionsResponse, error) {
@@ -380,7 +380,7 @@ func (c *cell) remedy(op operation) {
 	})
 }
 
-// endHolds takes a part off hold by recording an operator's decision that it is bad. The part can then be repaired.
+// endHolds takes a part off hold by recording a disposition that it is bad. The part can then be repaired.
 func (c *cell) endHolds(op operation, unresolved []*assayv1.StandingFinding) {
 	for _, f := range unresolved {
 		if f.GetKind() < assayv1.FindingKind_FINDING_KIND_HELD {

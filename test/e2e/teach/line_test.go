@@ -136,7 +136,7 @@ func (l line) send(serial string, jpegFile []byte) *inspection.Answer {
 	return must(must(stream.Send(ctx, f)).Settled(ctx)).Answer
 }
 
-// decide inspects a cover, records an operator's decision on it, and returns the result's ID. The decision has the ID
+// decide inspects a cover, records a disposition on it, and returns the result's ID. The disposition has the ID
 // "first".
 func (l line) decide(number int, kind parts.Defect, decision inspection.DispositionKind) string {
 	id := string(l.inspect(number, kind).ID)

@@ -159,7 +159,7 @@ func (l *Line) Trigger(v inspection.Verdict) inspection.ResultID {
 	return job.Frame.Key.ID()
 }
 
-// Decide records an operator's decision about the part shown in the result with the given ID.
+// Decide records a disposition about the part shown in the result with the given ID.
 func (l *Line) Decide(id inspection.ResultID, kind inspection.DispositionKind) {
 	l.t.Helper()
 	_, err := l.DisposePart(l.t.Context(), id, inspection.Disposition{
