@@ -26,8 +26,8 @@ const (
 	replayBudgetFrames = 5
 )
 
-// replayBesideLine measures how much a replay (inspecting stored images again) disturbs live inspection. It runs with a
-// built-in model, and with a model trained by `assayd teach`. See benchmarks/replay.md.
+// replayBesideLine measures how much a replay disturbs live inspection. It runs with a built-in model, and with a model
+// trained by `assayd teach`. See benchmarks/replay.md.
 func replayBesideLine(ctx context.Context, s *suite) error {
 	for _, c := range []peerCase{
 		{name: "steel", prepare: (*peerWorkload).prepareSteel, format: inspection.FormatJPEG, small: true},

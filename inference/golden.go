@@ -25,9 +25,8 @@ type GoldenInput struct {
 	Image, Reference []byte // PNG or JPEG
 }
 
-// checkGolden runs a model on its golden set (test images with known outputs) and compares the results. It tests the
-// smallest batch size, and also the largest if `full` is true. Each batch runs on one thread and, if supported, on all
-// threads.
+// checkGolden runs a model on its golden set and compares the results. It tests the smallest batch size, and also the
+// largest if `full` is true. Each batch runs on one thread and, if supported, on all threads.
 //
 // Wrong outputs give a *goldenMismatchError. If the set cannot be read, the error wraps inspection.ErrInvalid.
 func (e *Engine) checkGolden(ctx context.Context, l *loadedModel, r *replica, full bool) error {
@@ -289,8 +288,8 @@ type GoldenRecord struct {
 	Low, High float64
 }
 
-// RecordGolden computes the expected outputs for a new golden set (the test images that verify a model). It returns
-// each image's detections with a score of at least reportAt.
+// RecordGolden computes the expected outputs for a new golden set. It returns each image's detections with a score of
+// at least reportAt.
 //
 // The model's default graph runs in a separate, single-threaded session. Any existing golden set is ignored. Errors
 // wrap inspection.ErrUnknownModel, ErrInvalid, ErrUnavailable or ErrClosed.

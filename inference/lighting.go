@@ -33,7 +33,7 @@ type lightingMonitor struct {
 
 type lightingSource struct {
 	camera inspection.CameraName
-	view   string // view names the side of the part that the frame shows. Each side may have its own lamp.
+	view   string // view is the frame's view. Each view may have its own lamp.
 }
 
 type lightingHistory struct {

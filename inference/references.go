@@ -12,8 +12,8 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// reference is a template (an image of a good part) that has been preprocessed for alignment and comparison. It is
-// read-only. Recipes without templates use the zero value.
+// reference is a template that has been preprocessed for alignment and comparison. It is read-only. Recipes without
+// templates use the zero value.
 type reference struct {
 	// templates has one preprocessed copy of the template image for each model input. If the recipe inspects separate
 	// regions, there is only a single greyscale copy.
@@ -99,7 +99,7 @@ func (ref *reference) prepareForTools(w *imaging.Worker, in *instance, key strin
 			err = ref.cropTemplate(w, key, pixels, g, in.tools[g.Tool])
 		case g.View == key || len(r.Reference.Templates) == 1:
 			// The region extends beyond this template. That is an error only if the region is known to belong to it, as
-			// here. Any other template may show a different side of the part, so its check waits until a frame arrives.
+			// here. Any other template may show a different view, so its check waits until a frame arrives.
 			err = fmt.Errorf("%w: region %s reaches beyond template %q of %d x %d px: draw it inside",
 				inspection.ErrInvalid, g.Name, key, pixels.Width(), pixels.Height())
 		}

@@ -69,7 +69,7 @@ func specsOf(m models.Manifest) ([]imaging.Spec, error) {
 	return specs, nil
 }
 
-// needsReference reports whether any of the model's inputs needs a template (an image of a good part).
+// needsReference reports whether any of the model's inputs needs a template.
 func needsReference(specs []imaging.Spec) bool {
 	for _, s := range specs {
 		if s.NeedsReference() {

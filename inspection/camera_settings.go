@@ -84,9 +84,9 @@ func (s CameraSettings) Describe() string {
 	return string(s)
 }
 
-// SettingsFor returns the camera settings that the recipe specifies for a view (one side of the part). A line-scan
-// camera splits a view such as "top" into "top-1", "top-2" and so on. These segments fall back to the settings for
-// "top". The receiver may be nil.
+// SettingsFor returns the camera settings that the recipe specifies for a view. A line-scan camera splits a view such
+// as "top" into "top-1", "top-2" and so on. These segments fall back to the settings for "top". The receiver may be
+// nil.
 func (r *Recipe) SettingsFor(view string) CameraSettings {
 	if r == nil || len(r.CameraSettings) == 0 {
 		return ""

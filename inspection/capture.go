@@ -28,15 +28,14 @@ type Capture struct {
 	Uncertainty time.Duration `json:"Doubt"`
 	Host        string        `json:"Host"` // the sender's network address, without port
 	Conflict    Conflict      `json:"Conflict"`
-	// Order is the start time of the job order that applied to the frame. (A job order assigns a recipe and production
-	// lot to a station.) It is BeforeOrders if the node knew of no job order, and 0 if the frame is exempt from job
-	// orders.
+	// Order is the start time of the job order that applied to the frame. It is BeforeOrders if the node knew of no job
+	// order, and 0 if the frame is exempt from job orders.
 	Order Instant `json:"Order"`
 
 	// The following fields are set by Frame.SetModeAtCapture.
 	ModeAtCapture ModeAtCapture `json:"Taken,omitzero"`
-	// ModeSince identifies the station mode (setup or production) that the node assumed for this image. It is the time
-	// at which that mode began: ModeChange.Since.
+	// ModeSince identifies the station mode that the node assumed for this image. It is the time at which that mode
+	// began: ModeChange.Since.
 	ModeSince Instant `json:"Mode,omitzero"`
 	// Simulated preserves the sender's own Simulated flag for a frame taken in setup mode. It is needed because the
 	// node marks all setup frames as simulated.
@@ -47,7 +46,7 @@ type Capture struct {
 const BeforeOrders Instant = 1
 
 // Conflict says whether two cameras were competing when a frame arrived. Cameras compete if both send images of the
-// same view (side of the part) at the same station.
+// same view at the same station.
 type Conflict uint8
 
 // The values of Conflict say how the two competing cameras differ.
@@ -94,7 +93,7 @@ type CameraReport struct {
 	// Recipe names the recipe for the camera's frames. If it is empty, the recipe comes from the station's job order or
 	// from each frame.
 	Recipe string `json:"recipe,omitempty"`
-	// View names the side of the part that the camera shows. It is empty if this varies between frames.
+	// View is the camera's view. It is empty if this varies between frames.
 	View  string `json:"view,omitempty"`
 	Fault string `json:"fault,omitempty"` // why the camera cannot take images now
 	// Simulated is true if the camera sends test frames, which affect no part's verdict.

@@ -57,8 +57,8 @@ type ConfigRevision struct {
 	// Since is the creation time by the store's monotonic clock. It is compared with a frame's capture time to find the
 	// revision that applied.
 	Since Instant `json:"since"`
-	// Draft is the ID of the draft (a proposed change) that this revision came from. Active revisions from the same
-	// draft are rolled back together.
+	// Draft is the ID of the draft that this revision came from. Active revisions from the same draft are rolled back
+	// together.
 	Draft string `json:"draft,omitempty"`
 	// Rollback is true if this revision restores an earlier one. The ReleaseRule from before the rollback stays in
 	// force, so that a rollback cannot be used to weaken the release checks.
@@ -102,7 +102,7 @@ type ConfigChange struct {
 	Attachments []Attachment // Attachments must have their Data field set.
 	Author      string
 	Reason      string
-	Draft       string // Draft is the ID of the draft (a proposed change) that is being made active, if any.
+	Draft       string // Draft is the ID of the draft that is being made active, if any.
 	Rollback    bool   // Rollback is true if the change restores an earlier revision.
 	// Stamp, if set, is the fingerprint of the configuration against which this change was checked. The change fails
 	// with ErrStale if anything in the configuration has changed since.

@@ -9,8 +9,7 @@ import (
 // considered the same.
 const SameDefectIoU = 0.5
 
-// holdPrefix starts the ID of each Disposition that puts a frame on hold for a containment (a search for parts that
-// passed wrongly).
+// holdPrefix starts the ID of each Disposition that puts a frame on hold for a containment.
 const holdPrefix = "containment-"
 
 // HoldID returns the Disposition.ID shared by all holds that the given containment places. A containment is a search

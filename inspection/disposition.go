@@ -12,9 +12,8 @@ type DispositionKind string
 // These are the kinds of disposition. RealDefect confirms a defect, and FalseCall dismisses one. Escape reports a
 // missed defect. Withdrawn cancels another disposition. The other kinds apply to the whole frame.
 //
-// Contained means that a containment (a search for wrongly passed parts) has put the frame on hold. Disposition.Bulk is
-// the containment's ID. Disposition.Judgement is the index of the judgement that the containment added, or 0 if it
-// added none.
+// Contained means that a containment has put the frame on hold. Disposition.Bulk is the containment's ID.
+// Disposition.Judgement is the index of the judgement that the containment added, or 0 if it added none.
 const (
 	RealDefect   DispositionKind = "real"
 	FalseCall    DispositionKind = "false_call"
@@ -143,7 +142,7 @@ func ActiveDispositions(ds []Disposition) []Disposition {
 
 // NeedsReview reports whether a frame awaits a disposition. It takes the same arguments as Effective. The first of
 // these rules that applies gives the answer:
-//   - A frame needs review if a containment (a search for wrongly passed parts) has put it on hold.
+//   - A frame needs review if a containment has put it on hold.
 //   - It needs no review once an operator has decided on the whole frame.
 //   - It needs review if an undecided defect affects the verdict.
 //   - It needs no review if a disposition determines the verdict.

@@ -146,7 +146,7 @@ type Frame struct {
 	Attempt int `json:"Attempt"`
 	// View names the side of the part that the frame shows, or the lighting that was used.
 	View string `json:"View"`
-	// Reference selects the template (an image of a good part) to compare with. If it is empty, View is used.
+	// Reference selects the template to compare with. If it is empty, View is used.
 	Reference string `json:"Reference"`
 	// Serial is the part's serial number. It may be empty and be assigned later.
 	Serial string `json:"Serial"`

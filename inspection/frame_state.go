@@ -18,7 +18,7 @@ const (
 	// FindingBad means that an operator judged the frame bad, confirmed a defect or reported a missed defect.
 	FindingBad
 	FindingHeld // FindingHeld means that an operator put the part on hold.
-	// FindingContained means that a search for wrongly passed parts (a containment) put the part on hold.
+	// FindingContained means that a containment put the part on hold.
 	FindingContained
 )
 

@@ -24,7 +24,7 @@ func (b Box) centre() Box {
 	return Box{X1: x, Y1: y, X2: x, Y2: y}
 }
 
-// applies reports whether the region is used for images of the given view (side of the part).
+// applies reports whether the region is used for images of the given view.
 func (g Region) applies(view string) bool { return g.View == "" || g.View == view }
 
 // covers reports whether the box is entirely inside the region's polygon, edges included. The polygon may be concave,

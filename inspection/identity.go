@@ -96,7 +96,7 @@ func mismatches(js []Judgement) (all []defectRef) {
 	return all
 }
 
-// ReadsSerial reports whether the recipe reads the serial number from a barcode in the given view (side of the part).
+// ReadsSerial reports whether the recipe reads the serial number from a barcode in the given view.
 func (r *Recipe) ReadsSerial(view string) bool {
 	if r == nil || len(r.Tools) == 0 {
 		return false

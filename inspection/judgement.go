@@ -243,7 +243,7 @@ type ImageFacts struct {
 // UNDETERMINED.
 type Observation struct {
 	Completed bool // inference finished and all outputs were decoded
-	// View is the side of the part that the frame shows. It selects the recipe's scale and regions.
+	// View is the frame's view. It selects the recipe's scale and regions.
 	View  string
 	Facts *ImageFacts // Facts contains the image's statistics. If it is nil, the frame cannot pass.
 	// Compared is true if the frame was compared with its template image, which implies that their sizes match.

@@ -16,7 +16,7 @@ type Measurer interface {
 
 // ValueRef identifies one measured value of a part. The zero ValueRef identifies no value.
 type ValueRef struct {
-	// View names the side of the part on which the value is measured. If it is empty, any side with the region matches.
+	// View is the view in which the value is measured. If it is empty, any view with the region matches.
 	View   string
 	Region string
 	Value  string // the Value.Name, such as "diameter"

@@ -24,8 +24,8 @@ type Recipe struct {
 	Image     ImageLimits
 	Tiling    Tiling
 
-	// CameraSettings contains settings such as exposure for each view (side of the part). The key "*" covers all other
-	// views. Use SettingsFor to look up a view.
+	// CameraSettings contains settings such as exposure for each view. The key "*" covers all other views. Use
+	// SettingsFor to look up a view.
 	CameraSettings map[string]CameraSettings
 
 	// PxPerMM is the image scale, keyed by view, with "*" for all other views. Sizes in mm cannot be used without it.
@@ -47,8 +47,8 @@ type Recipe struct {
 	// confirmed with a known part before use.
 	Imported bool
 
-	// ViewUnits is for parts that consist of several pieces, such as a panel of boards. It maps each camera view to the
-	// name of the piece in that view.
+	// ViewUnits is for parts that consist of several pieces, such as a panel of boards. It maps each view to the name
+	// of the piece in that view.
 	ViewUnits map[string]string
 
 	ReportAt float64 // ReportAt is the lowest score, from 0 to 1, at which a detection is stored.
@@ -146,7 +146,7 @@ func (m ModelSelector) String() string {
 	return m.Name + "@" + m.Version
 }
 
-// Align says how a frame is lined up with its template (an image of a good part) before inference.
+// Align says how a frame is lined up with its template before inference.
 type Align uint8
 
 // The alignment modes.
@@ -219,7 +219,7 @@ type Tiling struct {
 // polygon is in pixels of the template image and moves with the part.
 type Region struct {
 	Name string
-	// View limits the region to images of one side of the part. If it is empty, the region applies to all images.
+	// View limits the region to images of one view. If it is empty, the region applies to all images.
 	View string
 	// Exclude makes the recipe ignore defects that lie entirely inside this region. A region with neither Exclude nor
 	// Tool is an include region. If there are include regions, a defect counts only if it touches one of them.

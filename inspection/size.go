@@ -18,8 +18,7 @@ type Size struct {
 // String formats the size with its unit.
 func (s Size) String() string { return fmt.Sprintf("%d x %d px", s.Width, s.Height) }
 
-// SizeOf returns the required image size for a view (side of the part). It returns false if the recipe does not specify
-// one.
+// SizeOf returns the required image size for a view. It returns false if the recipe does not specify one.
 func (r *Recipe) SizeOf(view string) (Size, bool) {
 	if s, ok := r.Image.Size[view]; ok {
 		return s, true

@@ -164,8 +164,7 @@ func (r *Recipe) knowsView(view string) bool {
 	return !differ || slices.Contains(r.Views, view)
 }
 
-// ToolRegions returns the regions that tools inspect in the given view (side of the part). They are in the recipe's
-// order.
+// ToolRegions returns the regions that tools inspect in the given view. They are in the recipe's order.
 func (r *Recipe) ToolRegions(view string) (regions []Region) {
 	for _, g := range r.Regions {
 		if g.Tool != "" && g.applies(view) {

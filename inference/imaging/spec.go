@@ -29,8 +29,8 @@ func (c Colour) Components() int {
 // Source selects an image to put into a model's input tensor: the frame, its template, or their difference.
 type Source uint8
 
-// These are the possible sources. FromReference is the template (an image of a good part). FromDifference is the frame
-// minus the template, after both have been normalised.
+// These are the possible sources. FromReference is the template. FromDifference is the frame minus the template, after
+// both have been normalised.
 const (
 	FromFrame Source = iota
 	FromReference

@@ -18,16 +18,15 @@ type stage struct {
 	inputs, outputs []string
 	// passed lists the outputs that feed the next stage. It is nil for the last stage.
 	passed []graphs.Tensor
-	// digest is the hash of the stage's graph. It is set only for a backbone (a pretrained feature extractor), so that
-	// models with the same backbone can share one session.
+	// digest is the hash of the stage's graph. It is set only for a backbone, so that models with the same backbone can
+	// share one session.
 	digest [sha256.Size]byte
 }
 
 func (s stage) isShared() bool { return s.digest != [sha256.Size]byte{} }
 
-// stagesOf splits a graph into three stages: preprocessing, backbone (a pretrained feature extractor) and head. The
-// purpose is to let models share the backbone's weights, which ONNX Runtime's Go binding allows only by sharing a whole
-// session.
+// stagesOf splits a graph into three stages: preprocessing, backbone and head. The purpose is to let models share the
+// backbone's weights, which ONNX Runtime's Go binding allows only by sharing a whole session.
 //
 // On a GPU the graph stays whole, because tensors would be copied to the host and back between stages.
 func (t target) stagesOf(g loadedGraph, inputs, outputs []string) []stage {

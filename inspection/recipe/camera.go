@@ -12,8 +12,8 @@ const (
 	maxGain                      = 1e6
 )
 
-// cameraSettings parses the key "camera_settings", which has an entry for each view (side of the part). Each view must
-// also be listed under "views". Otherwise a misspelt name would silently leave the camera's settings unchanged.
+// cameraSettings parses the key "camera_settings", which has an entry for each view. Each view must also be listed
+// under "views". Otherwise a misspelt name would silently leave the camera's settings unchanged.
 func (d *recipeParser) cameraSettings() {
 	const field = "camera_settings"
 	if !d.root.has(field) {

@@ -21,13 +21,13 @@ type ViewFinding struct {
 
 	// Repaired is the time of the first repair after Since, or 0 if there has been none.
 	Repaired inspection.Instant `json:"repaired,omitempty"`
-	// Retests lists the later runs of the same side of the part. It has at most FindingPolicy.MaxRetests entries.
+	// Retests lists the later runs of the same view. It has at most FindingPolicy.MaxRetests entries.
 	Retests []Retest `json:"retests,omitempty"`
 	// ClearedBy is the Run.Number of the passing retest that resolved this finding, or 0 if the finding is unresolved.
 	ClearedBy int64 `json:"cleared,omitempty"`
 }
 
-// Retest records that a side of a part was inspected again after a finding was made there.
+// Retest records that a view was inspected again after a finding was made there.
 type Retest struct {
 	Run   int64              `json:"run"`   // Run is the Run.Number of the repeat run.
 	Taken inspection.Instant `json:"taken"` // Taken is the latest time at which the images can have been captured.

@@ -127,7 +127,7 @@ func (policy FindingPolicy) clears(run, old *Run, f *ViewFinding) bool {
 }
 
 // wouldClear reports whether a PASS in `run` would clear finding f of the earlier run `old`. `covers` says whether
-// `run` inspects the side of the part on which f was found.
+// `run` inspects the view in which f was found.
 func (policy FindingPolicy) wouldClear(run, old *Run, f *ViewFinding, covers bool) bool {
 	if f.Kind.IsHold() || run.SerialInDoubt || !run.Supersedes(old) {
 		return false
@@ -172,8 +172,7 @@ func (run *Run) coversFinding(old *Run, f *ViewFinding) bool {
 	return slices.ContainsFunc(run.Order.Sources, RunSource{View: f.View, Recipe: f.Recipe}.sameSide)
 }
 
-// ViewDroppedBy reports whether `view`, a side of the part that was inspected in `run`, is no longer inspected under
-// the newer recipe r.
+// ViewDroppedBy reports whether `view`, which was inspected in `run`, is no longer inspected under the newer recipe r.
 func (run *Run) ViewDroppedBy(r *inspection.Recipe, view string) bool {
 	if r.HasNoToolFor(view) {
 		return true

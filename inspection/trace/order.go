@@ -124,7 +124,7 @@ func (o *RunOrder) AddSource(s RunSource) {
 	}
 }
 
-// HasView reports whether the run has an image of the given view (side of the part).
+// HasView reports whether the run has an image of the given view.
 func (o *RunOrder) HasView(view string) bool {
 	return slices.ContainsFunc(o.Sources, func(s RunSource) bool {
 		return s.View == view

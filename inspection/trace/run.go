@@ -7,8 +7,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// maxRunViews limits how many different views (sides of the part) one run tracks. Further views are counted together
-// under an empty name.
+// maxRunViews limits how many different views one run tracks. Further views are counted together under an empty name.
 const maxRunViews = 256
 
 // Run is one inspection of a part at one station. It combines the part's frames into one verdict. A physical part gets
@@ -41,8 +40,8 @@ type Run struct {
 	// If the order of two runs is uncertain, the one with the stricter verdict replaces the other.
 	Replaced bool
 
-	RequiredViews []string    // RequiredViews lists the views (sides of the part) that the recipe requires.
-	Views         []ViewTally // Views counts the frames received for each side of the part, in order of arrival.
+	RequiredViews []string    // RequiredViews lists the views that the recipe requires.
+	Views         []ViewTally // Views counts the frames received for each view, in order of arrival.
 
 	First, Last time.Time // First and Last are the arrival times of the run's first and last frame.
 	Until       time.Time // Until is when the run stops accepting frames that have no RunID.
@@ -65,7 +64,7 @@ type Run struct {
 	Event uint64
 }
 
-// ViewTally counts the frames that one run received for one view (side of the part).
+// ViewTally counts the frames that one run received for one view.
 type ViewTally struct {
 	View   string
 	Frames [4]int // Frames counts the view's frames, indexed by inspection.Verdict.
@@ -112,7 +111,7 @@ func (run *Run) Remove(view string, v inspection.Verdict) {
 	run.recompute()
 }
 
-// tally returns the frame counters for a view (side of the part), creating them if needed.
+// tally returns the frame counters for a view, creating them if needed.
 func (run *Run) tally(view string) *ViewTally {
 	at := func() int {
 		return slices.IndexFunc(run.Views, func(t ViewTally) bool {
@@ -163,7 +162,7 @@ func (run *Run) OwnVerdict() inspection.Verdict {
 	return verdict
 }
 
-// Missing returns the required views (sides of the part) for which no image has arrived.
+// Missing returns the required views for which no image has arrived.
 func (run *Run) Missing() (missing []string) {
 	for _, required := range run.RequiredViews {
 		if !run.hasView(required) {

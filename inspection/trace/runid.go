@@ -25,13 +25,13 @@ func (run *Run) NoteRunID(use RunIDUse) {
 	}
 }
 
-// HasSeveralSides reports whether the run covers more than one side of the part, that is, more than one view or recipe.
-// Views whose images have not arrived yet count too.
-func (run *Run) HasSeveralSides() bool {
+// HasSeveralViews reports whether the run covers more than one view or recipe. Views whose images have not arrived yet
+// count too.
+func (run *Run) HasSeveralViews() bool {
 	return len(run.RequiredViews) > 1 || len(run.Views) > 1 || run.OtherRecipe != ""
 }
 
 // MixesParts reports whether frames may have been mixed up between this part and another. Such a run cannot pass.
 func (run *Run) MixesParts() bool {
-	return run.Order.IDUse == RunIDMixed || run.Order.IDUse == RunIDReused && run.HasSeveralSides()
+	return run.Order.IDUse == RunIDMixed || run.Order.IDUse == RunIDReused && run.HasSeveralViews()
 }

@@ -75,9 +75,9 @@ func (a *App) SaveDraft(
 	return resp.GetDraft(), nil
 }
 
-// ResolveDraft turns a command-line argument into the ID of a draft (a change that is not yet active). If arg is
-// already an ID, it is returned unchanged. If arg is a recipe file or MODEL@VERSION, a new draft is saved on the node.
-// For anything else, the error wraps ErrNoDraft.
+// ResolveDraft turns a command-line argument into the ID of a draft. If arg is already an ID, it is returned unchanged.
+// If arg is a recipe file or MODEL@VERSION, a new draft is saved on the node. For anything else, the error wraps
+// ErrNoDraft.
 func (a *App) ResolveDraft(ctx context.Context, conn grpc.ClientConnInterface, arg, by, reason string) (string, error) {
 	head := &assayv1.SaveDraftRequest{By: by, Reason: reason}
 	var recipes []*assayv1.ApplyRecipeRequest

@@ -172,7 +172,7 @@ func (f *SourceFlags) openStored(args []string, log *slog.Logger) (camera.Source
 }
 
 // Declare fills in the stream settings that describe the source to the node. They say whether the images come from
-// files, which side of the part they show, and whether the source is working. Call Declare after Open.
+// files, which view they show, and whether the source is working. Call Declare after Open.
 func (f *SourceFlags) Declare(c *camera.StreamConfig) {
 	c.Files = f.Watch != "" || !f.Live()
 	switch {

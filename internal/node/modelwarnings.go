@@ -56,8 +56,8 @@ func (n *Node) readConfirmedModels(ctx context.Context) error {
 	return nil
 }
 
-// goldenSetWarnings warns about each model that runs on a GPU but has no good part in its golden set (its self-test
-// images). The self-test then cannot show that the GPU judges good parts correctly.
+// goldenSetWarnings warns about each model that runs on a GPU but has no good part in its golden set. The self-test
+// then cannot show that the GPU judges good parts correctly.
 func (n *Node) goldenSetWarnings() (warnings []string) {
 	lacking := n.catalog.WithoutGoldenGoodPart()
 	for _, m := range n.engine.Models() {

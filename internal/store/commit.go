@@ -17,7 +17,7 @@ import (
 //
 // Two kinds of entry can arrive before their frame. They create a stub, a placeholder result that is filled in when the
 // frame arrives:
-//   - An Announcement (the verdict that was signalled to the production line) creates a stub for its frame.
+//   - An Announcement creates a stub for its frame.
 //   - A Gap creates one stub, for the last frame in the range. A frame in the range gets the SOURCE_GAP judgement if it
 //     arrives after the Gap, but not if it arrived before.
 //

@@ -46,7 +46,7 @@ func (c *ContainmentSearch) columns() []Column {
 // the partial index containments_open.
 const isOpenContainment = "state = 'applied' AND active = 1"
 
-// openContainmentsQuery yields 1 if any containment (a search for wrongly passed parts) is in force, and 0 otherwise.
+// openContainmentsQuery yields 1 if any containment is in force, and 0 otherwise.
 var openContainmentsQuery = SelectValues[int](
 	"SELECT coalesce((SELECT 1 FROM containments WHERE " + isOpenContainment + " LIMIT 1), 0)",
 )
@@ -65,7 +65,7 @@ func refusingItems(d Dialect, frame string) string {
 type frameOfRun struct{ frame, run int64 }
 
 // containmentCandidates returns a query for the frames of the run, from any station, that an open containment might put
-// on hold. (A containment is a search for wrongly passed parts.)
+// on hold.
 //
 // The query may return too many frames, although it usually returns none. To stay fast, it tests a single time range
 // that spans all open containments.
@@ -88,8 +88,8 @@ func containmentCandidates(d Dialect, run *runRow) Query[frameOfRun] {
 	}, from, args...)
 }
 
-// containmentFact checks whether a containment (a search for wrongly passed parts) blocks the run. It examines the
-// frames in candidates, which come from containmentCandidates.
+// containmentFact checks whether a containment blocks the run. It examines the frames in candidates, which come from
+// containmentCandidates.
 func (s *Store) containmentFact(
 	ctx context.Context,
 	q Querier,
@@ -149,9 +149,8 @@ func frameRefusal(ctx context.Context, q Querier, frame int64) (string, error) {
 	return "", err
 }
 
-// HasOpenContainment reports whether any containment (a search for wrongly passed parts) is open. If so, the interlock
-// may refuse parts that are not on hold. The answer is cached, and reflects other nodes' changes only after
-// RefreshChallenges.
+// HasOpenContainment reports whether any containment is open. If so, the interlock may refuse parts that are not on
+// hold. The answer is cached, and reflects other nodes' changes only after RefreshChallenges.
 func (s *Store) HasOpenContainment() bool { return s.w.challenges.Load().openContainments > 0 }
 
 // takenByWallClock returns an SQL expression for the wall-clock time at which a part's first image was taken. The parts

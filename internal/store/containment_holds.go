@@ -48,8 +48,8 @@ func (t *Tx) RecordHold(
 	return true, t.announceRun(r)
 }
 
-// ContainmentChanged makes all nodes refresh their caches once t commits. Call it whenever a containment (a bulk hold
-// of suspect parts) takes effect or ends.
+// ContainmentChanged makes all nodes refresh their caches once t commits. Call it whenever a containment takes effect
+// or ends.
 func (t *Tx) ContainmentChanged() { t.challengeTracker.changed = true }
 
 // announceRun makes webhooks and other receivers get a new message about the frame's run, even if the run's verdict has

@@ -114,8 +114,8 @@ func LatestResults(ctx context.Context, q Querier, filter inspection.Query, colu
 	return sel.pageStatement(nil, false, n), nil
 }
 
-// KeepReplay protects a replay (a re-inspection of stored images) from deletion. Call it when the transaction stores a
-// reference to that replay. The error wraps ErrNotFound if the replay does not exist.
+// KeepReplay protects a replay from deletion. Call it when the transaction stores a reference to that replay. The error
+// wraps ErrNotFound if the replay does not exist.
 func (t *Tx) KeepReplay(id string) error {
 	n, err := t.ExecCounting("UPDATE replays SET kept = 1 WHERE id = $1 AND kept >= 0", id)
 	if err == nil && n == 0 {

@@ -228,8 +228,7 @@ func (t *Tx) succeeds(run, old *trace.Run, f trace.ViewFinding) (bool, error) {
 	return order.Recipe == "" || order.Recipe == run.Recipe, err
 }
 
-// hasDropped reports whether the recipe once had the view (a side of the part), but no longer has it in the given
-// revision.
+// hasDropped reports whether the recipe once had the view, but no longer has it in the given revision.
 //
 // It searches up to 100 earlier revisions. Checking only old.RecipeRevision is not enough, because a camera can send a
 // view before it is added to the recipe, or after it is removed.

@@ -28,8 +28,8 @@ func PartOf(result string) string {
 		ELSE 'run ' || p.n END FROM parts p WHERE p.n = %[1]s.part), 'frame ' || %[1]s.n)`, result)
 }
 
-// PartView identifies one view (side) of one part, as inspected at one station with one recipe. Images with the same
-// PartView are repeats.
+// PartView identifies one view of one part, as inspected at one station with one recipe. Images with the same PartView
+// are repeats.
 type PartView struct{ line, station, recipe, part, view string }
 
 // PartImage says which part a result shows.

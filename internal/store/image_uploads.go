@@ -36,7 +36,7 @@ func (s imageIndex) readQueuedObjects(ctx context.Context, terms string, args ..
 }
 
 // needsEvidence reports whether a part's images should be uploaded. That is the case if the run timed out, or if any
-// side of the part did not pass.
+// view did not pass.
 func needsEvidence(run trace.Run) bool {
 	return run.Closed ||
 		slices.ContainsFunc(run.Views, func(v trace.ViewTally) bool {

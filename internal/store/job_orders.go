@@ -9,8 +9,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// JobOrderDelay is how long a cluster waits before a station's new job order (its recipe and lot) takes effect. The
-// delay gives all nodes time to read the order.
+// JobOrderDelay is how long a cluster waits before a station's new job order takes effect. The delay gives all nodes
+// time to read the order.
 const JobOrderDelay = 500 * time.Millisecond
 
 // productLookback is how many earlier job orders AddJobOrder reads to find out which product the station's current

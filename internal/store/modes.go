@@ -26,8 +26,8 @@ type modeView struct {
 	byStation map[StationName]inspection.ModeHistory
 }
 
-// modeCache keeps each station's mode (setup or production) in memory. It never forgets a mode change, so a station
-// keeps its mode even if a database restore temporarily loses the change.
+// modeCache keeps each station's mode in memory. It never forgets a mode change, so a station keeps its mode even if a
+// database restore temporarily loses the change.
 type modeCache struct {
 	atomic.Pointer[modeView]
 	adding sync.Mutex

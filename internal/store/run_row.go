@@ -103,7 +103,7 @@ func scanRun(rows *sql.Rows) (*runRow, error) {
 	return run, nil
 }
 
-// viewCounts is the JSON form of the frame counts for one view (side) of a part.
+// viewCounts is the JSON form of the frame counts for one view of a part.
 type viewCounts struct {
 	View   string `json:"v,omitempty"`
 	Frames [4]int `json:"n"` // Frames counts the view's frames, indexed by inspection.Verdict.

@@ -50,8 +50,8 @@ func (t *Tx) reuseRunID(f *inspection.Frame, bound, unnamed *runRow) (trace.RunI
 		return trace.RunIDPlain, err
 	}
 	otherSide := unnamed != nil &&
-		(unnamed.HasSeveralSides() || unnamed.Recipe != f.Recipe || !unnamed.Order.HasView(f.View))
-	if !bound.HasSeveralSides() && !otherSide && !isArmed(f.RunID) {
+		(unnamed.HasSeveralViews() || unnamed.Recipe != f.Recipe || !unnamed.Order.HasView(f.View))
+	if !bound.HasSeveralViews() && !otherSide && !isArmed(f.RunID) {
 		return trace.RunIDReused, nil
 	}
 	revision, err := t.nextRevision()

@@ -24,9 +24,9 @@ const (
 	setupSweepBatch = 100
 )
 
-// correctModes corrects the mode (setup or production) of frames from a node that missed a station's mode change. It
-// returns extra judgements, which the caller must write after the frames. If the node knew of a later mode change than
-// the database does, the frame is left alone, because the database may have lost that change.
+// correctModes corrects the mode of frames from a node that missed a station's mode change. It returns extra
+// judgements, which the caller must write after the frames. If the node knew of a later mode change than the database
+// does, the frame is left alone, because the database may have lost that change.
 func (t *Tx) correctModes(items []preparedEntry) (judgements []inspection.Entry, _ error) {
 	if t.w.shared && t.server.modes != t.w.modes.Load().stamp {
 		all, err := allModesQuery.All(t.ctx, t)

@@ -40,9 +40,8 @@ type GoldenSet struct {
 	stale []string // stale lists the version's existing files, so that Write can remove the old test images.
 }
 
-// RecordGolden creates a golden set (a self-test) for the model version in dir. It runs the model on the images, and
-// records each detection that scores at least reportAt. The model runs on the CPU, with the runtime library that cfg
-// selects.
+// RecordGolden creates a golden set for the model version in dir. It runs the model on the images, and records each
+// detection that scores at least reportAt. The model runs on the CPU, with the runtime library that cfg selects.
 //
 // dir must end in NAME/VERSION. It need not be in a model repository, and is not modified.
 //

@@ -7,9 +7,9 @@ import (
 	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
-// Rounding errors must not make an int8 graph fail its golden set (self-test). A tiny training set is the hard case:
-// the model memorises the golden images, so the expected distance is zero and the int8 result is pure rounding error. A
-// low threshold magnifies that error.
+// Rounding errors must not make an int8 graph fail its golden set. A tiny training set is the hard case: the model
+// memorises the golden images, so the expected distance is zero and the int8 result is pure rounding error. A low
+// threshold magnifies that error.
 func TestInt8GraphFromFewImagesPassesItsGoldenSet(t *testing.T) {
 	if testing.Short() {
 		t.Skip("trains a model")

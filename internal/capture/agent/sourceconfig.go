@@ -31,8 +31,7 @@ type traits struct {
 	claim   claim
 	live    bool // live is true if frames cannot be read a second time, as with a real camera.
 	replay  bool // replay is true if the frames come from a recording rather than from current production.
-	// ownViews is true if the source may set each frame's view (side of the part) itself, overriding the configured
-	// view.
+	// ownViews is true if the source may set each frame's view itself, overriding the configured view.
 	ownViews bool
 }
 

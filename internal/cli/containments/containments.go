@@ -174,8 +174,7 @@ func undoCommand(a *cli.App) *cobra.Command {
 	return cmd
 }
 
-// A call makes one gRPC request about a containment (a set of parts to put on hold), and returns the containment's
-// current state.
+// A call makes one gRPC request about a containment, and returns the containment's current state.
 type call func(context.Context, client) (*assayv1.Containment, error)
 
 func decide(a *cli.App, cmd *cobra.Command, reason string, first call) error {

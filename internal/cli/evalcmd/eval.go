@@ -27,8 +27,8 @@ import (
 type evalOptions struct {
 	camera       cli.CameraFlags
 	task, normal string
-	// view and reference are defaults for images that do not specify them. view is the side of the part that an image
-	// shows, and reference is the name of its template image.
+	// view and reference are defaults for images that do not specify them. view is the name of the view, and reference
+	// is the name of its template image.
 	view, reference string
 	ious            []float64
 	reportAt        float64

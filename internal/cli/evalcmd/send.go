@@ -20,8 +20,8 @@ import (
 // setSource is a camera source that yields the images of a data set in order, as simulated frames.
 type setSource struct {
 	set eval.Set
-	// view names the side of the part that the images show, and reference names the template image to compare them
-	// with. Both are defaults, for images that do not specify their own.
+	// view is the name of the view, and reference names the template image to compare them with. Both are defaults, for
+	// images that do not specify their own.
 	view, reference string
 	budget          time.Duration
 	next            int

@@ -130,8 +130,8 @@ func partRow(p *assayv1.Part) []string {
 	}
 }
 
-// DescribeViews summarises the verdict of each camera view of a part, for example "top PASS, bottom missing". It
-// appends notes on repairs and on other runs of the same part.
+// DescribeViews summarises the verdict of each view of a part, for example "top PASS, bottom missing". It appends notes
+// on repairs and on other runs of the same part.
 func DescribeViews(p *assayv1.Part) string {
 	var views []string
 	for _, v := range p.GetViews() {

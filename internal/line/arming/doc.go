@@ -1,5 +1,5 @@
 // Package arming matches camera frames to the parts that a line controller, such as a PLC, asks Assay to inspect. A
-// request "arms" the station: the next image of each side (view) is assumed to show the requested part.
+// request "arms" the station: the next image of each view is assumed to show the requested part.
 //
 // A missed or extra camera trigger is called a fault, because it could assign an image to the wrong part. After a
 // fault, the package records a missing frame for every part that may be affected, which keeps those parts from passing.

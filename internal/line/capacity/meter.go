@@ -18,7 +18,7 @@ const (
 	// recentFrames is used to detect a change of product. A station's statistics are reset when a frame uses a recipe
 	// that none of its last recentFrames frames used.
 	recentFrames = 100
-	// supplyTTL is how long the available computing capacity (a Supply) is cached for each camera view.
+	// supplyTTL is how long the available computing capacity (a Supply) is cached for each view.
 	supplyTTL = 250 * time.Millisecond
 	// forgetAfter is how long an idle station's statistics are kept.
 	forgetAfter = time.Hour
@@ -50,8 +50,8 @@ type Meter struct {
 
 type stationKey struct{ line, station string }
 
-// workload identifies the recipe and model that judge a frame. Frames with the same workload and camera view are
-// assumed to have the same cost and time limit.
+// workload identifies the recipe and model that judge a frame. Frames with the same workload and view are assumed to
+// have the same cost and time limit.
 type workload struct {
 	recipe, model string // recipe and model are content digests, not names.
 	simulated     bool

@@ -20,8 +20,7 @@ import (
 // camera.
 type subject struct {
 	Tool string `json:"tool"`
-	// View names the side of the part that the camera sees, exactly as the frame gave it. Normalise it with namedView
-	// before comparing.
+	// View is the camera's view, exactly as the frame gave it. Normalise it with namedView before comparing.
 	View   string `json:"view,omitempty"`
 	Camera string `json:"camera"`
 	// Values identifies the tool's camera-specific values, such as its scale. It is copied from inspection.Constants.

@@ -197,7 +197,7 @@ func (v *Versions) preload(ctx context.Context, ref inspection.ModelRef) error {
 // Set forRecipe if the version is needed for a recipe edit rather than an activation. Warm then always loads the
 // version, and returns any error unchanged.
 func (v *Versions) Warm(ctx context.Context, ref inspection.ModelRef, forRecipe bool) error {
-	// A reference without a version names an add-on (a pretrained model), which only needs to be fetched.
+	// A reference without a version names an add-on, which only needs to be fetched.
 	if ref.Version == "" {
 		return retryUnready(ctx, sourceRetry, func() error { return v.registry.ObtainAddon(ctx, ref.Name) })
 	}

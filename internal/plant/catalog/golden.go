@@ -63,9 +63,8 @@ func detectsGoldenDefect(t inspection.Tool, set models.Golden) bool {
 	return false
 }
 
-// WithoutGoldenGoodPart returns the model versions in use whose golden set (self-test images) has no image of a good
-// part. An image counts as good if the recipe that uses the model would pass it. Models that can never pass a part are
-// left out.
+// WithoutGoldenGoodPart returns the model versions in use whose golden set has no image of a good part. An image counts
+// as good if the recipe that uses the model would pass it. Models that can never pass a part are left out.
 func (c *Catalog) WithoutGoldenGoodPart() []inspection.ModelRef {
 	var refs []inspection.ModelRef
 	for _, u := range c.modelUses() {

@@ -193,7 +193,7 @@ type Objection struct {
 type GateResult struct {
 	// Objections lists the failed checks. After a successful release, these are the checks that were overridden.
 	Objections []Objection
-	Reports    []string // Reports lists the IDs of the test runs (replays) on which the result is based.
+	Reports    []string // Reports lists the IDs of the replays on which the result is based.
 	// Unchecked describes, for each recipe, the confirmed defects that could not be tested because their images are no
 	// longer stored.
 	Unchecked []string

@@ -12,9 +12,9 @@ import (
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
-// BenchmarkInterlock measures how much containments (holds on groups of parts) slow down an interlock query. It
-// compares the median latency of two stores, one with ten containments and one with none. It queries them alternately,
-// so that background load affects both equally.
+// BenchmarkInterlock measures how much containments slow down an interlock query. It compares the median latency of two
+// stores, one with ten containments and one with none. It queries them alternately, so that background load affects
+// both equally.
 func BenchmarkInterlock(b *testing.B) {
 	b.Run("sqlite", func(b *testing.B) {
 		compareInterlocks(b, storetest.Open(b, b.TempDir()), storetest.Open(b, b.TempDir()))

@@ -277,8 +277,8 @@ func (p *plant) wantQueue(want ...string) {
 	}
 }
 
-// wantListed checks which parts of the given kind are listed in a containment (a bulk hold). Give the expected serials
-// from oldest to newest.
+// wantListed checks which parts of the given kind are listed in a containment. Give the expected serials from oldest to
+// newest.
 func (p *plant) wantListed(id string, kind Kind, want ...string) {
 	p.t.Helper()
 	items, err := p.store.ContainmentItems(p.t.Context(), id, kind, 0, 1000)

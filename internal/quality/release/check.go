@@ -23,7 +23,7 @@ const maxReports = 1000
 // may take at most maxSlowdown times as long as the active recipe.
 const maxSlowdown = 1.2
 
-// check collects the reasons why a draft (a proposed change to recipes or models) must not go into production.
+// check collects the reasons why a draft must not go into production.
 type check struct {
 	*Gate
 	draft   draft.Draft

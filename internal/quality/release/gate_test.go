@@ -16,7 +16,7 @@ import (
 	"github.com/assay-vision/assay/internal/quality/testset"
 )
 
-// outcome describes a set of labelled test images, and how an edited recipe (a draft) performs on them.
+// outcome describes a set of labelled test images, and how a draft performs on them.
 type outcome struct {
 	defects, escapes, lost, missing, unjudged int
 	good, falseCalls                          int

@@ -54,9 +54,9 @@ func (s *Service) reducedFrames(ctx context.Context, req Request) ([]reducedGrou
 	return groups, err
 }
 
-// reducedItems returns the test images that are stored only in reduced form. It groups them by the recipe, model,
-// camera view and template with which they were inspected. An image whose result has been deleted lacks these details,
-// so it forms a group of its own.
+// reducedItems returns the test images that are stored only in reduced form. It groups them by the recipe, model, view
+// and template with which they were inspected. An image whose result has been deleted lacks these details, so it forms
+// a group of its own.
 func (s *Service) reducedItems(ctx context.Context, req Request) ([]reducedGroup, error) {
 	if inspection.TestSetRecipe(req.TestSet) != req.Recipe() {
 		return nil, nil

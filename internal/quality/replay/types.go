@@ -156,7 +156,7 @@ type Query struct {
 	Limit    int    // 1..1000; 0 means DefaultLimit
 }
 
-// Report summarises how an edited recipe (the draft) performed compared with the active recipe (the baseline).
+// Report summarises how a draft performed compared with the active recipe (the baseline).
 type Report struct {
 	Images   int `json:"images"`   // all images, judged or not
 	Missing  int `json:"missing"`  // images that no longer exist

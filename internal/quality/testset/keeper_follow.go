@@ -144,8 +144,7 @@ func (k *Keeper) limitOwnSet(t *store.Tx, set string) error {
 			return err
 		}
 	}
-	// Evictions from a test set are routine on a busy line. Audit only those of escapes (missed defects), which are
-	// rare and valuable.
+	// Evictions from a test set are routine on a busy line. Audit only those of escapes, which are rare and valuable.
 	escapes := slices.DeleteFunc(excess, func(it inspection.TestItem) bool { return it.Kind != inspection.TestEscape })
 	if len(escapes) == 0 {
 		return nil

@@ -230,7 +230,7 @@ func TemplateImage(t inspection.Template) inspection.Image {
 	return inspection.Image{Format: t.Format, Data: inspection.NewBuffer(nil, t.Data)}
 }
 
-// TemplateSource wraps a template (the reference image of a good part) so that the Viewer can display it.
+// TemplateSource wraps a template so that the Viewer can display it.
 func TemplateSource(t inspection.Template) ImageSource {
 	return ImageSource{
 		Key:  t.Digest,

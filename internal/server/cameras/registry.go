@@ -1,7 +1,6 @@
 // Package cameras tracks the cameras that are connected to a node. It records the state that each camera reports, and
-// estimates each camera's clock offset to work out when an image was taken.
-// The package also detects conflicts. Two cameras conflict if they send the same view (side of a part) at one station.
-// Image data and verdicts are handled elsewhere.
+// estimates each camera's clock offset to work out when an image was taken. The package also detects conflicts. Two
+// cameras conflict if they send the same view at one station. Image data and verdicts are handled elsewhere.
 package cameras
 
 import (
@@ -18,7 +17,7 @@ import (
 
 const (
 	// conflictTTL is how long a conflict between two cameras is remembered. Two cameras conflict if they take turns
-	// sending images of the same side of a part.
+	// sending images of the same view.
 	conflictTTL = 10 * time.Minute
 	// maxTracked limits the growth of the maps of cameras and views. When a map reaches this size, its entries without
 	// a connection are deleted.
@@ -211,8 +210,8 @@ func (c *Conn) EstimateCapture(f *inspection.Frame, sent *inspection.SendTime, r
 	return at
 }
 
-// ClaimView records that this camera has sent an image of the named view (side of a part). It reports a conflict if
-// another camera at the station sends the same view.
+// ClaimView records that this camera has sent an image of the named view. It reports a conflict if another camera at
+// the station sends the same view.
 func (c *Conn) ClaimView(name string) inspection.Conflict {
 	r := c.registry
 	r.mu.Lock()

@@ -278,8 +278,8 @@ func (st *stream) buildJob(
 	f.Recipe = cmp.Or(f.Recipe, st.recipe)
 
 	order, orderUncertainty := st.svc.deps.JobOrders.OrderAt(st.key.Line, st.key.Station, f.Capture, f.Recipe)
-	// Record which job order (the station's assigned recipe and lot) applies to the frame. Job orders do not restrict a
-	// simulated frame that names its own recipe.
+	// Record which job order applies to the frame. Job orders do not restrict a simulated frame that names its own
+	// recipe.
 	if !f.Simulated || f.Recipe == "" {
 		job.OrderDoubt = orderUncertainty
 		f.Capture.Order = max(order.Since, inspection.BeforeOrders)

@@ -50,7 +50,7 @@ type stream struct {
 	simulated bool
 	files     bool // files is true if the client said that it reads its images from files.
 	// settingsView selects which of a recipe's camera settings this camera receives. A recipe can have different
-	// settings for each view (side of the part).
+	// settings for each view.
 	settingsView string
 	// camera is set when the Hello message arrives. Only the receiving goroutine may use it.
 	camera *cameras.Conn

@@ -20,7 +20,7 @@ type shot struct {
 	station, serial, run, view string
 	second                     int
 	verdict                    inspection.Verdict
-	views                      []string // views lists the sides of the part that the recipe requires an image of.
+	views                      []string // views lists the views that the recipe requires an image of.
 }
 
 var shots uint64

@@ -143,7 +143,7 @@ func lineRatesOf(groups []reviewGroup) (r inspection.LineRates) {
 	r.EscapesAtLeast = float64(known) / float64(max(known+r.Called.Frames-r.Called.Good, 1))
 	r.FalseCalls = sample.FalseCalls()
 	// r.Escapes is only an estimate from a sample. Do not let it fall below EscapesAtLeast, which is based on confirmed
-	// escapes (missed defects).
+	// escapes.
 	if r.Escapes = sample.Escapes(); r.Escapes.Of > 0 {
 		r.Escapes.Value = max(r.Escapes.Value, r.EscapesAtLeast)
 		r.Escapes.High = max(r.Escapes.High, r.EscapesAtLeast)

@@ -130,8 +130,8 @@ func (s *Service) toolTask(r *inspection.Recipe, req NewProduct) (t worker.Train
 	return t, nil
 }
 
-// inherit makes t reuse the active model's backbone (pretrained network), grade and input size. If req has a cycle time
-// or labels, only the backbone is reused, because training can then choose a better grade and size.
+// inherit makes t reuse the active model's backbone, grade and input size. If req has a cycle time or labels, only the
+// backbone is reused, because training can then choose a better grade and size.
 func inherit(t *worker.TrainTask, active *models.Model, req NewProduct) error {
 	files, err := active.Contents()
 	if err != nil {
@@ -153,8 +153,8 @@ func inherit(t *worker.TrainTask, active *models.Model, req NewProduct) error {
 	return nil
 }
 
-// regionsOf returns the names of the regions that a model inspects in a camera view. If the recipe runs its model on
-// the whole frame, the result is a single "".
+// regionsOf returns the names of the regions that a model inspects in a view. If the recipe runs its model on the whole
+// frame, the result is a single "".
 func regionsOf(r *inspection.Recipe, model, view string) (names []string) {
 	if len(r.Tools) == 0 {
 		return []string{""}

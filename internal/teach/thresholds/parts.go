@@ -51,8 +51,8 @@ func oncePerPart(runs []scoredRun, class int) (samples []sample, rated []ratedFr
 	return samples, rated
 }
 
-// isFirstOfView reports whether r is the first image that was taken from its camera view. The argument `run` contains
-// all results from one run of the part.
+// isFirstOfView reports whether r is the first image that was taken from its view. The argument `run` contains all
+// results from one run of the part.
 func isFirstOfView(r *inspection.Result, run []inspection.Result) bool {
 	return !slices.ContainsFunc(run, func(o inspection.Result) bool {
 		order := cmp.Or(o.Received.Compare(r.Received), cmp.Compare(o.Number, r.Number))

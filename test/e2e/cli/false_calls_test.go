@@ -10,8 +10,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// The export must contain only the false call (a flagged board that an operator judged good), and its image must be
-// byte for byte what the camera sent.
+// The export must contain only the false call, and its image must be byte for byte what the camera sent.
 func TestResultsWritesOriginalImagesOfFalseCalls(t *testing.T) {
 	t.Parallel()
 	n := testutil.SharedDemoNode(t)

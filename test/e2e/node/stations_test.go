@@ -15,7 +15,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// setJobOrder sets the job order (recipe and lot) of station line-1/aoi.
+// setJobOrder sets the job order of station line-1/aoi.
 func setJobOrder(n *testutil.Node, r *assayv1.SetJobRequest) (*assayv1.JobOrder, error) {
 	r.Line = "line-1"
 	r.Station = "aoi"

@@ -11,8 +11,8 @@ import (
 	"github.com/assay-vision/assay/internal/store"
 )
 
-// Plant is a fake plc.Plant. It saves job orders (requests to change product) in a real store. It has two recipes:
-// "one" (number 1) and "two" (number 2).
+// Plant is a fake plc.Plant. It saves job orders in a real store. It has two recipes: "one" (number 1) and "two"
+// (number 2).
 type Plant struct {
 	Store  *store.Store
 	Active []alarm.Kind

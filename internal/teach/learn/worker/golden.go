@@ -13,8 +13,8 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// goldenReportAt is the score that a detection needs to be included in a model's golden set (its self-test). 'assayd
-// golden' has the same default.
+// goldenReportAt is the score that a detection needs to be included in a model's golden set. 'assayd golden' has the
+// same default.
 const goldenReportAt = 0.3
 
 // GoldenTask is a request to create a model version's self-test (golden set), which consists of images and the outputs
