@@ -52,6 +52,7 @@ var findingKinds = map[inspection.Finding]assayv1.FindingKind{
 	inspection.FindingContained: assayv1.FindingKind_FINDING_KIND_CONTAINED,
 }
 
+// fromUnresolved converts an unresolved finding, which the API calls a standing finding.
 func fromUnresolved(f trace.UnresolvedFinding) *assayv1.StandingFinding {
 	return &assayv1.StandingFinding{
 		PartId:   string(f.FoundIn),

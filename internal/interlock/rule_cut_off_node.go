@@ -4,7 +4,7 @@ import "github.com/assay-vision/assay/inspection"
 
 var cutOffNode = rule{
 	code:   RefusalInDoubt,
-	when:   "A node that may have newer results of the station has not replayed its journal into the database.",
+	when:   "A node that may have newer results of the station has not shipped its journal to the database.",
 	remedy: "Start that node, or mend its network. If the node is gone for good, run `assay cluster forget`.",
 	check:  func(e evidence) Fact { return e.CutOffNode },
 	veto:   undetermined(inspection.ReasonCutOff),

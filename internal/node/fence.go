@@ -58,7 +58,7 @@ func AcceptDatabase(ctx context.Context, cfg config.Config, restored bool, out i
 		return err
 	}
 	fmt.Fprintf(out,
-		"Accepted the database at %s. The nodes now replay their journals to it, and refuse its other copies.\n", host)
+		"Accepted the database at %s. The nodes now ship their journals to it, and refuse its other copies.\n", host)
 	if restored {
 		fmt.Fprintln(out, "Tools with a scale, a colour or grey levels are UNDETERMINED until a known part confirms "+
 			"them:\nsee 'assay stations confirm --help'.")

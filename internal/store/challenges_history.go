@@ -13,6 +13,7 @@ import (
 	"github.com/assay-vision/assay/internal/report/alarm"
 )
 
+// selectTransitions returns a query for challenge transitions. Their table is named check_marks.
 func selectTransitions(where string, args ...any) Query[trace.ChallengeTransition] {
 	return SelectRows(func(m *trace.ChallengeTransition) []Column {
 		return []Column{

@@ -9,6 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
+// Lease changes are stored in the table station_terms.
 func selectLeaseChanges(terms string, args ...any) Query[inspection.LeaseChange] {
 	return SelectRows(func(t *inspection.LeaseChange) []Column {
 		return []Column{

@@ -99,7 +99,7 @@ func (run *runRow) addResultID(view string, id inspection.ResultID) {
 	}
 }
 
-// ListRuns returns one page of inspected runs, newest first. Pagination works as in List.
+// ListRuns returns one page of runs, newest first. Pagination works as in List.
 func (s *Store) ListRuns(ctx context.Context, q trace.RunQuery) (page trace.RunPage, err error) {
 	limit, err := PageSize(q.Limit)
 	if err != nil {

@@ -20,16 +20,16 @@ import (
 )
 
 // comesBack is the word with which RESTORE.md marks a table that the nodes refill after a database restore.
-const comesBack = "replayed"
+const comesBack = "shipped"
 
 // survival parses RESTORE.md. It returns a map from each database table to the documented effect of a restore, such as
-// "replayed" or "lost".
+// "shipped" or "lost".
 func survival(t *testing.T) map[string]string {
 	t.Helper()
 	guide, err := os.ReadFile("RESTORE.md")
 	noError(t, err)
 	ways := map[string]string{}
-	row := regexp.MustCompile("(?m)^\\| (replayed|written back|parts refused|renewed|lost) \\|[^|]+\\| (`[^|]+) \\|$")
+	row := regexp.MustCompile("(?m)^\\| (shipped|written back|parts refused|renewed|lost) \\|[^|]+\\| (`[^|]+) \\|$")
 	for _, m := range row.FindAllSubmatch(guide, -1) {
 		for _, table := range regexp.MustCompile(`\w+`).FindAll(m[2], -1) {
 			if ways[string(table)] != "" {
@@ -59,9 +59,9 @@ func TestEveryTableSaysHowItSurvivesARestore(t *testing.T) {
 	}
 }
 
-// This test checks the tables that RESTORE.md lists as "replayed". It adds rows to each table after a backup, restores
+// This test checks the tables that RESTORE.md lists as "shipped". It adds rows to each table after a backup, restores
 // the backup, and expects the nodes to write the rows again.
-func TestIntegrationReplayedTablesComeBack(t *testing.T) {
+func TestIntegrationShippedTablesComeBack(t *testing.T) {
 	t.Parallel()
 	server, db := pgtest.Server(t)
 	a := startNode(t, db, "a")
