@@ -263,7 +263,9 @@ func TestBatcherPrioritizesClasses(t *testing.T) {
 		var wg sync.WaitGroup
 		occupyWorker(b, s, &wg)
 		do := func(n uint32, p inspection.Priority) {
-			wg.Go(func() { mustSucceed(t, b.Do(context.Background(), s, TaskOptions{Priority: p}, &fakeTask{number: n})) })
+			wg.Go(
+				func() { mustSucceed(t, b.Do(context.Background(), s, TaskOptions{Priority: p}, &fakeTask{number: n})) },
+			)
 			synctest.Wait()
 		}
 		for n := range uint32(3) {

@@ -134,7 +134,11 @@ const (
 //
 // The check uses each frame's first judgement, because that is what the production line acted on. Late judgements and
 // dispositions are ignored.
-func (r *Recipe) JudgeChallengePart(serial string, frames []Result, doubt string) (outcome ChallengeEventKind, why string) {
+func (r *Recipe) JudgeChallengePart(
+	serial string,
+	frames []Result,
+	doubt string,
+) (outcome ChallengeEventKind, why string) {
 	m, listed := r.Challenge.partBySerial(serial)
 	if !listed {
 		return ChallengeUnproven, fmt.Sprintf("it is not a challenge part of recipe %q, which judged it", r.Name)

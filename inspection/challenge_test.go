@@ -109,8 +109,10 @@ func TestToolWithoutAModelHidesNoBlindModel(t *testing.T) {
 		{"", "", inspection.ChallengeRight},
 	} {
 		r := &inspection.Recipe{
-			Regions:   []inspection.Region{{Name: "label", Tool: "lit"}},
-			Challenge: &inspection.Challenge{Parts: []inspection.ChallengePart{{Serial: "NG", Bad: true, Region: c.region}}},
+			Regions: []inspection.Region{{Name: "label", Tool: "lit"}},
+			Challenge: &inspection.Challenge{
+				Parts: []inspection.ChallengePart{{Serial: "NG", Bad: true, Region: c.region}},
+			},
 		}
 		j := inspection.Judgement{
 			Source:  inspection.SourceModel,
@@ -127,7 +129,11 @@ func TestToolWithoutAModelHidesNoBlindModel(t *testing.T) {
 	}
 }
 
-func judgeChallengePart(r *inspection.Recipe, run *trace.Run, j inspection.Judgement) (inspection.ChallengeEventKind, string) {
+func judgeChallengePart(
+	r *inspection.Recipe,
+	run *trace.Run,
+	j inspection.Judgement,
+) (inspection.ChallengeEventKind, string) {
 	rule := trace.ChallengeRule{Recipe: r}
 	return rule.JudgeRun(r, run, []inspection.Result{{Judgements: []inspection.Judgement{j}}})
 }

@@ -55,8 +55,18 @@ func TestEffectiveEvidence(t *testing.T) {
 			[]Announcement{announcement(Pass, SourceModel)},
 			EffectiveVerdict{Verdict: Pass, Source: SourceModel},
 		},
-		{"a fallback's PASS", []Judgement{fallback(Pass)}, nil, EffectiveVerdict{Undetermined, SourceFallback, ReasonDeadline}},
-		{"a rule's PASS", []Judgement{model(Pass).from(SourceRule)}, nil, EffectiveVerdict{Undetermined, SourceRule, ReasonNone}},
+		{
+			"a fallback's PASS",
+			[]Judgement{fallback(Pass)},
+			nil,
+			EffectiveVerdict{Undetermined, SourceFallback, ReasonDeadline},
+		},
+		{
+			"a rule's PASS",
+			[]Judgement{model(Pass).from(SourceRule)},
+			nil,
+			EffectiveVerdict{Undetermined, SourceRule, ReasonNone},
+		},
 		{
 			"a camera's PASS beside a model's REVIEW",
 			[]Judgement{model(Review, Review)},
@@ -95,7 +105,11 @@ func TestEffectiveEvidence(t *testing.T) {
 		},
 		{
 			"a duplicate and a late judgement count",
-			[]Judgement{model(Pass), model(Review, Review).as(JudgementDuplicate), fallback(Undetermined).as(JudgementLate)},
+			[]Judgement{
+				model(Pass),
+				model(Review, Review).as(JudgementDuplicate),
+				fallback(Undetermined).as(JudgementLate),
+			},
 			nil,
 			EffectiveVerdict{Undetermined, SourceFallback, ReasonDeadline},
 		},
@@ -105,8 +119,18 @@ func TestEffectiveEvidence(t *testing.T) {
 			[]Announcement{announcement(Fail, SourceCamera)},
 			EffectiveVerdict{Verdict: Fail, Source: SourceCamera},
 		},
-		{"PASS with a called defect", []Judgement{model(Pass, Fail)}, nil, EffectiveVerdict{Fail, SourceModel, ReasonNone}},
-		{"no verdict at all", []Judgement{model(Verdict(7))}, nil, EffectiveVerdict{Undetermined, SourceModel, ReasonDefect}},
+		{
+			"PASS with a called defect",
+			[]Judgement{model(Pass, Fail)},
+			nil,
+			EffectiveVerdict{Fail, SourceModel, ReasonNone},
+		},
+		{
+			"no verdict at all",
+			[]Judgement{model(Verdict(7))},
+			nil,
+			EffectiveVerdict{Undetermined, SourceModel, ReasonDefect},
+		},
 		{
 			"an announcement of no verdict",
 			[]Judgement{model(Pass)},

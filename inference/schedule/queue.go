@@ -223,7 +223,12 @@ func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 		return fmt.Errorf("%w: %v are left, decoding and running take %v",
 			inspection.ErrDeadline, s.due-t, q.minLatency(s, e, t))
 	case q.depth[priority] >= q.config.Depth && !q.overtakesYielding(s):
-		return fmt.Errorf("%w: %d samples of class %s wait already", inspection.ErrOverloaded, q.config.Depth, s.Priority)
+		return fmt.Errorf(
+			"%w: %d samples of class %s wait already",
+			inspection.ErrOverloaded,
+			q.config.Depth,
+			s.Priority,
+		)
 	}
 	if q.depth[priority] == 0 {
 		q.shares.join(priority)

@@ -146,7 +146,10 @@ func lineBeside(t *testing.T) (q *queue, now time.Time) {
 	now = now.Add(10 * ms)
 	q.Next(0, now)
 	for range 3 {
-		if err := q.Add(&sample{Session: draftModel, Priority: inspection.PriorityBulk, Arrival: now}, now); err != nil {
+		if err := q.Add(
+			&sample{Session: draftModel, Priority: inspection.PriorityBulk, Arrival: now},
+			now,
+		); err != nil {
 			t.Fatal(err)
 		}
 	}

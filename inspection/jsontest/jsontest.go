@@ -40,7 +40,11 @@ func Pin[T any](t testing.TB, name string) {
 	}
 	encoded := encode(t, &filled)
 	if lost := missingFrom(t, encoded, pinned); len(lost) > 0 {
-		t.Errorf("%s: %q is no longer written, so older data would be misread: restore the key and its type", path, lost)
+		t.Errorf(
+			"%s: %q is no longer written, so older data would be misread: restore the key and its type",
+			path,
+			lost,
+		)
 		return
 	}
 	if added := missingFrom(t, pinned, encoded); len(added) > 0 {

@@ -68,11 +68,20 @@ func (d *recipeParser) challengeParts(parts object) (challengeParts []inspection
 			d.fail(parts.at(serial), path, "give the challenge part a serial such as CHECK-BAD",
 				"scanners send %q for a code that they cannot read", clip(serial))
 		}
-		challengeParts = append(challengeParts, d.challengePart(serial, d.object(parts.at(serial), path, keysOf[challengePartKeys]()...)))
+		challengeParts = append(
+			challengeParts,
+			d.challengePart(serial, d.object(parts.at(serial), path, keysOf[challengePartKeys]()...)),
+		)
 	}
 	switch {
 	case len(challengeParts) > maxChallengeParts:
-		d.fail(parts.node, parts.path, fmt.Sprintf("list at most %d", maxChallengeParts), "it has %d parts", len(challengeParts))
+		d.fail(
+			parts.node,
+			parts.path,
+			fmt.Sprintf("list at most %d", maxChallengeParts),
+			"it has %d parts",
+			len(challengeParts),
+		)
 	case len(d.errs) > faults || parts.node.Kind != yaml.MappingNode:
 	case !slices.ContainsFunc(challengeParts, func(m inspection.ChallengePart) bool { return m.Bad }):
 		d.fail(parts.node, parts.path, "add one with verdict: FAIL",

@@ -178,7 +178,10 @@ type ChallengeState struct {
 // clearedAt returns when the station was last cleared for production, or 0 if it never was. A station is cleared as of
 // the start of a passed challenge, or when a person waives the challenge.
 func (s *ChallengeState) clearedAt() inspection.Instant {
-	return max(s.Transitions.Last(inspection.ChallengeGood).Earliest, s.Transitions.Last(inspection.ChallengeResumed).Earliest)
+	return max(
+		s.Transitions.Last(inspection.ChallengeGood).Earliest,
+		s.Transitions.Last(inspection.ChallengeResumed).Earliest,
+	)
 }
 
 // StoppedAt returns 0 unless the station is currently stopped by an event of the given kind, such as ChallengeOverdue.
@@ -198,7 +201,10 @@ func (s *ChallengeState) Stopped() bool {
 // Doubted returns when the station was last stopped by a failed challenge or by a failover. If that time is known only
 // as a range, it returns the end of the range.
 func (s *ChallengeState) Doubted() inspection.Instant {
-	return max(s.Transitions.Last(inspection.ChallengeWrong).Latest, s.Transitions.Last(inspection.ChallengeMoved).Latest)
+	return max(
+		s.Transitions.Last(inspection.ChallengeWrong).Latest,
+		s.Transitions.Last(inspection.ChallengeMoved).Latest,
+	)
 }
 
 // ETag returns a token that identifies the station's latest stop under this recipe, whether by a failed challenge or a
@@ -237,7 +243,10 @@ func (s *ChallengeState) Due(r *ChallengeRule, at inspection.Instant) (cause Due
 // challengeProgress returns the progress of the station's current challenge at the given time. `awaited` lists the
 // serials of the challenge parts that the station has yet to judge correctly. If it is empty, the challenge has passed,
 // and `good` is the event to record.
-func (s *ChallengeState) challengeProgress(r *ChallengeRule, at inspection.Instant) (good ChallengeTransition, awaited []string) {
+func (s *ChallengeState) challengeProgress(
+	r *ChallengeRule,
+	at inspection.Instant,
+) (good ChallengeTransition, awaited []string) {
 	if r == nil {
 		return good, nil
 	}

@@ -51,7 +51,12 @@ func compareTransitions(a, b ChallengeTransition) int {
 	return cmp.Or(cmp.Compare(a.Stop.Until, b.Stop.Until), cmp.Compare(a.Start.Taken, b.Start.Taken))
 }
 
-func stopTransition(kind inspection.ChallengeEventKind, start RunStart, latest inspection.Instant, detail string) ChallengeTransition {
+func stopTransition(
+	kind inspection.ChallengeEventKind,
+	start RunStart,
+	latest inspection.Instant,
+	detail string,
+) ChallengeTransition {
 	return ChallengeTransition{
 		Kind:     kind,
 		Detail:   detail,

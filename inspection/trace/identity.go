@@ -83,7 +83,8 @@ func (run *Run) SameProduct(other *Run) bool {
 
 // usesRecipe reports whether the named recipe was used for any frame of this run.
 func (run *Run) usesRecipe(name string) bool {
-	return name == run.Recipe || slices.ContainsFunc(run.Order.Sources, func(s RunSource) bool { return s.Recipe == name })
+	return name == run.Recipe ||
+		slices.ContainsFunc(run.Order.Sources, func(s RunSource) bool { return s.Recipe == name })
 }
 
 // SameStation reports whether two runs took place at the same station.

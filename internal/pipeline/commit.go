@@ -167,7 +167,11 @@ func (c *Coordinator) complete(f *inFlightFrame, rec inspection.Result, repeated
 	judgement := decidingJudgement(rec.Judgements, effective)
 	judgement.Detail = cmp.Or(refusal.Detail, judgement.Detail)
 	if veto.Reason != "" && effective.Verdict == inspection.Pass {
-		effective = inspection.EffectiveVerdict{Verdict: veto.Verdict, Source: inspection.SourceRule, Reason: veto.Reason}
+		effective = inspection.EffectiveVerdict{
+			Verdict: veto.Verdict,
+			Source:  inspection.SourceRule,
+			Reason:  veto.Reason,
+		}
 		// Keep the judgement's Source, because a model did judge the image.
 		judgement.Verdict = effective.Verdict
 		judgement.Reason = effective.Reason
@@ -202,7 +206,10 @@ func (c *Coordinator) lateRefusal(f *inFlightFrame, rec inspection.Result, repea
 	if why := c.cutOff(&rec.Frame); why != "" {
 		facts.CutOffNode = interlock.Refuse(why)
 	}
-	if _, why := c.challengeOf(&f.job.Frame); why != "" && !repeated && !c.cfg.Challenges.IsChallengePart(rec.Frame.Serial) {
+	if _, why := c.challengeOf(
+		&f.job.Frame,
+	); why != "" && !repeated &&
+		!c.cfg.Challenges.IsChallengePart(rec.Frame.Serial) {
 		facts.Stopped = interlock.Refuse(why)
 	}
 	return interlock.CameraVeto(facts)

@@ -30,7 +30,8 @@ type FencingToken struct {
 }
 
 func (t FencingToken) supersedes(other FencingToken) bool {
-	return t.Accepted > other.Accepted || t.Accepted == other.Accepted && t.System == other.System && t.TimelineID > other.TimelineID
+	return t.Accepted > other.Accepted ||
+		t.Accepted == other.Accepted && t.System == other.System && t.TimelineID > other.TimelineID
 }
 
 // Position is the ID of the database on a PostgreSQL server, plus the server's fencing token. It is zero for an empty

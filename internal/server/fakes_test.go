@@ -154,7 +154,12 @@ func (c *fakeCatalog) recipes() []inspection.RecipeStatus {
 	}
 	ref := inspection.ModelRef{Name: "pcb-pair", Version: "1", Digest: "m"}
 	return []inspection.RecipeStatus{
-		{Recipe: recipe("pcb"), Model: ref, Ready: c.ready, Revision: inspection.ConfigRevision{Number: 3, Author: "ann"}},
+		{
+			Recipe:   recipe("pcb"),
+			Model:    ref,
+			Ready:    c.ready,
+			Revision: inspection.ConfigRevision{Number: 3, Author: "ann"},
+		},
 		{Recipe: recipe("cold"), Message: "model is loading"},
 	}
 }
@@ -222,11 +227,19 @@ func (*fakeCatalog) ApplyRecipe(_ context.Context, c inspection.RecipeChange) (i
 	return r, true, nil
 }
 
-func (*fakeCatalog) RollBackRecipe(context.Context, inspection.RecipeRequest, int) (inspection.ConfigRevision, bool, error) {
+func (*fakeCatalog) RollBackRecipe(
+	context.Context,
+	inspection.RecipeRequest,
+	int,
+) (inspection.ConfigRevision, bool, error) {
 	return inspection.ConfigRevision{}, false, inspection.ErrStale
 }
 
-func (*fakeCatalog) RetireRecipe(context.Context, inspection.RecipeRequest, bool) (inspection.ConfigRevision, bool, error) {
+func (*fakeCatalog) RetireRecipe(
+	context.Context,
+	inspection.RecipeRequest,
+	bool,
+) (inspection.ConfigRevision, bool, error) {
 	return inspection.ConfigRevision{}, false, inspection.ErrStale
 }
 

@@ -41,7 +41,8 @@ camera.close(300)
 	}
 	for i, want := range wants {
 		got := jobs[i].Frame.Capture
-		if got.Age <= 0 || got.Age.Round(time.Hour) != want.Age || got.Uncertainty.Round(time.Hour) != want.Uncertainty {
+		if got.Age <= 0 || got.Age.Round(time.Hour) != want.Age ||
+			got.Uncertainty.Round(time.Hour) != want.Uncertainty {
 			t.Errorf("%s: got age %v and doubt %v, want about %v and %v",
 				jobs[i].Frame.Serial, got.Age, got.Uncertainty, want.Age, want.Uncertainty)
 		}

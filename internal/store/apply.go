@@ -389,7 +389,8 @@ func (t *Tx) updateEffective(r *resultRow) error {
 	if err != nil {
 		return err
 	}
-	needsReview := !r.duplicate && !r.IsChallengePart && inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions)
+	needsReview := !r.duplicate && !r.IsChallengePart &&
+		inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions)
 	err = t.Update("results", []Column{
 		{"effective_verdict", e.Verdict.String()},
 		{"effective_source", e.Source.String()},

@@ -182,7 +182,10 @@ func (t *Tx) countAgainstGrace(set *challengeSet, note pendingChallenge) error {
 		}
 	}
 	mayRefuse := func(c trace.ChallengeState) bool {
-		return slices.ContainsFunc(c.Transitions, func(m trace.ChallengeTransition) bool { return m.Stop.Until > note.taken })
+		return slices.ContainsFunc(
+			c.Transitions,
+			func(m trace.ChallengeTransition) bool { return m.Stop.Until > note.taken },
+		)
 	}
 	if !slices.ContainsFunc(set.at(note.at), mayRefuse) {
 		return nil

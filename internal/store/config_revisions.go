@@ -105,7 +105,10 @@ func (s *Store) Attachment(ctx context.Context, digest string) ([]byte, error) {
 //
 // It returns ErrInvalid for an incomplete change, and ErrStale for a change whose base is no longer the active
 // revision. To make retries safe, a change whose content is already active is skipped, whatever its base.
-func (s *Store) AddRevisions(ctx context.Context, changes ...inspection.ConfigChange) ([]inspection.ConfigRevision, error) {
+func (s *Store) AddRevisions(
+	ctx context.Context,
+	changes ...inspection.ConfigChange,
+) ([]inspection.ConfigRevision, error) {
 	var attachments []inspection.Attachment
 	for _, c := range changes {
 		if err := c.Validate(); err != nil {

@@ -71,7 +71,8 @@ func (t *Tx) originalOf(m frameInfo, run *runRow) (original, error) {
 // Normally m is marked as a duplicate. But if a model judged only m, then m replaces the earlier frame.
 func (t *Tx) placeCopy(m frameInfo, of original, others serialRuns) (placement, error) {
 	asCopy := placement{copyOf: of.run}
-	if of.modelJudgements > 0 || m.judged.Source != inspection.SourceModel || t.challenges.challengeParts[m.frame.Serial] {
+	if of.modelJudgements > 0 || m.judged.Source != inspection.SourceModel ||
+		t.challenges.challengeParts[m.frame.Serial] {
 		return asCopy, nil
 	}
 	counted, err := readCounted(t.ctx, t, m.frame, m.xxh128)

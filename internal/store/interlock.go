@@ -141,7 +141,11 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 		if doubts := nodes.listDoubts(began, stationName(run.Line, run.Station)); len(doubts) > 0 {
 			f.CutOffNode = interlock.Refuse(doubts[0])
 		}
-		reads = append(reads, lastLostRecordQuery(run.Serial).firstInto(&lost), readOutdated(q.Dialect(), run, &f.Outdated))
+		reads = append(
+			reads,
+			lastLostRecordQuery(run.Serial).firstInto(&lost),
+			readOutdated(q.Dialect(), run, &f.Outdated),
+		)
 	} else {
 		// These two checks apply only to clusters. A single node on SQLite is never cut off from its database, and
 		// never misses a configuration change.

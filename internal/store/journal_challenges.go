@@ -209,13 +209,20 @@ func (j *Journal) adoptChallengeRuns(ctx context.Context, position int64, runs c
 	}
 	for _, run := range runs.right {
 		if rule := j.store.w.challenges.Load().byRecipe[run.Recipe]; rule != nil {
-			j.changeChallengeState(position, run, func(s *trace.ChallengeState) { s.NoteRight(rule, run, j.store.Now()) })
+			j.changeChallengeState(
+				position,
+				run,
+				func(s *trace.ChallengeState) { s.NoteRight(rule, run, j.store.Now()) },
+			)
 		}
 	}
 	if len(runs.failed) == 0 {
 		return nil
 	}
-	position, err := j.append(context.WithoutCancel(ctx), journalRecord{Challenges: challengeRecord{Failed: runs.failed}})
+	position, err := j.append(
+		context.WithoutCancel(ctx),
+		journalRecord{Challenges: challengeRecord{Failed: runs.failed}},
+	)
 	j.challengeLog.mu.Lock()
 	defer j.challengeLog.mu.Unlock()
 	j.challengeLog.position = max(j.challengeLog.position, position)

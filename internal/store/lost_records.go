@@ -73,7 +73,10 @@ func (record lostRecord) fact(ctx context.Context, q Querier, run *runRow) (inte
 		return interlock.Refuse(record.reason), nil
 	}
 	runs, err := selectRuns(currentRuns(q.Dialect(), "$1"), run.Serial).All(ctx, q)
-	ranBefore := slices.ContainsFunc(runs, func(r *runRow) bool { return r.Ordinal > 1 || r.Order.Start <= record.since })
+	ranBefore := slices.ContainsFunc(
+		runs,
+		func(r *runRow) bool { return r.Ordinal > 1 || r.Order.Start <= record.since },
+	)
 	repaired := slices.ContainsFunc(runs, func(r *runRow) bool { return r.RepairedSince(record.since) })
 	if ranBefore && !repaired && !run.Carrier {
 		return interlock.Refuse(record.reason), err

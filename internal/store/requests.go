@@ -54,7 +54,14 @@ func readNewerRequest(run *runRow, fact *interlock.Fact) batchedRead {
 	const query = `SELECT run_id FROM open_requests
 		WHERE serial = $1 AND line = $2 AND station = $3 AND requested >= $4 AND run_id <> $5 LIMIT 1`
 	began, _ := run.Order.StartTimes()
-	return SelectValues[string](query, run.Serial, run.Line, run.Station, int64(began), run.RunID).then(func(newer []string) {
+	return SelectValues[string](
+		query,
+		run.Serial,
+		run.Line,
+		run.Station,
+		int64(began),
+		run.RunID,
+	).then(func(newer []string) {
 		*fact = interlock.RefuseIf(len(newer) > 0)
 	})
 }

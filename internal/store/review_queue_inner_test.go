@@ -164,7 +164,10 @@ func testQueueBulkGoodSkipsFramesWithoutAnImage(f *reviewFixture) {
 	)
 	gap, err := f.Get(ctx, key.ID())
 	f.must(err)
-	targets := []inspection.BulkTarget{{ID: gap.ID, Revision: gap.Revision}, {ID: evicted.ID, Revision: evicted.Revision}}
+	targets := []inspection.BulkTarget{
+		{ID: gap.ID, Revision: gap.Revision},
+		{ID: evicted.ID, Revision: evicted.Revision},
+	}
 	out, err := f.DisposeBulk(ctx, inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
 		targets, true)
 	if err != nil || !slices.Equal(out.Skipped, []inspection.ResultID{gap.ID}) {

@@ -72,7 +72,8 @@ func (t *Tx) runOf(m frameInfo) (to placement, err error) {
 		if err != nil {
 			return to, err
 		}
-		if to.run != nil && !m.inferred && (!to.run.accepts(m, fresh.IsChallengePart) || t.showsOtherProduct(fresh, to.run)) {
+		if to.run != nil && !m.inferred &&
+			(!to.run.accepts(m, fresh.IsChallengePart) || t.showsOtherProduct(fresh, to.run)) {
 			to.run = nil
 		}
 	} else if i := slices.IndexFunc(to.others.here, accepts); i >= 0 {
@@ -105,7 +106,8 @@ func (t *Tx) showsOtherProduct(next, run *runRow) bool {
 // acceptsByTime uses the capture time to decide whether a frame belongs to the run. It is for frames that have the
 // run's serial but no run id.
 func (run *runRow) acceptsByTime(m frameInfo, ofChallengePart bool) bool {
-	return run.Order.Includes(m.at.Taken) && run.IsChallengePart == ofChallengePart && (!run.IsChallengePart || run.continuesChallengePart(m))
+	return run.Order.Includes(m.at.Taken) && run.IsChallengePart == ofChallengePart &&
+		(!run.IsChallengePart || run.continuesChallengePart(m))
 }
 
 // accepts reports whether a frame with the same RunID really belongs to the run. It may not, because cameras reuse run

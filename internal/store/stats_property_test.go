@@ -143,7 +143,13 @@ func (f figures) addPart(run trace.Run, results map[inspection.ResultID]inspecti
 	} {
 		for _, by := range dimensions[:5] {
 			if is && (run.Complete || run.Closed) {
-				f.add(by, stats.Key{Line: run.Line, Station: run.Station, Recipe: run.Recipe, Lot: run.Lot}, run.First, name, 1)
+				f.add(
+					by,
+					stats.Key{Line: run.Line, Station: run.Station, Recipe: run.Recipe, Lot: run.Lot},
+					run.First,
+					name,
+					1,
+				)
 			}
 		}
 	}

@@ -64,7 +64,13 @@ func (t *Tx) addSuspects(c *challengeRow, wrong trace.ChallengeTransition) error
 	err := readBatch{
 		selectChallengeStates("WHERE line = $1 AND station = $2", c.Line, c.Station).allInto(&states),
 		selectTransitions(lastGood, c.Line, c.Station, int64(wrong.Latest)).firstInto(&good),
-		selectTransitions("recipe = $4 AND "+lastGood, c.Line, c.Station, int64(wrong.Latest), c.Recipe).firstInto(&own),
+		selectTransitions(
+			"recipe = $4 AND "+lastGood,
+			c.Line,
+			c.Station,
+			int64(wrong.Latest),
+			c.Recipe,
+		).firstInto(&own),
 	}.run(t.ctx, t)
 	from := c.Began
 	for _, s := range states {
@@ -172,7 +178,8 @@ func (s *Store) hasOpenSuspects(key inspection.FrameKey) bool {
 // a failed challenge. It ignores the part's other runs, and does no I/O.
 func (s *Store) isSuspect(run *runRow) bool {
 	return !run.IsChallengePart && slices.ContainsFunc(s.w.challenges.Load().suspects, func(r trace.SuspectRange) bool {
-		return r.Line == run.Line && r.Station == run.Station && (r.Includes(run.Order.Start) || r.Includes(run.Order.Latest))
+		return r.Line == run.Line && r.Station == run.Station &&
+			(r.Includes(run.Order.Start) || r.Includes(run.Order.Latest))
 	})
 }
 

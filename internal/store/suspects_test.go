@@ -67,7 +67,11 @@ func TestIntegrationSuspectsOnAllNodes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			_, db := pgtest.Server(t)
-			c := &challengedStation{t: t, s: storetest.OpenShared(t, db, "a"), interlock: storetest.OpenShared(t, db, "b")}
+			c := &challengedStation{
+				t:         t,
+				s:         storetest.OpenShared(t, db, "a"),
+				interlock: storetest.OpenShared(t, db, "b"),
+			}
 			c.release("every: 8h")
 			test(c)
 		})

@@ -64,7 +64,8 @@ type sourceToken struct {
 func differences(before, after []sourceToken, renamed []string) (found []string) {
 	for i := range min(len(before), len(after)) {
 		a, b := before[i], after[i]
-		if a.kind == b.kind && (a.text == b.text || a.kind == token.IDENT && slices.Contains(renamed, a.text+"="+b.text)) {
+		if a.kind == b.kind &&
+			(a.text == b.text || a.kind == token.IDENT && slices.Contains(renamed, a.text+"="+b.text)) {
 			continue
 		}
 		found = append(found, fmt.Sprintf("line %d has %s in place of %s", b.line, b.text, a.text))

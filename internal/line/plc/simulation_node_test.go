@@ -183,13 +183,18 @@ func (n *simulatedNode) receive(job inspection.Job, verdict inspection.Verdict) 
 		j = inspection.RuleJudgement(job, inspection.ReasonArming, job.ArmDoubt, "", time.Now())
 		serial = ""
 	}
-	return serial, n.Commit(ctx, []inspection.Entry{{
-		Key:       job.Frame.Key,
-		Frame:     &job.Frame,
-		Judgement: &j,
-		Part:      job.Recipe.PartSpec(),
-		Image:     inspection.ImageInfo{XXH128: fmt.Sprintf("%032x", job.Frame.Key.Seq), State: inspection.ImageEvicted},
-	}})
+	return serial, n.Commit(ctx, []inspection.Entry{
+		{
+			Key:       job.Frame.Key,
+			Frame:     &job.Frame,
+			Judgement: &j,
+			Part:      job.Recipe.PartSpec(),
+			Image: inspection.ImageInfo{
+				XXH128: fmt.Sprintf("%032x", job.Frame.Key.Seq),
+				State:  inspection.ImageEvicted,
+			},
+		},
+	})
 }
 
 // lose records that the camera dropped a frame.

@@ -122,7 +122,12 @@ func (s *Service) savePeriod(ctx context.Context) error {
 	if saved || len(e.Calibrations) == 0 && len(s.recipesWithConstants()) == 0 {
 		return nil
 	}
-	c := inspection.ConfigChange{Kind: inspection.RevisionRestorePeriod, Name: restorePeriodName, Base: base, Author: s.author()}
+	c := inspection.ConfigChange{
+		Kind:   inspection.RevisionRestorePeriod,
+		Name:   restorePeriodName,
+		Base:   base,
+		Author: s.author(),
+	}
 	c.Reason = "a backup was restored, so known parts must confirm the tools again"
 	if e.Number == 0 {
 		c.Reason = "the restores before the first binding ask for no known part"

@@ -203,7 +203,14 @@ func (s *Service) assessWith(l ledger, r *inspection.Recipe, view string, o insp
 }
 
 func newSubject(tool, view string, o inspection.Optics, c inspection.Constants, period int) subject {
-	s := subject{Tool: tool, View: view, Camera: o.Camera, Values: c.Values, RestorePeriod: period, Geometric: c.Geometric}
+	s := subject{
+		Tool:          tool,
+		View:          view,
+		Camera:        o.Camera,
+		Values:        c.Values,
+		RestorePeriod: period,
+		Geometric:     c.Geometric,
+	}
 	if c.Geometric {
 		s.Sensor = o.Sensor
 		s.Calibration = o.Calibration

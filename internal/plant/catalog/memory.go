@@ -144,7 +144,11 @@ func (r *residency) queue() []*recipeEntry {
 	}
 	// Load new and changed recipes before the recipes that were unloaded or postponed.
 	due := slices.DeleteFunc(slices.Clone(others), (*recipeEntry).isUnloaded)
-	return slices.Concat(needed, due, slices.DeleteFunc(others, func(entry *recipeEntry) bool { return !entry.isUnloaded() }))
+	return slices.Concat(
+		needed,
+		due,
+		slices.DeleteFunc(others, func(entry *recipeEntry) bool { return !entry.isUnloaded() }),
+	)
 }
 
 // endStartupIfServed marks startup as done once every recipe that a station needs has finished loading. Unused recipes

@@ -384,7 +384,11 @@ func (c *Catalog) switchTo(ctx context.Context, r *releaseAttempt) (added []insp
 
 // commit runs the release checks, and then writes the draft's revisions to the log. It fails with ErrStale if an
 // affected recipe or model changes between the two steps.
-func (c *Catalog) commit(ctx context.Context, r *releaseAttempt, warm []inspection.ModelRef) ([]inspection.ConfigRevision, error) {
+func (c *Catalog) commit(
+	ctx context.Context,
+	r *releaseAttempt,
+	warm []inspection.ModelRef,
+) ([]inspection.ConfigRevision, error) {
 	if err := c.Sync(ctx); err != nil {
 		return nil, err
 	}

@@ -169,7 +169,11 @@ func (im ReplayImage) proves(j *inspection.Judgement, tool string) bool {
 
 // provenByChallengePart reports whether the tool has shown that it works, by finding a defect on a bad challenge part.
 // It ignores challenge parts that the model was trained on, or that are meant for another tool.
-func (s *Service) provenByChallengePart(ctx context.Context, active inspection.RecipeStatus, tool string) (bool, error) {
+func (s *Service) provenByChallengePart(
+	ctx context.Context,
+	active inspection.RecipeStatus,
+	tool string,
+) (bool, error) {
 	recipe := active.Recipe
 	if recipe.Challenge == nil {
 		return false, nil

@@ -36,7 +36,10 @@ type RecipeChanges interface {
 	// ErrNotFound or ErrUnknownRecipe if the revision does not exist, or merely records that the recipe was withdrawn.
 	Revision(ctx context.Context, name string, number int) (inspection.ConfigRevision, error)
 	// ApplyRecipe saves new content as a revision.
-	ApplyRecipe(ctx context.Context, c inspection.RecipeChange) (active inspection.ConfigRevision, changed bool, err error)
+	ApplyRecipe(
+		ctx context.Context,
+		c inspection.RecipeChange,
+	) (active inspection.ConfigRevision, changed bool, err error)
 	// RollBackRecipe creates a new revision with the content of an earlier one. The argument `to` is the number of that
 	// earlier revision, and 0 selects the revision before r.Base.
 	RollBackRecipe(

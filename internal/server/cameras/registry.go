@@ -200,8 +200,10 @@ func (c *Conn) EstimateCapture(f *inspection.Frame, sent *inspection.SendTime, r
 	}
 	switch {
 	case !f.CapturedAt.IsZero() && f.CapturedAt.UnixMicro() != 0:
-		c.camera.lastDelay = c.camera.clock.estimateDelay(clockSample{received.Add(-at.Age - at.Uncertainty), f.CapturedAt},
-			senderNow.Add(-at.Age))
+		c.camera.lastDelay = c.camera.clock.estimateDelay(
+			clockSample{received.Add(-at.Age - at.Uncertainty), f.CapturedAt},
+			senderNow.Add(-at.Age),
+		)
 		at.Uncertainty = min(at.Uncertainty+c.camera.lastDelay, inspection.MaxAge)
 	// The frame is a retry and states neither its capture time nor its age, so it could be arbitrarily old.
 	case f.Age <= 0 && f.Attempt > 1:

@@ -317,7 +317,12 @@ func closedParts(t *testing.T, s Store) {
 	}
 	run := latest(t, s, "S1", "A")
 	if !run.Closed || run.Verdict != inspection.Undetermined || !slices.Equal(run.Missing(), []string{"bottom"}) {
-		t.Errorf("got closed %v, %s, missing %v; want it closed without its bottom", run.Closed, run.Verdict, run.Missing())
+		t.Errorf(
+			"got closed %v, %s, missing %v; want it closed without its bottom",
+			run.Closed,
+			run.Verdict,
+			run.Missing(),
+		)
 	}
 	if got := notified(); !slices.Equal(got, []string{"B PASS", "A UNDETERMINED"}) {
 		t.Errorf("consumers are notified of %v, want the closed part too", got)

@@ -108,7 +108,8 @@ func checkFramesOfPart(ctx context.Context, rt *rapid.T, s Store, run trace.Run,
 		for _, id := range v.Results {
 			of[id]++
 			r, err := s.Get(ctx, id)
-			if err != nil || r.Frame.View != v.View || r.Frame.Serial != run.Serial || r.Frame.Key.Station != run.Station ||
+			if err != nil || r.Frame.View != v.View || r.Frame.Serial != run.Serial ||
+				r.Frame.Key.Station != run.Station ||
 				r.Frame.RunID != "" && r.Frame.RunID != run.RunID {
 				rt.Fatalf("frame %s of part %+v is %+v, %v", id, run, r.Frame, err)
 			}
@@ -120,7 +121,14 @@ func checkFramesOfPart(ctx context.Context, rt *rapid.T, s Store, run trace.Run,
 	}
 	want := inspection.Strictest(verdicts...)
 	if run.OwnVerdict() != want || run.Frames() != len(verdicts)-map[bool]int{true: 0, false: 1}[run.Complete] {
-		rt.Fatalf("part %s is %s of %d frames, its frames make %s of %v", run.ID, run.Verdict, run.Frames(), want, verdicts)
+		rt.Fatalf(
+			"part %s is %s of %d frames, its frames make %s of %v",
+			run.ID,
+			run.Verdict,
+			run.Frames(),
+			want,
+			verdicts,
+		)
 	}
 }
 

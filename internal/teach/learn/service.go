@@ -54,7 +54,10 @@ type TestSets interface {
 type Catalog interface {
 	Recipes() []inspection.RecipeStatus
 	Recipe(ctx context.Context, name string, revision int) (_ inspection.RecipeStatus, text string, _ error)
-	ApplyRecipe(ctx context.Context, c inspection.RecipeChange) (active inspection.ConfigRevision, changed bool, err error)
+	ApplyRecipe(
+		ctx context.Context,
+		c inspection.RecipeChange,
+	) (active inspection.ConfigRevision, changed bool, err error)
 	SaveDraft(ctx context.Context, r draft.Request) (draft.Draft, error)
 	DiscardDraft(ctx context.Context, id, by, reason string) (draft.Draft, error)
 	Release(ctx context.Context, d draft.Draft, req draft.ReleaseRequest) ([]inspection.ConfigRevision, error)

@@ -317,7 +317,10 @@ func (c *fakeCatalog) Recipe(context.Context, string, int) (inspection.RecipeSta
 	return c.status, c.text, nil
 }
 
-func (c *fakeCatalog) ApplyRecipe(_ context.Context, to inspection.RecipeChange) (inspection.ConfigRevision, bool, error) {
+func (c *fakeCatalog) ApplyRecipe(
+	_ context.Context,
+	to inspection.RecipeChange,
+) (inspection.ConfigRevision, bool, error) {
 	r, err := recipe.Parse("part", to.YAML, nil)
 	if err == nil && to.Base != c.status.Revision.Number {
 		err = inspection.ErrStale

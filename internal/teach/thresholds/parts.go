@@ -20,7 +20,12 @@ type scoredRun struct {
 	rated   [][]ratedFrame
 }
 
-func (r *rescorer) scoreRun(classes []string, current trace.Run, found inspection.Truth, frames []frame) (run scoredRun) {
+func (r *rescorer) scoreRun(
+	classes []string,
+	current trace.Run,
+	found inspection.Truth,
+	frames []frame,
+) (run scoredRun) {
 	if current.Serial != "" && !current.Carrier {
 		run.part = partKey{current.Line, current.Station, current.Serial}
 	}

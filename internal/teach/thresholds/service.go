@@ -38,7 +38,10 @@ type Catalog interface {
 	// RecipeHistory returns a recipe's revisions, the oldest first.
 	RecipeHistory(name string) ([]inspection.ConfigRevision, error)
 	// ApplyRecipe commits a change, and waits until it is active on this node.
-	ApplyRecipe(ctx context.Context, c inspection.RecipeChange) (active inspection.ConfigRevision, changed bool, err error)
+	ApplyRecipe(
+		ctx context.Context,
+		c inspection.RecipeChange,
+	) (active inspection.ConfigRevision, changed bool, err error)
 }
 
 // Deps holds the dependencies of a Service.

@@ -31,7 +31,8 @@ func TestMissedDeadlineFallsBackAndRecordsTheLateJudgement(t *testing.T) {
 	c.close()
 	for i, a := range answers {
 		late := a.Effective.Reason == inspection.ReasonDeadline || !a.Recorded
-		if i < 2 && !late || late && (a.Verdict != inspection.Review || a.Effective.Source != inspection.SourceFallback) {
+		if i < 2 && !late ||
+			late && (a.Verdict != inspection.Review || a.Effective.Source != inspection.SourceFallback) {
 			t.Errorf("frame %d: %v, %q by %v, recorded %v; want the fallback REVIEW, DEADLINE",
 				i+1, a.Verdict, a.Effective.Reason, a.Effective.Source, a.Recorded)
 		}

@@ -140,13 +140,18 @@ func (l *Line) Deliver(job inspection.Job, v inspection.Verdict) error {
 	} else if v == inspection.Fail {
 		j.Defects = []inspection.Defect{{ID: 1, Class: "short", Called: true, Verdict: v}}
 	}
-	return l.Commit(ctx, []inspection.Entry{{
-		Key:       job.Frame.Key,
-		Frame:     &job.Frame,
-		Judgement: &j,
-		Part:      job.Recipe.PartSpec(),
-		Image:     inspection.ImageInfo{XXH128: fmt.Sprintf("%032x", job.Frame.Key.Seq), State: inspection.ImageEvicted},
-	}})
+	return l.Commit(ctx, []inspection.Entry{
+		{
+			Key:       job.Frame.Key,
+			Frame:     &job.Frame,
+			Judgement: &j,
+			Part:      job.Recipe.PartSpec(),
+			Image: inspection.ImageInfo{
+				XXH128: fmt.Sprintf("%032x", job.Frame.Key.Seq),
+				State:  inspection.ImageEvicted,
+			},
+		},
+	})
 }
 
 // Trigger captures and delivers a frame, and returns its result id.

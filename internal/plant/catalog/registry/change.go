@@ -147,7 +147,9 @@ func (r *Registry) Remove(ctx context.Context, by inspection.Activation) error {
 	if e, _ := r.foundEntry(v.ref()); isBundled(e) && e.Digest == v.Digest {
 		return fmt.Errorf("%w: %s is part of the program: it cannot be removed", inspection.ErrRefused, v.Name)
 	}
-	changes := []inspection.ConfigChange{change(r.latest(by.Model, by.To).ConfigRevision, "", versionBody{Peer: by.Peer}, by)}
+	changes := []inspection.ConfigChange{
+		change(r.latest(by.Model, by.To).ConfigRevision, "", versionBody{Peer: by.Peer}, by),
+	}
 	if active.To == by.To {
 		by.Act = inspection.ActivationDeactivate
 		by.Base = active.Revision
