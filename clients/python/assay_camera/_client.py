@@ -238,7 +238,9 @@ class Camera:
                 self._drop(frame, "DROP_NEWEST", f"{self._max_kept} earlier frames are not recorded yet")
         frame.decided.wait(max(0.0, frame.deadline - time.monotonic()))
         with self._changed:
-            return frame.verdict or self._fall_back(frame, "DEADLINE", "no answer came in time")
+            if frame.verdict is not None:  # Do not test its truth, because only PASS is true.
+                return frame.verdict
+            return self._fall_back(frame, "DEADLINE", "no answer came in time")
 
     def close(self, timeout: float = 10.0) -> int:
         """Waits until all is recorded, for `timeout` seconds at most. Returns how many frames and notes are not: they
