@@ -20,7 +20,7 @@ type frameTask struct {
 	// templates contains the image of a good part, prepared once for each model input. It is nil if the recipe uses no
 	// template.
 	templates []*imaging.Template
-	// locator finds the part's position and angle. It is nil unless the recipe has "align: rigid".
+	// locator finds the part's position and angle. It is nil unless the recipe locates the part.
 	locator *locate.Locator
 	// image is the frame's image as received. The task keeps a reference to its buffer until Release.
 	image    inspection.Image
@@ -127,7 +127,11 @@ func (s *frameTask) decode(t *workerState) error {
 		// Clear the worker's buffer afterwards, so that it keeps no pointer into this frame's data.
 		defer frame.Clear()
 	}
-	err := t.imaging.DecodeFor(s.image, s.in.model.specs, full, frame)
+	specs := s.in.model.specs
+	if specs[0].Colour != s.in.colour { // The locator needs colour, although the model does not.
+		specs = []imaging.Spec{{Colour: s.in.colour}}
+	}
+	err := t.imaging.DecodeFor(s.image, specs, full, frame)
 	if err != nil {
 		return err
 	}
@@ -142,6 +146,9 @@ func (s *frameTask) decode(t *workerState) error {
 		if errors.Is(err, locate.ErrLength) {
 			s.misshapen = err.Error()
 		} else if err != nil {
+			return err
+		}
+		if frame, err = frame.For(s.in.model.specs[0], t.converted); err != nil {
 			return err
 		}
 		if err := s.locator.Cut(p, frame, pose, s.locator.Bounds()); err != nil {

@@ -9,6 +9,7 @@ import (
 	"image/png"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 	"testing/fstest"
 
@@ -158,16 +159,21 @@ func TestAPartOfAWrongLengthIsInspectedButNeverPasses(t *testing.T) {
 	}
 	const (
 		rigid = "reference: {folder: t, align: rigid, mask: [{box: [28, 28, 232, 72]}]}\n"
+		tiles = "tiling: {size: [128, 128], overlap: 16}\n"
+		tools = "tools: {t: {model: glare, classes: {anomaly: {reject_at: 0.98}}}}\n"
+		blob  = "reference: {folder: t, align: silhouette}\n"
 		glare = "model: glare\nclasses: {anomaly: {reject_at: 0.98}}\n"
 	)
 	e := newEngine(t, newORT(t), glareModels(t))
 	for name, text := range map[string]string{
-		"plain": glare,
-		"tiled": glare + "tiling: {size: [128, 128], overlap: 16}\n",
-		"tools": "regions: [{name: head, tool: t, box: [30, 30, 100, 70]}]\n" +
-			"tools: {t: {model: glare, classes: {anomaly: {reject_at: 0.98}}}}\n",
+		"plain":             rigid + glare,
+		"tiled":             rigid + glare + tiles,
+		"tools":             rigid + tools + "regions: [{name: head, tool: t, box: [30, 30, 100, 70]}]\n",
+		"silhouette":        blob + glare,
+		"silhouette, tiled": blob + glare + tiles,
+		"silhouette, tools": blob + tools + "regions: [{name: all, tool: t, box: [0, 0, 300, 128]}]\n",
 	} {
-		judge := judgeWith(t, e, parseWithTemplate(t, rigid+text, pin(0, false)))
+		judge := judgeWith(t, e, parseWithTemplate(t, text, pin(0, false)))
 		for _, c := range []struct {
 			extra   int
 			glare   bool
@@ -177,6 +183,7 @@ func TestAPartOfAWrongLengthIsInspectedButNeverPasses(t *testing.T) {
 			source inspection.Source
 		}{
 			{0, false, inspection.Pass, inspection.SourceModel},
+			{3, false, inspection.Pass, inspection.SourceModel}, // This shifts a silhouette's crop out of the frame.
 			{36, false, inspection.Undetermined, inspection.SourceRule},
 			{-20, true, inspection.Fail, inspection.SourceRule},
 		} {
@@ -184,6 +191,13 @@ func TestAPartOfAWrongLengthIsInspectedButNeverPasses(t *testing.T) {
 				t.Errorf("%s, %+v: got %v by %v (%s)", name, c, j.Verdict, j.Source, j.Detail)
 			}
 		}
+	}
+}
+
+func TestASilhouetteIsNoDatumForAGauge(t *testing.T) {
+	_, err := recipe.Parse("", []byte("reference: {folder: t, align: silhouette}\ntools: {bore: {gauge: {}}}"), nil)
+	if !strings.Contains(fmt.Sprint(err), `no datum for the gauge "bore"`) {
+		t.Errorf("got %v, want the gauge to be refused", err)
 	}
 }
 

@@ -143,6 +143,10 @@ func (e *Engine) loadInstance(ctx context.Context, in *instance, sources []*mode
 			in.colour = imaging.RGB
 		}
 	}
+	// A silhouette is separated by colour, even if all tools work in grey.
+	if r.Reference.Align == inspection.AlignSilhouette && in.colour == imaging.Gray {
+		in.colour = imaging.RGB
+	}
 	if len(r.Tools) == 0 {
 		in.model = in.models[0]
 	} else {

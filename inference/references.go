@@ -18,7 +18,7 @@ type reference struct {
 	// templates has one preprocessed copy of the template image for each model input. If the recipe inspects separate
 	// regions, there is only a single greyscale copy.
 	templates []*imaging.Template
-	// locator finds the part's position and angle. It is nil unless the recipe uses inspection.AlignRigid.
+	// locator finds the part's position and angle. It is nil unless the recipe locates the part.
 	locator *locate.Locator
 	// crops[name][i] is the named region of the template, prepared for model input i. Regions whose model needs no
 	// template have no entry.
@@ -38,8 +38,8 @@ func (e *Engine) prepareReferences(in *instance) error {
 	for _, key := range slices.Sorted(maps.Keys(r.Reference.Templates)) {
 		ref := &reference{}
 		in.references[key] = ref
-		if r.Reference.Align == inspection.AlignRigid {
-			if ref.locator, err = locate.New(w, r.Reference, key); err != nil {
+		if r.Reference.Align.Locates() {
+			if ref.locator, err = locate.New(w, r.Reference, key, toolAreas(r)...); err != nil {
 				return err
 			}
 		}
@@ -53,6 +53,16 @@ func (e *Engine) prepareReferences(in *instance) error {
 		}
 	}
 	return nil
+}
+
+// toolAreas returns the areas that the recipe's tools inspect. It returns nil if one model inspects the whole crop.
+func toolAreas(r *inspection.Recipe) (areas []inspection.Area) {
+	for _, g := range r.Regions {
+		if g.Tool != "" {
+			areas = append(areas, inspection.Area{Polygon: g.Polygon})
+		}
+	}
+	return areas
 }
 
 func (ref *reference) prepareForModel(w *imaging.Worker, in *instance, key string) (err error) {

@@ -103,7 +103,7 @@ func (j Judgement) judgesItsPart() bool {
 // and Judgement.Detail. The web console searches for this text.
 const WrongLength = "the part has a wrong length"
 
-// Misshapen reports whether the part is too long or too short at one end. The part was still located and inspected, so
+// Misshapen reports whether the part has a wrong length, area or outline. The part was still located and inspected, so
 // j's position and defects are valid even though j.Source is SourceRule.
 func (j Judgement) Misshapen() bool {
 	return j.Source == SourceRule && strings.Contains(j.Detail, WrongLength)

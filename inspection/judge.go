@@ -178,7 +178,7 @@ func (c *evaluation) checkImageFacts(f *ImageFacts, notLocated string) {
 				shift, limit)
 		}
 	}
-	if p := f.Pose; c.recipe.Reference.Align == AlignRigid && (p == nil || !finite(p.X, p.Y, p.Angle)) {
+	if p := f.Pose; c.recipe.Reference.Align.Locates() && (p == nil || !finite(p.X, p.Y, p.Angle)) {
 		c.refuse(ReasonAlignment, "%s", cmp.Or(notLocated, "the part was not located"))
 		c.invalidateGeometry()
 	}

@@ -16,7 +16,7 @@ func (c *evaluation) evaluateTools(o Observation) {
 		c.refuse(ReasonReference, "the tools differ by view, and the recipe does not name view %q: "+
 			"correct the frame's view, or add it to views", c.view)
 	}
-	if c.recipe.Reference.Align == AlignRigid && (c.facts == nil || c.facts.Pose == nil) {
+	if c.recipe.Reference.Align.Locates() && (c.facts == nil || c.facts.Pose == nil) {
 		// The part was not located, so its regions cannot be placed. checkImageFacts has already recorded the problem.
 		return
 	}
@@ -167,6 +167,9 @@ func (c *evaluation) checkInFrame(g Region) bool {
 	}
 	switch {
 	case frame.encloses(c.facts.aroundInFrame(g.Polygon)):
+		return true
+	// A silhouette lies wholly within the frame, and a model sees the background's colour in the rest of its crop.
+	case c.recipe.Reference.Align == AlignSilhouette && c.recipe.Tools[g.Tool].Model.Name != "":
 		return true
 	case c.recipe.Reference.Align == AlignNone:
 		c.refuse(ReasonImageLimits, "it reaches beyond the image of %v: draw it inside",

@@ -235,7 +235,7 @@ type ImageFacts struct {
 	ShiftX    float64 `json:"shift_x,omitempty"`
 	ShiftY    float64 `json:"shift_y,omitempty"`
 	Repeated  bool    `json:"repeated,omitempty"`
-	// Pose is the part's position and rotation. It is nil unless the recipe uses AlignRigid and the part was located.
+	// Pose is the part's position and rotation. It is nil unless the recipe has a locator that found the part.
 	Pose *Pose `json:"pose,omitempty"`
 }
 

@@ -14,7 +14,8 @@ type Pose struct {
 	X     float64 `json:"x"`
 	Y     float64 `json:"y"`
 	Angle float64 `json:"angle"` // degrees, -180..180, clockwise on the screen
-	// Score is the quality of the match: the fraction of the expected edges that were found, from 0 to 1.
+	// Score is the quality of the match: the fraction of the expected edges that were found, from 0 to 1. For a
+	// silhouette, it compares the areas in the frame and in the template, as the smaller divided by the larger.
 	Score float64 `json:"score"`
 }
 
@@ -116,7 +117,7 @@ const Round = -1
 // MaxSymmetry is the highest allowed Search.Symmetry. No camera could resolve a gear with more teeth than this.
 const MaxSymmetry = 10_000
 
-// Search contains the settings for finding a part's position and rotation in a frame (see AlignRigid).
+// Search contains the settings for finding a part's position and rotation in a frame (see Align.Locates).
 type Search struct {
 	MaxAngleDeg float64 // the largest accepted rotation of the part, in either direction
 	MinScore    float64 // MinScore is the lowest Pose.Score at which the part counts as found.
@@ -138,11 +139,19 @@ type Search struct {
 	// Fixtures lists the areas that show the machine, in frame pixels. The check for an unexpected second object
 	// ignores these areas.
 	Fixtures []Area
+
+	// SilhouetteThreshold is how much a pixel must differ from the background to belong to the silhouette, as a share
+	// of the part's contrast. It is used only with AlignSilhouette, as are AreaPx and LengthPx.
+	SilhouetteThreshold float64
+	// AreaPx and LengthPx are the lower and upper limits of the silhouette's area and of its largest diameter, in frame
+	// pixels. The zero value selects limits around the template's silhouette.
+	AreaPx, LengthPx [2]float64
 }
 
 func (s Search) equal(other Search) bool {
 	return s.MaxAngleDeg == other.MaxAngleDeg && s.MinScore == other.MinScore && s.Symmetry == other.Symmetry &&
-		s.MaskMarginPx == other.MaskMarginPx &&
+		s.MaskMarginPx == other.MaskMarginPx && s.SilhouetteThreshold == other.SilhouetteThreshold &&
+		s.AreaPx == other.AreaPx && s.LengthPx == other.LengthPx &&
 		slices.EqualFunc(s.Window, other.Window, Area.equal) &&
 		slices.EqualFunc(s.Fixtures, other.Fixtures, Area.equal) &&
 		slices.EqualFunc(s.Patterns, other.Patterns, Area.equal) && slices.EqualFunc(s.Mask, other.Mask, Area.equal)

@@ -46,7 +46,7 @@ func (f ImageFile) Image() (Image, error) {
 // requires that:
 //   - the recipe accepts no other frame size;
 //   - an exclude region covers b in every view, however far the part is allowed to shift;
-//   - the part cannot rotate (no AlignRigid);
+//   - the part cannot rotate (see Align.Locates);
 //   - the recipe does not count objects, because objects in exclude regions still count towards the maximum.
 func (r *Recipe) Excludes(frame Size, b Box) bool {
 	for _, rule := range r.Classes {
@@ -68,7 +68,7 @@ func (r *Recipe) Excludes(frame Size, b Box) bool {
 			Y2: min(b.Y2+shift, float64(frame.Height)),
 		}
 	}
-	return len(r.Image.Size) > 0 && r.Reference.Align != AlignRigid &&
+	return len(r.Image.Size) > 0 && !r.Reference.Align.Locates() &&
 		slices.ContainsFunc(r.Regions, func(g Region) bool {
 			return g.Exclude && g.View == "" && g.covers(b)
 		})

@@ -103,7 +103,7 @@ func (r *Recipe) Ref() RecipeRef {
 // alignment and tiling, and crop the same regions for the same models.
 func (r *Recipe) SameReference(other *Recipe) bool {
 	return r.sameCrops(other) && r.Tiling == other.Tiling && r.Reference.Align == other.Reference.Align &&
-		(r.Reference.Align != AlignRigid ||
+		(!r.Reference.Align.Locates() ||
 			r.Reference.MaxShiftPx == other.Reference.MaxShiftPx && r.Reference.Search.equal(other.Reference.Search)) &&
 		maps.EqualFunc(r.Reference.Templates, other.Reference.Templates, func(a, b Template) bool {
 			// Fall back to comparing the bytes, because a recipe built in code may lack digests.
@@ -155,9 +155,14 @@ const (
 	// AlignTranslation measures the part's shift and undoes it, up to ReferenceSpec.MaxShiftPx.
 	AlignTranslation
 	AlignRigid // AlignRigid finds the part's position and angle, and cuts the part out in its upright position.
+	// AlignSilhouette is like AlignRigid for a part without an exact shape, which it separates from the background.
+	AlignSilhouette
 )
 
-var alignNames = [...]string{AlignNone: "none", AlignTranslation: "translation", AlignRigid: "rigid"}
+// Locates reports whether the part is located in each frame and cut out, so that a judgement needs a Pose.
+func (a Align) Locates() bool { return a == AlignRigid || a == AlignSilhouette }
+
+var alignNames = [...]string{AlignNone: "none", AlignTranslation: "translation", AlignRigid: "rigid", AlignSilhouette: "silhouette"}
 
 // String returns the name as the recipe's YAML writes it.
 func (a Align) String() string { return enumName(alignNames[:], uint8(a), "Align") }
@@ -168,18 +173,18 @@ type ReferenceSpec struct {
 	Templates map[string]Template
 	Align     Align
 	// MaxShiftPx is how far the frame may be shifted from the template, in frame pixels. A larger shift gives
-	// ReasonAlignment. With AlignRigid, the shift is measured between their centres, and 0 means no limit.
+	// ReasonAlignment. For a located part, the shift is measured between their centres, and 0 means no limit.
 	MaxShiftPx float64
-	Search     // used only with AlignRigid
+	Search     // used only if Align.Locates
 }
 
 // KeyFor returns the key of the template image to use for a frame that asks for `named`.
 //
-// A recipe with AlignRigid and only one template uses that template whatever the frame asks for. This allows a recipe
+// A recipe with a locator and only one template uses that template whatever the frame asks for. This allows a recipe
 // to be generated before it is known which key the camera will send. It is safe, because alignment fails if the
 // template does not match the part. All other recipes return `named` unchanged.
 func (s *ReferenceSpec) KeyFor(named string) string {
-	if s.Align == AlignRigid && len(s.Templates) == 1 {
+	if s.Align.Locates() && len(s.Templates) == 1 {
 		for key := range s.Templates {
 			return key
 		}

@@ -10909,6 +10909,9 @@ components:
           items:
             type: string
           description: The corners of an outline around the parts, each as x,y in whole px. Nothing outside their convex hull is inspected.
+        align:
+          type: string
+          description: 'How the parts are located and cut out: rigid, silhouette, none for the whole image, or auto. Default: auto.'
       description: A multipart form.
       required:
         - name
@@ -12530,7 +12533,7 @@ components:
         pose:
           allOf:
             - $ref: '#/components/schemas/Pose'
-          description: 'The part''s position and rotation. It is set if the recipe has `align: rigid` and the part was found.'
+          description: The part's position and rotation. It is set if the recipe locates the part, and the part was found.
           nullable: true
       description: Measurements of the decoded image.
       required:
@@ -18138,6 +18141,18 @@ components:
           allOf:
             - $ref: '#/components/schemas/ThresholdRise'
           description: Set if the threshold had to be raised a lot because each part has many regions. Faint defects may then be missed.
+        align:
+          type: string
+          description: 'How a new product''s parts are located: rigid, silhouette or none. To inspect the whole image instead, repeat the request with `align=none`.'
+        inspected:
+          type: array
+          items:
+            $ref: '#/components/schemas/Point'
+          description: The outline of what is inspected in one good image, in pixels of that image. It is empty if `align` is none.
+        inspectedImage:
+          type: integer
+          description: The index of that image in the request.
+          format: int32
       description: The cross-validation results of a new model. Each part is scored by a model that was not trained on it. A score of 0.5 or more flags the part.
       required:
         - badParts
@@ -18156,6 +18171,9 @@ components:
         - inputImage
         - backgroundVaries
         - outline
+        - align
+        - inspected
+        - inspectedImage
     TemplateFile:
       type: object
       properties:

@@ -10,12 +10,14 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/teach"
 )
 
-const alignHelp = "rigid (locate and mask the part), none (use the whole frame), or auto (rigid if the parts move)"
+const alignHelp = "how the part is located and cut out: rigid (by its edges), silhouette (if it has no exact " +
+	"shape), none (use the whole image), or auto (the first of these that suits the images)"
 
 func (t teachFlags) recipeFile() string { return filepath.Join(t.recipes, t.name+".yaml") }
 
@@ -28,8 +30,9 @@ func (t teachFlags) chooseAlignment(
 	good iter.Seq2[teach.GoodImage, error],
 	count int,
 ) (a teach.Alignment, err error) {
-	if t.align != "auto" && t.align != "rigid" && t.align != "none" {
-		return a, fmt.Errorf("%w: --align %q: use auto, rigid or none", usage.Err, t.align)
+	choice := teach.AlignChoice(t.align)
+	if err := choice.Validate(); err != nil {
+		return a, fmt.Errorf("%w: --align %q: %w", usage.Err, t.align, err)
 	}
 	r, _, err := recipe.Load(t.recipeFile())
 	exists := !errors.Is(err, fs.ErrNotExist)
@@ -41,22 +44,30 @@ func (t teachFlags) chooseAlignment(
 		a = teach.AlignmentOf(r)
 	}
 	switch {
-	case exists && t.align != "auto" && a.Rigid() != (t.align == "rigid"):
+	case exists && choice != teach.AlignAuto && t.align != a.Reference.Align.String():
 		return a, fmt.Errorf("%w: --align %s: %s has align: %s, and is kept: delete it, or choose another --name",
 			usage.Err, t.align, t.recipeFile(), r.Reference.Align)
-	case a.Rigid() && len(r.Reference.Templates) > 1:
+	case a.Locates() && len(r.Reference.Templates) > 1:
 		return a, fmt.Errorf("%w: %s has several templates, and an image file cannot select one: teach "+
 			"one product for each view",
 			usage.Err, t.recipeFile())
-	case a.Rigid():
+	case a.Locates():
 		a.Note = "The parts are located as " + t.recipeFile() + " says."
-	case t.align != "none":
-		if a, err = teach.ProposeAlignment(ctx, good, count, t.align == "rigid"); err != nil {
+	default:
+		if a, err = teach.ProposeAlignment(ctx, good, count, choice); err != nil {
 			return a, fmt.Errorf("teach %s: %w", t.name, err)
 		}
-		if exists && a.Rigid() {
+		switch {
+		case !a.Locates():
+		case !exists:
+			a.Note += "\nTo inspect the whole image instead, delete the recipe and teach with --align none."
+		case a.Reference.Align == inspection.AlignRigid:
 			a = teach.Alignment{Note: "Warning: the parts move, and " + t.recipeFile() + " does not locate them. " +
 				"Delete it and teach again."}
+		default:
+			a = a.Whole()
+			a.Note = t.recipeFile() + " is kept, so the whole image is inspected. " +
+				"A crop around the part may show smaller defects: to get one, delete the recipe and teach again."
 		}
 	}
 	if a.Note != "" {

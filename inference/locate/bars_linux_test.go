@@ -23,7 +23,8 @@ import (
 func TestLocateBars(t *testing.T) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	t.Log("| frame | housing, px | worst corner, px | worst angle, degrees | decoding, ms | locating, ms | ratio |")
+	t.Log("| frame | housing, px | worst corner, px | worst angle, degrees | decoding, ms | locating, ms | ratio |",
+		"by silhouette, ms |")
 	for _, c := range []struct {
 		name   string
 		scale  float64
@@ -53,6 +54,7 @@ func TestLocateBars(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		blob := locatorOf(t, proposeSilhouette(t, sample, true))
 		sample.Close()
 		cutter := cutterFor(t, proposal.Reference)
 		l, err := cutter.locator(TemplateKey)
@@ -63,7 +65,7 @@ func TestLocateBars(t *testing.T) {
 		// corners contains two corners of each located part, in template pixels.
 		var corners [frames][2]inspection.Point
 		var angles [frames]float64
-		var decoding, locating float64
+		var decoding, locating, bySilhouette float64
 		for i := range frames {
 			p, im := render(100+i, faults[i%len(faults)])
 			var pose inspection.Pose
@@ -79,6 +81,7 @@ func TestLocateBars(t *testing.T) {
 				}
 				locating += (threadMillis() - decoded) / frames / repeats
 				decoding += (decoded - start) / frames / repeats
+				bySilhouette += millisToLocate(t, blob, cutter, im, c.colour) / frames / repeats
 			}
 			angles[i] = pose.Angle - p.Angle
 			for k, corner := range []inspection.Point{{X: 160, Y: 260}, {X: 800, Y: 700}} {
@@ -94,12 +97,24 @@ func TestLocateBars(t *testing.T) {
 				turn = max(turn, math.Abs(math.Remainder(angles[i]-angles[j], 360)))
 			}
 		}
-		t.Logf("| %s | %.0f | %.2f | %.3f | %.1f | %.1f | %.2f |",
-			c.name, max(l.part.W(), l.part.H()), off, turn, decoding, locating, locating/decoding)
-		if off > 0.5 || turn > 0.3 || c.size.X*c.size.Y > 5e6 && locating > decoding {
-			t.Errorf("MISSED: the bars are 0.5 px, 0.3 degrees, and in 5 MP a ratio of 1")
+		t.Logf("| %s | %.0f | %.2f | %.3f | %.1f | %.1f | %.2f | %.1f |",
+			c.name, max(l.part.W(), l.part.H()), off, turn, decoding, locating, locating/decoding, bySilhouette)
+		if off > 0.5 || turn > 0.3 || c.size.X*c.size.Y > 5e6 && (locating > decoding || bySilhouette > locating) {
+			t.Errorf("MISSED: the bars are 0.5 px, 0.3 degrees, and in 5 MP a ratio of 1 and a silhouette as fast as edges")
 		}
 	}
+}
+
+// millisToLocate decodes a frame afresh, so that no locator finds it in the cache, and returns the time of locating.
+func millisToLocate(t *testing.T, l *Locator, c *Cutter, im inspection.Image, colour imaging.Colour) float64 {
+	if err := c.worker.Decode(im, colour, c.frame); err != nil {
+		t.Fatal(err)
+	}
+	start := threadMillis()
+	if _, err := l.Locate(c.frame); err != nil {
+		t.Fatal(err)
+	}
+	return threadMillis() - start
 }
 
 // housingJPEG returns a JPEG of the given size with the synthetic part p at its top left. The rest of the image is

@@ -133,7 +133,7 @@ func (l *Locator) beyondAngle(m match) float64 {
 // beyondWindow returns roughly how many pixels p lies outside the area allowed for a part's centre, or 0 if p is
 // inside. The recipe defines that area with `window` and `max_shift_px`.
 func (l *Locator) beyondWindow(p inspection.Point, frame image.Point) (by float64) {
-	if len(l.window) > 0 && !slices.ContainsFunc(l.window, func(a inspection.Area) bool { return a.Contains(p) }) {
+	if len(l.window) > 0 && !anyContains(l.window, p) {
 		by = max(beyond(boundsOf(l.window), p), 1)
 	}
 	if l.spec.MaxShiftPx > 0 {
@@ -163,6 +163,9 @@ func (l *Locator) centre(m match) inspection.Point { return l.toFrame(m, centreO
 
 // whole reports whether the whole inspected area of the part (its mask) lies within the frame.
 func (l *Locator) whole(m match, frame image.Point) bool {
+	if l.blob != nil { // Only the silhouette must be in view, which findSilhouette checks.
+		return true
+	}
 	for _, a := range l.mask {
 		seen := mapped(a, func(p inspection.Point) inspection.Point { return l.toFrame(m, p) })
 		if !inFrame(seen, inspection.Pose{}, frame) {

@@ -55,7 +55,7 @@ func (c *Cutter) Close() {
 // Crops locates the part in a frame, and returns its pose and a PNG crop of each area. The areas are in the coordinates
 // of the template named by key.
 //
-// With inspection.AlignRigid, the crops are rotated upright, and areas defaults to the whole template. Otherwise they
+// If the part is located, the crops are rotated upright, and areas defaults to the whole template. Otherwise they
 // are not rotated, and areas defaults to the whole frame.
 //
 // Crops returns any error from decoding, New, Locate or Cut, except ErrLength.
@@ -77,7 +77,7 @@ func (c *Cutter) Crops(
 	}
 	whole := image.Rect(0, 0, c.frame.Width(), c.frame.Height())
 	cut := func(area image.Rectangle) error { return c.crop.Warp(c.frame, area, pose, imaging.Backdrop{}) }
-	if c.ref.Align == inspection.AlignRigid {
+	if c.ref.Align.Locates() {
 		l, err := c.locator(c.ref.KeyFor(key))
 		if err != nil {
 			return nil, pose, err
@@ -114,7 +114,7 @@ func (c *Cutter) decodeAndLocate(frame inspection.Image, key string, hasAreas bo
 	switch {
 	case c.ref.Align == inspection.AlignTranslation && hasAreas:
 		return c.shift(key)
-	case c.ref.Align != inspection.AlignRigid:
+	case !c.ref.Align.Locates():
 		return none, nil
 	}
 	l, err := c.locator(c.ref.KeyFor(key))

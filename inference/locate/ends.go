@@ -18,6 +18,8 @@ type ends struct {
 	template raster  // template is the template image, downscaled by a factor of 2^level.
 	ground   float64 // grey value of the background around the part
 	typical  float64 // median grey value of the part
+	part     bitmap  // part marks the pixels of the part.
+	length   float64 // length is the part's length, or 0 if the part has no visible outline.
 }
 
 // end is a place where the outline reaches furthest in some direction, such as a tip, a prong or the side of a plate.
@@ -51,9 +53,6 @@ func (l *Locator) findEnds(levels pyramid) ends {
 		minLimit = 2
 	)
 	s := ends{level: min(levelFor(l.body.length, lengthPx), l.body.level, len(levels)-1)}
-	if l.round {
-		return s
-	}
 	s.template = levels[s.level]
 	area := newBitmap(s.template.w, s.template.h)
 	area.fillAreas(l.mask, scaleOf(s.level))
@@ -70,9 +69,13 @@ func (l *Locator) findEnds(levels pyramid) ends {
 	hull := inspection.ConvexHull(outline)
 	axes := axesOf(outline, hull)
 	box := boundsAlong(hull, axes[0])
-	length := max(box.W(), box.H())
+	s.part = part
+	s.length = max(box.W(), box.H())
+	if l.round {
+		return s
+	}
 	for _, axis := range axes {
-		limit := max(maxGrowth*length, minLimit)
+		limit := max(maxGrowth*s.length, minLimit)
 		for _, way := range [...]complex128{axis, -axis} {
 			s.addEnds(newSkyline(part, hull, way), limit)
 		}

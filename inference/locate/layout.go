@@ -105,7 +105,51 @@ func (s *survey) occupied(g grid) bitmap {
 	for i, strength := range strengths {
 		out.set[i] = out.set[i] || strength >= least
 	}
-	return out.closed(blur)
+	out = out.closed(blur)
+	if s.nearsBorder(g, out) {
+		return withoutSoftShadow(out, &median).closed(blur)
+	}
+	return out
+}
+
+// nearsBorder reports whether any of the cells comes close to the frame's border in any sample image.
+func (s *survey) nearsBorder(g grid, cells bitmap) (near bool) {
+	const room = 3 // in thumbnail pixels
+	for _, sight := range s.sights {
+		inner := s.sample.thumbnails[sight.image].grey.bounds().Inset(room)
+		g.each(s.poseOf(sight, 0), func(i int, x, y float64) {
+			near = near || cells.set[i] && !image.Pt(int(x), int(y)).In(inner)
+		})
+	}
+	return near
+}
+
+// withoutSoftShadow removes from a mask the cells that can be reached from outside without crossing an edge of the
+// median image. A mask must lie within the frame, so a wide shadow in it would refuse parts that are wholly in view.
+func withoutSoftShadow(mask bitmap, median *raster) bitmap {
+	var inside, outside []float64
+	for i, in := range mask.set {
+		if in {
+			inside = append(inside, median.grey(i))
+		} else {
+			outside = append(outside, median.grey(i))
+		}
+	}
+	if outside == nil {
+		return mask
+	}
+	ground := quantile(outside, 0.5)
+	contrast := max(ground-quantile(inside, 0.05), quantile(inside, 0.95)-ground)
+	smooth := newBitmap(mask.w, mask.h)
+	for i, in := range mask.set {
+		isFaint := math.Abs(median.grey(i)-ground) < contrast/2
+		smooth.set[i] = !in || isFaint && math.Hypot(median.gradient(i%mask.w, i/mask.w)) < minStrength
+	}
+	out := bitmap{w: mask.w, h: mask.h, set: slices.Clone(mask.set)}
+	for _, i := range smooth.flood(0, make([]bool, len(mask.set))) {
+		out.set[i] = false
+	}
+	return out
 }
 
 // aroundMask finds the area that the part covers, and returns a template layout that fits this area with a small

@@ -10,7 +10,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// ErrLength means that a part was located, but is too long or too short at one end, and so must not pass. The pose
+// ErrLength means that a part was located, but has a wrong length or shape, and so must not pass. The pose
 // returned with this error is valid, so inspection can continue and identify the defect, such as a broken leg.
 var ErrLength = errors.New(inspection.WrongLength)
 
@@ -30,9 +30,24 @@ type endCheck struct {
 	// scatter measures how deformed the part is: 80 % of its edges are within this distance of their expected
 	// positions.
 	scatter float64
-	// hasScenery is true if the fixed machinery visible in the template can be expected at the same place in the frame.
-	// This is assumed whenever the two images have the same size.
-	hasScenery bool
+}
+
+// checkOutline returns an error that wraps ErrLength if a rigid part has a wrong end or a protrusion.
+func (l *Locator) checkOutline(frame pyramid, m match) error {
+	// The more a part is deformed, the more its outline may vary. A c.scatter of up to rigidScatter pixels is normal
+	// for a rigid part. Each pixel beyond that widens the tolerance by `play` pixels.
+	const rigidScatter, play = 0.3, 8
+	if l.ends.length == 0 {
+		return nil
+	}
+	c := l.newEndCheck(frame, m)
+	slack := play * max(c.scatter-rigidScatter, 0)
+	if err := c.checkEnds(slack); err != nil {
+		return err
+	}
+	pose := l.pose(m)
+	onPart := func(p inspection.Point) bool { return l.fence.zoneAt(pose.ToTemplate(p)) == zonePart }
+	return l.checkProtrusions(frame, pose, onPart, slack*scaleOf(l.ends.level))
 }
 
 // checkEnds returns ErrLength if the part is too long or too short at one end. Such a part can still get a high match
@@ -40,16 +55,9 @@ type endCheck struct {
 //
 // The check expects material just inside each end, and none just outside. To avoid mistaking a wide rail for the part,
 // it counts only material that has background on both sides.
-func (l *Locator) checkEnds(frame pyramid, m match) error {
-	// The more a part is deformed, the more its length may vary. A c.scatter of up to rigidScatter pixels is normal for
-	// a rigid part. Each pixel beyond that widens the length tolerance by `play` pixels.
-	const rigidScatter, play = 0.3, 8
-	if len(l.ends.all) == 0 {
-		return nil
-	}
-	c := l.newEndCheck(frame, m)
-	for _, e := range l.ends.all {
-		e.limit += play * max(c.scatter-rigidScatter, 0)
+func (c *endCheck) checkEnds(slack float64) error {
+	for _, e := range c.ends.all {
+		e.limit += slack
 		var long, short int
 		for _, r := range e.rays {
 			if c.goesOn(&e, r) {
@@ -58,7 +66,7 @@ func (l *Locator) checkEnds(frame pyramid, m match) error {
 				short++
 			}
 		}
-		at := times(c.inFrame(e.rays[len(e.rays)/2].at), scaleOf(l.ends.level))
+		at := times(c.inFrame(e.rays[len(e.rays)/2].at), scaleOf(c.ends.level))
 		switch {
 		// The part is too long if it continues past its expected end on a third of the scan lines. Do not require more,
 		// because a defect may hide some of the excess.
@@ -81,12 +89,11 @@ func (l *Locator) newEndCheck(frame pyramid, m match) *endCheck {
 	s := &l.ends
 	pose := l.pose(m)
 	c := &endCheck{
-		Locator:    l,
-		frame:      &frame[s.level],
-		colour:     &frame[0],
-		shift:      times(complex(pose.X, pose.Y), 1/scaleOf(s.level)),
-		turn:       cmplx.Rect(1, m.angle),
-		hasScenery: frame[0].w == l.bounds.Dx() && frame[0].h == l.bounds.Dy(),
+		Locator: l,
+		frame:   &frame[s.level],
+		colour:  &frame[0],
+		shift:   times(complex(pose.X, pose.Y), 1/scaleOf(s.level)),
+		turn:    cmplx.Rect(1, m.angle),
 	}
 	c.gain, _ = l.contrastOf(frame, []match{m}, 0)
 	place := l.place(m, s.level)
@@ -203,37 +210,19 @@ func (c *endCheck) stopsShort(e *end, r ray) bool {
 	return false
 }
 
-// onFixture reports whether p lies on a fixed piece of machinery. Such fixtures are either listed in the recipe or
-// visible in the template.
+// onFixture reports whether p lies on a fixed piece of machinery.
 func (c *endCheck) onFixture(p complex128) bool {
-	at := pointOf(times(c.inFrame(p), scaleOf(c.ends.level)))
-	cell := scaleOf(c.body.level)
-	return c.hasScenery && c.scenery.has(int(at.X/cell), int(at.Y/cell)) ||
-		slices.ContainsFunc(c.fixtures, func(a inspection.Area) bool { return a.Contains(at) })
+	return c.isFixture(pointOf(times(c.inFrame(p), scaleOf(c.ends.level))), c.colour.bounds().Max)
 }
 
 // onRail reports whether p lies on a conveyor rail. It looks for a straight line of uniform grey through p that crosses
 // the whole frame, except where the part covers it. It tries all directions, so it also finds narrow rails and rails at
 // an angle to the part.
 func (c *endCheck) onRail(p complex128, alike float64) bool {
-	const directions, stride = 360, 2
+	const stride = 2
 	scale := scaleOf(c.ends.level)
-	frame := inspection.Box{X2: float64(c.frame.w), Y2: float64(c.frame.h)}
 	grey := c.grey(p)
-	toBorder := func(step complex128) (length float64) {
-		for q := p; beyond(frame, pointOf(c.inFrame(q))) < 0; q += step {
-			if math.Abs(c.grey(q)-grey) > alike && !c.body.near(pointOf(times(q, scale)), scale) {
-				return math.Inf(-1)
-			}
-			length += stride
-		}
-		return length
-	}
-	for k := range directions {
-		step := cmplx.Rect(stride, math.Pi*float64(k)/directions) / c.turn
-		if toBorder(step)+toBorder(-step) >= min(frame.W(), frame.H()) {
-			return true
-		}
-	}
-	return false
+	return crossesFrame(c.frame, c.inFrame(p), stride, func(q complex128) bool {
+		return math.Abs(c.frame.atPoint(q)-grey) <= alike || c.body.near(pointOf(times((q-c.shift)/c.turn, scale)), scale)
+	})
 }

@@ -29,10 +29,13 @@ type Locator struct {
 	fixtures []inspection.Area // fixtures lists the areas that show fixed machinery, in frame pixels.
 	// scenery marks the objects around the part in the template, which are assumed to be fixed machinery. They are
 	// ignored when they appear in a frame, provided that the frame has the template's size.
-	scenery  bitmap
-	body     body
-	gauge    *shape // gauge contains edges from the whole part, and is used to measure the part's size.
-	ends     ends
+	scenery bitmap
+	body    body
+	gauge   *shape // gauge contains edges from the whole part, and is used to measure the part's size.
+	ends    ends
+	fence   fence
+	// blob is set if the part is located by its silhouette. The Locator then has no edges, gauge or ends.
+	blob     *blobModel
 	backdrop imaging.Backdrop
 	scratch  sync.Pool // scratch pools the *scratch buffers that searches use.
 }
@@ -47,7 +50,9 @@ type scratch struct {
 // missing or damaged, or if an area chosen for matching has no edges.
 //
 // As a self-test, New locates the part in the template itself. It fails unless exactly one position and angle match.
-func New(w *imaging.Worker, ref inspection.ReferenceSpec, key string) (*Locator, error) {
+//
+// If only some regions of the template are inspected, pass them, so that a protrusion elsewhere is refused.
+func New(w *imaging.Worker, ref inspection.ReferenceSpec, key string, regions ...inspection.Area) (*Locator, error) {
 	t, ok := ref.Templates[key]
 	if !ok {
 		return nil, fmt.Errorf("%w: the recipe has no template %q", inspection.ErrInvalid, key)
@@ -59,7 +64,8 @@ func New(w *imaging.Worker, ref inspection.ReferenceSpec, key string) (*Locator,
 	if err == nil {
 		l, err = newLocator(rasterOf(decoded), ref, key)
 	}
-	if err == nil {
+	if err == nil && l.blob == nil {
+		l.fence = l.rigidFence(regions)
 		err = l.findItself(rasterOf(decoded))
 	}
 	if err != nil {
@@ -99,6 +105,9 @@ func newLocator(template raster, ref inspection.ReferenceSpec, key string) (*Loc
 		l.backdrop.Keep = distances.fade(ref.MaskMarginPx)
 	}
 	l.backdrop.RGB = surroundings(template, l.backdrop.Keep)
+	if ref.Align == inspection.AlignSilhouette {
+		return l, l.learnSilhouette(template)
+	}
 	var err error
 	levels := templatePyramid(template)
 	if l.shape, err = newShape(levels, patterns, onPart); err != nil {
@@ -171,21 +180,24 @@ func (l *Locator) Bounds() image.Rectangle { return l.bounds }
 func (l *Locator) Locate(frame *imaging.Image) (inspection.Pose, error) {
 	s, _ := l.scratch.Get().(*scratch)
 	defer l.scratch.Put(s)
-	matches, err := l.searchAtAnyContrast(s, rasterOf(frame))
 	// s goes back into a sync.Pool, so it must not keep a pointer to the frame's pixels.
 	defer func() { s.frame[0] = raster{} }()
+	if l.blob != nil {
+		return l.locateSilhouette(s, rasterOf(frame))
+	}
+	matches, err := l.searchAtAnyContrast(s, rasterOf(frame))
 	var best match
 	if err == nil {
 		best, err = l.choose(matches, image.Pt(frame.Width(), frame.Height()))
 	}
 	if err == nil {
 		best = l.polish(s.frame, best)
-		err = cmp.Or(l.checkSize(s.frame, best), l.checkAlone(s.frame, best))
+		err = cmp.Or(l.checkSize(s.frame, best), l.checkAlone(l.beltAround(s.frame, best)))
 	}
 	if err != nil {
 		return inspection.Pose{}, fmt.Errorf("%w: %w", inspection.ErrNotLocated, err)
 	}
-	return l.pose(best), l.checkEnds(s.frame, best)
+	return l.pose(best), l.checkOutline(s.frame, best)
 }
 
 // Limits of a search.
@@ -264,9 +276,10 @@ func (l *Locator) polish(frame pyramid, m match) match {
 //
 // The result has the frame's resolution and channels. A point c in dst corresponds to pose.ToFrame(c + area.Min) in the
 // frame. The error wraps inspection.ErrNotLocated if some of the inspected area lies outside the frame.
+// A silhouette is known to lie within the frame, so the rest of its crop gets the background colour instead.
 func (l *Locator) Cut(dst, frame *imaging.Image, pose inspection.Pose, area image.Rectangle) error {
 	size := image.Pt(frame.Width(), frame.Height())
-	if len(l.mask) == 0 && !inFrame(inspection.BoxArea(inspection.BoxOf(area)), pose, size) {
+	if l.blob == nil && len(l.mask) == 0 && !inFrame(inspection.BoxArea(inspection.BoxOf(area)), pose, size) {
 		return fmt.Errorf("%w: the area %v of template %q lies partly outside the frame: move the part or the "+
 			"camera; if that is only background, give the recipe a mask", inspection.ErrNotLocated, area, l.key)
 	}

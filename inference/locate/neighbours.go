@@ -24,6 +24,9 @@ type contents struct {
 
 // contentsOf finds the parts and other objects in a frame. It returns false if no complete part is visible.
 func (l *Locator) contentsOf(s *scratch, frame raster) (c contents, ok bool) {
+	if l.blob != nil {
+		return l.silhouetteContents(s, frame)
+	}
 	var parts []match
 	for _, m := range l.search(s, frame) {
 		known := slices.ContainsFunc(parts, func(p match) bool { return l.samePart(p, m) })
@@ -46,21 +49,44 @@ func (l *Locator) contentsOf(s *scratch, frame raster) (c contents, ok bool) {
 	return c, true
 }
 
+// silhouetteContents implements contentsOf for inspection.AlignSilhouette. It takes the part that is nearest to the
+// middle of the frame, and counts its neighbours as other objects.
+func (l *Locator) silhouetteContents(s *scratch, frame raster) (c contents, ok bool) {
+	part, err := l.findSilhouette(s, frame)
+	if err != nil {
+		return c, false
+	}
+	cell := scaleOf(l.blob.coarse)
+	centres := []inspection.Point{part.centre}
+	for _, other := range part.others {
+		if checkLimits("area", other.filled().area()*cell*cell, l.spec.AreaPx) == nil {
+			centres = append(centres, other.centroid(cell))
+		}
+	}
+	if nearest := slices.MinFunc(centres, byDistanceFrom(centreOf(inspection.BoxOf(frame.bounds())))); nearest != part.centre {
+		if part, err = l.blob.find(s.frame, func(p inspection.Point) bool { return distance(p, nearest) < cell }); err != nil {
+			return c, false
+		}
+	}
+	b := l.beltBeside(s.frame, &part)
+	return contents{[]inspection.Point{part.centre}, b, b.objects(minObject), b.objectCells()}, true
+}
+
 // explainObjects adjusts the proposal so that other objects in the sample images do not make locating fail. It declares
 // objects that never move to be fixed machinery, and narrows the search window to exclude neighbouring parts.
-func (s *survey) explainObjects(ctx context.Context, proposal *Proposal) error {
+func (s *Sample) explainObjects(ctx context.Context, frame image.Rectangle, proposal *Proposal) error {
 	ref := &proposal.Reference
-	l, err := New(s.sample.worker, *ref, TemplateKey)
+	l, err := New(s.worker, *ref, TemplateKey)
 	if err != nil {
 		return err
 	}
-	frame := image.Rect(0, 0, s.seed.w, s.seed.h)
+	var memory scratch
 	var images []contents
-	for _, f := range s.sample.frames {
+	for _, f := range s.frames {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if c, ok := l.contentsOf(&s.memory, rasterOf(f)); ok && image.Pt(f.Width(), f.Height()) == frame.Max {
+		if c, ok := l.contentsOf(&memory, rasterOf(f)); ok && image.Pt(f.Width(), f.Height()) == frame.Max {
 			images = append(images, c)
 		}
 	}

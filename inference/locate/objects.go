@@ -97,11 +97,12 @@ type belt struct {
 	length   float64 // the part's length, in pixels of the downscaled frame
 	contrast float64 // contrast is the part's typical grey value minus the grey value of the background.
 	tinted   bool    // true if the part and the background have different hues
+	// coloured lists objects that are already known by their hue, and that the search in grey might miss.
+	coloured [][]int
 }
 
-// beltAround prepares the search for stray objects, by measuring a matched part and the background around it. The
-// result shares pixel data with frame.
-func (l *Locator) beltAround(frame pyramid, m match) *belt {
+// newBelt returns a belt on which only the machinery is marked. The result shares pixel data with frame.
+func (l *Locator) newBelt(frame pyramid) *belt {
 	cell := scaleOf(l.body.level)
 	b := &belt{raster: frame[l.body.level], frame: frame, level: l.body.level, length: l.body.length / cell}
 	if b.c != 1 {
@@ -112,6 +113,13 @@ func (l *Locator) beltAround(frame pyramid, m match) *belt {
 		copy(b.explained.set, l.scenery.set)
 	}
 	b.explained.fillAreas(l.fixtures, cell)
+	return b
+}
+
+// beltAround prepares the search for stray objects, by measuring a matched part and the background around it.
+func (l *Locator) beltAround(frame pyramid, m match) *belt {
+	b := l.newBelt(frame)
+	cell := scaleOf(b.level)
 	around := mapped(inspection.BoxArea(grown(l.body.box, 2*cell)), l.pose(m).ToFrame).Bounds()
 	back := placement{from: m.at, to: l.pivot, flip: 1}
 	back.sin, back.cos = math.Sincos(-m.angle)
@@ -224,7 +232,7 @@ func (b *belt) objects(share float64) [][]int {
 	if carrier != nil {
 		objects = append(objects, b.objectsOn(carrier, share)...)
 	}
-	return objects
+	return append(objects, b.coloured...)
 }
 
 // objectsOn finds stray objects lying on the part's carrier, such as a tray. Against the belt, the carrier and its
@@ -349,9 +357,8 @@ func (b *belt) carries(piece []int) bool {
 
 // checkAlone returns an error if another object lies in the area where the part is expected. That object might be the
 // part that triggered the camera, in which case the wrong part would be inspected.
-func (l *Locator) checkAlone(frame pyramid, m match) error {
-	b := l.beltAround(frame, m)
-	size := image.Pt(frame[0].w, frame[0].h)
+func (l *Locator) checkAlone(b *belt) error {
+	size := b.frame[0].bounds().Max
 	for _, cells := range b.objects(minObject) {
 		inside := 0.0
 		for _, i := range cells {

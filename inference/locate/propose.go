@@ -22,9 +22,12 @@ const proposedScore = 0.5
 // ErrStill is returned by Propose if the part has the same pose in all images, and so needs no locating.
 var ErrStill = errors.New("the parts have the same position in all images")
 
+// MaxClutter is the highest Proposal.Clutter at which the inspected area can be trusted to cover the whole part.
+const MaxClutter = 0.1
+
 // Proposal contains suggested settings for locating a product.
 type Proposal struct {
-	// Reference contains a single PNG template, which is the median of the aligned images, cropped to the part.
+	// Reference contains a single PNG template, which shows a typical part, upright and cropped.
 	Reference inspection.ReferenceSpec
 	// Clutter is the fraction (0..1) of strong edges that lie outside the proposed inspection area and its margin. A
 	// high value means that the background is busy, or that the area does not cover the whole part.
@@ -32,6 +35,8 @@ type Proposal struct {
 	// Scattered is true if the part's position varies so much that a search window covering all its positions would
 	// also contain a neighbouring part.
 	Scattered bool
+	// Refused is the number of the sample's images that could not pass with these settings.
+	Refused int
 }
 
 // roundTurns is the number of different angles at which each image of a round part is used for training.
@@ -117,10 +122,8 @@ func (s *survey) proposal(ctx context.Context, lay layout) (Proposal, error) {
 		return Proposal{}, err
 	}
 	ref := inspection.ReferenceSpec{
-		Templates: map[string]inspection.Template{
-			TemplateKey: {Key: TemplateKey, Path: TemplateKey + ".png", Format: inspection.FormatPNG, Data: data},
-		},
-		Align: inspection.AlignRigid,
+		Templates: proposedTemplates(data),
+		Align:     inspection.AlignRigid,
 		Search: inspection.Search{
 			MaxAngleDeg:  180,
 			MinScore:     proposedScore,
@@ -139,10 +142,15 @@ func (s *survey) proposal(ctx context.Context, lay layout) (Proposal, error) {
 			inspection.BoxArea(inspection.BoxOf(wholePixels(box).Intersect(lay.bounds))))
 	}
 	p := Proposal{Reference: ref, Clutter: lay.clutter}
-	if err := s.explainObjects(ctx, &p); err != nil {
+	if err := s.sample.explainObjects(ctx, s.seed.bounds(), &p); err != nil {
 		return Proposal{}, err
 	}
-	if err := s.try(ctx, p.Reference); err != nil {
+	const room = 0.15 // Good parts must score this far above min_score.
+	worst, err := s.sample.try(ctx, &p, mostOf)
+	if err == nil && worst < ref.MinScore+room {
+		err = fmt.Errorf("the parts differ too much in shape or size: good ones score as low as %.2f", worst)
+	}
+	if err != nil {
 		if p.Scattered {
 			err = fmt.Errorf("the parts' positions vary so much that a window would contain two parts: %w", err)
 		}
@@ -151,19 +159,24 @@ func (s *survey) proposal(ctx context.Context, lay layout) (Proposal, error) {
 	return p, nil
 }
 
-// try tests the settings in ref on the sample's images. It returns an error unless nearly all parts are located, with
-// scores well above min_score.
-func (s *survey) try(ctx context.Context, ref inspection.ReferenceSpec) error {
-	const room = 0.15
-	l, err := New(s.sample.worker, ref, TemplateKey)
+func proposedTemplates(file []byte) map[string]inspection.Template {
+	return map[string]inspection.Template{
+		TemplateKey: {Key: TemplateKey, Path: TemplateKey + ".png", Format: inspection.FormatPNG, Data: file},
+	}
+}
+
+// try tests a proposal on the sample's images, and sets p.Refused. The function `enough` decides whether enough parts
+// were located. The result is the lowest score, apart from a few outliers.
+func (s *Sample) try(ctx context.Context, p *Proposal, enough func(int, int, string) error) (float64, error) {
+	l, err := New(s.worker, p.Reference, TemplateKey)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	var scores []float64
 	var refusal error
-	for _, frame := range s.sample.frames {
+	for _, frame := range s.frames {
 		if err := ctx.Err(); err != nil {
-			return err
+			return 0, err
 		}
 		if pose, err := l.Locate(frame); err != nil {
 			refusal = err
@@ -171,13 +184,11 @@ func (s *survey) try(ctx context.Context, ref inspection.ReferenceSpec) error {
 			scores = append(scores, pose.Score)
 		}
 	}
-	if err := mostOf(len(scores), len(s.sample.frames), fmt.Sprint(refusal)); err != nil {
-		return err
+	p.Refused = len(s.frames) - len(scores)
+	if err := enough(len(scores), len(s.frames), fmt.Sprint(refusal)); err != nil {
+		return 0, err
 	}
-	if worst := quantile(scores, worstShare); worst < ref.MinScore+room {
-		return fmt.Errorf("the parts differ too much in shape or size: good ones score as low as %.2f", worst)
-	}
-	return nil
+	return quantile(scores, worstShare), nil
 }
 
 // median builds the template as the per-pixel median of several aligned images. This removes details that vary between

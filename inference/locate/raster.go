@@ -92,6 +92,10 @@ func (r *raster) tint(p, q inspection.Point) float64 {
 		a[k] = float64(r.pix[(int(p.Y)*r.w+int(p.X))*r.c+k])
 		b[k] = float64(r.pix[(int(q.Y)*r.w+int(q.X))*r.c+k])
 	}
+	return tintBetween(a, b)
+}
+
+func tintBetween(a, b [3]float64) float64 {
 	aa := dot(a[:], a[:])
 	ab := dot(a[:], b[:])
 	bb := dot(b[:], b[:])

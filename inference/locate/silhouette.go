@@ -1,165 +1,232 @@
 package locate
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
+	"image"
 	"math"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 )
 
-// thumbnailSide is the maximum width and height of a thumbnail, in pixels.
-const thumbnailSide = 320
+const (
+	// minElongation is the ratio of length to width from which a silhouette's principal axis gives a stable angle.
+	minElongation = 1.15
+	// minAsymmetry is how much a part must change in a half turn for its ends to be told apart. See asymmetryOf.
+	minAsymmetry = 0.06
+	// minAgreement is the correlation with the template's asymmetry below which a part's ends are not told apart.
+	minAgreement = 0.15
+	// areaTolerance and lengthTolerance are the shares by which a silhouette may differ from the template's if the
+	// recipe states no limits. Teaching proposes no tighter limits than these.
+	areaTolerance, lengthTolerance = 0.15, 0.06
+)
 
-// thumbnail is a downscaled image of a good part, segmented into foreground and background.
-type thumbnail struct {
-	colour, grey raster
-	foreground   bitmap // the pixels that differ from the background
-	// part lists the pixels of the largest connected foreground area. It is nil if there is no foreground.
-	part    []int
-	touches bool // the part touches the image's border
+// blobModel is what a Locator knows about a part that it locates by its silhouette (blob analysis). It is read-only.
+type blobModel struct {
+	segmenter
+	own       silhouette // own is the part's silhouette in the template.
+	asymmetry []float64  // asymmetry is the template's result of asymmetryOf.
 }
 
-// newThumbnail shrinks a colour image by an integer factor, and separates the part from the background.
-func newThumbnail(frame raster, factor int) thumbnail {
-	small := raster{w: max(frame.w/factor, 1), h: max(frame.h/factor, 1), c: 3, rgb: frame.rgb}
-	sums := make([]int, 3*small.w*small.h)
-	for y := range min(small.h*factor, frame.h) {
-		row := frame.pix[3*y*frame.w:][:3*frame.w]
-		for x := range small.w {
-			sum := sums[3*(y/factor*small.w+x):][:3]
-			for block := row[3*x*factor : min(3*(x+1)*factor, len(row))]; len(block) >= 3; block = block[3:] {
-				sum[0] += int(block[0])
-				sum[1] += int(block[1])
-				sum[2] += int(block[2])
+// learnSilhouette prepares l to locate the part that the template shows by its silhouette.
+func (l *Locator) learnSilhouette(template raster) error {
+	onMask := func(p inspection.Point) bool { return len(l.mask) == 0 || beyond(boundsOf(l.mask), p) < 0 }
+	g, own, err := newSegmenter(template, l.spec.SilhouetteThreshold, onMask)
+	if err != nil {
+		return fmt.Errorf("%w: use an image with background all around the part, or set align: rigid", err)
+	}
+	g.fixtures = l.fixtures
+	levels := pyramid{}.build(template, g.coarse)
+	l.blob = &blobModel{segmenter: g, own: own}
+	l.blob.asymmetry = l.blob.asymmetryOf(levels, &own)
+	l.shape = &shape{pivot: own.centre, radius: own.length / 2, round: l.spec.Symmetry == inspection.Round}
+	l.part = centredOn(own.centre, inspection.Area{Polygon: own.outline}.Bounds())
+	l.body = body{level: g.coarse, length: own.length}
+	l.spec.AreaPx = cmp.Or(l.spec.AreaPx, limitsAround(own.area, areaTolerance*own.area))
+	l.spec.LengthPx = cmp.Or(l.spec.LengthPx, limitsAround(own.length, lengthTolerance*own.length))
+	switch {
+	case l.round:
+	case own.elongation < minElongation:
+		return errors.New("the part is not oblong, so its silhouette has no angle: set symmetry: round, or align: rigid")
+	case l.spec.Symmetry < 2 && norm(l.blob.asymmetry) < minAsymmetry:
+		return errors.New("the two ends of the part look alike: set symmetry: 2, or align: rigid")
+	}
+	l.scenery = l.beltBeside(levels, &own).objectCells().dilated(1)
+	l.fence = l.newFence(own.length, own.contains, nil)
+	return nil
+}
+
+func limitsAround(middle, tolerance float64) [2]float64 {
+	return [2]float64{max(math.Floor(middle-tolerance), 1), math.Ceil(middle + tolerance)}
+}
+
+// centredOn returns the smallest box that has the given centre and contains b.
+func centredOn(centre inspection.Point, b inspection.Box) inspection.Box {
+	w := max(centre.X-b.X1, b.X2-centre.X)
+	h := max(centre.Y-b.Y1, b.Y2-centre.Y)
+	return inspection.Box{X1: centre.X - w, Y1: centre.Y - h, X2: centre.X + w, Y2: centre.Y + h}
+}
+
+func norm(v []float64) float64 { return math.Sqrt(dot(v, v)) }
+
+// asymmetryOf describes how a part changes in a half turn. It lays a coarse grid along the principal axis, sums the
+// coverage and the colour in each bin, and subtracts the opposite bin. So the shape tells a screw's head from its tip,
+// and the colour tells the halves of a capsule apart. The result has a norm of 0 to 1, and a half turn negates it.
+func (b *blobModel) asymmetryOf(frame pyramid, s *silhouette) []float64 {
+	const columns, rows, perColumn, perRow, features = 8, 2, 6, 12, 4
+	const width = 2 // the grid's width, in multiples of the part's usual width
+	var bins [columns * rows][features]float64
+	sin, cos := math.Sincos(s.axis)
+	for row := range rows * perRow {
+		for column := range columns * perColumn {
+			x := ((float64(column)+0.5)/(columns*perColumn) - 0.5) * 1.2 * b.own.length
+			y := ((float64(row)+0.5)/(rows*perRow) - 0.5) * width * b.own.length / b.own.elongation
+			p := inspection.Point{X: s.centre.X + cos*x - sin*y, Y: s.centre.Y + sin*x + cos*y}
+			if !s.contains(p) {
+				continue
+			}
+			// The ends say most about the direction, so they get the largest weight.
+			weight := math.Abs(x)
+			bins[row/perRow*columns+column/perColumn][0] += weight
+			// Light from one side shades a part across its axis, so all rows of a column share their colour.
+			for k, v := range frame.colourAt(b.fine, p) {
+				for bin := column / perColumn; bin < len(bins); bin += columns {
+					bins[bin][1+k] += weight * float64(v-s.ground[k]) / s.contrast / rows
+				}
 			}
 		}
 	}
-	for _, sum := range sums {
-		small.pix = append(small.pix, uint8((sum+factor*factor/2)/(factor*factor)))
+	energy := 1.0
+	for _, bin := range bins {
+		energy += dot(bin[:], bin[:])
 	}
-	t := thumbnail{colour: small, grey: small.paddedGrey(1), foreground: foregroundOf(small).closed(1)}
-	if pieces := t.foreground.pieces(); len(pieces) > 0 {
-		t.part = pieces[0]
-	}
-	for _, i := range t.part {
-		x := i % small.w
-		y := i / small.w
-		t.touches = t.touches || x == 0 || y == 0 || x == small.w-1 || y == small.h-1
-	}
-	return t
-}
-
-// foregroundOf returns the pixels that differ from the background, which it estimates from the image's border.
-//
-// It errs towards foreground. Including a shadow does little harm, whereas an area of the part that is left out would
-// never be inspected.
-func foregroundOf(im raster) bitmap {
-	const leastDifference, borderShare, safety = 12, 0.75, 3
-	border := borderOf(im.w, im.h)
-	values := make([]float64, len(border))
-	var background [3]shading
-	for k := range background {
-		for j, i := range border {
-			values[j] = float64(im.pix[3*i+k])
-		}
-		background[k][0] = quantile(values, 0.5)
-	}
-	difference := func(i int) (d float64) {
-		terms := shadingTerms(im, i)
-		for k, s := range background {
-			d = max(d, math.Abs(float64(im.pix[3*i+k])-s.at(terms)))
-		}
-		return d
-	}
-	threshold := func() float64 {
-		for j, i := range border {
-			values[j] = difference(i)
-		}
-		return max(leastDifference, safety*quantile(values, borderShare))
-	}
-	limit := threshold()
-	var plain []int
-	for j, i := range border {
-		if values[j] <= limit {
-			plain = append(plain, i)
+	var asymmetry []float64
+	for i, bin := range bins[:len(bins)/2] {
+		for k, v := range bin {
+			asymmetry = append(asymmetry, (v-bins[len(bins)-1-i][k])/math.Sqrt(2*energy))
 		}
 	}
-	for k := range background {
-		background[k] = fitShading(im, k, plain)
+	return asymmetry
+}
+
+// agreement returns about 1 if the silhouette's axis points to the same end as the template's, and about -1 if it
+// points to the other end. The result is near 0 if the ends look alike, or unlike those of the template.
+func (b *blobModel) agreement(frame pyramid, s *silhouette) float64 {
+	a := b.asymmetryOf(frame, s)
+	own := max(norm(b.asymmetry), minAsymmetry)
+	return dot(a, b.asymmetry) / own / max(norm(a), own)
+}
+
+// match returns the pose of a silhouette whose result of blobModel.agreement is given.
+func (b *blobModel) match(s *silhouette, symmetry int, agreement float64) match {
+	m := match{at: s.centre, angle: s.axis - b.own.axis, score: likeness(s.area, b.own.area)}
+	switch {
+	case symmetry == inspection.Round:
+		m.angle = 0
+	case symmetry == 2:
+		m.angle = math.Remainder(m.angle, math.Pi)
+	case agreement < 0:
+		m.angle += math.Pi
 	}
-	limit = threshold()
-	out := newBitmap(im.w, im.h)
-	for i := range out.set {
-		out.set[i] = difference(i) > limit
+	return m
+}
+
+// findSilhouette separates the part from the background, and leaves the frame's pyramid in s.frame. It fails unless a
+// part is wholly in view.
+func (l *Locator) findSilhouette(s *scratch, frame raster) (silhouette, error) {
+	s.frame = s.frame.build(frame, l.blob.coarse)
+	part, err := l.blob.find(s.frame, func(p inspection.Point) bool {
+		return l.beyondWindow(p, frame.bounds().Max) <= 0
+	})
+	if err == nil && part.cutOff {
+		err = errCutOff
 	}
-	return out
+	return part, err
 }
 
-// shading models how one colour channel of the background varies across an image. Its coefficients are a constant, the
-// slopes in x and y, and the darkening towards the corners (vignetting).
-type shading [4]float64
-
-func shadingTerms(im raster, i int) shading {
-	x := (float64(i%im.w) - float64(im.w)/2) / float64(im.w+im.h) * 4
-	y := (float64(i/im.w) - float64(im.h)/2) / float64(im.w+im.h) * 4
-	return shading{1, x, y, x*x + y*y}
+// locateSilhouette implements Locate for inspection.AlignSilhouette.
+func (l *Locator) locateSilhouette(s *scratch, frame raster) (inspection.Pose, error) {
+	part, err := l.findSilhouette(s, frame)
+	var m match
+	agreement := 1.0
+	if err == nil {
+		if !l.round && l.spec.Symmetry < 2 {
+			agreement = l.blob.agreement(s.frame, &part)
+		}
+		m = l.blob.match(&part, l.spec.Symmetry, agreement)
+		err = cmp.Or(l.fault(m, frame.bounds().Max), l.checkAlone(l.beltBeside(s.frame, &part)))
+	}
+	if err != nil {
+		return inspection.Pose{}, fmt.Errorf("%w: %w", inspection.ErrNotLocated, err)
+	}
+	pose := l.pose(m)
+	err = cmp.Or(checkLimits("area", part.area, l.spec.AreaPx), checkLimits("length", part.length, l.spec.LengthPx))
+	switch {
+	case err != nil:
+		return pose, err
+	case math.Abs(agreement) < minAgreement:
+		return pose, fmt.Errorf("%w, its two ends cannot be told apart: check the part; "+
+			"if it is good, set reference.symmetry to 2", errShape)
+	}
+	for _, p := range part.outline {
+		if l.fence.zoneAt(pose.ToTemplate(p)) == zoneFar {
+			return pose, protrusionAt(p)
+		}
+	}
+	return pose, l.checkProtrusions(s.frame, pose, part.contains, 0)
 }
 
-func (s shading) at(terms shading) float64 {
-	return s[0] + s[1]*terms[1] + s[2]*terms[2] + s[3]*terms[3]
+func checkLimits(name string, value float64, limits [2]float64) error {
+	if value >= limits[0] && value <= limits[1] {
+		return nil
+	}
+	return fmt.Errorf("%w, its silhouette's %s is %.0f px and must be %.0f to %.0f: check that it is one whole part; "+
+		"if it is good, widen reference.%[2]s_px", errShape, name, value, limits[0], limits[1])
 }
 
-// fitShading fits a model of the background's brightness to one colour channel of the given pixels, by least squares.
-func fitShading(im raster, channel int, pixels []int) (s shading) {
-	const ridge = 1e-3
-	rows := [4][5]float64{{ridge}, {1: ridge}, {2: ridge}, {3: ridge}}
-	for _, i := range pixels {
-		terms := shadingTerms(im, i)
-		for a, term := range terms {
-			for b, other := range terms {
-				rows[a][b] += term * other
+// beltBeside is like beltAround for a part that was located by its silhouette.
+func (l *Locator) beltBeside(frame pyramid, part *silhouette) *belt {
+	const blur, rimWidth = 1.5, 1
+	b := l.newBelt(frame)
+	cell := scaleOf(b.level)
+	box := wholePixels(inspection.Area{Polygon: part.outline}.Bounds())
+	around := image.Rectangle{Min: box.Min.Div(1 << b.level), Max: box.Max.Div(1 << b.level)}
+	around = around.Inset(-4).Intersect(b.bounds())
+	on := newBitmap(around.Dx(), around.Dy())
+	inBelt := func(i int) int { return (around.Min.Y+i/on.w)*b.w + around.Min.X + i%on.w }
+	for i := range on.set {
+		on.set[i] = part.contains(b.centreOf(inBelt(i)))
+	}
+	var covered []int
+	for i, d := range on.distances().at {
+		if d == 0 {
+			covered = append(covered, inBelt(i))
+		}
+		if d <= blur {
+			b.explained.set[inBelt(i)] = true
+		} else if d <= blur+rimWidth {
+			b.rim = append(b.rim, inBelt(i))
+		}
+	}
+	b.measureBelt()
+	b.measurePart(covered)
+	for _, other := range part.others {
+		var cells []int
+		for _, r := range other {
+			for x := r.x1; x < r.x2; x++ {
+				if frame.cell(b.level, x, r.y).differsInHue(part.ground) {
+					cells = append(cells, r.y*b.w+x)
+				}
 			}
-			rows[a][4] += term * float64(im.pix[3*i+channel])
+		}
+		cells = slices.DeleteFunc(cells, func(i int) bool { return b.explained.set[i] })
+		// As in belt.segment, a long streak needs a larger area to count.
+		lengths := max(diameter(other.runEnds(cell))/l.body.length, 1)
+		if float64(len(cells))*cell*cell >= minObject*l.blob.area*lengths {
+			b.coloured = append(b.coloured, cells)
 		}
 	}
-	solve(rows[0][:], rows[1][:], rows[2][:], rows[3][:])
-	for i := range s {
-		s[i] = rows[i][4]
-	}
-	return s
-}
-
-// bounds returns the box around the part, in px of the thumbnail.
-func (t *thumbnail) bounds() inspection.Box {
-	return inspection.Area{Polygon: t.foreground.outline(t.part[0])}.Bounds()
-}
-
-// rings measures how much the image looks like a set of concentric circles. It returns:
-//   - centre, the circles' best-fitting centre;
-//   - share, the fraction of the gradient energy that the circles explain;
-//   - along, each pixel's gradient along its circle, which shows the marks that rotate with the part.
-func (t *thumbnail) rings() (centre inspection.Point, share float64, along []float64) {
-	g := &t.grey
-	rows := [2][3]float64{{1}, {1: 1}}
-	// Find the centre by least squares. On a circle, every gradient points towards or away from the centre.
-	for i := range g.pix {
-		gx, gy := g.gradient(i%g.w, i/g.w)
-		terms := [3]float64{gy, -gx, gy*float64(i%g.w) - gx*float64(i/g.w)}
-		for k, term := range terms {
-			rows[0][k] += terms[0] * term
-			rows[1][k] += terms[1] * term
-		}
-	}
-	solve(rows[0][:], rows[1][:])
-	centre = inspection.Point{X: rows[0][2], Y: rows[1][2]}
-	var all, turning float64
-	along = make([]float64, len(g.pix))
-	for i := range g.pix {
-		gx, gy := g.gradient(i%g.w, i/g.w)
-		x := float64(i%g.w) - centre.X
-		y := float64(i/g.w) - centre.Y
-		along[i] = (gy*x - gx*y) / max(math.Hypot(x, y), 1)
-		turning += along[i] * along[i]
-		all += gx*gx + gy*gy
-	}
-	return centre, 1 - (turning+1)/(all+1), along
+	return b
 }

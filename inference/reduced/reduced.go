@@ -58,12 +58,15 @@ func AlignmentOf(ref *inspection.ReferenceSpec, key string) string {
 		return ""
 	case inspection.AlignTranslation:
 		return template
-	case inspection.AlignRigid:
+	case inspection.AlignRigid, inspection.AlignSilhouette:
 	}
 	// This digest is stored in files, so it must not change for existing recipes. When adding a new setting, leave it
 	// out of the hash if it has its zero value.
 	s := ref.Search
 	text := fmt.Appendln(nil, template, ref.MaxShiftPx, s.MaxAngleDeg, s.MinScore, s.Symmetry, s.MaskMarginPx)
+	if ref.Align == inspection.AlignSilhouette {
+		text = fmt.Appendln(text, s.SilhouetteThreshold, s.AreaPx, s.LengthPx)
+	}
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(text, s.Patterns, s.Mask, s.Window, s.Fixtures)))
 }
 

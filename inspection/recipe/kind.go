@@ -27,6 +27,8 @@ type ToolKind struct {
 	// Local lists the tool's settings that are valid only for this plant's cameras. Each entry is a YAML key nested
 	// under Name. These keys are removed when a product is exported.
 	Local []string
+	// NeedsDatum is true if the tool relies on an exact pose, which `align: silhouette` does not give.
+	NeedsDatum bool
 }
 
 // kinds contains the registered kinds of tool, by name. It is written only during program initialisation.

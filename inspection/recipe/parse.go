@@ -117,6 +117,7 @@ func read(source string, data []byte) *recipeParser {
 	d.plcValues()
 	d.challenge()
 	d.policies()
+	d.checkDatum()
 	d.checkCoverage()
 	return d
 }

@@ -412,6 +412,15 @@ func TestParseFaults(t *testing.T) {
 		},
 		{"mask without rigid", with("reference: {mask: []}"), "no part is located with align: none"},
 		{"margin without mask", with("reference: {align: rigid, mask_margin_px: 3}"), "reference.mask: it is missing"},
+		{"pattern of a silhouette", with("reference: {align: silhouette, patterns: []}"), "no edges are matched"},
+		{"limits without a silhouette", with("reference: {align: rigid, area_px: [1, 2]}"), "set align: silhouette"},
+		{"reversed limits", with("reference: {align: silhouette, length_px: [9, 2]}"), "it is not a range"},
+		{"hexagonal silhouette", with("reference: {align: silhouette, symmetry: 6}"), "has no angle"},
+		{
+			"region without an angle",
+			with("reference: {align: silhouette, symmetry: round}\nregions: [{name: a, kind: exclude, box: [0, 0, 9, 9]}]"),
+			"regions cannot follow the part",
+		},
 		{"symmetry", with("reference: {align: rigid, symmetry: 0}"), "the number of poses that look alike"},
 		{
 			"pattern",

@@ -10,27 +10,23 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// These defaults and limits apply to recipes with "align: rigid", which locate the part at any angle.
+// These defaults and limits apply to recipes that locate the part at any angle.
 const (
-	DefaultMinScore     = 0.6 // the minimum score of a pattern match
-	DefaultMaskMarginPx = 8
+	DefaultMinScore            = 0.6 // the minimum score of a pattern match
+	DefaultMaskMarginPx        = 8
+	DefaultSilhouetteThreshold = 0.35 // a share of the part's contrast
 
 	// lowestMinScore is the lower limit of min_score, because background clutter can reach this score by chance.
 	lowestMinScore = 0.4
 	maxAreas       = inspection.MaxAreas
 )
 
-// rigidKeys are the keys of the "reference" section that are valid only with "align: rigid".
-var rigidKeys = []string{
-	"max_angle_deg",
-	"min_score",
-	"symmetry",
-	"patterns",
-	"mask",
-	"mask_margin_px",
-	"window",
-	"fixtures",
-}
+// These keys of the "reference" section are valid with both locators, or with only one of them.
+var (
+	locatorKeys    = []string{"max_angle_deg", "symmetry", "mask", "mask_margin_px", "window", "fixtures"}
+	rigidKeys      = []string{"min_score", "patterns"}
+	silhouetteKeys = []string{"silhouette_threshold", "area_px", "length_px"}
+)
 
 func (d *recipeParser) reference() {
 	n := d.root.fields["reference"]
@@ -51,9 +47,15 @@ func (d *recipeParser) reference() {
 	spec.Mask = d.areas("mask")
 	spec.Window = d.areas("window")
 	spec.Fixtures = d.areas("fixtures")
-	switch d.ref.choice("align", "none", "translation", "rigid") {
+	switch d.ref.choice("align", "none", "translation", "rigid", "silhouette") {
 	case "rigid":
-		d.rigid()
+		spec.Align = inspection.AlignRigid
+		spec.MinScore = d.ref.number("min_score", lowestMinScore, 1, DefaultMinScore)
+		d.locator()
+		d.refuseKeys(silhouetteKeys, inspection.AlignSilhouette, "no silhouette is measured")
+		return
+	case "silhouette":
+		d.silhouette()
 		return
 	case "translation":
 		spec.Align = inspection.AlignTranslation
@@ -66,20 +68,72 @@ func (d *recipeParser) reference() {
 			d.fail(d.ref.at("max_shift_px"), "reference.max_shift_px", remedy, "no shift is measured with align: none")
 		}
 	}
-	for _, key := range rigidKeys {
+	d.refuseKeys(slices.Concat(locatorKeys, rigidKeys), inspection.AlignRigid, "no part is located")
+	d.refuseKeys(silhouetteKeys, inspection.AlignSilhouette, "no part is located")
+}
+
+// refuseKeys records an error for each of the keys that is present, because they need another alignment.
+func (d *recipeParser) refuseKeys(keys []string, needed inspection.Align, reason string) {
+	for _, key := range keys {
 		if d.ref.has(key) {
-			const remedy = "set align: rigid, or remove the line"
-			d.fail(d.ref.at(key), d.ref.name(key), remedy, "no part is located with align: %s", spec.Align)
+			remedy := "set align: " + needed.String() + ", or remove the line"
+			d.fail(d.ref.at(key), d.ref.name(key), remedy, "%s with align: %s", reason, d.recipe.Reference.Align)
 		}
 	}
 }
 
-func (d *recipeParser) rigid() {
+func (d *recipeParser) silhouette() {
 	spec := &d.recipe.Reference
-	spec.Align = inspection.AlignRigid
+	spec.Align = inspection.AlignSilhouette
+	spec.SilhouetteThreshold = d.ref.number("silhouette_threshold", 0.05, 0.9, DefaultSilhouetteThreshold)
+	spec.AreaPx = d.silhouetteLimits("area_px")
+	spec.LengthPx = d.silhouetteLimits("length_px")
+	d.locator()
+	d.refuseKeys(rigidKeys, inspection.AlignRigid, "no edges are matched")
+	if spec.Symmetry > 2 {
+		d.fail(d.ref.at("symmetry"), "reference.symmetry", "write round, or set align: rigid",
+			"a silhouette with %d equal poses has no angle", spec.Symmetry)
+	}
+}
+
+// silhouetteLimits reads a lower and an upper limit. It returns the zero value if the key is absent.
+func (d *recipeParser) silhouetteLimits(key string) (limits [2]float64) {
+	const most = 1e9
+	nodes := d.ref.list(key)
+	if len(nodes) == len(limits) {
+		for i, n := range nodes {
+			limits[i], _ = d.value(n, d.ref.name(key), 1, most)
+		}
+	}
+	if d.ref.has(key) && limits[0] >= limits[1] {
+		d.fail(d.ref.at(key), d.ref.name(key), "write [least, most] in pixels", "it is not a range")
+	}
+	return limits
+}
+
+// checkDatum records an error for each tool and region that needs a more exact pose than a silhouette gives.
+func (d *recipeParser) checkDatum() {
+	r := &d.recipe
+	if r.Reference.Align != inspection.AlignSilhouette {
+		return
+	}
+	for _, name := range d.toolNames() {
+		if kind := kinds[r.Tools[name].Kind]; kind.NeedsDatum {
+			d.fail(d.ref.at("align"), "reference.align", "set align: rigid, or remove the tool",
+				"a silhouette's centroid moves with a defect, so it is no datum for the %s %q", kind.Name, name)
+		}
+	}
+	if symmetry := r.Reference.Symmetry; len(r.Regions) > 0 && (symmetry == inspection.Round || symmetry == 2) {
+		d.fail(d.ref.at("symmetry"), "reference.symmetry", "set align to rigid or none, or remove the regions",
+			"the angle of a symmetric silhouette is unknown, so regions cannot follow the part")
+	}
+}
+
+// locator reads the keys that both locators have.
+func (d *recipeParser) locator() {
+	spec := &d.recipe.Reference
 	spec.MaxShiftPx = d.ref.number("max_shift_px", 1, 10_000, 0)
 	spec.MaxAngleDeg = d.ref.number("max_angle_deg", 1, 180, 180)
-	spec.MinScore = d.ref.number("min_score", lowestMinScore, 1, DefaultMinScore)
 	if d.ref.has("mask") || d.ref.has("mask_margin_px") && d.ref.require("mask", "outline the part that it is around") {
 		spec.MaskMarginPx = d.ref.number("mask_margin_px", 0, 1000, DefaultMaskMarginPx)
 	}

@@ -13,7 +13,7 @@ import (
 // directory of the template images.
 func ReferenceYAML(ref inspection.ReferenceSpec, folder string) string {
 	switch {
-	case ref.Align == inspection.AlignRigid:
+	case ref.Align.Locates():
 	case len(ref.Templates) == 0:
 		return ""
 	default:
@@ -25,12 +25,23 @@ func ReferenceYAML(ref inspection.ReferenceSpec, folder string) string {
 	}
 	line("teach again after a change of template or mask", "reference:")
 	fmt.Fprintf(&text, "  folder: %s\n", strconv.Quote(folder))
-	line("the part is located, and cut out upright", "  align: rigid")
+	line("the part is located, and cut out upright", "  align: %s", ref.Align)
 	line("a part that is turned further cannot pass", "  max_angle_deg: %g", ref.MaxAngleDeg)
 	if ref.MaxShiftPx > 0 {
 		line("from the centre of the frame", "  max_shift_px: %g", ref.MaxShiftPx)
 	}
-	line("share of the patterns' edges that must be found", "  min_score: %g", ref.MinScore)
+	if ref.Align == inspection.AlignRigid {
+		line("share of the patterns' edges that must be found", "  min_score: %g", ref.MinScore)
+	} else {
+		line("share of the part's contrast that separates it", "  silhouette_threshold: %g", ref.SilhouetteThreshold)
+	}
+	limits := func(key string, px [2]float64) {
+		if px[1] > 0 {
+			line("a part beyond these limits cannot pass", "  %s: [%.0f, %.0f]", key, px[0], px[1])
+		}
+	}
+	limits("area_px", ref.AreaPx)
+	limits("length_px", ref.LengthPx)
 	if ref.Symmetry == inspection.Round {
 		line("only the position is found", "  symmetry: round")
 	} else if ref.Symmetry > 1 {

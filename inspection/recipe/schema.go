@@ -92,7 +92,7 @@ type Schema struct {
 	SpotCheck string `yaml:"spot_check"`
 	// The share of good parts that you are willing to review. When Assay trains a model, it uses this share to cap the
 	// thresholds that it proposes. The key alone changes no verdict. Values: above `0%`, up to `50%`. Default: 10% of
-	// the parts used for teaching, and later 5% of production parts.
+	// the parts used for teaching (5% from 150 parts on), and later 5% of production parts.
 	ReviewShare string `yaml:"review_share"`
 	// The word that the web console uses for a part, by language tag, such as `{en: board, zh-CN: 板}`. Default: part.
 	Noun map[string]string `yaml:"noun"`
@@ -122,26 +122,29 @@ type referenceKeys struct {
 	// `.jpeg` file is a template. The template's key is the file name without the extension. Values: path. Required.
 	Folder string `yaml:"folder"`
 	// How a frame is aligned with its template. `translation` measures the frame's shift and corrects it. `rigid`
-	// locates the part at any angle, and cuts it out upright. Values: `none`, `translation`, `rigid`. Default: `none`.
+	// locates the part by its edges at any angle, and cuts it out upright. `silhouette` does so for a part without an
+	// exact shape, which it separates from the background. Values: `none`, `translation`, `rigid`, `silhouette`.
+	// Default: `none`.
 	Align string `yaml:"align"`
-	// The largest accepted shift of the part. With `align: rigid`, this is the distance from the part's centre to the
+	// The largest accepted shift of the part. For a located part, this is the distance from the part's centre to the
 	// centre of the frame, and must be at least 1. Values: px of the frame, 0 to 10000. Required with `align:
 	// translation`.
 	MaxShiftPx float64 `yaml:"max_shift_px"`
 	// The largest accepted rotation of the part, in either direction. This key and the following keys need `align:
-	// rigid`. Values: degrees, 1 to 180. Default: 180.
+	// rigid` or `align: silhouette`. Values: degrees, 1 to 180. Default: 180.
 	MaxAngleDeg float64 `yaml:"max_angle_deg"`
-	// The share of the edges in `patterns` that must be found in the frame to locate the part. Values: 0.4 to 1.
-	// Default: 0.6.
+	// The share of the edges in `patterns` that must be found in the frame to locate the part. It needs `align:
+	// rigid`. Values: 0.4 to 1. Default: 0.6.
 	MinScore float64 `yaml:"min_score"`
 	// The number of rotations at which the part looks the same, such as a gear's number of teeth. Write `round` if it
-	// looks the same at every angle, so that only its position is found. Values: 1 to 10000, or `round`. Default: 1.
+	// looks the same at every angle, so that only its position is found. A silhouette allows 1, 2 and `round`.
+	// Values: 1 to 10000, or `round`. Default: 1.
 	Symmetry any `yaml:"symmetry"`
-	// The areas whose edges are used to locate the part, in px of the template. All areas have equal weight. Default:
-	// the whole part.
+	// The areas whose edges are used to locate the part, in px of the template. All areas have equal weight. They need
+	// `align: rigid`. Default: the whole part.
 	Patterns []areaKeys `yaml:"patterns"`
-	// The outline of the part, in one or more pieces, in px of the template. It must lie within the frame. Default:
-	// the part fills the template.
+	// The outline of the part, in one or more pieces, in px of the template. With `align: rigid`, it must lie within
+	// the frame. Default: the part fills the template.
 	Mask []areaKeys `yaml:"mask"`
 	// How far outside the mask the image is still inspected. Values: px, 0 to 1000. Default: 8.
 	MaskMarginPx float64 `yaml:"mask_margin_px"`
@@ -150,6 +153,16 @@ type referenceKeys struct {
 	Window []areaKeys `yaml:"window"`
 	// The areas that show the machine, in px of the frame. They are ignored when Assay looks for a second object.
 	Fixtures []areaKeys `yaml:"fixtures"`
+	// How much a pixel must differ from the background to belong to the silhouette, as a share of the part's contrast.
+	// Lower it to include a pale piece of the part, and raise it to leave out a shadow. This key and the following keys
+	// need `align: silhouette`. Values: 0.05 to 0.9. Default: 0.35.
+	SilhouetteThreshold float64 `yaml:"silhouette_threshold"`
+	// The limits of the silhouette's area with its holes filled, `[least, most]`. A part beyond them is inspected, but
+	// cannot pass. Values: px of the frame. Default: within 15 % of the template's.
+	AreaPx []float64 `yaml:"area_px"`
+	// The limits of the silhouette's largest diameter, `[least, most]`. Values: px of the frame. Default: within 6 % of
+	// the template's.
+	LengthPx []float64 `yaml:"length_px"`
 }
 
 type areaKeys struct {

@@ -17,9 +17,6 @@ import (
 )
 
 const (
-	// maxClutter is the largest fraction of an image's strong edges that may lie outside the detected outline of the
-	// part. A larger fraction suggests that the outline misses a piece of the part.
-	maxClutter = 0.1
 	// spinningTurns is how many rotations of each image are used for training when a part is round and is not cropped.
 	// Four means quarter turns; any other angle would cut off the image's corners.
 	spinningTurns = 4
@@ -31,74 +28,156 @@ const (
 // Alignment describes how a product's frames are cropped and rotated before its model sees them. The zero value leaves
 // frames unchanged.
 type Alignment struct {
-	// Reference configures how the part is found. If its Align field is AlignRigid, the part is cropped and rotated
+	// Reference configures how the part is found. If Locates is true, the part is cropped and rotated
 	// upright.
 	Reference inspection.ReferenceSpec
 	// Turns is the number of angles at which each good image is used for training.
 	Turns int
 	Note  string // Note optionally explains to the user which alignment was chosen, and why.
+	// spinning is true if whole images of these parts would be learned in turned copies.
+	spinning bool
 }
 
-// Rigid reports whether the part is located in each frame and cropped upright.
-func (a Alignment) Rigid() bool { return a.Reference.Align == inspection.AlignRigid }
+// Whole returns the alignment to use if the parts must not be cropped after all.
+func (a Alignment) Whole() Alignment {
+	if a.spinning {
+		return Alignment{Turns: spinningTurns}
+	}
+	return Alignment{}
+}
+
+// Locates reports whether the part is located in each frame and cropped upright.
+func (a Alignment) Locates() bool { return a.Reference.Align.Locates() }
 
 // AlignmentOf returns the alignment of an existing recipe.
 func AlignmentOf(r *inspection.Recipe) Alignment {
-	if r.Reference.Align != inspection.AlignRigid {
+	if !r.Reference.Align.Locates() {
 		return Alignment{}
 	}
-	return Alignment{Reference: r.Reference, Turns: locate.Turns(r.Reference.Search)}
+	return Alignment{Reference: r.Reference, Turns: turnsOf(r.Reference)}
 }
 
-// ProposeAlignment decides, from a sample of the good images, whether each part should be located and cropped before
-// the model sees it. It proposes this if the parts vary in position and have a clear outline. For round parts that are
-// not located, it proposes training on rotated copies of the images.
+// turnsOf returns the number of angles at which a model learns each crop of a located part.
+func turnsOf(ref inspection.ReferenceSpec) int {
+	if ref.Align == inspection.AlignSilhouette && ref.Symmetry == inspection.Round {
+		// Turned copies of a round silhouette enlarge the memory bank for no clear gain. See ADR 0135.
+		return 1
+	}
+	return locate.Turns(ref.Search)
+}
+
+// AlignChoice says how a new product's parts are located. The zero value means AlignAuto.
+type AlignChoice string
+
+// The choices, as a user writes them.
+const (
+	AlignAuto       AlignChoice = "auto"
+	AlignRigid      AlignChoice = "rigid"
+	AlignSilhouette AlignChoice = "silhouette"
+	AlignNone       AlignChoice = "none"
+)
+
+// Validate returns an error unless c is one of the choices.
+func (c AlignChoice) Validate() error {
+	if !slices.Contains([]AlignChoice{AlignAuto, AlignRigid, AlignSilhouette, AlignNone}, c) {
+		return errors.New("use auto, rigid, silhouette or none")
+	}
+	return nil
+}
+
+// ProposeAlignment decides, from the good images, whether each part should be located and cropped before the model
+// sees it. AlignAuto prefers edges for parts that move and have an exact shape, then the silhouette, and then the whole
+// image. For round parts in whole images, it proposes training on rotated copies.
 //
-// Setting `always` forces locating. If the parts then cannot be located, the error wraps inspection.ErrInvalid.
+// If the choice names a locator that cannot locate the parts, the error wraps inspection.ErrInvalid.
 func ProposeAlignment(
 	ctx context.Context,
 	good iter.Seq2[GoodImage, error],
 	count int,
-	always bool,
+	choice AlignChoice,
 ) (Alignment, error) {
+	if choice == AlignNone {
+		return Alignment{}, nil
+	}
 	sample, err := locate.NewSample()
 	if err != nil {
 		return Alignment{}, err
 	}
 	defer sample.Close()
-	seen := 0
-	for im, err := range good {
-		if ctx.Err() != nil {
-			return Alignment{}, ctx.Err()
+	// Unreadable images are ignored here, because Train reports them later.
+	images := func(sampled bool) iter.Seq[inspection.Image] {
+		return func(yield func(inspection.Image) bool) {
+			seen := 0
+			for im, err := range good {
+				isSampled := seen*locate.SampleSize%max(count, locate.SampleSize) < locate.SampleSize
+				if ctx.Err() != nil || err == nil && isSampled == sampled && !yield(im.Image) {
+					return
+				}
+				seen++
+			}
 		}
-		if err == nil && seen*locate.SampleSize%max(count, locate.SampleSize) < locate.SampleSize {
-			_ = sample.Add(im.Image) // Ignore unreadable images here, because Train reports them later.
-		}
-		seen++
 	}
-	p, err := sample.Propose(ctx, always)
-	if err == nil && p.Clutter > maxClutter && !always {
-		err = errors.New("the background is not plain, so a mask might miss a piece of the part")
+	for im := range images(true) {
+		_ = sample.Add(im)
 	}
+	p, err := chooseLocator(ctx, sample, images(false), choice)
 	switch {
 	case ctx.Err() != nil:
 		return Alignment{}, ctx.Err()
 	case err == nil:
 		note := describe(p) + describeObjects(p)
-		return Alignment{Reference: p.Reference, Turns: locate.Turns(p.Reference.Search), Note: note}, nil
-	case always:
+		return Alignment{Reference: p.Reference, Turns: turnsOf(p.Reference), Note: note, spinning: sample.Spinning()}, nil
+	case choice == AlignRigid, choice == AlignSilhouette:
 		return Alignment{}, fmt.Errorf("%w: the parts cannot be located: %s", inspection.ErrInvalid, err.Error())
 	case sample.Spinning():
 		const note = "The parts are round and lie at any angle. The model also learns turned copies of the images."
 		return Alignment{Turns: spinningTurns, Note: note}, nil
-	case errors.Is(err, locate.ErrStill):
-		return Alignment{}, nil
 	}
-	return Alignment{Note: fmt.Sprintf("The parts are not located, so each must lie as in these images: %v.", err)}, nil
+	const note = "The whole image is inspected, so each part must lie as in these images: %v."
+	return Alignment{Note: fmt.Sprintf(note, err)}, nil
+}
+
+// chooseLocator returns the proposal of the chosen locator. `more` contains the good images that are not in the sample.
+func chooseLocator(
+	ctx context.Context, sample *locate.Sample, more iter.Seq[inspection.Image], choice AlignChoice,
+) (locate.Proposal, error) {
+	if choice == AlignSilhouette {
+		return sample.ProposeSilhouette(ctx, more, true)
+	}
+	rigid, err := sample.Propose(ctx, choice == AlignRigid)
+	fits := err == nil && rigid.Clutter <= locate.MaxClutter
+	if choice == AlignRigid || fits && rigid.Refused == 0 {
+		return rigid, err
+	}
+	silhouette, err := sample.ProposeSilhouette(ctx, more, false)
+	if fits && (err != nil || silhouette.Refused >= rigid.Refused) {
+		return rigid, nil
+	}
+	return silhouette, err
+}
+
+func describeSilhouette(p locate.Proposal) string {
+	note := "The parts are located by their silhouette"
+	switch p.Reference.Symmetry {
+	case inspection.Round:
+		note += ". They are not oblong, so only their position is found."
+	case 2:
+		note += ", at any angle. Their two ends look alike, so the model learns both directions."
+	default:
+		note += ", at any angle."
+	}
+	note += " Only a crop around the part is inspected, as the template shows it."
+	if p.Clutter > locate.MaxClutter {
+		note += "\nWarning: the images show details outside the crop. Check that the crop holds the whole part."
+	}
+	return note
 }
 
 func describe(p locate.Proposal) string {
 	ref := p.Reference
+	if ref.Align == inspection.AlignSilhouette {
+		return describeSilhouette(p)
+	}
 	note := "The parts are located at any angle."
 	switch {
 	case ref.Symmetry == inspection.Round:
@@ -112,7 +191,7 @@ func describe(p locate.Proposal) string {
 	switch {
 	case len(ref.Mask) == 0:
 		return note + "\nThey fill the images. Only what the template shows is inspected."
-	case p.Clutter > maxClutter:
+	case p.Clutter > locate.MaxClutter:
 		return note + "\nWarning: the background is not plain. Check that the mask covers the whole part: " +
 			"nothing outside it is inspected."
 	}
@@ -144,7 +223,7 @@ func (a Alignment) Train(ctx context.Context, cfg Config, req Request, log *slog
 	// Never lower req.Turns, the number of rotations to train on. When a model is retrained, that number may come from
 	// the previous version.
 	req.Turns = max(req.Turns, a.Turns)
-	if !a.Rigid() {
+	if !a.Locates() {
 		return Train(ctx, cfg, req, log)
 	}
 	cutter, err := locate.NewCutter(a.Reference)
@@ -182,7 +261,7 @@ func (a Alignment) Train(ctx context.Context, cfg Config, req Request, log *slog
 // anomaly score. If the alignment already has a template for locating parts, nothing changes.
 // The template is stored as a JPEG to save memory. That is safe because nothing is measured in it.
 func (a Alignment) WithReference(cfg Config, m *Model, good iter.Seq2[GoodImage, error]) (Alignment, error) {
-	if a.Rigid() {
+	if a.Locates() {
 		return a, nil
 	}
 	ordinary := slices.MinFunc(m.Images, func(a, b ScoredImage) int { return cmp.Compare(a.Score, b.Score) })
@@ -230,6 +309,22 @@ func turnsFor(turns, images int) int {
 type cut struct {
 	pose     inspection.Pose
 	template inspection.Size
+}
+
+// Inspected returns the outline of what the model sees of a good image, in pixels of that image. The result is nil if
+// the model sees the whole image. A mask of several pieces is represented by its convex hull.
+func (a Alignment) Inspected(im ScoredImage) inspection.Polygon {
+	if im.cut == nil {
+		return nil
+	}
+	outline := inspection.Box{X2: float64(im.cut.template.Width), Y2: float64(im.cut.template.Height)}.Polygon()
+	if mask := a.Reference.Mask; len(mask) > 0 {
+		outline = mask[0].Polygon
+		for _, piece := range mask[1:] {
+			outline = inspection.ConvexHull(append(slices.Clone(outline), piece.Polygon...))
+		}
+	}
+	return outline.Map(im.cut.pose.ToFrame)
 }
 
 // HeatInFrame returns the anomaly score at a point of the original image. The argument `frame` is that image's size. If

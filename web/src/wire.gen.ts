@@ -4619,6 +4619,8 @@ export interface components {
             job?: string;
             /** @description The corners of an outline around the parts, each as x,y in whole px. Nothing outside their convex hull is inspected. */
             outline?: string[];
+            /** @description How the parts are located and cut out: rigid, silhouette, none for the whole image, or auto. Default: auto. */
+            align?: string;
         };
         /** @description The response of POST /v1/products. The request is a multipart form. */
         CreateProductResponse: {
@@ -5483,7 +5485,7 @@ export interface components {
             shiftY: number;
             /** @description The image is identical to the same camera's previous frame. */
             repeated: boolean;
-            /** @description The part's position and rotation. It is set if the recipe has `align: rigid` and the part was found. */
+            /** @description The part's position and rotation. It is set if the recipe locates the part, and the part was found. */
             pose: components["schemas"]["Pose"] | null;
         };
         /**
@@ -8585,6 +8587,15 @@ export interface components {
             outline: components["schemas"]["Point"][];
             /** @description Set if the threshold had to be raised a lot because each part has many regions. Faint defects may then be missed. */
             thresholdRise?: components["schemas"]["ThresholdRise"];
+            /** @description How a new product's parts are located: rigid, silhouette or none. To inspect the whole image instead, repeat the request with `align=none`. */
+            align: string;
+            /** @description The outline of what is inspected in one good image, in pixels of that image. It is empty if `align` is none. */
+            inspected: components["schemas"]["Point"][];
+            /**
+             * Format: int32
+             * @description The index of that image in the request.
+             */
+            inspectedImage: number;
         };
         /** @description A template image, or a piece of one. Consecutive messages with the same name are joined into one file. */
         TemplateFile: {

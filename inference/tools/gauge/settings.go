@@ -11,10 +11,11 @@ import (
 
 func init() {
 	recipe.RegisterTool(recipe.ToolKind{
-		Name:  "gauge",
-		Keys:  toolKeys{},
-		Parse: parse,
-		Local: []string{"masters"},
+		Name:       "gauge",
+		Keys:       toolKeys{},
+		Parse:      parse,
+		Local:      []string{"masters"},
+		NeedsDatum: true,
 	})
 }
 

@@ -161,6 +161,9 @@ func (f *productForm) setAreaOrJob(key, value string) (err error) {
 	switch key {
 	case "job":
 		f.Job = value
+	case "align":
+		f.Align = teach.AlignChoice(value)
+		err = f.Align.Validate()
 	case "ignore":
 		err = f.addIgnore(value)
 	case "outline":
@@ -171,7 +174,7 @@ func (f *productForm) setAreaOrJob(key, value string) (err error) {
 		f.Outline = append(f.Outline, inspection.Point{X: float64(x), Y: float64(y)})
 	default:
 		err = errors.New("use name, grade, size, cycle_time, review_share, by, line, station, result, label, ignore, " +
-			"outline, job, dry_run, evaluate, accept_warnings, accept_hidden, or image for files")
+			"outline, align, job, dry_run, evaluate, accept_warnings, accept_hidden, or image for files")
 	}
 	return err
 }
@@ -245,6 +248,9 @@ func FromTaughtProduct(p TaughtProduct) *assayv1.CreateProductResponse {
 			InputImage:       r.InputImage,
 			BackgroundVaries: r.BackgroundVaries,
 			Outline:          proto.MapSlice(r.Outline, proto.FromPoint),
+			Align:            r.Align.String(),
+			Inspected:        proto.MapSlice(r.Inspected, proto.FromPoint),
+			InspectedImage:   int32(r.InspectedImage),
 		}
 		if r.Rise.Regions > 0 {
 			m.Report.ThresholdRise = &assayv1.ThresholdRise{Regions: int32(r.Rise.Regions), Factor: r.Rise.Factor}

@@ -52,7 +52,8 @@ func (s *Service) create(ctx context.Context, req NewProduct) (out TaughtProduct
 	out = taughtProduct(req, trained)
 	ignored := req.ignoredRegions(trained.Limits.Size["*"])
 	out.Recipe = teach.RecipeText(req.Name, trained.Limits, ignored, trained.Alignment, trained.Report.Choice)
-	if trained.Alignment.Rigid() {
+	// The report describes a plain silhouette, so its note is needed only if something must be checked.
+	if ref := trained.Alignment.Reference; ref.Align == inspection.AlignRigid || req.Align == teach.AlignSilhouette || len(ref.Fixtures) > 0 {
 		out.Notes = append(out.Notes, trained.Alignment.Note)
 	}
 	if trained.Hidden > maxHidden {
@@ -103,6 +104,9 @@ func validate(req NewProduct) error {
 	case n < 3 || n > maxNewImages:
 		return fmt.Errorf("%w: %d images: give 3 to %d, and 20 or more if you can",
 			inspection.ErrInvalid, n, maxNewImages)
+	case len(req.Ignore)+len(req.Outline) > 0 && (req.Align == teach.AlignRigid || req.Align == teach.AlignSilhouette):
+		return fmt.Errorf("%w: ignore and outline are fixed in the image, and cannot follow a located part: "+
+			"leave them out, or leave out align", inspection.ErrInvalid)
 	case len(req.Ignore) > maxRegions:
 		return fmt.Errorf("%w: %d regions: give at most %d", inspection.ErrInvalid, len(req.Ignore), maxRegions)
 	}

@@ -115,6 +115,7 @@ func (s *Service) trainProduct(ctx context.Context, req NewProduct) (none worker
 		return none, err
 	}
 	task.Base.Ignore = models.CornersOf(ignore)
+	task.Align = req.Align
 	task.Outlined = len(req.Outline) > 0
 	if req.DryRun {
 		return s.trainFirst(ctx, task, images)

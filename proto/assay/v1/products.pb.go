@@ -1943,8 +1943,15 @@ type TeachingReport struct {
 	Outline []*Point `protobuf:"bytes,16,rep,name=outline,proto3" json:"outline,omitempty"`
 	// Set if the threshold had to be raised a lot because each part has many regions. Faint defects may then be missed.
 	ThresholdRise *ThresholdRise `protobuf:"bytes,20,opt,name=threshold_rise,json=thresholdRise,proto3,oneof" json:"threshold_rise,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// How a new product's parts are located: rigid, silhouette or none. To inspect the whole image instead, repeat the
+	// request with `align=none`.
+	Align string `protobuf:"bytes,21,opt,name=align,proto3" json:"align,omitempty"`
+	// The outline of what is inspected in one good image, in pixels of that image. It is empty if `align` is none.
+	Inspected []*Point `protobuf:"bytes,22,rep,name=inspected,proto3" json:"inspected,omitempty"`
+	// The index of that image in the request.
+	InspectedImage int32 `protobuf:"varint,23,opt,name=inspected_image,json=inspectedImage,proto3" json:"inspected_image,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *TeachingReport) Reset() {
@@ -2094,6 +2101,27 @@ func (x *TeachingReport) GetThresholdRise() *ThresholdRise {
 		return x.ThresholdRise
 	}
 	return nil
+}
+
+func (x *TeachingReport) GetAlign() string {
+	if x != nil {
+		return x.Align
+	}
+	return ""
+}
+
+func (x *TeachingReport) GetInspected() []*Point {
+	if x != nil {
+		return x.Inspected
+	}
+	return nil
+}
+
+func (x *TeachingReport) GetInspectedImage() int32 {
+	if x != nil {
+		return x.InspectedImage
+	}
+	return 0
 }
 
 // Says how much a model's threshold was raised because each part has many regions or views. Every extra region is
@@ -2932,7 +2960,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x05image\x18\x01 \x01(\x05R\x05image\x12\x1c\n" +
 	"\tdefective\x18\x02 \x01(\bR\tdefective\x12#\n" +
 	"\x05boxes\x18\x03 \x03(\v2\r.assay.v1.BoxR\x05boxes\x12\x16\n" +
-	"\x06serial\x18\x04 \x01(\tR\x06serial\"\x9f\x05\n" +
+	"\x06serial\x18\x04 \x01(\tR\x06serial\"\x8d\x06\n" +
 	"\x0eTeachingReport\x12\x1b\n" +
 	"\tbad_parts\x18\x01 \x01(\x05R\bbadParts\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x12\x1a\n" +
@@ -2959,7 +2987,10 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"inputImage\x12+\n" +
 	"\x11background_varies\x18\x0f \x01(\bR\x10backgroundVaries\x12)\n" +
 	"\aoutline\x18\x10 \x03(\v2\x0f.assay.v1.PointR\aoutline\x12C\n" +
-	"\x0ethreshold_rise\x18\x14 \x01(\v2\x17.assay.v1.ThresholdRiseH\x00R\rthresholdRise\x88\x01\x01B\x11\n" +
+	"\x0ethreshold_rise\x18\x14 \x01(\v2\x17.assay.v1.ThresholdRiseH\x00R\rthresholdRise\x88\x01\x01\x12\x14\n" +
+	"\x05align\x18\x15 \x01(\tR\x05align\x12-\n" +
+	"\tinspected\x18\x16 \x03(\v2\x0f.assay.v1.PointR\tinspected\x12'\n" +
+	"\x0finspected_image\x18\x17 \x01(\x05R\x0einspectedImageB\x11\n" +
 	"\x0f_threshold_rise\"A\n" +
 	"\rThresholdRise\x12\x18\n" +
 	"\aregions\x18\x01 \x01(\x05R\aregions\x12\x16\n" +
@@ -3137,30 +3168,31 @@ var file_assay_v1_products_proto_depIdxs = []int32{
 	40, // 35: assay.v1.TeachingReport.budget:type_name -> google.protobuf.Duration
 	41, // 36: assay.v1.TeachingReport.outline:type_name -> assay.v1.Point
 	24, // 37: assay.v1.TeachingReport.threshold_rise:type_name -> assay.v1.ThresholdRise
-	40, // 38: assay.v1.TeachingCandidate.part_time:type_name -> google.protobuf.Duration
-	25, // 39: assay.v1.GetTeachingProgressResponse.candidates:type_name -> assay.v1.TeachingCandidate
-	1,  // 40: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
-	37, // 41: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
-	42, // 42: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
-	2,  // 43: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
-	14, // 44: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
-	16, // 45: assay.v1.ProductService.LearnFromFiles:input_type -> assay.v1.LearnFromFilesRequest
-	19, // 46: assay.v1.ProductService.ActivateProposal:input_type -> assay.v1.ActivateProposalRequest
-	26, // 47: assay.v1.ProductService.GetTeachingProgress:input_type -> assay.v1.GetTeachingProgressRequest
-	28, // 48: assay.v1.ProductService.CancelTeaching:input_type -> assay.v1.CancelTeachingRequest
-	31, // 49: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
-	3,  // 50: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
-	15, // 51: assay.v1.ProductService.Learn:output_type -> assay.v1.LearnResponse
-	18, // 52: assay.v1.ProductService.LearnFromFiles:output_type -> assay.v1.LearnFromFilesResponse
-	20, // 53: assay.v1.ProductService.ActivateProposal:output_type -> assay.v1.ActivateProposalResponse
-	27, // 54: assay.v1.ProductService.GetTeachingProgress:output_type -> assay.v1.GetTeachingProgressResponse
-	29, // 55: assay.v1.ProductService.CancelTeaching:output_type -> assay.v1.CancelTeachingResponse
-	32, // 56: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
-	50, // [50:57] is the sub-list for method output_type
-	43, // [43:50] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	41, // 38: assay.v1.TeachingReport.inspected:type_name -> assay.v1.Point
+	40, // 39: assay.v1.TeachingCandidate.part_time:type_name -> google.protobuf.Duration
+	25, // 40: assay.v1.GetTeachingProgressResponse.candidates:type_name -> assay.v1.TeachingCandidate
+	1,  // 41: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
+	37, // 42: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
+	42, // 43: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
+	2,  // 44: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
+	14, // 45: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
+	16, // 46: assay.v1.ProductService.LearnFromFiles:input_type -> assay.v1.LearnFromFilesRequest
+	19, // 47: assay.v1.ProductService.ActivateProposal:input_type -> assay.v1.ActivateProposalRequest
+	26, // 48: assay.v1.ProductService.GetTeachingProgress:input_type -> assay.v1.GetTeachingProgressRequest
+	28, // 49: assay.v1.ProductService.CancelTeaching:input_type -> assay.v1.CancelTeachingRequest
+	31, // 50: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
+	3,  // 51: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
+	15, // 52: assay.v1.ProductService.Learn:output_type -> assay.v1.LearnResponse
+	18, // 53: assay.v1.ProductService.LearnFromFiles:output_type -> assay.v1.LearnFromFilesResponse
+	20, // 54: assay.v1.ProductService.ActivateProposal:output_type -> assay.v1.ActivateProposalResponse
+	27, // 55: assay.v1.ProductService.GetTeachingProgress:output_type -> assay.v1.GetTeachingProgressResponse
+	29, // 56: assay.v1.ProductService.CancelTeaching:output_type -> assay.v1.CancelTeachingResponse
+	32, // 57: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
+	51, // [51:58] is the sub-list for method output_type
+	44, // [44:51] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_products_proto_init() }

@@ -1521,7 +1521,7 @@ type ImageStats struct {
 	ShiftY  float64 `protobuf:"fixed64,8,opt,name=shift_y,json=shiftY,proto3" json:"shift_y,omitempty"`
 	// The image is identical to the same camera's previous frame.
 	Repeated bool `protobuf:"varint,9,opt,name=repeated,proto3" json:"repeated,omitempty"`
-	// The part's position and rotation. It is set if the recipe has `align: rigid` and the part was found.
+	// The part's position and rotation. It is set if the recipe locates the part, and the part was found.
 	Pose          *Pose `protobuf:"bytes,10,opt,name=pose,proto3" json:"pose,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

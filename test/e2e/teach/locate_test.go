@@ -120,3 +120,26 @@ func TestTeachingFromImagesWithNeighboursWritesAWindow(t *testing.T) {
 		t.Errorf("got %s (%s) with only the neighbours in view", j.Verdict, j.Detail)
 	}
 }
+
+func TestStillPartsAreCutOutByTheirSilhouetteUnlessTheUserDeclines(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	still := func(number uint64) []byte {
+		p := assembly.New(number, assembly.Good)
+		p.Angle = 0
+		return halfSize(p)
+	}
+	var files [][]byte
+	for i := range uint64(6) {
+		files = append(files, still(i))
+	}
+	whole := must(l.create(files, "size=128", "align=none", "evaluate=true")).GetReport()
+	made := must(l.create(files, "size=128", "accept_warnings=true"))
+	testutil.WantText(t, made.GetRecipe(), "align: silhouette", "area_px:", "length_px:")
+	if crop := made.GetReport().GetInspected(); whole.GetAlign() != "none" || len(crop) != 4 {
+		t.Errorf("got %s with align=none, and the crop %v without it", whole.GetAlign(), crop)
+	}
+	if j := l.send("turned", halfSize(assembly.New(20, assembly.Good))).Judgement; j.Facts.Pose == nil || j.Misshapen() {
+		t.Errorf("a turned part was not located: %s", j.Detail)
+	}
+}

@@ -451,7 +451,7 @@ export const en = (part: string) => ({
     cameraSettings: 'The camera did not have this product’s exposure or gain yet.',
     frozen: 'The camera sent the same image twice.',
     position: `The ${part} was not in its usual position.`,
-    wrongLength: `The ${part} is too long or too short at one end.`,
+    wrongLength: `The ${part} has a wrong length or shape, or something sticks out from it.`,
     image: 'No usable image arrived.',
     setup: 'The station was not set up for this product.',
     other: 'The inspection could not be completed.',

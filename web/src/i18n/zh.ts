@@ -418,7 +418,7 @@ export const zh = (part: string): Texts => ({
     cameraSettings: '相机尚未切换到此产品的曝光或增益。',
     frozen: '相机重复发送了同一幅图像。',
     position: `${part}不在正常位置。`,
-    wrongLength: `${part}的一端过长或过短。`,
+    wrongLength: `${part}的长度或形状不对，或有多余部分伸出。`,
     image: '没有收到可用的图像。',
     setup: '工位尚未针对此产品设置。',
     other: '检测未能完成。',

@@ -9,7 +9,7 @@ export interface Pose extends Point {
 
 export const identity: Pose = { x: 0, y: 0, angle: 0 }
 
-/** The pose that `align: rigid` found, if any. */
+/** The pose that the locator found, if any. */
 export const locatedPose = (result: Result): Pose | undefined =>
   result.judgements.find((j) => j.imageStats?.pose)?.imageStats?.pose ?? undefined
 

@@ -93,7 +93,7 @@ func (t *TrainTask) regionOf(f Frame) inspection.Region {
 // seesWholeTemplate reports whether the recipe crops each frame to the whole located part, in which case training
 // images need the same crop. It is false for a tiled recipe, whose training images are already cut into tiles.
 func seesWholeTemplate(r *inspection.Recipe) bool {
-	return r.Reference.Align == inspection.AlignRigid && r.Tiling == (inspection.Tiling{})
+	return r.Reference.Align.Locates() && r.Tiling == (inspection.Tiling{})
 }
 
 // boxesInCrop converts boxes from frame coordinates to the coordinates of a cropped image. Boxes are clipped to the

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"bytes"
+	"cmp"
 	"image"
 	"image/png"
 	"slices"
@@ -42,6 +43,12 @@ type Report struct {
 	// Outline is a polygon around the product, which the user can adopt to ignore a varying background. It is set only
 	// for a new product, and only if all images have the same size.
 	Outline inspection.Polygon
+
+	Align inspection.Align // Align says how a new product's parts are located.
+	// Inspected outlines what the model sees of the request's image number InspectedImage, in pixels of that image. It
+	// is nil unless a new product's parts are located.
+	Inspected      inspection.Polygon
+	InspectedImage int
 }
 
 // placement says where a crop lies in its frame.
@@ -150,9 +157,15 @@ func (t *TrainTask) describeInput(m *teach.Model, out *Trained) error {
 	for i, im := range out.Screened {
 		out.Screened[i].GuessOnBackground = slices.Contains(background.Guesses, im.Name)
 	}
-	r.BackgroundVaries = background.Outline != nil && !out.Alignment.Rigid()
+	r.BackgroundVaries = background.Outline != nil && !out.Alignment.Locates()
 	if r.BackgroundVaries && t.For == nil && len(m.Frames) == 1 {
 		r.Outline = background.Outline
+	}
+	if out.Alignment.Locates() {
+		ordinary := slices.MinFunc(m.Images, func(a, b teach.ScoredImage) int { return cmp.Compare(a.Score, b.Score) })
+		r.Align = out.Alignment.Reference.Align
+		r.Inspected = out.Alignment.Inspected(ordinary)
+		r.InspectedImage = t.New[slices.IndexFunc(t.New, func(e Example) bool { return e.Key() == ordinary.Name })].Image
 	}
 	r.PixelSize = m.PixelSize
 	if t.For != nil && t.For.Scale(t.New[0].View) > 0 {

@@ -50,6 +50,7 @@ type TrainTask struct {
 	// Outlined is true if Base.Ignore hides only the background outside an outline that the user drew. The parts may
 	// still lie at any angle inside that outline.
 	Outlined bool
+	Align    teach.AlignChoice // Align says how a new product's parts are located.
 	// For is the recipe that will use the model. It must also be listed in Recipes. If For is nil, the worker decides
 	// by itself how to locate and crop the parts.
 	For *inspection.Recipe
@@ -257,9 +258,9 @@ func (t *TrainTask) proposeAlignment(ctx context.Context, req teach.Request, ima
 	if t.For != nil || t.BaseFiles != nil || len(req.Ignore) > 0 && !t.Outlined {
 		return teach.Alignment{}, nil
 	}
-	a, err := teach.ProposeAlignment(ctx, req.Good, images, false)
-	if a.Rigid() && t.Outlined {
-		return teach.Alignment{}, err
+	a, err := teach.ProposeAlignment(ctx, req.Good, images, t.Align)
+	if a.Locates() && t.Outlined {
+		return a.Whole(), err
 	}
 	return a, err
 }

@@ -1,10 +1,11 @@
 import { useEffect, useRef, useState } from 'react'
 import { Dialog } from '../../ui/Dialog.tsx'
-import type { TeachingReport } from '../../wire.gen.ts'
+import type { Point, TeachingReport } from '../../wire.gen.ts'
 import { Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 import { OutlineShade, Preview } from './Preview.tsx'
+import type { Sample } from './samples.ts'
 import type { Teaching } from './useTeaching.ts'
 
 /** As teach.MinDefectPixels. */
@@ -78,6 +79,52 @@ export function ModelInput({ report, teaching, pxPerMm }: Props & { pxPerMm?: nu
   )
 }
 
+function Shaded({ sample, outline }: { sample: Sample; outline: Point[] }) {
+  return (
+    <div className="teach-regions">
+      <Preview sample={sample} />
+      <svg viewBox={`0 0 ${sample.width} ${sample.height}`} aria-hidden="true">
+        <OutlineShade sample={sample} outline={outline} />
+      </svg>
+    </div>
+  )
+}
+
+/** Shows what is inspected of a located part, and switches between that crop and the whole image. */
+export function InspectedArea({ report: { align, inspected, inspectedImage }, teaching }: Props) {
+  const text = useTexts(texts)
+  const sample = teaching.samples.find(({ id }) => id === teaching.answer?.ids[inspectedImage])
+  const switchTo = (chosen: 'none' | undefined, label: string) => (
+    <button
+      className="button-secondary"
+      disabled={teaching.request.busy}
+      onClick={() => teaching.teachWith({ align: chosen })}
+    >
+      {label}
+    </button>
+  )
+  if (!sample || inspected.length === 0) {
+    return (
+      teaching.settings.align && (
+        <div>
+          <p>{text.wholeInspected}</p>
+          {switchTo(undefined, text.useCrop)}
+        </div>
+      )
+    )
+  }
+  return (
+    <div className="teach-figure">
+      <Shaded sample={sample} outline={inspected} />
+      <div>
+        <b>{align === 'rigid' ? text.foundByEdges : text.foundBySilhouette}</b>
+        <p>{text.cropHint}</p>
+        {switchTo('none', text.useWholeImage)}
+      </div>
+    </div>
+  )
+}
+
 /** Proposes an outline around the parts if their background varies. A tool has its region for that. */
 export function BackgroundAdvice({ report: { backgroundVaries, outline }, teaching }: Props) {
   const text = useTexts(texts)
@@ -92,12 +139,7 @@ export function BackgroundAdvice({ report: { backgroundVaries, outline }, teachi
   }
   return (
     <div className="teach-figure">
-      <div className="teach-regions">
-        <Preview sample={sample} />
-        <svg viewBox={`0 0 ${sample.width} ${sample.height}`} aria-hidden="true">
-          <OutlineShade sample={sample} outline={outline} />
-        </svg>
-      </div>
+      <Shaded sample={sample} outline={outline} />
       <div>
         <b>{text.backgroundVaries}</b>
         <p>{text.outlineHint}</p>

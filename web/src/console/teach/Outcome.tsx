@@ -9,7 +9,7 @@ import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { badPartsNeeded, maxMissed } from './confidence.ts'
 import { texts } from './i18n/index.ts'
-import { BackgroundAdvice, ModelInput } from './ModelInput.tsx'
+import { BackgroundAdvice, InspectedArea, ModelInput } from './ModelInput.tsx'
 import { QualityCounts } from './Quality.tsx'
 import { SampleDialog } from './SampleDialog.tsx'
 import type { Sample } from './samples.ts'
@@ -149,6 +149,7 @@ function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingRepor
           </details>
         </div>
         <div>
+          <InspectedArea report={report} teaching={teaching} />
           <ModelInput report={report} teaching={teaching} pxPerMm={pxPerMm} />
           <BackgroundAdvice report={report} teaching={teaching} />
           {teaching.answer?.notes?.map((note) => (

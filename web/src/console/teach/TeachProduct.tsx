@@ -51,15 +51,15 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
   const draft = { name, place, acceptHidden: false, by: operator }
   const teaching = useTeaching({
     product: name,
-    send: (lesson, dryRun, work, { ignore, outline }) =>
+    send: (lesson, dryRun, work, { ignore, outline, align }) =>
       createProduct(
-        { ...draft, ...lesson, ignore, outline },
+        { ...draft, ...lesson, ignore, outline, align },
         dryRun ? 'dry_run' : 'evaluate',
         work,
       ),
   })
   const { request, samples, selected, good, answer, settings, isCurrent, isRestored } = teaching
-  const { ignore, outline } = settings
+  const { ignore, outline, align } = settings
   const isTaught = isCurrent && !!answer?.report
   const warned = selected.filter((sample) => teaching.screened(sample)?.warnings.length).length
   const hidden = (isCurrent && answer?.hiddenShare) || 0
@@ -86,7 +86,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
   const create = () =>
     request.run(async ({ onUpload }) => {
       const response = await createProduct(
-        { ...draft, ...teaching.lesson, ignore, outline, acceptHidden },
+        { ...draft, ...teaching.lesson, ignore, outline, align, acceptHidden },
         'accept_warnings',
         { onUpload },
       )

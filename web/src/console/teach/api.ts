@@ -34,6 +34,7 @@ export interface Draft extends Lesson {
   place?: StationKey
   ignore: Box[]
   outline: Point[]
+  align?: string
   acceptHidden: boolean
   by: string
 }
@@ -53,6 +54,7 @@ export function createProduct(
     by,
     job,
     ...draft.place,
+    align: draft.align,
     cycle_time: draft.cycleTime,
     review_share: draft.reviewPercent / 100,
     accept_hidden: draft.acceptHidden,

@@ -20,6 +20,8 @@ export interface Settings {
   /** Only a new product has areas to ignore and an outline. Both are in px of the images. */
   ignore: Box[]
   outline: Point[]
+  /** With 'none', a new product is inspected in the whole image, even if its parts can be located. */
+  align?: 'none'
 }
 
 const defaults: Settings = { grade: '', cycleTime: '', reviewShare: '', ignore: [], outline: [] }

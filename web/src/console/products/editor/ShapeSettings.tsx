@@ -7,7 +7,8 @@ import { useEditing } from './context.ts'
 import { ChoiceSetting, Input, NameSetting, NumberSetting } from './controls.tsx'
 import { moved, type ShownShape } from './Drawing.tsx'
 import { texts } from './i18n/index.ts'
-import { boundsOf, boxOutline, keysAt, listAt } from './recipe.ts'
+import { LocatorChoice } from './LocatorChoice.tsx'
+import { boundsOf, boxOutline, isLocator, keysAt, listAt } from './recipe.ts'
 import { regionTexts, renameRegion, setAlign, setPurpose, textAt, type Recipe } from './recipe.ts'
 import type { Bench } from './useBench.ts'
 import { valueAt, type Path } from './yamlEdit.ts'
@@ -142,6 +143,7 @@ export function LocatorSettings() {
   const { recipe, changeText } = useEditing()
   const at = (key: string) => ['reference', key]
   const align = textAt(recipe, at('align')) || 'none'
+  const choose = (chosen: string) => changeText((yaml) => setAlign(yaml, chosen))
   return (
     <>
       <ChoiceSetting
@@ -150,8 +152,9 @@ export function LocatorSettings() {
         fallback="none"
         hint={text.alignHint[align]}
         options={Object.entries(text.aligns)}
-        onChosen={(chosen) => changeText((yaml) => setAlign(yaml, chosen))}
+        onChosen={choose}
       />
+      <LocatorChoice align={align} onChosen={choose} />
       {align !== 'none' && (
         <div className="pair">
           <NumberSetting
@@ -159,24 +162,48 @@ export function LocatorSettings() {
             path={at('max_shift_px')}
             placeholder={text.noLimit}
           />
-          {align === 'rigid' && (
+          {isLocator(align) && (
             <>
               <NumberSetting label={text.maxAngle} path={at('max_angle_deg')} placeholder="180" />
-              <NumberSetting
-                label={text.minScore}
-                path={at('min_score')}
-                placeholder="0.6"
-                step={0.05}
-              />
+              {align === 'rigid' ? (
+                <NumberSetting
+                  label={text.minScore}
+                  path={at('min_score')}
+                  placeholder="0.6"
+                  step={0.05}
+                />
+              ) : (
+                <NumberSetting
+                  label={text.silhouetteThreshold}
+                  path={at('silhouette_threshold')}
+                  placeholder="0.35"
+                  step={0.05}
+                />
+              )}
               <ChoiceSetting
                 label={text.symmetry}
                 path={at('symmetry')}
                 options={[
                   ['', text.notSymmetric],
-                  ...symmetries.map((n): [string, string] => [n, text.poses(n)]),
+                  ...(align === 'rigid' ? symmetries : ['2']).map((n): [string, string] => [
+                    n,
+                    text.poses(n),
+                  ]),
                   ['round', text.round],
                 ]}
               />
+              {(['area_px', 'length_px'] as const).flatMap((key) =>
+                listAt(recipe, at(key))
+                  .slice(0, 2)
+                  .map((_, i) => (
+                    <NumberSetting
+                      key={key + i}
+                      label={text.silhouetteLimits[key][i]}
+                      path={[...at(key), i]}
+                      required
+                    />
+                  )),
+              )}
               {listAt(recipe, at('mask')).length > 0 && (
                 <NumberSetting
                   label={text.maskMargin}

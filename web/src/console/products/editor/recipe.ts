@@ -139,7 +139,9 @@ export function addShape(yaml: string, kind: ShapeKind, outline: Outline, keys: 
   const named = kind === 'region' ? { name: '', ...keys } : { ...keys }
   const entry: Recipe = { ...named, box: undefined, polygon: undefined, ...outlineKeys(outline) }
   if (kind === 'region') entry.name = freeName(stem, regionTexts(recipe, 'name'))
-  const located = kind === 'region' ? yaml : setValue(yaml, ['reference', 'align'], 'rigid')
+  const isReady =
+    kind === 'region' || (kind === 'mask' && isLocator(textAt(recipe, ['reference', 'align'])))
+  const located = isReady ? yaml : setAlign(yaml, 'rigid')
   return setValue(
     located,
     [...list, listAt(recipe, list).length],
@@ -186,21 +188,30 @@ export function removeShape(yaml: string, { kind, path }: Shape): string {
   return lastOfMask ? removeValue(rest, ['reference', 'mask_margin_px']) : rest
 }
 
-const rigidKeys = [
+export const isLocator = (align: string) => align === 'rigid' || align === 'silhouette'
+
+const locatorKeys = [
+  'max_shift_px',
   'max_angle_deg',
-  'min_score',
   'symmetry',
-  'patterns',
   'mask',
   'mask_margin_px',
   'window',
   'fixtures',
 ]
 
+/** The keys of the section "reference" that each alignment allows. */
+const alignKeys: Record<string, string[]> = {
+  translation: ['max_shift_px'],
+  rigid: [...locatorKeys, 'min_score', 'patterns'],
+  silhouette: [...locatorKeys, 'silhouette_threshold', 'area_px', 'length_px'],
+}
+
 /** Sets reference.align, and removes the keys that the node refuses with it. */
 export function setAlign(yaml: string, align: string): string {
-  const refused =
-    align === 'rigid' ? [] : [...rigidKeys, ...(align === 'none' ? ['max_shift_px'] : [])]
+  const refused = Object.values(alignKeys)
+    .flat()
+    .filter((key) => !alignKeys[align]?.includes(key))
   const aligned = setValue(yaml, ['reference', 'align'], align)
   return refused.reduce((text, key) => removeValue(text, ['reference', key]), aligned)
 }
@@ -279,10 +290,12 @@ export const renameTool = (yaml: string, from: string, to: string) =>
 export function cropsOf({ yaml, templates }: Pick<Unsaved, 'yaml' | 'templates'>) {
   const recipe = parseRecipe(yaml) ?? {}
   const shapes = shapesOf(recipe)
-  const located = valueAt(recipe, ['reference', 'align']) === 'rigid' && [
+  const align = textAt(recipe, ['reference', 'align'])
+  const located = isLocator(align) && [
     templates.map(({ sha256, file }) => sha256 ?? [file?.name, file?.size]),
     shapes.filter(({ kind }) => kind === 'mask').map(({ corners }) => corners),
     valueAt(recipe, ['reference', 'mask_margin_px']),
+    ...(align === 'silhouette' ? [textAt(recipe, ['reference', 'silhouette_threshold'])] : []),
   ]
   const entries = toolsOf(recipe).map((tool) => {
     const model = modelOf(recipe, tool)

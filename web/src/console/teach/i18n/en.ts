@@ -158,6 +158,13 @@ export const en = {
   outlineHint:
     'The model can ignore what lies outside this outline. No defect is found there, so every part must lie inside. ' +
     'An outline does not always help, so compare the results.',
+  foundByEdges: 'Each part is found by its edges, and cut out.',
+  foundBySilhouette: 'Each part is found by its silhouette, and cut out.',
+  cropHint:
+    'The shaded area is not inspected. A part does not pass if it reaches into that area, or if another part lies beside it.',
+  useWholeImage: 'Inspect the whole image',
+  wholeInspected: 'The whole image is inspected, as you have chosen.',
+  useCrop: 'Cut the part out',
   useOutline: 'Teach with this outline',
   removeOutline: 'Remove the outline',
   mayClose:

@@ -143,6 +143,12 @@ export const zh: typeof en = {
   tighten: '如果良品在背景处被误报，请让检查区域更贴近工件。',
   outlineHint:
     '模型可以忽略此轮廓以外的内容。轮廓外的缺陷不会被检出，因此每个工件都必须位于轮廓内。轮廓不一定有帮助，请比较前后的结果。',
+  foundByEdges: '按边缘定位并裁出每个工件。',
+  foundBySilhouette: '按剪影定位并裁出每个工件。',
+  cropHint: '阴影区域不会被检查。如果工件伸入该区域，或旁边还有其他工件，则不会判为合格。',
+  useWholeImage: '检查整幅图像',
+  wholeInspected: '已按您的选择检查整幅图像。',
+  useCrop: '裁出工件',
   useOutline: '使用此轮廓示教',
   removeOutline: '删除轮廓',
   mayClose: '可以关闭此页面。示教会继续进行，回来后此浏览器会显示结果。',

@@ -23,15 +23,28 @@ export const en = {
   align: 'Position of the part',
   aligns: {
     none: 'Always the same',
-    rigid: 'Find its position and angle',
+    rigid: 'Find it by its edges',
+    silhouette: 'Find it by its silhouette',
     translation: 'Correct a small shift',
   },
   alignHint: byValue({
     none: 'The regions stay where they are in the image.',
     rigid:
       'The regions follow the part. Without a locator pattern, all its edges are searched for.',
+    silhouette:
+      'The part must stand out from the background. Gauges are not possible, and regions need an oblong part whose ends differ.',
     translation: 'Each frame must name its template, by its view or reference.',
   }),
+  locatorFor: { rigid: 'Parts of an exact shape', silhouette: 'Parts whose shape varies' },
+  locatorExamples: {
+    rigid: 'Machined, stamped or moulded parts',
+    silhouette: 'Food, rubber, tablets, or screws that roll',
+  },
+  silhouetteThreshold: 'Share of contrast, 0.05 to 0.9',
+  silhouetteLimits: {
+    area_px: ['Smallest area, px', 'Largest area, px'],
+    length_px: ['Smallest length, px', 'Largest length, px'],
+  },
   maxShift: 'Largest shift, px',
   maxAngle: 'Largest angle, °',
   minScore: 'Lowest match, 0.4 to 1',

@@ -16,11 +16,27 @@ export const zh: typeof en = {
   wholeImage: '整幅图像',
   locator: '工件定位',
   align: '工件的位置',
-  aligns: { none: '始终不变', rigid: '查找位置和角度', translation: '校正少量平移' },
+  aligns: {
+    none: '始终不变',
+    rigid: '按边缘查找',
+    silhouette: '按剪影查找',
+    translation: '校正少量平移',
+  },
   alignHint: {
     none: '各区域在图像中的位置固定。',
     rigid: '各区域跟随工件。未画定位特征时，查找工件的全部边缘。',
+    silhouette: '工件必须与背景有明显区别。不能测量尺寸；只有两端不同的长形工件才能使用区域。',
     translation: '每帧图像都必须通过 view 或 reference 指明模板。',
+  },
+  locatorFor: { rigid: '形状固定的工件', silhouette: '形状有变化的工件' },
+  locatorExamples: {
+    rigid: '机加工件、冲压件或注塑件',
+    silhouette: '食品、橡胶件、药片或会滚动的螺钉',
+  },
+  silhouetteThreshold: '对比度比例（0.05–0.9）',
+  silhouetteLimits: {
+    area_px: ['最小面积（像素）', '最大面积（像素）'],
+    length_px: ['最小长度（像素）', '最大长度（像素）'],
   },
   maxShift: '最大平移（像素）',
   maxAngle: '最大角度（°）',

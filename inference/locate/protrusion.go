@@ -1,0 +1,250 @@
+package locate
+
+import (
+	"fmt"
+	"image"
+	"math"
+	"math/cmplx"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// errShape is ErrLength for faults other than a long or short end. Its text starts like that of ErrLength, because
+// nodes of version 0.2.0 recognise a misshapen part by those words.
+var errShape = fmt.Errorf("%w or shape", ErrLength)
+
+func protrusionAt(p inspection.Point) error {
+	return fmt.Errorf("%w, material joins it and reaches beyond the inspected area near (%.0f, %.0f): check the part; "+
+		"if the machine touches it there, add that place to reference.fixtures", errShape, p.X, p.Y)
+}
+
+// sameShade is how much two colours of one material may differ, as a share of their contrast with the background.
+const sameShade = 0.35
+
+// protrusionCheck is the state of checkProtrusions. Its cells are those of Locator.fence.
+type protrusionCheck struct {
+	*Locator
+	frame  pyramid
+	level  int
+	place  placement
+	onPart func(inspection.Point) bool
+	ground colour
+	seen   map[image.Point]bool
+}
+
+// checkProtrusions returns an error that wraps ErrLength if material joins the part and crosses the fence, so that some
+// of the material is not inspected. onPart tells which points of the frame show the part. The material must reach
+// `slack` px beyond the fence.
+//
+// The check looks for the part's colours along the fence, and grows a region from each place that has one. A good frame
+// therefore costs only one walk along the fence.
+func (l *Locator) checkProtrusions(
+	frame pyramid, pose inspection.Pose, onPart func(inspection.Point) bool, slack float64,
+) error {
+	const groundSamples = 100
+	f := &l.fence
+	c := protrusionCheck{Locator: l, frame: frame, onPart: onPart, seen: map[image.Point]bool{}}
+	c.level = min(levelFor(f.pitch, 1), l.body.level)
+	c.place = placement{to: inspection.Point{X: pose.X, Y: pose.Y}, flip: 1}
+	c.place.sin, c.place.cos = math.Sincos(pose.Angle * math.Pi / 180)
+	var around []colour
+	for i := 0; i < len(f.posts); i += len(f.posts)/groundSamples | 1 {
+		around = append(around, c.colourOf(f.posts[i]))
+	}
+	if len(around) == 0 {
+		return nil
+	}
+	c.ground = medianColour(around)
+	isOwn := c.ownShades(around)
+	for _, post := range f.posts {
+		// Beyond the frame, colourOf repeats the border, so a thin protrusion that leaves the frame is found too. Only
+		// a rigid part may touch the border itself.
+		if l.blob == nil && beyond(inspection.BoxOf(frame[0].bounds()), c.inFrame(post)) > 0 {
+			continue
+		}
+		if shade := c.colourOf(post); !c.seen[post] && isOwn(shade) && c.protrudes(post, shade, slack) {
+			return protrusionAt(c.inFrame(post))
+		}
+	}
+	return nil
+}
+
+func (c *protrusionCheck) inFrame(cell image.Point) inspection.Point {
+	p := c.fence.point(cell)
+	e := c.place.apply(edge{x: p.X, y: p.Y})
+	return inspection.Point{X: e.x, Y: e.y}
+}
+
+func (c *protrusionCheck) colourOf(cell image.Point) colour {
+	return c.frame.colourAt(c.level, c.inFrame(cell))
+}
+
+// ownShades returns a test for the colours that cover a fair share of the part, and that neither the background's
+// texture nor a shadow can explain. The argument contains samples of the background.
+func (c *protrusionCheck) ownShades(around []colour) func(colour) bool {
+	const minShare, safety = 0.15, 3
+	byContrast := func(a, b colour) int { return a.distance(c.ground) - b.distance(c.ground) }
+	slices.SortFunc(around, byContrast)
+	noise := max(safety*around[len(around)/2].distance(c.ground), minStrength)
+	var shades []colour
+	for _, cell := range c.fence.shades {
+		if shade := c.colourOf(cell); shade.distance(c.ground) > noise {
+			shades = append(shades, shade)
+		}
+	}
+	if len(shades) == 0 {
+		return func(colour) bool { return false }
+	}
+	slices.SortFunc(shades, byContrast)
+	typical := shades[len(shades)/2]
+	least := max(noise, typical.distance(c.ground)/4)
+	return func(shade colour) bool {
+		if shade.distance(c.ground) <= least || !shade.differsInHue(c.ground) &&
+			mayBeShadow(float64(shade.luma()), float64(c.ground.luma()), float64(typical.luma())) {
+			return false
+		}
+		alike := 0.0
+		for _, own := range shades {
+			if c.deviation(shade, own) < sameShade {
+				alike++
+			}
+		}
+		return alike >= minShare*float64(len(shades))
+	}
+}
+
+// deviation returns how much a colour differs from a shade, as a share of that shade's contrast with the background.
+func (c *protrusionCheck) deviation(of, shade colour) float64 {
+	return float64(of.distance(shade)) / float64(shade.distance(c.ground))
+}
+
+// isMaterial reports whether a block of 2 x 2 cells has the given shade. Lint is too thin to fill such a block.
+func (c *protrusionCheck) isMaterial(cell image.Point, shade colour) bool {
+	for _, step := range [...]image.Point{{}, {X: 1}, {Y: 1}, {X: 1, Y: 1}} {
+		if c.deviation(c.colourOf(cell.Add(step)), shade) > 0.5 {
+			return false
+		}
+	}
+	return !c.isFixture(c.inFrame(cell), c.frame[0].bounds().Max)
+}
+
+// protrudes grows the region of one shade from a cell of the fence. It reports whether the region joins the part, has
+// a sharp outline unlike a soft shadow, and is no rail.
+func (c *protrusionCheck) protrudes(post image.Point, shade colour, slack float64) bool {
+	// Across a sharp outline, the colour changes by at least minStep of the contrast within edgeCells on each side.
+	const edgeCells, minStep = 3, 0.5
+	if !c.isMaterial(post, shade) {
+		return false
+	}
+	var joins, isOpen bool
+	var outline, sharp int
+	var outside []image.Point
+	c.seen[post] = true
+	for queue := []image.Point{post}; len(queue) > 0; queue = queue[1:] {
+		cell := queue[0]
+		switch zone := c.fence.zoneOf(cell); {
+		case zone == zoneFar:
+			slack = 0
+			continue
+		case zone == zoneBeyond:
+			outside = append(outside, cell)
+		case zone == zoneOpen:
+			isOpen = true
+		case c.onPart(c.inFrame(cell)):
+			joins = true
+			continue
+		}
+		for _, step := range neighbourhood {
+			switch next := cell.Add(step); {
+			case c.seen[next]:
+			case c.isMaterial(next, shade):
+				c.seen[next] = true
+				queue = append(queue, next)
+			// The part's rim may have another shade than the protrusion, but no background may lie between them.
+			case c.bridges(cell, step, shade):
+				joins = true
+			default:
+				outline++
+				inner := min(c.deviation(c.colourOf(cell), shade),
+					c.deviation(c.colourOf(cell.Sub(step.Mul(edgeCells))), shade))
+				if c.deviation(c.colourOf(cell.Add(step.Mul(edgeCells))), shade)-inner > minStep {
+					sharp++
+				}
+			}
+		}
+	}
+	return joins && !isOpen && 2*sharp >= outline && c.reaches(outside, slack) && !c.isRail(outside, shade)
+}
+
+// neighbourhood contains the steps to a cell's eight neighbours.
+var neighbourhood = append([]image.Point{{X: 1, Y: 1}, {X: 1, Y: -1}, {X: -1, Y: 1}, {X: -1, Y: -1}}, headings[:]...)
+
+// bridges reports whether the part lies two steps from a cell, with no background on the way.
+func (c *protrusionCheck) bridges(cell, step image.Point, shade colour) bool {
+	for range 2 {
+		if cell = cell.Add(step); 2*c.colourOf(cell).distance(c.ground) < shade.distance(c.ground) {
+			return false
+		}
+	}
+	return c.onPart(c.inFrame(cell))
+}
+
+// reaches reports whether any of the cells lies at least `slack` px beyond the fence.
+func (c *protrusionCheck) reaches(cells []image.Point, slack float64) bool {
+	return slices.ContainsFunc(cells, func(cell image.Point) bool {
+		return !slices.ContainsFunc(c.fence.posts, func(post image.Point) bool {
+			return distance(c.fence.point(cell), c.fence.point(post)) < slack
+		})
+	})
+}
+
+// isRail reports whether a straight rail of the given shade passes through the cells. It tries several cells, because
+// a line through a cell at the rail's edge may miss the rail.
+func (c *protrusionCheck) isRail(cells []image.Point, shade colour) bool {
+	const tries = 7
+	stride := 3 * c.fence.pitch
+	continues := func(q complex128) bool {
+		return c.deviation(c.frame.colourAt(c.level, pointOf(q)), shade) < 0.5 ||
+			slices.ContainsFunc(neighbourhood, func(step image.Point) bool {
+				return c.onPart(pointOf(q + times(complex(float64(step.X), float64(step.Y)), c.fence.pitch)))
+			})
+	}
+	for i := range tries {
+		p := c.inFrame(cells[(2*i+1)*len(cells)/(2*tries)])
+		if crossesFrame(&c.frame[0], complex(p.X, p.Y), stride, continues) {
+			return true
+		}
+	}
+	return false
+}
+
+// crossesFrame reports whether a straight line through p, in any direction, runs from border to border with `continues`
+// true at every step of `stride` px. A line that only cuts off a corner of the frame does not count.
+func crossesFrame(frame *raster, p complex128, stride float64, continues func(complex128) bool) bool {
+	const directions = 360
+	box := inspection.BoxOf(frame.bounds())
+	toBorder := func(step complex128) (length float64) {
+		for q := p; beyond(box, pointOf(q)) < 0; q += step {
+			if !continues(q) {
+				return math.Inf(-1)
+			}
+			length += stride
+		}
+		return length
+	}
+	for k := range directions {
+		step := cmplx.Rect(stride, math.Pi*float64(k)/directions)
+		if toBorder(step)+toBorder(-step) >= min(box.W(), box.H()) {
+			return true
+		}
+	}
+	return false
+}
+
+// isFixture reports whether a point of the frame lies on fixed machinery. Such machinery is either listed in the
+// recipe, or visible in a template that has the frame's size.
+func (l *Locator) isFixture(p inspection.Point, frame image.Point) bool {
+	cell := scaleOf(l.body.level)
+	return frame == l.bounds.Size() && l.scenery.has(int(p.X/cell), int(p.Y/cell)) || anyContains(l.fixtures, p)
+}

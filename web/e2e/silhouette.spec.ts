@@ -1,0 +1,53 @@
+// Teaching cuts out parts whose shape varies, shows what it inspects, and lets the engineer decline.
+import { writeFileSync } from 'node:fs'
+import { auditConsole, axeViolations } from './support/audit.ts'
+import { expect, test } from './support/fixtures.ts'
+import { chooseGrade, dropImages, submit, teachingHash } from './support/teaching.ts'
+
+test.use({ viewport: { width: 1440, height: 900 } })
+
+/** Runs in the browser, and returns base64 PNGs of beans on a green belt. */
+function drawBeans(): string[] {
+  return [0, 1, 2, 3, 4].map((i) => {
+    const canvas = Object.assign(document.createElement('canvas'), { width: 400, height: 300 })
+    const context = canvas.getContext('2d')!
+    context.fillStyle = '#2d7d5a'
+    context.fillRect(0, 0, 400, 300)
+    context.fillStyle = '#f0c8a0'
+    context.ellipse(190 + 5 * i, 150, 76 + 2 * i, 44 - i, 0.4, 0, 2 * Math.PI)
+    context.fill()
+    return canvas.toDataURL().split(',')[1]
+  })
+}
+
+test('teaching shows its crop, and the editor offers both locators', async ({
+  node,
+  page,
+  review,
+}) => {
+  await review.open(node, { hash: teachingHash('bean') })
+  const files = (await page.evaluate(drawBeans)).map((png, i) => {
+    writeFileSync(node.path(`bean-${i}.png`), png, 'base64')
+    return node.path(`bean-${i}.png`)
+  })
+  await chooseGrade(review, 'fast')
+  await dropImages(review, files)
+  await submit(review, 'Teach')
+  const cutOut = page.getByText('Each part is found by its silhouette')
+  await cutOut.scrollIntoViewIfNeeded()
+  await auditConsole(review, 'teach-silhouette', { findFaults: axeViolations })
+
+  await submit(review, 'Inspect the whole image')
+  await expect(page.getByText('The whole image is inspected')).toBeVisible()
+  await submit(review, 'Cut the part out')
+  await expect(cutOut).toBeVisible()
+  await submit(review, 'Create product')
+
+  await page.getByRole('button', { name: 'Template', exact: true }).click()
+  await expect(page.getByLabel('Position of the part')).toHaveValue('silhouette')
+  await page.getByLabel('Largest length').fill('200')
+  await auditConsole(review, 'product-silhouette', { findFaults: axeViolations })
+  await review.button(/Parts of an exact shape/).click()
+  await expect(page.getByLabel('Position of the part')).toHaveValue('rigid')
+  await expect(page.getByLabel('Largest length')).toBeHidden()
+})
