@@ -11,14 +11,12 @@ import hashlib
 import json
 import pathlib
 import random
-import re
-import shutil
 import sys
 import tempfile
 
 import numpy as np
 from eval_taught import DEFECTS, GOOD, LABELLED, product, split
-from taught_node import ASSAYD, ROOT, node, teach
+from taught_node import ASSAYD, ROOT, node, teach, use_only_graph
 
 DRAWS, MAX_LOSS, REVIEW_AT = 3, 0.5, 0.5
 # Image AUROC of commit 93439330, mean of the draws. --before measures it again.
@@ -50,14 +48,12 @@ def measure(args, home, assayd, name, draw):
         teach(home, train, ["--grade=fine", f"--set=models.dir={args.out}"], {"defect": defects})
     else:
         teach(home, train, ["--align=none"] if assayd == ASSAYD else [], assayd=assayd)  # as the older build
-    recipe, version = home / "recipes/part.yaml", home / "models/part/1"
+    recipe = home / "recipes/part.yaml"
     recipe.write_text(recipe.read_text().replace("review_at: 0.5", "review_at: 0.1"))  # so that answers hold a score
-    manifest = version / "model.yaml"
-    manifest.write_text(re.sub(r"(?m)^variants:\n.*\n", "", manifest.read_text()))
-    out = {"float": scores(home, assayd, good + bad)}
-    if (version / "model.int8.onnx").exists():  # it must pass the same golden set
-        shutil.move(version / "model.int8.onnx", version / "model.onnx")
-        out["int8"] = scores(home, assayd, good + bad)
+    out = {}
+    for graph, file in {"float": "model.onnx", "int8": "model.int8.onnx"}.items():
+        if use_only_graph(home, file):
+            out[graph] = scores(home, assayd, good + bad)
     return out
 
 

@@ -3,7 +3,7 @@
 
 A draw picks the training images at random, or shuffles them where it takes all. In the grade "default", teaching
 chooses. The exit status is 1 if a bar is missed. benchmarks/taught.md explains the tables. Needs numpy,
-scipy and Pillow.
+scipy and Pillow. To measure another build, set EVAL_BIN to the folder that holds its assayd and assay.
 """
 
 import argparse
@@ -23,11 +23,22 @@ import time
 import numpy as np
 from eval_grid import mosaic, unwarned_draws
 from eval_line import line
+from eval_products import (
+    GOOD,
+    LOOSE,
+    OTHERS,
+    from_good,
+    print_locating,
+    product,
+    product_bars,
+    stated_share,
+    without_copies,
+)
 from PIL import Image
 from scipy import ndimage
 from taught_node import ASSAYD, ROOT, node, teach
 
-GOOD, DEFECTS = 20, 10
+DEFECTS = 10
 GRADES = {"default": [], "standard": ["--grade=standard"], "fine": ["--grade=fine"]}
 STATED = ["standard", "fine"]
 PRODUCTS = ["toys", "solar", "tiles"]
@@ -56,25 +67,6 @@ BEFORE = {
     },
 }
 BOARD_SIDE = 640  # px
-
-
-def without_copies(tests, training):
-    """Leaves out the test images that are also training images. The commutators have some."""
-    known = {hashlib.sha256(p.read_bytes()).digest() for p in training}
-    return [p for p in tests if hashlib.sha256(p.read_bytes()).digest() not in known]
-
-
-def product(data, name):
-    """Returns the good training images, the good test images and the bad ones."""
-    if name != "tiles":
-        folder = data / "teach" / {"solar": "solar_mono"}.get(name, name)
-        train, *test = (sorted((folder / part).iterdir()) for part in ("train/good", "test/good", "test/defect"))
-        return train, *(without_copies(images, train) for images in test)
-    folder = data / "magnetic_tile"
-    train, test = (
-        sorted(folder / line for line in (folder / f).read_text().split()) for f in ("train.txt", "test.txt")
-    )
-    return train, [p for p in test if "MT_Free" in p.parts], [p for p in test if "MT_Free" not in p.parts]
 
 
 def first_version(args, home, grade, good, *flags, defects=None, boxes=None, serials=None):
@@ -281,7 +273,7 @@ def cached(args, measure, *key):
     if not file.exists() and not args.report:
         with tempfile.TemporaryDirectory() as home:
             file.write_text(json.dumps(measure(args, pathlib.Path(home), *key)))
-        print(*key, file.read_text(), file=sys.stderr)
+        print(*key, file.read_text()[:300], file=sys.stderr)
     return json.loads(file.read_text()) if file.exists() else {}
 
 
@@ -295,6 +287,7 @@ def print_tables(rows, rates):
             f"{np.mean([d[k] for d in draws]):.1f}" if k in draws[0] else "" for k in ("auroc", "called", "missed")
         ]
         print("|", " | ".join([name, grade, str(len(draws)), draws[0]["n"], *means, draws[0].get("note", "")]), "|")
+    print_locating(rows)
     print("\n| grade | images a second |\n|---|---|")
     for grade, rate in rates.items():
         print(f"| {grade} | {rate:.1f} |")
@@ -339,6 +332,7 @@ def check_bars(rows):
     print("\n| bar | wanted | measured | result |\n|---|---|---|---|")
     missed = False
     for name, value, sign, bar in [
+        *product_bars(rows, mean),
         ("castings, 20 good: escapes, %", missed_by_default("casting"), "<=", 30),
         ("castings, 20 good: false calls, %", mean(["casting"], "default", "called"), "<=", 15),
         ("line: escapes over before", missed_by_default(*lines) / LINE_ESCAPES_BEFORE, "<=", 0.8),
@@ -374,6 +368,8 @@ def check_bars(rows):
 
 # Each set has a measure, its names and its grades.
 SETS = {
+    "products": (from_good, LOOSE + OTHERS, ["fine"]),
+    "share": (stated_share, [f"{p}, all good" for p in LOOSE], ["fine"]),
     "good": (accuracy, NEW_PRODUCTS + PRODUCTS, ["default"]),
     "added": (added, [f"{p}, 20 good{bad}" for p in FEW for bad in ("", " and 10 bad")], ["default"]),
     "boxes": (boxed, ["tiles, 60 good and 30 bad"], ["default", "fine"]),
@@ -421,6 +417,8 @@ def main():
     for draw in range(args.draws or BOX_DRAWS):
         for measure, name, grade in jobs:
             is_drawn = args.draws or draw < 3 or measure is boxed
+            if measure is stated_share:  # it takes all images, so there is nothing to draw
+                is_drawn = draw == 0
             if not (is_drawn and grade in args.grades and re.search(args.only, name)):
                 continue
             for row, figures in cached(args, measure, name, grade, draw).items():

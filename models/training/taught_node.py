@@ -3,6 +3,7 @@
 import contextlib
 import io
 import json
+import os
 import pathlib
 import re
 import shutil
@@ -16,7 +17,8 @@ import numpy as np
 from PIL import Image
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-ASSAYD = ROOT / "bin/assayd"
+BIN = pathlib.Path(os.environ.get("EVAL_BIN", ROOT / "bin"))
+ASSAYD = BIN / "assayd"
 
 sys.path.append(str(ROOT / "scripts"))
 from child_node import ChildNode  # noqa: E402
@@ -77,6 +79,20 @@ def teach(home, good, flags, defects=None, boxes=None, assayd=ASSAYD, serials=No
     return printed
 
 
+def use_only_graph(home, file):
+    """Makes a file of the first version the only graph that a node can choose. Returns False if the file is missing.
+
+    The graph must still pass the version's golden set.
+    """
+    version = home / "models/part/1"
+    if not (version / file).exists():
+        return False
+    manifest = version / "model.yaml"
+    manifest.write_text(re.sub(r"(?m)^variants:\n.*\n", "", manifest.read_text()))
+    (version / file).replace(version / "model.onnx")
+    return True
+
+
 class Client:
     def __init__(self, child, data):
         self.data = data
@@ -88,7 +104,7 @@ class Client:
         with tempfile.TemporaryDirectory() as temp:
             copy(images, pathlib.Path(temp))
             make_serials_unique(pathlib.Path(temp))
-            out = run(ROOT / "bin/assay", "--addr", self.grpc, "stream", "--json", "-r", "part", temp)
+            out = run(BIN / "assay", "--addr", self.grpc, "stream", "--json", "-r", "part", temp)
         *answers, total = map(json.loads, out.splitlines())
         return sorted(answers, key=lambda a: a["serial"]), total["summary"]["seconds"]
 
@@ -105,7 +121,7 @@ class Client:
             for kind, images in kinds.items():
                 copy(images, temp / "test" / kind)
             run(
-                ROOT / "bin/assay",
+                BIN / "assay",
                 "--addr",
                 self.grpc,
                 "eval",
@@ -131,7 +147,7 @@ class Client:
         with tempfile.TemporaryDirectory() as temp:
             for serial, path in images.items():
                 shutil.copyfile(path, pathlib.Path(temp) / f"{serial}{path.suffix}")
-            run(ROOT / "bin/assay", "--addr", self.grpc, "stream", "-r", "part", "--station", station, temp)
+            run(BIN / "assay", "--addr", self.grpc, "stream", "-r", "part", "--station", station, temp)
 
     def call(self, path, body=None):
         """Returns the answer to a GET, or with a body to a POST."""

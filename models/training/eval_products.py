@@ -1,0 +1,137 @@
+"""The sets `products` and `share` of eval_taught.py: real products, taught from good images in the grade fine.
+
+These sets measure the locator and the model together. An image whose part is not located, or is refused for its shape,
+counts as flagged and gets the highest score.
+"""
+
+import hashlib
+import random
+import re
+import resource
+
+import numpy as np
+from taught_node import node, teach, use_only_graph
+
+GOOD = 20
+LOOSE = ["screw", "capsule", "fryum"]  # these parts lie loose or small in the frame
+OTHERS = ["toys", "casting", "cookies", "commutator", "ballscrew", "solar"]
+HIGHEST_SCORE = 1.0
+FLAGGED_SHARE = 0.1
+
+
+def without_copies(tests, training):
+    """Leaves out the test images that are also training images. The commutators have some."""
+    known = {hashlib.sha256(p.read_bytes()).digest() for p in training}
+    return [p for p in tests if hashlib.sha256(p.read_bytes()).digest() not in known]
+
+
+def product(data, name):
+    """Returns the good training images, the good test images and the bad ones."""
+    if name != "tiles":
+        folder = data / "teach" / {"solar": "solar_mono"}.get(name, name)
+        train, *test = (sorted((folder / part).iterdir()) for part in ("train/good", "test/good", "test/defect"))
+        return train, *(without_copies(images, train) for images in test)
+    folder = data / "magnetic_tile"
+    train, test = (
+        sorted(folder / line for line in (folder / f).read_text().split()) for f in ("train.txt", "test.txt")
+    )
+    return train, [p for p in test if "MT_Free" in p.parts], [p for p in test if "MT_Free" not in p.parts]
+
+
+def cpu_seconds_of_children():
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def teach_fine(args, home, images, *flags):
+    """Teaches a model, and returns the alignment that teaching chose, its CPU time, and whether it wrote int8."""
+    start = cpu_seconds_of_children()
+    teach(home, images, ["--grade=fine", f"--set=models.dir={args.out}", *flags, *args.flags])
+    seconds = cpu_seconds_of_children() - start
+    recipe = home / "recipes/part.yaml"
+    # A long budget keeps frames from being late on a busy machine.
+    recipe.write_text(re.sub(r"(?m)^budget:.*", "budget: 60s", recipe.read_text()))
+    align = re.search(r"\balign: (\w+)", recipe.read_text())
+    # A node would choose the int8 graph too, but only after it has loaded and timed both graphs.
+    has_int8 = use_only_graph(home, "model.int8.onnx")
+    return {"align": align[1] if align else "none", "teach_seconds": seconds, "int8": has_int8}
+
+
+def judge(client, images):
+    """Returns each image's score, the number of flagged images, and the reason for each image that was not located."""
+    scores, unlocated = [], {}
+    answers = client.stream(images)[0]
+    for image, answer in zip(images, answers, strict=True):
+        if answer["source"] == "model":
+            scores.append(client.score(answer))
+        elif answer["reason"] in ("ALIGNMENT", "DEFECT"):
+            scores.append(HIGHEST_SCORE)
+            unlocated[image.name] = answer["detail"]
+        else:
+            raise RuntimeError(f"{image} was not judged: {answer}")
+    return {"scores": scores, "flagged": sum(a["verdict"] != "PASS" for a in answers), "unlocated": unlocated}
+
+
+def escapes_at_share(good, bad):
+    """Returns the percentage of the bad scores that pass if at most FLAGGED_SHARE of the good scores are flagged."""
+    highest_passed = sorted(good)[-1 - int(FLAGGED_SHARE * len(good))]
+    return 100 * np.mean(np.array(bad) <= highest_passed)
+
+
+def from_good(args, home, name, _, draw):
+    """Teaches a product from 20 random good images, and judges all of its test images."""
+    train, good, bad = product(args.data, name)
+    taught = teach_fine(args, home, random.Random(draw).sample(train, GOOD))
+    with node(home) as client:
+        of_good, of_bad = judge(client, good), judge(client, bad)
+    figures = {
+        "auroc": 100 * np.mean((1 + np.sign(np.subtract.outer(of_bad["scores"], of_good["scores"]))) / 2),
+        "called": 100 * of_good["flagged"] / len(good),
+        "missed": 100 - 100 * of_bad["flagged"] / len(bad),
+        "escapes": escapes_at_share(of_good["scores"], of_bad["scores"]),
+        "located": 0 if taught["align"] == "none" else 100 - 100 * len(of_good["unlocated"]) / len(good),
+        "n": f"{len(good)} good, {len(bad)} bad",
+    }
+    return {name: {**figures, **taught, "good": of_good, "bad": of_bad}}
+
+
+def stated_share(args, home, name, *_):
+    """Teaches a product from all of its good images for a review share of 10 %, and judges its good test images."""
+    train, good, _ = product(args.data, name.split(",")[0])
+    taught = teach_fine(args, home, train, "--review-share=10%")
+    with node(home) as client:
+        of_good = judge(client, good)
+    note = f"{taught['align']}, {len(of_good['unlocated'])} not located, {taught['teach_seconds']:.0f} s of CPU time"
+    figures = {"called": 100 * of_good["flagged"] / len(good), "n": f"{len(good)} good", "note": note}
+    return {name: {**figures, **taught, "good": of_good}}
+
+
+def print_locating(rows):
+    """Prints the figures of the set `products` that the main table has no columns for."""
+    print("\n| product | alignment | good, not located | bad, not located | escapes at 10 % flagged, % |")
+    print("|---" * 5 + "|")
+    for name in LOOSE + OTHERS:
+        if draws := rows.get((name, "fine"), {}).values():
+            counts = [
+                f"{sum(len(d[label]['unlocated']) for d in draws)} of {sum(len(d[label]['scores']) for d in draws)}"
+                for label in ("good", "bad")
+            ]
+            escapes = np.mean([d["escapes"] for d in draws])
+            print(f"| {name} | {', '.join(d['align'] for d in draws)} | {' | '.join(counts)} | {escapes:.1f} |")
+
+
+def pooled_share(rows):
+    """Returns the percentage of the good test images that the set `share` flagged, or NaN if a product is missing."""
+    judged = [d["good"] for name in LOOSE for d in rows.get((f"{name}, all good", "fine"), {}).values()]
+    if len(judged) < len(LOOSE):
+        return np.nan
+    return 100 * sum(j["flagged"] for j in judged) / sum(len(j["scores"]) for j in judged)
+
+
+def product_bars(rows, mean):
+    """Returns the name, value, sign and limit of each bar. mean(names, grade, key) averages a figure over the draws."""
+    return [
+        *((f"{p}: good images located, %", mean([p], "fine", "located"), ">=", 97) for p in LOOSE),
+        ("all good images, a share of 10 %: flagged, %", pooled_share(rows), ">=", 6),
+        ("all good images, a share of 10 %: flagged, %", pooled_share(rows), "<=", 14),
+    ]
