@@ -10896,7 +10896,7 @@ components:
           description: The time from one part to the next, such as 2.5s. Without it, one second is assumed.
         review_share:
           type: number
-          description: 'The share of good parts that the plant is willing to review, up to 0.5. Default: 0.1.'
+          description: 'The share of good parts that the plant is willing to review, up to 0.5. Default: 0.1, or 0.05 from 150 parts on.'
           format: double
         evaluate:
           type: boolean

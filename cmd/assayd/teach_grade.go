@@ -26,7 +26,8 @@ func (t *teachFlags) registerChoiceFlags(f *pflag.FlagSet) {
 		"time from one part to the next, such as 1.5s; the model may use half of it (default: asked for, or else 1s)")
 	f.IntVar(&t.views, "views", 1, "number of images per part; the cycle time and review share are divided among them")
 	f.StringVar(&t.reviewShare, "review-share", "",
-		"share of the good parts that may go to review; a larger share finds fainter defects (default 10%)")
+		"share of the good parts that may go to review; a larger share finds fainter defects "+
+			"(default: 10%, or 5% from 150 good parts on)")
 	f.StringVar(&t.grade, "grade", "",
 		"standard, or fine, which is slower and misses fewer defects (default: automatic, or standard with --size)")
 	f.IntVar(&t.size, "size", 0, fmt.Sprintf(

@@ -86,9 +86,41 @@ type memoryBank struct {
 	// nearestDistance is each patch's distance to the most similar patch in the bank. It is negative if the patch is
 	// itself in the bank.
 	nearestDistance []float64
-	// heldOut is like nearestDistance, but ignores patches from the same physical part. It is used for
-	// cross-validation.
-	heldOut []float64
+	// heldOut is each patch's distance to the bank as it would be if the patch's physical part had not been taught:
+	// without the members from that part, and with their substitutes. It is used for cross-validation.
+	heldOut     []float64
+	neighbours  []neighbours // one for each patch
+	substitutes []substitute
+}
+
+// neighbours describes the members of a memory bank that are most similar to one patch.
+type neighbours struct {
+	part     int     // the physical part that the most similar member comes from
+	best     float32 // the cosine similarity to that member
+	runnerUp float32 // the highest cosine similarity to a member from any other part
+}
+
+// include takes further members into account. Member k has the similarity cosines[k], and comes from parts[k].
+func (n *neighbours) include(cosines []float32, parts []int) {
+	for k, c := range cosines {
+		switch {
+		case c <= n.runnerUp:
+		case parts[k] == n.part:
+			n.best = max(n.best, c)
+		case c > n.best:
+			*n = neighbours{part: parts[k], best: c, runnerUp: n.best}
+		default:
+			n.runnerUp = c
+		}
+	}
+}
+
+// distanceWithout returns the distance to the nearest member that does not come from the given part.
+func (n *neighbours) distanceWithout(part int) float64 {
+	if part == n.part {
+		return cosineDistance(n.runnerUp)
+	}
+	return cosineDistance(n.best)
 }
 
 func (f features) emptyBank() *memoryBank {
@@ -97,6 +129,7 @@ func (f features) emptyBank() *memoryBank {
 		features:        f,
 		nearestDistance: infinite,
 		heldOut:         slices.Clone(infinite),
+		neighbours:      slices.Repeat([]neighbours{{part: -1, best: -1, runnerUp: -1}}, len(infinite)),
 	}
 }
 
@@ -116,49 +149,47 @@ func (f features) coreset(ctx context.Context, images []int, size, random int) (
 
 // grow adds up to count patches from the given images to the memory bank. It uses greedy k-center selection: each round
 // adds the patches that are farthest from any patch already in the bank.
-func (b *memoryBank) grow(ctx context.Context, images []int, count int) (err error) {
+func (b *memoryBank) grow(ctx context.Context, images []int, count int) error {
 	step := count / coresetRounds
 	if step == 0 {
 		return nil
 	}
 	candidates := b.sample(images, math.MaxInt)
-	for round := 0; round < coresetRounds && err == nil; round++ {
+	var substitutes []substitute
+	for range coresetRounds {
 		slices.SortFunc(candidates, func(i, j int) int {
 			return cmp.Or(cmp.Compare(b.nearestDistance[j], b.nearestDistance[i]), i-j)
 		})
-		err = b.add(ctx, candidates[:step])
+		cutoff := b.nearestDistance[candidates[step-1]]
+		substitutes = append(substitutes, b.findSubstitutes(candidates[step:], cutoff, substitutes)...)
+		if err := b.add(ctx, candidates[:step]); err != nil {
+			return err
+		}
 	}
-	return err
+	return b.addSubstitutes(ctx, substitutes)
 }
 
 func (b *memoryBank) add(ctx context.Context, indices []int) error {
-	// Sort by part, so that each part's patches are contiguous.
-	indices = slices.SortedFunc(slices.Values(indices), func(i, j int) int {
-		return cmp.Or(b.partOf(i)-b.partOf(j), i-j)
-	})
-	firstOf := func(part int) int {
-		at, _ := slices.BinarySearchFunc(indices, part, func(index, part int) int { return b.partOf(index) - part })
-		return at
-	}
 	b.members = append(b.members, indices...)
-	for _, index := range indices {
+	parts := make([]int, len(indices))
+	for k, index := range indices {
 		b.nearestDistance[index] = -1
+		parts[k] = b.partOf(index)
 	}
 	return b.compare(ctx, indices, func(image int, cosines []float32) {
 		at := image * b.patches
-		from := firstOf(b.partOf(at))
-		to := firstOf(b.partOf(at) + 1)
 		for row := range slices.Chunk(cosines, len(indices)) {
-			b.heldOut[at] = min(b.heldOut[at], distanceTo(row[:from]), distanceTo(row[to:]))
-			b.nearestDistance[at] = min(b.nearestDistance[at], b.heldOut[at], distanceTo(row[from:to]))
+			n := &b.neighbours[at]
+			n.include(row, parts)
+			b.heldOut[at] = min(b.heldOut[at], n.distanceWithout(b.partOf(at)))
+			b.nearestDistance[at] = min(b.nearestDistance[at], cosineDistance(n.best))
 			at++
 		}
 	})
 }
 
-func distanceTo(cosines []float32) float64 {
-	return max(1-float64(maxCosine(cosines)), 0)
-}
+// cosineDistance is never negative, although rounding can give a cosine above 1.
+func cosineDistance(cosine float32) float64 { return max(1-float64(cosine), 0) }
 
 // maxCosine returns the largest cosine, or -1 if there are none. It avoids the built-in max, whose NaN handling is slow
 // in this hot loop.

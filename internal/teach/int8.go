@@ -37,6 +37,9 @@ func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good [
 		if err := b.add(ctx, original.members); err != nil {
 			return err
 		}
+		if err := b.addSubstitutes(ctx, original.substitutes); err != nil {
+			return err
+		}
 		s.Banks[i].Patches = b.gather(b.members)
 		s.Banks[i].Offset = meanDifference(original.distances(good), b.distances(good))
 	}

@@ -1,7 +1,6 @@
 package teach
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"image"
@@ -83,7 +82,7 @@ type Request struct {
 	// call, so they also split ReviewShare.
 	RunsPerPart int
 	// ReviewShare is the share of good parts that the model may send to review, at most MaxReviewShare. 0 means
-	// DefaultReviewShare.
+	// the result of DefaultShareFor.
 	ReviewShare float64
 	// BaseDecode is the decoding mode of the model version that is being retrained. New images must be decoded in the
 	// same way as the training images taken over from that version. It is required if any image has FromBase set.
@@ -263,7 +262,7 @@ func (m *Model) train(ctx context.Context, rt inference.Runtime, req Request, di
 		set:         set,
 		defects:     m.Defects,
 		independent: !set.hasBase() && !req.SelectedDefects,
-		share:       cmp.Or(req.ReviewShare, DefaultReviewShare) / float64(req.runs()),
+		statedShare: req.ReviewShare,
 		runs:        req.runs(),
 		turns:       turnsFor(req.Turns, len(set.images)),
 	}

@@ -1,6 +1,7 @@
 package teach
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/assay-vision/assay/internal/teach/taught"
@@ -11,8 +12,11 @@ const (
 	// Cross-validation finds the threshold that gives this fraction.
 	DefaultReviewShare = 0.1
 	// LineReviewShare is the fraction of good parts that a model may send to review. It replaces DefaultReviewShare
-	// once there is enough production data.
+	// once there is enough production data, or if the model is taught from ManyTaughtParts.
 	LineReviewShare = 0.05
+	// ManyTaughtParts is the number of good parts from which cross-validation can estimate the threshold for
+	// LineReviewShare. Seven or eight of 150 parts lie above that threshold.
+	ManyTaughtParts = 150
 	// LineParts is the sample size for measuring how often good parts get REVIEW. The sample consists of recent
 	// production parts, excluding those confirmed as bad.
 	LineParts = 300
@@ -28,6 +32,22 @@ const (
 	// because reaching the threshold counts as a defect.
 	justAbove = 1.004
 )
+
+// DefaultShareFor returns the review share of a model that was first taught from the given number of good physical
+// parts. It applies if the user has stated no share, until the line has seen MinLineParts.
+func DefaultShareFor(taughtParts int) float64 {
+	if taughtParts >= ManyTaughtParts {
+		return LineReviewShare
+	}
+	return DefaultReviewShare
+}
+
+// setShare sets t.share from the review share that the user has stated, or else from the number of good parts. Parts
+// that were added for retraining do not count, because they are not a random sample.
+func (t *trainer) setShare(good []int) {
+	first, _ := t.firstAndAdded(good)
+	t.share = cmp.Or(t.statedShare, DefaultShareFor(distinct(pick(t.parts, first)))) / float64(t.runs)
+}
 
 // Threshold returns the score at which a model starts to report defects. It starts from the score that flags the
 // fraction `share` of the good images. If `independent` has at least MinIndependentDefects scores, all of them higher,

@@ -91,3 +91,25 @@ func TestOnlySamplesOfThirtyPartsLiftTheThreshold(t *testing.T) {
 		}
 	}
 }
+
+func TestDefaultShareFallsWithManyTaughtParts(t *testing.T) {
+	for name, c := range map[string]struct {
+		parts, views, added int
+		stated, want        float64
+	}{
+		"149 parts":               {parts: 149, views: 1, want: 0.1},
+		"150 parts":               {parts: 150, views: 1, want: 0.05},
+		"a stated share":          {parts: 150, views: 1, stated: 0.1, want: 0.1},
+		"200 images of 100 parts": {parts: 100, views: 2, want: 0.1 / 2},
+		"most parts were added":   {parts: 150, views: 1, added: 130, want: 0.1},
+	} {
+		tr := trainer{statedShare: c.stated, runs: c.views, parts: slices.Repeat(taught.Indices(c.parts), c.views)}
+		for i := range tr.parts {
+			tr.set.fromBase = append(tr.set.fromBase, true)
+			tr.set.added = append(tr.set.added, i < c.added)
+		}
+		if tr.setShare(taught.Indices(len(tr.parts))); tr.share != c.want {
+			t.Errorf("%s: %v, want %v", name, tr.share, c.want)
+		}
+	}
+}

@@ -26,12 +26,13 @@ const (
 
 // trainer fits a model. It refers to images by index: good images come first, then bad images, then rotated copies.
 type trainer struct {
-	rt        inference.Runtime
-	extractor taught.Extractor
-	set       trainingSet
-	defects   []LearnedDefect
-	share     float64 // share is the fraction of good images that the model may flag for review.
-	runs      int     // runs is the number of views and regions that the model inspects on each part.
+	rt          inference.Runtime
+	extractor   taught.Extractor
+	set         trainingSet
+	defects     []LearnedDefect
+	statedShare float64 // statedShare is Request.ReviewShare.
+	share       float64 // share is the fraction of good images that the model may flag for review.
+	runs        int     // runs is the number of views and regions that the model inspects on each part.
 	// independent is true if the bad training parts were not originally detected by a model. Only then are they an
 	// unbiased test of the new model.
 	independent bool
@@ -174,6 +175,7 @@ func (t *trainer) screenAmong(ctx context.Context, images []int) (screening, err
 // fit trains a scorer on the good images whose indices are given, and on all bad images.
 func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, e evidence, err error) {
 	t.numberParts(good)
+	t.setShare(good)
 	for _, featureMap := range t.extractor.BankMaps() {
 		banks, err := t.fitBanks(ctx, featureMap, good)
 		if err != nil {

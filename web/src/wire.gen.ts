@@ -4610,7 +4610,7 @@ export interface components {
             cycle_time?: string;
             /**
              * Format: double
-             * @description The share of good parts that the plant is willing to review, up to 0.5. Default: 0.1.
+             * @description The share of good parts that the plant is willing to review, up to 0.5. Default: 0.1, or 0.05 from 150 parts on.
              */
             review_share?: number;
             /** @description Teach and report, but save nothing. To save that model, repeat the request without this field. */

@@ -1,7 +1,6 @@
 package learn
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/assay-vision/assay/internal/teach"
@@ -108,9 +107,8 @@ func (c *comparison) at(d worker.Draft, threshold float64, candidate calls) (r R
 // version, and by the new version.
 func (c *comparison) describeLine(r *Report, d worker.Draft, threshold float64, candidate calls) {
 	s := c.score(d)
-	r.ReviewShare = cmp.Or(c.line.stated, teach.DefaultReviewShare)
+	r.ReviewShare = s.reviewShare
 	if s.fromLine {
-		r.ReviewShare = c.line.share()
 		r.LineParts = len(s.line)
 	}
 	r.Active.CallRate, _, r.Active.Parts = c.line.callRates()

@@ -61,6 +61,8 @@ type partScores struct {
 	good  []float64
 	share float64 // share is the fraction of the scores in `good` that may exceed the threshold.
 	limit float64 // limit is the threshold that results from the fields `good` and `share`.
+	// reviewShare is the fraction of whole parts that may be flagged, from which `share` is derived.
+	reviewShare float64
 	// fromLine is true if the scores in `good` come from production parts, rather than from the original training
 	// images.
 	fromLine bool
@@ -86,10 +88,13 @@ type partScores struct {
 // An unreviewed part that was flagged is also capped at its estimated score.
 func (c *comparison) score(d worker.Draft) partScores {
 	first, parts, heldOut := c.plan.goodScores(outOfFold(d.Validation))
+	taughtParts := len(slices.Compact(slices.Sorted(slices.Values(parts))))
+	reviewShare := cmp.Or(c.line.stated, teach.DefaultShareFor(taughtParts))
 	s := partScores{
-		good:     first,
-		share:    cmp.Or(c.line.stated, teach.DefaultReviewShare) / float64(max(c.line.runs, 1)),
-		coverage: 1,
+		good:        first,
+		reviewShare: reviewShare,
+		share:       reviewShare / float64(max(c.line.runs, 1)),
+		coverage:    1,
 	}
 	s.limit = c.firstCap(first, parts, s.share)
 	ceiling := max(s.limit, c.plan.medianOfAdded(outOfFold(d.Validation)))
@@ -126,9 +131,10 @@ func (c *comparison) score(d worker.Draft) partScores {
 	s.coverage = float64(scored) / float64(frames)
 	if s.fromLine = len(capping) >= teach.MinLineParts; s.fromLine {
 		s.good = capping
+		s.reviewShare = c.line.share()
 		// Only the fraction s.coverage of the frames was scored. In production every frame can flag its part, so scale
 		// down the share of parts that may be flagged here.
-		s.share = c.line.share() * s.coverage
+		s.share = s.reviewShare * s.coverage
 		s.limit = teach.Threshold(s.good, nil, s.share)
 	}
 	return s

@@ -99,6 +99,21 @@ func TestThresholdAndOutcome(t *testing.T) {
 	}
 }
 
+func TestDefaultShareOfANewLineDependsOnTheTaughtParts(t *testing.T) {
+	for parts, share := range map[int]float64{149: 0.1, 150: 0.05} {
+		s := &scene{comparison: comparison{plan: newPlan(models.Training{}, nil)}}
+		for i := range parts {
+			score := teach.HeldOutScore{Name: fmt.Sprint("first", i), Score: float64(i) / float64(parts-1)}
+			s.plan.kept = append(s.plan.kept, models.TrainingImage{File: score.Name})
+			s.Validation.Scores = append(s.Validation.Scores, score)
+		}
+		got := s.threshold(s.Draft)
+		if r := s.at(s.Draft, got, nil); math.Abs(got-(1-share)) > 1e-4 || r.ReviewShare != share {
+			t.Errorf("%d parts: got the threshold %g for a share of %g, want %g", parts, got, r.ReviewShare, share)
+		}
+	}
+}
+
 func TestThresholdThatDecisionsRaisedStays(t *testing.T) {
 	s := newScene()
 	s.add(60, frame{}, 0.58)

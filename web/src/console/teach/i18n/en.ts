@@ -58,7 +58,8 @@ export const en = {
   cycleTime: 'Seconds from one part to the next',
   cycleTimeHint: 'More time allows a more accurate model.',
   reviewShare: 'Good parts to review, %',
-  reviewShareHint: 'Optional. With more, fewer defects are missed.',
+  reviewShareHint:
+    'Optional. With more, fewer defects are missed. From 150 good parts on, the default is 5.',
   dropInZone:
     'Nothing was added. Drop images on the field for good parts, or on that for bad parts.',
   takeBad: 'Take a bad part',

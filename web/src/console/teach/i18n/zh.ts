@@ -51,7 +51,7 @@ export const zh: typeof en = {
   cycleTime: '相邻两个工件的间隔（秒）',
   cycleTimeHint: '时间越充裕，可用的模型越准确。',
   reviewShare: '良品复判比例（%）',
-  reviewShareHint: '可选。比例越高，漏检越少。',
+  reviewShareHint: '可选。比例越高，漏检越少。良品达到 150 件时，默认值为 5。',
   dropInZone: '未添加图像。请将图像拖到良品或不良品的方框内。',
   takeBad: '采集一件不良品',
   renderBad: (n) => `绘制 ${n} 件不良品`,

@@ -1,0 +1,74 @@
+package teach
+
+import (
+	"context"
+	"slices"
+)
+
+// substitute is a patch that a memory bank would contain if one physical part had not been taught.
+//
+// Greedy selection skips a patch if the bank already has a similar one. Merely hiding a held-out part's members would
+// therefore leave a gap exactly where that part's patches lie. The part would score higher than a new part does, and the
+// threshold would be too high. Substitutes fill that gap, at a fraction of the cost of one bank for each part. They are
+// used only in cross-validation, and are not stored in the model.
+type substitute struct {
+	patch       int // an index as for features.patch
+	heldOutPart int
+}
+
+// findSubstitutes replays one round of greedy selection with each part held out. The round selects the patches whose
+// distance to the bank reaches cutoff, and skips the others. A skipped patch becomes a substitute if only the members
+// from one other part keep it below the cutoff, and no earlier substitute for that part does the same.
+func (b *memoryBank) findSubstitutes(skipped []int, cutoff float64, earlier []substitute) (found []substitute) {
+	earlierFor := map[int][]int{}
+	for _, s := range earlier {
+		earlierFor[s.heldOutPart] = append(earlierFor[s.heldOutPart], s.patch)
+	}
+	for _, index := range skipped {
+		n := &b.neighbours[index]
+		isMember := b.nearestDistance[index] < 0
+		if isMember || n.part == b.partOf(index) || n.distanceWithout(n.part) <= cutoff {
+			continue
+		}
+		covers := func(other int) bool { return cosineDistance(dot(b.patch(index), b.patch(other))) <= cutoff }
+		if others := earlierFor[n.part]; !slices.Contains(others, index) && !slices.ContainsFunc(others, covers) {
+			found = append(found, substitute{patch: index, heldOutPart: n.part})
+		}
+	}
+	return found
+}
+
+// addSubstitutes updates the held-out distances of each part's patches with the substitutes for that part.
+func (b *memoryBank) addSubstitutes(ctx context.Context, substitutes []substitute) error {
+	b.substitutes = append(b.substitutes, substitutes...)
+	// Blocks of the bank's size need no more memory than a search of the bank does.
+	for block := range slices.Chunk(substitutes, len(b.members)) {
+		indices := make([]int, len(block))
+		columnsFor := map[int][]int{}
+		for k, s := range block {
+			indices[k] = s.patch
+			columnsFor[s.heldOutPart] = append(columnsFor[s.heldOutPart], k)
+		}
+		err := b.compare(ctx, indices, func(image int, cosines []float32) {
+			at := image * b.patches
+			columns := columnsFor[b.partOf(at)]
+			for row := range slices.Chunk(cosines, len(block)) {
+				for _, k := range columns {
+					b.heldOut[at] = min(b.heldOut[at], cosineDistance(row[k]))
+				}
+				at++
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func dot(a, b []float32) (sum float32) {
+	for i, v := range a {
+		sum += v * b[i]
+	}
+	return sum
+}
