@@ -98,6 +98,7 @@ class Client:
         self.data = data
         self.grpc = child.grpc
         self.http = child.http
+        self.opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
     def stream(self, images):
         """Returns the answer to each image, and the seconds that all took."""
@@ -153,7 +154,7 @@ class Client:
         """Returns the answer to a GET, or with a body to a POST."""
         data = body and json.dumps(body).encode()
         request = urllib.request.Request(f"http://{self.http}/v1/{path}", data, {"Content-Type": "application/json"})
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as r:
+        with self.opener.open(request) as r:
             return json.load(r)
 
     def score(self, answer):
@@ -167,8 +168,7 @@ class Client:
         return run(ASSAYD, "learn", "part", "--activate", "--accept-outliers", "--accept-escapes", *settings)
 
     def heatmap(self, answer):
-        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with direct.open(f"http://{self.http}/v1/results/{answer['result_id']}/heatmap") as r:
+        with self.opener.open(f"http://{self.http}/v1/results/{answer['result_id']}/heatmap") as r:
             low, high = float(r.headers["X-Heatmap-Low"]), float(r.headers["X-Heatmap-High"])
             return low + (high - low) / 255 * np.asarray(Image.open(io.BytesIO(r.read())), float)
 
