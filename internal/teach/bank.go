@@ -160,8 +160,10 @@ func (b *memoryBank) grow(ctx context.Context, images []int, count int) error {
 		slices.SortFunc(candidates, func(i, j int) int {
 			return cmp.Or(cmp.Compare(b.nearestDistance[j], b.nearestDistance[i]), i-j)
 		})
-		cutoff := b.nearestDistance[candidates[step-1]]
-		substitutes = append(substitutes, b.findSubstitutes(candidates[step:], cutoff, substitutes)...)
+		if b.needsSubstitutes(images) {
+			cutoff := b.nearestDistance[candidates[step-1]]
+			substitutes = append(substitutes, b.findSubstitutes(candidates[step:], cutoff, substitutes)...)
+		}
 		if err := b.add(ctx, candidates[:step]); err != nil {
 			return err
 		}

@@ -16,6 +16,19 @@ type substitute struct {
 	heldOutPart int
 }
 
+// needsSubstitutes reports whether the images show enough physical parts for substitutes to improve the threshold.
+//
+// The quantile of a small sample is too low: about 14 % of new parts exceed the 90th percentile of 20 parts. With so
+// few parts, the gaps in the bank offset that error, and filling them would flag more parts than the stated share.
+func (b *memoryBank) needsSubstitutes(images []int) bool {
+	const minParts = 40
+	parts := map[int]bool{}
+	for _, i := range images {
+		parts[b.partOf(i*b.patches)] = true
+	}
+	return len(parts) >= minParts
+}
+
 // findSubstitutes replays one round of greedy selection with each part held out. The round selects the patches whose
 // distance to the bank reaches cutoff, and skips the others. A skipped patch becomes a substitute if only the members
 // from one other part keep it below the cutoff, and no earlier substitute for that part does the same.

@@ -28,6 +28,9 @@ func TestHeldOutThresholdFlagsItsShareOfNewParts(t *testing.T) {
 		}
 		f.images = append(f.images, image)
 	}
+	if few := must(f.coreset(t.Context(), taught.Indices(20), 128, 64)); len(few.substitutes) > 0 {
+		t.Errorf("20 parts have %d substitutes, which would raise their false calls", len(few.substitutes))
+	}
 	b := must(f.coreset(t.Context(), taught.Indices(parts), size, size/2))
 	distances := imageDistances(slices.Collect(slices.Chunk(b.heldOut, f.patches)))
 	for _, share := range []float64{0.1, 0.3} {
