@@ -60,7 +60,7 @@ def teach_fine(args, home, images, *flags):
 def judge(client, images):
     """Returns each image's score, the number of flagged images, and the reason for each image that was not located."""
     scores, unlocated = [], {}
-    answers = client.stream(images)[0]
+    answers = client.stream(images, accepted=(0, 3))[0]  # status 3 says that a frame was refused
     for image, answer in zip(images, answers, strict=True):
         if answer["source"] == "model":
             scores.append(client.score(answer))

@@ -24,8 +24,12 @@ sys.path.append(str(ROOT / "scripts"))
 from child_node import ChildNode  # noqa: E402
 
 
-def run(*command):
-    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
+def run(*command, accepted=(0,)):
+    """Returns a command's output, and raises an error unless its exit status is one of the accepted ones."""
+    done = subprocess.run(command, check=False, stdout=subprocess.PIPE, text=True)
+    if done.returncode not in accepted:
+        done.check_returncode()
+    return done.stdout
 
 
 def make_serials_unique(folder):
@@ -100,12 +104,12 @@ class Client:
         self.http = child.http
         self.opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
-    def stream(self, images):
+    def stream(self, images, accepted=(0,)):
         """Returns the answer to each image, and the seconds that all took."""
         with tempfile.TemporaryDirectory() as temp:
             copy(images, pathlib.Path(temp))
             make_serials_unique(pathlib.Path(temp))
-            out = run(BIN / "assay", "--addr", self.grpc, "stream", "--json", "-r", "part", temp)
+            out = run(BIN / "assay", "--addr", self.grpc, "stream", "--json", "-r", "part", temp, accepted=accepted)
         *answers, total = map(json.loads, out.splitlines())
         return sorted(answers, key=lambda a: a["serial"]), total["summary"]["seconds"]
 
