@@ -47,7 +47,9 @@ func (l *Locator) checkOutline(frame pyramid, m match) error {
 	}
 	pose := l.pose(m)
 	onPart := func(p inspection.Point) bool { return l.fence.zoneAt(pose.ToTemplate(p)) == zonePart }
-	return l.checkProtrusions(frame, pose, onPart, slack*scaleOf(l.ends.level))
+	// A soft limb swings sideways further than it stretches.
+	const swing = 2
+	return l.checkProtrusions(frame, pose, onPart, swing*slack*scaleOf(l.ends.level))
 }
 
 // checkEnds returns ErrLength if the part is too long or too short at one end. Such a part can still get a high match

@@ -144,10 +144,10 @@ func (c *protrusionCheck) protrudes(post image.Point, shade colour, slack float6
 	for queue := []image.Point{post}; len(queue) > 0; queue = queue[1:] {
 		cell := queue[0]
 		switch zone := c.fence.zoneOf(cell); {
-		case zone == zoneFar:
+		case zone == zoneFar && (slack < maxGrowth*c.fence.length || c.reaches([]image.Point{cell}, slack)):
 			slack = 0
 			continue
-		case zone == zoneBeyond:
+		case zone == zoneBeyond, zone == zoneFar:
 			outside = append(outside, cell)
 		case zone == zoneOpen:
 			isOpen = true

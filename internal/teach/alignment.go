@@ -59,8 +59,8 @@ func AlignmentOf(r *inspection.Recipe) Alignment {
 
 // turnsOf returns the number of angles at which a model learns each crop of a located part.
 func turnsOf(ref inspection.ReferenceSpec) int {
-	if ref.Align == inspection.AlignSilhouette && ref.Symmetry == inspection.Round {
-		// Turned copies of a round silhouette enlarge the memory bank for no clear gain. See ADR 0135.
+	if ref.Align == inspection.AlignSilhouette {
+		// Turned copies of a symmetric silhouette enlarge the memory bank for no clear gain. See ADR 0135.
 		return 1
 	}
 	return locate.Turns(ref.Search)
@@ -146,7 +146,8 @@ func chooseLocator(
 	}
 	rigid, err := sample.Propose(ctx, choice == AlignRigid)
 	fits := err == nil && rigid.Clutter <= locate.MaxClutter
-	if choice == AlignRigid || fits && rigid.Refused == 0 {
+	// One refused image may show a bad part. More suggest that the shape varies too much for matching edges.
+	if choice == AlignRigid || fits && rigid.Refused <= 1 {
 		return rigid, err
 	}
 	silhouette, err := sample.ProposeSilhouette(ctx, more, false)
@@ -162,7 +163,7 @@ func describeSilhouette(p locate.Proposal) string {
 	case inspection.Round:
 		note += ". They are not oblong, so only their position is found."
 	case 2:
-		note += ", at any angle. Their two ends look alike, so the model learns both directions."
+		note += ", at any angle. Their two ends look alike, and are not told apart."
 	default:
 		note += ", at any angle."
 	}
