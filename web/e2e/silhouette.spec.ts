@@ -2,11 +2,12 @@
 import { writeFileSync } from 'node:fs'
 import { auditConsole, axeViolations } from './support/audit.ts'
 import { expect, test } from './support/fixtures.ts'
+import { openTab } from './support/journey.ts'
 import { chooseGrade, dropImages, submit, teachingHash } from './support/teaching.ts'
 
 test.use({ viewport: { width: 1440, height: 900 } })
 
-/** Runs in the browser, and returns base64 PNGs of beans on a green belt. */
+/** Runs in the browser, and returns base64 JPEGs of beans on a green belt. */
 function drawBeans(): string[] {
   return [0, 1, 2, 3, 4].map((i) => {
     const canvas = Object.assign(document.createElement('canvas'), { width: 400, height: 300 })
@@ -16,7 +17,7 @@ function drawBeans(): string[] {
     context.fillStyle = '#f0c8a0'
     context.ellipse(190 + 5 * i, 150, 76 + 2 * i, 44 - i, 0.4, 0, 2 * Math.PI)
     context.fill()
-    return canvas.toDataURL().split(',')[1]
+    return canvas.toDataURL('image/jpeg').split(',')[1]
   })
 }
 
@@ -26,9 +27,9 @@ test('teaching shows its crop, and the editor offers both locators', async ({
   review,
 }) => {
   await review.open(node, { hash: teachingHash('bean') })
-  const files = (await page.evaluate(drawBeans)).map((png, i) => {
-    writeFileSync(node.path(`bean-${i}.png`), png, 'base64')
-    return node.path(`bean-${i}.png`)
+  const files = (await page.evaluate(drawBeans)).map((jpeg, i) => {
+    writeFileSync(node.path(`bean-${i}.jpg`), jpeg, 'base64')
+    return node.path(`bean-${i}.jpg`)
   })
   await chooseGrade(review, 'fast')
   await dropImages(review, files)
@@ -43,6 +44,7 @@ test('teaching shows its crop, and the editor offers both locators', async ({
   await expect(cutOut).toBeVisible()
   await submit(review, 'Create product')
 
+  await openTab(page, 'Checks')
   await page.getByRole('button', { name: 'Template', exact: true }).click()
   await expect(page.getByLabel('Position of the part')).toHaveValue('silhouette')
   await page.getByLabel('Largest length').fill('200')

@@ -40,7 +40,7 @@ export const en = {
     rigid: 'Machined, stamped or moulded parts',
     silhouette: 'Food, rubber, tablets, or screws that roll',
   },
-  silhouetteThreshold: 'Share of contrast, 0.05 to 0.9',
+  silhouetteThreshold: 'Share of contrast',
   silhouetteLimits: {
     area_px: ['Smallest area, px', 'Largest area, px'],
     length_px: ['Smallest length, px', 'Largest length, px'],

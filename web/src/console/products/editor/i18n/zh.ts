@@ -33,7 +33,7 @@ export const zh: typeof en = {
     rigid: '机加工件、冲压件或注塑件',
     silhouette: '食品、橡胶件、药片或会滚动的螺钉',
   },
-  silhouetteThreshold: '对比度比例（0.05–0.9）',
+  silhouetteThreshold: '对比度比例',
   silhouetteLimits: {
     area_px: ['最小面积（像素）', '最大面积（像素）'],
     length_px: ['最小长度（像素）', '最大长度（像素）'],
