@@ -17,6 +17,8 @@ LOOSE = ["screw", "capsule", "fryum"]  # these parts lie loose or small in the f
 OTHERS = ["toys", "casting", "cookies", "commutator", "ballscrew", "solar"]
 HIGHEST_SCORE = 1.0
 FLAGGED_SHARE = 0.1
+# The percentage of escapes at FLAGGED_SHARE by commit 8a6d9277, which took the whole images: the mean of LOOSE.
+LOOSE_ESCAPES_BEFORE = 37.2
 
 
 def without_copies(tests, training):
@@ -132,6 +134,7 @@ def product_bars(rows, mean):
     """Returns the name, value, sign and limit of each bar. mean(names, grade, key) averages a figure over the draws."""
     return [
         *((f"{p}: good images located, %", mean([p], "fine", "located"), ">=", 97) for p in LOOSE),
+        ("loose parts: escapes over before", mean(LOOSE, "fine", "escapes") / LOOSE_ESCAPES_BEFORE, "<=", 0.7),
         ("all good images, a share of 10 %: flagged, %", pooled_share(rows), ">=", 6),
         ("all good images, a share of 10 %: flagged, %", pooled_share(rows), "<=", 14),
     ]
