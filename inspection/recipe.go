@@ -162,7 +162,12 @@ const (
 // Locates reports whether the part is located in each frame and cut out, so that a judgement needs a Pose.
 func (a Align) Locates() bool { return a == AlignRigid || a == AlignSilhouette }
 
-var alignNames = [...]string{AlignNone: "none", AlignTranslation: "translation", AlignRigid: "rigid", AlignSilhouette: "silhouette"}
+var alignNames = [...]string{
+	AlignNone:        "none",
+	AlignTranslation: "translation",
+	AlignRigid:       "rigid",
+	AlignSilhouette:  "silhouette",
+}
 
 // String returns the name as the recipe's YAML writes it.
 func (a Align) String() string { return enumName(alignNames[:], uint8(a), "Align") }

@@ -121,7 +121,8 @@ func fitBackground(frame pyramid, level int, fixtures []inspection.Area, fromBor
 		for k := range b.channels {
 			b.channels[k] = fitShading(func(yield func(shading, float64) bool) {
 				for i, p := range points {
-					if residuals[i] <= limit && (trusted[i] || round > 0) && !yield(b.terms(p), float64(colours[i][k])) {
+					if residuals[i] <= limit && (trusted[i] || round > 0) &&
+						!yield(b.terms(p), float64(colours[i][k])) {
 						return
 					}
 				}

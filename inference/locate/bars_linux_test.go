@@ -100,7 +100,9 @@ func TestLocateBars(t *testing.T) {
 		t.Logf("| %s | %.0f | %.2f | %.3f | %.1f | %.1f | %.2f | %.1f |",
 			c.name, max(l.part.W(), l.part.H()), off, turn, decoding, locating, locating/decoding, bySilhouette)
 		if off > 0.5 || turn > 0.3 || c.size.X*c.size.Y > 5e6 && (locating > decoding || bySilhouette > locating) {
-			t.Errorf("MISSED: the bars are 0.5 px, 0.3 degrees, and in 5 MP a ratio of 1 and a silhouette as fast as edges")
+			t.Errorf(
+				"MISSED: the bars are 0.5 px, 0.3 degrees, and in 5 MP a ratio of 1 and a silhouette as fast as edges",
+			)
 		}
 	}
 }

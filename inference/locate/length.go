@@ -225,6 +225,7 @@ func (c *endCheck) onRail(p complex128, alike float64) bool {
 	scale := scaleOf(c.ends.level)
 	grey := c.grey(p)
 	return crossesFrame(c.frame, c.inFrame(p), stride, func(q complex128) bool {
-		return math.Abs(c.frame.atPoint(q)-grey) <= alike || c.body.near(pointOf(times((q-c.shift)/c.turn, scale)), scale)
+		return math.Abs(c.frame.atPoint(q)-grey) <= alike ||
+			c.body.near(pointOf(times((q-c.shift)/c.turn, scale)), scale)
 	})
 }

@@ -63,8 +63,14 @@ func (l *Locator) silhouetteContents(s *scratch, frame raster) (c contents, ok b
 			centres = append(centres, other.centroid(cell))
 		}
 	}
-	if nearest := slices.MinFunc(centres, byDistanceFrom(centreOf(inspection.BoxOf(frame.bounds())))); nearest != part.centre {
-		if part, err = l.blob.find(s.frame, func(p inspection.Point) bool { return distance(p, nearest) < cell }); err != nil {
+	if nearest := slices.MinFunc(
+		centres,
+		byDistanceFrom(centreOf(inspection.BoxOf(frame.bounds()))),
+	); nearest != part.centre {
+		if part, err = l.blob.find(
+			s.frame,
+			func(p inspection.Point) bool { return distance(p, nearest) < cell },
+		); err != nil {
 			return c, false
 		}
 	}

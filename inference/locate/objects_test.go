@@ -172,7 +172,9 @@ func TestColourTellsAnObjectFromAShadowOfTheSameGrey(t *testing.T) {
 			for i, v := range r.pix {
 				r.pix[i] = uint8(r.lowered(float64(v)))
 			}
-			if err := l.checkAlone(l.beltAround(pyramid{}.build(r, l.body.level), match{at: l.pivot})); (err != nil) != object {
+			if err := l.checkAlone(
+				l.beltAround(pyramid{}.build(r, l.body.level), match{at: l.pivot}),
+			); (err != nil) != object {
 				t.Errorf("colour %v, faded by %v: got %v", colour, faded, err)
 			}
 		}

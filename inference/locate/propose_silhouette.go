@@ -114,7 +114,11 @@ func newBlobSurvey(sample *Sample, threshold float64) (*blobSurvey, error) {
 	const candidates = 7
 	var seeds []*blobSurvey
 	for i, frame := range sample.frames[:min(len(sample.frames), candidates)] {
-		if g, own, err := newSegmenter(rasterOf(frame), threshold, func(inspection.Point) bool { return true }); err == nil {
+		if g, own, err := newSegmenter(
+			rasterOf(frame),
+			threshold,
+			func(inspection.Point) bool { return true },
+		); err == nil {
 			l := &Locator{blob: &blobModel{segmenter: g, own: own}, shape: &shape{pivot: own.centre}}
 			seeds = append(seeds, &blobSurvey{Locator: l, sample: sample, seed: i})
 		}

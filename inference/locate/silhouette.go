@@ -49,7 +49,9 @@ func (l *Locator) learnSilhouette(template raster) error {
 	switch {
 	case l.round:
 	case own.elongation < minElongation:
-		return errors.New("the part is not oblong, so its silhouette has no angle: set symmetry: round, or align: rigid")
+		return errors.New(
+			"the part is not oblong, so its silhouette has no angle: set symmetry: round, or align: rigid",
+		)
 	case l.spec.Symmetry < 2 && norm(l.blob.asymmetry) < minAsymmetry:
 		return errors.New("the two ends of the part look alike: set symmetry: 2, or align: rigid")
 	}

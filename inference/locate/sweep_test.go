@@ -52,7 +52,12 @@ func pinLocators(t *testing.T) map[string]*Locator {
 	rigid := inspection.ReferenceSpec{
 		Templates: proposedTemplates(template.Data.Bytes()),
 		Align:     inspection.AlignRigid,
-		Search:    inspection.Search{MaxAngleDeg: 30, MinScore: 0.5, Mask: frameAreas(38, 70, 362, 130), MaskMarginPx: 6},
+		Search: inspection.Search{
+			MaxAngleDeg:  30,
+			MinScore:     0.5,
+			Mask:         frameAreas(38, 70, 362, 130),
+			MaskMarginPx: 6,
+		},
 	}
 	blob := rigid
 	blob.Align = inspection.AlignSilhouette

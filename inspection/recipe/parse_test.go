@@ -418,7 +418,9 @@ func TestParseFaults(t *testing.T) {
 		{"hexagonal silhouette", with("reference: {align: silhouette, symmetry: 6}"), "has no angle"},
 		{
 			"region without an angle",
-			with("reference: {align: silhouette, symmetry: round}\nregions: [{name: a, kind: exclude, box: [0, 0, 9, 9]}]"),
+			with(
+				"reference: {align: silhouette, symmetry: round}\nregions: [{name: a, kind: exclude, box: [0, 0, 9, 9]}]",
+			),
 			"regions cannot follow the part",
 		},
 		{"symmetry", with("reference: {align: rigid, symmetry: 0}"), "the number of poses that look alike"},

@@ -126,7 +126,12 @@ func ProposeAlignment(
 		return Alignment{}, ctx.Err()
 	case err == nil:
 		note := describe(p) + describeObjects(p)
-		return Alignment{Reference: p.Reference, Turns: turnsOf(p.Reference), Note: note, spinning: sample.Spinning()}, nil
+		return Alignment{
+			Reference: p.Reference,
+			Turns:     turnsOf(p.Reference),
+			Note:      note,
+			spinning:  sample.Spinning(),
+		}, nil
 	case choice == AlignRigid, choice == AlignSilhouette:
 		return Alignment{}, fmt.Errorf("%w: the parts cannot be located: %s", inspection.ErrInvalid, err.Error())
 	case sample.Spinning():

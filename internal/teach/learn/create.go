@@ -53,7 +53,8 @@ func (s *Service) create(ctx context.Context, req NewProduct) (out TaughtProduct
 	ignored := req.ignoredRegions(trained.Limits.Size["*"])
 	out.Recipe = teach.RecipeText(req.Name, trained.Limits, ignored, trained.Alignment, trained.Report.Choice)
 	// The report describes a plain silhouette, so its note is needed only if something must be checked.
-	if ref := trained.Alignment.Reference; ref.Align == inspection.AlignRigid || req.Align == teach.AlignSilhouette || len(ref.Fixtures) > 0 {
+	if ref := trained.Alignment.Reference; ref.Align == inspection.AlignRigid || req.Align == teach.AlignSilhouette ||
+		len(ref.Fixtures) > 0 {
 		out.Notes = append(out.Notes, trained.Alignment.Note)
 	}
 	if trained.Hidden > maxHidden {

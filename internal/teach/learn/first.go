@@ -121,7 +121,10 @@ func (s *Service) trainProduct(ctx context.Context, req NewProduct) (none worker
 		return s.trainFirst(ctx, task, images)
 	}
 	// Build the cache key. task.New includes the labels and the hashes of the images.
-	request := fmt.Sprintf("%#v", []any{task.New, ignore, req.Align, req.Grade, req.Size, req.CycleTime, req.ReviewShare})
+	request := fmt.Sprintf(
+		"%#v",
+		[]any{task.New, ignore, req.Align, req.Grade, req.Size, req.CycleTime, req.ReviewShare},
+	)
 	if trained, matches := s.teaching.take(request); matches && !req.Evaluate {
 		return trained, nil
 	}

@@ -139,7 +139,11 @@ func TestStillPartsAreCutOutByTheirSilhouetteUnlessTheUserDeclines(t *testing.T)
 	if crop := made.GetReport().GetInspected(); whole.GetAlign() != "none" || len(crop) != 4 {
 		t.Errorf("got %s with align=none, and the crop %v without it", whole.GetAlign(), crop)
 	}
-	if j := l.send("turned", halfSize(assembly.New(20, assembly.Good))).Judgement; j.Facts.Pose == nil || j.Misshapen() {
+	if j := l.send(
+		"turned",
+		halfSize(assembly.New(20, assembly.Good)),
+	).Judgement; j.Facts.Pose == nil ||
+		j.Misshapen() {
 		t.Errorf("a turned part was not located: %s", j.Detail)
 	}
 }
