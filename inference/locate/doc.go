@@ -8,8 +8,8 @@
 // of edges are used, so the method tolerates changes in brightness and missing features.
 //
 // The other method is blob analysis, for parts without an exact shape. It subtracts a model of the background,
-// thresholds the difference, and takes the pose from the moments of the part's silhouette. Both methods share the checks
-// for further objects and for protrusions.
+// thresholds the difference, and takes the pose from the moments of the part's silhouette. Both methods share the
+// checks for further objects and for protrusions.
 //
 // The package does not depend on models, verdicts or queues.
 package locate

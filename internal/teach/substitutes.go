@@ -8,9 +8,9 @@ import (
 // substitute is a patch that a memory bank would contain if one physical part had not been taught.
 //
 // Greedy selection skips a patch if the bank already has a similar one. Merely hiding a held-out part's members would
-// therefore leave a gap exactly where that part's patches lie. The part would score higher than a new part does, and the
-// threshold would be too high. Substitutes fill that gap, at a fraction of the cost of one bank for each part. They are
-// used only in cross-validation, and are not stored in the model.
+// therefore leave a gap exactly where that part's patches lie. The part would score higher than a new part does, and
+// the threshold would be too high. Substitutes fill that gap, at a fraction of the cost of one bank for each part. They
+// are used only in cross-validation, and are not stored in the model.
 type substitute struct {
 	patch       int // an index as for features.patch
 	heldOutPart int
