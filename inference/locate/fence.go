@@ -81,6 +81,13 @@ func (l *Locator) newFence(length float64, onPart func(inspection.Point) bool, r
 		// Steps of the golden ratio do not line up with the rows of the grid.
 		f.shades = append(f.shades, cells[int(math.Mod(float64(i)*math.Phi, 1)*float64(len(cells)))])
 	}
+	f.assignZones(part, inside, open, limit)
+	return f
+}
+
+// assignZones sets f.zones and f.posts from the cells that show the part, that are inspected, and where the template's
+// border cuts the part. Material may stick out from the part by `limit` cells. The bitmap `inside` is modified.
+func (f *fence) assignZones(part, inside, open bitmap, limit float32) {
 	for i, d := range part.distances().at {
 		inside.set[i] = inside.set[i] || d <= limit
 	}
@@ -104,7 +111,6 @@ func (l *Locator) newFence(length float64, onPart func(inspection.Point) bool, r
 			f.posts = append(f.posts, image.Pt(i%f.w, i/f.w))
 		}
 	}
-	return f
 }
 
 // rigidFence builds the fence for a part that is located by its edges. A part without a visible outline, such as a
