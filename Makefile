@@ -26,8 +26,8 @@ build: setup ## Build bin/assayd and bin/assay, with the operator's page in it a
 	@scripts/build.sh
 
 .PHONY: fine
-fine: ## Download DINOv2-small and write the backbone for `assayd teach --grade fine` (MODELS=my-models)
-	@scripts/fine.sh "$(or $(MODELS),my-models)"
+fine: ## Download DINOv2-small and write the backbone of the grade fine beside the programs (or into MODELS=DIR)
+	@scripts/fine.sh "$(or $(MODELS),bin)"
 
 .PHONY: codes
 codes: ## Build zxing-cpp, which a recipe with a code tool needs, and lay it beside the programs; 1 minute
@@ -46,6 +46,7 @@ clean: ## Remove what was built; .tools with its downloads stays
 
 .PHONY: run
 run: build ## Start a node for your own products, at http://127.0.0.1:7071/. It begins empty, and keeps its data in assay-data
+	@scripts/fine.sh --optional bin
 	@bin/assayd --cameras assay-cameras
 
 .PHONY: demo

@@ -43,7 +43,11 @@ playwright() { # arguments of "playwright test"
 browser_tests() { # arguments of "playwright test"
   # The tests open the page that is in the binary. Debug information would double the time of the link.
   scripts/build.sh -s -w
-  playwright "$@"
+  # `make run` puts the backbone of the grade fine beside the programs, but the tests must not depend on that download.
+  rm -rf build/browser-programs
+  cp -al bin build/browser-programs
+  rm -f build/browser-programs/dinov2-small.onnx
+  E2E_PROGRAMS=${E2E_PROGRAMS:-build/browser-programs} playwright "$@"
 }
 
 screenshots() {

@@ -76,7 +76,8 @@ func runAssembly(ctx context.Context, a *cli.App, o demo.Options, seed uint64, t
 	if err != nil {
 		return err
 	}
-	args := []string{"teach", "--recipe", "recipes/" + assemblyProduct + ".yaml", "--models", "models", "labelled"}
+	recipeFile := "recipes/" + assemblyProduct + ".yaml"
+	args := []string{"teach", "--recipe", recipeFile, "--grade", "standard", "--models", "models", "labelled"}
 	fmt.Fprintf(a.Out, "\n$ assayd %s\n", strings.Join(args, " "))
 	teach := exec.CommandContext(ctx, program, args...)
 	teach.Dir = o.Dir

@@ -2,8 +2,9 @@
 """Measure both graphs of taught models through a node, against the build before int8 (`make eval SUITE=taught`).
 
 Each of three draws teaches grade standard from 20 random good training images. A set labelled/NAME is taught in grade
-fine from 20 good and 10 bad ones, and compared with its own float graph. The exit status is 1 if a product loses more
-than 0.5 points of image AUROC with either graph. benchmarks/taught.md explains the table. Needs numpy and Pillow.
+fine from 20 good and 10 bad ones, and a set fine/NAME from the good ones alone. These are compared with their own float
+graphs. The exit status is 1 if a product loses more than 0.5 points of image AUROC with either graph, or if more than
+1.5 % of all verdicts differ. benchmarks/taught.md explains the table. Needs numpy and Pillow.
 """
 
 import argparse
@@ -19,15 +20,16 @@ from eval_taught import DEFECTS, GOOD, LABELLED, product, split
 from taught_node import ASSAYD, ROOT, node, teach, use_only_graph
 
 DRAWS, MAX_LOSS, REVIEW_AT = 3, 0.5, 0.5
+MAX_DIFFERING = 1.5  # percent of all verdicts
 # Image AUROC of commit 93439330, mean of the draws. --before measures it again.
 BEFORE = {"toys": 99.71, "commutator": 90.32, "ballscrew": 74.69, "casting": 85.40, "cookies": 96.50, "solar": 95.81}
-SETS = [*BEFORE, *(f"labelled/{name}" for name in LABELLED)]
+SETS = [*BEFORE, *(f"{kind}/{name}" for kind in ("fine", "labelled") for name in LABELLED)]
 
 
 def images_of(data, name, draw):
     """Returns the good and the bad training images of a draw, and the good and the bad test images."""
-    if name in BEFORE:
-        train, *test = product(data, name)
+    if not name.startswith("labelled/"):
+        train, *test = product(data, name.removeprefix("fine/"))
         return random.Random(draw).sample(train, GOOD), [], *test
     good, bad, *test = split(data, name.removeprefix("labelled/"), draw)
     return good[:GOOD], bad[:DEFECTS], *test
@@ -44,10 +46,12 @@ def scores(home, assayd, images):
 def measure(args, home, assayd, name, draw):
     """Returns the scores of the good test images and then the bad ones, for each graph."""
     train, defects, good, bad = images_of(args.data, name, draw)
-    if defects:
-        teach(home, train, ["--grade=fine", f"--set=models.dir={args.out}"], {"defect": defects})
+    if name not in BEFORE:
+        flags = ["--grade=fine", "--cycle-time=60s", f"--set=models.dir={args.out}"]
+        teach(home, train, flags, {"defect": defects} if defects else None)
     else:
-        teach(home, train, ["--align=none"] if assayd == ASSAYD else [], assayd=assayd)  # as the older build
+        as_before = ["--grade=standard", "--align=none"]  # the older build has no such flags
+        teach(home, train, as_before if assayd == ASSAYD else [], assayd=assayd)
     recipe = home / "recipes/part.yaml"
     recipe.write_text(recipe.read_text().replace("review_at: 0.5", "review_at: 0.1"))  # so that answers hold a score
     out = {}
@@ -74,12 +78,12 @@ def auroc(draws, good):
 
 
 def print_row(args, name):
-    """Prints a product's figures and returns whether it holds the bar."""
+    """Prints a product's figures. Returns whether it holds the bar, the verdicts that differ, and all verdicts."""
     good = len(images_of(args.data, name, 0)[2])
     before = BEFORE.get(name)
     if before and args.before:
-        before = auroc([cached(args, args.before, name, draw)["float"] for draw in range(DRAWS)], good)
-    draws = [cached(args, ASSAYD, name, draw) for draw in range(DRAWS)]
+        before = auroc([cached(args, args.before, name, draw)["float"] for draw in range(args.draws)], good)
+    draws = [cached(args, ASSAYD, name, draw) for draw in range(args.draws)]
     if any("int8" not in d for d in draws):
         sys.exit(f"a model of {name} got no int8 graph")
     exact, rounded = (np.array([d[graph] for d in draws]) for graph in ("float", "int8"))
@@ -92,7 +96,7 @@ def print_row(args, name):
         f"| {name} | {before:.2f} | {after[0]:.2f} | {after[1]:.2f} | {differences.mean():.4f} | "
         f"{differences.max():.4f} | {flips} of {exact.size} | {'met' if met else 'MISSED'} |"
     )
-    return met
+    return met, flips, exact.size
 
 
 def main():
@@ -101,13 +105,16 @@ def main():
     parser.add_argument("--out", type=pathlib.Path, default=ROOT / "build/eval-taught", help="keeps the scores")
     parser.add_argument("--sets", nargs="+", choices=SETS, default=SETS)
     parser.add_argument("--before", type=pathlib.Path, help="an older assayd to measure, in place of its known figures")
+    parser.add_argument("--draws", type=int, default=DRAWS)
     args = parser.parse_args()
     if not args.data.is_dir():
         sys.exit(f"{args.data} does not exist: name the folder of the sets with --data")
     print("| product | AUROC before | float | int8 | score difference, mean | largest | verdicts that differ | bar |")
     print("|---" * 8 + "|")
-    met = [print_row(args, name) for name in args.sets]
-    sys.exit(int(not all(met)))
+    met, flips, verdicts = zip(*[print_row(args, name) for name in args.sets], strict=True)
+    differing = 100 * sum(flips) / sum(verdicts)
+    print(f"\n{differing:.2f} % of all verdicts differ. The bar is {MAX_DIFFERING} %.")
+    sys.exit(int(not all(met) or differing > MAX_DIFFERING))
 
 
 if __name__ == "__main__":

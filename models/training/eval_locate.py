@@ -73,7 +73,8 @@ def save(images, folder):
 
 
 def teach(home, folder, *flags):
-    run(ASSAYD, "teach", "--name=part", f"--models={home}/models", f"--recipes={home}/recipes", *flags, folder)
+    folders = [f"--models={home}/models", f"--recipes={home}/recipes"]
+    run(ASSAYD, "teach", "--name=part", "--grade=standard", *folders, *flags, folder)
     recipe = home / "recipes/part.yaml"  # a busy machine must not add calls
     recipe.write_text(recipe.read_text().replace("budget: 2s", "budget: 5m"))
 

@@ -44,7 +44,7 @@ def main():
         sys.exit(__doc__)
     images = sorted(pathlib.Path(sys.argv[1]).iterdir())
     with tempfile.TemporaryDirectory() as home:
-        teach(pathlib.Path(home), images[:20], [])
+        teach(pathlib.Path(home), images[:20], ["--grade=standard"])
         with node(pathlib.Path(home)) as client:
             rounds = np.array(
                 [[measure(client, images), measure_during_training(client, images)] for _ in range(ROUNDS)]

@@ -44,7 +44,8 @@ async function teachProduct(node: AssayNode): Promise<void> {
   for (const [index, image] of goodImages(node).entries()) {
     copyFileSync(image, node.path('taught/good', 100 + index + extname(image)))
   }
-  await new Program('assayd', ['teach', '--name=product', 'taught/good'], node.dir).output()
+  const teach = ['teach', '--name=product', '--grade=standard', 'taught/good']
+  await new Program('assayd', teach, node.dir).output()
 
   const file = node.path('my-recipes/product.yaml')
   // Random spot checks would change the length of the queue.

@@ -78,7 +78,7 @@ func runTeach(ctx context.Context, a *cli.App, opts Options) error {
 		cmd.Stderr = os.Stderr
 		return cmd.Run()
 	}
-	err = assayd("teach --name cover --size 256",
+	err = assayd("teach --name cover --grade standard --size 256",
 		"--models", models, "--recipes", filepath.Join(opts.Dir, "recipes"), good)
 	if err != nil {
 		return fmt.Errorf("assayd teach: %w", err)
