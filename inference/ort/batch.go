@@ -25,6 +25,12 @@ func (s *Session) probeBatchSupport(ctx context.Context, info models.GraphInfo, 
 	if n > 1 {
 		return nil
 	}
+	// The int8 graph of a taught model is meant to run one image at a time, so there is nothing to warn of. The
+	// manifest's batch sizes are for the float graph.
+	if _, isTaught := info.File.Backbone(); isTaught && info.DynamicQuantization {
+		s.sizes = []int{1}
+		return nil
+	}
 	reason := fmt.Sprintf("the graph's input %q has a fixed batch of 1", name)
 	remedy := "export the graph with a dynamic batch size"
 	switch {

@@ -16,7 +16,7 @@ import (
 type stage struct {
 	bytes           []byte
 	inputs, outputs []string
-	// passed lists the outputs that feed the next stage. It is nil for the last stage.
+	// passed lists the outputs that feed later stages. It is nil for the last stage.
 	passed []graphs.Tensor
 	// digest is the hash of the stage's graph. It is set only for a backbone, so that models with the same backbone can
 	// share one session.
@@ -27,6 +27,7 @@ func (s stage) isShared() bool { return s.digest != [sha256.Size]byte{} }
 
 // stagesOf splits a graph into three stages: preprocessing, backbone and head. The purpose is to let models share the
 // backbone's weights, which ONNX Runtime's Go binding allows only by sharing a whole session.
+// A backbone of two stages gives five stages in all, because the model has nodes of its own between the two.
 //
 // On a GPU the graph stays whole, because tensors would be copied to the host and back between stages.
 func (t target) stagesOf(g loadedGraph, inputs, outputs []string) []stage {
@@ -36,21 +37,36 @@ func (t target) stagesOf(g loadedGraph, inputs, outputs []string) []stage {
 	if !ok || t.Provider != provider.CPU || len(g.casts) > 0 || !slices.Equal(inputs, namesOf(file.Inputs)) {
 		return whole
 	}
-	before, hasBefore := graphs.Extract(g.bytes, file.Inputs, backbone.Inputs)
-	shared, hasShared := graphs.Extract(g.bytes, ofAnySize(backbone.Inputs), ofAnySize(backbone.Outputs))
-	head, hasHead := graphs.Extract(g.bytes, backbone.Outputs, file.Outputs)
-	// The graph cannot be split. Either the head needs an input besides the backbone's outputs, or another program has
+	var stages []stage
+	addOwn := func(from, to []graphs.Tensor) {
+		part, isComplete := graphs.Extract(g.bytes, from, to)
+		ok = ok && isComplete
+		stages = append(stages, stage{bytes: part, inputs: namesOf(from), outputs: namesOf(to), passed: to})
+	}
+	addShared := func(from, to []graphs.Tensor) {
+		addOwn(ofAnySize(from), ofAnySize(to))
+		s := &stages[len(stages)-1]
+		s.passed = to
+		s.digest = sha256.Sum256(s.bytes)
+	}
+	addOwn(file.Inputs, backbone.Inputs)
+	addShared(backbone.Inputs, backbone.Outputs)
+	forHead := backbone.Outputs
+	if second := backbone.Second; second != nil {
+		addOwn(backbone.Outputs, slices.Concat(second.Inputs, second.Bypass))
+		addShared(second.Inputs, second.Outputs)
+		forHead = slices.Concat(second.Outputs, second.Bypass)
+	}
+	addOwn(forHead, file.Outputs)
+	// The graph cannot be split. Either a stage needs an input besides the marked tensors, or another program has
 	// edited the graph.
-	if !hasBefore || !hasShared || !hasHead {
+	if !ok {
 		return whole
 	}
-	begin := namesOf(backbone.Inputs)
-	end := namesOf(backbone.Outputs)
-	return []stage{
-		{bytes: before, inputs: inputs, outputs: begin, passed: backbone.Inputs},
-		{bytes: shared, inputs: begin, outputs: end, passed: backbone.Outputs, digest: sha256.Sum256(shared)},
-		{bytes: head, inputs: end, outputs: outputs},
-	}
+	head := &stages[len(stages)-1]
+	head.outputs = outputs
+	head.passed = nil
+	return stages
 }
 
 func namesOf(tensors []graphs.Tensor) (names []string) {
@@ -74,13 +90,14 @@ type network []loadedStage
 
 type loadedStage struct {
 	session *onnx.DynamicAdvancedSession
+	inputs  []string
 	passed  []graphs.Tensor
 	release func() error
 }
 
 func (t target) newNetwork(stages []stage, settings runSettings) (n network, err error) {
 	for _, s := range stages {
-		loaded := loadedStage{passed: s.passed}
+		loaded := loadedStage{inputs: s.inputs, passed: s.passed}
 		load := func() (*onnx.DynamicAdvancedSession, error) { return t.loadStage(s, settings) }
 		if s.isShared() {
 			key := backboneKey{s.digest, settings.threads, settings.fastInt8}
@@ -115,23 +132,32 @@ func (n network) run(size int, inputs, outputs []onnx.Value) error {
 			betweenStages.Put(borrowed[i])
 		}
 	}()
-	for _, t := range n[0].passed {
-		shape := append(onnx.Shape{int64(size)}, t.Shape[1:]...)
-		memory, _ := betweenStages.Get().(*[]float32)
-		if int64(len(*memory)) < shape.FlattenedSize() {
-			*memory = make([]float32, shape.FlattenedSize())
+	byName := map[string]onnx.Value{}
+	for i, s := range n[:len(n)-1] {
+		first := len(passed)
+		for _, t := range s.passed {
+			shape := append(onnx.Shape{int64(size)}, t.Shape[1:]...)
+			memory, _ := betweenStages.Get().(*[]float32)
+			if int64(len(*memory)) < shape.FlattenedSize() {
+				*memory = make([]float32, shape.FlattenedSize())
+			}
+			tensor, err := onnx.NewTensor(shape, (*memory)[:shape.FlattenedSize()])
+			if err != nil {
+				return err
+			}
+			borrowed = append(borrowed, memory)
+			passed = append(passed, tensor)
+			byName[t.Name] = tensor
 		}
-		tensor, err := onnx.NewTensor(shape, (*memory)[:shape.FlattenedSize()])
-		if err != nil {
+		if err := s.session.Run(inputs, passed[first:]); err != nil {
 			return err
 		}
-		borrowed = append(borrowed, memory)
-		passed = append(passed, tensor)
+		inputs = nil
+		for _, name := range n[i+1].inputs {
+			inputs = append(inputs, byName[name])
+		}
 	}
-	if err := n[0].session.Run(inputs, passed); err != nil {
-		return err
-	}
-	return n[1:].run(size, passed, outputs)
+	return n[len(n)-1].session.Run(inputs, outputs)
 }
 
 func (n network) destroy() (err error) {

@@ -18,6 +18,17 @@ type Backbone struct {
 	// Weights is the number of initialisers (weight tensors) that belong to the backbone. They come first in the file,
 	// and are byte-identical in all models with this backbone.
 	Weights int `json:"Weights"`
+	// Second is set if the backbone has two stages, with nodes of the model's own between them. Inputs and Outputs then
+	// describe the first stage. Version 0.2.0 does not know this field, and shares only the first stage in memory.
+	Second *SecondStage `json:"Second,omitempty"`
+}
+
+// SecondStage marks the second shared subgraph of a Backbone. Its tensors follow the same rules as the first stage's.
+type SecondStage struct {
+	Inputs  []Tensor `json:"Inputs"`
+	Outputs []Tensor `json:"Outputs"`
+	// Bypass lists the tensors that are computed between the two stages, and are needed again after the second stage.
+	Bypass []Tensor `json:"Bypass"`
 }
 
 // String encodes b as JSON, for storing under BackboneKey in a file's metadata.
@@ -39,7 +50,12 @@ func (m *Model) Backbone() (b Backbone, ok bool) {
 		return t.Type != "float32" || len(t.Shape) < 2 || values < 1 || values > maxValues || m.nodes[t.Name] == nil
 	}
 	isComplete := err == nil && len(b.Inputs) > 0 && len(b.Outputs) > 0
-	return b, isComplete && !slices.ContainsFunc(slices.Concat(b.Inputs, b.Outputs), isInvalid)
+	tensors := slices.Concat(b.Inputs, b.Outputs)
+	if s := b.Second; s != nil {
+		isComplete = isComplete && len(s.Inputs) > 0 && len(s.Outputs) > 0
+		tensors = slices.Concat(tensors, s.Inputs, s.Outputs, s.Bypass)
+	}
+	return b, isComplete && !slices.ContainsFunc(tensors, isInvalid)
 }
 
 // BackboneWeights returns the byte range in file of the weights that other models may share. The range is empty if the

@@ -20,9 +20,11 @@ type Extension struct {
 	Metadata        map[string]string
 }
 
-// Node is a graph node that runs a standard ONNX operator.
+// Node is a graph node that runs an operator.
 type Node struct {
-	Op              string
+	Op string
+	// Domain is empty for a standard ONNX operator. Extend imports version 1 of any other domain.
+	Domain          string
 	Inputs, Outputs []string
 	// Attributes hold an int, a float32, a string or a []int.
 	Attributes map[string]any
@@ -40,7 +42,7 @@ type Weight struct {
 }
 
 // Extend returns a copy of an ONNX file with added nodes and weights, and with its inputs and outputs replaced. The IR
-// version and opsets are unchanged. Tensor names are not checked until a runtime loads the graph.
+// version and the existing opsets are unchanged. Tensor names are not checked until a runtime loads the graph.
 func Extend(file []byte, x Extension) ([]byte, error) {
 	graph, err := x.encode()
 	if err != nil {
@@ -69,6 +71,14 @@ func Extend(file []byte, x Extension) ([]byte, error) {
 	if own == nil {
 		return nil, errCorrupt
 	}
+	imported := map[string]bool{"": true}
+	for _, n := range slices.Concat(x.First, x.Nodes) {
+		if !imported[n.Domain] {
+			imported[n.Domain] = true
+			opset := appendString(nil, opsetDomainField, n.Domain)
+			rest = appendBytes(rest, modelOpsetImportField, appendVarint(opset, opsetVersionField, 1))
+		}
+	}
 	for _, key := range slices.Sorted(maps.Keys(x.Metadata)) {
 		entry := appendString(nil, entryKeyField, key)
 		entry = appendString(entry, entryValueField, x.Metadata[key])
@@ -88,6 +98,9 @@ func (x Extension) encode() (out []byte, err error) {
 			b = appendString(b, nodeOutputField, name)
 		}
 		b = appendString(b, nodeOpTypeField, n.Op)
+		if n.Domain != "" {
+			b = appendString(b, nodeDomainField, n.Domain)
+		}
 		for _, name := range slices.Sorted(maps.Keys(n.Attributes)) {
 			a, err := attribute(name, n.Attributes[name])
 			if err != nil {
