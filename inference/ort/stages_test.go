@@ -22,10 +22,10 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// taughtModel returns an anomaly model like those from "assayd teach", but with random data. If marked is true, the
-// graph has the onnx.BackboneKey marker, which lets its feature extractor run as a separate stage.
-func taughtModel(t *testing.T, e taught.Extractor, marked bool) *models.Model {
-	s := taught.Scorer{Threshold: 1}
+// taughtModel returns an anomaly model like those from "assayd teach", but with random data. If hiddenKey is not empty,
+// that key in the graph's metadata is misspelt, so that the runtime does not see it.
+func taughtModel(t *testing.T, e taught.Extractor, hiddenKey string) *models.Model {
+	s := taught.Scorer{Threshold: 1, LateRatio: 1}
 	random := rand.New(rand.NewPCG(uint64(e.Size.Width), 0))
 	for _, i := range e.BankMaps() {
 		patches := make([]float32, 16*e.Widths()[i])
@@ -35,8 +35,8 @@ func taughtModel(t *testing.T, e taught.Extractor, marked bool) *models.Model {
 		s.Banks = append(s.Banks, taught.Bank{Patches: patches, Weight: 1})
 	}
 	graph := must(e.Graph(s))
-	if !marked {
-		graph = bytes.Replace(graph, []byte(onnx.BackboneKey), bytes.ToUpper([]byte(onnx.BackboneKey)), 1)
+	if hiddenKey != "" {
+		graph = bytes.Replace(graph, []byte(hiddenKey), []byte(hiddenKey[:1]+"_"+hiddenKey[2:]), 1)
 	}
 	files := fstest.MapFS{
 		"m/1/model.onnx": {Data: graph},
@@ -64,14 +64,17 @@ func TestTaughtModelsOfAnySizeShareTheirBackbone(t *testing.T) {
 	r := newRuntime(t, Config{})
 	dino := must(taught.ReadDINO(taughttest.Backbone(t)))
 	for name, square := range map[string]taught.Extractor{
-		"standard":       {},
-		"standard, int8": {Int8: true},
-		"fine":           {DINO: dino},
-		"fine, int8":     {DINO: dino, Int8: true},
+		"standard":              {},
+		"standard, int8":        {Int8: true},
+		"fine":                  {DINO: dino},
+		"fine, int8":            {DINO: dino, Int8: true},
+		"fine, selecting":       {DINO: dino, Selects: true},
+		"fine, selecting, int8": {DINO: dino, Selects: true, Int8: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			square.Size = taught.SizeFor(1, taught.MinSide)
 			wide := square
+			square.Selects = false // A model with all patches shares both stages with one that selects.
 			wide.Size = taught.SizeFor(2, taught.MinSide)
 			wide.Mask = taught.NewMask(
 				wide.Size,
@@ -81,7 +84,7 @@ func TestTaughtModelsOfAnySizeShareTheirBackbone(t *testing.T) {
 			var sessions []*Session
 			chunks := map[string][]byte{}
 			for _, e := range []taught.Extractor{square, wide} {
-				m := taughtModel(t, e, true)
+				m := taughtModel(t, e, "")
 				sessions = append(sessions, open(t, r, m))
 				maps.Copy(chunks, must(m.Chunks()))
 			}
@@ -89,15 +92,27 @@ func TestTaughtModelsOfAnySizeShareTheirBackbone(t *testing.T) {
 				chunks,
 				func(name string, data []byte) bool { return !models.Describe(name, data).IsShared() },
 			)
-			if len(backbones.byKey) != 1 || len(chunks) != 1 {
-				t.Fatalf("got %d backbones in memory and %d on disk, want 1", len(backbones.byKey), len(chunks))
+			stages := len(wide.BankMaps())
+			if n := len(backbones.byKey); n != stages || len(chunks) != 1 {
+				t.Fatalf("got %d stages in memory and %d backbones on disk, want %d and 1", n, len(chunks), stages)
 			}
 			must(0, sessions[0].Close())
 			got := firstAnswer(t, sessions[1], 1)
-			if d := furthest(got, firstAnswer(t, open(t, r, taughtModel(t, wide, false)), 1)); !(d < 1e-5) {
-				t.Errorf("the scores differ by %g from those of the whole graph", d)
+			// Without the first key, the graph runs whole. Without the second, it is cut as version 0.2.0 cuts it.
+			for _, key := range []string{onnx.BackboneKey, `"Second"`} {
+				other := open(t, r, taughtModel(t, wide, key))
+				if d := furthest(got, firstAnswer(t, other, 1)); !(d < 1e-5) {
+					t.Errorf("the scores differ by %g from those of the graph without %s", d, key)
+				}
+				must(0, other.Close())
 			}
-			if !slices.Equal(got, firstAnswer(t, sessions[1], 2)) {
+			largest := slices.Max(sessions[1].BatchSizes())
+			if runsAlone := wide.DINO != nil &&
+				wide.Int8; runsAlone != (largest == 1) ||
+				sessions[1].Fallbacks() != nil {
+				t.Errorf("got batches of up to %d, and the warnings %q", largest, sessions[1].Fallbacks())
+			}
+			if !slices.Equal(got, firstAnswer(t, sessions[1], largest)) {
 				t.Error("the scores depend on the batch")
 			}
 			if err := sessions[1].Close(); err != nil || len(backbones.byKey) != 0 {

@@ -25,6 +25,12 @@ type features struct {
 	// parts[i] identifies the physical part in image i. If parts is nil, every image shows a different part.
 	parts  []int
 	inInt8 bool // inInt8 is true if patches are compared in 8-bit integer arithmetic.
+	// selected is nil if the features cover whole images. Otherwise selected[i][p] says where patch p of image i lies
+	// among all of that image's patches, of which there are allPatches.
+	selected   [][]int
+	allPatches int
+	// stored, if it is not nil, replaces `images` as the source of the patches that go into a memory bank.
+	stored [][]float32
 }
 
 func (f features) patch(index int) []float32 {
@@ -40,6 +46,9 @@ func (f features) partOf(index int) int {
 }
 
 func (f features) gather(indices []int) []float32 {
+	if f.stored != nil {
+		f.images = f.stored
+	}
 	out := make([]float32, 0, len(indices)*f.width)
 	for _, index := range indices {
 		out = append(out, f.patch(index)...)

@@ -42,14 +42,37 @@ func (b cellBank) local(images []int) (own []int) {
 
 // distances returns the raw, cross-validated anomaly scores of the given images, leaving out images that are not of b's
 // grid cell.
-func (b cellBank) distances(images []int) []float64 {
-	return imageDistances(pick(slices.Collect(slices.Chunk(b.heldOut, b.patches)), b.local(images)))
+func (b cellBank) distances(images []int) (out []float64) {
+	for _, i := range b.local(images) {
+		out = append(out, taught.Distance(b.heldOutMap(i)))
+	}
+	return out
+}
+
+// heldOutMap returns the held-out distance of each patch of the image b.indices[i]. A patch that was not selected for
+// b's feature map has the distance 0.
+func (b cellBank) heldOutMap(i int) []float64 {
+	distances := b.heldOut[i*b.patches:][:b.patches]
+	if b.selected == nil {
+		return distances
+	}
+	all := make([]float64, b.allPatches)
+	for k, p := range b.selected[i] {
+		all[p] = distances[k]
+	}
+	return all
 }
 
 // of returns the features of a subset of the images.
 func (f features) of(images []int) features {
 	f.images = pick(f.images, images)
 	f.parts = pick(f.parts, images)
+	if f.selected != nil {
+		f.selected = pick(f.selected, images)
+	}
+	if f.stored != nil {
+		f.stored = pick(f.stored, images)
+	}
 	return f
 }
 
@@ -131,7 +154,7 @@ func (t *trainer) fitBanks(ctx context.Context, featureMap int, good []int) (ban
 		weight := taught.BankWeight(b.distances(initial)) / float64(len(t.extractor.BankMaps()))
 		meanDistance += 1 / weight / float64(len(cells))
 		later := b.local(t.withCopies(added))
-		if err := b.grow(ctx, later, min(len(later), images)*b.patches); err != nil {
+		if err := b.grow(ctx, later, min(len(later)*b.patches, images*t.extractor.Size.Patches())); err != nil {
 			return nil, err
 		}
 		t.banks = append(t.banks, b)
@@ -147,12 +170,33 @@ func (t *trainer) fitBanks(ctx context.Context, featureMap int, good []int) (ban
 // model, the score is a weighted sum of distances to the nearest good patches. The element banks[k] must correspond to
 // s.Banks[k].
 func (t *trainer) sumTerms(s taught.Scorer, banks []cellBank) [][]float64 {
-	patches := t.extractor.Size.Patches()
-	sum := make([]float64, len(t.parts)*patches)
-	for k, b := range banks {
-		for at, d := range b.heldOut {
-			sum[b.indices[at/patches]*patches+at%patches] += s.Banks[k].Weight * max(d-s.Banks[k].Offset, 0)
+	sums := t.terms(s, banks, t.extractor.BankMaps()[0])[:t.scored()]
+	if t.extractor.DINO == nil {
+		return sums
+	}
+	late := t.terms(s, banks, taught.LateMap)
+	for i, early := range sums {
+		if t.extractor.Selects {
+			sums[i] = s.SumTerms(early, late[i], t.extractor.Select(early))
+		} else {
+			accumulate(sums[i], 1, late[i])
 		}
 	}
-	return t.byImage(sum)
+	return sums
+}
+
+// terms returns what one feature map adds to sumTerms, indexed by [image][patch]. It includes the rotated copies.
+func (t *trainer) terms(s taught.Scorer, banks []cellBank, featureMap int) [][]float64 {
+	terms := make([][]float64, len(t.parts))
+	for k, b := range banks {
+		if b.featureMap != featureMap {
+			continue
+		}
+		for local, i := range b.indices {
+			for _, d := range b.heldOutMap(local) {
+				terms[i] = append(terms[i], s.Banks[k].Weight*max(d-s.Banks[k].Offset, 0))
+			}
+		}
+	}
+	return terms
 }

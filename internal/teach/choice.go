@@ -34,7 +34,7 @@ type Candidate struct {
 	Grade taught.Grade
 	Size  taught.Size
 	// PartTime is how long the model takes to inspect one whole part, on one core of this machine. It excludes decoding
-	// the images and locating the part.
+	// the images and locating the part. It is the time for all patches, so a model that selects patches is faster.
 	PartTime time.Duration
 	// TooSlow means that the candidate was not trained, because PartTime exceeds half of the time between parts.
 	TooSlow bool
@@ -162,6 +162,14 @@ func (s search) run(ctx context.Context) (best *Model, _ error) {
 }
 
 func (v Validation) canBeBeaten() bool { return v.Labelled && v.AUROC+aurocNoise < 1 }
+
+// retimed returns c with another time per image for the chosen model, and with a budget that allows for that time. It
+// is for a model that got no int8 graph, because a node will then run the slower float graph.
+func (s search) retimed(c Choice, runTime time.Duration) Choice {
+	chosen := slices.IndexFunc(c.Candidates, func(c Candidate) bool { return c.Chosen })
+	c.Candidates[chosen].PartTime = runTime * time.Duration(s.runs())
+	return s.conclude(c, chosen)
+}
 
 func (s search) conclude(c Choice, chosen int) Choice {
 	const step = 100 * time.Millisecond

@@ -70,3 +70,11 @@ func TestChoiceOfGradeAndSize(t *testing.T) {
 		}
 	}
 }
+
+func TestBudgetAllowsForTheFloatGraphIfThereIsNoOther(t *testing.T) {
+	s := search{Request: Request{CycleTime: time.Second, RunsPerPart: 2}}
+	c := s.conclude(Choice{Candidates: []Candidate{{}, {PartTime: 400 * time.Millisecond}}}, 1)
+	if c = s.retimed(c, 350*time.Millisecond); c.PartTime != 700*time.Millisecond || c.Budget != 2*c.PartTime {
+		t.Errorf("got %v for a part and a budget of %v, want 700ms and 1.4s", c.PartTime, c.Budget)
+	}
+}

@@ -33,6 +33,12 @@ func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good [
 	banks := slices.Clone(t.banks)
 	for i, original := range t.banks {
 		b := &banks[i]
+		// The early banks come first, so they are complete when the first late bank needs its features.
+		if late := &maps[b.featureMap]; e.Selects && b.featureMap == taught.LateMap && late.selected == nil {
+			if *late, err = t.int8LateFeatures(ctx, e, *late, t.selectPatches(s, banks)); err != nil {
+				return err
+			}
+		}
 		b.memoryBank = maps[b.featureMap].of(b.indices).emptyBank()
 		if err := b.add(ctx, original.members); err != nil {
 			return err

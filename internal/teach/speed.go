@@ -14,7 +14,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// runTime estimates a floating-point model's time per image on one core, by timing an untrained model of the same size.
+// runTime estimates a model's time per image on one core, by timing an untrained model of the same size.
 //
 // It measures CPU time. Wall time would be too high on a busy machine, and a needlessly small model would be chosen.
 func runTime(ctx context.Context, rt inference.Runtime, e taught.Extractor, turns int) (time.Duration, error) {
@@ -48,4 +48,26 @@ func threadTime() time.Duration {
 		return time.Duration(time.Now().UnixNano())
 	}
 	return time.Duration(t.Nano())
+}
+
+// SlowdownNote warns that a proposed version of a model needs clearly more time for a frame than the active version.
+// Both arguments contain a version's files by path. The result is "" if the proposal is about as fast, or faster.
+func SlowdownNote(active, proposed map[string][]byte) string {
+	before := active[models.GraphFile]
+	after := proposed[models.GraphFile]
+	var reason string
+	switch grade := taught.GradeOf(after); {
+	case grade == taught.Standard && taught.GradeOf(before) == taught.Fine:
+		return ""
+	case grade != taught.GradeOf(before):
+		reason = "it has the grade fine"
+	case taught.SelectsPatches(before) && !taught.SelectsPatches(after):
+		reason = "it has learned from bad parts, and now examines the familiar areas of an image in full too"
+	case active[taught.Int8File] != nil && proposed[taught.Int8File] == nil:
+		reason = "it has no int8 graph"
+	default:
+		return ""
+	}
+	return "this version is slower than the active one, because " + reason +
+		": after activation, check that the station still has the capacity for the line"
 }

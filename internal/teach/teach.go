@@ -226,12 +226,16 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 	backbones := map[taught.Grade]*taught.DINO{taught.Fine: dino}
 	isTimed := req.chooses() || req.BaseDecode == "" && !req.FloatOnly
 	s := search{Request: req}
+	// The time is that of all patches, because learning may later add a classifier, which needs them all.
+	timeOf := func(m *Model, inInt8 bool) (time.Duration, error) {
+		return runTime(ctx, rt, taught.Extractor{Size: m.Size, DINO: backbones[m.Grade], Int8: inInt8}, req.Turns)
+	}
 	s.plan = func(ctx context.Context, s setting) (*Model, time.Duration, error) {
 		m := &Model{Grade: s.grade, cells: req.Cells}
 		if err := m.chooseInput(ctx, req, s.side); err != nil || !isTimed || len(m.Frames) == 0 {
 			return m, 0, err
 		}
-		took, err := runTime(ctx, rt, taught.Extractor{Size: m.Size, DINO: backbones[m.Grade]}, req.Turns)
+		took, err := timeOf(m, true)
 		return m, took, err
 	}
 	s.train = func(ctx context.Context, m *Model) error { return m.train(ctx, rt, req, backbones[m.Grade]) }
@@ -243,6 +247,13 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 		return nil, err
 	}
 	m.addInt8 = nil
+	if m.Int8Graph == nil && !req.FloatOnly && m.Choice.PartTime > 0 {
+		took, err := timeOf(m, false)
+		if err != nil {
+			return nil, err
+		}
+		m.Choice = s.retimed(m.Choice, took)
+	}
 	return m, nil
 }
 
@@ -275,6 +286,7 @@ func (m *Model) train(ctx context.Context, rt inference.Runtime, req Request, di
 	m.turns = req.Turns
 	t.numberParts(taught.Indices(len(set.images)))
 	t.extractor.Labelled = len(m.Defects) >= MinDefects
+	t.extractor.Selects = dino != nil && !t.extractor.Labelled
 	done := 0
 	step := func() {
 		if done++; req.Progress != nil {

@@ -43,6 +43,9 @@ type trainer struct {
 	maps []features
 	// banks contains patches from good images, with which the model compares each new image. It is set by fit.
 	banks []cellBank
+	// selected lists, for each image, the patches that go through the late layers. It is set by fit if the extractor
+	// selects patches.
+	selected [][]int
 }
 
 // scored returns the number of images, not counting rotated copies.
@@ -103,10 +106,10 @@ func (t *trainer) extract(ctx context.Context, e taught.Extractor, step func()) 
 	if err != nil {
 		return nil, err
 	}
-	for _, width := range e.Widths() {
+	for k, width := range e.Widths() {
 		maps = append(maps, features{
 			rt:      t.rt,
-			patches: e.Size.Patches(),
+			patches: e.Lengths()[k],
 			width:   width,
 			parts:   t.parts,
 			inInt8:  e.Int8 && len(e.Cells) == 0,
@@ -177,11 +180,20 @@ func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, e evide
 	t.numberParts(good)
 	t.setShare(good)
 	for _, featureMap := range t.extractor.BankMaps() {
+		if featureMap == taught.LateMap && t.extractor.Selects {
+			t.selected = t.selectPatches(s, t.banks)
+			if t.maps[featureMap], err = lateFeatures(ctx, t.extractor, t.maps[featureMap], t.selected); err != nil {
+				return s, e, err
+			}
+		}
 		banks, err := t.fitBanks(ctx, featureMap, good)
 		if err != nil {
 			return s, e, err
 		}
 		s.Banks = append(s.Banks, banks...)
+	}
+	if t.extractor.Selects {
+		s.LateRatio = t.lateRatio(s, good)
 	}
 	e.nearest = t.sumTerms(s, t.banks)
 	if t.labelled() {
@@ -197,12 +209,6 @@ func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, e evide
 // bankSize returns how many good image patches a new model stores for comparison.
 func bankSize(input taught.Size, turns int) int {
 	return bankImages * min(max(turns, 1), maxTurnedBanks) * input.Patches()
-}
-
-// byImage splits `all`, which has one value per patch, into one slice per image. It omits the rotated copies of images
-// that were added for training.
-func (t *trainer) byImage(all []float64) [][]float64 {
-	return slices.Collect(slices.Chunk(all, t.extractor.Size.Patches()))[:t.scored()]
 }
 
 // firstAndAdded splits the good images into those of the model's first version and those added later. If the first

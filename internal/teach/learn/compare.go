@@ -19,6 +19,8 @@ type comparison struct {
 	active   calls
 	classes  []string // the active version's defect classes
 	regraded bool
+	// activeFiles contains the files of the active version, by path.
+	activeFiles map[string][]byte
 	// lifted is the lowest review threshold among the model's recipes, if all have been raised above the default.
 	// Otherwise it is 0.
 	lifted float64

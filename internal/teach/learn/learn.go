@@ -240,13 +240,14 @@ func (s *Service) compare(
 // the frames were recorded, so it replays them instead of using their recorded verdicts.
 func (s *Service) newComparison(ctx context.Context, r round, p *plan, line lineSample) (*comparison, error) {
 	c := &comparison{
-		plan:     p,
-		known:    slices.Clone(p.confirmed),
-		classes:  r.model.Manifest.Labels,
-		regraded: r.regraded,
-		line:     line,
-		tiled:    r.tiled(),
-		lifted:   r.lifted(),
+		plan:        p,
+		known:       slices.Clone(p.confirmed),
+		classes:     r.model.Manifest.Labels,
+		regraded:    r.regraded,
+		activeFiles: r.files,
+		line:        line,
+		tiled:       r.tiled(),
+		lifted:      r.lifted(),
 	}
 	frames := slices.Concat(p.heldOut, p.confirmed)
 	if err := s.checkImages(ctx, slices.Concat(frames, line.frames())); err != nil {

@@ -28,6 +28,9 @@ func (c *comparison) report(t worker.Trained, candidate calls) Report {
 		r.Notes = append(r.Notes, "the review share does not set the threshold of a recipe with tiles: "+
 			"after activation, check it with 'assay thresholds'")
 	}
+	if note := teach.SlowdownNote(c.activeFiles, t.Files); note != "" {
+		r.Notes = append(r.Notes, note)
+	}
 	r.RejectAt = rejectAt(v)
 	c.countAdded(&r, t.Draft)
 

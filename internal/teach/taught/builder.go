@@ -1,6 +1,7 @@
 package taught
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/assay-vision/assay/models"
@@ -11,6 +12,8 @@ import (
 type builder struct {
 	onnx.Extension
 	backbone onnx.Backbone
+	// scope is a part of every generated tensor name, so that the nodes of several builders can form one graph.
+	scope string
 }
 
 type attrs = map[string]any
@@ -23,22 +26,34 @@ func (b *builder) op(op string, inputs ...string) string {
 }
 
 func (b *builder) opWith(op string, a attrs, inputs ...string) string {
-	out := "taught/" + op + strconv.Itoa(len(b.Nodes))
-	b.Nodes = append(b.Nodes, onnx.Node{
-		Op:         op,
-		Inputs:     inputs,
-		Outputs:    []string{out},
-		Attributes: a,
-	})
-	return out
+	return b.node(onnx.Node{Op: op, Inputs: inputs, Attributes: a}, 1)[0]
 }
 
+// node adds n with the given number of outputs, and returns their names.
+func (b *builder) node(n onnx.Node, outputs int) []string {
+	name := "taught/" + b.scope + n.Op + strconv.Itoa(len(b.Nodes))
+	n.Outputs = []string{name}
+	for i := 1; i < outputs; i++ {
+		n.Outputs = append(n.Outputs, name+"."+strconv.Itoa(i))
+	}
+	b.Nodes = append(b.Nodes, n)
+	return n.Outputs
+}
+
+// constant adds a weight, unless the graph already has a weight of that name.
 func (b *builder) constant(w onnx.Weight) string {
 	if w.Name == "" {
-		w.Name = "taught/constant" + strconv.Itoa(len(b.Weights))
+		w.Name = "taught/" + b.scope + "constant" + strconv.Itoa(len(b.Weights))
 	}
-	b.Weights = append(b.Weights, w)
+	if !slices.ContainsFunc(b.Weights, func(other onnx.Weight) bool { return other.Name == w.Name }) {
+		b.Weights = append(b.Weights, w)
+	}
 	return w.Name
+}
+
+// unit scales the vectors along the last axis of x to unit length.
+func (b *builder) unit(x string) string {
+	return b.op("Div", x, b.op("Max", b.opWith("ReduceL2", attrs{"axes": []int{-1}}, x), b.scalar(1e-6)))
 }
 
 func (b *builder) floats(values []float32, shape ...int) string {

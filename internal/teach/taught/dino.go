@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -40,6 +41,8 @@ type DINO struct {
 	width   int // width is the number of features per image patch.
 	grid    int // grid is the side length of the pretrained position embeddings, in patches.
 	digest  string
+	// int8Layers returns the quantised layers. They are computed once, because teaching builds several int8 graphs.
+	int8Layers func() []int8Layer
 }
 
 // DINOShapes returns the name and shape of each weight tensor that NewDINO needs. For DINOv2-small, width is 384 and
@@ -92,6 +95,7 @@ func NewDINO(weights map[string]onnx.Weight) (*DINO, error) {
 		}
 	}
 	d.digest = hex.EncodeToString(sum.Sum(nil))
+	d.int8Layers = sync.OnceValue(d.quantize)
 	return d, nil
 }
 
@@ -121,7 +125,7 @@ func (d *DINO) File() ([]byte, error) {
 	const rows, columns = 14, 19
 	b := dinoBuilder{builder: &builder{}, DINO: d, rows: rows, columns: columns}
 	image := b.input(floatInput, models.Float32, -1, 3, rows*dinoStride, columns*dinoStride)
-	b.output(TensorOutput, b.encode(image)[1], -1, rows*columns, d.width)
+	b.output(TensorOutput, b.patchFeatures(b.lateLayers(b.earlyLayers(image), b.tokens())), -1, rows*columns, d.width)
 	b.Metadata = map[string]string{digestKey: d.digest, "license": "facebook/dinov2-small, Apache-2.0"}
 	return onnx.Extend(onnx.Empty("dinov2"), b.Extension)
 }
@@ -172,35 +176,56 @@ func (b dinoBuilder) adapt(image string) string {
 	return b.op("Add", b.op("Mul", x, b.floats(gain, 3, 1, 1)), b.floats(offset, 3, 1, 1))
 }
 
-// encode adds DINOv2's layers to the graph. It returns the names of two normalised feature tensors, from the middle
-// layer and the last layer. Each has the shape [n, patches, width].
-func (b dinoBuilder) encode(image string) (maps []string) {
-	gain := b.weight("layernorm.weight")
-	bias := b.weight("layernorm.bias")
-	x := b.embed(image)
-	b.backbone = onnx.Backbone{Inputs: []onnx.Tensor{floatTensor(x, -1, b.tokens(), b.width)}}
-	// Read the token count from the input's shape, so that the layers are identical for all input sizes.
-	count := b.slice(b.op("Shape", x), 0, 1, 2)
-	byHead := b.opWith("Concat", attrs{"axis": 0}, b.ints(-1), count, b.ints(dinoHeads, b.width/dinoHeads))
-	byImage := b.opWith("Concat", attrs{"axis": 0}, b.ints(-1), count, b.ints(b.width))
-	x = b.reshape(x, -1, b.width)
-	for i := range dinoLayers {
-		layer := layerName(i)
-		y := b.operand(b.attention(b.operand(b.norm(x, layer+"norm1")), layer+"attention.", byHead))
-		x = b.op("Add", x, b.linear(y, layer+"attention.output.dense", b.weight(layer+"layer_scale1.lambda1")))
-		mlp := b
+// earlyLayers adds the layers up to dinoMiddle as the backbone's first stage. It returns their hidden state, which has
+// the shape [n, tokens, width].
+func (b dinoBuilder) earlyLayers(image string) string {
+	// These two weights come first in the float graphs of all versions, which thus share their weights on disk.
+	b.weight("layernorm.weight")
+	b.weight("layernorm.bias")
+	in, out := b.stage("early/", b.embed(image), b.tokens(), 0, dinoMiddle)
+	b.backbone = onnx.Backbone{Inputs: []onnx.Tensor{in}, Outputs: []onnx.Tensor{out}}
+	return out.Name
+}
+
+// lateLayers adds the remaining layers as the backbone's second stage. Their input and their result are hidden states
+// of the shape [n, tokens, width]. The first token must be the class token, and the others may be any of the patches.
+func (b dinoBuilder) lateLayers(state string, tokens int) string {
+	in, out := b.stage("late/", state, tokens, dinoMiddle, dinoLayers)
+	b.backbone.Second = &onnx.SecondStage{Inputs: []onnx.Tensor{in}, Outputs: []onnx.Tensor{out}}
+	b.putWeightsFirst()
+	return out.Name
+}
+
+// stage adds the layers with the indices from to to-1. Models can share a stage only if its bytes are identical. So the
+// stage numbers its tensors in a scope of its own, and reads the number of tokens from its input's shape.
+func (b dinoBuilder) stage(scope, state string, tokens, from, to int) (in, out onnx.Tensor) {
+	outer := b.builder
+	b.builder = &builder{scope: scope}
+	input := b.op("Identity", state)
+	shape := b.op("Shape", input)
+	x := b.reshape(input, -1, b.width)
+	for i := from; i < to; i++ {
+		if b.inInt8 {
+			x = b.op("Add", x, b.int8Attention(x, i, shape))
+		} else {
+			x = b.op("Add", x, b.attention(x, layerName(i), shape))
+		}
 		// Do not quantise the first layer's MLP, because its extreme values would cause large rounding errors.
-		mlp.inInt8 = b.inInt8 && i > 0
-		y = mlp.operand(b.gelu(b.linear(mlp.operand(b.norm(x, layer+"norm2")), layer+"mlp.fc1", "")))
-		x = b.op("Add", x, b.linear(y, layer+"mlp.fc2", b.weight(layer+"layer_scale2.lambda1")))
-		if i+1 == dinoMiddle || i+1 == dinoLayers {
-			tokens := b.op("Reshape", b.normBy(x, gain, bias), byImage)
-			b.backbone.Outputs = append(b.backbone.Outputs, floatTensor(tokens, -1, b.tokens(), b.width))
-			maps = append(maps, b.slice(tokens, 1, 1, b.tokens()))
+		if b.inInt8 && i > 0 {
+			x = b.op("Add", x, b.int8MLP(x, i))
+		} else {
+			x = b.op("Add", x, b.mlp(x, layerName(i)))
 		}
 	}
-	b.putWeightsFirst()
-	return maps
+	x = b.op("Reshape", x, shape)
+	outer.Nodes = append(outer.Nodes, b.Nodes...)
+	outer.Weights = append(outer.Weights, b.Weights...)
+	return floatTensor(input, -1, tokens, b.width), floatTensor(x, -1, tokens, b.width)
+}
+
+// patchFeatures drops the class token from a hidden state, and applies DINOv2's final normalisation to the patches.
+func (b dinoBuilder) patchFeatures(state string) string {
+	return b.norm(b.slice(state, 1, 1, b.tokens()), "layernorm")
 }
 
 func (b dinoBuilder) tokens() int { return 1 + b.rows*b.columns }
@@ -226,39 +251,46 @@ func (b dinoBuilder) embed(image string) string {
 	return b.op("Add", x, fixed)
 }
 
-func (b dinoBuilder) attention(x operand, prefix, byHead string) string {
+// attention adds a layer's self-attention, and returns what it adds to x. The tensor x has the shape [n*tokens, width],
+// and `shape` names a tensor with the values n, tokens and width.
+func (b dinoBuilder) attention(x, layer, shape string) string {
 	headWidth := b.width / dinoHeads
+	byHead := b.opWith("Concat", attrs{"axis": 0}, b.slice(shape, 0, 0, 2), b.ints(dinoHeads, headWidth))
+	x = b.norm(x, layer+"norm1")
 	heads := func(name, gain string, perm ...int) string {
-		return b.transpose(b.op("Reshape", b.linear(x, prefix+"attention."+name, gain), byHead), perm...)
+		return b.transpose(b.op("Reshape", b.linear(x, layer+"attention.attention."+name, gain), byHead), perm...)
 	}
 	query := heads("query", b.scalar(1/math.Sqrt(float64(headWidth))), 0, 2, 1, 3)
 	weights := b.op("Softmax", b.op("MatMul", query, heads("key", "", 0, 2, 3, 1)))
-	return b.reshape(b.transpose(b.op("MatMul", weights, heads("value", "", 0, 2, 1, 3)), 0, 2, 1, 3), -1, b.width)
+	y := b.reshape(b.transpose(b.op("MatMul", weights, heads("value", "", 0, 2, 1, 3)), 0, 2, 1, 3), -1, b.width)
+	return b.linear(y, layer+"attention.output.dense", b.weight(layer+"layer_scale1.lambda1"))
+}
+
+// mlp adds a layer's multilayer perceptron, and returns what it adds to x.
+func (b dinoBuilder) mlp(x, layer string) string {
+	y := b.gelu(b.linear(b.norm(x, layer+"norm2"), layer+"mlp.fc1", ""))
+	return b.linear(y, layer+"mlp.fc2", b.weight(layer+"layer_scale2.lambda1"))
 }
 
 // linear adds a dense layer. The argument `gain` optionally names a tensor by which the outputs are multiplied. This
 // costs nothing at run time, because the gain is folded into the weights.
-func (b dinoBuilder) linear(x operand, name, gain string) string {
+func (b dinoBuilder) linear(x, name, gain string) string {
 	bias := b.weight(name + ".bias")
-	if gain != "" {
-		bias = b.op("Mul", bias, gain)
-	}
-	if x.scale != "" {
-		return b.op("Add", b.int8Product(x, name+".weight", gain), bias)
-	}
 	w := b.weight(name + ".weight")
 	if gain != "" {
+		bias = b.op("Mul", bias, gain)
 		w = b.op("Mul", w, b.reshape(gain, -1, 1))
 	}
-	return b.opWith("Gemm", attrs{"transB": 1}, x.values, w, bias)
+	return b.opWith("Gemm", attrs{"transB": 1}, x, w, bias)
 }
 
 func (b dinoBuilder) norm(x, name string) string {
 	return b.normBy(x, b.weight(name+".weight"), b.weight(name+".bias"))
 }
 
-func (b dinoBuilder) normBy(x, gain, bias string) string {
-	return b.opWith("LayerNormalization", attrs{"epsilon": float32(1e-6)}, x, gain, bias)
+// normBy adds a layer normalisation. Its inputs are the tensor, the gain and optionally the bias.
+func (b dinoBuilder) normBy(inputs ...string) string {
+	return b.opWith("LayerNormalization", attrs{"epsilon": float32(1e-6)}, inputs...)
 }
 
 // gelu adds the GELU activation function, for which ONNX opset 17 has no operator. It uses a pattern of basic operators

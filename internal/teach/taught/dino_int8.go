@@ -7,47 +7,122 @@ import (
 	"github.com/assay-vision/assay/models/onnx"
 )
 
-// operand names the input tensor of a dense layer. The tensor has the shape [tokens, width], and may be quantised.
-type operand struct {
-	values string
-	// scale is "" unless the operand is quantised. In that case it names a [tokens, 1] tensor of scales, and `values`
-	// names a uint8 tensor with the zero point tokenZero.
-	scale string
-}
+// int8Layer contains the quantised dense layers of one transformer layer.
+type int8Layer struct{ queryKeyValue, output, fc1, fc2 int8Dense }
 
-const tokenZero = 128
+// int8Dense is a dense layer whose weights are quantised to 7 bits, with a separate scale for each output.
+type int8Dense struct{ weights, scales, bias onnx.Weight }
 
-// operand prepares x as input for a dense layer, quantising it if the graph uses int8. Each token gets its own scale,
-// so that an image's score does not depend on the other images in its batch.
-func (b dinoBuilder) operand(x string) operand {
-	if !b.inInt8 {
-		return operand{values: x}
+// quantize converts all layers to int8. It first folds the gains and biases of the layer norms and the layer scales
+// into the adjacent weights, and joins query, key and value into one product.
+func (d *DINO) quantize() (layers []int8Layer) {
+	for i := range dinoLayers {
+		layer := layerName(i)
+		values := func(name string) []float32 { return d.weights[layer+name].Floats }
+		dense := func(names ...string) (l Layer) {
+			for _, name := range names {
+				l.Weights = append(l.Weights, values(name+".weight")...)
+				l.Bias = append(l.Bias, values(name+".bias")...)
+			}
+			return l
+		}
+		queryKeyValue := dense("attention.attention.query", "attention.attention.key", "attention.attention.value")
+		queryKeyValue.foldInput(values("norm1.weight"), values("norm1.bias"))
+		output := dense("attention.output.dense")
+		output.foldOutput(values("layer_scale1.lambda1"))
+		fc1 := dense("mlp.fc1")
+		fc1.foldInput(values("norm2.weight"), values("norm2.bias"))
+		fc2 := dense("mlp.fc2")
+		fc2.foldOutput(values("layer_scale2.lambda1"))
+		prefix := dinoPrefix + layer + "int8."
+		layers = append(layers, int8Layer{
+			queryKeyValue: queryKeyValue.quantize(prefix + "qkv"),
+			output:        output.quantize(prefix + "output"),
+			fc1:           fc1.quantize(prefix + "fc1"),
+			fc2:           fc2.quantize(prefix + "fc2"),
+		})
 	}
-	largest := b.op("Max", b.reduce("ReduceMax", x), b.op("Neg", b.reduce("ReduceMin", x)), b.scalar(1e-6))
-	scale := b.op("Div", largest, b.scalar(math.MaxInt8))
-	zeros := b.op("Expand", b.constant(onnx.Weight{Uint8s: []uint8{tokenZero}}), b.op("Shape", scale))
-	return operand{b.opWith("QuantizeLinear", attrs{"axis": 0}, x, scale, zeros), b.reshape(scale, -1, 1)}
+	return layers
 }
 
-// int8Product multiplies x by a layer's weights, which it quantises to 7 bits with a separate scale for each output.
-func (b dinoBuilder) int8Product(x operand, name, gain string) string {
-	exact := b.weights[name]
-	inputs := exact.Shape[1]
-	rounded := make([]int8, 0, len(exact.Floats))
-	var steps []float32
-	for row := range slices.Chunk(exact.Floats, inputs) {
-		step := max(slices.Max(row), -slices.Min(row), 1e-12) / maxBankValue
-		steps = append(steps, step)
-		for _, v := range row {
-			rounded = append(rounded, int8(math.RoundToEven(float64(v/step))))
+// foldInput changes l in place, so that it computes for x what it has so far computed for gain*x + bias.
+func (l Layer) foldInput(gain, bias []float32) {
+	for output := range l.Bias {
+		row := l.row(output)
+		for i, w := range row {
+			// The conversion forbids a fused multiply-add, so that all processors write the same shared weights.
+			l.Bias[output] += float32(w * bias[i])
+			row[i] *= gain[i]
 		}
 	}
-	name = dinoPrefix + name
-	weights := b.constant(onnx.Weight{Name: name, Shape: []int{inputs, len(steps)}, Int8s: transposed(rounded, inputs)})
-	step := b.constant(onnx.Weight{Name: name + ".step", Shape: []int{len(steps)}, Floats: steps})
-	if gain != "" {
-		step = b.op("Mul", step, gain)
+}
+
+// foldOutput changes l in place, so that each of its outputs is multiplied by a gain.
+func (l Layer) foldOutput(gains []float32) {
+	for output, gain := range gains {
+		l.Bias[output] *= gain
+		row := l.row(output)
+		for i := range row {
+			row[i] *= gain
+		}
 	}
-	sums := b.op("MatMulInteger", x.values, weights, b.constant(onnx.Weight{Uint8s: []uint8{tokenZero}}))
-	return b.op("Mul", b.op("Mul", b.opWith("Cast", attrs{"to": onnxFloat}, sums), x.scale), step)
+}
+
+func (l Layer) quantize(name string) int8Dense {
+	rounded := make([]int8, 0, len(l.Weights))
+	var scales []float32
+	for row := range slices.Chunk(l.Weights, l.inputs()) {
+		scale := max(slices.Max(row), -slices.Min(row), 1e-12) / maxBankValue
+		scales = append(scales, scale)
+		for _, v := range row {
+			rounded = append(rounded, int8(math.RoundToEven(float64(v/scale))))
+		}
+	}
+	outputs := len(l.Bias)
+	return int8Dense{
+		weights: onnx.Weight{Name: name, Shape: []int{l.inputs(), outputs}, Int8s: transposed(rounded, l.inputs())},
+		scales:  onnx.Weight{Name: name + ".scale", Shape: []int{outputs}, Floats: scales},
+		bias:    onnx.Weight{Name: name + ".bias", Shape: []int{outputs}, Floats: l.Bias},
+	}
+}
+
+// int8Attention is like attention, for the layer with the given index.
+func (b dinoBuilder) int8Attention(x string, index int, shape string) string {
+	layer := b.int8Layers()[index]
+	joined := b.int8Linear(b.standardize(x), layer.queryKeyValue)
+	var inputs []string
+	for _, part := range b.node(onnx.Node{Op: "Split", Inputs: []string{joined}, Attributes: attrs{"axis": 1}}, 3) {
+		inputs = append(inputs, b.op("Reshape", part, shape))
+	}
+	y := b.node(onnx.Node{
+		Op:         "MultiHeadAttention",
+		Domain:     "com.microsoft",
+		Inputs:     inputs,
+		Attributes: attrs{"num_heads": dinoHeads},
+	}, 1)[0]
+	return b.int8Linear(b.reshape(y, -1, b.width), layer.output)
+}
+
+// int8MLP is like mlp, for the layer with the given index.
+func (b dinoBuilder) int8MLP(x string, index int) string {
+	layer := b.int8Layers()[index]
+	return b.int8Linear(b.gelu(b.int8Linear(b.standardize(x), layer.fc1)), layer.fc2)
+}
+
+// standardize adds a layer normalisation without gain and bias.
+func (b dinoBuilder) standardize(x string) string {
+	return b.normBy(x, b.floats(slices.Repeat([]float32{1}, b.width), b.width))
+}
+
+// int8Linear adds a dense layer, as the pattern of standard operators that ONNX Runtime fuses into one
+// DynamicQuantizeMatMul. The fused operator is not written directly, because onnx.Int8CannotSaturate would then deny
+// the graph the fast kernels.
+//
+// DynamicQuantizeLinear computes one scale for the whole tensor, so the images of a batch would affect each other's
+// scores. Nodes of all versions therefore run a graph with this operator on one image at a time.
+func (b dinoBuilder) int8Linear(x string, l int8Dense) string {
+	outputs := b.node(onnx.Node{Op: "DynamicQuantizeLinear", Inputs: []string{x}}, 3)
+	values, scale, zeroPoint := outputs[0], outputs[1], outputs[2]
+	sums := b.opWith("Cast", attrs{"to": onnxFloat}, b.op("MatMulInteger", values, b.constant(l.weights), zeroPoint))
+	return b.op("Add", b.op("Mul", sums, b.op("Mul", scale, b.constant(l.scales))), b.constant(l.bias))
 }

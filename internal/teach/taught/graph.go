@@ -3,6 +3,7 @@ package taught
 import (
 	_ "embed"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/assay-vision/assay/inspection"
@@ -61,6 +62,9 @@ type Extractor struct {
 	Int8 bool
 	// Labelled makes the extractor also compute the feature maps that a classifier needs (see LabelMaps).
 	Labelled bool
+	// Selects runs only the least familiar patches through DINOv2's late layers. It needs DINO. It excludes Labelled,
+	// because a known defect may look familiar.
+	Selects bool
 }
 
 // Widths returns the number of channels in each feature map that the extractor outputs.
@@ -82,7 +86,7 @@ func (e Extractor) Widths() []int {
 // compare against.
 func (e Extractor) BankMaps() []int {
 	if e.DINO != nil {
-		return []int{1, 2}
+		return []int{EarlyMap, LateMap}
 	}
 	return []int{0}
 }
@@ -98,6 +102,8 @@ type Scorer struct {
 	Banks      []Bank
 	Classifier *Classifier // may be nil
 	Threshold  float64     // the distance that maps to a score of 0.5
+	// LateRatio estimates the late term of a patch that Extractor.Selects has dropped, as a multiple of its early term.
+	LateRatio float64
 	// Classes lists the kinds of defect that the model can tell apart, if any. Naming is the layer that chooses among
 	// them. Its first output is for the generic class Anomaly, and the rest correspond to Classes.
 	Classes []string
@@ -116,17 +122,50 @@ type Bank struct {
 	Offset  float64 // compensates for the distance added by int8 rounding errors
 }
 
-// Features returns a graph that extracts an image's features. Its TensorOutput is the concatenation of all feature
-// maps, each of shape [patches, width]. Every patch vector has unit length.
-func (e Extractor) Features() ([]byte, error) {
-	b, total := &builder{}, 0
-	features := e.extract(b, true)
-	for i, width := range e.Widths() {
-		features[i] = b.reshape(features[i], -1, e.Size.Patches()*width)
-		total += width
+// Lengths returns the number of vectors in each feature map that the graph of Features outputs.
+func (e Extractor) Lengths() []int {
+	lengths := slices.Repeat([]int{e.Size.Patches()}, len(e.Widths()))
+	if e.DINO != nil && e.Int8 {
+		lengths[0] = 0 // Outliers are found in float, so nothing would read the small network's map.
 	}
-	b.output(TensorOutput, b.opWith("Concat", attrs{"axis": 1}, features...), -1, 1, total, e.Size.Patches())
-	return e.finish(b, true)
+	if e.Selects {
+		lengths[LateMap]++ // the class token
+	}
+	return lengths
+}
+
+// Features returns a graph that extracts an image's features. Its TensorOutput is the concatenation of all feature
+// maps, each of shape [length, width] as given by Lengths and Widths. Every patch vector has unit length.
+//
+// With e.Selects, the late layers cannot run before the early memory bank exists. In place of LateMap, the graph then
+// outputs the early layers' hidden state, from which the caller takes the input of LateFeatures.
+func (e Extractor) Features() ([]byte, error) {
+	b := &builder{}
+	e.normalize(b)
+	features := make([]string, len(e.Widths()))
+	hasSmall := e.Lengths()[0] > 0
+	if hasSmall {
+		copy(features, e.smallFeatures(b))
+	}
+	if e.DINO != nil {
+		d := e.dinoBuilder(b)
+		state := d.earlyLayers(d.adapt(floatInput))
+		features[EarlyMap] = b.unit(d.patchFeatures(state))
+		features[LateMap] = state
+		if !e.Selects {
+			features[LateMap] = b.unit(d.patchFeatures(d.lateLayers(state, d.tokens())))
+		}
+	}
+	var flat []string
+	total := 0
+	for i, width := range e.Widths() {
+		if values := e.Lengths()[i] * width; values > 0 {
+			flat = append(flat, b.reshape(features[i], -1, values))
+			total += values
+		}
+	}
+	b.output(TensorOutput, b.opWith("Concat", attrs{"axis": 1}, flat...), -1, 1, 1, total)
+	return e.finish(b, hasSmall)
 }
 
 // Similarity returns an ONNX graph that computes the cosine similarity of each input vector to each vector in bank. If
@@ -154,24 +193,18 @@ func (e Extractor) Graph(s Scorer) ([]byte, error) {
 	if err := s.check(pick(e.Widths(), e.BankMaps()), max(len(e.Cells), 1)); err != nil {
 		return nil, err
 	}
-	b := &builder{}
-	features := e.extract(b, e.DINO == nil)
-	var terms []string
-	for i, at := range e.BankMaps() {
-		if n := len(e.Cells); n > 0 {
-			terms = append(terms, e.cellTerm(b, features[at], s.Banks[i*n:][:n], e.Widths()[at]))
-			continue
-		}
-		bank := s.Banks[i]
-		nearest := e.nearest(b, features[at], bank.Patches, e.Widths()[at])
-		// Use Relu to keep the distance from going negative, because rounding can give a cosine above 1.
-		distance := b.op("Relu", b.op("Sub", b.scalar(1-bank.Offset), nearest))
-		terms = append(terms, b.op("Mul", distance, b.scalar(bank.Weight)))
+	if e.Selects && (e.Labelled || e.DINO == nil) {
+		return nil, fmt.Errorf(
+			"%w: only a model of grade fine without labels can select patches",
+			inspection.ErrInvalid,
+		)
 	}
-	distance := b.fold("Add", terms) // Chain Add nodes, because the WebGPU backend has no Sum operator.
+	b := &builder{}
+	e.normalize(b)
+	distance, labelMaps := e.distances(b, s)
 	var joined string
 	if e.Labelled {
-		joined = b.opWith("Concat", attrs{"axis": 2}, pick(features, e.LabelMaps())...)
+		joined = b.opWith("Concat", attrs{"axis": 2}, labelMaps...)
 	}
 	if c := s.Classifier; c != nil {
 		distance = b.classify(*c, b.reshape(distance, -1, 1, e.Size.Patches()), joined)
@@ -201,8 +234,50 @@ func (e Extractor) Graph(s Scorer) ([]byte, error) {
 	} else if err := e.markSmallBackbone(b); err != nil {
 		return nil, err
 	}
+	if e.Selects {
+		b.Metadata[selectsKey] = strconv.Itoa(e.Selected())
+	}
 	b.Metadata[onnx.BackboneKey] = b.backbone.String()
 	return e.finish(b, e.DINO == nil)
+}
+
+// distances adds the backbone and the search of the memory banks. It returns each patch's anomaly distance, of the
+// shape [n, patches], and the feature maps that a classifier reads if e.Labelled is set.
+func (e Extractor) distances(b *builder, s Scorer) (distance string, labelMaps []string) {
+	if e.DINO == nil {
+		features := e.smallFeatures(b)
+		return e.term(b, s, 0, features[0]), features[1:]
+	}
+	d := e.dinoBuilder(b)
+	state := d.earlyLayers(d.adapt(floatInput))
+	earlyFeatures := b.unit(d.patchFeatures(state))
+	early := e.term(b, s, EarlyMap, earlyFeatures)
+	bypass := []onnx.Tensor{floatTensor(early, -1, e.Size.Patches())}
+	if e.Selects {
+		distance = e.selectedDistances(d, s, state, early)
+	} else {
+		lateFeatures := b.unit(d.patchFeatures(d.lateLayers(state, d.tokens())))
+		distance = b.op("Add", early, e.term(b, s, LateMap, lateFeatures))
+		labelMaps = []string{earlyFeatures, lateFeatures}
+		bypass = append(bypass, floatTensor(earlyFeatures, -1, e.Size.Patches(), d.width))
+	}
+	b.backbone.Second.Bypass = bypass
+	return distance, labelMaps
+}
+
+// term adds the nodes that compute what one feature map adds to each patch's anomaly distance: see Bank. The features x
+// have the shape [n, patches, width], and the result has the shape [n, patches].
+func (e Extractor) term(b *builder, s Scorer, featureMap int, x string) string {
+	i := slices.Index(e.BankMaps(), featureMap)
+	width := e.Widths()[featureMap]
+	if n := len(e.Cells); n > 0 {
+		return e.cellTerm(b, x, s.Banks[i*n:][:n], width)
+	}
+	bank := s.Banks[i]
+	nearest := e.nearest(b, x, bank.Patches, width)
+	// Use Relu to keep the distance from going negative, because rounding can give a cosine above 1.
+	distance := b.op("Relu", b.op("Sub", b.scalar(1-bank.Offset), nearest))
+	return b.op("Mul", distance, b.scalar(bank.Weight))
 }
 
 func pick[T any](all []T, indices []int) (out []T) {
@@ -283,31 +358,22 @@ func (e Extractor) normalize(b *builder) {
 	}
 }
 
-// extract adds the graph nodes that compute the feature maps, and returns the name of each map's [n, patches, width]
-// tensor. The first map comes from the small built-in network. If `small` is false, that map is skipped and its name is
-// "".
-func (e Extractor) extract(b *builder, small bool) []string {
-	e.normalize(b)
-	unit := func(x string) string {
-		return b.op("Div", x, b.op("Max", b.opWith("ReduceL2", attrs{"axes": []int{-1}}, x), b.scalar(1e-6)))
-	}
+// smallFeatures adds the nodes that compute the feature maps of the small built-in network, as Widths lists them. Each
+// has the shape [n, patches, width].
+func (e Extractor) smallFeatures(b *builder) []string {
 	patches := func(x string) string {
-		return unit(b.transpose(b.reshape(x, -1, Channels, e.Size.Patches()), 0, 2, 1))
+		return b.unit(b.transpose(b.reshape(x, -1, Channels, e.Size.Patches()), 0, 2, 1))
 	}
-	features := []string{""}
-	if small {
-		pooling := attrs{"kernel_shape": []int{3, 3}, "pads": []int{1, 1, 1, 1}}
-		features[0] = patches(b.opWith("AveragePool", pooling, "features"))
-	}
-	if e.DINO != nil {
-		d := dinoBuilder{b, e.DINO, e.Size.rows(), e.Size.columns(), e.Int8}
-		for _, x := range d.encode(d.adapt(floatInput)) {
-			features = append(features, unit(x))
-		}
-	} else if e.Labelled {
+	pooling := attrs{"kernel_shape": []int{3, 3}, "pads": []int{1, 1, 1, 1}}
+	features := []string{patches(b.opWith("AveragePool", pooling, "features"))}
+	if e.DINO == nil && e.Labelled {
 		features = append(features, patches("features"))
 	}
 	return features
+}
+
+func (e Extractor) dinoBuilder(b *builder) dinoBuilder {
+	return dinoBuilder{builder: b, DINO: e.DINO, rows: e.Size.rows(), columns: e.Size.columns(), inInt8: e.Int8}
 }
 
 // finish encodes b's graph as an ONNX file. If `small` is true, the graph is appended to the small built-in backbone.

@@ -11,6 +11,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/taught/taughttest"
 	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/internal/testutil/testenv"
 	"github.com/assay-vision/assay/models"
@@ -51,6 +53,28 @@ func TestTaughtModelGivesTheVerdictsOfTheCPU(t *testing.T) {
 		writeRecipe(n, name, `{"*": {reject_at: 0.5}}`)
 		for i, kind := range []parts.Defect{parts.Good, parts.MissingPlate, parts.Good, parts.BlockedBore} {
 			image, err := parts.JPEG(100+i, kind)
+			testutil.NoError(t, err)
+			covers = append(covers, newPart(name, kind == parts.Good, inspection.FormatJPEG, image))
+		}
+		return covers
+	})
+}
+
+// A model of the grade fine that was taught from good parts selects patches, with operators that no other model has.
+func TestSelectingModelGivesTheVerdictsOfTheCPU(t *testing.T) {
+	const name = "cover"
+	images := t.TempDir()
+	taught := t.TempDir()
+	// With ten images, most patches of a golden image are in the memory bank, and tie for the last selected places.
+	testutil.NoError(t, parts.Write(images, 0, slices.Repeat([]parts.Defect{parts.Good}, 10)))
+	testutil.WriteFile(t, filepath.Join(taught, teach.BackboneFile), taughttest.Backbone(t))
+	testutil.MustRun(t, testutil.Command(t, "assayd", "teach", "--grade=fine", "--size=128", "--align=none",
+		"--name", name, "--models", taught, "--recipes", t.TempDir(), images))
+	compareWithCPU(t, func(n *testutil.Node) (covers []part) {
+		copyModel(n, os.DirFS(taught), name)
+		writeRecipe(n, name, `{"*": {reject_at: 0.5}}`)
+		for _, kind := range []parts.Defect{parts.Good, parts.MissingPlate} {
+			image, err := parts.JPEG(100, kind)
 			testutil.NoError(t, err)
 			covers = append(covers, newPart(name, kind == parts.Good, inspection.FormatJPEG, image))
 		}
