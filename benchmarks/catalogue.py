@@ -8,6 +8,7 @@ benchmarks/catalogue.md explains the table. Needs numpy and Pillow.
 import argparse
 import concurrent.futures
 import contextlib
+import hashlib
 import json
 import os
 import pathlib
@@ -28,6 +29,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 ASSAYD = ROOT / "bin/assayd"
 GOOD = 8  # images of a product: they fill its memory bank
 FRAMES = 10
+COPIES = 20
 
 sys.path.append(str(ROOT / "scripts"))
 from child_node import ChildNode  # noqa: E402
@@ -45,7 +47,7 @@ def wait(condition):
         time.sleep(0.05)
 
 
-def teach(args, name, grade, render):
+def teach(args, name, grade, render, program=ASSAYD):
     """Returns the folder of a product, which is kept for later runs. render turns a cover into one of its images."""
     home = args.out / "products" / name
     if (home / "recipes").exists():
@@ -56,7 +58,7 @@ def teach(args, name, grade, render):
         folder.mkdir(parents=True, exist_ok=True)
         render(Image.open(cover).convert("L")).save(folder / f"{name}-{i}.pgm")
     flags = [f"--models={home}/models", f"--recipes={home}/recipes", f"--set=models.dir={args.out}", "--align=none"]
-    run(ASSAYD, "teach", f"--name={name}", f"--grade={grade}", *flags, home / "good")
+    run(program, "teach", f"--name={name}", f"--grade={grade}", *flags, home / "good")
     return home
 
 
@@ -165,6 +167,63 @@ def catalogue(args, grade, bar):
             yield "100 products, standard: resident memory, MB", [node.resident_after_frames()], "at most", 2000
 
 
+def int8_copies(home, folder):
+    """Yields copies of a product under other names. They have only the int8 graph, so a node need not profile them."""
+    for number in range(1 + COPIES):
+        name = f"copy-{number:02}"
+        copy = folder / name
+        version = copy / "models" / name / "1"
+        shutil.copytree(home / "models" / home.name / "1", version, copy_function=os.link)
+        (version / "model.int8.onnx").replace(version / "model.onnx")
+        manifest = re.sub(r"(?m)^variants:\n.*\n", "", (version / "model.yaml").read_text())
+        (version / "model.yaml").unlink()
+        (version / "model.yaml").write_text(f"# {name}\n{manifest}")  # the comment gives the copy its own digest
+        recipe = (home / f"recipes/{home.name}.yaml").read_text()
+        # The first copy gets the same frame twice, and no frame may be late on a busy machine.
+        recipe = re.sub(r"(?m)^  refuse_repeated:.*\n", "", recipe)
+        recipe = re.sub(r"(?m)^budget:.*", "budget: 60s", recipe)
+        shutil.copytree(home / f"recipes/{home.name}-template", copy / f"recipes/{name}-template")
+        (copy / f"recipes/{name}.yaml").write_text(recipe.replace(home.name, name))
+        (copy / "frames").mkdir()
+        shutil.copy(min((home / "frames").iterdir()), copy / "frames")
+        yield copy
+
+
+def own_product(args, program):
+    """Returns a product of the grade fine that the given program has taught."""
+    name = "own-" + hashlib.sha256(program.read_bytes()).hexdigest()[:8]
+    return teach(args, name, "fine", lambda cover: cover, program)
+
+
+def further(args):
+    costs = []
+    for program in args.programs:
+        node = Node(args, program)
+        first, *others = int8_copies(own_product(args, program), node.home / "copies")
+        resident = []
+        for homes in ([first], others):
+            with node.add(homes).running("inference.measure=0s"):
+                resident.append(node.resident_after_frames())
+        costs.append((resident[1] - resident[0]) / COPIES)
+    yield "grade fine: memory for each further product, MB", costs, "<=", 1.1
+
+
+def restart(args):
+    nodes = [Node(args, program).add([own_product(args, program)]) for program in args.programs]
+    for node in nodes:
+        with node.running():
+            node.resident_after_frames()
+            node.assay("job", "--line=line-1", "--station=station-1", "--recipe", node.products[0].name)
+
+    def seconds(node):
+        with node.running():
+            return node.seconds
+
+    rounds = [[seconds(node) for node in nodes] for _ in range(3)]
+    medians = [statistics.median(of) for of in zip(*rounds, strict=True)]
+    yield "one product, fine: ready for the job order, s", medians, "<=", 1.1
+
+
 def speed(args):
     [home] = products(args, "fine", 1)
     nodes = [args.stack.enter_context(Node(args, program).add([home]).running()) for program in args.programs]
@@ -212,6 +271,8 @@ def images(args):
 CASES = {
     "speed": speed,
     "images": images,
+    "further": further,
+    "restart": restart,
     "standard": lambda args: catalogue(args, "standard", 0.12),
     "fine": lambda args: catalogue(args, "fine", 0.2),
 }

@@ -27,6 +27,8 @@ type PeersConfig struct {
 	Before string
 	Source string // the repository's root
 	Data   string // Data is the directory of external models, from $INSPECTION_DATA. It may be empty.
+	// BackboneDir is the directory with the backbone of grade fine. Without that file, its workloads are skipped.
+	BackboneDir string
 	// Python is the path of an interpreter with mosec installed. If the path is empty, mosec is skipped.
 	Python       string
 	Mosec        string // mosec's version, for the report
@@ -190,23 +192,34 @@ func (r *comparison) startNodes(ctx context.Context) (err error) {
 	if r.work.keepingBar > 0 && r.Python != "" {
 		err = startKeeping(keepsNoneColumn, r.Program, "none")
 	}
-	if r.Before != "" && err == nil {
-		_, err = r.startNode(ctx, beforeColumn, nodeConfig{program: r.Before})
+	if r.Before == "" || err != nil {
+		return err
+	}
+	work, err := r.work.forBefore(ctx)
+	if err == nil {
+		_, err = r.startNodeOn(ctx, work, beforeColumn, nodeConfig{program: r.Before})
 	}
 	return err
 }
 
 // startNode starts a node, adds it to the comparison under the given name, and warms it up.
 func (r *comparison) startNode(ctx context.Context, name string, config nodeConfig) (*nodeTarget, error) {
+	return r.startNodeOn(ctx, r.work, name, config)
+}
+
+// startNodeOn is like startNode, but takes the model, the recipe and the expected answers from work.
+func (r *comparison) startNodeOn(
+	ctx context.Context, work *peerWorkload, name string, config nodeConfig,
+) (*nodeTarget, error) {
 	config.dir = filepath.Join(r.work.dir, fmt.Sprint("node", len(r.all)))
-	config.recipes = cmp.Or(config.recipes, r.work.recipes())
-	config.models = r.work.models()
+	config.recipes = cmp.Or(config.recipes, work.recipes())
+	config.models = work.models()
 	config.benchmarkID = func() string { return r.work.name }
 	child, err := startNodeProcess(ctx, config)
 	if err != nil {
 		return nil, err
 	}
-	node, err := newNodeTarget(ctx, child, r.work)
+	node, err := newNodeTarget(ctx, child, work)
 	if err != nil {
 		child.Stop()
 		return nil, err

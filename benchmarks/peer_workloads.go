@@ -33,6 +33,9 @@ type peerCase struct {
 	small   bool // small selects frames of 640 x 640 pixels instead of 5 megapixels.
 	// sharedMemory sends frames to the Assay node through shared memory. Frames for mosec always use TCP.
 	sharedMemory bool
+	// taughtByEach makes the earlier build teach its own model, so that the comparison includes changes to the graph.
+	taughtByEach bool
+	badParts     int // badParts is the number of defective parts from which prepareFine teaches.
 }
 
 // peerCases returns the workloads on which Assay is compared with mosec.
@@ -52,6 +55,21 @@ func peerCases() []peerCase {
 			goal:    1.2,
 			prepare: (*peerWorkload).prepareTaught,
 			format:  inspection.FormatJPEG,
+		},
+		{
+			name:         "fine-jpeg",
+			title:        "taught model of grade fine, small real JPEG",
+			prepare:      (*peerWorkload).prepareFine,
+			format:       inspection.FormatJPEG,
+			taughtByEach: true,
+		},
+		{
+			name:         "fine-classifier",
+			title:        "taught model of grade fine with a classifier, small real JPEG",
+			prepare:      (*peerWorkload).prepareFine,
+			format:       inspection.FormatJPEG,
+			taughtByEach: true,
+			badParts:     10,
 		},
 		{
 			name:    "yolox-jpeg",
@@ -118,6 +136,8 @@ const (
 	peerReportAt = 0.1
 	// optimisedVariant is the name of the quantised version that Assay creates from a user's model.
 	optimisedVariant = "int8"
+	// taughtKeeps describes which images the recipe of a taught product saves.
+	taughtKeeps = "every frame, most passed ones reduced, as `assayd teach` writes it"
 )
 
 func (w *peerWorkload) models() string  { return filepath.Join(w.dir, "models") }
@@ -194,7 +214,7 @@ func (w *peerWorkload) frameSize() image.Point {
 func (w *peerWorkload) prepareTaught(ctx context.Context) error {
 	const goodImages = 20
 	w.model = "cover"
-	w.keeps = "every frame, most passed ones reduced, as `assayd teach` writes it"
+	w.keeps = taughtKeeps
 	all, err := drawFrames(goodImages+largeFrames, w.format, func(i int) (image.Image, error) {
 		if i == goodImages {
 			return drawCover(i, parts.MissingBolt)

@@ -19,6 +19,8 @@ HIGHEST_SCORE = 1.0
 FLAGGED_SHARE = 0.1
 # The percentage of escapes at FLAGGED_SHARE by commit 8a6d9277, which took the whole images: the mean of LOOSE.
 LOOSE_ESCAPES_BEFORE = 37.2
+# The baseline of image AUROC, as the mean of the first three draws. See "Selected patches" in benchmarks/taught.md.
+BASELINE = dict(zip(LOOSE + OTHERS, [90.2, 97.6, 96.3, 99.3, 98.3, 96.0, 93.8, 80.2, 95.9], strict=True))
 
 
 def without_copies(tests, training):
@@ -132,7 +134,11 @@ def pooled_share(rows):
 
 def product_bars(rows, mean):
     """Returns the name, value, sign and limit of each bar. mean(names, grade, key) averages a figure over the draws."""
+    gains = {p: mean([p], "fine") - auroc for p, auroc in BASELINE.items()}
     return [
+        ("nine products, fine: AUROC minus baseline", np.mean(list(gains.values())), ">=", -0.3),
+        *((f"{p}, fine: AUROC minus baseline", gain, ">=", -2) for p, gain in gains.items()),
+        ("nine products, fine: models with an int8 graph, %", 100 * mean(BASELINE, "fine", "int8"), ">=", 100),
         *((f"{p}: good images located, %", mean([p], "fine", "located"), ">=", 97) for p in LOOSE),
         ("loose parts: escapes over before", mean(LOOSE, "fine", "escapes") / LOOSE_ESCAPES_BEFORE, "<=", 0.7),
         ("all good images, a share of 10 %: flagged, %", pooled_share(rows), ">=", 6),

@@ -38,7 +38,13 @@ func run(ctx context.Context) error {
 	flag.StringVar(&cfg.Before, "before", "", "the assayd of an earlier commit")
 	flag.StringVar(&cfg.BeforeCommit, "before-commit", "", "that commit, for the results")
 	flag.StringVar(&cfg.Source, "source", ".", "the repository's root")
-	flag.StringVar(&cfg.Data, "data", os.Getenv("INSPECTION_DATA"), "folder with models/yolox_nano")
+	flag.StringVar(
+		&cfg.Data,
+		"data",
+		os.Getenv("INSPECTION_DATA"),
+		"folder with models/yolox_nano and teach/commutator",
+	)
+	flag.StringVar(&cfg.BackboneDir, "backbone", "build/bench/fine", "folder with the backbone of grade fine")
 	flag.StringVar(&cfg.Python, "python", "", "Python of an environment that has mosec (default: no mosec)")
 	flag.StringVar(&cfg.Mosec, "mosec", "", "its version, for the results")
 	flag.StringVar(&only, "only", "", "workloads to measure, such as taught-raw,steel-jpeg (default: all)")

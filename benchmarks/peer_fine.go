@@ -1,0 +1,89 @@
+package benchmarks
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"image/jpeg"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach"
+)
+
+// prepareFine teaches a model of the grade fine from photographs of 20 good commutators, and of w.badParts defective
+// ones. The frames to inspect show other commutators, and the first one is defective.
+func (w *peerWorkload) prepareFine(ctx context.Context) error {
+	const goodImages = 20
+	if _, err := os.Stat(filepath.Join(w.config.BackboneDir, teach.BackboneFile)); err != nil {
+		return notMeasuredError{"the backbone is missing: run make fine MODELS=" + w.config.BackboneDir}
+	}
+	w.model = "commutator"
+	w.keeps = taughtKeeps
+	bad, err := w.readCommutators("test/defect", 1)
+	if err != nil {
+		return err
+	}
+	good, err := w.readCommutators("test/good", largeFrames-1)
+	if err != nil {
+		return err
+	}
+	w.frames = slices.Concat(bad, good)
+
+	images := filepath.Join(w.dir, "images")
+	for label, count := range map[string]int{"good": goodImages, "defect": w.badParts} {
+		frames, err := w.readCommutators("train/"+label, count)
+		if err == nil && count > 0 {
+			err = writeFrames(filepath.Join(images, label), frames)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if w.badParts == 0 {
+		images = filepath.Join(images, "good")
+	}
+	// The cycle time becomes the recipe's budget, which must allow for the wait behind the other frames in flight.
+	return runProgram(ctx, w.config.Program, "teach", "--grade=fine", "--align=none", "--cycle-time=60s",
+		"--set=models.dir="+w.config.BackboneDir, "--name="+w.model, "--models="+w.models(), "--recipes="+w.recipes(),
+		images)
+}
+
+// readCommutators returns the first `count` JPEG files in a folder of the commutators' data set, unchanged.
+func (w *peerWorkload) readCommutators(folder string, count int) (frames []inspection.Frame, _ error) {
+	folder = filepath.Join("teach/commutator", folder)
+	files, _ := filepath.Glob(filepath.Join(w.config.Data, folder, "*.jpg"))
+	if len(files) < count {
+		return nil, notMeasuredError{fmt.Sprintf("$INSPECTION_DATA/%s has fewer than %d images", folder, count)}
+	}
+	for _, file := range files[:count] {
+		data, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		header, err := jpeg.DecodeConfig(bytes.NewReader(data))
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", file, err)
+		}
+		frames = append(frames, inspection.Frame{View: "top", Image: inspection.Image{
+			Format: inspection.FormatJPEG,
+			Width:  header.Width,
+			Height: header.Height,
+			Data:   inspection.NewBuffer(nil, data),
+		}})
+	}
+	return frames, nil
+}
+
+// forBefore returns the workload for the earlier build. That is w itself, unless each build teaches its own model.
+func (w *peerWorkload) forBefore(ctx context.Context) (*peerWorkload, error) {
+	if !w.taughtByEach {
+		return w, nil
+	}
+	c := w.config
+	c.Program = c.Before
+	c.Dir = filepath.Join(w.dir, beforeColumn)
+	return newPeerWorkload(ctx, c, w.peerCase)
+}
