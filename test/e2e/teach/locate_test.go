@@ -139,11 +139,16 @@ func TestStillPartsAreCutOutByTheirSilhouetteUnlessTheUserDeclines(t *testing.T)
 	if crop := made.GetReport().GetInspected(); whole.GetAlign() != "none" || len(crop) != 4 {
 		t.Errorf("got %s with align=none, and the crop %v without it", whole.GetAlign(), crop)
 	}
-	if j := l.send(
-		"turned",
-		halfSize(assembly.New(20, assembly.Good)),
-	).Judgement; j.Facts.Pose == nil ||
-		j.Misshapen() {
+	turned := l.send("turned", halfSize(assembly.New(20, assembly.Good)))
+	if j := turned.Judgement; j.Facts.Pose == nil || j.Misshapen() {
 		t.Errorf("a turned part was not located: %s", j.Detail)
+	}
+
+	// Learning must cut out a new part as the first teaching did. A whole frame would be reported as an outlier.
+	l.dispose(string(l.send("new", still(21)).ID),
+		&assayv1.NewDisposition{Id: "first", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD})
+	r := must(l.client().Learn(l.Context(), learnCover)).GetReport()
+	if r.GetAdded().GetGood() != 1 || len(r.GetOutliers()) > 0 {
+		t.Errorf("got %v, want the new part learned, and no outlier", r)
 	}
 }
