@@ -162,7 +162,10 @@ func (f *filler) fillFields(v reflect.Value, parents []reflect.Type) {
 		}
 		if key == "" && !field.Anonymous {
 			key = field.Name
-			f.untagged = append(f.untagged, v.Type().String()+"."+field.Name)
+			// We cannot tag the standard library's types, such as image.Point, but their names never change.
+			if pkg := v.Type().PkgPath(); pkg == "" || strings.Contains(pkg, ".") {
+				f.untagged = append(f.untagged, v.Type().String()+"."+field.Name)
+			}
 		}
 		f.fill(value, key, append(parents, v.Type()))
 	}
