@@ -14,8 +14,8 @@ import (
 type IdleSessions struct {
 	mu sync.Mutex
 	// stack lists the idle sessions. The newest is reused first, so that surplus sessions stay idle and expire.
-	stack  []*idleSession
-	closed bool
+	stack []*idleSession
+	pools int // the number of open pools
 }
 
 type idleSession struct {
@@ -24,9 +24,12 @@ type idleSession struct {
 }
 
 // Open returns a connection pool that keeps its idle sessions in i, where other pools can reuse them. It is otherwise
-// like the package-level Open. All pools that share i must have the same cfg, and closing any of them closes the idle
+// like the package-level Open. All pools that share i must have the same cfg, and closing the last pool closes the idle
 // sessions.
 func (i *IdleSessions) Open(cfg Config, conns int, timeout time.Duration) *sql.DB {
+	i.mu.Lock()
+	i.pools++
+	i.mu.Unlock()
 	db := sql.OpenDB(connector{cfg: cfg, timeout: timeout, shared: i})
 	db.SetMaxOpenConns(conns)
 	// Stop database/sql from keeping idle connections. Conn.Close keeps them instead, on a stack that the pools share.
@@ -58,7 +61,7 @@ func (i *IdleSessions) put(s *session) bool {
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.closed {
+	if i.pools == 0 {
 		return false
 	}
 	idle := &idleSession{session: s}
@@ -84,8 +87,12 @@ func (i *IdleSessions) close() {
 		return
 	}
 	i.mu.Lock()
-	i.closed = true
+	i.pools--
+	inUse := i.pools > 0
 	i.mu.Unlock()
+	if inUse {
+		return
+	}
 	for s := i.take(); s != nil; s = i.take() {
 		s.close(context.Background())
 	}

@@ -95,7 +95,8 @@ func (p *clusterState) formatInstant(at inspection.Instant) string {
 // station is "LINE/STATION", or "" for any station. p must contain that station's camera registrations.
 func (p *clusterState) listDoubts(began inspection.Instant, station string) (doubts []string) {
 	doubt := func(j journalRow, format string, args ...any) {
-		remedy := fmt.Sprintf("start node %s, or if it is gone for good run 'assay cluster forget %[1]s'", j.node)
+		remedy := fmt.Sprintf("if node %s is running and connected, wait until it has shipped its journal; "+
+			"otherwise start node %[1]s, or if it is gone for good run 'assay cluster forget %[1]s'", j.node)
 		if p.isReplaced(j) {
 			remedy = fmt.Sprintf("its journal is lost; 'assay cluster forget %s' accepts that", j.node)
 		}

@@ -181,7 +181,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 	if err := j.renameIfCopy(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("store: open the journal: %w", err), j.file.db.Close())
 	}
-	j.writer = newWriter(postgres.Open(s.cfg.Shared, 1, max(shortTimeout, 2*cfg.Lease)), s.cfg)
+	j.writer = newWriter(s.sessions.Open(s.cfg.Shared, 1, max(shortTimeout, 2*cfg.Lease)), s.cfg)
 	j.writer.monotonic = s.w.monotonic
 	j.writer.deadlines = s.w.deadlines
 	j.writer.lockQueue = s.w.lockQueue

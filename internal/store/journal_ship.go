@@ -90,7 +90,13 @@ func (j *Journal) shipLoop(ctx context.Context) {
 	for ctx.Err() == nil {
 		j.mu.Lock()
 		idle := j.attached && j.shipped == j.last
+		spare := idle && len(j.registered) == 0
 		j.mu.Unlock()
+		// A node without cameras rarely writes, so it does not keep one of the database's limited sessions for that. A node
+		// with cameras does, because the session has the prepared statements that the next frame needs.
+		if spare {
+			j.writer.releaseShared()
+		}
 		if idle {
 			select {
 			case <-j.ship:

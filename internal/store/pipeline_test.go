@@ -125,6 +125,31 @@ func TestIntegrationSharedRoundTripsOfABacklog(t *testing.T) {
 	}
 }
 
+// After an outage, the node of a station's other camera may already have shipped a later run of each part.
+func TestIntegrationSharedRoundTripsOfAnOvertakenBacklog(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	now := s.Now()
+	frames := func(first uint64, run, view string, age time.Duration) []inspection.Entry {
+		entries := newParts(first, 7) // seven good parts
+		for i, e := range entries {
+			e.Frame.Serial, e.Frame.RunID, e.Frame.View = fmt.Sprint("p", i), fmt.Sprint(run, i), view
+			at := now.Add(-age)
+			entries[i].At = inspection.CaptureTime{Earliest: at, Taken: at, Latest: at, Received: at}
+		}
+		return entries
+	}
+	noError(t, s.Commit(t.Context(), frames(1, "first", "top", time.Minute)))
+	noError(t, s.Commit(t.Context(), frames(9, "second", "top", 0)))
+	items, err := prepare(frames(17, "first", "bottom", time.Minute))
+	noError(t, err)
+	before := roundTrips(pipeline{s.w.conn})
+	noError(t, s.w.transactFirst(t.Context(), func(t *Tx) { t.prefetchShipment(shipment{}, items) },
+		func(t *Tx) error { return t.applyShipment(shipment{}, items) }))
+	if got := roundTrips(pipeline{s.w.conn}) - before; got != 4 {
+		t.Errorf("got %d round trips, want 4 for any number of frames", got)
+	}
+}
+
 func TestIntegrationSharedRoundTripsOfClosingParts(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
 	noError(t, s.Commit(t.Context(), newParts(1, 40)))

@@ -144,6 +144,7 @@ func mayBeEscaped(s string) bool {
 // This saves three round trips per frame when the journal is shipped. Call it after prefetchFrames.
 func (t *Tx) prefetchKnownSerials(items []preparedEntry) error {
 	seen := map[string]bool{}
+	var overtaken []frameInfo
 	for _, it := range items {
 		f := it.Frame
 		if f == nil || seen[f.Serial] { // only a serial's first frame can use prefetched answers
@@ -164,7 +165,27 @@ func (t *Tx) prefetchKnownSerials(items []preparedEntry) error {
 		if !slices.ContainsFunc(runs, sameSerial) {
 			continue
 		}
-		t.prefetchKnownSerial(frameInfo{frame: f, judged: it.Judgement, xxh128: it.Image.XXH128}, runs)
+		m := frameInfo{frame: f, judged: it.Judgement, xxh128: it.Image.XXH128}
+		t.prefetchKnownSerial(m, runs)
+		isLater := func(r *runRow) bool { return sameSerial(r) && r.RunID != f.RunID && r.Order.Start > it.At.Taken }
+		if f.RunID != "" && it.At.Taken != 0 && slices.ContainsFunc(runs, isLater) {
+			overtaken = append(overtaken, m)
+		}
+	}
+	return t.prefetchSupersededRuns(overtaken)
+}
+
+// prefetchSupersededRuns prefetches for frames whose part already has a later run. This is common after an outage, when
+// the node of a station's other camera has shipped its journal first. The frames' own runs are then not among the
+// current runs, and each frame would cost two more round trips under the write lock.
+func (t *Tx) prefetchSupersededRuns(frames []frameInfo) error {
+	for _, m := range frames {
+		of := stationSerial{m.frame.Key.Line, m.frame.Key.Station, m.frame.Serial}
+		own, err := namedRunQuery(t.Dialect(), of, m.frame.RunID).All(t.ctx, t)
+		if err != nil {
+			return err
+		}
+		t.prefetchKnownSerial(m, own)
 	}
 	return nil
 }

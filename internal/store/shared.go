@@ -49,13 +49,12 @@ func (s *Store) openShared(ctx context.Context) (err error) {
 		)
 	}
 	s.leases = postgres.Open(cfg.Shared, 2, shortTimeout)
-	s.w = newWriter(postgres.Open(cfg.Shared, 1, roundTripTimeout), cfg)
-	var readers postgres.IdleSessions
-	s.queryPool, err = s.newReader(ctx, readers.Open(cfg.Shared, cfg.Readers, cfg.QueryTime+roundTripTimeout))
+	s.w = newWriter(s.sessions.Open(cfg.Shared, 1, roundTripTimeout), cfg)
+	s.queryPool, err = s.newReader(ctx, s.sessions.Open(cfg.Shared, cfg.Readers, cfg.QueryTime+roundTripTimeout))
 	if err != nil {
 		return err
 	}
-	if s.nodePool, err = s.newReader(ctx, readers.Open(cfg.Shared, nodeReaders, roundTripTimeout)); err != nil {
+	if s.nodePool, err = s.newReader(ctx, s.sessions.Open(cfg.Shared, nodeReaders, roundTripTimeout)); err != nil {
 		return err
 	}
 	background, cancel := context.WithCancel(context.WithoutCancel(ctx))

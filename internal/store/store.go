@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/datadir"
+	"github.com/assay-vision/assay/internal/postgres"
 )
 
 // Store keeps results in the node's own SQLite file, or in a PostgreSQL database that other Stores write to as well.
@@ -31,6 +32,8 @@ type Store struct {
 	queryPool *ReadPool // queryPool serves clients' queries, which may be slow and numerous.
 	nodePool  *ReadPool // nodePool serves the node's own queries, so that they never wait behind clients' queries.
 
+	// sessions has the idle PostgreSQL sessions that the readers and the writers share.
+	sessions postgres.IdleSessions
 	// leases is a PostgreSQL pool reserved for lease and clock queries, so that they never wait behind other queries.
 	leases  *sql.DB
 	syncing sync.Mutex // syncing serialises the calls to syncClock.

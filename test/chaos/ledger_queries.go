@@ -85,6 +85,16 @@ func (l *ledger) answered(q *interlockQuery, a *assayv1.CheckInterlockResponse, 
 func (l *ledger) refused(q *interlockQuery, a *assayv1.CheckInterlockResponse, id int) {
 	p := q.part
 	p.refusal = a.GetRefusal() + " " + a.GetDetail()
+	// While a station waits for a node, all of its parts get the same refusal, so one part asks for all of them.
+	// Otherwise 200 useless queries a second would take the cores that the nodes need to ship their journals. Asking less
+	// often can only make the measured wait longer.
+	if !p.since.IsZero() && strings.Contains(a.GetDetail(), "has not reached the database") {
+		for _, other := range l.waiting {
+			if other.station == p.station {
+				other.asked = time.Now()
+			}
+		}
+	}
 	// Remember whether the database knows of a defect from run id. Look for an unresolved finding of that run: a FAIL
 	// verdict is no proof, because it may be inherited from an earlier one.
 	own := func(f *assayv1.StandingFinding) bool {
