@@ -106,7 +106,12 @@ func (p *Pixels) RGB(x, y int) (r, g, b uint8) {
 type ToolResult struct {
 	// Values are the measurements to record for the region. A number outside its limits fails the region.
 	Values []Value
-	// Defects lists faults that the tool is sure of. The recipe's score thresholds do not apply to them.
+	// OtherPlaces repeats an entry of Values for each further place at which that value is outside its limits, worst
+	// first. For example, Values has the height of the largest burr, and OtherPlaces has those of the smaller burrs.
+	// Each place becomes a defect of its own, up to MaxPlaces, but is not recorded as a measurement.
+	OtherPlaces []Value
+	// Defects lists faults that the tool is sure of, one for each separate place. The recipe's score thresholds do not
+	// apply to them.
 	Defects []RegionDefect
 	// Scored contains a model's detections with their scores. The rules in Tool.Classes decide which detections count
 	// as defects.

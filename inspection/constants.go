@@ -3,6 +3,7 @@ package inspection
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 )
@@ -47,6 +48,17 @@ type Proof struct {
 	Within float64 // Within is the largest allowed error, in Unit.
 	// Share is the allowed error as a fraction of the measured value. If Within allows a larger error, Within applies.
 	Share float64
+	// Limit is set if the value has only this one limit, and therefore no tolerance width. The allowed error is then
+	// MaxBias times the known part's distance from the limit.
+	Limit *float64
+}
+
+// AllowedError returns how far the measured value may be from the known part's true value, in Unit.
+func (p Proof) AllowedError(measured, truth float64) float64 {
+	if p.Limit != nil {
+		return MaxBias * math.Abs(truth-*p.Limit)
+	}
+	return max(p.Within, p.Share*math.Abs(measured))
 }
 
 // MaxBias is the largest allowed error when measuring a known part, as a fraction of the tolerance width. The limit

@@ -210,19 +210,8 @@ func (c *evaluation) evaluateResult(result ToolResult, stated Identity) {
 			continue
 		}
 		c.values = append(c.values, v)
-		if class := v.Fault(); class != "" {
-			d := c.defectAt(class, v.Place)
-			d.Value = new(v)
-			c.call(d, v.String())
-		}
 	}
-	for _, found := range result.Defects {
-		d := c.defectAt(found.Class, found.Place)
-		if found.Review {
-			d.Verdict = Review
-		}
-		c.call(d, found.Detail)
-	}
+	c.callPlaces(result)
 }
 
 // checkExpected reports a defect for each class with too few or too many objects. It must run after suppressOverlaps,

@@ -17,6 +17,9 @@ type Value struct {
 	Min    *float64 `json:"min,omitempty"`  // Min is the lowest number that passes, or nil for no limit.
 	Max    *float64 `json:"max,omitempty"`  // Max is the highest number that passes, or nil for no limit.
 	Text   string   `json:"text,omitempty"`
+	// Nominal is the drawing's nominal size, as 24 is in "24 +0.05/-0". It is nil if the nominal size is unknown or
+	// lies midway between Min and Max.
+	Nominal *float64 `json:"nominal,omitempty"`
 	// Place is the area in which the value was measured, in frame pixels. It becomes the defect's box if the value is
 	// out of limits. The zero Box means the whole region.
 	Place Box `json:"-"`
@@ -53,7 +56,7 @@ func (v Value) Fault() string {
 // isValid reports whether v is well formed. All its numbers have to be finite, and Min and Max may be set only together
 // with Number.
 func (v Value) isValid() bool {
-	for _, x := range [...]*float64{v.Number, v.Min, v.Max} {
+	for _, x := range [...]*float64{v.Number, v.Min, v.Max, v.Nominal} {
 		if x != nil && (v.Number == nil || !finite(*x)) {
 			return false
 		}

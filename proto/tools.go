@@ -85,7 +85,15 @@ func toRegionResult(m *assayv1.RegionResult) inspection.RegionResult {
 // FromValue converts a value measured by an inspection tool to a protobuf message. The message shares its pointer
 // fields with v.
 func FromValue(v inspection.Value) *assayv1.ToolValue {
-	return &assayv1.ToolValue{Name: v.Name, Number: v.Number, Unit: v.Unit, Min: v.Min, Max: v.Max, Text: v.Text}
+	return &assayv1.ToolValue{
+		Name:    v.Name,
+		Number:  v.Number,
+		Unit:    v.Unit,
+		Min:     v.Min,
+		Max:     v.Max,
+		Text:    v.Text,
+		Nominal: v.Nominal,
+	}
 }
 
 // ToValue converts a protobuf message to a measured value. A nil message gives the zero Value.
@@ -93,7 +101,15 @@ func ToValue(m *assayv1.ToolValue) inspection.Value {
 	if m == nil {
 		return inspection.Value{}
 	}
-	return inspection.Value{Name: m.Name, Number: m.Number, Unit: m.Unit, Min: m.Min, Max: m.Max, Text: m.Text}
+	return inspection.Value{
+		Name:    m.Name,
+		Number:  m.Number,
+		Unit:    m.Unit,
+		Min:     m.Min,
+		Max:     m.Max,
+		Text:    m.Text,
+		Nominal: m.Nominal,
+	}
 }
 
 func fromCodeReading(r inspection.CodeReading) *assayv1.CodeReading {

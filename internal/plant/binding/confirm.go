@@ -159,7 +159,7 @@ func (t toolState) checkKnownPart(j *inspection.Judgement, truth map[string]floa
 		}
 		if v := valueOf(g, proof.Value); v.Number != nil && (isStated || !proof.Stated) {
 			note := fmt.Sprintf("region %s measures %s %g for a true %g", g.Name, v.Name, *v.Number, want)
-			within := max(proof.Within, proof.Share*math.Abs(*v.Number))
+			within := proof.AllowedError(*v.Number, want)
 			if !(math.Abs(*v.Number-want) <= within+rounding) {
 				return nil, refused("%s, and may be off by %.3g at most: %s", note, within, remedy)
 			}

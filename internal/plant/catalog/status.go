@@ -114,6 +114,9 @@ func (c *Catalog) warnings(entry *recipeEntry) (messages []string) {
 	if advice := c.sizes.missingSizeHint(entry.recipe); advice != "" {
 		messages = append(messages, advice)
 	}
+	if warning := entry.recipe.MissingKeyWarning(); warning != "" {
+		messages = append(messages, warning)
+	}
 	return slices.Concat(messages, entry.recipe.Risks(), entry.recipe.ChallengePartWarnings())
 }
 

@@ -133,9 +133,10 @@ func (p *dfqPart) describe(t *dfqText, number, first int) {
 		t.field(2001, first+i, c.region+"."+c.Name)
 		t.field(2002, first+i, c.region+" "+c.Name)
 		t.field(2022, first+i, strconv.Itoa(c.decimals))
-		if c.Min != nil && c.Max != nil {
-			t.field(2101, first+i, decimal(inspection.Rounded((*c.Min+*c.Max)/2, 9)))
+		if c.Nominal == nil && c.Min != nil && c.Max != nil {
+			c.Nominal = inspection.Rounded((*c.Min+*c.Max)/2, 9)
 		}
+		t.field(2101, first+i, decimal(c.Nominal))
 		t.field(2110, first+i, decimal(c.Min))
 		t.field(2111, first+i, decimal(c.Max))
 		t.field(2142, first+i, c.Unit)

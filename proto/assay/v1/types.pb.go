@@ -1101,7 +1101,9 @@ type ToolValue struct {
 	// The highest number that passes. Absent: no limit.
 	Max *float64 `protobuf:"fixed64,5,opt,name=max,proto3,oneof" json:"max,omitempty"`
 	// The text that was read. Empty if the value is a number.
-	Text          string `protobuf:"bytes,6,opt,name=text,proto3" json:"text,omitempty"`
+	Text string `protobuf:"bytes,6,opt,name=text,proto3" json:"text,omitempty"`
+	// The drawing's nominal size, as 24 is in "24 +0.05/-0". Absent if it is unknown or lies midway between the limits.
+	Nominal       *float64 `protobuf:"fixed64,7,opt,name=nominal,proto3,oneof" json:"nominal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1176,6 +1178,13 @@ func (x *ToolValue) GetText() string {
 		return x.Text
 	}
 	return ""
+}
+
+func (x *ToolValue) GetNominal() float64 {
+	if x != nil && x.Nominal != nil {
+		return *x.Nominal
+	}
+	return 0
 }
 
 // What a code tool found in one of its regions.
@@ -2403,17 +2412,20 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x06radius\x18\x03 \x01(\x01R\x06radius\"#\n" +
 	"\x05Point\x12\f\n" +
 	"\x01x\x18\x01 \x01(\x01R\x01x\x12\f\n" +
-	"\x01y\x18\x02 \x01(\x01R\x01y\"\xad\x01\n" +
+	"\x01y\x18\x02 \x01(\x01R\x01y\"\xd8\x01\n" +
 	"\tToolValue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
 	"\x06number\x18\x02 \x01(\x01H\x00R\x06number\x88\x01\x01\x12\x12\n" +
 	"\x04unit\x18\x03 \x01(\tR\x04unit\x12\x15\n" +
 	"\x03min\x18\x04 \x01(\x01H\x01R\x03min\x88\x01\x01\x12\x15\n" +
 	"\x03max\x18\x05 \x01(\x01H\x02R\x03max\x88\x01\x01\x12\x12\n" +
-	"\x04text\x18\x06 \x01(\tR\x04textB\t\n" +
+	"\x04text\x18\x06 \x01(\tR\x04text\x12\x1d\n" +
+	"\anominal\x18\a \x01(\x01H\x03R\anominal\x88\x01\x01B\t\n" +
 	"\a_numberB\x06\n" +
 	"\x04_minB\x06\n" +
-	"\x04_max\"\xb9\x02\n" +
+	"\x04_maxB\n" +
+	"\n" +
+	"\b_nominal\"\xb9\x02\n" +
 	"\vCodeReading\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x16\n" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12\x12\n" +

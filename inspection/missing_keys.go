@@ -1,0 +1,50 @@
+package inspection
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// KeyAdviser is a Checker with optional keys that make it stricter. Such a key has no default, because a default could
+// stop the good parts of an existing recipe. A missing key gives a warning in the node's status but, unlike the risk of
+// a RiskReporter, does not block a release.
+type KeyAdviser interface {
+	// MissingKeys returns the recommended keys that the tool's settings lack.
+	MissingKeys() []MissingKey
+}
+
+// MissingKey is a recommended recipe key that a tool does not have.
+type MissingKey struct {
+	Key    string // Key is the key's name in the recipe, such as "two_point".
+	Escape string // Escape names what can pass without the key, such as "an oval or tapered part".
+}
+
+// MissingKeyWarning returns one warning for all the recommended keys that the recipe's tools lack, or "" if they lack
+// none.
+func (r *Recipe) MissingKeyWarning() string {
+	var keys []MissingKey
+	toolsWithout := map[MissingKey][]string{}
+	for _, name := range slices.Sorted(maps.Keys(r.Tools)) {
+		adviser, ok := r.Tools[name].Checker.(KeyAdviser)
+		if !ok {
+			continue
+		}
+		for _, key := range adviser.MissingKeys() {
+			if toolsWithout[key] == nil {
+				keys = append(keys, key)
+			}
+			toolsWithout[key] = append(toolsWithout[key], name)
+		}
+	}
+	if len(keys) == 0 {
+		return ""
+	}
+	var reasons []string
+	for _, key := range keys {
+		tools := strings.Join(toolsWithout[key], ", ")
+		reasons = append(reasons, fmt.Sprintf("without %s (tool %s), %s can pass", key.Key, tools, key.Escape))
+	}
+	return strings.Join(reasons, "; ") + ": add what is missing in the product's editor"
+}
