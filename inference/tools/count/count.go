@@ -272,12 +272,29 @@ func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	if len(found.objects) > 0 {
 		r.Values = append(r.Values, c.extremes(found.objects)...)
 	}
-	if len(found.unknown) > 0 {
-		b := slices.MaxFunc(found.unknown, byArea)
+	for _, b := range slices.Backward(slices.SortedStableFunc(slices.Values(found.unknown), byArea)) {
 		detail := fmt.Sprintf("a blob of %d px² with the grey level %d %s", b.area, b.median, b.fault)
-		r.Defects = []inspection.RegionDefect{{Class: ClassUnknownObject, Detail: detail, Place: b.place}}
+		r.Defects = append(r.Defects, inspection.RegionDefect{Class: ClassUnknownObject, Detail: detail, Place: b.place})
 	}
+	r.OtherPlaces = c.otherWrongAreas(found.objects, r.Values)
 	return r
+}
+
+// otherWrongAreas returns the area of each object that is too small or too large, worst first. It leaves out the
+// objects that the recorded values already mark.
+func (c checker) otherWrongAreas(objects []blob, recorded []inspection.Value) (areas []inspection.Value) {
+	excess := func(b blob) float64 { return max(c.minArea-float64(b.area), float64(b.area)-c.maxArea) }
+	wrong := slices.DeleteFunc(slices.Clone(objects), func(b blob) bool { return excess(b) <= 0 })
+	slices.SortStableFunc(wrong, func(a, b blob) int { return cmp.Compare(excess(b), excess(a)) })
+	for _, b := range wrong {
+		for _, v := range c.extremes([]blob{b}) {
+			isSame := func(other inspection.Value) bool { return other.Name == v.Name && other.Place == v.Place }
+			if v.Fault() != "" && !slices.ContainsFunc(recorded, isSame) {
+				areas = append(areas, v)
+			}
+		}
+	}
+	return areas
 }
 
 // NumberNames implements inspection.Measurer.

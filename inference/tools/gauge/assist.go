@@ -87,6 +87,9 @@ func (c *checker) Propose(ctx context.Context, good inspection.GoodPart) (inspec
 			return nil, err
 		}
 		m, _ := output.(measurement)
+		for _, e := range m.traced { // The good part must pass with its rough patches too.
+			m.deviation = max(m.deviation, e.roughPatches(&m.view).spreadAround(0))
+		}
 		if err := tried.objection(m); err != nil {
 			// Keep the first error to report, unless it is errSeveralEdges. A later iteration resolves that error by
 			// picking the outer edge, so a later error is more useful.
@@ -151,7 +154,7 @@ func (c *checker) objection(m measurement) error {
 	switch {
 	case m.refusal != nil:
 		return m.refusal
-	case m.hasGap:
+	case slices.ContainsFunc(m.traced, func(e edge) bool { return len(e.gaps) > 0 }):
 		return errors.New("the edge has a gap: draw the region where the whole edge is clear, or improve the light")
 	case hasForm && m.deviation > max(maxFormError*m.reading, proposedBurrPx):
 		return errors.New("the edge is far from round or straight: draw the region around one feature")
@@ -162,10 +165,14 @@ func (c *checker) objection(m measurement) error {
 func (c *checker) proposalFrom(good inspection.GoodPart, m measurement) (inspection.Proposal, error) {
 	p := inspection.Proposal{}
 	if c.hasBoxes() {
-		p["from"] = c.features[0].keys()
-		p["to"] = c.features[1].keys()
+		p["from"] = c.features[0].keys(m.first)
+		p["to"] = c.features[1].keys(m.second)
 	} else {
-		p = c.features[0].keys()
+		p = c.features[0].keys(m.first, m.second)
+	}
+	p["edges"] = len(m.traced)
+	if c.boreSightings(&m, new(c.newCaliper(good)), faintShare) == coarseScans {
+		p["edges"] = len(m.traced) + 1
 	}
 	if c.hasBoxes() && (c.features[0].arcDeg == 0 || c.features[1].arcDeg == 0) {
 		p["side"] = c.sideOf(good)
@@ -175,8 +182,13 @@ func (c *checker) proposalFrom(good inspection.GoodPart, m measurement) (inspect
 	if err != nil {
 		return nil, err
 	}
+	sizes, err := c.proposeLocalSizes(p, &m, scale, offset)
+	if err != nil {
+		return nil, err
+	}
 	nominal := scale*m.reading + offset
-	tolerance := roundUp(scale * max(proposedTolerancePx, proposedToleranceShare*m.reading))
+	spread := proposedBurrFactor * sizes.spreadAround(m.reading)
+	tolerance := roundUp(scale * max(proposedTolerancePx, proposedToleranceShare*m.reading, spread))
 	if c.measure == angle {
 		nominal = min(m.reading, 360-m.reading)
 		tolerance = proposedToleranceDeg
@@ -184,8 +196,40 @@ func (c *checker) proposalFrom(good inspection.GoodPart, m measurement) (inspect
 	p["unit"] = c.unit
 	p["nominal"] = *inspection.Rounded(nominal, 1-int(math.Floor(math.Log10(tolerance))))
 	p["tolerance"] = tolerance
+	p["min"] = nil
+	p["max"] = nil
 	p["max_deviation"] = roundUp(scale * max(proposedBurrPx, proposedBurrFactor*m.deviation))
 	return p, nil
+}
+
+// proposeLocalSizes adds the key `two_point_px` or `thread` to p, where one of them applies. It returns the good part's
+// local sizes, for which the tolerance must leave room.
+func (c *checker) proposeLocalSizes(p inspection.Proposal, m *measurement, scale, offset float64) (track, error) {
+	if c.measure == largestWidth {
+		thread, crests, err := proposeThread(m, scale, offset)
+		switch {
+		case err == nil:
+			p["thread"] = thread
+		case c.thread != nil:
+			return track{}, err
+		case errors.Is(err, errNoThread):
+			p["thread"] = none
+		}
+		return crests, nil
+	}
+	if !c.hasOppositePoints() || c.declinesTwoPoint {
+		return track{}, nil
+	}
+	// A twelfth of the track is 15 degrees of a circle. A median over that angle hides only 1 % of an ovality.
+	const share, shortestPx, longestPx = 1.0 / 12, 20, 60
+	sizes := c.features[0].twoPointSizes(m.first, m.second)
+	window := math.Floor(min(max(share*sizes.extent(), shortestPx), longestPx, sizes.extent()/4))
+	if window < pitchPx {
+		p["two_point_px"] = nil
+		return track{}, nil
+	}
+	p["two_point_px"] = window
+	return sizes.medianFiltered(window)
 }
 
 // sideOf chooses the gauge's "side" setting, such as "ahead" or "behind", so that the good part gives a positive
@@ -197,7 +241,7 @@ func (c *checker) sideOf(good inspection.GoodPart) string {
 	}
 	positive := *c
 	positive.side = 1
-	positive.nominal = 0
+	positive.limits = symmetricLimits(0, 1)
 	output, _ := positive.Run(good) // Run cannot fail here, because it has just measured the same edges.
 	if m, _ := output.(measurement); m.reading < 0 {
 		return names[1]
@@ -205,9 +249,11 @@ func (c *checker) sideOf(good inspection.GoodPart) string {
 	return names[0]
 }
 
-// keys returns the settings of f as recipe keys and values. It includes only the settings that Propose varies.
-func (f feature) keys() inspection.Proposal {
+// keys returns the settings of f as recipe keys and values. It includes only the settings that Propose varies, and the
+// grey levels of the edges that f has found on the good part.
+func (f feature) keys(found ...*edge) inspection.Proposal {
 	p := inspection.Proposal{"object": "dark"}
+	proposeGrey(p, found...)
 	if f.bright {
 		p["object"] = "bright"
 	}

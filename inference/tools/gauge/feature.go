@@ -21,6 +21,8 @@ type feature struct {
 	// error.
 	choice    string
 	isContour bool // isContour is true if the edge may have any shape, like the side of a screw thread.
+	// grey contains the good part's grey levels before and behind the edge, in the scan direction.
+	grey [2]greyRange
 }
 
 // edge is an edge that was found in the image, with the line or circle that was fitted to it.
@@ -28,11 +30,14 @@ type edge struct {
 	shape
 	points  []point // all edge points, including outliers and the outlines of burrs and chips
 	inliers []point
+	scanned int        // The first `scanned` points come from the scan lines, and the rest are outlines.
+	grey    [2]float64 // See course.grey.
 
 	// The remaining fields are in template pixels. Unlike shape, points and inliers, they are never corrected for lens
 	// distortion.
-	found []point // found is the same list as the field `points`, but without lens correction.
-	gaps  []point // gaps lists the points at which the edge was expected but not found.
+	found []point    // found is the same list as the field `points`, but without lens correction.
+	gaps  []point    // gaps lists the points at which the edge was expected but not found.
+	rough [][2]point // See surface.roughPatches.
 	seen  shape
 	ends  [2]point
 }
@@ -156,7 +161,7 @@ func (f feature) trace(c *caliper, scans []scan, along course) []hit {
 // edgeOf fits a line or circle to the edge points in hits. It then adds the outlines of any burrs and chips that touch
 // the edge.
 func (f feature) edgeOf(c *caliper, hits []hit, along course) (edge, error) {
-	e := edge{found: make([]point, 0, len(hits))}
+	e := edge{found: make([]point, 0, len(hits)), grey: along.grey}
 	for _, h := range hits {
 		if h.isGap {
 			e.gaps = append(e.gaps, h.at(h.position))
@@ -168,6 +173,7 @@ func (f feature) edgeOf(c *caliper, hits []hit, along course) (edge, error) {
 		return e, err
 	}
 	e.points = slices.Clip(c.rectify(e.found))
+	e.scanned = len(e.points)
 	pitch := pitchPx
 	if f.isContour {
 		pitch = 1
@@ -186,7 +192,8 @@ func (f feature) edgeOf(c *caliper, hits []hit, along course) (edge, error) {
 	for i, h := range [...]hit{hits[0], hits[len(hits)-1]} {
 		e.ends[i] = h.at(e.seen.crossing(h.scan))
 	}
-	outline, open := c.patches(hits, pitch, along)
+	outline, open, rough := c.patches(hits, pitch, along)
+	e.rough = rough
 	e.found = append(e.found, outline...)
 	e.points = append(e.points, c.rectify(outline)...)
 	e.gaps = append(e.gaps, open...)
@@ -237,11 +244,11 @@ func (f feature) scans(area inspection.Area, expected shape, n int) []scan {
 	from, to := project(area, f.direction*1i)
 	most := 0.0
 	for i := range scans {
-		share := (float64(i) + 0.5) / float64(n)
 		if f.arcDeg > 0 {
-			scans[i] = chord(area, expected.centre, -f.direction*cmplx.Rect(1, share*f.arcDeg*degree))
+			scans[i] = chord(area, expected.centre, f.spoke(i, n))
 			scans[i].to = 0
 		} else {
+			share := (float64(i) + 0.5) / float64(n)
 			scans[i] = chord(area, scaled(f.direction*1i, mix(from, to, share)), f.direction)
 			most = max(most, scans[i].to-scans[i].from)
 		}
@@ -255,6 +262,11 @@ func (f feature) scans(area inspection.Area, expected shape, n int) []scan {
 		at := expected.crossing(s)
 		return expected.normal == 0 || at < s.from+reachPx || at > s.to-reachPx
 	})
+}
+
+// spoke returns the direction of scan line i of the n lines that run from a circle's arc to its centre.
+func (f feature) spoke(i, n int) point {
+	return -f.direction * cmplx.Rect(1, (float64(i)+0.5)/float64(n)*f.arcDeg*degree)
 }
 
 // chord clips an infinite line to an area. The returned scan runs from the line's first entry to its last exit.

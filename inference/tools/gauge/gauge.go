@@ -2,7 +2,7 @@
 //
 // It reads the frame along scan lines, locates steps in grey level with subpixel accuracy, and fits lines or circles to
 // them. To convert pixels to real units, it uses the camera's calibration and measurements of masters (parts of known
-// size). See ADR 0096 and ADR 0113.
+// size). See ADR 0096, ADR 0113 and ADR 0138.
 package gauge
 
 import (
@@ -20,6 +20,13 @@ import (
 // could hide a burr or chip.
 const ClassEdgeGap = "edge_gap"
 
+// ClassRoughPatch is the defect class for a large textured patch that touches the edge, such as a fracture face.
+const ClassRoughPatch = "rough_patch"
+
+// ClassWrongFeature is the defect class for edges that differ from those of the good part in their number, their grey
+// levels or their side. The gauge may then have measured something other than the intended feature.
+const ClassWrongFeature = "wrong_feature"
+
 // WarningOverexposed means that most edge points are overexposed, which makes their positions depend on the lighting.
 const WarningOverexposed = "overexposed"
 
@@ -28,27 +35,39 @@ const WarningOverexposed = "overexposed"
 const WarningUnsigned = "unsigned"
 
 type checker struct {
-	measure, unit      string
-	nominal, tolerance float64
-	maxDeviation       float64
-	minContrast        float64
+	measure, unit string
+	limits        limits
+	maxDeviation  float64
+	minContrast   float64
 	// side is 1 or -1, whichever makes a good part's distance or angle positive. If side is 0, the sign is inferred
 	// from the positions of the search boxes.
 	side       float64
 	features   []feature
 	masters    []master
 	needsSetup bool
+
+	edgeCount  int         // edgeCount is the good part's number of edges, or 0 if the recipe does not state it.
+	twoPointPx float64     // twoPointPx is the length of the median filter, or 0 if no two-point size is measured.
+	thread     *threadKeys // thread is nil if no thread is measured.
+	// These fields are true if the recipe sets the key to `none`, which ends the warning about the missing key.
+	declinesTwoPoint, declinesThread bool
 }
 
 // measurement is the raw result of Run. Lengths are in pixels, and angles in degrees.
 type measurement struct {
 	reading, deviation float64
-	hasGap             bool
 	refusal            error
+	// mismatch explains how the edges differ from those of the good part. It is empty if they do not differ.
+	mismatch string
 
-	// These boxes are in frame coordinates. readingPlace marks the measured dimension, deviationPlace marks the largest
-	// deviation, and gapPlace marks where the edge could not be seen.
-	readingPlace, deviationPlace, gapPlace inspection.Box
+	twoPoint        track // twoPoint contains the filtered two-point sizes, if the recipe asks for them.
+	twoPointRefusal error
+
+	// These boxes are in frame coordinates. readingPlace marks the measured dimension, and featurePlace marks the whole
+	// of the measured edges.
+	readingPlace, featurePlace inspection.Box
+	// view converts points to the frame and to the calibrated plane. It has no pixels.
+	view caliper
 
 	optics  inspection.Optics
 	masters masterSet
@@ -56,7 +75,9 @@ type measurement struct {
 	edges   []inspection.Edge
 	warning string
 
-	traced []edge // traced contains all the edges that were found, so that Sketch can draw them.
+	first, second *edge // first and second are the measured edges. For a single circle, they are the same edge.
+
+	traced []edge // traced contains all the edges that were found.
 	worst  point  // worst is the edge point that is furthest from its fitted shape, in template pixels.
 }
 
@@ -113,7 +134,8 @@ func (c *checker) between(edges [][]edge, tool *caliper, m measurement) measurem
 		m.edges = append(m.edges, tool.outline(*e))
 		extremes = append(extremes, tool.extremes(e)...)
 	}
-	m.readingPlace = tool.place(extremes...)
+	m.featurePlace = tool.place(extremes...)
+	m.readingPlace = m.featurePlace
 	a := chosen[0]
 	b := chosen[len(chosen)-1]
 	// If the two edges of a width are in reverse order, the recipe has probably swapped dark and bright, so refuse to
@@ -126,7 +148,14 @@ func (c *checker) between(edges [][]edge, tool *caliper, m measurement) measurem
 		return m
 	}
 	c.read(a, b, tool, &m)
-	m.checkForm(slices.Concat(edges...), tool)
+	m.first = a
+	m.second = b
+	m.view = caliper{frame: inspection.Pixels{Size: tool.frame.Size}, turn: tool.turn, shift: tool.shift, lens: tool.lens}
+	m.checkForm(slices.Concat(edges...))
+	m.mismatch = c.mismatchOf(&m, tool)
+	if c.twoPointPx > 0 {
+		m.twoPoint, m.twoPointRefusal = c.features[0].twoPointSizes(a, b).medianFiltered(c.twoPointPx)
+	}
 	return m
 }
 
@@ -182,87 +211,17 @@ func (c *checker) read(a, b *edge, tool *caliper, m *measurement) {
 	}
 }
 
-// checkForm records in m how far the edges deviate from their fitted shapes, and where they have gaps. It includes
-// edges that the recipe does not measure. For example, a burr on the outer edge is found even if only the inner edge is
-// measured.
-func (m *measurement) checkForm(edges []edge, tool *caliper) {
+// checkForm records in m how far the edges deviate from their fitted shapes. It includes edges that the recipe does not
+// measure. For example, a burr on the outer edge is found even if only the inner edge is measured.
+func (m *measurement) checkForm(edges []edge) {
 	m.traced = edges
-	var gaps []point
 	for _, e := range edges {
-		gaps = append(gaps, e.gaps...)
 		for i, p := range e.points {
 			if off := math.Abs(e.depth(p)); off >= m.deviation {
 				m.deviation = off
 				m.worst = e.found[i]
 			}
 		}
-	}
-	m.deviationPlace = tool.place(m.worst)
-	if m.hasGap = len(gaps) > 0; m.hasGap {
-		m.gapPlace = tool.place(gaps...)
-	}
-}
-
-// Judge reports the measurement in the recipe's unit, with its limits. It also reports the raw reading in pixels. That
-// works even without a scale, because users need the raw reading to set the gauge up with a master.
-func (c *checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
-	m, ran := o.Output.(measurement)
-	if !ran {
-		return r
-	}
-	if m.refusal != nil {
-		return inspection.ToolResult{Undetermined: m.refusal.Error()}
-	}
-	r.Edges = m.edges
-	r.Warning = m.warning
-	if scale, offset, err := c.conversion(&m, o.PxPerMM); err != nil {
-		r.Undetermined = err.Error()
-	} else {
-		r.Values = c.values(m, scale, offset)
-	}
-	if c.measure != angle {
-		reading := inspection.Value{Name: "reading", Number: inspection.Rounded(m.reading, 3), Unit: "px"}
-		reading.Place = m.readingPlace
-		r.Values = append(r.Values, reading)
-	}
-	if m.hasGap {
-		r.Defects = []inspection.RegionDefect{
-			{Class: ClassEdgeGap, Detail: "the edge has a gap", Review: true, Place: m.gapPlace},
-		}
-	}
-	return r
-}
-
-// NumberNames implements inspection.Measurer.
-func (c *checker) NumberNames() []string {
-	if c.measure == angle {
-		return []string{angle, "deviation"}
-	}
-	return []string{c.measure, "deviation", "reading"}
-}
-
-// MainValue implements inspection.MultiValueChecker.
-func (c *checker) MainValue() string { return c.measure }
-
-func (c *checker) values(m measurement, scale, offset float64) []inspection.Value {
-	const exact = 9                                    // Rounding to 9 decimals removes only floating-point error.
-	decimals := 2 - int(math.Floor(math.Log10(scale))) // Keep enough decimals to resolve 0.01 px.
-	v := inspection.Value{
-		Name:   c.measure,
-		Number: inspection.Rounded(scale*m.reading+offset, decimals),
-		Unit:   c.unit,
-		Min:    inspection.Rounded(c.nominal-c.tolerance, exact),
-		Max:    inspection.Rounded(c.nominal+c.tolerance, exact),
-		Place:  m.readingPlace,
-	}
-	if c.measure == angle {
-		v.Number = inspection.Rounded(m.reading, 3)
-		v.Unit = "°"
-	}
-	deviation := inspection.Rounded(scale*m.deviation, decimals)
-	return []inspection.Value{
-		v,
-		{Name: "deviation", Number: deviation, Unit: c.unit, Max: &c.maxDeviation, Place: m.deviationPlace},
 	}
 }
 

@@ -94,12 +94,12 @@ func (s masterSet) at(pxPerMM, typed float64) ([]master, error) {
 	return masters, s.err
 }
 
-// Constants implements inspection.ConstantUser. It returns the gauge's camera-specific settings: the scale, and the
-// readings of its masters (parts of known size).
+// Constants implements inspection.ConstantUser. It returns the gauge's camera-specific settings: the scale, the
+// readings of its masters (parts of known size), and its grey levels.
 //
 // The result's Values is empty if the gauge works with any camera, for example if it measures in pixels and has no
-// masters. A gauge in an imported recipe always counts as camera-specific, because exporting the recipe may have
-// removed the masters.
+// masters or grey levels. A gauge in an imported recipe always counts as camera-specific, because exporting the recipe
+// may have removed the masters.
 func (c *checker) Constants(r *inspection.Recipe, view string, o inspection.Optics) inspection.Constants {
 	masters, borrowed := c.mastersFor(o)
 	_, slope := regress(masters)
@@ -122,13 +122,38 @@ func (c *checker) Constants(r *inspection.Recipe, view string, o inspection.Opti
 		k.Values += fmt.Sprintf(", %g at %g px", m.Size, m.Reading)
 		k.Mastered = k.Mastered && m.Camera != ""
 	}
+	return c.withGrey(k)
+}
+
+// withGrey adds the good part's grey levels to the gauge's other constants.
+func (c *checker) withGrey(k inspection.Constants) inspection.Constants {
+	for _, f := range c.features {
+		for side, grey := range f.grey {
+			if !grey.isStated() {
+				continue
+			}
+			if k.Values == "" { // There is no scale to prove, so a known part only has to pass.
+				k.Values = c.unit
+				k.Proof = inspection.Proof{}
+			}
+			k.Values += fmt.Sprintf(", %s %g to %g", greyKeys[side], grey.low, grey.high)
+		}
+		if c.isWidth() { // Both sides of a width have the same keys.
+			break
+		}
+	}
 	return k
 }
 
 // proof describes how a user checks that the gauge is accurate with a given camera. It says which value to measure on a
 // known part, and how large the error may be.
 func (c *checker) proof() inspection.Proof {
-	p := inspection.Proof{Value: c.measure, Unit: c.unit, Stated: true, Within: inspection.MaxBias * 2 * c.tolerance}
+	p := inspection.Proof{Value: c.measure, Unit: c.unit, Stated: true}
+	if c.limits.isTwoSided() {
+		p.Within = inspection.MaxBias * *exact(*c.limits.max - *c.limits.min)
+	} else {
+		p.Limit = cmp.Or(c.limits.min, c.limits.max)
+	}
 	if c.measure == angle {
 		p.Unit = "°"
 	}

@@ -36,15 +36,44 @@ type gaugeKeys struct {
 	// The unit of all lengths. Millimetres need a calibrated camera, `px_per_mm`, or masters of two different sizes.
 	// Values: `mm`, `px`. Required.
 	Unit string `yaml:"unit"`
-	// The target value, in the middle of the tolerance range. Values: in `unit`, or degrees. Required.
+	// The drawing's nominal size. With `tolerance`, it is the middle of the range that passes. With `min` or `max`, it
+	// changes no verdict, and is only reported. Values: in `unit`, or degrees. Required with `tolerance`.
 	Nominal float64 `yaml:"nominal"`
-	// How far the value may be above or below `nominal` and still pass. Values: in `unit`, or degrees. Required.
+	// How far the value may be above or below `nominal` and still pass. Values: in `unit`, or degrees. Required without
+	// `min` and `max`.
 	Tolerance float64 `yaml:"tolerance"`
+	// The smallest value that passes. Use `min` and `max` in place of `tolerance` for unequal or one-sided limits. For
+	// example, 24 +0.05/-0 is `nominal: 24, min: 24, max: 24.05`. Values: in `unit`, or degrees. Default: no limit, but
+	// a negative distance or angle gives REVIEW.
+	Min float64 `yaml:"min"`
+	// The largest value that passes. Values: in `unit`, or degrees. Default: no limit.
+	Max float64 `yaml:"max"`
+	// Makes the limits of a width or diameter apply to every pair of opposite points, which is the two-point size of
+	// ISO 14405-1. The tool then also reports `smallest_two_point` and `largest_two_point`. The number is the length of
+	// edge over which a median is taken first, so a speck of less than half that length counts only for
+	// `max_deviation`. An arc must span more than 180 degrees. Values: px, 2 to 10000, or `none` to judge only the
+	// fitted size. Default: like `none`, with a warning in the status.
+	TwoPointPx float64 `yaml:"two_point_px"`
+	// Measures a `largest_width` as a thread, pitch by pitch. The gauge's limits then also apply to the diameters
+	// `lowest_crest` and `highest_crest`, and the tool reports `highest_root`, `pitch` and `crests` too. Write `none`
+	// for a part without a thread. Default: like `none`, with a warning in the status.
+	Thread threadKeys `yaml:"thread"`
+	// The good part's number of edges, in all of the gauge's features. A disc has 1, a washer or a bar has 2, and a
+	// glass tube that is seen from the side has 4. Another number gives REVIEW with the defect `wrong_feature`. A bore
+	// that the gauge does not measure may be left out. Values: 1 to 100. Default: any, with a warning in the status.
+	Edges int `yaml:"edges"`
+	// The good part's grey level just inside the measured circle, or on the object's side of a straight edge, with a
+	// margin for the light. Another level gives REVIEW with the defect `wrong_feature`. The editor takes this key from
+	// the template. Values: `[low, high]`, 0 to 255. Default: any, with a warning in the status.
+	GreyInside []float64 `yaml:"grey_inside"`
+	// Like `grey_inside`, for the other side of the edge. Values: `[low, high]`, 0 to 255. Default: any, with a warning
+	// in the status.
+	GreyOutside []float64 `yaml:"grey_outside"`
 	// How far an edge point may be from the fitted shape and still pass. This limit detects burrs, notches and taper. A
 	// burr or chip is detected if its grey level differs from its surroundings by `min_contrast`, and by more than
-	// their texture. A gap in the edge gives REVIEW with the defect `edge_gap`. For the largest or smallest width, the
-	// fitted shape is a straight line along each side, so allow for the depth of the thread or neck. Values: in `unit`.
-	// Required.
+	// their texture. A gap in the edge gives REVIEW with the defect `edge_gap`, and a textured patch beyond this limit
+	// gives REVIEW with `rough_patch`. For the largest or smallest width, the fitted shape is a straight line along
+	// each side, so allow for the depth of the thread or neck. Values: in `unit`. Required.
 	MaxDeviation float64 `yaml:"max_deviation"`
 	// Whether the area between the edges, or inside the circle, is darker or brighter than its surroundings. Values:
 	// `dark`, `bright`. Required without `from`.
@@ -57,8 +86,8 @@ type gaugeKeys struct {
 	// mirrored part is negative. For a distance, look along the edge's scan direction, and say whether the other
 	// feature is ahead or behind. For an angle, picture an arrow into the object at each edge, and say which way the
 	// first arrow turns to match the second. Values: `ahead`, `behind`, `clockwise`, `anticlockwise`. Default: inferred
-	// from the boxes and their scan directions. If that is not possible, the value has no sign. The result then has the
-	// warning `unsigned`, and the recipe's release is blocked.
+	// from the boxes and their scan directions. If that is not possible for every image, the status warns, and the
+	// recipe's release is blocked. A result whose value has no sign has the warning `unsigned`.
 	Side string `yaml:"side"`
 	// The direction in which a width is scanned: 0 is to the right, and 90 is down. Values: degrees, -360 to 360.
 	// Default: 0.
@@ -102,6 +131,12 @@ type featureKeys struct {
 	DirectionDeg float64 `yaml:"direction_deg"`
 	// The arc of the circle that is scanned. Values: `[from, to]` in degrees. Default: the whole circle.
 	ArcDeg []float64 `yaml:"arc_deg"`
+	// Like the gauge's `grey_inside`, for this feature. Values: `[low, high]`, 0 to 255. Default: any, with a warning
+	// in the status.
+	GreyInside []float64 `yaml:"grey_inside"`
+	// Like the gauge's `grey_outside`, for this feature. Values: `[low, high]`, 0 to 255. Default: any, with a warning
+	// in the status.
+	GreyOutside []float64 `yaml:"grey_outside"`
 }
 
 type master struct {
@@ -139,6 +174,9 @@ const (
 	outer = "outer"
 )
 
+// none is the value with which a recipe declines a recommended key.
+const none = "none"
+
 const (
 	longest  = 1e6
 	shortest = 1e-4
@@ -149,16 +187,14 @@ func parse(tool recipe.Settings) inspection.Tool {
 	s := tool.Mapping("gauge", gaugeKeys{})
 	s.Require("measure", "write width, largest_width, smallest_width, diameter, centre_x, centre_y, distance or angle")
 	s.Require("unit", "write mm or px")
-	s.Require("nominal", "write the middle of the tolerance")
-	s.Require("tolerance", "write how far the value may lie from nominal, either way")
 	s.Require("max_deviation", "write the height of the largest burr that may pass")
 	measures := []string{width, largestWidth, smallestWidth, diameter, centreX, centreY, distance, angle}
 	c := &checker{
 		measure:      s.Choice("measure", measures...),
 		unit:         s.Choice("unit", "mm", "px"),
 		needsSetup:   s.Flag("needs_setup"),
-		nominal:      s.Number("nominal", -longest, longest),
-		tolerance:    s.Number("tolerance", shortest, longest),
+		limits:       parseLimits(s),
+		edgeCount:    int(s.Number("edges", 1, 100)),
 		maxDeviation: s.Number("max_deviation", shortest, longest),
 		minContrast:  cmp.Or(s.Number("min_contrast", 5, 250), 20),
 	}
@@ -184,6 +220,8 @@ func parse(tool recipe.Settings) inspection.Tool {
 		c.features = parsePair(s, "edge")
 		c.side = parseSide(s, "clockwise", "anticlockwise")
 	}
+	c.parseTwoPoint(s)
+	c.parseThread(s)
 	for _, m := range s.Mappings("masters", master{}) {
 		m.Require("size", "write the master's true dimension")
 		m.Require("reading", "try an image of the master, and copy its reading")
@@ -203,7 +241,7 @@ func parseSide(s recipe.Settings, positive, negative string) float64 {
 }
 
 func parsePair(s recipe.Settings, shapes ...string) (pair []feature) {
-	forbid(s, "object", "direction_deg", "arc_deg")
+	forbid(s, "object", "direction_deg", "arc_deg", "grey_inside", "grey_outside")
 	choice := s.Choice("edge", inner, outer)
 	for _, key := range []string{"from", "to"} {
 		if !s.Require(key, "write a feature, as in {shape: edge, box: [10, 10, 60, 90], object: dark}") {
@@ -223,6 +261,7 @@ func parsePair(s recipe.Settings, shapes ...string) (pair []feature) {
 func parseFeature(s recipe.Settings, round bool) feature {
 	s.Require("object", "write dark or bright")
 	f := feature{bright: s.Choice("object", "dark", "bright") == "bright", choice: s.Choice("edge", inner, outer)}
+	f.grey = parseGrey(s)
 	if !round {
 		forbid(s, "arc_deg")
 		f.direction = cmplx.Rect(1, degree*s.Number("direction_deg", -360, 360))

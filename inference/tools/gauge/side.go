@@ -45,7 +45,7 @@ func (c *checker) signed(a, b shape) (value float64, hasSign bool) {
 		return math.Abs(value), false
 	}
 	value *= side
-	if c.measure == angle && c.nominal+c.tolerance >= 180 && value < c.nominal-180 {
+	if c.measure == angle && c.limits.max != nil && *c.limits.max >= 180 && value < c.limits.middle()-180 {
 		value += 360 // a straight edge may bend either way, so treat -179.9 degrees as 180.1
 	}
 	return value, true
@@ -56,30 +56,43 @@ var _ inspection.RiskReporter = (*checker)(nil)
 // Risk implements inspection.RiskReporter. It warns if a distance or angle is measured without a direction, because the
 // part's mirror image would give the same reading and pass.
 func (c *checker) Risk() string {
-	if c.measure != distance && c.measure != angle || c.side != 0 || c.isSymmetric() {
-		return ""
-	}
-	var drawn [2]shape
-	for i, f := range c.features {
-		// There is no image here, so assume that each straight edge is perpendicular to its scan direction. Tilt the
-		// second edge by 1 degree, because sideOfAngle has no answer for parallel edges.
-		if f.arcDeg == 0 {
-			drawn[i].normal = f.direction * cmplx.Rect(1, float64(i)*degree)
-		}
-	}
-	if drawn[0].isCircle() && drawn[1].isCircle() {
-		return ""
-	}
-	if _, hasSign := c.signed(drawn[0], drawn[1]); hasSign {
+	if !c.hasBoxes() || c.side != 0 || c.isSymmetric() || c.boxesFixSide() {
 		return ""
 	}
 	return "the boxes do not show the good part's side, so its mirror image would pass: " +
 		"set side so that a good part has a positive value"
 }
 
+// boxesFixSide reports whether the search boxes give the same side in every image. A side that depends on the slant of
+// the edges does not count, because a mirrored part has the opposite slant.
+func (c *checker) boxesFixSide() bool {
+	straight := c.features[0]
+	other := c.features[1]
+	if c.measure == angle {
+		return signOf(imag(other.direction/straight.direction), degree/2) != 0
+	}
+	if straight.arcDeg > 0 {
+		straight, other = other, straight
+	}
+	if straight.arcDeg > 0 { // The distance between two circles has no side.
+		return true
+	}
+	// The edge can slant as far as the diagonal of its box. Beyond 45 degrees, it would be scanned from another side.
+	near, far := project(inspection.BoxArea(straight.box), straight.direction)
+	left, right := project(inspection.BoxArea(straight.box), straight.direction*1i)
+	maxSlant := min(math.Atan2(far-near, right-left), 45*degree)
+	sideAt := func(slant float64) float64 {
+		return sideOfDistance(straight, other, shape{normal: straight.direction * cmplx.Rect(1, slant)})
+	}
+	return sideAt(0) != 0 && sideAt(-maxSlant) == sideAt(0) && sideAt(maxSlant) == sideAt(0)
+}
+
 // isSymmetric reports whether a mirrored good part is still good. If so, the sign of the measured value does not
 // matter.
-func (c *checker) isSymmetric() bool { return c.nominal == 0 || c.measure == angle && c.nominal == 180 }
+func (c *checker) isSymmetric() bool {
+	middle := c.limits.middle()
+	return c.limits.isTwoSided() && (middle == 0 || c.measure == angle && middle == 180)
+}
 
 // sideOfDistance infers from the user's search boxes whether `other` should lie ahead of the edge `straight` (1) or
 // behind it (-1). It returns 0 if the boxes do not tell.

@@ -51,8 +51,9 @@ type surface struct {
 type cell struct{ line, depth int }
 
 // patches returns the outline points of the burrs and chips on both sides of an edge. If a burr or chip runs past the
-// end of a scan line, its size is unknown, and that end point is returned in `open`.
-func (c *caliper) patches(hits []hit, pitch int, along course) (outline, open []point) {
+// end of a scan line, its size is unknown, and that end point is returned in `open`. For `rough`, see
+// surface.roughPatches.
+func (c *caliper) patches(hits []hit, pitch int, along course) (outline, open []point, rough [][2]point) {
 	for side, sign := range sides {
 		s := surface{
 			caliper:    c,
@@ -73,14 +74,16 @@ func (c *caliper) patches(hits []hit, pitch int, along course) (outline, open []
 		if sign > 0 && along.isCircle() {
 			s.room = min(s.room, s.blur+along.radius/2)
 		}
-		for _, seed := range s.seeds(along.isCircle()) {
+		seeds := s.seeds(along.isCircle())
+		for _, seed := range seeds {
 			border, ends := s.grow(seed)
 			outline = append(outline, border...)
 			open = append(open, ends...)
 		}
 		outline = append(outline, s.ramps()...)
+		rough = append(rough, s.roughPatches(seeds)...)
 	}
-	return outline, open
+	return outline, open, rough
 }
 
 func (s *surface) along(c cell) float64 {
@@ -141,7 +144,10 @@ func (s *surface) median(levels []float64, preferred float64) float64 {
 
 // excess returns the grey level at c minus the usual level at that distance from the edge. It returns 0 if noise or
 // texture explains the difference.
-func (s *surface) excess(c cell) float64 {
+func (s *surface) excess(c cell) float64 { return s.excessOver(c, blurredShare*s.minContrast) }
+
+// excessOver is like excess, but takes the number of grey levels below which a difference is noise.
+func (s *surface) excessOver(c cell, noise float64) float64 {
 	level := s.level(c)
 	usual := s.usualAt(c.depth)
 	off := level - usual
@@ -151,7 +157,7 @@ func (s *surface) excess(c cell) float64 {
 		level = (s.low+s.high)/2 + off
 	}
 	isTexture := level > s.low && level < s.high && math.Abs(off) < s.maxTexture
-	if isTexture || math.Abs(off) < blurredShare*s.minContrast {
+	if isTexture || math.Abs(off) < noise {
 		return 0
 	}
 	return off

@@ -13,6 +13,7 @@ type course struct {
 	shape           // shape is the fitted line or circle, in template pixels.
 	rectified shape // the same shape after lens correction
 	contrast  float64
+	grey      [2]float64 // grey contains the median grey levels before and behind the edge, in the scan direction.
 	// blur is how far the edge's blur extends. room is how far it is to the next strong edge, or to the end of the scan
 	// line. Both are in pixels: [0] is measured away from the object, and [1] into it.
 	blur, room [2]float64
@@ -192,6 +193,8 @@ func newCourse(s shape, seen []sighting) course {
 		return quantile(values, 0.5)
 	}
 	c := course{shape: s, contrast: usual(func(s sighting) float64 { return s.step.contrast() })}
+	c.grey[0] = usual(func(s sighting) float64 { return math.Abs(s.step.before) })
+	c.grey[1] = usual(func(s sighting) float64 { return math.Abs(s.step.after) })
 	for side, sign := range sides {
 		c.blur[side] = usual(func(s sighting) float64 {
 			return max(sign*(s.step.from-s.step.at), sign*(s.step.to-s.step.at))

@@ -75,7 +75,11 @@ func patch(settings map[string]any, with inspection.Proposal) {
 		case nil:
 			delete(settings, key)
 		case inspection.Proposal:
-			inner, _ := settings[key].(map[string]any)
+			inner, isMapping := settings[key].(map[string]any)
+			if !isMapping {
+				inner = map[string]any{}
+				settings[key] = inner
+			}
 			patch(inner, value)
 		default:
 			settings[key] = value
