@@ -34,7 +34,7 @@ func TestLargeFaultInItsOwnShadeIsMeasuredAndMarked(t *testing.T) {
 				got.WantNear(t, diameter, 70, 0.2)
 				got.WantNear(t, "deviation", 18, 1.5)
 				wantPlace(t, got, 30, 98, 84)
-				wantPlace(t, got, 29-height, 64, 13)
+				wantPlace(t, got, 29-height, 64, 30) // The box surrounds the whole flaw, which is 18 px high.
 			})
 		}
 	}

@@ -53,7 +53,7 @@ type gaugeKeys struct {
 	// edge over which a median is taken first, so a speck of less than half that length counts only for
 	// `max_deviation`. An arc must span more than 180 degrees. Values: px, 2 to 10000, or `none` to judge only the
 	// fitted size. Default: like `none`, with a warning in the status.
-	TwoPointPx float64 `yaml:"two_point_px"`
+	TwoPointPx any `yaml:"two_point_px"`
 	// Measures a `largest_width` as a thread, pitch by pitch. The gauge's limits then also apply to the diameters
 	// `lowest_crest` and `highest_crest`, and the tool reports `highest_root`, `pitch` and `crests` too. Write `none`
 	// for a part without a thread. Default: like `none`, with a warning in the status.

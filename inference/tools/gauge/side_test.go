@@ -3,6 +3,7 @@ package gauge
 import (
 	"fmt"
 	"math"
+	"strings"
 	"testing"
 
 	"github.com/assay-vision/assay/inference/tools/tooltest"
@@ -26,6 +27,12 @@ func shoulder(offset float64) part {
 func bend(angleDeg float64) part {
 	slope := math.Tan(angleDeg * degree)
 	return func(x, y float64) float64 { return max(y, 0)*slope - x }
+}
+
+// roof is like bend, but the two halves of the edge slant equally.
+func roof(angleDeg float64) part {
+	slope := math.Tan(angleDeg / 2 * degree)
+	return func(x, y float64) float64 { return math.Abs(y)*slope - x }
 }
 
 // legs returns gauge settings that measure from the upper half of a part's edge to the lower half. The search box for
@@ -55,6 +62,7 @@ func TestMirrorImageIsNegative(t *testing.T) {
 		{"a straight edge", angle, legs(0) + ", side: anticlockwise", bend, 0.3, 179.7, 180.3},
 		{"a wedge", angle, bothSides + ", side: clockwise", wedge, 10, 10, -10},
 		{"level boxes give no side", distance, legs(0), shoulder, -10, 10, 10},
+		{"nor do the uneven boxes of a roof", angle, legs(4), roof, 10, 170, 170},
 		{"nor do the boxes of a wedge", angle, bothSides, wedge, -10, 10, 10},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -71,8 +79,14 @@ func TestMirrorImageIsNegative(t *testing.T) {
 			}
 			risk := r.Tools["t"].Checker.(*checker).Risk()
 			warning := good.Regions[0].Warning
-			if want := test.good == test.mirrored; (warning == WarningUnsigned) != want || (risk != "") != want {
-				t.Errorf("got the warning %q and the risk %q, want both: %v", warning, risk, want)
+			isUnsigned := test.good == test.mirrored
+			if (warning == WarningUnsigned) != isUnsigned {
+				t.Errorf("got the warning %q, want one: %v", warning, isUnsigned)
+			}
+			// The side of these gauges depends on the slant of the edges, so another part can lose its sign.
+			dependsOnSlant := strings.HasSuffix(test.name, "bend") || test.features == pinAndEdge
+			if want := isUnsigned || dependsOnSlant; (risk != "") != want {
+				t.Errorf("got the risk %q, want one: %v", risk, want)
 			}
 		})
 	}

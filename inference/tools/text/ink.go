@@ -353,26 +353,32 @@ func (l layout) isFrame(mark image.Rectangle) bool {
 	return 3*mark.Dx() <= l.band.Dy() && whole.Dy() >= min(3*l.band.Dy()/2, inputHeight)
 }
 
-// findStrayInk looks for character-sized patches of ink that belong to no recognised character. It returns their
-// bounding box in fractions of the line's width and height, or a zero box if there are none. A symbol such as ■ (see
-// isRareSign) counts as stray ink unless it occurs in the expected text.
-func findStrayInk(line *image.RGBA, glyphs []glyph, expected string) inspection.Box {
+// findStrayInk looks for character-sized patches of ink that belong to no recognised character. It returns the box of
+// each patch, in fractions of the line's width and height. A symbol such as ■ (see isRareSign) counts as stray ink
+// unless it occurs in the expected text.
+func findStrayInk(line *image.RGBA, glyphs []glyph, expected string) (patches []inspection.Box) {
 	l, ok := newLayout(line, slices.DeleteFunc(slices.Clone(glyphs), func(g glyph) bool {
 		return isRareSign(g.character) && !expectsSign(expected, g.character)
 	}))
 	if !ok { // No character was recognised, so the text cannot pass, with or without stray ink.
-		return inspection.Box{}
+		return nil
 	}
 	stray := l.unexplainedColumns()
-	all := l.strike
+	add := func(patch image.Rectangle) {
+		b := inspection.BoxOf(patch)
+		width := float64(line.Rect.Dx())
+		b = inspection.Box{X1: b.X1 / width, Y1: b.Y1 / inputHeight, X2: b.X2 / width, Y2: b.Y2 / inputHeight}
+		patches = append(patches, b)
+	}
+	if !l.strike.Empty() {
+		add(l.strike)
+	}
 	dotGap := l.band.Dy() / 6 // bridge the gaps between the columns of a dot-matrix character
 	for _, mark := range runs(l.band, dotGap, func(x int) bool { return stray[x] }) {
 		if l.isLarge(mark) {
 			_, bounds := l.measure(mark)
-			all = all.Union(bounds)
+			add(bounds)
 		}
 	}
-	b := inspection.BoxOf(all)
-	width := float64(line.Rect.Dx())
-	return inspection.Box{X1: b.X1 / width, Y1: b.Y1 / inputHeight, X2: b.X2 / width, Y2: b.Y2 / inputHeight}
+	return patches
 }

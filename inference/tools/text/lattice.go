@@ -78,9 +78,9 @@ type lattice struct {
 	best  string // best is the most likely text. It is built from the most likely character at each position.
 	// alphabet is the set of characters that the model can read. It must not be modified.
 	alphabet alphabet
-	// strayInk is the bounding box of any ink outside the recognised characters. Its coordinates are fractions of the
-	// text line's size, until checker.Run converts them to frame pixels.
-	strayInk inspection.Box
+	// strayInk has a box for each patch of ink outside the recognised characters. The coordinates are fractions of
+	// the text line's size, until checker.Run converts them to frame pixels.
+	strayInk []inspection.Box
 }
 
 // position is the state that lattice.probability keeps for one character of the expected text.

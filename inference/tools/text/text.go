@@ -185,9 +185,9 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 		grey = turnLeft(grey)
 	}
 	seen, err := model.read(grey, field.ReplaceAllString(c.line, "")+c.dateFormat)
-	if seen.strayInk != (inspection.Box{}) {
+	for i, patch := range seen.strayInk {
 		_, pose := crop.Frame()
-		seen.strayInk = pose.BoxToFrame(c.toRegion(seen.strayInk, crop.Region().Rect()))
+		seen.strayInk[i] = pose.BoxToFrame(c.toRegion(patch, crop.Region().Rect()))
 	}
 	return seen, err
 }
@@ -248,13 +248,16 @@ func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	d := inspection.RegionDefect{Class: ClassWrong, Detail: fmt.Sprintf("read %q, expected %q", seen.best, expected)}
 	anyLotOrDate := inspection.Marking{Identity: inspection.Identity{Serial: o.Marking.Serial}}
 	switch {
-	case *shown >= c.passAt && seen.strayInk == inspection.Box{}:
+	case *shown >= c.passAt && len(seen.strayInk) == 0:
 		return r
 	case *shown >= c.passAt:
 		d.Class = ClassUnexplainedInk
 		d.Detail = fmt.Sprintf("read %q, but the line has further ink that no character explains", seen.best)
 		d.Review = true
-		d.Place = seen.strayInk
+		for _, d.Place = range seen.strayInk {
+			r.Defects = append(r.Defects, d)
+		}
+		return r
 	case *shown >= reviewAt || c.allows(o.Marking, seen.best):
 		d.Class = ClassDoubtful
 		d.Review = true

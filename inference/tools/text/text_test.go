@@ -205,9 +205,12 @@ func TestRareSignExplainsInkOnlyIfItIsExpected(t *testing.T) {
 		if glyphs[0].character != c.first {
 			t.Errorf("%c was removed from the caller's glyphs, so the editor would draw no box around it", c.first)
 		}
-		if (got != inspection.Box{}) != c.isStray {
+		if (len(got) > 0) != c.isStray {
 			t.Errorf("%c471 for %q: got the stray ink %v, want some: %v", c.first, c.expected, got, c.isStray)
 		}
+	}
+	if got := findStrayInk(line, []glyph{{'■', 15}, {'4', 45}, {'7', 75}, {'■', 105}}, "47"); len(got) != 2 {
+		t.Errorf("got the stray ink %v, want a place at each end of the line", got)
 	}
 }
 

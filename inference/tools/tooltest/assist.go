@@ -75,8 +75,8 @@ func patch(settings map[string]any, with inspection.Proposal) {
 		case nil:
 			delete(settings, key)
 		case inspection.Proposal:
-			inner, isMapping := settings[key].(map[string]any)
-			if !isMapping {
+			inner, exists := settings[key].(map[string]any)
+			if !exists {
 				inner = map[string]any{}
 				settings[key] = inner
 			}

@@ -13,11 +13,13 @@ import (
 // Ground is a background texture. It returns the grey-level offset at a point of the frame.
 type Ground func(x, y float64) float64
 
-// grounds lists the test backgrounds: a plain table, a ribbed belt, and a coarse surface with 2 px grains.
-var grounds = []struct {
+type namedGround struct {
 	name    string
 	texture Ground
-}{
+}
+
+// grounds lists the test backgrounds: a plain table, a ribbed belt, and a coarse surface with 2 px grains.
+var grounds = []namedGround{
 	{"plain", func(_, _ float64) float64 { return 0 }},
 	{"ribbed", func(x, y float64) float64 { return 12 * math.Sin((x+0.2*y)*2*math.Pi/11) }},
 	{"grainy", func(x, y float64) float64 {
@@ -25,6 +27,27 @@ var grounds = []struct {
 		grain.Seed(uint64(int64(x/2)), uint64(int64(y/2)))
 		return float64(grain.Uint64()%21) - 10
 	}},
+}
+
+// strongRibs lists the belts for Sweep.StrongRibs. Their ribs have twice the contrast of the usual ribbed belt.
+var strongRibs = []namedGround{
+	{"strongly ribbed", func(x, y float64) float64 { return 24 * math.Sin((x+0.2*y)*2*math.Pi/11) }},
+	{"strongly cross-ribbed", func(x, y float64) float64 { return 24 * math.Sin((y+0.3*x)*2*math.Pi/14) }},
+}
+
+// Grain returns a random texture, like that of a fracture face. Its grains are sizePx wide, and their grey levels have
+// the standard deviation sd. Each seed gives another pattern.
+func Grain(seed uint64, sizePx, sd float64) Ground {
+	at := func(column, row float64) float64 {
+		return sd * rand.New(rand.NewPCG(seed<<32+uint64(int64(column)), uint64(int64(row)))).NormFloat64()
+	}
+	return func(x, y float64) float64 {
+		column, right := math.Modf(x / sizePx)
+		row, down := math.Modf(y / sizePx)
+		upper := (1-right)*at(column, row) + right*at(column+1, row)
+		lower := (1-right)*at(column, row+1) + right*at(column+1, row+1)
+		return (1-down)*upper + down*lower
+	}
 }
 
 // Grounds returns the backgrounds that RunSweeps uses, so that a test can set up its tool on the same backgrounds.
@@ -51,6 +74,8 @@ type Sweep struct {
 	Beyond float64   // Beyond is the smallest size that must be caught. Smaller faults may get any verdict.
 	Shades []float64 // Shades lists the fault shades to test. There must be at least two.
 	Draw   func(Step) inspection.Pixels
+	// StrongRibs adds two belts with strong ribs to the backgrounds. The shades must differ from those ribs.
+	StrongRibs bool
 }
 
 // Subject is the recipe under test. Judge runs it on an image. Empty draws an image with no object in it, which the
@@ -78,7 +103,11 @@ func (s Sweep) run(t *testing.T, subject Subject) {
 	if len(s.Shades) < 2 || len(s.Sizes) < 3 || !slices.IsSorted(s.Sizes) || s.Sizes[len(s.Sizes)-2] < s.Beyond {
 		t.Fatal("the sweep is too small: give two shades, and three ascending sizes, of which two reach Beyond")
 	}
-	for _, ground := range grounds {
+	all := grounds
+	if s.StrongRibs {
+		all = slices.Concat(grounds, strongRibs)
+	}
+	for _, ground := range all {
 		good := subject.Judge(t, s.Draw(Step{Shade: s.Shades[0], Ground: ground.texture}))
 		if good.Verdict != inspection.Pass {
 			t.Errorf("the good part on a %s ground: got %v (%s), want PASS", ground.name, good.Verdict, good.Detail)

@@ -71,7 +71,9 @@ function unitAt(recipe: Recipe, path: string[]): string {
   if (valueAt(recipe, path) === undefined) return ''
   const { measure, unit = '' } = mappingOf(valueAt(recipe, path.slice(0, -1)))
   if (key === 'max_deviation') return String(unit)
-  if (key === 'nominal' || key === 'tolerance') return measure === 'angle' ? '°' : String(unit)
+  if (['nominal', 'tolerance', 'min', 'max'].includes(key)) {
+    return measure === 'angle' ? '°' : String(unit)
+  }
   return unitsByKey.find(([pattern]) => pattern.test(key))?.[1] ?? ''
 }
 

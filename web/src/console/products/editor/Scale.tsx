@@ -15,9 +15,12 @@ import { removeValue, setValue, type Path } from './yamlEdit.ts'
 function convert(yaml: string, gauge: Path, factor: number, onlyProposed = false): string {
   const recipe = parseRecipe(yaml)!
   const isAngle = textAt(recipe, [...gauge, 'measure']) === 'angle'
-  const digits = isAngle ? { max_deviation: 2 } : { nominal: 5, tolerance: 2, max_deviation: 2 }
+  const sizes = { nominal: 5, tolerance: 2, min: 6, max: 6 }
+  const thread = { 'thread.pitch': 4, 'thread.pitch_tolerance': 2, 'thread.max_root': 4 }
+  const digits = { ...(!isAngle && sizes), ...thread, max_deviation: 2 }
   return Object.entries(digits).reduce((text, [key, precision]) => {
-    const path = [...gauge, key]
+    const path = [...gauge, ...key.split('.')]
+    if (!textAt(recipe, path)) return text
     const length = Number((factor * Number(textAt(recipe, path))).toPrecision(precision))
     return onlyProposed && !isProposed(recipe, path) ? text : convertSetting(text, path, length)
   }, yaml)
@@ -80,6 +83,11 @@ export function Scale({ path, result }: ToolFormProps) {
           at('nominal'),
           Number((master.size + difference).toPrecision(5)),
         )
+      }
+      const root = at('thread', 'max_root')
+      if (masters.length === 0 && !givesScale && isProposed(recipe, root)) {
+        const offset = master.size - (valueOf(measure) ?? master.size)
+        next = convertSetting(next, root, Number((Number(textAt(recipe, root)) + offset).toFixed(4)))
       }
       return setValue(next, at('masters', masters.length), master)
     })

@@ -1,12 +1,15 @@
 // The form of a tool that measures a dimension.
 import { useApp } from '../../../../app/context.ts'
+import { formatReading, isOutside } from '../../../../details/values.ts'
 import { valueName } from '../../../../i18n/index.ts'
 import { Field } from '../../../ui/layout.tsx'
 import { useTexts } from '../../../ui/useTexts.ts'
 import { useEditing } from '../context.ts'
 import { ChoiceSetting, NumberSetting } from '../controls.tsx'
+import { GreyLevels, TakeAppearance } from '../GaugeAppearance.tsx'
+import { GaugeLimits, LimitsChoice, setLimit } from '../GaugeLimits.tsx'
 import { texts } from '../i18n/index.ts'
-import { boundsOf, textAt } from '../recipe.ts'
+import { boundsOf, isMapping, textAt } from '../recipe.ts'
 import { Scale, setUnit } from '../Scale.tsx'
 import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
 import { removeValue, setValue, valueAt, type Path } from '../yamlEdit.ts'
@@ -15,11 +18,24 @@ const features = ['from', 'to']
 const widths = ['width', 'largest_width', 'smallest_width']
 /** The diameter of the inner edge. */
 const bore = 'bore'
-const measures = ['diameter', bore, ...widths, 'distance', 'angle', 'centre_x', 'centre_y']
+/** The largest width, with the key `thread`. */
+const thread = 'thread'
+/** The keys of the choices that are no value of `measure`. */
+const variants: Record<string, object> = {
+  [bore]: { measure: 'diameter', edge: 'inner' },
+  [thread]: {
+    measure: 'largest_width',
+    thread: { pitch: 10, pitch_tolerance: 1, max_root: 1, crests: 3 },
+  },
+}
+const twoPointSizes = ['smallest_two_point', 'largest_two_point']
+/** These values share the limits of the gauge's main value, so they get a bar only when they fail. */
+const localSizes = [...twoPointSizes, 'lowest_crest', 'highest_crest']
+const measures = ['diameter', bore, ...widths, thread, 'distance', 'angle', 'centre_x', 'centre_y']
 
 /** The settings from which a proposal starts. If nothing can be proposed, no part passes with them. */
 const firstSettings = (measure: string, bounds: number[]) => ({
-  ...(measure === bore ? { measure: 'diameter', edge: 'inner' } : { measure }),
+  ...(variants[measure] ?? { measure }),
   ...(['distance', 'angle'].includes(measure) ? firstFeatures(bounds) : { object: 'dark' }),
   ...(measure === 'angle' && { side: 'clockwise' }),
   unit: 'px',
@@ -29,15 +45,16 @@ const firstSettings = (measure: string, bounds: number[]) => ({
 })
 
 function GaugeSettings(props: ToolFormProps) {
-  const { path, region, repurpose, follow } = props
+  const { path, region, result, repurpose, follow } = props
   const { t } = useApp()
   const { gauge: text, box } = useTexts(texts)
   const { recipe } = useEditing()
   const at = (...keys: string[]) => [...path, 'gauge', ...keys]
-  const limit = (key: string) => ({ path: at(key), step: 0.001, required: true })
   const measure = textAt(recipe, at('measure'))
-  const unit = textAt(recipe, at('unit'))
-  const ownUnit = measure === 'angle' ? '°' : unit
+  const hasThread = isMapping(valueAt(recipe, at('thread')))
+  const [smallest, largest] = twoPointSizes.map((name) =>
+    result?.values.find((value) => value.name === name),
+  )
   const isBore = measure === 'diameter' && textAt(recipe, at('edge')) === 'inner'
   // The side is relative to the first straight edge, and two circles have none.
   const setShape = (key: string) => (shape: string) =>
@@ -52,14 +69,14 @@ function GaugeSettings(props: ToolFormProps) {
       <div className={measure === 'distance' ? 'triple' : 'beside'}>
         <Field label={text.measure}>
           <select
-            value={isBore ? bore : measure}
+            value={isBore ? bore : hasThread ? thread : measure}
             onChange={({ target: { value } }) =>
               repurpose((yaml) => setValue(yaml, at(), firstSettings(value, boundsOf(region!))))
             }
           >
             {measures.map((it) => (
               <option key={it} value={it}>
-                {it === bore ? text.bore : valueName(it, t)}
+                {it === bore || it === thread ? text[it] : valueName(it, t)}
               </option>
             ))}
           </select>
@@ -76,19 +93,19 @@ function GaugeSettings(props: ToolFormProps) {
           ))}
       </div>
       {valueAt(recipe, at('from')) !== undefined && <p className="muted">{text.featuresHint}</p>}
-      <div className="triple">
-        <NumberSetting label={text.nominal(ownUnit)} {...limit('nominal')} />
-        <NumberSetting label={text.tolerance(ownUnit)} {...limit('tolerance')} />
-        <NumberSetting label={text.maxDeviation(unit)} {...limit('max_deviation')} />
-      </div>
-      {measure.endsWith('_width') && <p className="muted">{text.profileHint}</p>}
+      <GaugeLimits gauge={at()} />
+      {measure.endsWith('_width') && !hasThread && <p className="muted">{text.profileHint}</p>}
+      {smallest && largest && (
+        <p className="muted">{text.twoPointRange(smallest.number!, formatReading(largest))}</p>
+      )}
       <Scale {...props} />
     </>
   )
 }
 
-function EdgeSettings({ path }: ToolFormProps) {
-  const { gauge: text, object, objects } = useTexts(texts)
+function EdgeSettings(props: ToolFormProps) {
+  const { path } = props
+  const { gauge: text, object, objects, box } = useTexts(texts)
   const { recipe, template, changeText } = useEditing()
   const at = (...keys: string[]) => [...path, 'gauge', ...keys]
   const measure = textAt(recipe, at('measure'))
@@ -96,6 +113,8 @@ function EdgeSettings({ path }: ToolFormProps) {
   const hasStraightEdge = features.some((key) => textAt(recipe, at(key, 'shape')) === 'edge')
   return (
     <>
+      <LimitsChoice gauge={at()} />
+      {['diameter', 'width'].includes(measure) && <TwoPoint path={at('two_point_px')} />}
       <div className="pair">
         {template.scale > 0 && (
           <ChoiceSetting
@@ -136,7 +155,33 @@ function EdgeSettings({ path }: ToolFormProps) {
         />
       )}
       {hasFeatures && features.map((key, i) => <Feature key={key} path={at(key)} number={i + 1} />)}
+      <NumberSetting label={text.edgeCount} hint={text.appearanceHint} path={at('edges')} />
+      <GreyLevels path={at()} />
+      {features.map((key, i) => (
+        <GreyLevels key={key} path={at(key)} prefix={`${box(i + 1)}: `} />
+      ))}
+      <TakeAppearance {...props} />
     </>
+  )
+}
+
+function TwoPoint({ path }: { path: Path }) {
+  const text = useTexts(texts).gauge
+  const { recipe, changeText } = useEditing()
+  const isOn = typeof valueAt(recipe, path) === 'number'
+  return (
+    <div className="pair">
+      <Field label={text.judgedSize}>
+        <select
+          value={isOn ? 'two_point' : 'fitted'}
+          onChange={() => changeText((yaml) => setValue(yaml, path, isOn ? 'none' : 20))}
+        >
+          <option value="two_point">{text.twoPoint}</option>
+          <option value="fitted">{text.fitted}</option>
+        </select>
+      </Field>
+      {isOn && <NumberSetting label={text.medianLength} path={path} required />}
+    </div>
   )
 }
 
@@ -181,19 +226,9 @@ export default {
   Form: GaugeSettings,
   boxes: (text) => features.map((key, i) => ({ path: [key, 'box'], label: text.box(i + 1) })),
   Advanced: EdgeSettings,
-  proposed: ['nominal', 'tolerance', 'max_deviation'],
-  setLimit(yaml, path, value, side, to) {
-    const at = (key: string) => [...path, 'gauge', key]
-    if (value.name === 'deviation') return setValue(yaml, at('max_deviation'), to)
-    const min = side === 'min' ? to : value.min!
-    const max = side === 'max' ? to : value.max!
-    const half = (sum: number) => Number((sum / 2).toFixed(8))
-    return setValue(
-      setValue(yaml, at('nominal'), half(max + min)),
-      at('tolerance'),
-      half(max - min),
-    )
-  },
+  proposed: ['nominal', 'tolerance', 'max_deviation', 'thread'],
+  values: ({ values }) => values.filter((it) => !localSizes.includes(it.name) || isOutside(it)),
+  setLimit,
   presets: ['diameter', 'width'].map((measure) => ({
     name: 'dimension',
     settings: (_, bounds) => ({ gauge: firstSettings(measure, bounds) }),

@@ -1,0 +1,73 @@
+// What a gauge records of the good part besides its size: its grey levels and its number of edges.
+import { useMemo, useState } from 'react'
+import { Note } from '../../ui/layout.tsx'
+import { useTexts } from '../../ui/useTexts.ts'
+import { Reason } from '../try/TryResult.tsx'
+import { useAnswer } from '../try/useAnswer.ts'
+import { useEditing } from './context.ts'
+import { NumberSetting } from './controls.tsx'
+import { cellsOf } from './grid.ts'
+import { texts } from './i18n/index.ts'
+import { askProposal } from './proposal.ts'
+import { listAt, parseRecipe, type Recipe } from './recipe.ts'
+import type { ToolFormProps } from './toolKinds.ts'
+import { setValue, valueAt, type Path } from './yamlEdit.ts'
+
+const greyKeys = ['grey_inside', 'grey_outside'] as const
+const appearance: Path[] = [
+  ['edges'],
+  ...greyKeys.flatMap((key) => [[key], ['from', key], ['to', key]]),
+]
+
+/** Takes the good part's appearance from a proposal, and any stricter key that is missing. The limits stay as they are. */
+export function withAppearance(yaml: string, gauge: Path, patch: Recipe): string {
+  const now = valueAt(parseRecipe(yaml), gauge) as Recipe
+  const stricter = patch.unit === now.unit ? ['two_point_px', 'thread'] : ['two_point_px']
+  const missing = stricter.filter((key) => now[key] === undefined).map((key) => [key])
+  return [...appearance, ...missing].reduce((text, key) => {
+    const value = valueAt(patch, key)
+    return value ? setValue(text, [...gauge, ...key], value) : text
+  }, yaml)
+}
+
+export function TakeAppearance({ path, region }: ToolFormProps) {
+  const { gauge: text, noProposal } = useTexts(texts)
+  const { recipe, template, changeText } = useEditing()
+  const [clicks, setClicks] = useState(0)
+  const take = async (signal: AbortSignal) => {
+    const [firstCell = region!] = cellsOf(region!, region!.repeat)
+    const patch = await askProposal(template, valueAt(recipe, path) as Recipe, firstCell, signal)
+    changeText((yaml) => withAppearance(yaml, [...path, 'gauge'], patch))
+  }
+  const { pending, error } = useAnswer(useMemo(() => (clicks ? take : undefined), [clicks]))
+  return (
+    <>
+      <button
+        className="button-secondary"
+        disabled={pending || !template.image}
+        onClick={() => setClicks(clicks + 1)}
+      >
+        {text.takeAppearance}
+      </button>
+      {error && (
+        <Note tone="warning">
+          <b>{noProposal}</b> <Reason>{error}</Reason>
+        </Note>
+      )}
+    </>
+  )
+}
+
+/** The ranges of grey levels of a gauge, or of one of its two features. */
+export function GreyLevels({ path, prefix = '' }: { path: Path; prefix?: string }) {
+  const text = useTexts(texts).gauge
+  const { recipe } = useEditing()
+  const stated = greyKeys.filter((key) => listAt(recipe, [...path, key]).length > 0)
+  return stated.map((key) => (
+    <div key={key} className="pair">
+      {text.greyLevels[key].map((label, end) => (
+        <NumberSetting key={label} label={prefix + label} path={[...path, key, end]} required />
+      ))}
+    </div>
+  ))
+}
