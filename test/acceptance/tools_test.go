@@ -12,6 +12,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,14 +28,25 @@ import (
 // photographs. Run it with `make eval SUITE=tools`.
 func TestToolBars(t *testing.T) {
 	data := filepath.Join(os.Getenv("INSPECTION_DATA"), "gauging")
+	for name, isStrict := range map[string]bool{"required keys": false, "proposed keys": true} {
+		t.Run(name, func(t *testing.T) { gaugeBars(t, data, isStrict) })
+	}
+	t.Run("count", func(t *testing.T) { realCounts(t, filepath.Join(data, "count")) })
+	t.Run("dots", func(t *testing.T) { dotGrids(t, filepath.Join(data, "dots")) })
+	t.Run("text", func(t *testing.T) { printedLines(t, filepath.Join(data, "..", "text")) })
+}
+
+// gaugeBars checks the accuracy of gauges. If isStrict is true, the gauges also have the optional keys that the editor
+// proposes from the first part.
+func gaugeBars(t *testing.T, data string, isStrict bool) {
 	t.Run("washers", func(t *testing.T) {
 		const scale = "px_per_mm: 57.47"
 		outer := knownParts(t, filepath.Join(data, "washers"), "outer_mm")
-		sd, worst := diameterErrors(t, scale, "dark", outer, outer)
+		sd, worst := diameterErrors(t, scale, "dark", isStrict, outer, outer)
 		atMost(t, "outer diameter: sd, um", sd, 6)
 		atMost(t, "outer diameter: worst, um", worst, 20)
 		bore := knownParts(t, filepath.Join(data, "washers"), "inner_mm")
-		sd, worst = diameterErrors(t, scale, "bright", bore, bore)
+		sd, worst = diameterErrors(t, scale, "bright", isStrict, bore, bore)
 		atMost(t, "bore: sd, um", sd, 9)
 		atMost(t, "bore: worst, um", worst, 25)
 	})
@@ -42,13 +54,38 @@ func TestToolBars(t *testing.T) {
 		rings := knownParts(t, filepath.Join(data, "rings"), "outer_mm")
 		// Skip ring 9, because the data set's source gives two different sizes for it.
 		rings = slices.DeleteFunc(rings, func(p knownPart) bool { return p.file[0] == '9' })
-		_, worst := diameterErrors(t, "", "dark", []knownPart{rings[0], rings[len(rings)-1]}, rings)
+		_, worst := diameterErrors(t, "", "dark", isStrict, []knownPart{rings[0], rings[len(rings)-1]}, rings)
 		atMost(t, "rings 1 to 8: worst, um", worst, 20)
 	})
-	t.Run("count", func(t *testing.T) { realCounts(t, filepath.Join(data, "count")) })
-	t.Run("dots", func(t *testing.T) { dotGrids(t, filepath.Join(data, "dots")) })
-	t.Run("text", func(t *testing.T) { printedLines(t, filepath.Join(data, "..", "text")) })
-	t.Run("located", locatedGauges)
+	t.Run("located", func(t *testing.T) { locatedGauges(t, isStrict) })
+}
+
+// strictKeys returns the optional keys that the editor proposes for a circle of the part, each followed by a comma.
+func (p knownPart) strictKeys(t *testing.T, object string) string {
+	size := inspection.Size{Width: p.pixels.Rect.Dx(), Height: p.pixels.Rect.Dy()}
+	frame := tooltest.Frame{Pixels: inspection.Pixels{Size: size, Channels: 1, Bytes: p.pixels.Pix}}
+	tool, err := frame.Propose(t, fmt.Sprintf("box: [0, 0, %d, %d]", size.Width, size.Height),
+		"gauge: {measure: diameter, unit: px, max: 1, max_deviation: 1, object: "+object+"}")
+	testutil.NoError(t, err)
+	keys := regexp.MustCompile(`"(two_point_px|edges|grey_\w+)":(\d+|\[.*?\]),`).FindAllString(tool, -1)
+	if t.Log("proposed:", keys); len(keys) != 4 {
+		t.Fatalf("got %s, want four optional keys", tool)
+	}
+	return strings.Join(keys, " ")
+}
+
+// logTwoPointSizes logs how far the two-point sizes lie from the fitted diameters.
+func logTwoPointSizes(t *testing.T, all []inspection.Judgement) {
+	var sizes, spreads []float64
+	for _, j := range all {
+		smallest := valueOf(t, j, "smallest_two_point")
+		largest := valueOf(t, j, "largest_two_point")
+		fitted := valueOf(t, j, "diameter")
+		sizes = append(sizes, smallest, largest)
+		spreads = append(spreads, 1000*max(largest-fitted, fitted-smallest))
+	}
+	t.Logf("two-point sizes: %g to %g mm; each part's furthest from its diameter, um: %.0f",
+		slices.Min(sizes), slices.Max(sizes), spreads)
 }
 
 func atMost(t *testing.T, what string, got, bar float64) {
@@ -103,7 +140,11 @@ var withParticle = []string{"12.png dark", "14.png dark", "15.png bright"}
 // diameterErrors calibrates a diameter gauge on the parts in `masters`, and then measures `parts`. It returns the
 // standard deviation and the maximum of the errors, in micrometres. It also checks each verdict at 0.8, 1 and 1.2 times
 // the original brightness.
-func diameterErrors(t *testing.T, scale, object string, masters, parts []knownPart) (sd, worst float64) {
+func diameterErrors(t *testing.T, scale, object string, isStrict bool, masters, parts []knownPart) (sd, worst float64) {
+	keys := ""
+	if isStrict {
+		keys = parts[0].strictKeys(t, object)
+	}
 	var list strings.Builder
 	measure := func(parts []knownPart, gain float64) []inspection.Judgement {
 		var images []inspection.Image
@@ -111,13 +152,16 @@ func diameterErrors(t *testing.T, scale, object string, masters, parts []knownPa
 			images = append(images, p.inLight(gain))
 		}
 		return judgeWhole(t, scale, fmt.Sprintf("gauge: {measure: diameter, object: %s, unit: mm, nominal: 15, "+
-			"tolerance: 15, max_deviation: 0.1, masters: [%s]}", object, &list), images...)
+			"tolerance: 15, max_deviation: 0.1, %s masters: [%s]}", object, keys, &list), images...)
 	}
 	for i, j := range measure(masters, 1) {
 		fmt.Fprintf(&list, "{size: %g, reading: %g},", masters[i].mm, valueOf(t, j, "reading"))
 	}
 	var sum, squares float64
 	usual := measure(parts, 1)
+	if isStrict {
+		logTwoPointSizes(t, usual)
+	}
 	for i, j := range usual {
 		um := 1000 * (valueOf(t, j, "diameter") - parts[i].mm)
 		sum += um
@@ -198,7 +242,7 @@ func plate(width, height int, angleDeg, burrPx float64) *image.Gray {
 }
 
 // locatedGauges tests a recipe that locates a plate in a raw 5-megapixel frame, and then takes ten measurements on it.
-func locatedGauges(t *testing.T) {
+func locatedGauges(t *testing.T, isStrict bool) {
 	n := testutil.NewNode(t)
 	var template bytes.Buffer
 	testutil.NoError(t, png.Encode(&template, plate(1500, 900, 0, 0)))
@@ -210,6 +254,10 @@ tools:
   slot: {gauge: {measure: width, object: bright, unit: px, nominal: 80, tolerance: 1, max_deviation: 2}}
 regions:
 `
+	if isStrict {
+		const keys = ", two_point_px: 25, grey_inside: [150, 255], grey_outside: [0, 60]"
+		recipe = strings.NewReplacer("diameter", "diameter, edges: 1"+keys, "width", "width, edges: 2"+keys).Replace(recipe)
+	}
 	for x := 230; x < 1400; x += 260 {
 		recipe += fmt.Sprintf("  - {name: bore-%d, tool: bore, box: [%d, 110, %d, 350]}\n", x, x-120, x+120)
 		recipe += fmt.Sprintf("  - {name: slot-%d, tool: slot, box: [%d, 450, %d, 750]}\n", x, x-60, x+60)
@@ -228,5 +276,5 @@ regions:
 	}
 	atMost(t, "range of a width over 16 angles, px", slices.Max(widths)-slices.Min(widths), 0.1)
 	slices.Sort(costs)
-	t.Logf("time of ten gauges over that of locating, median: %.2f (bar 1, on an idle machine)", costs[len(costs)/2])
+	t.Logf("time of ten gauges over that of locating, median: %.2f (bar 1.5, on an idle machine)", costs[len(costs)/2])
 }

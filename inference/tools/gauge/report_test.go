@@ -112,13 +112,13 @@ func TestUnequalAndOneSidedLimits(t *testing.T) {
 func TestContradictoryKeysAreRefused(t *testing.T) {
 	const thread = "object: dark, thread: {pitch: 9, pitch_tolerance: 1, max_root: 5, crests: 5}"
 	for tool, want := range map[string]string{
-		inPx(width, 9, "object: dark, min: 3"):                               "stated twice",
-		"gauge: {measure: width, min: 3, max: 2}":                            "no part would pass",
+		inPx(width, 9, "object: dark, min: 3"):                                "stated twice",
+		"gauge: {measure: width, min: 3, max: 2}":                             "no part would pass",
 		inPx(diameter, 9, "object: dark, arc_deg: [0, 180], two_point_px: 9"): "no opposite points",
-		inPx(centreX, 9, "object: dark, two_point_px: 9"):                    "no effect",
-		inPx(width, 9, "object: dark, grey_inside: [9, 3]"):                  "no range",
-		inPx(width, 9, thread):                                               "largest_width",
-		"gauge: {measure: largest_width, max: 9, " + thread + "}":            "stripped crests",
+		inPx(centreX, 9, "object: dark, two_point_px: 9"):                     "no effect",
+		inPx(width, 9, "object: dark, grey_inside: [9, 3]"):                   "no range",
+		inPx(width, 9, thread):                                                "largest_width",
+		"gauge: {measure: largest_width, max: 9, " + thread + "}":             "stripped crests",
 	} {
 		tooltest.WantRefused(t, tool, want)
 	}

@@ -29,8 +29,8 @@ const variants: Record<string, object> = {
   },
 }
 const twoPointSizes = ['smallest_two_point', 'largest_two_point']
-/** These values share the limits of the gauge's main value, so they get a bar only when they fail. */
-const localSizes = [...twoPointSizes, 'lowest_crest', 'highest_crest']
+/** The panel has no room for a bar of every value, so these values get one only when they fail. */
+const localSizes = [...twoPointSizes, 'lowest_crest', 'highest_crest', 'highest_root', 'pitch', 'crests']
 const measures = ['diameter', bore, ...widths, thread, 'distance', 'angle', 'centre_x', 'centre_y']
 
 /** The settings from which a proposal starts. If nothing can be proposed, no part passes with them. */
@@ -229,7 +229,7 @@ export default {
   proposed: ['nominal', 'tolerance', 'max_deviation', 'thread'],
   values: ({ values }) => values.filter((it) => !localSizes.includes(it.name) || isOutside(it)),
   setLimit,
-  presets: ['diameter', 'width'].map((measure) => ({
+  presets: ['diameter', thread, 'width'].map((measure) => ({
     name: 'dimension',
     settings: (_, bounds) => ({ gauge: firstSettings(measure, bounds) }),
   })),
