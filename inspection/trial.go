@@ -8,7 +8,12 @@ import (
 
 // Trial captures each tool's input and output while a user tries a recipe on one frame. The recipe editor's overlays
 // and suggestions can then be computed afterwards, without tying up an inference thread. See ADR 0122.
-type Trial struct{ Regions []TriedRegion }
+type Trial struct {
+	// Colour asks the engine to decode a colour image in colour even if no tool needs that yet, so that a tool can
+	// propose to check a colour.
+	Colour  bool
+	Regions []TriedRegion
+}
 
 // TriedRegion contains a tool's input and output for one region. It is saved when a user tries out a recipe.
 type TriedRegion struct {
@@ -75,6 +80,8 @@ type GoodPart struct {
 	*SavedCrop
 	PxPerMM float64   // PxPerMM is the recipe's scale for this view, or 0 if there is none.
 	Time    time.Time // Time is the local time at which the image was taken.
+	// Interview takes the questions that the image leaves open. If it is nil, each question gets its first option.
+	Interview *Interview
 }
 
 // Proposal maps a tool's recipe keys to proposed values, which must be encodable as JSON. A nil value removes the key,

@@ -119,8 +119,7 @@ func (n *Node) stamp(f *inspection.Frame, r *inspection.Recipe) {
 	f.LocalTime = n.localTime(age)
 	// If the capture time is so uncertain that the image may be from yesterday, treat the local time as unknown rather
 	// than risk a wrong date. This can happen with an old image file or a wrong camera clock.
-	midnight := f.LocalTime.Truncate(24 * time.Hour)
-	if f.Capture.Uncertainty > f.LocalTime.Sub(midnight)+time.Minute {
+	if f.Capture.Uncertainty > r.SinceDateChange(f.LocalTime)+time.Minute {
 		f.LocalTime = time.Time{}
 	}
 }

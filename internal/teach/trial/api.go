@@ -123,7 +123,7 @@ func (s handlers) judge(
 ) (*assayv1.TryImageResponse, error) {
 	var seen *inspection.Trial
 	if m.GetSketch() || m.GetPropose() {
-		seen = &inspection.Trial{}
+		seen = &inspection.Trial{Colour: m.GetPropose()}
 	}
 	j, judgedBy, err := s.trials.Try(ctx, edited, frame, inspection.ResultID(m.GetResult()), seen)
 	if err != nil {
@@ -142,7 +142,7 @@ func (s handlers) judge(
 		Optics:    proto.FromOptics(frame.Optics()),
 	}
 	if seen != nil {
-		resp.Sketches, err = s.trials.sketches(ctx, judgedBy, frame, seen, m.GetPropose())
+		resp.Sketches, err = s.trials.sketches(ctx, judgedBy, frame, seen, m)
 	}
 	return resp, err
 }

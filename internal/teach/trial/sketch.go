@@ -12,15 +12,16 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// sketches returns overlays that show the recipe's author what each tool found in an image. If propose is set, the
-// result contains suggested tool settings instead. The work runs on a separate low-priority thread, so that it never
-// delays production frames.
+// sketches returns overlays that show the recipe's author what each tool found in an image. If the request asks for a
+// proposal, the result contains suggested tool settings and open questions instead.
+//
+// The work runs on a separate low-priority thread, so that it never delays production frames.
 func (s *Service) sketches(
 	ctx context.Context,
 	r *inspection.Recipe,
 	f *inspection.Frame,
 	seen *inspection.Trial,
-	propose bool,
+	request *assayv1.TryImageRequest,
 ) (all []*assayv1.RegionSketch, _ error) {
 	leave, err := s.enter(ctx)
 	if err != nil {
@@ -40,9 +41,11 @@ func (s *Service) sketches(
 				tool, assists := r.Tools[g.Crop.Of.Tool].Checker.(inspection.Assistant)
 				switch {
 				case !assists || g.Output == nil || ctx.Err() != nil:
-				case propose:
+				case request.GetPropose():
 					good := inspection.GoodPart{SavedCrop: g.Crop, PxPerMM: r.Scale(f.View), Time: f.LocalTime}
+					good.Interview = &inspection.Interview{Answers: request.GetAnswers()}
 					sketch.Proposal, sketch.Refusal = fromProposal(tool.Propose(ctx, good))
+					sketch.Questions = proto.MapSlice(good.Interview.Questions, fromQuestion)
 				default:
 					sketch.Marks = proto.MapSlice(tool.Sketch(g.Crop, g.Output), fromMark)
 				}
@@ -64,6 +67,19 @@ func fromProposal(p inspection.Proposal, err error) (settings, refusal string) {
 		return "", err.Error()
 	}
 	return string(text), ""
+}
+
+func fromQuestion(q inspection.Question) *assayv1.ProposalQuestion {
+	fromOption := func(o inspection.QuestionOption) *assayv1.ProposalOption {
+		return &assayv1.ProposalOption{Id: o.ID, Date: o.Date, Marks: proto.MapSlice(o.Marks, fromMark)}
+	}
+	return &assayv1.ProposalQuestion{
+		Id:      q.ID,
+		Kind:    string(q.Kind),
+		Subject: q.Subject,
+		Options: proto.MapSlice(q.Options, fromOption),
+		Chosen:  q.Chosen,
+	}
 }
 
 func fromMark(m inspection.Mark) *assayv1.SketchMark {

@@ -285,7 +285,10 @@ type TryImageRequest struct {
 	Propose bool `protobuf:"varint,9,opt,name=propose,proto3" json:"propose,omitempty"`
 	// The camera and calibration to assume for an uploaded image. By default, a gauge assumes those with which it last
 	// measured its reference part (master), if any.
-	Optics        *Optics `protobuf:"bytes,10,opt,name=optics,proto3" json:"optics,omitempty"`
+	Optics *Optics `protobuf:"bytes,10,opt,name=optics,proto3" json:"optics,omitempty"`
+	// With `propose`: the answers to the questions of an earlier response. Each key is the id of a question, and its value
+	// is the id of an option. The answers apply to every region, and an answer that fits no question has no effect.
+	Answers       map[string]string `protobuf:"bytes,20,rep,name=answers,proto3" json:"answers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -390,6 +393,13 @@ func (x *TryImageRequest) GetOptics() *Optics {
 	return nil
 }
 
+func (x *TryImageRequest) GetAnswers() map[string]string {
+	if x != nil {
+		return x.Answers
+	}
+	return nil
+}
+
 type TryImageResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The result that the image would get in production if there were no time limit. Any heatmap includes its PNG data.
@@ -483,7 +493,9 @@ type RegionSketch struct {
 	Refusal string `protobuf:"bytes,3,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	// The suggested changes to the tool's settings, as a JSON merge patch (RFC 7396), such as {"min": 14, "threshold":
 	// null}. Apply it to the section that is named after the tool's kind.
-	Proposal      string `protobuf:"bytes,4,opt,name=proposal,proto3" json:"proposal,omitempty"`
+	Proposal string `protobuf:"bytes,4,opt,name=proposal,proto3" json:"proposal,omitempty"`
+	// What the image leaves open. To answer, repeat the request with `answers`.
+	Questions     []*ProposalQuestion `protobuf:"bytes,5,rep,name=questions,proto3" json:"questions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -546,6 +558,159 @@ func (x *RegionSketch) GetProposal() string {
 	return ""
 }
 
+func (x *RegionSketch) GetQuestions() []*ProposalQuestion {
+	if x != nil {
+		return x.Questions
+	}
+	return nil
+}
+
+// Something that a tool cannot tell from one image, such as whether a printed number is the lot.
+type ProposalQuestion struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// What is asked: the meaning of a "number", whether a barcode ends in a "check_character", which outline is that of an
+	// "object" to count, or which "edge" to measure.
+	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The text that the question is about, if any.
+	Subject string `protobuf:"bytes,3,opt,name=subject,proto3" json:"subject,omitempty"`
+	// The possible answers. The first one is strict, and applies until the question is answered.
+	Options []*ProposalOption `protobuf:"bytes,4,rep,name=options,proto3" json:"options,omitempty"`
+	// The id of the option that the proposal follows.
+	Chosen        string `protobuf:"bytes,5,opt,name=chosen,proto3" json:"chosen,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProposalQuestion) Reset() {
+	*x = ProposalQuestion{}
+	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProposalQuestion) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProposalQuestion) ProtoMessage() {}
+
+func (x *ProposalQuestion) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProposalQuestion.ProtoReflect.Descriptor instead.
+func (*ProposalQuestion) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ProposalQuestion) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ProposalQuestion) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *ProposalQuestion) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *ProposalQuestion) GetOptions() []*ProposalOption {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+func (x *ProposalQuestion) GetChosen() string {
+	if x != nil {
+		return x.Chosen
+	}
+	return ""
+}
+
+// One possible answer to a question.
+type ProposalOption struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// For a number, this is "fixed", "lot", "serial", "digits", or a date format such as "DD.MM.YY".
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The day or month that the subject means with this answer, such as 2027-03-04 or 2027-03. Empty if it means no date.
+	Date string `protobuf:"bytes,2,opt,name=date,proto3" json:"date,omitempty"`
+	// What the tool would find with this answer.
+	Marks         []*SketchMark `protobuf:"bytes,3,rep,name=marks,proto3" json:"marks,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProposalOption) Reset() {
+	*x = ProposalOption{}
+	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProposalOption) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProposalOption) ProtoMessage() {}
+
+func (x *ProposalOption) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProposalOption.ProtoReflect.Descriptor instead.
+func (*ProposalOption) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *ProposalOption) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ProposalOption) GetDate() string {
+	if x != nil {
+		return x.Date
+	}
+	return ""
+}
+
+func (x *ProposalOption) GetMarks() []*SketchMark {
+	if x != nil {
+		return x.Marks
+	}
+	return nil
+}
+
 // One shape to draw over the image. Clients should skip shapes with an unknown `role`.
 type SketchMark struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -564,7 +729,7 @@ type SketchMark struct {
 
 func (x *SketchMark) Reset() {
 	*x = SketchMark{}
-	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	mi := &file_assay_v1_trials_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -576,7 +741,7 @@ func (x *SketchMark) String() string {
 func (*SketchMark) ProtoMessage() {}
 
 func (x *SketchMark) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	mi := &file_assay_v1_trials_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -589,7 +754,7 @@ func (x *SketchMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SketchMark.ProtoReflect.Descriptor instead.
 func (*SketchMark) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SketchMark) GetRole() string {
@@ -650,7 +815,7 @@ type TeachToolRequest struct {
 
 func (x *TeachToolRequest) Reset() {
 	*x = TeachToolRequest{}
-	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	mi := &file_assay_v1_trials_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -662,7 +827,7 @@ func (x *TeachToolRequest) String() string {
 func (*TeachToolRequest) ProtoMessage() {}
 
 func (x *TeachToolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	mi := &file_assay_v1_trials_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -675,7 +840,7 @@ func (x *TeachToolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachToolRequest.ProtoReflect.Descriptor instead.
 func (*TeachToolRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TeachToolRequest) GetEdited() *EditedRecipe {
@@ -786,7 +951,7 @@ type TeachToolResponse struct {
 
 func (x *TeachToolResponse) Reset() {
 	*x = TeachToolResponse{}
-	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	mi := &file_assay_v1_trials_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -798,7 +963,7 @@ func (x *TeachToolResponse) String() string {
 func (*TeachToolResponse) ProtoMessage() {}
 
 func (x *TeachToolResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	mi := &file_assay_v1_trials_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -811,7 +976,7 @@ func (x *TeachToolResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachToolResponse.ProtoReflect.Descriptor instead.
 func (*TeachToolResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TeachToolResponse) GetModel() *ModelRef {
@@ -861,7 +1026,7 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x06column\x18\x02 \x01(\x05R\x06column\x12\x14\n" +
 	"\x05field\x18\x03 \x01(\tR\x05field\x12\x18\n" +
 	"\aproblem\x18\x04 \x01(\tR\aproblem\x12\x16\n" +
-	"\x06remedy\x18\x05 \x01(\tR\x06remedy\"\xa9\x02\n" +
+	"\x06remedy\x18\x05 \x01(\tR\x06remedy\"\xa7\x03\n" +
 	"\x0fTryImageRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12.\n" +
 	"\x06edited\x18\x02 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12\x16\n" +
@@ -873,18 +1038,33 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x06sketch\x18\b \x01(\bR\x06sketch\x12\x18\n" +
 	"\apropose\x18\t \x01(\bR\apropose\x12(\n" +
 	"\x06optics\x18\n" +
-	" \x01(\v2\x10.assay.v1.OpticsR\x06optics\"\x82\x02\n" +
+	" \x01(\v2\x10.assay.v1.OpticsR\x06optics\x12@\n" +
+	"\aanswers\x18\x14 \x03(\v2&.assay.v1.TryImageRequest.AnswersEntryR\aanswers\x1a:\n" +
+	"\fAnswersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x82\x02\n" +
 	"\x10TryImageResponse\x121\n" +
 	"\tjudgement\x18\x01 \x01(\v2\x13.assay.v1.JudgementR\tjudgement\x12*\n" +
 	"\aregions\x18\x02 \x03(\v2\x10.assay.v1.RegionR\aregions\x121\n" +
 	"\x06budget\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06budget\x12(\n" +
 	"\x06optics\x18\x04 \x01(\v2\x10.assay.v1.OpticsR\x06optics\x122\n" +
-	"\bsketches\x18\x05 \x03(\v2\x16.assay.v1.RegionSketchR\bsketches\"\x84\x01\n" +
+	"\bsketches\x18\x05 \x03(\v2\x16.assay.v1.RegionSketchR\bsketches\"\xbe\x01\n" +
 	"\fRegionSketch\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12*\n" +
 	"\x05marks\x18\x02 \x03(\v2\x14.assay.v1.SketchMarkR\x05marks\x12\x18\n" +
 	"\arefusal\x18\x03 \x01(\tR\arefusal\x12\x1a\n" +
-	"\bproposal\x18\x04 \x01(\tR\bproposal\"_\n" +
+	"\bproposal\x18\x04 \x01(\tR\bproposal\x128\n" +
+	"\tquestions\x18\x05 \x03(\v2\x1a.assay.v1.ProposalQuestionR\tquestions\"\x9c\x01\n" +
+	"\x10ProposalQuestion\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x18\n" +
+	"\asubject\x18\x03 \x01(\tR\asubject\x122\n" +
+	"\aoptions\x18\x04 \x03(\v2\x18.assay.v1.ProposalOptionR\aoptions\x12\x16\n" +
+	"\x06chosen\x18\x05 \x01(\tR\x06chosen\"`\n" +
+	"\x0eProposalOption\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04date\x18\x02 \x01(\tR\x04date\x12*\n" +
+	"\x05marks\x18\x03 \x03(\v2\x14.assay.v1.SketchMarkR\x05marks\"_\n" +
 	"\n" +
 	"SketchMark\x12\x12\n" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12'\n" +
@@ -924,7 +1104,7 @@ func file_assay_v1_trials_proto_rawDescGZIP() []byte {
 	return file_assay_v1_trials_proto_rawDescData
 }
 
-var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_assay_v1_trials_proto_goTypes = []any{
 	(*EditedRecipe)(nil),        // 0: assay.v1.EditedRecipe
 	(*CheckRecipeRequest)(nil),  // 1: assay.v1.CheckRecipeRequest
@@ -933,44 +1113,51 @@ var file_assay_v1_trials_proto_goTypes = []any{
 	(*TryImageRequest)(nil),     // 4: assay.v1.TryImageRequest
 	(*TryImageResponse)(nil),    // 5: assay.v1.TryImageResponse
 	(*RegionSketch)(nil),        // 6: assay.v1.RegionSketch
-	(*SketchMark)(nil),          // 7: assay.v1.SketchMark
-	(*TeachToolRequest)(nil),    // 8: assay.v1.TeachToolRequest
-	(*TeachToolResponse)(nil),   // 9: assay.v1.TeachToolResponse
-	(*TemplateFile)(nil),        // 10: assay.v1.TemplateFile
-	(*Optics)(nil),              // 11: assay.v1.Optics
-	(*Judgement)(nil),           // 12: assay.v1.Judgement
-	(*Region)(nil),              // 13: assay.v1.Region
-	(*durationpb.Duration)(nil), // 14: google.protobuf.Duration
-	(*Point)(nil),               // 15: assay.v1.Point
-	(*SampleLabel)(nil),         // 16: assay.v1.SampleLabel
-	(*ModelRef)(nil),            // 17: assay.v1.ModelRef
-	(*ScreenedImage)(nil),       // 18: assay.v1.ScreenedImage
-	(*TeachingReport)(nil),      // 19: assay.v1.TeachingReport
+	(*ProposalQuestion)(nil),    // 7: assay.v1.ProposalQuestion
+	(*ProposalOption)(nil),      // 8: assay.v1.ProposalOption
+	(*SketchMark)(nil),          // 9: assay.v1.SketchMark
+	(*TeachToolRequest)(nil),    // 10: assay.v1.TeachToolRequest
+	(*TeachToolResponse)(nil),   // 11: assay.v1.TeachToolResponse
+	nil,                         // 12: assay.v1.TryImageRequest.AnswersEntry
+	(*TemplateFile)(nil),        // 13: assay.v1.TemplateFile
+	(*Optics)(nil),              // 14: assay.v1.Optics
+	(*Judgement)(nil),           // 15: assay.v1.Judgement
+	(*Region)(nil),              // 16: assay.v1.Region
+	(*durationpb.Duration)(nil), // 17: google.protobuf.Duration
+	(*Point)(nil),               // 18: assay.v1.Point
+	(*SampleLabel)(nil),         // 19: assay.v1.SampleLabel
+	(*ModelRef)(nil),            // 20: assay.v1.ModelRef
+	(*ScreenedImage)(nil),       // 21: assay.v1.ScreenedImage
+	(*TeachingReport)(nil),      // 22: assay.v1.TeachingReport
 }
 var file_assay_v1_trials_proto_depIdxs = []int32{
-	10, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
+	13, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
 	0,  // 1: assay.v1.CheckRecipeRequest.edited:type_name -> assay.v1.EditedRecipe
 	3,  // 2: assay.v1.CheckRecipeResponse.problems:type_name -> assay.v1.RecipeProblem
 	0,  // 3: assay.v1.TryImageRequest.edited:type_name -> assay.v1.EditedRecipe
-	11, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
-	12, // 5: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
-	13, // 6: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
-	14, // 7: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
-	11, // 8: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
-	6,  // 9: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
-	7,  // 10: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
-	15, // 11: assay.v1.SketchMark.points:type_name -> assay.v1.Point
-	0,  // 12: assay.v1.TeachToolRequest.edited:type_name -> assay.v1.EditedRecipe
-	16, // 13: assay.v1.TeachToolRequest.labels:type_name -> assay.v1.SampleLabel
-	14, // 14: assay.v1.TeachToolRequest.cycle_time:type_name -> google.protobuf.Duration
-	17, // 15: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
-	18, // 16: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
-	19, // 17: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
-	18, // [18:18] is the sub-list for method output_type
-	18, // [18:18] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	14, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
+	12, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
+	15, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
+	16, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
+	17, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
+	14, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
+	6,  // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
+	9,  // 11: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
+	7,  // 12: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
+	8,  // 13: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
+	9,  // 14: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
+	18, // 15: assay.v1.SketchMark.points:type_name -> assay.v1.Point
+	0,  // 16: assay.v1.TeachToolRequest.edited:type_name -> assay.v1.EditedRecipe
+	19, // 17: assay.v1.TeachToolRequest.labels:type_name -> assay.v1.SampleLabel
+	17, // 18: assay.v1.TeachToolRequest.cycle_time:type_name -> google.protobuf.Duration
+	20, // 19: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
+	21, // 20: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
+	22, // 21: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
+	22, // [22:22] is the sub-list for method output_type
+	22, // [22:22] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_trials_proto_init() }
@@ -988,7 +1175,7 @@ func file_assay_v1_trials_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_trials_proto_rawDesc), len(file_assay_v1_trials_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   10,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
