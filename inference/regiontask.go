@@ -33,7 +33,11 @@ func (t *locateTask) Fill(worker int, _ [][]byte) (err error) {
 	if f.reduction.from != nil {
 		return f.restore()
 	}
-	if err := w.DecodeFor(f.image, []imaging.Spec{{Colour: f.in.colour}}, true, f.pixels); err != nil {
+	colour := f.in.colour
+	if f.trial != nil && f.trial.Colour && len(f.in.models) == 0 {
+		colour = imaging.RGB
+	}
+	if err := w.DecodeFor(f.image, []imaging.Spec{{Colour: colour}}, true, f.pixels); err != nil {
 		return err
 	}
 	if f.pixels.Padded() {

@@ -8,24 +8,32 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 )
 
 var _ inspection.Assistant = checker{}
 
-var faultCodes = map[string]string{notRound: "not_round", otherGrey: "other_grey", hollow: "hollow"}
+var faultCodes = map[string]string{
+	notRound:    "not_round",
+	otherGrey:   "other_grey",
+	hollow:      "hollow",
+	otherShape:  "other_shape",
+	otherColour: "other_colour",
+}
 
 // Sketch outlines each blob that was found. A valid object is labelled with its number, and any other blob with what is
 // wrong with it.
 func (c checker) Sketch(crop *inspection.SavedCrop, output any) (marks []inspection.Mark) {
 	const maxMarks = 2000 // Limit the number of outlines, to keep the web page responsive.
-	if found, _ := output.(census); found.onlyNoise {
+	if found, _ := output.(census); found.refusal != "" {
 		return nil
 	}
 	number := 0
-	c.visitBlobs(crop.Luma, crop.Of, func(b blob, pixels []int) {
-		mark := inspection.Mark{Role: inspection.MarkRejected, Label: faultCodes[b.fault]}
+	c.visitBlobs(crop, func(b blob, pixels []int) {
+		fault, _, _ := strings.Cut(b.fault, ":")
+		mark := inspection.Mark{Role: inspection.MarkRejected, Label: cmp.Or(faultCodes[b.fault], faultCodes[fault])}
 		if b.fault == "" {
 			number++
 		}
@@ -75,8 +83,9 @@ const (
 	minRoundness, maxRoundness = 0.72, 1.12
 )
 
-// Propose suggests settings from a good part, assuming that the region's border shows the background. It always uses
-// the automatic threshold, because a fixed threshold splits or loses objects on an uneven background.
+// Propose suggests settings from a good part, assuming that the region's border shows the background. It never fixes
+// the threshold, because a fixed threshold loses objects when the light changes. If the image can be read in several
+// ways, it asks which outline is that of an object.
 func (checker) Propose(ctx context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
 	all, border := histogramsOf(good.SavedCrop)
 	threshold, darkMean, brightMean := all.otsu()
@@ -85,12 +94,19 @@ func (checker) Propose(ctx context.Context, good inspection.GoodPart) (inspectio
 	}
 	background := border.quantile(0.5)
 	s := search{crop: good.SavedCrop, bright: background <= threshold, background: float64(background)}
-	fitted, count := s.run(ctx)
-	if count == 0 {
+	readings := s.readings(ctx, all)
+	if len(readings) == 0 {
 		return nil, errors.New("the objects are neither round, nor separate and of one size: " +
 			"draw the region around whole objects of one kind, on an even background")
 	}
-	return fitted.proposal(count), nil
+	q := inspection.Question{ID: "object", Kind: inspection.QuestionObject}
+	for _, r := range readings {
+		q.Options = append(q.Options, inspection.QuestionOption{ID: r.id, Marks: r.checker.Sketch(s.crop, nil)})
+	}
+	chosen := readings[good.Interview.Ask(q)]
+	p := chosen.checker.proposal(len(chosen.objects))
+	s.proposeAppearance(chosen.checker, p)
+	return p, nil
 }
 
 func (c checker) proposal(count int) inspection.Proposal {
@@ -104,9 +120,22 @@ func (c checker) proposal(count int) inspection.Proposal {
 		"diameter_px": nil,
 		"threshold":   nil,
 		"fill_holes":  nil,
+		"tones":       nil,
 	}
 	if c.bright {
 		p["object"] = "bright"
+	}
+	if c.tones != nil {
+		tones := make([]map[string]float64, len(c.tones))
+		for i, t := range c.tones {
+			tones[i] = map[string]float64{"grey": t.grey}
+			if t.isObject() {
+				tones[i]["min_share"] = t.minShare
+			}
+		}
+		p["tones"] = tones
+		p["object"] = nil
+		p["grey"] = nil
 	}
 	if c.radius > 0 {
 		p["diameter_px"] = 2 * c.radius
@@ -142,14 +171,15 @@ type search struct {
 	background float64 // grey level
 }
 
-// run returns the first settings that fit the good part, and the number of objects found with them. The number is 0 if
-// no settings fit.
-func (s search) run(ctx context.Context) (checker, int) {
-	c := checker{bright: s.bright, grey: anyGrey, maxArea: maxArea}
+// run completes c, which says how to segment the image, with the first settings that fit the good part. The reading has
+// no objects if no settings fit.
+func (s search) run(ctx context.Context, c checker) reading {
+	c.grey = anyGrey
+	c.maxArea = maxArea
 	solid := c.segment(s.crop.Luma, s.crop.Of).foreground
 	plain, area := solid.typicalBlob()
 	if area < minProposedArea {
-		return c, 0
+		return reading{}
 	}
 	solid.fillEnclosedHoles()
 	filled, filledArea := solid.typicalBlob()
@@ -166,16 +196,16 @@ func (s search) run(ctx context.Context) (checker, int) {
 		}
 		c.fillHoles = radius == filled && area < (minSolidShare+areaMargin)*filledArea
 		c.minArea = cmp.Or(math.Pi*radius*radius, area) / 2
-		if fitted, n := s.fit(c); n > 0 {
-			return fitted, n
+		if fitted := s.fit(c); len(fitted.objects) > 0 {
+			return fitted
 		}
 	}
-	return c, 0
+	return reading{}
 }
 
-// fit tunes c's grey and area limits to the objects on the sample part. It returns the tuned checker and the number of
-// objects found, or 0 on failure. It iterates, because new limits can change which objects are found.
-func (s search) fit(c checker) (checker, int) {
+// fit tunes c's grey and area limits to the objects on the sample part. On failure, the reading has no objects.
+// It iterates, because new limits can change which objects are found.
+func (s search) fit(c checker) reading {
 	const rounds = 4
 	for round := range rounds {
 		objects := s.objects(c)
@@ -185,9 +215,9 @@ func (s search) fit(c checker) (checker, int) {
 		smallest := float64(slices.MinFunc(objects, byArea).area)
 		largest := float64(slices.MaxFunc(objects, byArea).area)
 		if round > 0 && c.minArea <= (1-areaMargin/2)*smallest && (1+areaMargin/2)*largest <= c.maxArea {
-			return c, len(objects)
+			return reading{checker: c, objects: objects}
 		}
-		if round == 0 {
+		if round == 0 && c.tones == nil {
 			c.grey = s.levelsOf(objects)
 		}
 		c.minArea = math.Floor((1 - areaMargin) * smallest)
@@ -196,7 +226,7 @@ func (s search) fit(c checker) (checker, int) {
 			break
 		}
 	}
-	return c, 0
+	return reading{}
 }
 
 // objects tries out the settings c, and returns the blobs that they find. It returns nil if any blob is implausible,
@@ -205,7 +235,7 @@ func (s search) objects(c checker) (all []blob) {
 	inner := s.crop.Luma.Rect.Inset(1)
 	suits := true
 	var longestWhole, longestCut float64
-	c.visitBlobs(s.crop.Luma, s.crop.Of, func(b blob, pixels []int) {
+	c.visitBlobs(s.crop, func(b blob, pixels []int) {
 		all = append(all, b)
 		suits = suits && b.fault == ""
 		length := float64(max(b.bounds.Dx(), b.bounds.Dy()))

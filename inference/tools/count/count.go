@@ -27,7 +27,7 @@ type toolKeys struct {
 }
 
 type countKeys struct {
-	// How the objects look against their background. Values: `dark`, `bright`. Required.
+	// How the objects look against their background. Values: `dark`, `bright`. Required without `tones`.
 	Object string `yaml:"object"`
 	// The range of grey levels of a good part's objects, with a margin for changes in the lighting. Anything darker or
 	// brighter, such as an empty pocket, is not counted. The console fills in this key from the template image. If
@@ -55,6 +55,25 @@ type countKeys struct {
 	// The highest grey value that is treated as dark. Set it if an empty region may pass, or if the objects cover very
 	// little of the region. Values: 1 to 254. Default: chosen for each image by Otsu's method.
 	Threshold float64 `yaml:"threshold"`
+	// The grey levels of which the region consists, in place of `object`, `grey` and `threshold`. Use it for tablets in
+	// shining pockets, or for capsules with a dark and a bright half. Each pixel belongs to the nearest tone. The tones
+	// follow the light by up to 25 %.
+	Tones []toneKeys `yaml:"tones"`
+	// The limits of an object's length divided by its width, from its second moments. A disc has 1. An object of
+	// another shape is the defect `unknown_object`. Values: `[low, high]`, or `any`. Default: `any`, with a warning.
+	AspectRatio any `yaml:"aspect_ratio"`
+	// The limits of the share that an object fills of the circle around it. A disc has 1, and a square about 0.73.
+	// Values: `[low, high]`, or `any`. Default: `any`.
+	Circularity any `yaml:"circularity"`
+	// With `fill_holes`: the limits of the share of an object's area that its holes take. Values: `[low, high]`, or
+	// `any`. Default: `any`.
+	HoleShare any `yaml:"hole_share"`
+	// The mean colour of a good object, whose brightness does not matter. An object of another colour is the defect
+	// `unknown_object`. A grey frame is UNDETERMINED, unless the three values are equal. Values: `[red, green, blue]`
+	// from 0 to 255, or `any`. Default: `any`, with a warning.
+	Colour any `yaml:"colour"`
+	// The largest difference from `colour` that passes. Values: CIEDE2000, 1 to 50. Default: 8.
+	MaxDeltaE float64 `yaml:"max_delta_e"`
 }
 
 // ClassUnknownObject is the defect class for a blob that is too large to be dust but does not look like an object.
@@ -87,12 +106,14 @@ type checker struct {
 	threshold uint8
 	grey      levels
 	fillHoles bool
+	tones     palette // If tones is not nil, it replaces bright, threshold and grey.
+	appearance
 }
 
 // smallestRadius returns the radius, in pixels, of a disc whose area is c.minArea.
 func (c checker) smallestRadius() float64 { return math.Sqrt(c.minArea / math.Pi) }
 
-// levels is a range of grey levels, both ends included.
+// levels is a range of grey levels or of another feature, both ends included.
 type levels struct{ low, high float64 }
 
 var anyGrey = levels{0, math.MaxUint8}
@@ -101,16 +122,21 @@ func (l levels) contains(v uint8) bool { return l.low <= float64(v) && float64(v
 
 func parse(tool recipe.Settings) inspection.Tool {
 	s := tool.Mapping("count", countKeys{})
-	s.Require("object", "write dark or bright")
 	c := checker{
 		bright:    s.Choice("object", "dark", "bright") == "bright",
 		radius:    s.Number("diameter_px", minDiameter, 10_000) / 2,
 		threshold: uint8(s.Number("threshold", 1, 254)),
 		fillHoles: s.Flag("fill_holes"),
 	}
+	if s.Has("tones") {
+		c.tones = parseTones(s)
+	} else {
+		s.Require("object", "write dark or bright")
+	}
 	c.grey = parseGrey(s, c.bright)
+	c.appearance = parseAppearance(s)
 	c.min, c.max = s.Limits(0, maxCount)
-	if c.min == nil || *c.min == 0 {
+	if c.tones == nil && (c.min == nil || *c.min == 0) {
 		s.Require("threshold", "state it, or set min: otherwise a full region looks like an empty one")
 	}
 	if !s.Has("diameter_px") {
@@ -124,7 +150,7 @@ func parse(tool recipe.Settings) inspection.Tool {
 	case c.radius == 0 && c.minArea > 0 && c.maxArea >= 2*c.minArea:
 		s.Fail("max_area_px", "keep it below twice min_area_px", "two objects that touch would pass as one")
 	}
-	return inspection.Tool{Checker: c}
+	return inspection.Tool{Checker: c, Colour: c.maxDeltaE > 0}
 }
 
 func parseGrey(s recipe.Settings, bright bool) levels {
@@ -144,7 +170,7 @@ func parseGrey(s recipe.Settings, bright bool) levels {
 
 // Risk implements inspection.RiskReporter.
 func (c checker) Risk() string {
-	if c.threshold != 0 || c.grey != anyGrey {
+	if c.threshold != 0 || c.grey != anyGrey || c.tones != nil {
 		return ""
 	}
 	return "its automatic threshold can count an empty pocket as an object: " +
@@ -160,6 +186,10 @@ type blob struct {
 	place   inspection.Box  // place is the bounding box within the whole frame.
 	// lower, median and upper are the quartiles of the blob's grey levels.
 	lower, median, upper uint8
+	// toneShares, shape and colour are measured only if the recipe checks them.
+	toneShares [maxTones]float64
+	shape      [len(shapeKeys)]float64
+	colour     rgb
 	// fault explains why the blob does not count as an object, for example "contains no round object". It is empty for
 	// a valid object.
 	fault string
@@ -169,12 +199,15 @@ const (
 	hollow    = "is hollow: if the objects are rings, set fill_holes"
 	notRound  = "contains no round object"
 	otherGrey = "does not have the grey levels of an object"
+	// These two faults are followed by a colon and the measured value.
+	otherShape  = "has another shape"
+	otherColour = "has another colour"
 )
 
 // census lists the blobs found in a region, excluding dust.
 type census struct {
 	objects, unknown []blob
-	onlyNoise        bool
+	refusal          string // refusal says why the frame cannot be judged, or is empty.
 }
 
 func (checker) Load(inspection.NetworkRuntime) error { return nil }
@@ -187,10 +220,14 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 	}
 	frame, pose := crop.Frame()
 	if noise.Fills(frame) {
-		return census{onlyNoise: true}, nil
+		return census{refusal: noise.Refusal}, nil
+	}
+	if frame.Channels == 1 && !c.colour.isNeutral() {
+		return census{refusal: "the frame has no colour: set the camera to a colour format, or write colour: any"}, nil
 	}
 	var found census
-	c.visitBlobs(grey, crop.Region(), func(b blob, _ []int) {
+	input := &inspection.SavedCrop{Of: crop.Region(), Luma: grey, Pixels: frame, Pose: pose}
+	c.visitBlobs(input, func(b blob, _ []int) {
 		b.place = pose.BoxToFrame(inspection.BoxOf(b.bounds.Add(crop.Region().Rect().Min)))
 		if b.fault == "" {
 			found.objects = append(found.objects, b)
@@ -203,8 +240,8 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 
 // visitBlobs measures each blob that is larger than dust, and passes it to visit. The callback must not keep the slice
 // of pixels.
-func (c checker) visitBlobs(grey *image.Gray, region inspection.Region, visit func(b blob, pixels []int)) {
-	s := c.segment(grey, region)
+func (c checker) visitBlobs(crop *inspection.SavedCrop, visit func(b blob, pixels []int)) {
+	s := c.segment(crop.Luma, crop.Of)
 	add := func(pixels []int, material mask, fault string) {
 		if float64(len(pixels)) < dustShare*c.minArea {
 			return
@@ -215,6 +252,10 @@ func (c checker) visitBlobs(grey *image.Gray, region inspection.Region, visit fu
 			b.area = len(pixels)
 		}
 		b.fault = cmp.Or(fault, c.faultOf(b, len(pixels), max(b.bounds.Dx(), b.bounds.Dy())))
+		// A broken object has another shape too, but "too small" says more.
+		if b.fault == "" && c.minArea <= float64(b.area) && float64(b.area) <= c.maxArea {
+			c.compare(&b, pixels, s, crop)
+		}
 		visit(b, pixels)
 	}
 	candidates, rest := c.separate(s.material.clone())
@@ -251,7 +292,7 @@ func (c checker) faultOf(b blob, outlined, length int) string {
 		return hollow
 	case c.radius > 0 && float64(b.area) > c.maxArea && length*length > maxElongation*outlined:
 		return notRound
-	case !c.grey.contains(b.median):
+	case !c.grey.contains(b.median), !c.tones.accepts(b):
 		return otherGrey
 	}
 	return ""
@@ -265,8 +306,8 @@ func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	if !ran {
 		return r
 	}
-	if found.onlyNoise {
-		return inspection.ToolResult{Undetermined: noise.Refusal}
+	if found.refusal != "" {
+		return inspection.ToolResult{Undetermined: found.refusal}
 	}
 	r.Values = []inspection.Value{{Name: "count", Number: new(float64(len(found.objects))), Min: c.min, Max: c.max}}
 	if len(found.objects) > 0 {

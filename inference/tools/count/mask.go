@@ -127,20 +127,26 @@ func (m mask) fartherThan(radius float64, value bool) mask {
 // triangle, and less for the gap between three discs.
 func (m mask) moments(pixels []int) (centre complex128, ellipticity float64) {
 	n := float64(len(pixels))
+	centre, xx, yy, xy := m.secondMoments(pixels)
+	return centre, n * n / (4 * math.Pi * math.Sqrt(xx*yy-xy*xy))
+}
+
+// secondMoments returns the centroid of a set of pixels, and the sums of the products of their offsets from it.
+func (m mask) secondMoments(pixels []int) (centre complex128, xx, yy, xy float64) {
+	n := float64(len(pixels))
 	for _, at := range pixels {
 		centre += m.position(at)
 	}
 	centre /= complex(n, 0)
-	xx := n / 12 // each pixel is a unit square, with a variance of 1/12
-	yy := xx
-	xy := 0.0
+	xx = n / 12 // each pixel is a unit square, with a variance of 1/12
+	yy = xx
 	for _, at := range pixels {
 		d := m.position(at) - centre
 		xx += real(d) * real(d)
 		yy += imag(d) * imag(d)
 		xy += real(d) * imag(d)
 	}
-	return centre, n * n / (4 * math.Pi * math.Sqrt(xx*yy-xy*xy))
+	return centre, xx, yy, xy
 }
 
 func (m mask) position(at int) complex128 { return complex(float64(at%m.width), float64(at/m.width)) }

@@ -33,6 +33,7 @@ type scene struct {
 	// material is the subset of the foreground whose grey level matches the objects being counted, plus its blurred
 	// edges.
 	material mask
+	tones    palette // tones is checker.tones in the light of this image.
 }
 
 // segment finds the pixels that belong to objects, in two steps. Thresholding first gives outlines that hardly depend
@@ -49,17 +50,26 @@ func (c checker) segment(grey *image.Gray, region inspection.Region) scene {
 			}
 		}
 	}
-	threshold := c.threshold
-	hasContrast := true
-	if threshold == 0 {
-		var all histogram
+	s := scene{smooth: boxFilter(grey)}
+	var all histogram
+	if c.threshold == 0 {
 		pixels(func(_ int, v uint8) { all[v]++ })
-		threshold, hasContrast = c.automaticThreshold(&all)
 	}
-	if hasContrast {
+	if c.tones != nil {
+		s.tones = c.tones.inLightOf(&all)
+		var isObject [len(all)]bool
+		for v := range isObject {
+			i, _ := s.tones.nearest(v)
+			isObject[v] = s.tones[i].isObject()
+		}
+		pixels(func(at int, _ uint8) { m.set[at] = isObject[s.smooth[at]] })
+		m = c.tones.withoutTransitions(m, max(edgeWidth, crackRadius*c.smallestRadius()))
+	} else if threshold, hasContrast := c.thresholdFor(&all); hasContrast {
 		pixels(func(at int, v uint8) { m.set[at] = (v > threshold) == c.bright })
 	}
-	s := scene{smooth: boxFilter(grey), foreground: m, interior: m.fartherThan(edgeWidth, false), material: m}
+	s.foreground = m
+	s.material = m
+	s.interior = m.fartherThan(edgeWidth, false)
 	if c.grey != anyGrey {
 		s.material = c.materialOf(s)
 	}
@@ -115,12 +125,16 @@ func (c checker) withSlopes(s scene, m mask) mask {
 	return grown
 }
 
-// automaticThreshold chooses the grey level that separates objects from background, using Otsu's method.
+// thresholdFor returns the grey level that separates objects from background. Unless the recipe fixes that level,
+// Otsu's method chooses it.
 //
 // In a nearly empty tray, Otsu's threshold is so close to the background that empty pockets would count as objects. So
 // the threshold must reach at least c.grey, the objects' expected range, or halfway from background to objects if that
 // is nearer.
-func (c checker) automaticThreshold(h *histogram) (threshold uint8, hasContrast bool) {
+func (c checker) thresholdFor(h *histogram) (threshold uint8, hasContrast bool) {
+	if c.threshold != 0 {
+		return c.threshold, true
+	}
 	threshold, darkMean, brightMean := h.otsu()
 	hasContrast = brightMean-darkMean >= minContrast
 	objects := h.meanWithin(c.grey)
@@ -176,6 +190,7 @@ func (s scene) measure(pixels []int, material mask) (b blob) {
 	b.lower = inner.quantile(0.25)
 	b.median = inner.quantile(0.5)
 	b.upper = inner.quantile(0.75)
+	b.toneShares = s.tones.shares(&inner)
 	return b
 }
 

@@ -50,7 +50,7 @@ func (f Frame) Propose(t testing.TB, outline, tool string) (string, error) {
 	checker, crop := f.assistant(t, outline, tool)
 	proposal, err := checker.Propose(
 		t.Context(),
-		inspection.GoodPart{SavedCrop: crop, PxPerMM: f.PxPerMM, Time: f.Time},
+		inspection.GoodPart{SavedCrop: crop, PxPerMM: f.PxPerMM, Time: f.Time, Interview: f.Interview},
 	)
 	if err != nil {
 		return "", err

@@ -5,6 +5,7 @@ package tooltest
 import (
 	"fmt"
 	"image"
+	"image/color"
 	"math"
 	"slices"
 	"strings"
@@ -39,6 +40,8 @@ type Frame struct {
 	// file may show any.
 	IsFile bool
 	Time   time.Time // Time is the local time of capture, like inspection.Frame.LocalTime.
+	// Interview supplies the answers for Propose, and collects its questions. It may be nil.
+	Interview *inspection.Interview
 
 	Optics inspection.Optics
 	// Calibration is the camera calibration that the tool gets for any non-zero calibration revision.
@@ -77,6 +80,16 @@ func (r Ruling) WantNear(t testing.TB, name string, want, within float64) {
 func parse(size inspection.Size, outline, tool string) (*inspection.Recipe, error) {
 	const text = "{name: part, budget: 1s, image: {size: [%d, %d]}, regions: [{name: r, tool: t, %s}], tools: {t: {%s}}}"
 	return recipe.Parse("part.yaml", fmt.Appendf(nil, text, size.Width, size.Height, outline, tool), nil)
+}
+
+// Recipe returns a recipe whose only tool is named "t", and has the given YAML.
+func Recipe(t testing.TB, tool string) *inspection.Recipe {
+	t.Helper()
+	r, err := parse(inspection.Size{Width: 9, Height: 9}, "box: [0, 0, 9, 9]", tool)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
 }
 
 // WantRefused checks that parsing a recipe with the given tool YAML fails with an error that contains want.
@@ -130,13 +143,20 @@ func wantNumbersDeclared(t testing.TB, checker inspection.Checker, regions []ins
 	}
 }
 
-// crop cuts a region out of the frame. The result's Luma image is correct only if the frame is grey and f.Pose is zero.
+// crop cuts a region out of the frame. The result's Luma image is correct only if f.Pose is zero.
 func (f Frame) crop(region inspection.Region) *inspection.SavedCrop {
 	area := region.Rect()
 	first := area.Min.Y*f.Pixels.Width + area.Min.X
+	luma := f.Pixels.Bytes
+	if f.Pixels.Channels == 3 {
+		luma = make([]byte, f.Pixels.Width*f.Pixels.Height)
+		for i := range luma {
+			luma[i], _, _ = color.RGBToYCbCr(f.Pixels.RGB(i%f.Pixels.Width, i/f.Pixels.Width))
+		}
+	}
 	return &inspection.SavedCrop{
 		Of:        region,
-		Luma:      &image.Gray{Pix: f.Pixels.Bytes[first:], Stride: f.Pixels.Width, Rect: area.Sub(area.Min)},
+		Luma:      &image.Gray{Pix: luma[first:], Stride: f.Pixels.Width, Rect: area.Sub(area.Min)},
 		Pixels:    f.Pixels,
 		Pose:      f.Pose,
 		TakenWith: f.Optics,

@@ -1,0 +1,200 @@
+package count
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+
+	"github.com/lucasb-eyer/go-colorful"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+// appearance is the shape and the colour that each object must have. The zero value accepts any object.
+type appearance struct {
+	// shape contains the limits for each of shapeKeys. A zero range accepts any value.
+	shape     [len(shapeKeys)]levels
+	colour    rgb
+	maxDeltaE float64 // maxDeltaE is 0 if the colour is not checked.
+	// statesShape and statesColour are true if the recipe has the keys, even with the value "any".
+	statesShape, statesColour bool
+}
+
+// shapeKeys names the features of a shape. They depend neither on an object's size nor on its angle.
+var shapeKeys = [...]string{"aspect_ratio", "circularity", "hole_share"}
+
+const (
+	anyValue      = "any"
+	defaultDeltaE = 8
+	maxFeature    = 1e6
+)
+
+func parseAppearance(s recipe.Settings) appearance {
+	a := appearance{statesShape: s.Has("aspect_ratio"), statesColour: s.Has("colour")}
+	hasNumbers := func(key string) bool {
+		if s.IsText(key) {
+			s.Choice(key, anyValue)
+		}
+		return s.Has(key) && !s.IsText(key)
+	}
+	for i, key := range shapeKeys {
+		if !hasNumbers(key) {
+			continue
+		}
+		ends := s.Numbers(key, 2, 0, maxFeature)
+		if ends[0] >= ends[1] {
+			s.Fail(key, "write [low, high], or any", "it is not a range")
+		}
+		a.shape[i] = levels{ends[0], ends[1]}
+	}
+	if hasNumbers("colour") {
+		a.colour = rgb(s.Numbers("colour", 3, 0, math.MaxUint8))
+		a.maxDeltaE = cmp.Or(s.Number("max_delta_e", 1, 50), defaultDeltaE)
+	} else if s.Has("max_delta_e") {
+		s.Fail("max_delta_e", "add the objects' colour, or remove it", "no colour is checked")
+	}
+	return a
+}
+
+var _ inspection.KeyAdviser = checker{}
+
+// MissingKeys implements inspection.KeyAdviser.
+func (a appearance) MissingKeys() (missing []inspection.MissingKey) {
+	if !a.statesShape {
+		missing = append(missing, inspection.MissingKey{Key: "aspect_ratio", Escape: "an object of another shape"})
+	}
+	if !a.statesColour {
+		missing = append(missing, inspection.MissingKey{Key: "colour", Escape: "an object of another colour"})
+	}
+	return missing
+}
+
+// compare sets the fault of an object that has another shape or colour.
+func (a appearance) compare(b *blob, pixels []int, s scene, crop *inspection.SavedCrop) {
+	if a.shape != [len(shapeKeys)]levels{} {
+		b.shape = s.material.shapeOf(pixels, b.netArea)
+	}
+	for i, limits := range a.shape {
+		if limits != (levels{}) && (b.shape[i] < limits.low || b.shape[i] > limits.high) {
+			b.fault = fmt.Sprintf("%s: its %s is %.2f, and %g to %g passes",
+				otherShape, shapeKeys[i], b.shape[i], limits.low, limits.high)
+			return
+		}
+	}
+	if a.maxDeltaE == 0 {
+		return
+	}
+	b.colour = s.colourOf(pixels, crop)
+	if difference := a.colour.deltaE(b.colour); difference > a.maxDeltaE {
+		b.fault = fmt.Sprintf("%s: the difference is %.1f, and up to %g passes", otherColour, difference, a.maxDeltaE)
+	}
+}
+
+// shapeOf returns the features that shapeKeys names, for an object whose pixels include its holes.
+func (m mask) shapeOf(pixels []int, netArea int) [len(shapeKeys)]float64 {
+	// The circle around the object leaves out the farthest pixels, so that a speck of dust does not widen it.
+	const enclosed, binsPerPx = 0.99, 8
+	n := float64(len(pixels))
+	centre, xx, yy, xy := m.secondMoments(pixels)
+	spread := math.Hypot(xx-yy, 2*xy)
+	atDistance := make([]int32, binsPerPx*min(len(pixels)+m.width, m.width+len(m.set)/m.width))
+	for _, at := range pixels {
+		d := m.position(at) - centre
+		atDistance[min(int(binsPerPx*math.Sqrt(real(d)*real(d)+imag(d)*imag(d))), len(atDistance)-1)]++
+	}
+	bins := 0
+	for within := 0.0; within < enclosed*n; bins++ {
+		within += float64(atDistance[bins])
+	}
+	radius := float64(bins) / binsPerPx
+	return [...]float64{
+		math.Sqrt((xx + yy + spread) / (xx + yy - spread)),
+		min(enclosed*n/(math.Pi*radius*radius), 1),
+		1 - float64(netArea)/n,
+	}
+}
+
+// rgb is a colour in the camera's pixel values, from 0 to 255.
+type rgb [3]float64
+
+func (c rgb) isNeutral() bool { return c[0] == c[1] && c[1] == c[2] }
+
+// deltaE returns the CIEDE2000 difference to a measured colour, after c has been given the same brightness. The amount
+// of light therefore does not matter, even if it clips a channel.
+func (c rgb) deltaE(seen rgb) float64 {
+	const rounds, deltaEUnit = 6, 100
+	for range rounds {
+		gain := (seen[0] + seen[1] + seen[2]) / max(c[0]+c[1]+c[2], 1)
+		for i := range c {
+			c[i] = min(gain*c[i], math.MaxUint8)
+		}
+	}
+	convert := func(c rgb) colorful.Color { return colorful.Color{R: c[0] / 255, G: c[1] / 255, B: c[2] / 255} }
+	return deltaEUnit * convert(c).DistanceCIEDE2000(convert(seen))
+}
+
+// colourOf returns the mean colour of an object. The blurred edge hardly counts, unless the object has nothing else.
+func (s scene) colourOf(pixels []int, crop *inspection.SavedCrop) (mean rgb) {
+	const samples, edgeWeight = 500, 0.001
+	frame := &crop.Pixels
+	origin := crop.Of.Rect().Min
+	total := 0.0
+	for i := 0; i < len(pixels); i += 1 + len(pixels)/samples {
+		at := pixels[i]
+		weight := edgeWeight
+		if s.interior.has(at) {
+			weight = 1
+		}
+		x, y := origin.X+at%s.interior.width, origin.Y+at/s.interior.width
+		p := crop.Pose.ToFrame(inspection.Point{X: float64(x) + 0.5, Y: float64(y) + 0.5})
+		r, g, b := frame.RGB(min(max(int(p.X), 0), frame.Width-1), min(max(int(p.Y), 0), frame.Height-1))
+		total += weight
+		for k, v := range [...]uint8{r, g, b} {
+			mean[k] += (float64(v) - mean[k]) * weight / total
+		}
+	}
+	return mean
+}
+
+// rangeOf returns the lowest and the highest value among objects.
+func rangeOf(objects []blob, value func(blob) float64) levels {
+	r := levels{math.Inf(1), math.Inf(-1)}
+	for _, b := range objects {
+		r = levels{min(r.low, value(b)), max(r.high, value(b))}
+	}
+	return r
+}
+
+// proposeAppearance adds each feature in which the objects of a good part are alike to a proposal.
+func (s search) proposeAppearance(c checker, p inspection.Proposal) {
+	everything := levels{-1, maxFeature}
+	c.appearance = appearance{shape: [...]levels{everything, everything, everything}, maxDeltaE: math.Inf(1)}
+	objects := s.objects(c)
+	for i, margin := range [...]float64{0.12, 0.1, 0.25} {
+		// Allow for one pixel on the object's width, which matters for small or thin objects.
+		margin += 1 / math.Sqrt(c.minArea/objects[0].shape[0])
+		seen := rangeOf(objects, func(b blob) float64 { return b.shape[i] })
+		p[shapeKeys[i]] = anyValue
+		if seen.low > 0 && seen.high <= (1+margin)*seen.low {
+			p[shapeKeys[i]] = []float64{
+				math.Floor(100*seen.low/(1+margin)) / 100, math.Ceil(100*seen.high*(1+margin)) / 100,
+			}
+		}
+	}
+	if !c.fillHoles { // The limits of the area already notice a hole that is missing.
+		p["hole_share"] = nil
+	}
+	var middle rgb
+	for k := range middle {
+		seen := rangeOf(objects, func(b blob) float64 { return b.colour[k] })
+		middle[k] = math.Round((seen.low + seen.high) / 2)
+	}
+	spread := rangeOf(objects, func(b blob) float64 { return middle.deltaE(b.colour) }).high
+	p["colour"] = anyValue
+	p["max_delta_e"] = nil
+	if s.crop.Pixels.Channels > 1 && spread <= defaultDeltaE/2 {
+		p["colour"] = middle
+		p["max_delta_e"] = defaultDeltaE + math.Round(spread)
+	}
+}

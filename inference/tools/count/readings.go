@@ -1,0 +1,160 @@
+package count
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+)
+
+// reading is one way to see the objects in the image of a good part. See ADR 0139.
+type reading struct {
+	id      string // id is that of the option in the editor's question.
+	checker checker
+	objects []blob
+}
+
+// The IDs of readings.
+const (
+	readPlain = "plain" // what one threshold separates from the background
+	readInner = "inner" // what lies within a pocket or a nest
+	readWhole = "whole" // all tones together, such as both halves of a capsule
+)
+
+// minToneShare is the share of the foreground below which a tone is taken for a highlight or a mark.
+const minToneShare = 0.04
+
+func (r reading) area() (sum float64) {
+	for _, b := range r.objects {
+		sum += float64(b.area)
+	}
+	return sum
+}
+
+// readings returns each way to see objects in the image. The first one is strict: it fails an empty pocket, and an
+// object that lacks one of its tones.
+func (s search) readings(ctx context.Context, all *histogram) []reading {
+	plain := s.run(ctx, checker{bright: s.bright})
+	plain.id = readPlain
+	readings := []reading{plain}
+	if whole, inner := s.palettes(all); whole != nil {
+		contents := s.readTones(ctx, readInner, inner)
+		together := s.readTones(ctx, readWhole, whole)
+		switch {
+		case plain.isAsStrictAs(contents):
+		// Small contents may be an imprint, and counting imprints would miss a broken tablet.
+		case len(contents.objects) == len(together.objects) && contents.area() < together.area()/4:
+			readings = []reading{together, contents, plain}
+		default:
+			readings = []reading{contents, together, plain}
+		}
+	}
+	return slices.DeleteFunc(readings, func(r reading) bool { return len(r.objects) == 0 })
+}
+
+// isAsStrictAs reports whether a plain reading finds the same objects as a reading with tones, and excludes the grey
+// levels of their pockets. That is so if the pockets are dull.
+func (r reading) isAsStrictAs(inner reading) bool {
+	admits := func(t tone) bool { return t.isBackground() && r.checker.grey.contains(uint8(t.grey)) }
+	return len(r.objects) == len(inner.objects) && math.Abs(r.area()-inner.area()) < areaMargin*r.area() &&
+		!slices.ContainsFunc(inner.checker.tones, admits)
+}
+
+// palettes returns the tones of the image, or nil if one threshold can separate them. In `whole`, all tones except the
+// background's belong to the objects. In `inner`, the tones along the outline are pockets, and belong to the background
+// too. `inner` is nil if all tones reach the outline.
+func (s search) palettes(all *histogram) (whole, inner palette) {
+	// A tone lies inside if its share of the outline is less than this part of its share of the area.
+	const insideBelow = 0.7
+	const anyShare = 0.01
+	found := all.peaks()
+	if len(found) < 3 {
+		return nil, nil
+	}
+	background, _ := found.nearest(int(s.background))
+	for i := range found {
+		if i != background {
+			found[i].minShare = anyShare
+		}
+	}
+	solid := checker{tones: found, grey: anyGrey}.segment(s.crop.Luma, s.crop.Of).foreground
+	solid.fillEnclosedHoles()
+	var area, outline histogram
+	for at, depth := range solid.chamferDistances() {
+		if depth < edgeWidth {
+			continue
+		}
+		v := s.crop.Luma.Pix[at/solid.width*s.crop.Luma.Stride+at%solid.width]
+		area[v]++
+		if depth <= edgeWidth+1 {
+			outline[v]++
+		}
+	}
+	ofArea, ofOutline := found.shares(&area), found.shares(&outline)
+	for i, t := range found {
+		if t.isObject() && ofArea[i] < minToneShare {
+			continue
+		}
+		whole = append(whole, t)
+		if ofOutline[i] >= insideBelow*ofArea[i] {
+			t.minShare = 0
+		}
+		inner = append(inner, t)
+	}
+	switch {
+	case len(whole) < 3:
+		return nil, nil
+	case !slices.ContainsFunc(inner, tone.isObject), slices.Equal(inner, whole):
+		return whole, nil
+	}
+	return whole, inner
+}
+
+// readTones fits the settings to the objects that have the given tones. The reading has no objects unless each object
+// has about the same share of each tone.
+func (s search) readTones(ctx context.Context, id string, tones palette) reading {
+	const shareMargin, alikeFrom = 0.25, 0.6
+	if tones == nil {
+		return reading{}
+	}
+	r := s.run(ctx, checker{tones: tones})
+	r.id = id
+	for i, t := range tones {
+		if t.isBackground() || len(r.objects) == 0 {
+			continue
+		}
+		share := rangeOf(r.objects, func(b blob) float64 { return b.toneShares[i] })
+		if share.low < max(alikeFrom*share.high, minToneShare/2) {
+			return reading{}
+		}
+		r.checker.tones[i].minShare = math.Floor(100*(1-shareMargin)*share.low) / 100
+	}
+	return r
+}
+
+// peaks returns the most prominent modes of the histogram as tones, from dark to bright.
+func (h *histogram) peaks() (found palette) {
+	const window, sigmas, minRise, minApart = 4, 5, 1.5, 0.75 * minContrast
+	var smooth histogram
+	order := make([]int, len(h))
+	for v := range h {
+		order[v] = v
+		for near := max(v-window, 0); near <= min(v+window, len(h)-1); near++ {
+			smooth[v] += h[near] * (1 - math.Abs(float64(near-v))/(window+1))
+		}
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(smooth[b], smooth[a]) })
+	for _, v := range order {
+		isOnSlopeOf := func(higher tone) bool {
+			from, to := min(v, int(higher.grey)), max(v, int(higher.grey))
+			valley := slices.Min(smooth[from : to+1])
+			return to-from < minApart || smooth[v] <= max(minRise*valley, valley+sigmas*math.Sqrt(smooth[v]))
+		}
+		isTop := smooth[v] >= max(smooth[max(v-1, 0)], smooth[min(v+1, len(h)-1)])
+		if isTop && len(found) < maxTones && !slices.ContainsFunc(found, isOnSlopeOf) {
+			found = append(found, tone{grey: float64(v)})
+		}
+	}
+	slices.SortFunc(found, func(a, b tone) int { return cmp.Compare(a.grey, b.grey) })
+	return found
+}
