@@ -160,7 +160,7 @@ func TestSketchesShowWhatWasFound(t *testing.T) {
 	}
 }
 
-func TestProposedCodeAcceptsAnotherSerial(t *testing.T) {
+func TestProposedCodeAcceptsAnotherSerialOnceItIsFreed(t *testing.T) {
 	testenv.Need(t, code.Load())
 	marked := func(text string) tooltest.Frame {
 		f := dark()
@@ -172,7 +172,9 @@ func TestProposedCodeAcceptsAnotherSerial(t *testing.T) {
 		).Pix
 		return f
 	}
-	tool, err := marked("SN4711").Propose(t, outline, firstCode)
+	good := marked("SN4711")
+	good.Interview = &inspection.Interview{Answers: map[string]string{"0:SN4711": "serial"}}
+	tool, err := good.Propose(t, outline, firstCode)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -30,6 +30,8 @@ type codeCase struct {
 	image inspection.Image // image must have its width and height set.
 	tool  string           // tool is the YAML configuration of the barcode reader.
 	texts []string
+	// onlyReads is true if the tool may not set the serial.
+	onlyReads bool
 }
 
 // codeBar is a group of barcode test cases, with the minimum number that must be read correctly.
@@ -51,12 +53,16 @@ func TestCodeBars(t *testing.T) {
 		{"QR on cloth", photos["qr"], 15},
 		{"generated Data Matrix in 5 MP", matrices, len(matrices)},
 		{"generated QR, Code 128 and dots, at 12 angles, dark and light", others, len(others)},
+		{"generated EAN, UPC, ITF and Code 39, at 12 angles, dark and light", generatedBarcodes(t), 120},
 	}
 	empty := imagesWithoutCodes(t, data, 425)
-	for _, tool := range []string{"datamatrix", "datamatrix, dotted: true, module_px: 8", "qr", "code128"} {
+	for _, tool := range []string{
+		"datamatrix", "datamatrix, dotted: true, module_px: 8", "qr", "code128", "code39", "itf", "ean13", "ean8",
+	} {
 		cases := slices.Clone(empty)
 		for i := range cases {
 			cases[i].tool = "{format: " + tool + "}"
+			cases[i].onlyReads = tool == "code39" || tool == "itf" || strings.HasPrefix(tool, "ean")
 		}
 		bars = append(bars, codeBar{"no code, read as " + tool, cases, 0})
 	}
@@ -106,7 +112,11 @@ func (c codeCase) isReadIn(r inspection.Result) bool {
 		return r.Effective.Verdict == inspection.Fail && r.Frame.Serial == "" &&
 			strings.Contains(reading.Detail, c.texts[0]) && strings.Contains(reading.Detail, c.texts[1])
 	}
-	return len(c.texts) == 1 && r.Effective.Verdict == inspection.Pass && r.Frame.Serial == c.texts[0]
+	text := r.Frame.Serial
+	if c.onlyReads {
+		text = reading.Text
+	}
+	return len(c.texts) == 1 && r.Effective.Verdict == inspection.Pass && text == c.texts[0]
 }
 
 // casesPerRecipe is the number of test images that share one recipe. Each image gets its own view in the recipe,
@@ -123,7 +133,10 @@ func codeRecipe(name string, cases []codeCase) string {
 		w, h := c.image.Width, c.image.Height
 		fmt.Fprintf(&sizes, "    v%d: [%d, %d]\n", i, w, h)
 		fmt.Fprintf(&regions, "  - {name: r%d, view: v%[1]d, tool: t%[1]d, box: [0, 0, %d, %d]}\n", i, w, h)
-		fmt.Fprintf(&tools, "  t%d: {code: %s, sets: serial}\n", i, c.tool)
+		if !c.onlyReads {
+			c.tool += ", sets: serial"
+		}
+		fmt.Fprintf(&tools, "  t%d: {code: %s}\n", i, c.tool)
 	}
 	return fmt.Sprintf("name: %s\nbudget: 1m\nimage:\n  size:\n%sregions:\n%stools:\n%s",
 		name, &sizes, &regions, &tools)
@@ -226,4 +239,26 @@ func generatedCodes(t *testing.T) (matrices, others []codeCase) {
 		}
 	}
 	return matrices, others
+}
+
+func generatedBarcodes(t *testing.T) (cases []codeCase) {
+	for format, text := range map[string]string{
+		"ean13": "4006381333931", "ean8": "96385074", "upca": "036000291452", "itf": "15400141288763", "code39": "PC-4711",
+	} {
+		for i := range 24 {
+			m := codetest.Mark{Format: format, Text: text, X: 260, Y: 250, ModulePx: 3, Degrees: float64(i / 2 * 31)}
+			im := codetest.Draw(t, 512, 512, m)
+			if i%2 == 1 {
+				codetest.Invert(im)
+			}
+			cases = append(cases, codeCase{
+				name:      fmt.Sprintf("%+v", m),
+				image:     codetest.Raw(im),
+				tool:      "{format: " + format + "}",
+				texts:     []string{text},
+				onlyReads: true,
+			})
+		}
+	}
+	return cases
 }

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"image"
 	"math"
 	"slices"
-	"unicode/utf8"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -32,7 +30,9 @@ func (s *Spec) Sketch(crop *inspection.SavedCrop, output any) (marks []inspectio
 		scale := float64(crop.Luma.Rect.Dx()) / float64(im.Rect.Dx())
 		// Ignore errors, because at worst the exact outline is missing.
 		_ = l.visitResults(im, l.options[s.Format], func(result uintptr) {
-			outlines[l.symbol(result).Text()] = l.Position(result).polygon(scale)
+			for _, symbol := range s.normalise([]Symbol{l.symbol(result)}) {
+				outlines[symbol.Text()] = l.Position(result).polygon(scale)
+			}
 		})
 	}
 	for _, symbol := range found {
@@ -73,22 +73,21 @@ func aroundBars(im *image.Gray) inspection.Polygon {
 }
 
 // Propose suggests settings from an image of a good part. It detects the code's format and, for a code made of dots,
-// the dot spacing. The suggested pattern checks only the text's length, because the text may contain a serial number or
-// a date.
+// the dot spacing. The code's text stays literal, except for its dates and the numbers that the user has freed.
 func (s *Spec) Propose(ctx context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
-	for _, format := range []Format{s.Format, DataMatrix, QR, Code128} {
+	for _, format := range []Format{s.Format, DataMatrix, QR, Code128, UPCA, EAN13, EAN8, Code39, ITF} {
 		spec := Spec{Format: format}
 		found, err := Read(good.Luma, &spec)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}
 		if len(found) > 0 {
-			return spec.proposal(found)
+			return s.proposal(good, spec, found)
 		}
 	}
 	for _, format := range []Format{DataMatrix, QR} {
 		if spec, found := searchPitch(ctx, good.Luma, format); len(found) > 0 {
-			return spec.proposal(found)
+			return s.proposal(good, spec, found)
 		}
 	}
 	return nil, errors.New("no code can be read: draw the region around the code and its quiet zone")
@@ -120,20 +119,4 @@ func searchPitch(ctx context.Context, im *image.Gray, format Format) (Spec, []Sy
 		return Spec{}, nil
 	}
 	return specs[len(specs)/2], readings[len(specs)/2]
-}
-
-func (s *Spec) proposal(found []Symbol) (inspection.Proposal, error) {
-	const maxRepeat = 1000 // RE2's limit on repetition counts
-	if r := s.reading(found); r.Fault != "" {
-		return nil, fmt.Errorf("%s: draw the region around one valid code", r.Detail)
-	}
-	p := inspection.Proposal{"format": s.Format, "dotted": nil, "module_px": nil}
-	if n := utf8.RuneCountInString(found[0].Text()); n <= maxRepeat {
-		p["pattern"] = fmt.Sprintf(".{%d}", n)
-	}
-	if s.Dotted {
-		p["dotted"] = true
-		p["module_px"] = s.ModulePx
-	}
-	return p, nil
 }

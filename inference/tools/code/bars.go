@@ -24,14 +24,14 @@ const (
 )
 
 // readBars reads barcodes from the original image, and then from a copy with locally stretched contrast.
-func (l *library) readBars(im *image.Gray) ([]Symbol, error) {
+func (l *library) readBars(im *image.Gray, format Format) ([]Symbol, error) {
 	blocks := blocksOf(im)
 	directions := barDirections(blocks)
-	codes, err := l.decodeAll(nil, barVariants(im, directions), l.options[Code128])
+	codes, err := l.decodeAll(nil, barVariants(im, directions), l.options[format])
 	if err != nil {
 		return nil, err
 	}
-	return l.decodeAll(codes, barVariants(stretched(im, blocks), directions), l.fullSizeBars)
+	return l.decodeAll(codes, barVariants(stretched(im, blocks), directions), l.fullSizeBars[format])
 }
 
 // barVariants yields the images in which to look for a barcode. zxing-cpp finds only dark bars, and scans only along

@@ -34,6 +34,9 @@ func (s *Spec) identity(c Symbol) (id inspection.Identity, err error) {
 	if c.unsupported != nil {
 		return id, c.unsupported
 	}
+	if c, err = s.payload(c); err != nil {
+		return id, err
+	}
 	if s.Pattern != nil && !s.Pattern.MatchString(c.Text()) {
 		return id, errors.New("does not match the recipe's pattern")
 	}
@@ -58,7 +61,7 @@ func (s *Spec) value(c Symbol, f codeField) (value string, err error) {
 	text := c.Text()
 	fields, malformed := c.elements()
 	switch {
-	case s.Pattern != nil && s.Pattern.SubexpIndex(f.name) >= 0:
+	case s.hasGroup(f.name):
 		value = s.Pattern.FindStringSubmatch(text)[s.Pattern.SubexpIndex(f.name)]
 	case malformed != nil:
 		err = malformed

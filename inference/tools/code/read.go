@@ -31,8 +31,9 @@ func Read(im *image.Gray, spec *Spec) ([]Symbol, error) {
 	}
 	options := l.options[spec.Format]
 	switch {
-	case spec.Format == Code128:
-		return l.readBars(im)
+	case spec.Format.isLinear():
+		codes, err := l.readBars(im, spec.Format)
+		return spec.normalise(codes), err
 	case spec.Dotted:
 		if codes, err := l.decodeAll(nil, dottedVariants(im, spec.ModulePx), options); err != nil || len(codes) > 0 {
 			return codes, err

@@ -59,15 +59,20 @@ func TestCodeTool(t *testing.T) {
 
 func TestCodeToolErrors(t *testing.T) {
 	for tool, want := range map[string]string{
-		`{code: {}}`:                                            "code.format",
-		`{code: {format: code39}}`:                              "code.format",
-		`{code: {format: qr, dotted: true}}`:                    "code.module_px",
-		`{code: {format: qr, module_px: 9}}`:                    "add dotted",
-		`{code: {format: code128, dotted: true, module_px: 9}}`: "code.dotted",
-		`{code: {format: qr, pattern: 'a)|(b'}}`:                "code.pattern",
-		`{code: {format: qr, pattern: '(?P<seriall>a)'}}`:       "has no meaning",
-		`{code: {format: qr}, sets: product}`:                   "serial.sets",
-		`{code: {format: qr}, sets: serial, matches: serial}`:   "named twice",
+		`{code: {}}`: "code.format",
+		`{code: {format: code39, length: 8}, sets: serial}`:       "another serial",
+		`{code: {format: itf, check_character: true}, sets: lot}`: "another serial",
+		`{code: {format: itf, length: 13}}`:                       "even number",
+		`{code: {format: ean13}, sets: serial}`:                   "article number",
+		`{code: {format: qr, length: 8}}`:                         "only code39 and itf",
+		`{code: {format: code93}}`:                                "code.format",
+		`{code: {format: qr, dotted: true}}`:                      "code.module_px",
+		`{code: {format: qr, module_px: 9}}`:                      "add dotted",
+		`{code: {format: code128, dotted: true, module_px: 9}}`:   "code.dotted",
+		`{code: {format: qr, pattern: 'a)|(b'}}`:                  "code.pattern",
+		`{code: {format: qr, pattern: '(?P<seriall>a)'}}`:         "has no meaning",
+		`{code: {format: qr}, sets: product}`:                     "serial.sets",
+		`{code: {format: qr}, sets: serial, matches: serial}`:     "named twice",
 	} {
 		_, err := recipe.Parse("r.yaml", fmt.Appendf(nil, codeRecipe, tool), nil)
 		if err == nil || !strings.Contains(err.Error(), want) {

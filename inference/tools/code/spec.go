@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"unicode/utf8"
 
+	"github.com/assay-vision/assay/inference/tools/internal/printed"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -15,6 +16,11 @@ const (
 	DataMatrix Format = "datamatrix" // ECC 200, square or rectangular
 	QR         Format = "qr"         // QR Code Model 2, the usual kind
 	Code128    Format = "code128"
+	Code39     Format = "code39" // the 43 standard characters, without the Full ASCII extension
+	ITF        Format = "itf"    // Interleaved 2 of 5, including ITF-14
+	EAN13      Format = "ean13"
+	EAN8       Format = "ean8"
+	UPCA       Format = "upca" // read as the 12 digits that are printed below the bars
 )
 
 // Spec describes the barcode or 2D code that a region of the image must contain.
@@ -27,6 +33,12 @@ type Spec struct {
 	// those values.
 	Pattern           *regexp.Regexp
 	HasSerial, HasLot bool // whether the code must contain a serial and a lot
+	// CheckCharacter is true if a Code 39 or an ITF must end in a check character, which Pattern does not see.
+	CheckCharacter bool
+	// Length is the number of characters in a Code 39 or an ITF, without the check character. 0 allows any number.
+	Length int
+
+	dates printed.Dates
 }
 
 // Symbol is a decoded code.
@@ -44,7 +56,7 @@ type Symbol struct {
 }
 
 // Text returns the content as UTF-8. If the code declares no character set and is not valid UTF-8, it is decoded as ISO
-// 8859-1. That is the default in all three code formats.
+// 8859-1. That is the default in Data Matrix, QR and Code 128.
 func (c Symbol) Text() string {
 	if c.stated != "" {
 		return c.stated
@@ -77,6 +89,9 @@ func (s *Spec) Judge(o inspection.Observation) inspection.ToolResult {
 	result := inspection.ToolResult{Reading: new(s.reading(found))}
 	if text := result.Reading.Text; text != "" {
 		result.Values = []inspection.Value{{Name: "code", Text: text}}
+	}
+	if result.Reading.Fault == "" && s.dates != (printed.Dates{}) {
+		s.judgeDates(found[0], o.Marking, &result)
 	}
 	return result
 }

@@ -152,7 +152,7 @@ func gs1Elements(text string) (elements, error) {
 
 func isDigits(s string) bool { return strings.Trim(s, "0123456789") == "" }
 
-// hasCheckDigit reports whether a 14-digit string ends in a valid GTIN check digit.
+// hasCheckDigit reports whether an even number of digits ends in a valid GTIN check digit.
 func hasCheckDigit(digits string) bool {
 	sum := 0
 	for i, digit := range digits {

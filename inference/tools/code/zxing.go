@@ -67,15 +67,21 @@ var formats = map[Format]uint32{
 	DataMatrix: 'd' | ' '<<8,
 	QR:         'Q' | '2'<<8,
 	Code128:    'C' | ' '<<8,
+	// The general Code 39 of the library would rewrite some serials as Full ASCII, or as Italian pharmacy codes.
+	Code39: 'A' | 's'<<8,
+	ITF:    'I' | ' '<<8,
+	EAN13:  'E' | '1'<<8,
+	EAN8:   'E' | '8'<<8,
+	UPCA:   'E' | 'a'<<8,
 }
 
 // library is a loaded zxing-cpp. It is never unloaded, and safe for concurrent use.
 type library struct {
 	zxing
 	options map[Format]uintptr
-	// fullSizeBars is the set of zxing options for reading Code 128 in contrast-stretched images. It turns off
+	// fullSizeBars is the set of zxing options for reading barcodes in contrast-stretched images. It turns off
 	// downscaling, which could distort the bars into a different valid code.
-	fullSizeBars uintptr
+	fullSizeBars map[Format]uintptr
 }
 
 // This state is global, because a shared library is loaded for the whole process.
@@ -123,7 +129,7 @@ func libraryPath() string {
 }
 
 func open(path string) (*library, error) {
-	l := &library{options: map[Format]uintptr{}}
+	l := &library{options: map[Format]uintptr{}, fullSizeBars: map[Format]uintptr{}}
 	err := bind(path, &l.zxing)
 	if err == nil && l.Version() != version {
 		err = fmt.Errorf("%s has version %s", path, l.Version())
@@ -134,9 +140,9 @@ func open(path string) (*library, error) {
 	}
 	for format := range formats {
 		l.options[format] = l.optionsFor(format)
+		l.fullSizeBars[format] = l.optionsFor(format)
+		l.SetDownscale(l.fullSizeBars[format], false)
 	}
-	l.fullSizeBars = l.optionsFor(Code128)
-	l.SetDownscale(l.fullSizeBars, false)
 	return l, nil
 }
 

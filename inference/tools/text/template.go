@@ -1,28 +1,33 @@
 package text
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/assay-vision/assay/inference/tools/internal/printed"
 	"github.com/assay-vision/assay/inspection"
 )
 
 // template is the expected line of text, with fields such as {lot} and {date}.
 type template struct {
-	line, dateFormat string
-	offsetMonths     int
-	offsetDays       int
-	midnight         time.Duration
+	line  string
+	dates printed.Dates
 }
 
-var (
-	field     = regexp.MustCompile(`\{(lot|serial|date|time|digits:[1-9][0-9]?)\}`)
-	dateToken = regexp.MustCompile(`YYYY|YY|Y|MMM|MM|DDD|DD|WW`)
-)
+var field = regexp.MustCompile(`\{(lot|serial|date2?|time|digits:[1-9][0-9]?)\}`)
+
+var _ inspection.DateChecker = checker{}
+
+// DayBegins implements inspection.DateChecker.
+func (t template) DayBegins() time.Duration { return t.dates.DayBegins }
+
+// fixedText returns the characters that every part shows, with an arbitrary day in place of each date.
+func (t template) fixedText() string {
+	return field.ReplaceAllString(t.line, "") + t.dates.Fields[0].Text(time.Time{}) + t.dates.Fields[1].Text(time.Time{})
+}
 
 // rightLine is one acceptable text for the printed line. It is made by filling in placeholders such as {lot} and
 // {date}.
@@ -32,14 +37,15 @@ type rightLine struct {
 }
 
 // lines fills in the template's placeholders, such as {lot}, and returns the acceptable texts. There is normally one,
-// but near midnight both dates are acceptable. If m has no value for a placeholder, any text matches there, and
-// `missing` names the placeholder.
+// but both dates are acceptable while the date changes. If m has no value for a placeholder, any text matches there,
+// and `missing` names the placeholder.
 func (t template) lines(m inspection.Marking) (right []rightLine, missing string) {
 	fixed := field.Split(t.line, -1)
-	for _, shift := range []time.Duration{-t.midnight, t.midnight} {
+	for _, dates := range t.dates.At(m.Time) {
 		values := map[string]string{"lot": m.Lot, "serial": m.Serial}
 		if !m.Time.IsZero() {
-			values["date"] = t.date(t.printedDay(m.Time.UTC().Add(shift)))
+			values["date"] = dates[0]
+			values["date2"] = dates[1]
 		}
 		line := rightLine{fixed[0], literal(fixed[0])}
 		for i, text := range field.FindAllString(t.line, -1) {
@@ -77,30 +83,4 @@ func freeDigits(name string) int {
 func (t template) allows(m inspection.Marking, text string) bool {
 	right, _ := t.lines(m)
 	return slices.ContainsFunc(right, func(line rightLine) bool { return line.pattern.matches(text) })
-}
-
-// printedDay returns the date that the part should show: the capture date plus offsetMonths, then plus offsetDays.
-// Unlike time.AddDate, it does not overflow a short month: 31 August plus six months is the last day of February.
-func (t template) printedDay(captured time.Time) time.Time {
-	year, month, day := captured.Date()
-	last := time.Date(year, month+time.Month(t.offsetMonths)+1, 0, 0, 0, 0, 0, time.UTC)
-	return last.AddDate(0, 0, min(day-last.Day(), 0)+t.offsetDays)
-}
-
-func (t template) date(day time.Time) string {
-	year, week := day.ISOWeek()
-	if !strings.Contains(t.dateFormat, "WW") {
-		year = day.Year()
-	}
-	values := map[string]string{
-		"YYYY": fmt.Sprintf("%04d", year),
-		"YY":   fmt.Sprintf("%02d", year%100),
-		"Y":    strconv.Itoa(year % 10),
-		"MMM":  strings.ToUpper(day.Format("Jan")),
-		"MM":   day.Format("01"),
-		"DDD":  day.Format("002"),
-		"DD":   day.Format("02"),
-		"WW":   fmt.Sprintf("%02d", week),
-	}
-	return dateToken.ReplaceAllStringFunc(t.dateFormat, func(token string) string { return values[token] })
 }

@@ -9,8 +9,8 @@ import (
 	"image"
 	"path"
 	"strings"
-	"time"
 
+	"github.com/assay-vision/assay/inference/tools/internal/printed"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 )
@@ -45,14 +45,23 @@ type textKeys struct {
 	// (last digit), `MM`, `MMM` (JAN), `DD`, `DDD` (day of the year), `WW` (ISO week), and punctuation. Required with
 	// `{date}`.
 	DateFormat string `yaml:"date_format"`
-	// Months to add to the day of capture, for example for an expiry date. They are added before `offset_days`. If the
-	// resulting month is too short, its last day is used. Values: whole months, -1200 to 1200. Default: 0.
+	// Months to add to the day of capture, for example for an expiry date. They are added before `offset_days`.
+	// Values: whole months, -1200 to 1200. Default: 0.
 	OffsetMonths float64 `yaml:"offset_months"`
 	// Days to add to the day of capture, for example for a best-before date. Values: whole days, -10000 to 10000.
 	// Default: 0.
 	OffsetDays float64 `yaml:"offset_days"`
-	// The time before and after midnight during which both the old and the new date pass. Values: minutes, 0 to 720.
-	// Default: 10.
+	// The format and the offset of `{date2}`, a second date in the line. Required with `{date2}`.
+	Date2 printed.DateKeys `yaml:"date2"`
+	// The time at which the coder changes its date. With `"06:00"`, a part made at 03:00 must show the day before. With
+	// `"-02:00"`, the next day's date is printed from 22:00 on. Values: `"-23:59"` to `"23:59"`. Default: midnight.
+	DayBegins string `yaml:"day_begins"`
+	// What the coder prints if `offset_months` leads into a month that is too short. Six months after 31 August 2026 is
+	// 28 February with `last_day`, 1 March with `first_day`, and 3 March with `overflow`. Values: `last_day`,
+	// `first_day`, `overflow`. Default: `last_day`.
+	ShortMonth string `yaml:"short_month"`
+	// The time before and after `day_begins` during which both the old and the new date pass. Values: minutes, 0 to
+	// 720. Default: 10.
 	MidnightMinutes float64 `yaml:"midnight_minutes"`
 	// The reading direction: 0 is to the right, and 90 is down. Values: 0, 90, 180, 270. Default: 0.
 	DirectionDeg float64 `yaml:"direction_deg"`
@@ -90,7 +99,7 @@ func parse(tool recipe.Settings) inspection.Tool {
 	switch {
 	case !s.Require("expect", example):
 	case strings.ContainsAny(field.ReplaceAllString(c.line, ""), "{}"):
-		s.Fail("expect", "use {lot}, {serial}, {date}, {time} or {digits:N}", "%q has an unknown field", c.line)
+		s.Fail("expect", "use {lot}, {serial}, {date}, {date2}, {time} or {digits:N}", "%q has an unknown field", c.line)
 	case foldAll(c.line) == "":
 		s.Fail("expect", example, "it has no letter or digit, so an empty label would pass")
 	}
@@ -101,9 +110,6 @@ func parse(tool recipe.Settings) inspection.Tool {
 	c.parseDate(s)
 	return inspection.Tool{Checker: c}
 }
-
-// dateKeys lists the recipe keys that apply only if the line contains {date}.
-var dateKeys = []string{"date_format", "offset_months", "offset_days", "midnight_minutes"}
 
 func parseModel(s recipe.Settings) string {
 	if !s.Has("model_dir") {
@@ -124,37 +130,22 @@ func parseModel(s recipe.Settings) string {
 }
 
 func (t *template) parseDate(s recipe.Settings) {
-	const remedy = "write it with YYYY, YY, Y, MM, MMM, DD, DDD or WW, as in DD.MM.YYYY"
-	if !strings.Contains(t.line, "{date}") {
-		for _, key := range dateKeys {
+	switch hasSecond := strings.Contains(t.line, "{date2}"); {
+	case hasSecond && !strings.Contains(t.line, "{date}"):
+		s.Fail("expect", "write {date} instead", "it has {date2}, but no first date")
+	case !strings.Contains(t.line, "{date}"):
+		for _, key := range printed.Keys {
 			if s.Has(key) {
 				s.Fail(key, "add {date} to expect, or remove it", "no date is expected")
 			}
 		}
 		return
+	case hasSecond:
+		s.Require("date2", "give the second date its offset, as in {offset_months: 24}")
+	case s.Has("date2"):
+		s.Fail("date2", "add {date2} to expect, or remove it", "no second date is expected")
 	}
-	t.dateFormat = s.Text("date_format", remedy)
-	rest := dateToken.ReplaceAllString(t.dateFormat, "")
-	isLatin := func(r rune) bool { return r < 128 && fold(r) != blank }
-	yearTwice := strings.Contains(strings.Replace(t.dateFormat, "YYYY", "YY", 1), "YYY")
-	if s.Require("date_format", remedy) && (yearTwice || rest == t.dateFormat || strings.ContainsFunc(rest, isLatin)) {
-		s.Fail("date_format", remedy, "%q is not a date format", t.dateFormat)
-	}
-	t.offsetMonths = parseOffset(s, "months", 1200)
-	t.offsetDays = parseOffset(s, "days", 10_000)
-	t.midnight = 10 * time.Minute
-	if s.Has("midnight_minutes") {
-		t.midnight = time.Duration(s.Number("midnight_minutes", 0, 720) * float64(time.Minute))
-	}
-}
-
-func parseOffset(s recipe.Settings, unit string, limit float64) int {
-	key := "offset_" + unit
-	offset := s.Number(key, -limit, limit)
-	if float64(int(offset)) != offset {
-		s.Fail(key, "write whole "+unit, "it is %g", offset)
-	}
-	return int(offset)
+	t.dates = printed.ParseDates(s, "")
 }
 
 // Load loads the model. It fails if the expected line contains characters that the model cannot read, because no print
@@ -164,7 +155,7 @@ func (c checker) Load(runtime inspection.NetworkRuntime) error {
 	if err != nil {
 		return err
 	}
-	if unknown := model.alphabet.lacks(field.ReplaceAllString(c.line, "") + c.date(time.Time{})); unknown != "" {
+	if unknown := model.alphabet.lacks(c.fixedText()); unknown != "" {
 		return fmt.Errorf("%w: the text model cannot read %q: leave these characters out of the line and its region, "+
 			"or choose a text model for this script", inspection.ErrInvalid, unknown)
 	}
@@ -184,7 +175,7 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 	for range c.quarterTurns {
 		grey = turnLeft(grey)
 	}
-	seen, err := model.read(grey, field.ReplaceAllString(c.line, "")+c.dateFormat)
+	seen, err := model.read(grey, c.fixedText())
 	for i, patch := range seen.strayInk {
 		_, pose := crop.Frame()
 		seen.strayInk[i] = pose.BoxToFrame(c.toRegion(patch, crop.Region().Rect()))
@@ -220,8 +211,8 @@ func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	right, missing := c.lines(o.Marking)
 	if missing != "" && !o.Marking.AnyIfUnknown {
 		r.Undetermined = fmt.Sprintf("the frame has no %s to verify: send it with the frame or the job order", missing)
-		if missing == "date" {
-			r.Undetermined = "the day of capture is in doubt: check the camera's clock, and inspect the part again"
+		if strings.HasPrefix(missing, "date") {
+			r.Undetermined = printed.UnknownDay
 		}
 		return r
 	}

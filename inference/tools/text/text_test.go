@@ -11,6 +11,7 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/assay-vision/assay/inference/tools/internal/printed"
 	"github.com/assay-vision/assay/inference/tools/tooltest"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -31,9 +32,9 @@ func TestProbabilitySumsAllPaths(t *testing.T) {
 	}
 }
 
-// printed returns fake character probabilities, as the recogniser would output for text. Every character is certain
+// latticeOf returns fake character probabilities, as the recogniser would output for text. Every character is certain
 // except the final one, whose probability is `last`. The remaining probability goes to the letter Z.
-func printed(text string, last float64) lattice {
+func latticeOf(text string, last float64) lattice {
 	l := lattice{best: text, alphabet: alphabet{}}
 	for r := range rune(128) {
 		l.alphabet[r] = true
@@ -46,7 +47,8 @@ func printed(text string, last float64) lattice {
 }
 
 func TestVerdicts(t *testing.T) {
-	c := checker{template: template{"{serial} LOT {lot} {date}", "DD.MM.YY", 0, 30, 10 * time.Minute}, passAt: 0.9}
+	dates := printed.Dates{Fields: [2]printed.Date{{Format: "DD.MM.YY", Days: 30}}, Grace: 10 * time.Minute}
+	c := checker{template: template{"{serial} LOT {lot} {date}", dates}, passAt: 0.9}
 	at := func(minutes int) inspection.Marking {
 		taken := time.Date(2026, 12, 31, 0, minutes, 0, 0, time.UTC)
 		return inspection.Marking{Identity: inspection.Identity{Serial: "S7", Lot: "A0"}, Time: taken}
@@ -61,20 +63,20 @@ func TestVerdicts(t *testing.T) {
 		seen    lattice
 		want    string
 	}{
-		{at(600), printed("S7 lot AO 30/01/27", 1), ""},
-		{at(600), printed("S7 LOT A0 30.01.27", 0.8), ClassDoubtful + "?"},
-		{at(600), printed("S7 LOT A0 30.01.277", 1), inspection.ClassLotOrDate},
-		{at(600), printed("S7 LOT A2 30.01.27", 1), inspection.ClassLotOrDate},
-		{at(600), printed("S8 LOT A0 30.01.27", 1), ClassWrong},
-		{at(9), printed("S7 LOT A0 29.01.27", 1), ""},
-		{at(10), printed("S7 LOT A0 29.01.27", 1), inspection.ClassLotOrDate},
-		{at(-10), printed("S7 LOT A0 30.01.27", 1), ""},
-		{at(-11), printed("S7 LOT A0 30.01.27", 1), inspection.ClassLotOrDate},
-		{noLot, printed("S7 LOT 30.01.27", 1), "the frame has no lot to verify"},
-		{cyrillic, printed("S7 LOT A0 30.01.27", 1), `the text model cannot read "Д" in "S7 LOT ДA0 30.01.27"`},
-		{challengePart, printed("S7 LOT B4 01.01.20", 1), ""},
-		{challengePart, printed("S7 LOT", 1), ClassWrong},
-		{challengePart, printed("S8 LOT B4 01.01.20", 1), ClassWrong},
+		{at(600), latticeOf("S7 lot AO 30/01/27", 1), ""},
+		{at(600), latticeOf("S7 LOT A0 30.01.27", 0.8), ClassDoubtful + "?"},
+		{at(600), latticeOf("S7 LOT A0 30.01.277", 1), inspection.ClassLotOrDate},
+		{at(600), latticeOf("S7 LOT A2 30.01.27", 1), inspection.ClassLotOrDate},
+		{at(600), latticeOf("S8 LOT A0 30.01.27", 1), ClassWrong},
+		{at(9), latticeOf("S7 LOT A0 29.01.27", 1), ""},
+		{at(10), latticeOf("S7 LOT A0 29.01.27", 1), inspection.ClassLotOrDate},
+		{at(-10), latticeOf("S7 LOT A0 30.01.27", 1), ""},
+		{at(-11), latticeOf("S7 LOT A0 30.01.27", 1), inspection.ClassLotOrDate},
+		{noLot, latticeOf("S7 LOT 30.01.27", 1), "the frame has no lot to verify"},
+		{cyrillic, latticeOf("S7 LOT A0 30.01.27", 1), `the text model cannot read "Д" in "S7 LOT ДA0 30.01.27"`},
+		{challengePart, latticeOf("S7 LOT B4 01.01.20", 1), ""},
+		{challengePart, latticeOf("S7 LOT", 1), ClassWrong},
+		{challengePart, latticeOf("S8 LOT B4 01.01.20", 1), ClassWrong},
 	} {
 		r := c.Judge(inspection.Observation{Output: k.seen, Marking: k.marking})
 		got, _, _ := strings.Cut(r.Undetermined, ":")
@@ -95,24 +97,42 @@ func TestDateFormats(t *testing.T) {
 		"YYWW":        "2653",
 		"YDDD":        "7002",
 	} {
-		if got := (template{dateFormat: format}).date(day); got != want {
+		if got := (printed.Date{Format: format}).Text(day); got != want {
 			t.Errorf("%s: got %s, want %s", format, got, want)
 		}
 	}
 }
 
-func TestMonthsAreAddedByTheCalendar(t *testing.T) {
-	captured := time.Date(2026, 8, 31, 23, 0, 0, 0, time.UTC)
-	for want, offset := range map[string]template{
-		"2027-02-28": {offsetMonths: 6},
-		"2028-02-29": {offsetMonths: 18},
-		"2027-08-30": {offsetMonths: 12, offsetDays: -1},
-		"2025-11-30": {offsetMonths: -9},
-		"2026-09-01": {offsetDays: 1},
+func TestDatesFollowTheCodersSettings(t *testing.T) {
+	for _, c := range []struct{ keys, clock, want string }{
+		{"offset_months: 6", "23:00", "2027-02-28"},
+		{"offset_months: 18", "23:00", "2028-02-29"},
+		{"offset_months: 12, offset_days: -1", "23:00", "2027-08-30"},
+		{"offset_months: -9", "23:00", "2025-11-30"},
+		{"offset_days: 1", "23:00", "2026-09-01"},
+		{"offset_months: 6, short_month: overflow", "23:00", "2027-03-03"},
+		{"offset_months: 6, short_month: first_day", "23:00", "2027-03-01"},
+		{"offset_months: 2, short_month: first_day", "23:00", "2026-10-31"},
+		{`day_begins: "06:00"`, "00:05", "2026-08-30"},
+		{`day_begins: "06:00"`, "03:00", "2026-08-30"},
+		{`day_begins: "06:00"`, "05:55", "2026-08-30 or 2026-08-31"},
+		{`day_begins: "06:00"`, "06:10", "2026-08-31"},
+		{`day_begins: "-02:00"`, "23:00", "2026-09-01"},
 	} {
-		if got := offset.printedDay(captured).Format(time.DateOnly); got != want {
-			t.Errorf("%+v: got %s, want %s", offset, got, want)
+		r := tooltest.Recipe(t, `text: {model_dir: /m, expect: "{date}", date_format: YYYY-MM-DD, `+c.keys+"}")
+		captured, _ := time.Parse(time.DateTime, "2026-08-31 "+c.clock+":00")
+		seen := inspection.Observation{Output: latticeOf("A", 1), Marking: inspection.Marking{Time: captured}}
+		if got := r.Tools["t"].Checker.Judge(seen).Values[1].Text; got != c.want {
+			t.Errorf("%s at %s: got %s, want %s", c.keys, c.clock, got, c.want)
 		}
+	}
+}
+
+// A node doubts the day of capture if the camera's clock is less certain than this time.
+func TestRecipeKnowsWhenItsDateChanged(t *testing.T) {
+	r := tooltest.Recipe(t, `text: {model_dir: /m, expect: "{date}", date_format: DDD, day_begins: "06:00"}`)
+	if got := r.SinceDateChange(time.Date(2026, 8, 31, 7, 0, 0, 0, time.UTC)); got != time.Hour {
+		t.Errorf("got %v, want an hour", got)
 	}
 }
 
@@ -127,7 +147,7 @@ func TestFreeDigitsMustAllBeThere(t *testing.T) {
 		"A7 14:X5 M33":  false,
 		"A57 14:05 M33": false,
 	} {
-		r := c.Judge(inspection.Observation{Output: printed(line, 1), Marking: marking})
+		r := c.Judge(inspection.Observation{Output: latticeOf(line, 1), Marking: marking})
 		if r.Undetermined != "" || (len(r.Defects) == 0) != passes {
 			t.Errorf("%s: got %+v, want it to pass: %v", line, r, passes)
 		}
@@ -144,15 +164,19 @@ func TestProbabilityOfFreeDigitsIsTheSumOverAllDigits(t *testing.T) {
 
 func TestRefusals(t *testing.T) {
 	for keys, want := range map[string]string{
-		`expect: "{batch}"`:                   "unknown field",
-		`expect: "{digits:0}"`:                "unknown field",
-		`expect: "{date}", date_format: YYY`:  "is not a date format",
-		`expect: A, offset_months: 3`:         "no date is expected",
-		`expect: "--"`:                        "an empty label would pass",
-		`expect: "{date}"`:                    "date_format",
-		`expect: "{date}", date_format: ddYY`: "is not a date format",
-		`expect: A, offset_days: 3`:           "no date is expected",
-		`expect: A, direction_deg: 45`:        "not a multiple of 90",
+		`expect: "{batch}"`:                                "unknown field",
+		`expect: "{digits:0}"`:                             "unknown field",
+		`expect: "{date}", date_format: YYY`:               "is not a date format",
+		`expect: A, offset_months: 3`:                      "no date is expected",
+		`expect: "{date2}"`:                                "no first date",
+		`expect: "{date} {date2}", date_format: YY`:        "give the second date",
+		`expect: "{date}", date_format: YY, date2: {}`:     "no second date",
+		`expect: "{date}", date_format: YY, day_begins: 6`: "not a time of day",
+		`expect: "--"`:                                     "an empty label would pass",
+		`expect: "{date}"`:                                 "date_format",
+		`expect: "{date}", date_format: ddYY`:              "is not a date format",
+		`expect: A, offset_days: 3`:                        "no date is expected",
+		`expect: A, direction_deg: 45`:                     "not a multiple of 90",
 	} {
 		tooltest.WantRefused(t, fmt.Sprintf("text: {model_dir: /m, %s}", keys), want)
 	}

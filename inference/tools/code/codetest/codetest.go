@@ -13,8 +13,11 @@ import (
 
 	"github.com/boombuler/barcode"
 	"github.com/boombuler/barcode/code128"
+	"github.com/boombuler/barcode/code39"
 	"github.com/boombuler/barcode/datamatrix"
+	"github.com/boombuler/barcode/ean"
 	"github.com/boombuler/barcode/qr"
+	"github.com/boombuler/barcode/twooffive"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -22,7 +25,7 @@ import (
 const (
 	light, dark = 200, 50
 	noise       = 4 // standard deviation, in grey levels
-	// barHeight is the height of a Code 128 barcode, as a multiple of the narrowest bar's width. It is deliberately
+	// barHeight is the height of a linear barcode, as a multiple of the narrowest bar's width. It is deliberately
 	// low.
 	barHeight = 14
 	dotRadius = 0.36
@@ -30,7 +33,7 @@ const (
 
 // Mark describes a barcode or 2D code for Draw to render.
 type Mark struct {
-	Format string // Format is "datamatrix" (the default), "qr" or "code128".
+	Format string // Format is named as in a recipe. The default is "datamatrix".
 	// Text is the code's content. To get a GS1 Data Matrix or GS1-128 code, start Text with the byte 0x1D. Every 0x1D
 	// is then encoded as the control character FNC1.
 	Text     string
@@ -39,6 +42,8 @@ type Mark struct {
 	Degrees  float64 // clockwise
 	Mirrored bool
 	Dotted   bool
+	// CheckCharacter appends the check character to a Code 39.
+	CheckCharacter bool
 }
 
 // Draw returns an image with the given codes drawn dark on a light, noisy background.
@@ -93,13 +98,24 @@ func (m Mark) encode() (image.Image, error) {
 	case "qr":
 		return qr.Encode(m.Text, qr.M, qr.Auto)
 	case "code128":
-		bars, err := code128.Encode(withFNC1(string(code128.FNC1)))
-		if err != nil {
-			return nil, err
-		}
-		return barcode.Scale(bars, bars.Bounds().Dx(), barHeight)
+		return withHeight(code128.Encode(withFNC1(string(code128.FNC1))))
+	case "code39":
+		return withHeight(code39.Encode(m.Text, m.CheckCharacter, false))
+	case "itf":
+		return withHeight(twooffive.Encode(m.Text, true))
+	case "ean13", "ean8":
+		return withHeight(ean.Encode(m.Text))
+	case "upca":
+		return withHeight(ean.Encode("0" + m.Text))
 	}
 	return nil, fmt.Errorf("no encoder for %s", m.Format)
+}
+
+func withHeight(bars barcode.Barcode, err error) (image.Image, error) {
+	if err != nil {
+		return nil, err
+	}
+	return barcode.Scale(bars, bars.Bounds().Dx(), barHeight)
 }
 
 // draw renders a symbol into im, with 2 x 2 supersampling.
