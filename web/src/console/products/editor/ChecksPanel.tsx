@@ -15,6 +15,7 @@ import { More, NameSetting } from './controls.tsx'
 import type { ShownShape } from './Drawing.tsx'
 import { texts } from './i18n/index.ts'
 import { LimitBar } from './LimitBar.tsx'
+import { Questions } from './Questions.tsx'
 import { keysAt, modelOf, renameTool, textAt, toolPath, type Recipe } from './recipe.ts'
 import { Repeat } from './Repeat.tsx'
 import { ShapeSettings } from './ShapeSettings.tsx'
@@ -98,6 +99,7 @@ function Check({ bench }: { bench: Bench }) {
     repurpose: (to) => checks.follow(selected!, to, undefined, true),
     follow: (to) => checks.follow(selected!, to),
   }
+  const questions = selected && !readOnly ? checks.questionsOf(selected) : []
   const values = result && (kind?.values?.(result, settings) ?? result.values)
   return (
     <div className="selected-check">
@@ -123,7 +125,8 @@ function Check({ bench }: { bench: Bench }) {
           <b>{text.noProposal}</b> <Reason>{checks.retaken.error}</Reason>
         </Note>
       )}
-      <fieldset disabled={readOnly}>
+      {questions.length > 0 && <Questions bench={bench} questions={questions} />}
+      <fieldset disabled={readOnly} hidden={questions.length > 0}>
         {kind && <kind.Form {...form} />}
         {tool && !kind && <Note tone="neutral">{text.noForm}</Note>}
       </fieldset>

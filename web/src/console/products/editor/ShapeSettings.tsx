@@ -143,7 +143,7 @@ export function LocatorSettings() {
   const { recipe, changeText } = useEditing()
   const at = (key: string) => ['reference', key]
   const align = textAt(recipe, at('align')) || 'none'
-  const choose = (chosen: string) => changeText((yaml) => setAlign(yaml, chosen))
+  const choose = (chosen: string) => changeText((yaml) => setAlign(yaml, chosen), 'align')
   return (
     <>
       <ChoiceSetting

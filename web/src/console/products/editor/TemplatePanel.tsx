@@ -10,12 +10,14 @@ import { texts } from './i18n/index.ts'
 import { ReferenceChooser } from './ReferenceChooser.tsx'
 import { LocatorSettings, ShapeSettings } from './ShapeSettings.tsx'
 import type { Bench } from './useBench.ts'
+import { useShrinking } from './useShrinking.ts'
 
 /** Replaces the template, and says how a part is located by it. */
 export function TemplatePanel({ bench }: { bench: Bench }) {
   const text = useTexts(texts)
   const { readOnly, template, response } = useEditing()
   const [resized, setResized] = useState<Size>()
+  const { shrunk, whole } = useShrinking()
   const pose = response?.judgement.imageStats?.pose
   if (!template.bitmap && !template.pending) return <p>{text.needsTemplate}</p>
   return (
@@ -28,6 +30,8 @@ export function TemplatePanel({ bench }: { bench: Bench }) {
       )}
       {resized && <Note tone="warning">{text.resized(resized.width, resized.height)}</Note>}
       <h2>{text.locator}</h2>
+      {shrunk.length > 0 && <Note tone="neutral">{text.shrunk(shrunk.join(', '))}</Note>}
+      {whole.length > 0 && <Note tone="warning">{text.stillWhole(whole.join(', '))}</Note>}
       <fieldset disabled={readOnly}>
         <LocatorSettings />
       </fieldset>

@@ -18,6 +18,7 @@ import { ChecksPanel } from './ChecksPanel.tsx'
 import { resultsOf, useEditing } from './context.ts'
 import { Drawing } from './Drawing.tsx'
 import { texts } from './i18n/index.ts'
+import { NotVerified } from './Questions.tsx'
 import { textAt, toolsOf } from './recipe.ts'
 import { ReferenceChooser } from './ReferenceChooser.tsx'
 import { TemplatePanel } from './TemplatePanel.tsx'
@@ -171,6 +172,7 @@ function Canvas({ trial, bench }: { trial: Trial; bench: Bench }) {
           {!readOnly && !template.pending && <ReferenceChooser />}
         </div>
       )}
+      {!trial.image && <NotVerified tool={bench.tool} />}
       <div className="canvas-title">
         {response && <Summary response={response} stale={isStale} />}
         {size && <b>{trial.image ? nameOf(trial.image) : text.sections.template}</b>}

@@ -1,19 +1,27 @@
 // Settings that a tool takes from the template. See ADR 0122.
-import { tryImage } from '../try/api.ts'
+import type { ProposalQuestion } from '../../../wire.gen.ts'
+import { tryImage, type Wanted } from '../try/api.ts'
 import { isMapping, parseRecipe, type Outline, type Recipe } from './recipe.ts'
 import type { ShownTemplate } from './useTemplate.ts'
 import { removeValue, setValue, valueAt, type Path } from './yamlEdit.ts'
 
-/**
- * Asks for the settings with which the template passes a tool, as a JSON merge patch. Throws the reason if none suit.
- * The node gets a recipe with only this tool, so that this works while the rest of the product is unfinished.
- */
-export async function askProposal(
+/** The chosen option of each question, by their ids. */
+export type Answers = Record<string, string>
+
+export interface Proposal {
+  /** A JSON merge patch for the tool's settings. */
+  patch: Recipe
+  questions: ProposalQuestion[]
+}
+
+/** Tries the template with a recipe that has only one tool, which works while the rest of the product is unfinished. */
+export function tryAlone(
   template: ShownTemplate,
   tool: Recipe,
   { corners }: Outline,
-  signal: AbortSignal,
-): Promise<Recipe> {
+  wanted: Wanted,
+  signal?: AbortSignal,
+) {
   const yaml = JSON.stringify({
     name: 'proposal',
     budget: '1m',
@@ -22,16 +30,30 @@ export async function askProposal(
     regions: [{ name: 'new', tool: 'new', polygon: corners.map(({ x, y }) => [x, y]) }],
     tools: { new: tool },
   })
-  const { sketches, judgement } = await tryImage(
-    { yaml, templates: [], models: [] },
-    template.image!,
-    signal,
-    { optics: template.optics, propose: true },
-  )
-  const { proposal, refusal } = sketches[0] ?? {}
-  if (!proposal) throw new Error(refusal || judgement.detail)
-  return JSON.parse(proposal)
+  const facts = { optics: template.optics, ...wanted }
+  return tryImage({ yaml, templates: [], models: [] }, template.image!, signal, facts)
 }
+
+/** Asks for the settings with which the template passes a tool. Throws the reason if none suit. */
+export async function askProposal(
+  template: ShownTemplate,
+  tool: Recipe,
+  outline: Outline,
+  signal: AbortSignal,
+  answers?: Answers,
+): Promise<Proposal> {
+  const wanted = { propose: true, answers }
+  const { sketches, judgement } = await tryAlone(template, tool, outline, wanted, signal)
+  const { proposal, refusal, questions } = sketches[0] ?? {}
+  if (!proposal) throw new Error(refusal || judgement.detail)
+  return { patch: JSON.parse(proposal), questions }
+}
+
+/** The answers that a person has given, which are those that differ from the default. */
+export const answersTo = (questions: ProposalQuestion[]): Answers =>
+  Object.fromEntries(
+    questions.filter((it) => it.chosen !== it.options[0].id).map((it) => [it.id, it.chosen]),
+  )
 
 const patched = (yaml: string, path: Path, patch: Recipe): string =>
   Object.entries(patch).reduce((text, [key, value]) => {

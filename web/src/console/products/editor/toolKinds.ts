@@ -29,6 +29,10 @@ export interface ToolKind {
   Advanced?: ComponentType<ToolFormProps>
   /** The keys that are marked after a proposal. Absent if the kind proposes nothing. */
   proposed?: string[]
+  /** Edits what a proposal implies outside the kind's own keys. `before` is the tool before the proposal. */
+  afterProposal?(yaml: string, path: Path, before: Recipe): string
+  /** The room that the tool needs around what it draws, as a share of the drawing's longer side. */
+  margin?: number
   /** The values to show, if the result lacks a limit that the tool's settings have. */
   values?(result: RegionResult, tool: Recipe): ToolValue[]
   /** Moves one limit of a value, and no other limit. path is that of the tool. */

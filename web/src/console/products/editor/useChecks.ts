@@ -1,12 +1,13 @@
 // Adds checks to the recipe, and takes their settings from the template.
 import { useEffect, useMemo, useRef, useState } from 'react'
+import type { ProposalQuestion } from '../../../wire.gen.ts'
 import { useAddon } from '../../addons/Addon.tsx'
 import { useAnswer } from '../try/useAnswer.ts'
 import type { CheckKind } from './CheckCards.tsx'
 import { useEditing } from './context.ts'
 import type { Edit } from './edits.ts'
 import { cellsOf } from './grid.ts'
-import { applyProposal, askProposal } from './proposal.ts'
+import { answersTo, applyProposal, askProposal, type Answers, type Proposal } from './proposal.ts'
 import { addShape, addTool, boundsOf, boxOutline, cropsOf, listAt, modelOf } from './recipe.ts'
 import { parseRecipe, shapesOf, textAt, toTools } from './recipe.ts'
 import type { NewTool, Outline, Recipe, Shape } from './recipe.ts'
@@ -28,7 +29,15 @@ export function useChecks(onAdded: (id: string) => void) {
   const { recipe, models, template, change, changeText } = useEditing()
   /** The check that is being added. It has an outline once there is a place to try. */
   const [adding, setAdding] = useState<{ kind: CheckKind; outline?: Outline; isDrawn?: boolean }>()
-  const [retaking, setRetaking] = useState<{ id: string }>()
+  const [retaking, setRetaking] = useState<{ id: string; answers?: Answers }>()
+  /** The questions of each proposal, by the JSON of the tool that it led to. They therefore follow Undo. */
+  const asked = useRef(new Map<string, ProposalQuestion[]>())
+  /** The latest answers for each region's id, which outlast an edit of the tool. */
+  const lastAnswers = useRef<Record<string, Answers>>({})
+  /** The ids of the regions whose questions a person has closed. */
+  const [closed, setClosed] = useState<string[]>([])
+  const reopen = (id: string) => setClosed((ids) => ids.filter((it) => it !== id))
+  const askedAbout = ({ path }: Shape) => asked.current.get(JSON.stringify(toolOf(recipe, path)))
   /** The settings, as JSON, that this editor has written and nobody has edited since. */
   const untouched = useRef(new Set<string>())
   const textModel = useAddon('text')
@@ -45,15 +54,21 @@ export function useChecks(onAdded: (id: string) => void) {
   const isSaved = !useEditing().isDirty
   useEffect(() => void (isSaved && untouched.current.clear()), [isSaved])
 
-  const withProposal = (yaml: string, { path }: Shape, patch?: Recipe) => {
+  const withProposal = (yaml: string, { id, path }: Shape, proposal?: Proposal) => {
     const now = parseRecipe(yaml)!
-    const { name, proposed = [] } = kindOf(toolOf(now, path))!
+    const { name, proposed = [], afterProposal } = kindOf(toolOf(now, path))!
     const at = ['tools', textAt(now, [...path, 'tool']), name]
-    const text = patch ? applyProposal(yaml, at, patch, proposed) : yaml
+    let text = yaml
+    if (proposal) {
+      text = applyProposal(yaml, at, proposal.patch, proposed)
+      text = afterProposal?.(text, at.slice(0, -1), toolOf(now, path)) ?? text
+      asked.current.set(JSON.stringify(toolOf(parseRecipe(text)!, path)), proposal.questions)
+      lastAnswers.current[id] = answersTo(proposal.questions)
+    }
     untouched.current.add(JSON.stringify(toolOf(parseRecipe(text)!, path)))
     return text
   }
-  const insert = (preset: NewTool, outline: Outline, patch?: Recipe) => {
+  const insert = (preset: NewTool, outline: Outline, proposal?: Proposal) => {
     change((edit) => {
       const { key, keys, bitmap } = template
       const isView = keys.length > 1 && listAt(recipe, ['views']).map(String).includes(key)
@@ -66,7 +81,8 @@ export function useChecks(onAdded: (id: string) => void) {
       const drawn = addShape(toTools(sized, bitmap!), 'region', outline, entry)
       const region = shapesOf(parseRecipe(drawn)!).findLast(({ kind }) => kind === 'region')!
       const names = models.map(({ ref }) => ref.name)
-      const yaml = withProposal(addTool(drawn, region.path, preset, names), region, patch)
+      const yaml = withProposal(addTool(drawn, region.path, preset, names), region, proposal)
+      reopen(region.id)
       onAdded(region.id)
       return { yaml, taught: carryTeaching(edit, yaml) }
     })
@@ -91,10 +107,13 @@ export function useChecks(onAdded: (id: string) => void) {
     const region = shapesOf(recipe).find(({ id }) => id === retaking!.id)!
     const tool = toolOf(recipe, region.path)
     const [firstCell = region] = cellsOf(region, region.repeat)
-    const patch = await askProposal(template, tool, firstCell, signal)
+    const questions = askedAbout(region)
+    const earlier = questions ? answersTo(questions) : lastAnswers.current[region.id]
+    const answers = { ...earlier, ...retaking!.answers }
+    const proposal = await askProposal(template, tool, firstCell, signal, answers)
     changeText((yaml) => {
       const isEdited = stateOf(parseRecipe(yaml) ?? {}, region) !== stateOf(recipe, region)
-      return isEdited ? yaml : withProposal(yaml, region, patch)
+      return isEdited ? yaml : withProposal(yaml, region, proposal)
     }, region.id)
   }
   const added = useAnswer(
@@ -104,6 +123,7 @@ export function useChecks(onAdded: (id: string) => void) {
     useMemo(() => retaking && retake, [retaking]),
     150,
   )
+  const pendingAnswers = retaken.pending ? retaking?.answers : undefined
 
   return {
     adding,
@@ -124,7 +144,17 @@ export function useChecks(onAdded: (id: string) => void) {
       setRetaking(undefined)
     },
     /** Replaces the settings of a region's tool by a new proposal, after the edits that were just made. */
-    retake: ({ id }: Shape) => setRetaking({ id }),
+    retake({ id }: Shape, answers?: Answers) {
+      setRetaking({ id, answers: { ...pendingAnswers, ...answers } })
+      reopen(id)
+    },
+    /** The open questions about a region's proposed settings. */
+    questionsOf: (region: Shape) =>
+      (closed.includes(region.id) ? [] : (askedAbout(region) ?? [])).map((it) => ({
+        ...it,
+        chosen: pendingAnswers?.[it.id] ?? it.chosen,
+      })),
+    closeQuestions: ({ id }: Shape) => setClosed([...closed, id]),
     /** Applies an edit of a region's place or purpose. Settings that nobody has edited are then proposed anew. */
     follow(region: Shape, to: (yaml: string) => string, source?: string, always = false) {
       const tool = toolOf(recipe, region.path)

@@ -52,15 +52,19 @@ export function toForm<T>(
 /** What the frame of a file would state. A recorded frame has its own. */
 export type FrameFacts = Pick<TryImageRequest, 'view' | 'reference' | 'optics'>
 
+/** What the tools should return besides the verdict. */
+export type Wanted = Pick<TryImageRequest, 'sketch' | 'propose' | 'answers'>
+
 export async function tryImage(
   subject: Subject,
   image: TestImage,
   signal?: AbortSignal,
-  { sketch, propose, ...facts }: FrameFacts & Pick<TryImageRequest, 'sketch' | 'propose'> = {},
+  { sketch, propose, answers, ...facts }: FrameFacts & Wanted = {},
 ): Promise<TryImageResponse> {
   const request = {
     sketch,
     propose,
+    answers,
     ...('file' in image && facts),
     ...('recipe' in subject ? subject : { edited: toEdited(subject) }),
     result: 'result' in image ? image.result : '',

@@ -2,21 +2,38 @@
 import { useTexts } from '../../../ui/useTexts.ts'
 import { useEditing } from '../context.ts'
 import { ChoiceSetting, FlagSetting, NumberSetting, TextSetting } from '../controls.tsx'
+import { CoderSettings, DateSettings } from '../DateSettings.tsx'
 import { texts } from '../i18n/index.ts'
+import { parseRecipe, textAt, type Recipe } from '../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
-import { removeValue, setValue, valueAt } from '../yamlEdit.ts'
+import { removeValue, setValue, valueAt, type Path } from '../yamlEdit.ts'
 
-function CodeSettings({ path }: ToolFormProps) {
+/** A number that a person has called the serial or the lot gives that value to the part. */
+function setFromGroups(yaml: string, path: Path, before: Recipe): string {
+  const tool = valueAt(parseRecipe(yaml), path) as Recipe
+  const hasGroup = (it: Recipe, name: string) => textAt(it, ['code', 'pattern']).includes(`(?P<${name}>`)
+  const listed = (key: string, name: string) => [tool[key]].flat().includes(name)
+  const names = ['serial', 'lot'].filter((name) =>
+    hasGroup(tool, name) === hasGroup(before, name)
+      ? listed('sets', name)
+      : hasGroup(tool, name) && !listed('matches', name),
+  )
+  return setNames(yaml, [...path, 'sets'], names)
+}
+
+const setNames = (yaml: string, path: Path, names: string[]) =>
+  names[0] ? setValue(yaml, path, names.length > 1 ? names : names[0]) : removeValue(yaml, path)
+
+function CodeSettings({ path, follow }: ToolFormProps) {
   const text = useTexts(texts)
   const { recipe, changeText } = useEditing()
   const at = (key: string) => [...path, 'code', key]
   const values = Object.entries(text.codeValues)
   const setList = (key: string) => (chosen: string) =>
-    changeText((yaml) => {
-      const names = chosen.split(',')
-      const to = [...path, key]
-      return chosen ? setValue(yaml, to, names.length > 1 ? names : chosen) : removeValue(yaml, to)
-    })
+    follow((yaml) => setNames(yaml, [...path, key], chosen.split(',')))
+  const hasOptionalCheck =
+    ['code39', 'itf'].includes(textAt(recipe, at('format'))) ||
+    ['length', 'check_character'].some((key) => textAt(recipe, at(key)))
   return (
     <>
       <div className="pair">
@@ -27,6 +44,7 @@ function CodeSettings({ path }: ToolFormProps) {
             ['datamatrix', 'Data Matrix'],
             ['qr', 'QR'],
             ['code128', 'Code 128'],
+['code39', 'Code 39'],['itf', 'ITF'],['ean13', 'EAN-13'],['ean8', 'EAN-8'],['upca', 'UPC-A'],
           ]}
         />
         <TextSetting label={text.codePattern} path={at('pattern')} placeholder={text.anyText} />
@@ -44,6 +62,13 @@ function CodeSettings({ path }: ToolFormProps) {
         />
       </div>
       <p className="muted">{text.patternHint}</p>
+      <DateSettings path={[...path, 'code']} />
+      {hasOptionalCheck && (
+        <div className="pair">
+          <NumberSetting label={text.codeLength} path={at('length')} />
+          <FlagSetting label={text.checkCharacter} path={at('check_character')} />
+        </div>
+      )}
       <FlagSetting
         label={text.dotted}
         path={at('dotted')}
@@ -65,7 +90,10 @@ function CodeSettings({ path }: ToolFormProps) {
 export default {
   name: 'code',
   Form: CodeSettings,
-  proposed: ['pattern'],
+  Advanced: ({ path }) => <CoderSettings path={[...path, 'code']} />,
+  margin: 0.25,
+  proposed: ['pattern', 'date_format', 'offset_months', 'offset_days'],
+  afterProposal: setFromGroups,
   presets: [
     {
       name: 'code',

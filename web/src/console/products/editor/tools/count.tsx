@@ -6,7 +6,7 @@ import { ChoiceSetting, FlagSetting, NumberSetting } from '../controls.tsx'
 import { texts } from '../i18n/index.ts'
 import { listAt, parseRecipe, textAt, type Recipe } from '../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
-import { setValue, type Path } from '../yamlEdit.ts'
+import { removeValue, setValue, type Path } from '../yamlEdit.ts'
 
 /** The limits of the area that are in force, whether the recipe states them or not. Mirrors count.parse. */
 function areasOf(recipe: Recipe, tool: Path) {
@@ -34,6 +34,7 @@ function CountSettings({ path }: ToolFormProps) {
     required: true,
   })
   const hasGrey = listAt(recipe, at('grey')).length > 0
+  const hasTones = listAt(recipe, at('tones')).length > 0
   return (
     <>
       <div className="pair">
@@ -44,7 +45,7 @@ function CountSettings({ path }: ToolFormProps) {
         {hasGrey && <NumberSetting label={text.darkest} path={at('grey', 0)} required />}
         {hasGrey && <NumberSetting label={text.brightest} path={at('grey', 1)} required />}
       </div>
-      {!hasGrey && !textAt(recipe, at('threshold')) && <Note tone="warning">{text.noGrey}</Note>}
+      {!hasGrey && !hasTones && !textAt(recipe, at('threshold')) && <Note tone="warning">{text.noGrey}</Note>}
     </>
   )
 }
@@ -52,22 +53,71 @@ function CountSettings({ path }: ToolFormProps) {
 function Segmentation({ path }: ToolFormProps) {
   const { count: text, object, objects, automatic } = useTexts(texts)
   const { recipe } = useEditing()
-  const at = (key: string) => [...path, 'count', key]
+  const at = (...keys: Path) => [...path, 'count', ...keys]
+  const tones = listAt(recipe, at('tones'))
   return (
     <>
       <p className="muted">{text.greyHint(Math.ceil(areasOf(recipe, path).min_area_px / 5))}</p>
       <div className="pair">
-        <ChoiceSetting label={object} path={at('object')} options={Object.entries(objects)} />
+        {tones.length === 0 && (
+          <>
+            <ChoiceSetting label={object} path={at('object')} options={Object.entries(objects)} />
+            <NumberSetting label={text.threshold} path={at('threshold')} placeholder={automatic} />
+          </>
+        )}
+        {tones.map((_, i) => {
+          const label = textAt(recipe, at('tones', i, 'min_share')) ? text.tone : text.otherTone
+          return <NumberSetting key={i} label={label} path={at('tones', i, 'grey')} required />
+        })}
         <NumberSetting label={text.diameter} path={at('diameter_px')} before={pinAreas(path)} />
-        <NumberSetting label={text.threshold} path={at('threshold')} placeholder={automatic} />
       </div>
       <FlagSetting label={text.fillHoles} path={at('fill_holes')} />
+      <Appearance at={at} />
+    </>
+  )
+}
+
+/** The limits of the shape and the colour, as far as the template's objects were alike. */
+function Appearance({ at }: { at(...keys: Path): Path }) {
+  const { count: text, colour } = useTexts(texts)
+  const { recipe, changeText } = useEditing()
+  const has = (key: string) => listAt(recipe, at(key)).length > 0
+  const features = Object.entries(text.shapeLimits).filter(([key]) => has(key))
+  const allowAnyShape = (yaml: string) =>
+    features.reduce((edited, [key]) => setValue(edited, at(key), 'any'), yaml)
+  const allowAnyColour = (yaml: string) =>
+    removeValue(setValue(yaml, at('colour'), 'any'), at('max_delta_e'))
+  return (
+    <>
+      <div className="pair">
+        {features.flatMap(([key, labels]) =>
+          labels.map((label, i) => (
+            <NumberSetting key={label} label={label} path={at(key, i)} step={0.01} required />
+          )),
+        )}
+        {has('colour') && (
+          <NumberSetting label={colour.maxDifference} path={at('max_delta_e')} fallback={8} />
+        )}
+      </div>
+      <div className="button-row">
+        {features.length > 0 && (
+          <button className="button-secondary" onClick={() => changeText(allowAnyShape)}>
+            {text.anyShape}
+          </button>
+        )}
+        {has('colour') && (
+          <button className="button-secondary" onClick={() => changeText(allowAnyColour)}>
+            {text.anyColour}
+          </button>
+        )}
+      </div>
     </>
   )
 }
 
 export default {
   name: 'count',
+  margin: 0.1,
   Form: CountSettings,
   Advanced: Segmentation,
   proposed: ['min', 'max', 'min_area_px', 'max_area_px', 'grey'],

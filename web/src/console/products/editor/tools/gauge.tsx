@@ -223,6 +223,7 @@ function firstFeatures([left, top, right, bottom]: number[]) {
 
 export default {
   name: 'gauge',
+  margin: 0.1,
   Form: GaugeSettings,
   boxes: (text) => features.map((key, i) => ({ path: [key, 'box'], label: text.box(i + 1) })),
   Advanced: EdgeSettings,

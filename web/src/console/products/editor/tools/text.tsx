@@ -3,6 +3,7 @@ import { TextModelChoice } from '../../../addons/Addon.tsx'
 import { useTexts } from '../../../ui/useTexts.ts'
 import { useEditing } from '../context.ts'
 import { ChoiceSetting, NumberSetting, TextSetting } from '../controls.tsx'
+import { CoderSettings, DateSettings } from '../DateSettings.tsx'
 import { texts } from '../i18n/index.ts'
 import { keysAt, textAt } from '../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
@@ -10,35 +11,15 @@ import { removeValue, setValue } from '../yamlEdit.ts'
 
 /** The default of pass_at. */
 const passAt = 0.9
-const dateKeys = ['date_format', 'offset_months', 'offset_days', 'midnight_minutes']
 
 function PrintSettings({ path }: ToolFormProps) {
   const text = useTexts(texts).print
-  const { recipe } = useEditing()
   const at = (key: string) => [...path, 'text', key]
-  // The keys stay in view after {date} has gone, so that they can be emptied.
-  const hasDate =
-    textAt(recipe, at('expect')).includes('{date}') ||
-    keysAt(recipe, [...path, 'text']).some((key) => dateKeys.includes(key))
   return (
     <>
       <TextSetting label={text.expect} hint={text.expectHint} path={at('expect')} required />
-      {hasDate && (
-        <>
-          <div className="triple">
-            <TextSetting label={text.dateFormat} path={at('date_format')} />
-            <NumberSetting label={text.offsetMonths} path={at('offset_months')} placeholder="0" />
-            <NumberSetting label={text.offset} path={at('offset_days')} placeholder="0" />
-          </div>
-          <p className="muted">{text.dateHint}</p>
-        </>
-      )}
-      <div className="pair">
-        <NumberSetting label={text.passAt} path={at('pass_at')} step={0.01} fallback={passAt} />
-        {hasDate && (
-          <NumberSetting label={text.midnight} path={at('midnight_minutes')} placeholder="10" />
-        )}
-      </div>
+      <DateSettings path={[...path, 'text']} />
+      <NumberSetting label={text.passAt} path={at('pass_at')} step={0.01} fallback={passAt} />
     </>
   )
 }
@@ -51,6 +32,7 @@ function ReaderSettings({ path }: ToolFormProps) {
     changeText((yaml) => removeValue(setValue(yaml, at('model'), id), at('model_dir')))
   return (
     <>
+      <CoderSettings path={[...path, 'text']} />
       <ChoiceSetting
         label={text.direction}
         path={at('direction_deg')}
@@ -68,6 +50,7 @@ function ReaderSettings({ path }: ToolFormProps) {
 
 export default {
   name: 'text',
+  margin: 0.02,
   Form: PrintSettings,
   Advanced: ReaderSettings,
   proposed: ['expect', 'date_format', 'offset_months', 'offset_days'],

@@ -46,6 +46,8 @@ export const en = {
     too_small: 'Too small',
     too_large: 'Too large',
     not_round: 'Not round',
+    other_shape: 'Another shape',
+    other_colour: 'Another colour',
     other_grey: 'Too dark or too bright',
     hollow: 'Hollow',
   }),

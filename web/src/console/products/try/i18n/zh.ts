@@ -44,6 +44,8 @@ export const zh: typeof en = {
     too_small: '过小',
     too_large: '过大',
     not_round: '不是圆形',
+    other_shape: '形状不同',
+    other_colour: '颜色不同',
     other_grey: '过暗或过亮',
     hollow: '空心',
   },

@@ -1,0 +1,91 @@
+// A proposal takes the strict reading, asks what it cannot know, and survives switching on the locator.
+import { writeFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import { auditEditor, expectVerdict, marks, panel, tryFiles } from './support/editor.ts'
+import { expect, test } from './support/fixtures.ts'
+import { beginProduct, Journey } from './support/journey.ts'
+
+test.use({
+  operator: '',
+  viewport: { width: 1280, height: 800 },
+  nodeSetup: { settings: { 'recipes.dir': '' } },
+})
+
+/** Runs in the page. Draws tablets in shining pockets, and returns the PNG in base64. */
+function drawBlister({ pockets = 5, last = '#e1e1e1', shift = 0 }): string {
+  const image = Object.assign(document.createElement('canvas'), { width: 480, height: 360 })
+  const pen = image.getContext('2d')!
+  pen.fillStyle = '#464646'
+  pen.fillRect(0, 0, image.width, image.height)
+  const places = [[150, 130], [235, 120], [330, 150], [160, 230], [270, 215]]
+  for (const [i, [x, y]] of places.slice(-pockets).entries()) {
+    for (const radius of [36, 26]) {
+      const tablet = i === pockets - 1 ? last : '#e1e1e1'
+      pen.fillStyle = radius === 36 ? '#aaaaaa' : tablet
+      pen.beginPath()
+      pen.arc(x + shift, y, radius, 0, 2 * Math.PI)
+      pen.fill()
+    }
+  }
+  return image.toDataURL().split(',')[1]
+}
+
+test('a count asks what a tablet is, and shrinks to the part', async ({ node, page, review }) => {
+  const blister = async (name: string, change: Parameters<typeof drawBlister>[0]) => {
+    writeFileSync(node.path(name), await page.evaluate(drawBlister, change), 'base64')
+    return node.path(name)
+  }
+  await Journey.start(page, node.url)
+  await beginProduct(page, 'blister', await blister('full.png', {}), /^A count/)
+  await expectVerdict(page, 'PASS')
+  await expect(review.button('What lies in the pocket')).toHaveAttribute('aria-pressed', 'true')
+  await expect(page.getByText(/does not verify.*image of a bad part/)).toBeVisible()
+  await auditEditor(review, 'editor-question')
+
+  await tryFiles(page, await blister('empty.png', { last: '#aaaaaa' }))
+  await expectVerdict(page, 'FAIL')
+  await review.button('Only this outline').click()
+  await expectVerdict(page, 'PASS')
+  await review.button('Undo').click()
+  await expect(review.button('What lies in the pocket')).toHaveAttribute('aria-pressed', 'true')
+  await tryFiles(page, await blister('yellow.png', { last: '#f5eb50' }))
+  await expect(marks(page, 'rejected')).toHaveText('Another colour')
+
+  await panel(page).getByRole('button', { name: 'Template', exact: true }).click()
+  await review.button(/^Parts of an exact shape/).click()
+  await expect(panel(page)).toContainText('shrunk to the part')
+  await tryFiles(page, await blister('moved.png', { shift: 30 }))
+  await expectVerdict(page, 'PASS')
+  await review.screenshot('editor-shrunk')
+})
+
+test('a gauge asks which edge is the part’s, and shrinks to it', async ({ node, page, review }) => {
+  const [template, moved] = [node.path('nest.png'), node.path('moved.png')]
+  writeFileSync(template, await page.evaluate(drawBlister, { pockets: 1 }), 'base64')
+  writeFileSync(moved, await page.evaluate(drawBlister, { pockets: 1, shift: 30 }), 'base64')
+  await Journey.start(page, node.url)
+  await beginProduct(page, 'nest', template, /^A dimension/)
+  await expect(review.button('The inner edge')).toHaveAttribute('aria-pressed', 'true')
+  await expectVerdict(page, 'PASS')
+  await review.screenshot('editor-nest')
+
+  await panel(page).getByRole('button', { name: 'Template', exact: true }).click()
+  await review.button(/^Parts of an exact shape/).click()
+  await expect(panel(page)).toContainText('shrunk to the part')
+  await page.getByLabel('Symmetry').selectOption('round')
+  await tryFiles(page, moved)
+  await expect(review.button('moved.png: Pass')).toBeVisible()
+})
+
+test('a GS1 code keeps its article, and gives the serial that was freed', async ({ node, page, review }) => {
+  const code = '../../inference/tools/code/testdata/datamatrix-dmre-gs1.png'
+  await Journey.start(page, node.url)
+  await beginProduct(page, 'carton', fileURLToPath(new URL(code, import.meta.url)), /^A code/)
+  await expectVerdict(page, 'PASS')
+  await panel(page).getByRole('combobox', { name: '77' }).selectOption('The serial')
+  await review.screenshot('editor-code-question')
+  await review.button(/^Done/).click()
+  await expect(page.getByLabel('Regular expression')).toHaveValue(/^01\d{14}.*21\(\?P<serial>/)
+  await expect(page.getByLabel('The code gives')).toHaveValue('serial')
+  await expectVerdict(page, 'PASS')
+})
