@@ -109,6 +109,30 @@ func TestProposalPassesTheGoodPartAndFailsABadOne(t *testing.T) {
 	}
 }
 
+func TestProposedGaugeMeasuresThePartAndNotItsNest(t *testing.T) {
+	for _, greys := range [][3]float64{{220, 120, 30}, {120, 40, 220}, {120, 220, 30}, {30, 120, 220}} {
+		nested := func(radius float64) tooltest.Frame {
+			return tooltest.Frame{Pixels: tooltest.Render(160, 120, func(x, y float64) float64 {
+				cover := func(radius float64) float64 { return math.Erfc(disc(80, 60, radius)(x, y)) / 2 }
+				return greys[0] + (greys[1]-greys[0])*cover(42) + (greys[2]-greys[1])*cover(radius)
+			})}
+		}
+		for answer, want := range map[string]float64{"": 56, "outer": 84} {
+			good := nested(28)
+			good.Interview = &inspection.Interview{Answers: map[string]string{"edge": answer}}
+			tool, err := good.Propose(t, outline, firstDiameter)
+			if err != nil {
+				t.Fatal(err)
+			}
+			good.Judge(t, outline, tool).Want(t, inspection.Pass, "")
+			good.Judge(t, outline, tool).WantNear(t, "diameter", want, 0.5)
+			if nested(-9).Judge(t, outline, tool).Verdict == inspection.Pass {
+				t.Errorf("%v: an empty nest passes %s", greys, tool)
+			}
+		}
+	}
+}
+
 func TestNothingIsProposedForAnUnsuitableRegion(t *testing.T) {
 	for _, c := range []struct {
 		name, first string

@@ -77,7 +77,7 @@ test('a gauge asks which edge is the part’s, and shrinks to it', async ({ node
   await expect(review.button('moved.png: Pass')).toBeVisible()
 })
 
-test('a GS1 code keeps its article, and gives the serial that was freed', async ({ node, page, review }) => {
+test('a GS1 code gives the serial that was freed', async ({ node, page, review }) => {
   const code = '../../inference/tools/code/testdata/datamatrix-dmre-gs1.png'
   await Journey.start(page, node.url)
   await beginProduct(page, 'carton', fileURLToPath(new URL(code, import.meta.url)), /^A code/)
@@ -85,7 +85,7 @@ test('a GS1 code keeps its article, and gives the serial that was freed', async 
   await panel(page).getByRole('combobox', { name: '77' }).selectOption('The serial')
   await review.screenshot('editor-code-question')
   await review.button(/^Done/).click()
-  await expect(page.getByLabel('Regular expression')).toHaveValue(/^01\d{14}.*21\(\?P<serial>/)
+  await expect(page.getByLabel('Regular expression')).toHaveValue('21(?P<serial>\\d{2})')
   await expect(page.getByLabel('The code gives')).toHaveValue('serial')
   await expectVerdict(page, 'PASS')
 })

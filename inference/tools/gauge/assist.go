@@ -82,13 +82,9 @@ func (c *checker) Propose(ctx context.Context, good inspection.GoodPart) (inspec
 	}
 	var firstRefusal error
 	for _, tried.features = range c.arrangements() {
-		output, err := tried.Run(good)
+		m, err := tried.measureGoodPart(good)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
-		}
-		m, _ := output.(measurement)
-		for _, e := range m.traced { // The good part must pass with its rough patches too.
-			m.deviation = max(m.deviation, e.roughPatches(&m.view).spreadAround(0))
 		}
 		if err := tried.objection(m); err != nil {
 			// Keep the first error to report, unless it is errSeveralEdges. A later iteration resolves that error by
@@ -98,9 +94,19 @@ func (c *checker) Propose(ctx context.Context, good inspection.GoodPart) (inspec
 			}
 			continue
 		}
+		tried.features, m = tried.askWhichEdge(good, m)
 		return tried.proposalFrom(good, m)
 	}
 	return nil, firstRefusal
+}
+
+func (c *checker) measureGoodPart(good inspection.GoodPart) (measurement, error) {
+	output, err := c.Run(good)
+	m, _ := output.(measurement)
+	for _, e := range m.traced { // The good part must pass with its rough patches too.
+		m.deviation = max(m.deviation, e.roughPatches(&m.view).spreadAround(0))
+	}
+	return m, err
 }
 
 func (c *checker) hasBoxes() bool { return c.measure == distance || c.measure == angle }

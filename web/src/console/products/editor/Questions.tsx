@@ -75,9 +75,11 @@ function PictureChoice({ question: { kind, options, chosen }, onChosen }: Choice
   const [detail] = options
     .map(({ marks }) => boundsOf({ corners: marks[0].points, isBox: false }))
     .toSorted((a, b) => longerSide(b) - longerSide(a))
+  // A gauge lists its current edge first, but the buttons must not swap places under the pointer.
+  const shown = kind === 'edge' ? options.toSorted((a, b) => a.id.localeCompare(b.id)) : options
   return (
     <div className="picture-choice">
-      {options.map((option) => (
+      {shown.map((option) => (
         <button
           key={option.id}
           aria-pressed={option.id === chosen}
