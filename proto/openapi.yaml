@@ -15133,6 +15133,51 @@ components:
         - p99
         - samplesPerSecond
         - runs
+    ProposalOption:
+      type: object
+      properties:
+        id:
+          type: string
+          description: For a number, this is "fixed", "lot", "serial", "digits", or a date format such as "DD.MM.YY".
+        date:
+          type: string
+          description: The day or month that the subject means with this answer, such as 2027-03-04 or 2027-03. Empty if it means no date.
+        marks:
+          type: array
+          items:
+            $ref: '#/components/schemas/SketchMark'
+          description: What the tool would find with this answer.
+      description: One possible answer to a question.
+      required:
+        - id
+        - date
+        - marks
+    ProposalQuestion:
+      type: object
+      properties:
+        id:
+          type: string
+        kind:
+          type: string
+          description: 'What is asked: the meaning of a "number", whether a barcode ends in a "check_character", which outline is that of an "object" to count, or which "edge" to measure.'
+        subject:
+          type: string
+          description: The text that the question is about, if any.
+        options:
+          type: array
+          items:
+            $ref: '#/components/schemas/ProposalOption'
+          description: The possible answers. The first one is strict, and applies until the question is answered.
+        chosen:
+          type: string
+          description: The id of the option that the proposal follows.
+      description: Something that a tool cannot tell from one image, such as whether a printed number is the lot.
+      required:
+        - id
+        - kind
+        - subject
+        - options
+        - chosen
     PushModelResponse:
       type: object
       properties:
@@ -15630,12 +15675,18 @@ components:
         proposal:
           type: string
           description: 'The suggested changes to the tool''s settings, as a JSON merge patch (RFC 7396), such as {"min": 14, "threshold": null}. Apply it to the section that is named after the tool''s kind.'
+        questions:
+          type: array
+          items:
+            $ref: '#/components/schemas/ProposalQuestion'
+          description: What the image leaves open. To answer, repeat the request with `answers`.
       description: Shows the recipe's author what a tool found in one region of a test image.
       required:
         - name
         - marks
         - refusal
         - proposal
+        - questions
     ReleaseDraftRequest:
       type: object
       properties:
@@ -18617,6 +18668,10 @@ components:
         text:
           type: string
           description: The text that was read. Empty if the value is a number.
+        nominal:
+          type: number
+          description: The drawing's nominal size, as 24 is in "24 +0.05/-0". Absent if it is unknown or lies midway between the limits.
+          format: double
       description: A value that a tool measured or read. It is either a number with a unit and limits, or a text. A number outside its limits is also reported as a defect, with the class below_limit or above_limit.
       required:
         - name
@@ -18679,6 +18734,11 @@ components:
           allOf:
             - $ref: '#/components/schemas/Optics'
           description: The camera and calibration to assume for an uploaded image. By default, a gauge assumes those with which it last measured its reference part (master), if any.
+        answers:
+          type: object
+          additionalProperties:
+            type: string
+          description: 'With `propose`: the answers to the questions of an earlier response. Each key is the id of a question, and its value is the id of an option. The answers apply to every region, and an answer that fits no question has no effect.'
     TryImageResponse:
       type: object
       properties:

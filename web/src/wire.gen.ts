@@ -6852,6 +6852,27 @@ export interface components {
              */
             runs: number;
         };
+        /** @description One possible answer to a question. */
+        ProposalOption: {
+            /** @description For a number, this is "fixed", "lot", "serial", "digits", or a date format such as "DD.MM.YY". */
+            id: string;
+            /** @description The day or month that the subject means with this answer, such as 2027-03-04 or 2027-03. Empty if it means no date. */
+            date: string;
+            /** @description What the tool would find with this answer. */
+            marks: components["schemas"]["SketchMark"][];
+        };
+        /** @description Something that a tool cannot tell from one image, such as whether a printed number is the lot. */
+        ProposalQuestion: {
+            id: string;
+            /** @description What is asked: the meaning of a "number", whether a barcode ends in a "check_character", which outline is that of an "object" to count, or which "edge" to measure. */
+            kind: string;
+            /** @description The text that the question is about, if any. */
+            subject: string;
+            /** @description The possible answers. The first one is strict, and applies until the question is answered. */
+            options: components["schemas"]["ProposalOption"][];
+            /** @description The id of the option that the proposal follows. */
+            chosen: string;
+        };
         PushModelResponse: {
             /** @description The uploaded model's name, version and digest, as they will appear in results. */
             model: components["schemas"]["ModelRef"] | null;
@@ -7135,6 +7156,8 @@ export interface components {
             refusal: string;
             /** @description The suggested changes to the tool's settings, as a JSON merge patch (RFC 7396), such as {"min": 14, "threshold": null}. Apply it to the section that is named after the tool's kind. */
             proposal: string;
+            /** @description What the image leaves open. To answer, repeat the request with `answers`. */
+            questions: components["schemas"]["ProposalQuestion"][];
         };
         ReleaseDraftRequest: {
             /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
@@ -8853,6 +8876,11 @@ export interface components {
             max?: number;
             /** @description The text that was read. Empty if the value is a number. */
             text: string;
+            /**
+             * Format: double
+             * @description The drawing's nominal size, as 24 is in "24 +0.05/-0". Absent if it is unknown or lies midway between the limits.
+             */
+            nominal?: number;
         };
         /**
          * @description What operators found on a part: the ground truth for one class.
@@ -8888,6 +8916,10 @@ export interface components {
             propose?: boolean;
             /** @description The camera and calibration to assume for an uploaded image. By default, a gauge assumes those with which it last measured its reference part (master), if any. */
             optics?: components["schemas"]["Optics"];
+            /** @description With `propose`: the answers to the questions of an earlier response. Each key is the id of a question, and its value is the id of an option. The answers apply to every region, and an answer that fits no question has no effect. */
+            answers?: {
+                [key: string]: string;
+            };
         };
         TryImageResponse: {
             /** @description The result that the image would get in production if there were no time limit. Any heatmap includes its PNG data. */
@@ -9448,6 +9480,8 @@ export type ProductSelection = components['schemas']['ProductSelection'];
 export type ProfileModelRequest = components['schemas']['ProfileModelRequest'];
 export type ProfileModelResponse = components['schemas']['ProfileModelResponse'];
 export type ProfilePoint = components['schemas']['ProfilePoint'];
+export type ProposalOption = components['schemas']['ProposalOption'];
+export type ProposalQuestion = components['schemas']['ProposalQuestion'];
 export type PushModelResponse = components['schemas']['PushModelResponse'];
 export type QueueStatus = components['schemas']['QueueStatus'];
 export type Rate = components['schemas']['Rate'];
