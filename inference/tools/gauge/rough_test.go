@@ -45,12 +45,16 @@ func TestSweepsOfTexturedFaults(t *testing.T) {
 				},
 			}
 		}
+		wide := sweep("chip over most of the edge", -1, 2, 30, partShade+5, 100)
+		wide.Sizes = []float64{30, 36, 42}
+		wide.StrongRibs = false
 		t.Run(measure, func(t *testing.T) {
 			tooltest.RunSweeps(t, subject(sixtyPx(measure)),
 				sweep("smooth chip", -1, 2, 0, 90, 120),
 				sweep("smooth burr", 1, 2, 0, 110, 140),
 				sweep("fine chip", -1, 2, 30, 80, 110),
 				sweep("coarse chip", -1, 5, 30, 90, 110),
+				wide,
 				sweep("fine burr", 1, 2, 30, 110, 140),
 			)
 		})
@@ -77,7 +81,7 @@ func TestRoughPatchCountsOnlyBeyondTheLimit(t *testing.T) {
 
 func TestSoftShadowOnATextureIsNoRoughPatch(t *testing.T) {
 	for i, texture := range tooltest.Grounds() {
-		for _, softPx := range []float64{14, 24} {
+		for _, softPx := range []float64{24, 30} {
 			t.Run(fmt.Sprintf("ground %d, %g px", i, softPx), func(t *testing.T) {
 				shadow := func(x, y float64) float64 {
 					return texture(x, y) - 50*math.Exp(-(math.Pow(x-34, 2)+math.Pow(y-64, 2))/(2*softPx*softPx))

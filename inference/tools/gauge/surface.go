@@ -36,6 +36,7 @@ type surface struct {
 	// blur and room are distances from the edge, in pixels. blur is where the edge's blur ends. room is where the
 	// surface ends, at the next strong edge or the end of the scan line.
 	blur, room float64
+	clearRoom  float64 // See course.clearRoom.
 	maxTexture float64 // maxTexture is the largest difference in grey levels that can still be texture.
 	// opaque is the contrast, in grey levels, from which even a tiny fault is reported.
 	opaque float64
@@ -45,6 +46,9 @@ type surface struct {
 	low, high float64   // low and high bound the grey levels of the surface's normal texture.
 	measured  bool      // measured is true once measureTexture has run.
 	visited   [][]bool  // visited[line][depth] is true if the flood fill has reached that position.
+
+	edgeLevels []float64  // edgeLevels has each scan line's level at depth 0. It is nil if the levels are all alike.
+	smooth     *roughness // smooth caches usualRoughness.
 }
 
 // cell is a position near an edge. It lies on scan line number `line`, `depth` pixels beyond the edge's blur.
@@ -62,6 +66,7 @@ func (c *caliper) patches(hits []hit, pitch int, along course) (outline, open []
 			sign:       sign,
 			blur:       along.blur[side],
 			room:       along.room[side],
+			clearRoom:  along.clearRoom[side],
 			maxTexture: maxTextureShare * along.contrast,
 			opaque:     opaqueShare * along.contrast,
 			shading:    make([]float64, len(hits)),
@@ -73,6 +78,7 @@ func (c *caliper) patches(hits []hit, pitch int, along course) (outline, open []
 		// defect there would show up on all of them.
 		if sign > 0 && along.isCircle() {
 			s.room = min(s.room, s.blur+along.radius/2)
+			s.clearRoom = min(s.clearRoom, s.blur+along.radius/2)
 		}
 		seeds := s.seeds(along.isCircle())
 		for _, seed := range seeds {
@@ -82,6 +88,9 @@ func (c *caliper) patches(hits []hit, pitch int, along course) (outline, open []
 		}
 		outline = append(outline, s.ramps()...)
 		rough = append(rough, s.roughPatches(seeds)...)
+		if pitch == pitchPx { // On a contour, the turns of a thread beside a plain shank would count as a patch.
+			rough = append(rough, s.widePatches()...)
+		}
 	}
 	return outline, open, rough
 }
@@ -173,6 +182,7 @@ func (s *surface) seeds(isRound bool) (seeds []cell) {
 	if slices.Max(levels)-slices.Min(levels) < blurredShare*s.minContrast {
 		return nil
 	}
+	s.edgeLevels = levels
 	s.fitShading(levels, isRound)
 	standsOut := func(c cell) bool { return s.contains(c) && s.excess(c) != 0 }
 	for i := range s.hits {

@@ -17,6 +17,8 @@ type course struct {
 	// blur is how far the edge's blur extends. room is how far it is to the next strong edge, or to the end of the scan
 	// line. Both are in pixels: [0] is measured away from the object, and [1] into it.
 	blur, room [2]float64
+	// clearRoom is the room on the clearest scan lines. The grains of a wide rough patch shorten it on all the others.
+	clearRoom [2]float64
 }
 
 // sighting is a brightness step together with the scan line on which it was found.
@@ -200,6 +202,7 @@ func newCourse(s shape, seen []sighting) course {
 			return max(sign*(s.step.from-s.step.at), sign*(s.step.to-s.step.at))
 		})
 		c.room[side] = usual(func(s sighting) float64 { return s.room(sign) })
+		c.clearRoom[side] = quantile(values, 0.85)
 	}
 	return c
 }
