@@ -90,7 +90,7 @@ func TestSerialNeedsItsCheckCharacterAndLength(t *testing.T) {
 	for mark, want := range map[codetest.Mark]string{
 		{Format: "code39", Text: "PC-4711", CheckCharacter: true}: "PC-4711",
 		{Format: "code39", Text: "PC-471", CheckCharacter: true}:  "",
-		{Format: "code39", Text: "PC-47110"}:                      "",
+		{Format: "code39", Text: "PC-47120"}:                      "",
 		{Format: "itf", Text: "96385074"}:                         "9638507",
 		{Format: "itf", Text: "96385174"}:                         "",
 		{Format: "itf", Text: "0096385074"}:                       "",

@@ -120,6 +120,7 @@ func (c checker) proposal(count int) inspection.Proposal {
 		"diameter_px": nil,
 		"threshold":   nil,
 		"fill_holes":  nil,
+		"enclosed":    nil,
 		"tones":       nil,
 	}
 	if c.bright {
@@ -139,6 +140,9 @@ func (c checker) proposal(count int) inspection.Proposal {
 	}
 	if c.radius > 0 {
 		p["diameter_px"] = 2 * c.radius
+	}
+	if c.enclosed {
+		p["enclosed"] = true
 	}
 	if c.fillHoles {
 		p["fill_holes"] = true
@@ -181,6 +185,10 @@ func (s search) run(ctx context.Context, c checker) reading {
 	if area < minProposedArea {
 		return reading{}
 	}
+	if c.enclosed { // Holes do not touch each other, and may differ in size.
+		c.minArea = area / 2
+		return s.fit(c)
+	}
 	solid.fillEnclosedHoles()
 	filled, filledArea := solid.typicalBlob()
 	// Try several object radii:
@@ -222,7 +230,7 @@ func (s search) fit(c checker) reading {
 		}
 		c.minArea = math.Floor((1 - areaMargin) * smallest)
 		c.maxArea = math.Ceil((1 + areaMargin) * largest)
-		if c.radius == 0 && c.maxArea >= 2*c.minArea || c.grey.low >= c.grey.high {
+		if c.passesTwoAsOne() || c.grey.low >= c.grey.high {
 			break
 		}
 	}

@@ -46,11 +46,15 @@ type countKeys struct {
 	// included. Note that an object with a crater, or just a shiny rim, can then pass. `smallest_net_area` reports the
 	// area without holes.
 	FillHoles bool `yaml:"fill_holes"`
+	// Count only what the part encloses, such as its holes. Whatever reaches the region's border is ignored, so the
+	// region may include the background around the part. `object` and `grey` then describe the holes.
+	Enclosed bool `yaml:"enclosed"`
 	// The smallest object area that passes. Blobs below a fifth of this area are ignored as dust. Values: square px.
 	// Default: 80 % of the circle of `diameter_px`, and required without it.
 	MinAreaPx float64 `yaml:"min_area_px"`
-	// The largest object area that passes. Without `diameter_px` it must be less than twice `min_area_px`, because two
-	// touching objects could otherwise pass as one. Values: square px. Default: 1.6 times `min_area_px`.
+	// The largest object area that passes. Without `diameter_px` or `enclosed` it must be less than twice
+	// `min_area_px`, because two touching objects could otherwise pass as one. Values: square px. Default: 1.6
+	// times `min_area_px`.
 	MaxAreaPx float64 `yaml:"max_area_px"`
 	// The highest grey value that is treated as dark. Set it if an empty region may pass, or if the objects cover very
 	// little of the region. Values: 1 to 254. Default: chosen for each image by Otsu's method.
@@ -106,8 +110,14 @@ type checker struct {
 	threshold uint8
 	grey      levels
 	fillHoles bool
+	enclosed  bool
 	tones     palette // If tones is not nil, it replaces bright, threshold and grey.
 	appearance
+}
+
+// passesTwoAsOne reports whether two objects that touch would be within the limits of one object's area.
+func (c checker) passesTwoAsOne() bool {
+	return c.radius == 0 && !c.enclosed && c.minArea > 0 && c.maxArea >= 2*c.minArea
 }
 
 // smallestRadius returns the radius, in pixels, of a disc whose area is c.minArea.
@@ -127,6 +137,7 @@ func parse(tool recipe.Settings) inspection.Tool {
 		radius:    s.Number("diameter_px", minDiameter, 10_000) / 2,
 		threshold: uint8(s.Number("threshold", 1, 254)),
 		fillHoles: s.Flag("fill_holes"),
+		enclosed:  s.Flag("enclosed"),
 	}
 	if s.Has("tones") {
 		c.tones = parseTones(s)
@@ -147,7 +158,7 @@ func parse(tool recipe.Settings) inspection.Tool {
 	switch {
 	case c.maxArea < c.minArea:
 		s.Fail("max_area_px", "raise it", "it is below the smallest area of %g: no part would pass", c.minArea)
-	case c.radius == 0 && c.minArea > 0 && c.maxArea >= 2*c.minArea:
+	case c.passesTwoAsOne():
 		s.Fail("max_area_px", "keep it below twice min_area_px", "two objects that touch would pass as one")
 	}
 	return inspection.Tool{Checker: c, Colour: c.maxDeltaE > 0}

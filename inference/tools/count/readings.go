@@ -3,8 +3,11 @@ package count
 import (
 	"cmp"
 	"context"
+	"image"
 	"math"
 	"slices"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // reading is one way to see the objects in the image of a good part. See ADR 0139.
@@ -19,6 +22,7 @@ const (
 	readPlain = "plain" // what one threshold separates from the background
 	readInner = "inner" // what lies within a pocket or a nest
 	readWhole = "whole" // all tones together, such as both halves of a capsule
+	readHoles = "holes" // the holes in a part
 )
 
 // minToneShare is the share of the foreground below which a tone is taken for a highlight or a mark.
@@ -37,19 +41,51 @@ func (s search) readings(ctx context.Context, all *histogram) []reading {
 	plain := s.run(ctx, checker{bright: s.bright})
 	plain.id = readPlain
 	readings := []reading{plain}
-	if whole, inner := s.palettes(all); whole != nil {
+	if whole, inner := s.palettes(); whole != nil {
 		contents := s.readTones(ctx, readInner, inner)
 		together := s.readTones(ctx, readWhole, whole)
 		switch {
 		case plain.isAsStrictAs(contents):
-		// Small contents may be an imprint, and counting imprints would miss a broken tablet.
-		case len(contents.objects) == len(together.objects) && contents.area() < together.area()/4:
+		case contents.mayBePiecesOf(together):
 			readings = []reading{together, contents, plain}
 		default:
 			readings = []reading{contents, together, plain}
 		}
 	}
+	readings = append(readings, s.readHoles(ctx, all))
 	return slices.DeleteFunc(readings, func(r reading) bool { return len(r.objects) == 0 })
+}
+
+// mayBePiecesOf reports whether the contents of supposed pockets are so small that they may be imprints, or so far from
+// the middle that they may be the halves of capsules. Counting only such pieces would miss a broken object.
+func (r reading) mayBePiecesOf(whole reading) bool {
+	const smallShare, offCentreShare = 0.25, 0.17
+	if len(r.objects) != len(whole.objects) || len(r.objects) == 0 {
+		return false
+	}
+	around := whole.objects[0].bounds
+	isCentred := func(b blob) bool {
+		offset := b.bounds.Min.Add(b.bounds.Max).Sub(around.Min.Add(around.Max)).Div(2)
+		return math.Hypot(float64(offset.X), float64(offset.Y)) < offCentreShare*float64(max(around.Dx(), around.Dy()))
+	}
+	return r.area() < smallShare*whole.area() || !slices.ContainsFunc(r.objects, isCentred)
+}
+
+// readHoles fits the settings to the holes in whatever stands out from the background.
+func (s search) readHoles(ctx context.Context, all *histogram) reading {
+	_, material, brightMean := all.otsu()
+	if s.bright {
+		material = brightMean
+	}
+	r := search{crop: s.crop, bright: !s.bright, background: material}.run(ctx, checker{bright: !s.bright, enclosed: true})
+	r.id = readHoles
+	// A hole shows the background, whereas a highlight or a stain is usually nearer to the material's grey level.
+	const minLikeness = 0.75
+	isMark := func(b blob) bool { return (float64(b.median)-material)/(s.background-material) < minLikeness }
+	if slices.ContainsFunc(r.objects, isMark) {
+		return reading{}
+	}
+	return r
 }
 
 // isAsStrictAs reports whether a plain reading finds the same objects as a reading with tones, and excludes the grey
@@ -63,11 +99,11 @@ func (r reading) isAsStrictAs(inner reading) bool {
 // palettes returns the tones of the image, or nil if one threshold can separate them. In `whole`, all tones except the
 // background's belong to the objects. In `inner`, the tones along the outline are pockets, and belong to the background
 // too. `inner` is nil if all tones reach the outline.
-func (s search) palettes(all *histogram) (whole, inner palette) {
+func (s search) palettes() (whole, inner palette) {
 	// A tone lies inside if its share of the outline is less than this part of its share of the area.
 	const insideBelow = 0.7
 	const anyShare = 0.01
-	found := all.peaks()
+	found := s.plateaus().peaks()
 	if len(found) < 3 {
 		return nil, nil
 	}
@@ -130,6 +166,25 @@ func (s search) readTones(ctx context.Context, id string, tones palette) reading
 		r.checker.tones[i].minShare = math.Floor(100*(1-shareMargin)*share.low) / 100
 	}
 	return r
+}
+
+// plateaus returns the histogram of the region without its edges, whose grey levels would give false peaks.
+func (s search) plateaus() *histogram {
+	const maxStep = 12 // grey levels within 2 x 2 px
+	var flat histogram
+	luma, area := s.crop.Luma, s.crop.Of.Rect()
+	area.Max = area.Max.Sub(image.Pt(1, 1))
+	for span := range (inspection.Area{Polygon: s.crop.Of.Polygon}).Spans(area) {
+		from := span.Min.Sub(area.Min)
+		for i := range span.Dx() {
+			p := luma.Pix[luma.PixOffset(from.X+i, from.Y):]
+			block := []uint8{p[0], p[1], p[luma.Stride], p[luma.Stride+1]}
+			if slices.Max(block)-slices.Min(block) <= maxStep {
+				flat[p[0]]++
+			}
+		}
+	}
+	return &flat
 }
 
 // peaks returns the most prominent modes of the histogram as tones, from dark to bright.

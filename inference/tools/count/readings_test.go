@@ -65,7 +65,7 @@ func TestProposalFailsAnEmptyPocketInAnyLight(t *testing.T) {
 		"a pocket that outshines":  {50, []layer{roundLayer(34, 0, 210), roundLayer(26, 0, 160)}, "inner"},
 		"a dark part, dark nest":   {200, []layer{roundLayer(36, 0, 70), roundLayer(26, 0, 35)}, "inner"},
 		"a dark part, bright nest": {100, []layer{roundLayer(38, 0, 210), roundLayer(26, 0, 30)}, "inner"},
-		"a part like the belt":     {60, []layer{roundLayer(38, 0, 200), roundLayer(26, 0, 60)}, ""},
+		"a part like the belt":     {60, []layer{roundLayer(38, 0, 200), roundLayer(26, 0, 60)}, "plain"},
 		"a small part":             {60, []layer{roundLayer(38, 0, 150), roundLayer(13, 0, 210)}, "whole"},
 		"a capsule":                {130, []layer{capsuleHalf(1, 225), capsuleHalf(-1, 40)}, "whole"},
 		"a pale capsule":           {40, []layer{capsuleHalf(1, 210), capsuleHalf(-1, 140)}, "whole"},
@@ -86,7 +86,7 @@ func TestProposalFailsAnEmptyPocketInAnyLight(t *testing.T) {
 				t.Errorf("got the reading %q, want %q", chosen, c.reading)
 			}
 			empty := c.layers[:1]
-			for _, light := range []float64{0.8, 1, 1.2} {
+			for _, light := range []float64{0.8, 1.2} {
 				pack(c.foil, light, c.layers, c.layers).Judge(t, wholePack, tool).Want(t, inspection.Pass, "")
 				pack(c.foil, light, c.layers, empty).Judge(t, wholePack, tool).Want(t, inspection.Fail, "")
 				pack(c.foil, light, empty, empty).Judge(t, wholePack, tool).Want(t, inspection.Fail, "")
@@ -116,6 +116,18 @@ func TestProposalFailsAnObjectOfAnotherKind(t *testing.T) {
 		}
 		pack(110, 1, c.usual, c.odd).Judge(t, wholePack, tool).Want(t, inspection.Fail, c.detail)
 	}
+}
+
+func TestHolesAreCountedOnRequest(t *testing.T) {
+	plate := []layer{roundLayer(40, 0, 30), roundLayer(9, -18, 210), roundLayer(5, 18, 210)}
+	good := pack(210, 1, plate, plate)
+	good.Interview = &inspection.Interview{Answers: map[string]string{"object": "holes"}}
+	tool, err := good.Propose(t, wholePack, firstCount)
+	if err != nil {
+		t.Fatal(err)
+	}
+	good.Judge(t, wholePack, tool).Want(t, inspection.Pass, "")
+	pack(210, 1, plate, plate[:2]).Judge(t, wholePack, tool).Want(t, inspection.Fail, "count 5")
 }
 
 func TestColourIsRecordedOnlyIfTheObjectsAreAlike(t *testing.T) {

@@ -67,6 +67,13 @@ func (c checker) segment(grey *image.Gray, region inspection.Region) scene {
 	} else if threshold, hasContrast := c.thresholdFor(&all); hasContrast {
 		pixels(func(at int, v uint8) { m.set[at] = (v > threshold) == c.bright })
 	}
+	if c.enclosed {
+		material := mask{width: m.width, set: make([]bool, len(m.set))}
+		pixels(func(at int, _ uint8) { material.set[at] = !m.set[at] })
+		m = material.clone()
+		m.fillEnclosedHoles()
+		m = m.without(material)
+	}
 	s.foreground = m
 	s.material = m
 	s.interior = m.fartherThan(edgeWidth, false)

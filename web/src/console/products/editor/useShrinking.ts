@@ -80,7 +80,9 @@ export function useShrinking(): { shrunk: string[]; whole: string[] } {
   const shrink = async (region: Shape) => {
     const tool = toolOf(region)
     const share = kindOf(tool)?.margin
-    const tried = share ? await tryAlone(template, tool, region, { sketch: true }) : undefined
+    // A box around the holes alone could cut through the part that must enclose them.
+    const drawsPart = share && !textAt(tool, ['count', 'enclosed'])
+    const tried = drawsPart ? await tryAlone(template, tool, region, { sketch: true }) : undefined
     const marks = tried?.sketches[0]?.marks.filter(({ role }) => role !== 'stray_points') ?? []
     const boxes = boxesOf(recipe, of(region, 'tool'), texts.en)
     const found = [...marks.flatMap((it) => it.points), ...boxes.flatMap((it) => it.corners)]

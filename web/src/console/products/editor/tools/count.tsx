@@ -72,6 +72,7 @@ function Segmentation({ path }: ToolFormProps) {
         <NumberSetting label={text.diameter} path={at('diameter_px')} before={pinAreas(path)} />
       </div>
       <FlagSetting label={text.fillHoles} path={at('fill_holes')} />
+      <FlagSetting label={text.enclosed} path={at('enclosed')} />
       <Appearance at={at} />
     </>
   )
