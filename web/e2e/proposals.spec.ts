@@ -17,7 +17,13 @@ function drawBlister({ pockets = 5, last = '#e1e1e1', shift = 0 }): string {
   const pen = image.getContext('2d')!
   pen.fillStyle = '#464646'
   pen.fillRect(0, 0, image.width, image.height)
-  const places = [[150, 130], [235, 120], [330, 150], [160, 230], [270, 215]]
+  const places = [
+    [150, 130],
+    [235, 120],
+    [330, 150],
+    [160, 230],
+    [270, 215],
+  ]
   for (const [i, [x, y]] of places.slice(-pockets).entries()) {
     for (const radius of [36, 26]) {
       const tablet = i === pockets - 1 ? last : '#e1e1e1'

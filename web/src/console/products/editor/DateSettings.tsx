@@ -15,7 +15,8 @@ function useDates(path: Path) {
   const keys = keysAt(recipe, path)
   const line = textAt(recipe, [...path, 'expect']) + textAt(recipe, [...path, 'pattern'])
   return {
-    hasDate: /[{<]date[}>]/.test(line) || [...dateKeys, ...coderKeys].some((it) => keys.includes(it)),
+    hasDate:
+      /[{<]date[}>]/.test(line) || [...dateKeys, ...coderKeys].some((it) => keys.includes(it)),
     hasSecond: /[{<]date2[}>]/.test(line) || keys.includes('date2'),
   }
 }
@@ -47,7 +48,11 @@ export function CoderSettings({ path }: { path: Path }) {
     <>
       <div className="pair">
         <TextSetting label={text.dayBegins} path={[...path, 'day_begins']} placeholder="00:00" />
-        <NumberSetting label={text.midnight} path={[...path, 'midnight_minutes']} placeholder="10" />
+        <NumberSetting
+          label={text.midnight}
+          path={[...path, 'midnight_minutes']}
+          placeholder="10"
+        />
       </div>
       <p className="muted">{text.dayBeginsHint}</p>
       <ChoiceSetting

@@ -36,7 +36,12 @@ export function TakeAppearance({ path, region }: ToolFormProps) {
   const [clicks, setClicks] = useState(0)
   const take = async (signal: AbortSignal) => {
     const [firstCell = region!] = cellsOf(region!, region!.repeat)
-    const { patch } = await askProposal(template, valueAt(recipe, path) as Recipe, firstCell, signal)
+    const { patch } = await askProposal(
+      template,
+      valueAt(recipe, path) as Recipe,
+      firstCell,
+      signal,
+    )
     changeText((yaml) => withAppearance(yaml, [...path, 'gauge'], patch))
   }
   const { pending, error } = useAnswer(useMemo(() => (clicks ? take : undefined), [clicks]))

@@ -87,7 +87,11 @@ export function Scale({ path, result }: ToolFormProps) {
       const root = at('thread', 'max_root')
       if (masters.length === 0 && !givesScale && isProposed(recipe, root)) {
         const offset = master.size - (valueOf(measure) ?? master.size)
-        next = convertSetting(next, root, Number((Number(textAt(recipe, root)) + offset).toFixed(4)))
+        next = convertSetting(
+          next,
+          root,
+          Number((Number(textAt(recipe, root)) + offset).toFixed(4)),
+        )
       }
       return setValue(next, at('masters', masters.length), master)
     })

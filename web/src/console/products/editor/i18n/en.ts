@@ -207,7 +207,8 @@ export const en = {
     offset: 'Days to add',
     secondFormat: 'Second date',
     dayBegins: 'The date changes at',
-    dayBeginsHint: 'With 06:00, the night shift keeps its date. With -02:00, tomorrow’s date is printed from 22:00.',
+    dayBeginsHint:
+      'With 06:00, the night shift keeps its date. With -02:00, tomorrow’s date is printed from 22:00.',
     midnight: 'Both dates, ± minutes',
     shortMonth: '31 August plus six months is',
     shortMonths: { last_day: '28 February', first_day: '1 March', overflow: '3 March' },
@@ -423,7 +424,8 @@ export const en = {
     hints: byValue({
       number: 'A fixed number must be the same on every part. Free only the numbers that change.',
       check_character: 'Without a check character, the code cannot give a serial or lot.',
-      object: 'The first choice fails an empty pocket and half an object. With another choice, try both.',
+      object:
+        'The first choice fails an empty pocket and half an object. With another choice, try both.',
       edge: 'If the part lies in a nest, do not measure the nest.',
     }),
     options: byValue({
@@ -449,7 +451,8 @@ export const en = {
     kinds: byValue({
       gauge: 'This check does not verify the surface, or any edge that is not drawn.',
       count: 'This check does not verify the objects’ positions, cracks, spots or small chips.',
-      brightness: 'This check verifies only the mean brightness. A wrong or crooked item of the same brightness passes.',
+      brightness:
+        'This check verifies only the mean brightness. A wrong or crooked item of the same brightness passes.',
       colour: 'This check verifies only the mean colour. A small stain or a wrong pattern passes.',
       text: 'This check does not verify print quality, O against 0, I against 1, or punctuation: 1.5 passes for 15.',
       code: 'This check does not verify the code’s print quality, or the text that is printed beside it.',

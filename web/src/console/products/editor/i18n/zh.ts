@@ -192,7 +192,8 @@ export const zh: typeof en = {
     offset: '顺延天数',
     secondFormat: '第二个日期',
     dayBegins: '日期切换时刻',
-    dayBeginsHint: '设为 06:00 时，夜班沿用前一天的日期；设为 -02:00 时，从 22:00 起打印次日的日期。',
+    dayBeginsHint:
+      '设为 06:00 时，夜班沿用前一天的日期；设为 -02:00 时，从 22:00 起打印次日的日期。',
     midnight: '切换容差（± 分钟）',
     shortMonth: '8 月 31 日加六个月为',
     shortMonths: { last_day: '2 月 28 日', first_day: '3 月 1 日', overflow: '3 月 3 日' },
@@ -427,8 +428,10 @@ export const zh: typeof en = {
     shape: '其他形状也可能合格。',
     tryBadPart: '请将不良品图像拖到此处，结果必须为不合格。',
   },
-  shrunk: (names) => `以下方框已缩小到工件，以便随工件移动：${names}。请核对各方框是否仍覆盖应检部位。`,
-  stillWhole: (names) => `以下方框覆盖整幅图像，工件移动后将无法判定：${names}。请紧贴工件重新绘制。`,
+  shrunk: (names) =>
+    `以下方框已缩小到工件，以便随工件移动：${names}。请核对各方框是否仍覆盖应检部位。`,
+  stillWhole: (names) =>
+    `以下方框覆盖整幅图像，工件移动后将无法判定：${names}。请紧贴工件重新绘制。`,
   presenceHint:
     '请试检一个缺少该部件的工件，结果必须为不合格。如果空位与部件亮度相同，请示教部件的外观。',
   teachPresence: '改用 20 张图像示教',

@@ -11,7 +11,8 @@ import { removeValue, setValue, valueAt, type Path } from '../yamlEdit.ts'
 /** A number that a person has called the serial or the lot gives that value to the part. */
 function setFromGroups(yaml: string, path: Path, before: Recipe): string {
   const tool = valueAt(parseRecipe(yaml), path) as Recipe
-  const hasGroup = (it: Recipe, name: string) => textAt(it, ['code', 'pattern']).includes(`(?P<${name}>`)
+  const hasGroup = (it: Recipe, name: string) =>
+    textAt(it, ['code', 'pattern']).includes(`(?P<${name}>`)
   const listed = (key: string, name: string) => [tool[key]].flat().includes(name)
   const names = ['serial', 'lot'].filter((name) =>
     hasGroup(tool, name) === hasGroup(before, name)
@@ -44,7 +45,11 @@ function CodeSettings({ path, follow }: ToolFormProps) {
             ['datamatrix', 'Data Matrix'],
             ['qr', 'QR'],
             ['code128', 'Code 128'],
-['code39', 'Code 39'],['itf', 'ITF'],['ean13', 'EAN-13'],['ean8', 'EAN-8'],['upca', 'UPC-A'],
+            ['code39', 'Code 39'],
+            ['itf', 'ITF'],
+            ['ean13', 'EAN-13'],
+            ['ean8', 'EAN-8'],
+            ['upca', 'UPC-A'],
           ]}
         />
         <TextSetting label={text.codePattern} path={at('pattern')} placeholder={text.anyText} />

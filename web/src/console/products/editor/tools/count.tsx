@@ -45,7 +45,9 @@ function CountSettings({ path }: ToolFormProps) {
         {hasGrey && <NumberSetting label={text.darkest} path={at('grey', 0)} required />}
         {hasGrey && <NumberSetting label={text.brightest} path={at('grey', 1)} required />}
       </div>
-      {!hasGrey && !hasTones && !textAt(recipe, at('threshold')) && <Note tone="warning">{text.noGrey}</Note>}
+      {!hasGrey && !hasTones && !textAt(recipe, at('threshold')) && (
+        <Note tone="warning">{text.noGrey}</Note>
+      )}
     </>
   )
 }
