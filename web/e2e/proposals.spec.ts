@@ -8,7 +8,7 @@ import { beginProduct, Journey } from './support/journey.ts'
 test.use({
   operator: '',
   viewport: { width: 1280, height: 800 },
-  nodeSetup: { settings: { 'recipes.dir': '' } },
+  nodeSetup: { settings: { 'recipes.dir': '' }, cameras: true },
 })
 
 /** Runs in the page. Draws tablets in shining pockets, and returns the PNG in base64. */

@@ -43,6 +43,9 @@ func (s search) readings(ctx context.Context, all *histogram) []reading {
 	readings := []reading{plain}
 	if whole, inner := s.palettes(); whole != nil {
 		contents := s.readTones(ctx, readInner, inner)
+		if !s.fillsMostPockets(contents, plain) {
+			contents = reading{}
+		}
 		together := s.readTones(ctx, readWhole, whole)
 		switch {
 		case plain.isAsStrictAs(contents):
@@ -54,6 +57,23 @@ func (s search) readings(ctx context.Context, all *histogram) []reading {
 	}
 	readings = append(readings, s.readHoles(ctx, all))
 	return slices.DeleteFunc(readings, func(r reading) bool { return len(r.objects) == 0 })
+}
+
+// fillsMostPockets reports whether most of what stands out from the background has one of the supposed contents in it.
+// If not, the tones are those of different kinds of object, as with mixed sweets.
+func (s search) fillsMostPockets(contents, plain reading) bool {
+	pockets := plain.objects
+	if len(pockets) == 0 && len(contents.objects) > 0 {
+		anyBlob := checker{bright: s.bright, grey: anyGrey, minArea: contents.checker.minArea}
+		anyBlob.visitBlobs(s.crop, func(b blob, _ []int) { pockets = append(pockets, b) })
+	}
+	filled := 0
+	for _, pocket := range pockets {
+		if slices.ContainsFunc(contents.objects, func(b blob) bool { return b.bounds.Inset(edgeWidth).In(pocket.bounds) }) {
+			filled++
+		}
+	}
+	return 2*filled > len(pockets)
 }
 
 // mayBePiecesOf reports whether the contents of supposed pockets are so small that they may be imprints, or so far from

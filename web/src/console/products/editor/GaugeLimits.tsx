@@ -64,8 +64,8 @@ export function setLimit(yaml: string, tool: Path, value: ToolValue, side: Side,
     }
   }
   if (!hasTolerance(recipe, gauge)) return withKeys(yaml, gauge, { [side]: to })
-  const { min, max } = { ...limitsOf(recipe, gauge), [side]: to }
-  return withKeys(yaml, gauge, centred(min!, max!))
+  const limits = { ...limitsOf(recipe, gauge), [side]: to }
+  return withKeys(yaml, gauge, centred(limits.min!, limits.max!))
 }
 
 function useGauge(gauge: Path) {
