@@ -5,7 +5,6 @@ import { expect, test } from './support/fixtures.ts'
 import { beginProduct } from './support/journey.ts'
 
 test.use({
-  operator: '',
   viewport: { width: 1280, height: 800 },
   nodeSetup: { settings: { 'recipes.dir': '' } },
 })
