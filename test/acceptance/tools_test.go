@@ -256,7 +256,8 @@ regions:
 `
 	if isStrict {
 		const keys = ", two_point_px: 25, grey_inside: [150, 255], grey_outside: [0, 60]"
-		recipe = strings.NewReplacer("diameter", "diameter, edges: 1"+keys, "width", "width, edges: 2"+keys).Replace(recipe)
+		recipe = strings.NewReplacer("diameter", "diameter, edges: 1"+keys, "width", "width, edges: 2"+keys).
+			Replace(recipe)
 	}
 	for x := 230; x < 1400; x += 260 {
 		recipe += fmt.Sprintf("  - {name: bore-%d, tool: bore, box: [%d, 110, %d, 350]}\n", x, x-120, x+120)

@@ -326,7 +326,10 @@ func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	}
 	for _, b := range slices.Backward(slices.SortedStableFunc(slices.Values(found.unknown), byArea)) {
 		detail := fmt.Sprintf("a blob of %d px² with the grey level %d %s", b.area, b.median, b.fault)
-		r.Defects = append(r.Defects, inspection.RegionDefect{Class: ClassUnknownObject, Detail: detail, Place: b.place})
+		r.Defects = append(
+			r.Defects,
+			inspection.RegionDefect{Class: ClassUnknownObject, Detail: detail, Place: b.place},
+		)
 	}
 	r.OtherPlaces = c.otherWrongAreas(found.objects, r.Values)
 	return r

@@ -150,7 +150,12 @@ func (c *checker) between(edges [][]edge, tool *caliper, m measurement) measurem
 	c.read(a, b, tool, &m)
 	m.first = a
 	m.second = b
-	m.view = caliper{frame: inspection.Pixels{Size: tool.frame.Size}, turn: tool.turn, shift: tool.shift, lens: tool.lens}
+	m.view = caliper{
+		frame: inspection.Pixels{Size: tool.frame.Size},
+		turn:  tool.turn,
+		shift: tool.shift,
+		lens:  tool.lens,
+	}
 	m.checkForm(slices.Concat(edges...))
 	m.mismatch = c.mismatchOf(&m, tool)
 	if c.twoPointPx > 0 {

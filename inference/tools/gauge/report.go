@@ -70,7 +70,16 @@ func (c *checker) NumberNames() []string {
 	case c.twoPointPx > 0:
 		return []string{c.measure, "deviation", smallestTwoPoint, largestTwoPoint, "reading"}
 	case c.thread != nil:
-		return []string{c.measure, "deviation", lowestCrest, highestCrest, highestRoot, threadPitch, crestCount, "reading"}
+		return []string{
+			c.measure,
+			"deviation",
+			lowestCrest,
+			highestCrest,
+			highestRoot,
+			threadPitch,
+			crestCount,
+			"reading",
+		}
 	}
 	return []string{c.measure, "deviation", "reading"}
 }

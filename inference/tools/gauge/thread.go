@@ -115,7 +115,10 @@ func pitchesOf(a, b *edge) (pitches []spot, counts [2]int) {
 		for i := 1; i < len(crests); i++ {
 			from := crests[i-1]
 			to := crests[i]
-			pitches = append(pitches, spot{from.along, to.along - from.along, [2]point{from.contacts[0], to.contacts[0]}})
+			pitches = append(
+				pitches,
+				spot{from.along, to.along - from.along, [2]point{from.contacts[0], to.contacts[0]}},
+			)
 		}
 	}
 	return pitches, counts

@@ -101,9 +101,8 @@ export function GaugeLimits({ gauge }: { gauge: Path }) {
         <NumberSetting label={text.maxDeviation(unit)} {...setting('max_deviation')} required />
       </div>
       {hasThread && (
-        <div className="pair">
+        <div className="triple">
           <NumberSetting label={text.pitch(unit)} {...ofThread('pitch')} />
-          <NumberSetting label={text.pitchTolerance(unit)} {...ofThread('pitch_tolerance')} />
           <NumberSetting label={text.maxRoot(unit)} {...ofThread('max_root')} />
           <NumberSetting label={text.crests} {...ofThread('crests')} step={1} />
         </div>
@@ -112,11 +111,11 @@ export function GaugeLimits({ gauge }: { gauge: Path }) {
   )
 }
 
-/** Chooses the form in which the limits are stated. */
+/** Chooses the form in which the limits are stated, and shows the limits that few people change. */
 export function LimitsChoice({ gauge }: { gauge: Path }) {
   const text = useTexts(texts).gauge
   const { changeText } = useEditing()
-  const { ownUnit, isEqual, setting } = useGauge(gauge)
+  const { ownUnit, isEqual, hasThread, setting } = useGauge(gauge)
   return (
     <div className="pair">
       <Field label={text.limits}>
@@ -129,6 +128,13 @@ export function LimitsChoice({ gauge }: { gauge: Path }) {
         </select>
       </Field>
       {!isEqual && <NumberSetting label={text.nominal(ownUnit)} {...setting('nominal')} />}
+      {hasThread && (
+        <NumberSetting
+          label={text.pitchTolerance(ownUnit)}
+          {...setting('thread', 'pitch_tolerance')}
+          required
+        />
+      )}
     </div>
   )
 }

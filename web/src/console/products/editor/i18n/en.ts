@@ -111,7 +111,7 @@ export const en = {
     pitch: (unit: string) => `Pitch, ${unit}`,
     pitchTolerance: (unit: string) => `Each pitch within ± ${unit}`,
     maxRoot: (unit: string) => `Highest root, ${unit}`,
-    crests: 'Crests on each side, ± 1',
+    crests: 'Crests, ± 1',
     edgeCount: 'Number of edges',
     appearanceHint:
       'A part with other edges or grey levels, such as a bore that is closed by flash, goes to review.',

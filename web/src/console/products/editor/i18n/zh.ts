@@ -102,7 +102,7 @@ export const zh: typeof en = {
     pitch: (unit) => `螺距（${unit}）`,
     pitchTolerance: (unit) => `单个螺距公差（± ${unit}）`,
     maxRoot: (unit) => `最高牙底（${unit}）`,
-    crests: '每侧牙数（± 1）',
+    crests: '牙数（± 1）',
     edgeCount: '边缘数量',
     appearanceHint: '边缘数量或灰度不符的工件（例如被飞边封住的孔）将送去复判。',
     greyLevels: {

@@ -30,14 +30,7 @@ const variants: Record<string, object> = {
 }
 const twoPointSizes = ['smallest_two_point', 'largest_two_point']
 /** The panel has no room for a bar of every value, so these values get one only when they fail. */
-const localSizes = [
-  ...twoPointSizes,
-  'lowest_crest',
-  'highest_crest',
-  'highest_root',
-  'pitch',
-  'crests',
-]
+const localSizes = [...twoPointSizes, 'lowest_crest', 'highest_crest', 'pitch', 'crests']
 const measures = ['diameter', bore, ...widths, thread, 'distance', 'angle', 'centre_x', 'centre_y']
 
 /** The settings from which a proposal starts. If nothing can be proposed, no part passes with them. */
