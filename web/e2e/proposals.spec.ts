@@ -19,10 +19,10 @@ function drawBlister({ pockets = 5, last = '#e1e1e1', shift = 0 }): string {
   pen.fillRect(0, 0, image.width, image.height)
   const places = [
     [150, 130],
-    [235, 120],
+    [235, 100],
     [330, 150],
     [160, 230],
-    [270, 215],
+    [243, 184],
   ]
   for (const [i, [x, y]] of places.slice(-pockets).entries()) {
     for (const radius of [36, 26]) {

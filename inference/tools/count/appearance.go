@@ -171,7 +171,14 @@ func (s search) proposeAppearance(c checker, p inspection.Proposal) {
 	everything := levels{-1, maxFeature}
 	c.appearance = appearance{shape: [...]levels{everything, everything, everything}, maxDeltaE: math.Inf(1)}
 	objects := s.objects(c)
-	for i, margin := range [...]float64{0.12, 0.1, 0.25} {
+	margins := [...]float64{0.12, 0.1, 0.25}
+	// A single object does not show whether all objects are alike, unless it is a perfect disc. Cookies, for example,
+	// vary from round to oval.
+	const discFrom = 0.96
+	if len(objects) == 1 && objects[0].shape[1] < discFrom {
+		margins = [...]float64{0.5, 0.5, 0.5}
+	}
+	for i, margin := range margins {
 		// Allow for one pixel on the object's width, which matters for small or thin objects.
 		margin += 1 / math.Sqrt(c.minArea/objects[0].shape[0])
 		seen := rangeOf(objects, func(b blob) float64 { return b.shape[i] })

@@ -55,7 +55,10 @@ func (s search) readings(ctx context.Context, all *histogram) []reading {
 			readings = []reading{contents, together, plain}
 		}
 	}
-	readings = append(readings, s.readHoles(ctx, all))
+	// Fewer holes than objects are the gaps between objects that touch.
+	if holes := s.readHoles(ctx, all); len(holes.objects) >= len(plain.objects) {
+		readings = append(readings, holes)
+	}
 	return slices.DeleteFunc(readings, func(r reading) bool { return len(r.objects) == 0 })
 }
 
@@ -180,12 +183,32 @@ func (s search) readTones(ctx context.Context, id string, tones palette) reading
 			continue
 		}
 		share := rangeOf(r.objects, func(b blob) float64 { return b.toneShares[i] })
-		if share.low < max(alikeFrom*share.high, minToneShare/2) {
+		if share.low < max(alikeFrom*share.high, minToneShare/2) || s.isScattered(tones, i, len(r.objects)) {
 			return reading{}
 		}
 		r.checker.tones[i].minShare = math.Floor(100*(1-shareMargin)*share.low) / 100
 	}
 	return r
+}
+
+// isScattered reports whether a tone falls into more patches than there are objects, as shadows and highlights do.
+func (s search) isScattered(tones palette, index, objects int) bool {
+	const minShareOfLargest = 0.85
+	only := slices.Clone(tones)
+	for i := range only {
+		if i != index {
+			only[i].minShare = 0
+		}
+	}
+	patches := checker{tones: only, grey: anyGrey}.segment(s.crop.Luma, s.crop.Of).foreground.blobs()
+	slices.SortFunc(patches, func(a, b []int) int { return len(b) - len(a) })
+	var all, largest float64
+	for i, pixels := range patches {
+		if all += float64(len(pixels)); i < objects {
+			largest = all
+		}
+	}
+	return largest < minShareOfLargest*all
 }
 
 // plateaus returns the histogram of the region without its edges, whose grey levels would give false peaks.
@@ -209,7 +232,7 @@ func (s search) plateaus() *histogram {
 
 // peaks returns the most prominent modes of the histogram as tones, from dark to bright.
 func (h *histogram) peaks() (found palette) {
-	const window, sigmas, minRise, minApart = 4, 5, 1.5, 0.75 * minContrast
+	const window, sigmas, minRise, minApart = 4, 5, 3, 0.75 * minContrast
 	var smooth histogram
 	order := make([]int, len(h))
 	for v := range h {
