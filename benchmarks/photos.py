@@ -77,6 +77,8 @@ def cola(folder):
     boxes = {"level": [150, 115, 205, 160], "cap": [150, 8, 202, 45], "label": [118, 182, 236, 280]}
     checks = {name: propose(good[0], box, PRESENCE) for name, box in boxes.items()}
     report("cola, as proposed", checks, good[1:])
+    checks["cap"] = propose(good[0], [163, 14, 189, 40], PRESENCE)
+    report("cola, with a box within the cap", checks, good[1:])
     for image in good[::2]:
         for region in judge(image, checks)["regions"]:
             limits, seen = checks[region["name"]][1]["brightness"], region["values"][0]["number"]

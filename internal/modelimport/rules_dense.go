@@ -199,8 +199,13 @@ func singleOutputRule(f *graphFacts) []hypothesis {
 			c.output = nil
 			// A user who gives two labels has named the background too.
 			if len(u.names) == 1 && len(f.options.Labels) < 2 {
-				c.output = []field{known("background", "0",
-					"with one class, Ultralytics marks the class as 1 and the rest as 0, although it names the class 0")}
+				c.output = []field{
+					known(
+						"background",
+						"0",
+						"with one class, Ultralytics marks the class as 1 and the rest as 0, although it names the class 0",
+					),
+				}
 			}
 		}
 		return []hypothesis{c}

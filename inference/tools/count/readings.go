@@ -72,7 +72,10 @@ func (s search) fillsMostPockets(contents, plain reading) bool {
 	}
 	filled := 0
 	for _, pocket := range pockets {
-		if slices.ContainsFunc(contents.objects, func(b blob) bool { return b.bounds.Inset(edgeWidth).In(pocket.bounds) }) {
+		if slices.ContainsFunc(
+			contents.objects,
+			func(b blob) bool { return b.bounds.Inset(edgeWidth).In(pocket.bounds) },
+		) {
 			filled++
 		}
 	}
@@ -100,7 +103,14 @@ func (s search) readHoles(ctx context.Context, all *histogram) reading {
 	if s.bright {
 		material = brightMean
 	}
-	r := search{crop: s.crop, bright: !s.bright, background: material}.run(ctx, checker{bright: !s.bright, enclosed: true})
+	r := search{
+		crop:       s.crop,
+		bright:     !s.bright,
+		background: material,
+	}.run(
+		ctx,
+		checker{bright: !s.bright, enclosed: true},
+	)
 	r.id = readHoles
 	// A hole shows the background, whereas a highlight or a stain is usually nearer to the material's grey level.
 	const minLikeness = 0.75

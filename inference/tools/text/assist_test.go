@@ -36,7 +36,10 @@ func TestProposedLineIsLiteralUntilItIsFreed(t *testing.T) {
 		{"LOT4711 A7", answers{"0:4711": "lot"}, "LOT{lot} A7", "LOT4711 A8"},
 	} {
 		var learned template
-		learned.learn(c.line, inspection.GoodPart{Time: tenthOfMarch, Interview: &inspection.Interview{Answers: c.answers}})
+		learned.learn(
+			c.line,
+			inspection.GoodPart{Time: tenthOfMarch, Interview: &inspection.Interview{Answers: c.answers}},
+		)
 		got := learned.line
 		for _, date := range learned.dates.Fields {
 			if date.Format != "" {

@@ -26,7 +26,14 @@ func (t template) DayBegins() time.Duration { return t.dates.DayBegins }
 
 // fixedText returns the characters that every part shows, with an arbitrary day in place of each date.
 func (t template) fixedText() string {
-	return field.ReplaceAllString(t.line, "") + t.dates.Fields[0].Text(time.Time{}) + t.dates.Fields[1].Text(time.Time{})
+	return field.ReplaceAllString(
+		t.line,
+		"",
+	) + t.dates.Fields[0].Text(
+		time.Time{},
+	) + t.dates.Fields[1].Text(
+		time.Time{},
+	)
 }
 
 // rightLine is one acceptable text for the printed line. It is made by filling in placeholders such as {lot} and

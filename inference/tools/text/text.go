@@ -99,7 +99,12 @@ func parse(tool recipe.Settings) inspection.Tool {
 	switch {
 	case !s.Require("expect", example):
 	case strings.ContainsAny(field.ReplaceAllString(c.line, ""), "{}"):
-		s.Fail("expect", "use {lot}, {serial}, {date}, {date2}, {time} or {digits:N}", "%q has an unknown field", c.line)
+		s.Fail(
+			"expect",
+			"use {lot}, {serial}, {date}, {date2}, {time} or {digits:N}",
+			"%q has an unknown field",
+			c.line,
+		)
 	case foldAll(c.line) == "":
 		s.Fail("expect", example, "it has no letter or digit, so an empty label would pass")
 	}

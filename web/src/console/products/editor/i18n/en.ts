@@ -341,7 +341,8 @@ export const en = {
     presence: {
       title: 'Presence',
       example: 'A cap, a screw or a label is there',
-      where: 'Drag a box closely around what must be there.',
+      where:
+        'Drag a box well within what must be there, so that it stays within if the part moves.',
     },
     colour: {
       title: 'Colour',

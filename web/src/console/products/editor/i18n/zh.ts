@@ -319,7 +319,7 @@ export const zh: typeof en = {
     presence: {
       title: '有无',
       example: '盖子、螺钉或标签是否在位',
-      where: '请紧贴必须存在的部件拖出方框。',
+      where: '请在必须存在的部件内部拖出方框，使工件移动时方框仍在部件内。',
     },
     colour: {
       title: '颜色',
