@@ -55,11 +55,29 @@ func (s search) readings(ctx context.Context, all *histogram) []reading {
 			readings = []reading{contents, together, plain}
 		}
 	}
-	// Fewer holes than objects are the gaps between objects that touch.
-	if holes := s.readHoles(ctx, all); len(holes.objects) >= len(plain.objects) {
+	readings = slices.DeleteFunc(readings, func(r reading) bool { return len(r.objects) == 0 })
+	switch holes := s.readHoles(ctx, all); {
+	case len(holes.objects) < max(len(plain.objects), 1): // These are the gaps between objects that touch.
+	case len(readings) == 0 && holes.area() < minHoleShare*s.materialArea(all):
+	default:
 		readings = append(readings, holes)
 	}
-	return slices.DeleteFunc(readings, func(r reading) bool { return len(r.objects) == 0 })
+	return readings
+}
+
+// minHoleShare is the share of the material that holes must have to be proposed although nothing else can be counted.
+// Smaller holes are probably incidental, like those in printed letters.
+const minHoleShare = 0.05
+
+// materialArea returns the number of pixels that stand out from the background.
+func (s search) materialArea(all *histogram) (area float64) {
+	threshold, _, _ := all.otsu()
+	for v, n := range all {
+		if (v > int(threshold)) == s.bright {
+			area += n
+		}
+	}
+	return area
 }
 
 // fillsMostPockets reports whether most of what stands out from the background has one of the supposed contents in it.
