@@ -15,6 +15,7 @@ func TestType1NeedsTwoLimits(t *testing.T) {
 	for want, lower := range map[string]*float64{"<nil>": new(2.0), "has no tolerance": nil} {
 		width := inspection.Value{Name: "width", Number: new(3.0), Min: lower, Max: new(3.5)}
 		j := inspection.Judgement{
+			Source:  inspection.SourceModel,
 			Reason:  inspection.ReasonSetup,
 			Facts:   &inspection.ImageFacts{},
 			Regions: []inspection.RegionResult{{Name: "rim", Values: []inspection.Value{width}}},
