@@ -6824,6 +6824,88 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Release draft
+  /v1/recipes/{name}/releases:
+    get:
+      tags:
+        - Drafts
+      description: Returns a product's history, with one entry for each release that changed its recipe or one of its models.
+      operationId: listReleases
+      parameters:
+        - name: name
+          in: path
+          description: The recipe's name.
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListReleasesResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List releases
+  /v1/recipes/{name}/releases/restore:
+    post:
+      tags:
+        - Drafts
+      description: Restores the recipe and the model versions of an earlier release together. Undoing the latest release takes effect at once, whereas going back further passes the gate. Returns ABORTED if `base` is not the latest release.
+      operationId: restoreRelease
+      parameters:
+        - name: name
+          in: path
+          description: The recipe's name.
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/RestoreReleaseRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ReleaseDraftResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "412":
+          $ref: '#/components/responses/Stale'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Restore release
   /v1/testsets:
     get:
       tags:
@@ -7050,6 +7132,50 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Remove test set
+  /v1/testsets/{name}/items/update:
+    post:
+      tags:
+        - TestSets
+      description: Changes the label, the boxes or the use of images atomically. It changes no result and no verdict. Calling a bad image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad, and an admin if the recipe has a release rule. Returns FAILED_PRECONDITION for the label GOOD if an operator has found a defect in the image's result.
+      operationId: updateTestItems
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/UpdateTestItemsRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/UpdateTestItemsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Update test items
   /v1/testsets/{name}/items/{id}/image:
     get:
       tags:
@@ -7333,6 +7459,41 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Add test files
+  /v1/recipes/{name}/archive/preview:
+    get:
+      tags:
+        - Products
+      description: Says whether a product's images would fit into its file.
+      operationId: previewProductExport
+      parameters:
+        - name: name
+          in: path
+          description: The recipe's name.
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/PreviewProductExportResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Preview product export
   /v1/products:
     get:
       tags:
@@ -7674,6 +7835,279 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Get sample
+  /v1/collections/{recipe}:
+    get:
+      tags:
+        - Products
+      description: Returns a collection's images with the test results that are known so far. It judges nothing.
+      operationId: getCollection
+      parameters:
+        - name: recipe
+          in: path
+          required: true
+          schema:
+            type: string
+        - name: draft
+          in: query
+          description: The id of the draft whose results are wanted. Empty means the active version.
+          schema:
+            type: string
+        - name: page_size
+          in: query
+          description: 1 to 1000; 0 means 100.
+          schema:
+            type: integer
+            format: int32
+            minimum: 0
+            maximum: 1000
+        - name: page_token
+          in: query
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/GetCollectionResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get collection
+  /v1/collections/{recipe}/test:
+    post:
+      tags:
+        - Products
+      description: Starts judging up to 200 images that have no result yet, unless such a test is running, and returns at once. Repeat the call until summary.pending is 0, or summary.problem is set. The test does not count for a release rule.
+      operationId: testCollection
+      parameters:
+        - name: recipe
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/TestCollectionRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/TestCollectionResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Test collection
+  /v1/collections/{recipe}/scores:
+    get:
+      tags:
+        - Products
+      description: Like ThresholdService.GetScores, but with the collection's labelled images as well as the line's parts. A part that is in both is listed once.
+      operationId: getCollectionScores
+      parameters:
+        - name: recipe
+          in: path
+          required: true
+          schema:
+            type: string
+        - name: draft
+          in: query
+          description: The id of a draft. Empty means the active version.
+          schema:
+            type: string
+        - name: last
+          in: query
+          description: How many of the line's newest parts to read, 1 to 10000; 0 means 1000.
+          schema:
+            type: integer
+            format: int32
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/GetScoresResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get collection scores
+  /v1/collections/{recipe}/images/{id}/judgement:
+    get:
+      tags:
+        - Products
+      description: Judges one image now, and returns its heatmap and its measured values. Nothing is recorded.
+      operationId: tryCollectionImage
+      parameters:
+        - name: recipe
+          in: path
+          required: true
+          schema:
+            type: string
+        - name: id
+          in: path
+          description: The id of the test item.
+          required: true
+          schema:
+            type: string
+        - name: draft
+          in: query
+          description: The id of a draft. Empty means the active version.
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/TryImageResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Try collection image
+  /v1/collections/{recipe}/teach:
+    post:
+      tags:
+        - Products
+      description: Teaches a model again from up to 300 good and 100 bad images that are used for teaching, and saves a draft that would activate the new version. ProductService reports the progress, and can stop the job.
+      operationId: teachCollection
+      parameters:
+        - name: recipe
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/TeachCollectionRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/TeachCollectionResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Teach collection
+  /v1/collections/{recipe}/collect:
+    post:
+      tags:
+        - Products
+      description: Adds the recipe's next production frames to the collection as whole images, or adds recorded results. An image has no label until an engineer confirms it with UpdateTestItems, or an operator decides on its result.
+      operationId: collectImages
+      parameters:
+        - name: recipe
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/CollectImagesRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/CollectImagesResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Collect images
   /v1/first-admin:
     get:
       tags:
@@ -8898,6 +9332,17 @@ components:
         - id
         - by
         - at
+    Advice:
+      description: |-
+        - `ADVICE_MORE_GOOD_PARTS`: Fewer than 150 good parts are used for teaching.
+        - `ADVICE_MORE_BAD_PARTS`: The collection has fewer than 30 independent bad parts.
+        - `ADVICE_SMALLER_REGION`: A marked defect is narrower than three of the model's pixels.
+      enum:
+        - ADVICE_UNSPECIFIED
+        - ADVICE_MORE_GOOD_PARTS
+        - ADVICE_MORE_BAD_PARTS
+        - ADVICE_SMALLER_REGION
+      type: string
     Agent:
       type: object
       properties:
@@ -10466,6 +10911,133 @@ components:
         - detail
         - product
         - serials
+    CollectImagesRequest:
+      type: object
+      properties:
+        next:
+          type: integer
+          description: How many of the next production frames to add, up to 1000. It replaces an earlier request, so 0 stops collecting.
+          format: int32
+        results:
+          type: array
+          items:
+            type: string
+          description: The ids of up to 100 recorded results to add instead, for example images that a camera took in setup mode.
+        by:
+          type: string
+          description: The requester's name. With a credential, its name is recorded instead.
+    CollectImagesResponse:
+      type: object
+      properties: {}
+    CollectionImage:
+      type: object
+      properties:
+        item:
+          $ref: '#/components/schemas/TestItem'
+        outcome:
+          $ref: '#/components/schemas/TestOutcome'
+        verdict:
+          description: For a taught image, this is the verdict that its held-out score would get.
+          allOf:
+            - $ref: '#/components/schemas/Verdict'
+        score:
+          type: number
+          description: The highest score of any model, from 0 to 1, or -1 if there is none. A taught image has its held-out score.
+          format: double
+        source:
+          $ref: '#/components/schemas/ScoreSource'
+        problem:
+          type: string
+          description: Why the image could not be judged.
+        part:
+          type: string
+          description: The id of the ScoredPart to which the image belongs. Images with one serial or the same bytes show one part.
+        reason:
+          type: string
+          description: The code of the reason for which the recipe refuses the image, as in Judgement.
+      required:
+        - item
+        - outcome
+        - verdict
+        - score
+        - source
+        - problem
+        - part
+        - reason
+    CollectionSummary:
+      type: object
+      properties:
+        recipe:
+          allOf:
+            - $ref: '#/components/schemas/RecipeRef'
+          description: The tested recipe. Its revision is 0 if it exists only in a draft.
+        model:
+          $ref: '#/components/schemas/ModelRef'
+        images:
+          type: integer
+          description: The number of images in the collection.
+          format: int32
+        pending:
+          type: integer
+          description: The number of images that still have to be judged.
+          format: int32
+        unlabelled:
+          type: integer
+          description: The number of images without a label.
+          format: int32
+        notJudged:
+          type: integer
+          description: The number of labelled images that could not be judged.
+          format: int32
+        counts:
+          type: array
+          items:
+            $ref: '#/components/schemas/SourceCounts'
+          description: The results for each source that has a judged part.
+        advice:
+          type: array
+          items:
+            $ref: '#/components/schemas/Advice'
+          description: What would help a taught model. Empty if there is no mistake, or while images are pending.
+        goodTeachingParts:
+          type: integer
+          description: The number of good parts that are used for teaching.
+          format: int32
+        independentBadParts:
+          type: integer
+          description: The number of bad parts that a person chose without a model's help, whatever their use.
+          format: int32
+        toCollect:
+          type: integer
+          description: The number of production frames that CollectImages has yet to add.
+          format: int32
+        problem:
+          type: string
+          description: Why the test has stopped. It is tried again after five minutes.
+        picture:
+          type: string
+          description: The id of an image that can stand for the product, or empty if there is none.
+        taughtTools:
+          type: array
+          items:
+            type: string
+          description: The tools whose models can be taught again. The name is empty for a recipe without tools.
+      description: How one version of a product does on the whole collection.
+      required:
+        - recipe
+        - model
+        - images
+        - pending
+        - unlabelled
+        - notJudged
+        - counts
+        - advice
+        - goodTeachingParts
+        - independentBadParts
+        - toCollect
+        - problem
+        - picture
+        - taughtTools
     ConfirmToolsRequest:
       type: object
       properties:
@@ -11878,6 +12450,23 @@ components:
         - before
         - after
         - diff
+    GetCollectionResponse:
+      type: object
+      properties:
+        summary:
+          $ref: '#/components/schemas/CollectionSummary'
+        images:
+          type: array
+          items:
+            $ref: '#/components/schemas/CollectionImage'
+          description: The mistakes come first, in the order of TestOutcome. Within one outcome, the highest score comes first.
+        nextPageToken:
+          type: string
+          description: Empty on the last page.
+      required:
+        - summary
+        - images
+        - nextPageToken
     GetDraftResponse:
       type: object
       properties:
@@ -12547,6 +13136,17 @@ components:
         - shiftY
         - repeated
         - pose
+    ImageUse:
+      description: |-
+        What an image is used for. The gate checks every bad image, whatever its use.
+
+        - `IMAGE_USE_UNSPECIFIED`: No engineer has chosen a use. The image is tested and not taught, but learning from decisions may use its result.
+        - `IMAGE_USE_TESTING`: An engineer has reserved the image for testing, so no model learns it.
+      enum:
+        - IMAGE_USE_UNSPECIFIED
+        - IMAGE_USE_TEACHING
+        - IMAGE_USE_TESTING
+      type: string
     ImageWarning:
       description: |-
         A problem with a training image.
@@ -13654,6 +14254,16 @@ components:
       required:
         - recipes
         - problems
+    ListReleasesResponse:
+      type: object
+      properties:
+        releases:
+          type: array
+          items:
+            $ref: '#/components/schemas/Release'
+          description: The latest first.
+      required:
+        - releases
     ListReplayImagesResponse:
       type: object
       properties:
@@ -14891,6 +15501,25 @@ components:
         - "y"
         - angle
         - score
+    PreviewProductExportResponse:
+      type: object
+      properties:
+        imageBytes:
+          type: string
+          description: The total size of the collection's labelled images.
+          pattern: ^-?[0-9]+$
+          example: "17"
+        roomBytes:
+          type: string
+          description: The room that the recipe, its templates and its models leave for images.
+          pattern: ^-?[0-9]+$
+          example: "17"
+        imagesFit:
+          type: boolean
+      required:
+        - imageBytes
+        - roomBytes
+        - imagesFit
     PreviewReplayResponse:
       type: object
       properties:
@@ -15686,7 +16315,55 @@ components:
         - marks
         - refusal
         - proposal
-        - questions
+    Release:
+      type: object
+      properties:
+        number:
+          type: integer
+          description: The position in the product's history, from 1.
+          format: int32
+        revision:
+          type: integer
+          description: The number of the recipe's revision.
+          format: int32
+        models:
+          type: array
+          items:
+            $ref: '#/components/schemas/ModelRef'
+          description: The versions of the recipe's models.
+        checksChanged:
+          type: boolean
+          description: True if the release changed anything in the recipe besides thresholds and review_share.
+        thresholdsChanged:
+          type: boolean
+        modelChanged:
+          type: boolean
+        rollback:
+          type: boolean
+          description: True if the release restored an earlier state.
+        retired:
+          type: boolean
+          description: True if the release retired the recipe.
+        author:
+          type: string
+        reason:
+          type: string
+        time:
+          type: string
+          format: date-time
+      description: The state of a product after one release.
+      required:
+        - number
+        - revision
+        - models
+        - checksChanged
+        - thresholdsChanged
+        - modelChanged
+        - rollback
+        - retired
+        - author
+        - reason
+        - time
     ReleaseDraftRequest:
       type: object
       properties:
@@ -16266,6 +16943,26 @@ components:
     ReportWaitingResponse:
       type: object
       properties: {}
+    RestoreReleaseRequest:
+      type: object
+      properties:
+        to:
+          type: integer
+          description: The number of the release to restore.
+          format: int32
+        base:
+          type: integer
+          description: The number of the latest release.
+          format: int32
+        by:
+          type: string
+          description: The requester's name. If the caller has a credential, the credential's name is used instead.
+        reason:
+          type: string
+          description: Required.
+        override:
+          type: boolean
+          description: Make the change even if it fails the release checks.
     Result:
       type: object
       properties:
@@ -16783,6 +17480,9 @@ components:
         override:
           type: boolean
           description: Make the change even if it fails the release checks (see DraftService). A reason is then required.
+        draft:
+          type: string
+          description: The id of a draft to change instead of the active revision. A new draft then replaces it, and nothing is released.
       required:
         - digest
         - class
@@ -16798,9 +17498,44 @@ components:
         warning:
           type: string
           description: Names the nodes that have not got the revision.
+        draft:
+          type: string
+          description: The id of the new draft, if the request named a draft.
+        reviewShare:
+          type: number
+          description: The review_share, from 0 to 1, that is written with the threshold of a taught model so that learning keeps the choice. It is also set after a dry run. It is 0 if review_at stays, or if no share could be measured.
+          format: double
+        shareParts:
+          type: integer
+          description: The number of good parts on which review_share was measured.
+          format: int32
+        marginNotKept:
+          type: boolean
+          description: True if the threshold flags none of those parts. A new version's threshold then lies just above all good scores.
       required:
         - revision
         - warning
+        - draft
+        - reviewShare
+        - shareParts
+        - marginNotKept
+    ScoreSource:
+      description: |-
+        Where a part's score comes from. Only CHOSEN and HELD_OUT scores support an upper limit for an error rate.
+
+        - `SCORE_SOURCE_CHOSEN`: An image of the collection that a person uploaded or took in setup mode, and that the model has not learned.
+        - `SCORE_SOURCE_HELD_OUT`: A taught image, which was scored by cross-validation.
+        - `SCORE_SOURCE_RECORDED`: An image of the collection that comes from production, and that the model has not learned.
+        - `SCORE_SOURCE_LEARNED`: An image of a taught part that has no held-out score, for example because Assay 0.2.0 taught the model. Its score is too good, so the chart leaves it out.
+        - `SCORE_SOURCE_LINE`: A recent production part.
+      enum:
+        - SCORE_SOURCE_UNSPECIFIED
+        - SCORE_SOURCE_CHOSEN
+        - SCORE_SOURCE_HELD_OUT
+        - SCORE_SOURCE_RECORDED
+        - SCORE_SOURCE_LEARNED
+        - SCORE_SOURCE_LINE
+      type: string
     ScoredPart:
       type: object
       properties:
@@ -16833,6 +17568,10 @@ components:
         foundByOthers:
           type: boolean
           description: True if a confirmed defect on this part is detected under another class.
+        source:
+          description: Unless the source is LINE, `id` names an item of the collection.
+          allOf:
+            - $ref: '#/components/schemas/ScoreSource'
       description: One part's scores for one defect class. From these, a client can work out the part's verdict for any thresholds. A score of -1 means that none was recorded.
       required:
         - id
@@ -16844,6 +17583,7 @@ components:
         - floor
         - others
         - foundByOthers
+        - source
     ScreenedImage:
       type: object
       properties:
@@ -17196,6 +17936,32 @@ components:
         - SOURCE_CAMERA
         - SOURCE_OPERATOR
       type: string
+    SourceCounts:
+      type: object
+      properties:
+        source:
+          $ref: '#/components/schemas/ScoreSource'
+        good:
+          type: integer
+          format: int32
+        flagged:
+          type: integer
+          description: The number of good parts that do not pass.
+          format: int32
+        bad:
+          type: integer
+          format: int32
+        missed:
+          type: integer
+          description: The number of bad parts that pass.
+          format: int32
+      description: Counts the judged physical parts of one source.
+      required:
+        - source
+        - good
+        - flagged
+        - bad
+        - missed
     StandingFinding:
       type: object
       properties:
@@ -17995,6 +18761,37 @@ components:
         - width
         - height
         - pose
+    TeachCollectionRequest:
+      type: object
+      properties:
+        draft:
+          type: string
+          description: The id of a draft to build on. The new draft replaces that draft. Empty means the active version.
+        tool:
+          type: string
+          description: The tool whose model is taught. It may be empty if the recipe has only one taught model.
+        grade:
+          type: string
+          description: standard or fine. Defaults to the active version's grade.
+        job:
+          type: string
+          description: An idempotency key, as in TeachToolRequest.
+        by:
+          type: string
+          description: The requester's name. With a credential, its name is recorded instead.
+    TeachCollectionResponse:
+      type: object
+      properties:
+        draft:
+          type: string
+          description: The id of the draft with the new version and its thresholds.
+        taught:
+          allOf:
+            - $ref: '#/components/schemas/TeachToolResponse'
+          description: The new version and its report. The notes name the images that were left out.
+      required:
+        - draft
+        - taught
     TeachToolForm:
       type: object
       properties:
@@ -18059,6 +18856,9 @@ components:
         addToTestSet:
           type: boolean
           description: Also add the training images to the recipe's test set. To see the training report first, leave this unset. Then repeat the request with the same `job` and this field set.
+        fromCollection:
+          type: boolean
+          description: Also teach from the images that the recipe's collection has for teaching. Their indices follow those of `results`.
     TeachToolResponse:
       type: object
       properties:
@@ -18243,6 +19043,22 @@ components:
         - name
         - sha256
         - data
+    TestCollectionRequest:
+      type: object
+      properties:
+        draft:
+          type: string
+          description: The id of the draft to test. Empty means the active version.
+        by:
+          type: string
+          description: The requester's name. With a credential, its name is recorded instead.
+    TestCollectionResponse:
+      type: object
+      properties:
+        summary:
+          $ref: '#/components/schemas/CollectionSummary'
+      required:
+        - summary
     TestCounts:
       type: object
       properties:
@@ -18293,6 +19109,9 @@ components:
           description: The requester's name. If the caller has a credential, the credential's name is used instead.
         reason:
           type: string
+        use:
+          type: string
+          description: 'What the images are for: teaching or testing. See ImageUse for the default.'
     TestIoModuleRequest:
       type: object
       properties:
@@ -18360,6 +19179,10 @@ components:
           type: string
           format: date-time
           nullable: true
+        use:
+          description: Images with one serial, or with the same bytes, have the same use.
+          allOf:
+            - $ref: '#/components/schemas/ImageUse'
       required:
         - id
         - kind
@@ -18377,6 +19200,7 @@ components:
         - pinned
         - by
         - at
+        - use
     TestKind:
       description: |-
         Why an image is in a test set.
@@ -18385,7 +19209,7 @@ components:
         - `TEST_KIND_DEFECT`: The image shows a defect. Either an operator confirmed a detection, or the image was uploaded as defective.
         - `TEST_KIND_FALSE_CALL`: The image shows a good part that was wrongly flagged in production.
         - `TEST_KIND_GOOD`: The image shows a good part. Either an operator confirmed a PASS, or the image was uploaded as good.
-        - `TEST_KIND_UNDECIDED`: The image has no label any more. It was added by hand, and the operator's decision on it was later withdrawn.
+        - `TEST_KIND_UNDECIDED`: The image has no label. It was collected and is not confirmed yet, or the operator's decision on it was withdrawn.
       enum:
         - TEST_KIND_UNSPECIFIED
         - TEST_KIND_ESCAPE
@@ -18393,6 +19217,21 @@ components:
         - TEST_KIND_FALSE_CALL
         - TEST_KIND_GOOD
         - TEST_KIND_UNDECIDED
+      type: string
+    TestOutcome:
+      description: |-
+        - `TEST_OUTCOME_MISSED`: A bad image passes.
+        - `TEST_OUTCOME_FLAGGED`: A good image gets REVIEW or FAIL.
+        - `TEST_OUTCOME_NOT_JUDGED`: A labelled image is gone, or the recipe refuses it.
+        - `TEST_OUTCOME_UNLABELLED`: The image was judged, but has no label.
+      enum:
+        - TEST_OUTCOME_UNSPECIFIED
+        - TEST_OUTCOME_MISSED
+        - TEST_OUTCOME_FLAGGED
+        - TEST_OUTCOME_NOT_JUDGED
+        - TEST_OUTCOME_UNLABELLED
+        - TEST_OUTCOME_PENDING
+        - TEST_OUTCOME_CORRECT
       type: string
     TestSet:
       type: object
@@ -18469,6 +19308,11 @@ components:
             - $ref: '#/components/schemas/TestSet'
           description: The set after the addition.
           nullable: true
+        otherUse:
+          type: array
+          items:
+            type: string
+          description: The names of the files that the set already has for the other use. They keep that use.
       description: The outcome of adding results or files.
       required:
         - added
@@ -18477,6 +19321,7 @@ components:
         - missing
         - rejected
         - set
+        - otherUse
     ThresholdOutcome:
       type: object
       properties:
@@ -18864,6 +19709,44 @@ components:
         - name
         - taught
         - tools
+    UpdateTestItemsRequest:
+      type: object
+      properties:
+        items:
+          type: array
+          items:
+            type: string
+          description: The ids of up to 1000 items.
+        truth:
+          description: The new label, GOOD or DEFECTIVE. By default, the label stays.
+          allOf:
+            - $ref: '#/components/schemas/Truth'
+        use:
+          description: The new use, which also applies to the other images of the same parts. By default, the use stays.
+          allOf:
+            - $ref: '#/components/schemas/ImageUse'
+        setBoxes:
+          type: boolean
+          description: Whether to replace each image's boxes with `boxes`.
+        boxes:
+          type: array
+          items:
+            $ref: '#/components/schemas/Box'
+          description: Up to 32 boxes around the defects, in pixels of the image.
+        by:
+          type: string
+          description: The requester's name. With a credential, its name is recorded instead.
+        reason:
+          type: string
+    UpdateTestItemsResponse:
+      type: object
+      properties:
+        updated:
+          type: integer
+          description: The number of images that have changed.
+          format: int32
+      required:
+        - updated
     UploadModelForm:
       type: object
       properties:

@@ -2598,6 +2598,46 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/recipes/{name}/releases": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List releases
+         * @description Returns a product's history, with one entry for each release that changed its recipe or one of its models.
+         */
+        get: operations["listReleases"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/recipes/{name}/releases/restore": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Restore release
+         * @description Restores the recipe and the model versions of an earlier release together. Undoing the latest release takes effect at once, whereas going back further passes the gate. Returns ABORTED if `base` is not the latest release.
+         */
+        post: operations["restoreRelease"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/testsets": {
         parameters: {
             query?: never;
@@ -2698,6 +2738,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/testsets/{name}/items/update": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Update test items
+         * @description Changes the label, the boxes or the use of images atomically. It changes no result and no verdict. Calling a bad image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad, and an admin if the recipe has a release rule. Returns FAILED_PRECONDITION for the label GOOD if an operator has found a defect in the image's result.
+         */
+        post: operations["updateTestItems"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/testsets/{name}/items/{id}/image": {
         parameters: {
             query?: never;
@@ -2772,6 +2832,26 @@ export interface paths {
          * @description Adds up to 1000 JPEG or PNG files to a test set. Their total size is limited to 1 GiB. The call is safe to repeat.
          */
         post: operations["addTestFiles"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/recipes/{name}/archive/preview": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Preview product export
+         * @description Says whether a product's images would fit into its file.
+         */
+        get: operations["previewProductExport"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -2916,6 +2996,126 @@ export interface paths {
         get: operations["getSample"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/collections/{recipe}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get collection
+         * @description Returns a collection's images with the test results that are known so far. It judges nothing.
+         */
+        get: operations["getCollection"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/collections/{recipe}/test": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Test collection
+         * @description Starts judging up to 200 images that have no result yet, unless such a test is running, and returns at once. Repeat the call until summary.pending is 0, or summary.problem is set. The test does not count for a release rule.
+         */
+        post: operations["testCollection"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/collections/{recipe}/scores": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get collection scores
+         * @description Like ThresholdService.GetScores, but with the collection's labelled images as well as the line's parts. A part that is in both is listed once.
+         */
+        get: operations["getCollectionScores"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/collections/{recipe}/images/{id}/judgement": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Try collection image
+         * @description Judges one image now, and returns its heatmap and its measured values. Nothing is recorded.
+         */
+        get: operations["tryCollectionImage"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/collections/{recipe}/teach": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Teach collection
+         * @description Teaches a model again from up to 300 good and 100 bad images that are used for teaching, and saves a draft that would activate the new version. ProductService reports the progress, and can stop the job.
+         */
+        post: operations["teachCollection"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/collections/{recipe}/collect": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Collect images
+         * @description Adds the recipe's next production frames to the collection as whole images, or adds recorded results. An image has no label until an engineer confirms it with UpdateTestItems, or an operator decides on its result.
+         */
+        post: operations["collectImages"];
         delete?: never;
         options?: never;
         head?: never;
@@ -3506,6 +3706,13 @@ export interface components {
             /** Format: date-time */
             at: string | null;
         };
+        /**
+         * @description - `ADVICE_MORE_GOOD_PARTS`: Fewer than 150 good parts are used for teaching.
+         *     - `ADVICE_MORE_BAD_PARTS`: The collection has fewer than 30 independent bad parts.
+         *     - `ADVICE_SMALLER_REGION`: A marked defect is narrower than three of the model's pixels.
+         * @enum {string}
+         */
+        Advice: "ADVICE_UNSPECIFIED" | "ADVICE_MORE_GOOD_PARTS" | "ADVICE_MORE_BAD_PARTS" | "ADVICE_SMALLER_REGION";
         /** @description A camera agent, which is a running `assay cameras run` process. */
         Agent: {
             /** @description Identifies the agent. The id changes each time the agent reconnects. */
@@ -4395,6 +4602,87 @@ export interface components {
             /** @description The serial from each code, if the region contains several codes. */
             serials: string[];
         };
+        CollectImagesRequest: {
+            /**
+             * Format: int32
+             * @description How many of the next production frames to add, up to 1000. It replaces an earlier request, so 0 stops collecting.
+             */
+            next?: number;
+            /** @description The ids of up to 100 recorded results to add instead, for example images that a camera took in setup mode. */
+            results?: string[];
+            /** @description The requester's name. With a credential, its name is recorded instead. */
+            by?: string;
+        };
+        CollectImagesResponse: Record<string, never>;
+        CollectionImage: {
+            item: components["schemas"]["TestItem"];
+            outcome: components["schemas"]["TestOutcome"];
+            /** @description For a taught image, this is the verdict that its held-out score would get. */
+            verdict: components["schemas"]["Verdict"];
+            /**
+             * Format: double
+             * @description The highest score of any model, from 0 to 1, or -1 if there is none. A taught image has its held-out score.
+             */
+            score: number;
+            source: components["schemas"]["ScoreSource"];
+            /** @description Why the image could not be judged. */
+            problem: string;
+            /** @description The id of the ScoredPart to which the image belongs. Images with one serial or the same bytes show one part. */
+            part: string;
+            /** @description The code of the reason for which the recipe refuses the image, as in Judgement. */
+            reason: string;
+        };
+        /** @description How one version of a product does on the whole collection. */
+        CollectionSummary: {
+            /** @description The tested recipe. Its revision is 0 if it exists only in a draft. */
+            recipe: components["schemas"]["RecipeRef"];
+            model: components["schemas"]["ModelRef"];
+            /**
+             * Format: int32
+             * @description The number of images in the collection.
+             */
+            images: number;
+            /**
+             * Format: int32
+             * @description The number of images that still have to be judged.
+             */
+            pending: number;
+            /**
+             * Format: int32
+             * @description The number of images without a label.
+             */
+            unlabelled: number;
+            /**
+             * Format: int32
+             * @description The number of labelled images that could not be judged.
+             */
+            notJudged: number;
+            /** @description The results for each source that has a judged part. */
+            counts: components["schemas"]["SourceCounts"][];
+            /** @description What would help a taught model. Empty if there is no mistake, or while images are pending. */
+            advice: components["schemas"]["Advice"][];
+            /**
+             * Format: int32
+             * @description The number of good parts that are used for teaching.
+             */
+            goodTeachingParts: number;
+            /**
+             * Format: int32
+             * @description The number of bad parts that a person chose without a model's help, whatever their use.
+             */
+            independentBadParts: number;
+            /**
+             * Format: int32
+             * @description The number of production frames that CollectImages has yet to add.
+             */
+            toCollect: number;
+            /** @description Why the test has stopped. It is tried again after five minutes. */
+            problem: string;
+            /** @description The id of an image that can stand for the product, or empty if there is none. */
+            picture: string;
+            /** @description The tools whose models can be taught again. The name is empty for a recipe without tools. */
+            taughtTools: string[];
+        };
         ConfirmToolsRequest: {
             /** @description The id of the result that shows the known good part. It determines the recipe, camera and view. The result must be at most two hours old, and may come from production or setup mode. */
             result?: string;
@@ -5137,6 +5425,13 @@ export interface components {
             /** @description A unified diff between before and after. */
             diff: string;
         };
+        GetCollectionResponse: {
+            summary: components["schemas"]["CollectionSummary"];
+            /** @description The mistakes come first, in the order of TestOutcome. Within one outcome, the highest score comes first. */
+            images: components["schemas"]["CollectionImage"][];
+            /** @description Empty on the last page. */
+            nextPageToken: string;
+        };
         GetDraftResponse: {
             draft: components["schemas"]["Draft"];
             /** @description The effect on each recipe. Set only for an open draft. */
@@ -5488,6 +5783,14 @@ export interface components {
             /** @description The part's position and rotation. It is set if the recipe locates the part, and the part was found. */
             pose: components["schemas"]["Pose"] | null;
         };
+        /**
+         * @description What an image is used for. The gate checks every bad image, whatever its use.
+         *
+         *     - `IMAGE_USE_UNSPECIFIED`: No engineer has chosen a use. The image is tested and not taught, but learning from decisions may use its result.
+         *     - `IMAGE_USE_TESTING`: An engineer has reserved the image for testing, so no model learns it.
+         * @enum {string}
+         */
+        ImageUse: "IMAGE_USE_UNSPECIFIED" | "IMAGE_USE_TEACHING" | "IMAGE_USE_TESTING";
         /**
          * @description A problem with a training image.
          *
@@ -6032,6 +6335,10 @@ export interface components {
             recipes: components["schemas"]["Recipe"][];
             /** @description Rejected files in the recipe directory, each with reason and remedy. */
             problems: string[];
+        };
+        ListReleasesResponse: {
+            /** @description The latest first. */
+            releases: components["schemas"]["Release"][];
         };
         ListReplayImagesResponse: {
             /** @description A page may be shorter than page_size, to fit into one message. */
@@ -6716,6 +7023,19 @@ export interface components {
              */
             score: number;
         };
+        PreviewProductExportResponse: {
+            /**
+             * @description The total size of the collection's labelled images.
+             * @example 17
+             */
+            imageBytes: string;
+            /**
+             * @description The room that the recipe, its templates and its models leave for images.
+             * @example 17
+             */
+            roomBytes: string;
+            imagesFit: boolean;
+        };
         PreviewReplayResponse: {
             /**
              * Format: int32
@@ -7159,6 +7479,33 @@ export interface components {
             /** @description What the image leaves open. To answer, repeat the request with `answers`. */
             questions: components["schemas"]["ProposalQuestion"][];
         };
+        /** @description The state of a product after one release. */
+        Release: {
+            /**
+             * Format: int32
+             * @description The position in the product's history, from 1.
+             */
+            number: number;
+            /**
+             * Format: int32
+             * @description The number of the recipe's revision.
+             */
+            revision: number;
+            /** @description The versions of the recipe's models. */
+            models: components["schemas"]["ModelRef"][];
+            /** @description True if the release changed anything in the recipe besides thresholds and review_share. */
+            checksChanged: boolean;
+            thresholdsChanged: boolean;
+            modelChanged: boolean;
+            /** @description True if the release restored an earlier state. */
+            rollback: boolean;
+            /** @description True if the release retired the recipe. */
+            retired: boolean;
+            author: string;
+            reason: string;
+            /** Format: date-time */
+            time: string;
+        };
         ReleaseDraftRequest: {
             /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
             by?: string;
@@ -7467,6 +7814,24 @@ export interface components {
             board?: components["schemas"]["WaitingBoard"];
         };
         ReportWaitingResponse: Record<string, never>;
+        RestoreReleaseRequest: {
+            /**
+             * Format: int32
+             * @description The number of the release to restore.
+             */
+            to?: number;
+            /**
+             * Format: int32
+             * @description The number of the latest release.
+             */
+            base?: number;
+            /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
+            by?: string;
+            /** @description Required. */
+            reason?: string;
+            /** @description Make the change even if it fails the release checks. */
+            override?: boolean;
+        };
         /** @description One frame's result. */
         Result: {
             id: string;
@@ -7768,6 +8133,8 @@ export interface components {
             dryRun?: boolean;
             /** @description Make the change even if it fails the release checks (see DraftService). A reason is then required. */
             override?: boolean;
+            /** @description The id of a draft to change instead of the active revision. A new draft then replaces it, and nothing is released. */
+            draft?: string;
         };
         SaveThresholdsResponse: {
             /**
@@ -7777,7 +8144,32 @@ export interface components {
             revision: number;
             /** @description Names the nodes that have not got the revision. */
             warning: string;
+            /** @description The id of the new draft, if the request named a draft. */
+            draft: string;
+            /**
+             * Format: double
+             * @description The review_share, from 0 to 1, that is written with the threshold of a taught model so that learning keeps the choice. It is also set after a dry run. It is 0 if review_at stays, or if no share could be measured.
+             */
+            reviewShare: number;
+            /**
+             * Format: int32
+             * @description The number of good parts on which review_share was measured.
+             */
+            shareParts: number;
+            /** @description True if the threshold flags none of those parts. A new version's threshold then lies just above all good scores. */
+            marginNotKept: boolean;
         };
+        /**
+         * @description Where a part's score comes from. Only CHOSEN and HELD_OUT scores support an upper limit for an error rate.
+         *
+         *     - `SCORE_SOURCE_CHOSEN`: An image of the collection that a person uploaded or took in setup mode, and that the model has not learned.
+         *     - `SCORE_SOURCE_HELD_OUT`: A taught image, which was scored by cross-validation.
+         *     - `SCORE_SOURCE_RECORDED`: An image of the collection that comes from production, and that the model has not learned.
+         *     - `SCORE_SOURCE_LEARNED`: An image of a taught part that has no held-out score, for example because Assay 0.2.0 taught the model. Its score is too good, so the chart leaves it out.
+         *     - `SCORE_SOURCE_LINE`: A recent production part.
+         * @enum {string}
+         */
+        ScoreSource: "SCORE_SOURCE_UNSPECIFIED" | "SCORE_SOURCE_CHOSEN" | "SCORE_SOURCE_HELD_OUT" | "SCORE_SOURCE_RECORDED" | "SCORE_SOURCE_LEARNED" | "SCORE_SOURCE_LINE";
         /** @description One part's scores for one defect class. From these, a client can work out the part's verdict for any thresholds. A score of -1 means that none was recorded. */
         ScoredPart: {
             id: string;
@@ -7807,6 +8199,8 @@ export interface components {
             others: components["schemas"]["Verdict"];
             /** @description True if a confirmed defect on this part is detected under another class. */
             foundByOthers: boolean;
+            /** @description Unless the source is LINE, `id` names an item of the collection. */
+            source: components["schemas"]["ScoreSource"];
         };
         /** @description A training image, compared with the others. */
         ScreenedImage: {
@@ -8022,6 +8416,24 @@ export interface components {
          * @enum {string}
          */
         Source: "SOURCE_FALLBACK" | "SOURCE_MODEL" | "SOURCE_RULE" | "SOURCE_CAMERA" | "SOURCE_OPERATOR";
+        /** @description Counts the judged physical parts of one source. */
+        SourceCounts: {
+            source: components["schemas"]["ScoreSource"];
+            /** Format: int32 */
+            good: number;
+            /**
+             * Format: int32
+             * @description The number of good parts that do not pass.
+             */
+            flagged: number;
+            /** Format: int32 */
+            bad: number;
+            /**
+             * Format: int32
+             * @description The number of bad parts that pass.
+             */
+            missed: number;
+        };
         StandingFinding: {
             /** @description The id of the inspection in which the problem arose. To resolve the problem, an operator must decide on that inspection or its frame. */
             partId: string;
@@ -8471,6 +8883,24 @@ export interface components {
             /** @description The shift and rotation that align the stretched training image with the part. Absent if the result has no stored image. */
             pose: components["schemas"]["Pose"] | null;
         };
+        TeachCollectionRequest: {
+            /** @description The id of a draft to build on. The new draft replaces that draft. Empty means the active version. */
+            draft?: string;
+            /** @description The tool whose model is taught. It may be empty if the recipe has only one taught model. */
+            tool?: string;
+            /** @description standard or fine. Defaults to the active version's grade. */
+            grade?: string;
+            /** @description An idempotency key, as in TeachToolRequest. */
+            job?: string;
+            /** @description The requester's name. With a credential, its name is recorded instead. */
+            by?: string;
+        };
+        TeachCollectionResponse: {
+            /** @description The id of the draft with the new version and its thresholds. */
+            draft: string;
+            /** @description The new version and its report. The notes name the images that were left out. */
+            taught: components["schemas"]["TeachToolResponse"];
+        };
         TeachToolForm: {
             request?: components["schemas"]["TeachToolRequest"];
             /** @description New templates, as files named KEY.png or KEY.jpg. */
@@ -8509,6 +8939,8 @@ export interface components {
             job?: string;
             /** @description Also add the training images to the recipe's test set. To see the training report first, leave this unset. Then repeat the request with the same `job` and this field set. */
             addToTestSet?: boolean;
+            /** @description Also teach from the images that the recipe's collection has for teaching. Their indices follow those of `results`. */
+            fromCollection?: boolean;
         };
         TeachToolResponse: {
             /** @description The new model version, or absent after a dry run. The version is not active yet. To use it, list it in EditedRecipe.models and in the draft that you save. */
@@ -8632,6 +9064,15 @@ export interface components {
              */
             data: string;
         };
+        TestCollectionRequest: {
+            /** @description The id of the draft to test. Empty means the active version. */
+            draft?: string;
+            /** @description The requester's name. With a credential, its name is recorded instead. */
+            by?: string;
+        };
+        TestCollectionResponse: {
+            summary: components["schemas"]["CollectionSummary"];
+        };
         /** @description Numbers of items by kind. */
         TestCounts: {
             /** Format: int32 */
@@ -8656,6 +9097,8 @@ export interface components {
             /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
             by?: string;
             reason?: string;
+            /** @description What the images are for: teaching or testing. See ImageUse for the default. */
+            use?: string;
         };
         TestIoModuleRequest: {
             line?: string;
@@ -8693,6 +9136,8 @@ export interface components {
             by: string;
             /** Format: date-time */
             at: string | null;
+            /** @description Images with one serial, or with the same bytes, have the same use. */
+            use: components["schemas"]["ImageUse"];
         };
         /**
          * @description Why an image is in a test set.
@@ -8701,10 +9146,18 @@ export interface components {
          *     - `TEST_KIND_DEFECT`: The image shows a defect. Either an operator confirmed a detection, or the image was uploaded as defective.
          *     - `TEST_KIND_FALSE_CALL`: The image shows a good part that was wrongly flagged in production.
          *     - `TEST_KIND_GOOD`: The image shows a good part. Either an operator confirmed a PASS, or the image was uploaded as good.
-         *     - `TEST_KIND_UNDECIDED`: The image has no label any more. It was added by hand, and the operator's decision on it was later withdrawn.
+         *     - `TEST_KIND_UNDECIDED`: The image has no label. It was collected and is not confirmed yet, or the operator's decision on it was withdrawn.
          * @enum {string}
          */
         TestKind: "TEST_KIND_UNSPECIFIED" | "TEST_KIND_ESCAPE" | "TEST_KIND_DEFECT" | "TEST_KIND_FALSE_CALL" | "TEST_KIND_GOOD" | "TEST_KIND_UNDECIDED";
+        /**
+         * @description - `TEST_OUTCOME_MISSED`: A bad image passes.
+         *     - `TEST_OUTCOME_FLAGGED`: A good image gets REVIEW or FAIL.
+         *     - `TEST_OUTCOME_NOT_JUDGED`: A labelled image is gone, or the recipe refuses it.
+         *     - `TEST_OUTCOME_UNLABELLED`: The image was judged, but has no label.
+         * @enum {string}
+         */
+        TestOutcome: "TEST_OUTCOME_UNSPECIFIED" | "TEST_OUTCOME_MISSED" | "TEST_OUTCOME_FLAGGED" | "TEST_OUTCOME_NOT_JUDGED" | "TEST_OUTCOME_UNLABELLED" | "TEST_OUTCOME_PENDING" | "TEST_OUTCOME_CORRECT";
         /** @description A summary of a set of labelled test images. If the caller may access only certain lines, the figures leave out results from other lines. The exception is `dropped`. */
         TestSet: {
             name: string;
@@ -8750,6 +9203,8 @@ export interface components {
             rejected: string[];
             /** @description The set after the addition. */
             set: components["schemas"]["TestSet"] | null;
+            /** @description The names of the files that the set already has for the other use. They keep that use. */
+            otherUse: string[];
         };
         /** @description Counts the parts by the outcome that they would have had with the given thresholds. */
         ThresholdOutcome: {
@@ -8978,6 +9433,28 @@ export interface components {
             taught: boolean;
             /** @description The recipe's model-based tools that have never detected a defect in a fair test. Empty for a recipe without tools. */
             tools: string[];
+        };
+        UpdateTestItemsRequest: {
+            /** @description The ids of up to 1000 items. */
+            items?: string[];
+            /** @description The new label, GOOD or DEFECTIVE. By default, the label stays. */
+            truth?: components["schemas"]["Truth"];
+            /** @description The new use, which also applies to the other images of the same parts. By default, the use stays. */
+            use?: components["schemas"]["ImageUse"];
+            /** @description Whether to replace each image's boxes with `boxes`. */
+            setBoxes?: boolean;
+            /** @description Up to 32 boxes around the defects, in pixels of the image. */
+            boxes?: components["schemas"]["Box"][];
+            /** @description The requester's name. With a credential, its name is recorded instead. */
+            by?: string;
+            reason?: string;
+        };
+        UpdateTestItemsResponse: {
+            /**
+             * Format: int32
+             * @description The number of images that have changed.
+             */
+            updated: number;
         };
         /** @description A multipart form. */
         UploadModelForm: {
@@ -9232,6 +9709,7 @@ export type AddTestFilesResponse = components['schemas']['AddTestFilesResponse']
 export type AddTestResultsRequest = components['schemas']['AddTestResultsRequest'];
 export type AddTestResultsResponse = components['schemas']['AddTestResultsResponse'];
 export type Addon = components['schemas']['Addon'];
+export type Advice = components['schemas']['Advice'];
 export type Agent = components['schemas']['Agent'];
 export type AgentCamera = components['schemas']['AgentCamera'];
 export type Alarm = components['schemas']['Alarm'];
@@ -9288,6 +9766,10 @@ export type ClaimResponse = components['schemas']['ClaimResponse'];
 export type ClassRule = components['schemas']['ClassRule'];
 export type ClassScores = components['schemas']['ClassScores'];
 export type CodeReading = components['schemas']['CodeReading'];
+export type CollectImagesRequest = components['schemas']['CollectImagesRequest'];
+export type CollectImagesResponse = components['schemas']['CollectImagesResponse'];
+export type CollectionImage = components['schemas']['CollectionImage'];
+export type CollectionSummary = components['schemas']['CollectionSummary'];
 export type ConfirmToolsRequest = components['schemas']['ConfirmToolsRequest'];
 export type ConfirmToolsResponse = components['schemas']['ConfirmToolsResponse'];
 export type ConfirmedDefect = components['schemas']['ConfirmedDefect'];
@@ -9351,6 +9833,7 @@ export type FreeSuspectsRequest = components['schemas']['FreeSuspectsRequest'];
 export type FreeSuspectsResponse = components['schemas']['FreeSuspectsResponse'];
 export type GetAlarmRulesResponse = components['schemas']['GetAlarmRulesResponse'];
 export type GetAuditEntryResponse = components['schemas']['GetAuditEntryResponse'];
+export type GetCollectionResponse = components['schemas']['GetCollectionResponse'];
 export type GetDraftResponse = components['schemas']['GetDraftResponse'];
 export type GetJobResponse = components['schemas']['GetJobResponse'];
 export type GetModelResponse = components['schemas']['GetModelResponse'];
@@ -9374,6 +9857,7 @@ export type ImageInfo = components['schemas']['ImageInfo'];
 export type ImageLabel = components['schemas']['ImageLabel'];
 export type ImageState = components['schemas']['ImageState'];
 export type ImageStats = components['schemas']['ImageStats'];
+export type ImageUse = components['schemas']['ImageUse'];
 export type ImageWarning = components['schemas']['ImageWarning'];
 export type ImportModelForm = components['schemas']['ImportModelForm'];
 export type ImportModelResponse = components['schemas']['ImportModelResponse'];
@@ -9427,6 +9911,7 @@ export type ListPartsResponse = components['schemas']['ListPartsResponse'];
 export type ListProductsResponse = components['schemas']['ListProductsResponse'];
 export type ListRecipeRevisionsResponse = components['schemas']['ListRecipeRevisionsResponse'];
 export type ListRecipesResponse = components['schemas']['ListRecipesResponse'];
+export type ListReleasesResponse = components['schemas']['ListReleasesResponse'];
 export type ListReplayImagesResponse = components['schemas']['ListReplayImagesResponse'];
 export type ListReplaysResponse = components['schemas']['ListReplaysResponse'];
 export type ListResultsResponse = components['schemas']['ListResultsResponse'];
@@ -9473,6 +9958,7 @@ export type PlcPorts = components['schemas']['PlcPorts'];
 export type PlcValue = components['schemas']['PlcValue'];
 export type Point = components['schemas']['Point'];
 export type Pose = components['schemas']['Pose'];
+export type PreviewProductExportResponse = components['schemas']['PreviewProductExportResponse'];
 export type PreviewReplayResponse = components['schemas']['PreviewReplayResponse'];
 export type Problem = components['schemas']['Problem'];
 export type Product = components['schemas']['Product'];
@@ -9503,6 +9989,7 @@ export type RefusedPart = components['schemas']['RefusedPart'];
 export type Region = components['schemas']['Region'];
 export type RegionResult = components['schemas']['RegionResult'];
 export type RegionSketch = components['schemas']['RegionSketch'];
+export type Release = components['schemas']['Release'];
 export type ReleaseDraftRequest = components['schemas']['ReleaseDraftRequest'];
 export type ReleaseDraftResponse = components['schemas']['ReleaseDraftResponse'];
 export type ReleaseRule = components['schemas']['ReleaseRule'];
@@ -9538,6 +10025,7 @@ export type ReportExpiryRequest = components['schemas']['ReportExpiryRequest'];
 export type ReportExpiryResponse = components['schemas']['ReportExpiryResponse'];
 export type ReportWaitingRequest = components['schemas']['ReportWaitingRequest'];
 export type ReportWaitingResponse = components['schemas']['ReportWaitingResponse'];
+export type RestoreReleaseRequest = components['schemas']['RestoreReleaseRequest'];
 export type Result = components['schemas']['Result'];
 export type ResultEvent = components['schemas']['ResultEvent'];
 export type ResultFilter = components['schemas']['ResultFilter'];
@@ -9565,6 +10053,7 @@ export type SaveDraftRequest = components['schemas']['SaveDraftRequest'];
 export type SaveDraftResponse = components['schemas']['SaveDraftResponse'];
 export type SaveThresholdsRequest = components['schemas']['SaveThresholdsRequest'];
 export type SaveThresholdsResponse = components['schemas']['SaveThresholdsResponse'];
+export type ScoreSource = components['schemas']['ScoreSource'];
 export type ScoredPart = components['schemas']['ScoredPart'];
 export type ScreenedImage = components['schemas']['ScreenedImage'];
 export type SelectProductRequest = components['schemas']['SelectProductRequest'];
@@ -9586,6 +10075,7 @@ export type SettingsSection = components['schemas']['SettingsSection'];
 export type Simulated = components['schemas']['Simulated'];
 export type SketchMark = components['schemas']['SketchMark'];
 export type Source = components['schemas']['Source'];
+export type SourceCounts = components['schemas']['SourceCounts'];
 export type StandingFinding = components['schemas']['StandingFinding'];
 export type StartReplayRequest = components['schemas']['StartReplayRequest'];
 export type StartReplayResponse = components['schemas']['StartReplayResponse'];
@@ -9609,17 +10099,22 @@ export type StudyReport = components['schemas']['StudyReport'];
 export type StudySample = components['schemas']['StudySample'];
 export type SuspectRange = components['schemas']['SuspectRange'];
 export type TaughtImageResponse = components['schemas']['TaughtImageResponse'];
+export type TeachCollectionRequest = components['schemas']['TeachCollectionRequest'];
+export type TeachCollectionResponse = components['schemas']['TeachCollectionResponse'];
 export type TeachToolForm = components['schemas']['TeachToolForm'];
 export type TeachToolRequest = components['schemas']['TeachToolRequest'];
 export type TeachToolResponse = components['schemas']['TeachToolResponse'];
 export type TeachingCandidate = components['schemas']['TeachingCandidate'];
 export type TeachingReport = components['schemas']['TeachingReport'];
 export type TemplateFile = components['schemas']['TemplateFile'];
+export type TestCollectionRequest = components['schemas']['TestCollectionRequest'];
+export type TestCollectionResponse = components['schemas']['TestCollectionResponse'];
 export type TestCounts = components['schemas']['TestCounts'];
 export type TestFilesForm = components['schemas']['TestFilesForm'];
 export type TestIoModuleRequest = components['schemas']['TestIoModuleRequest'];
 export type TestItem = components['schemas']['TestItem'];
 export type TestKind = components['schemas']['TestKind'];
+export type TestOutcome = components['schemas']['TestOutcome'];
 export type TestSet = components['schemas']['TestSet'];
 export type TestSetAddition = components['schemas']['TestSetAddition'];
 export type ThresholdOutcome = components['schemas']['ThresholdOutcome'];
@@ -9637,6 +10132,8 @@ export type UnconfirmedRegion = components['schemas']['UnconfirmedRegion'];
 export type UndoContainmentRequest = components['schemas']['UndoContainmentRequest'];
 export type UnitResult = components['schemas']['UnitResult'];
 export type UnprovenRecipe = components['schemas']['UnprovenRecipe'];
+export type UpdateTestItemsRequest = components['schemas']['UpdateTestItemsRequest'];
+export type UpdateTestItemsResponse = components['schemas']['UpdateTestItemsResponse'];
 export type UploadModelForm = components['schemas']['UploadModelForm'];
 export type Verdict = components['schemas']['Verdict'];
 export type VerifyAuditResponse = components['schemas']['VerifyAuditResponse'];
@@ -15095,6 +15592,73 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
+    listReleases: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The recipe's name. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListReleasesResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    restoreRelease: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The recipe's name. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RestoreReleaseRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ReleaseDraftResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            412: components["responses"]["Stale"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
     listTestSets: {
         parameters: {
             query?: {
@@ -15262,6 +15826,41 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["RemoveTestSetResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    updateTestItems: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["UpdateTestItemsRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["UpdateTestItemsResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];
@@ -15511,6 +16110,36 @@ export interface operations {
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
             507: components["responses"]["DiskFull"];
+        };
+    };
+    previewProductExport: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The recipe's name. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PreviewProductExportResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
         };
     };
     listProducts: {
@@ -15814,6 +16443,214 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
+        };
+    };
+    getCollection: {
+        parameters: {
+            query?: {
+                /** @description The id of the draft whose results are wanted. Empty means the active version. */
+                draft?: string;
+                /** @description 1 to 1000; 0 means 100. */
+                page_size?: number;
+                page_token?: string;
+            };
+            header?: never;
+            path: {
+                recipe: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GetCollectionResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    testCollection: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                recipe: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["TestCollectionRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TestCollectionResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    getCollectionScores: {
+        parameters: {
+            query?: {
+                /** @description The id of a draft. Empty means the active version. */
+                draft?: string;
+                /** @description How many of the line's newest parts to read, 1 to 10000; 0 means 1000. */
+                last?: number;
+            };
+            header?: never;
+            path: {
+                recipe: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GetScoresResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    tryCollectionImage: {
+        parameters: {
+            query?: {
+                /** @description The id of a draft. Empty means the active version. */
+                draft?: string;
+            };
+            header?: never;
+            path: {
+                recipe: string;
+                /** @description The id of the test item. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TryImageResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    teachCollection: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                recipe: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["TeachCollectionRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TeachCollectionResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    collectImages: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                recipe: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CollectImagesRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CollectImagesResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
         };
     };
     getFirstAdmin: {

@@ -1368,6 +1368,317 @@ func (x *ReleaseDraftResponse) GetWarnings() []string {
 	return nil
 }
 
+type ListReleasesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The recipe's name.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListReleasesRequest) Reset() {
+	*x = ListReleasesRequest{}
+	mi := &file_assay_v1_drafts_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListReleasesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListReleasesRequest) ProtoMessage() {}
+
+func (x *ListReleasesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_drafts_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListReleasesRequest.ProtoReflect.Descriptor instead.
+func (*ListReleasesRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_drafts_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *ListReleasesRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type ListReleasesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The latest first.
+	Releases      []*Release `protobuf:"bytes,1,rep,name=releases,proto3" json:"releases,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListReleasesResponse) Reset() {
+	*x = ListReleasesResponse{}
+	mi := &file_assay_v1_drafts_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListReleasesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListReleasesResponse) ProtoMessage() {}
+
+func (x *ListReleasesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_drafts_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListReleasesResponse.ProtoReflect.Descriptor instead.
+func (*ListReleasesResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_drafts_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *ListReleasesResponse) GetReleases() []*Release {
+	if x != nil {
+		return x.Releases
+	}
+	return nil
+}
+
+// The state of a product after one release.
+type Release struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The position in the product's history, from 1.
+	Number int32 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	// The number of the recipe's revision.
+	Revision int32 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The versions of the recipe's models.
+	Models []*ModelRef `protobuf:"bytes,3,rep,name=models,proto3" json:"models,omitempty"`
+	// True if the release changed anything in the recipe besides thresholds and review_share.
+	ChecksChanged     bool `protobuf:"varint,4,opt,name=checks_changed,json=checksChanged,proto3" json:"checks_changed,omitempty"`
+	ThresholdsChanged bool `protobuf:"varint,5,opt,name=thresholds_changed,json=thresholdsChanged,proto3" json:"thresholds_changed,omitempty"`
+	ModelChanged      bool `protobuf:"varint,6,opt,name=model_changed,json=modelChanged,proto3" json:"model_changed,omitempty"`
+	// True if the release restored an earlier state.
+	Rollback bool `protobuf:"varint,7,opt,name=rollback,proto3" json:"rollback,omitempty"`
+	// True if the release retired the recipe.
+	Retired       bool                   `protobuf:"varint,8,opt,name=retired,proto3" json:"retired,omitempty"`
+	Author        string                 `protobuf:"bytes,9,opt,name=author,proto3" json:"author,omitempty"`
+	Reason        string                 `protobuf:"bytes,10,opt,name=reason,proto3" json:"reason,omitempty"`
+	Time          *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=time,proto3" json:"time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Release) Reset() {
+	*x = Release{}
+	mi := &file_assay_v1_drafts_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Release) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Release) ProtoMessage() {}
+
+func (x *Release) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_drafts_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Release.ProtoReflect.Descriptor instead.
+func (*Release) Descriptor() ([]byte, []int) {
+	return file_assay_v1_drafts_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *Release) GetNumber() int32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *Release) GetRevision() int32 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *Release) GetModels() []*ModelRef {
+	if x != nil {
+		return x.Models
+	}
+	return nil
+}
+
+func (x *Release) GetChecksChanged() bool {
+	if x != nil {
+		return x.ChecksChanged
+	}
+	return false
+}
+
+func (x *Release) GetThresholdsChanged() bool {
+	if x != nil {
+		return x.ThresholdsChanged
+	}
+	return false
+}
+
+func (x *Release) GetModelChanged() bool {
+	if x != nil {
+		return x.ModelChanged
+	}
+	return false
+}
+
+func (x *Release) GetRollback() bool {
+	if x != nil {
+		return x.Rollback
+	}
+	return false
+}
+
+func (x *Release) GetRetired() bool {
+	if x != nil {
+		return x.Retired
+	}
+	return false
+}
+
+func (x *Release) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+func (x *Release) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Release) GetTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
+type RestoreReleaseRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The recipe's name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The number of the release to restore.
+	To int32 `protobuf:"varint,2,opt,name=to,proto3" json:"to,omitempty"`
+	// The number of the latest release.
+	Base int32 `protobuf:"varint,3,opt,name=base,proto3" json:"base,omitempty"`
+	// The requester's name. If the caller has a credential, the credential's name is used instead.
+	By string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	// Required.
+	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Make the change even if it fails the release checks.
+	Override      bool `protobuf:"varint,6,opt,name=override,proto3" json:"override,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestoreReleaseRequest) Reset() {
+	*x = RestoreReleaseRequest{}
+	mi := &file_assay_v1_drafts_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestoreReleaseRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestoreReleaseRequest) ProtoMessage() {}
+
+func (x *RestoreReleaseRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_drafts_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestoreReleaseRequest.ProtoReflect.Descriptor instead.
+func (*RestoreReleaseRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_drafts_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *RestoreReleaseRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RestoreReleaseRequest) GetTo() int32 {
+	if x != nil {
+		return x.To
+	}
+	return 0
+}
+
+func (x *RestoreReleaseRequest) GetBase() int32 {
+	if x != nil {
+		return x.Base
+	}
+	return 0
+}
+
+func (x *RestoreReleaseRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *RestoreReleaseRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *RestoreReleaseRequest) GetOverride() bool {
+	if x != nil {
+		return x.Override
+	}
+	return false
+}
+
 var File_assay_v1_drafts_proto protoreflect.FileDescriptor
 
 const file_assay_v1_drafts_proto_rawDesc = "" +
@@ -1461,7 +1772,31 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x14ReleaseDraftResponse\x12,\n" +
 	"\arecipes\x18\x01 \x03(\v2\x12.assay.v1.RevisionR\arecipes\x12*\n" +
 	"\x06models\x18\x02 \x03(\v2\x12.assay.v1.ModelRefR\x06models\x12\x1a\n" +
-	"\bwarnings\x18\x03 \x03(\tR\bwarnings*t\n" +
+	"\bwarnings\x18\x03 \x03(\tR\bwarnings\")\n" +
+	"\x13ListReleasesRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"E\n" +
+	"\x14ListReleasesResponse\x12-\n" +
+	"\breleases\x18\x01 \x03(\v2\x11.assay.v1.ReleaseR\breleases\"\xfa\x02\n" +
+	"\aRelease\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x05R\brevision\x12*\n" +
+	"\x06models\x18\x03 \x03(\v2\x12.assay.v1.ModelRefR\x06models\x12%\n" +
+	"\x0echecks_changed\x18\x04 \x01(\bR\rchecksChanged\x12-\n" +
+	"\x12thresholds_changed\x18\x05 \x01(\bR\x11thresholdsChanged\x12#\n" +
+	"\rmodel_changed\x18\x06 \x01(\bR\fmodelChanged\x12\x1a\n" +
+	"\brollback\x18\a \x01(\bR\brollback\x12\x18\n" +
+	"\aretired\x18\b \x01(\bR\aretired\x12\x16\n" +
+	"\x06author\x18\t \x01(\tR\x06author\x12\x16\n" +
+	"\x06reason\x18\n" +
+	" \x01(\tR\x06reason\x12.\n" +
+	"\x04time\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\x04time\"\x93\x01\n" +
+	"\x15RestoreReleaseRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
+	"\x02to\x18\x02 \x01(\x05R\x02to\x12\x12\n" +
+	"\x04base\x18\x03 \x01(\x05R\x04base\x12\x0e\n" +
+	"\x02by\x18\x04 \x01(\tR\x02by\x12\x16\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boverride\x18\x06 \x01(\bR\boverride*t\n" +
 	"\n" +
 	"DraftState\x12\x1b\n" +
 	"\x17DRAFT_STATE_UNSPECIFIED\x10\x00\x12\x14\n" +
@@ -1485,7 +1820,7 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x18OBJECTION_CAUSE_TOO_SLOW\x10\f\x12#\n" +
 	"\x1fOBJECTION_CAUSE_DROPS_TEST_SETS\x10\r\x12\x1f\n" +
 	"\x1bOBJECTION_CAUSE_UNSAFE_TOOL\x10\x0e\x12$\n" +
-	" OBJECTION_CAUSE_UNTRIED_SETTINGS\x10\x0f2\x89\x05\n" +
+	" OBJECTION_CAUSE_UNTRIED_SETTINGS\x10\x0f2\x91\a\n" +
 	"\fDraftService\x12N\n" +
 	"\tSaveDraft\x12\x1a.assay.v1.SaveDraftRequest\x1a\x1b.assay.v1.SaveDraftResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12c\n" +
 	"\n" +
@@ -1495,7 +1830,9 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\n" +
 	"CheckDraft\x12\x1b.assay.v1.CheckDraftRequest\x1a\x1c.assay.v1.CheckDraftResponse\"#\x8a\xb5\x18\x02\b\x04\x82\xd3\xe4\x93\x02\x17\x12\x15/v1/drafts/{id}/check\x12w\n" +
 	"\fDiscardDraft\x12\x1d.assay.v1.DiscardDraftRequest\x1a\x1e.assay.v1.DiscardDraftResponse\"(\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x1c:\x01*\"\x17/v1/drafts/{id}/discard\x12y\n" +
-	"\fReleaseDraft\x12\x1d.assay.v1.ReleaseDraftRequest\x1a\x1e.assay.v1.ReleaseDraftResponse\"*\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x1c:\x01*\"\x17/v1/drafts/{id}/releaseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\fReleaseDraft\x12\x1d.assay.v1.ReleaseDraftRequest\x1a\x1e.assay.v1.ReleaseDraftResponse\"*\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x1c:\x01*\"\x17/v1/drafts/{id}/release\x12z\n" +
+	"\fListReleases\x12\x1d.assay.v1.ListReleasesRequest\x1a\x1e.assay.v1.ListReleasesResponse\"+\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02\x1d\x12\x1b/v1/recipes/{name}/releases\x12\x89\x01\n" +
+	"\x0eRestoreRelease\x12\x1f.assay.v1.RestoreReleaseRequest\x1a\x1e.assay.v1.ReleaseDraftResponse\"6\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02(:\x01*\"#/v1/recipes/{name}/releases/restoreB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_drafts_proto_rawDescOnce sync.Once
@@ -1510,7 +1847,7 @@ func file_assay_v1_drafts_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_drafts_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_drafts_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_assay_v1_drafts_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_assay_v1_drafts_proto_goTypes = []any{
 	(DraftState)(0),               // 0: assay.v1.DraftState
 	(ObjectionCause)(0),           // 1: assay.v1.ObjectionCause
@@ -1531,25 +1868,29 @@ var file_assay_v1_drafts_proto_goTypes = []any{
 	(*DiscardDraftResponse)(nil),  // 16: assay.v1.DiscardDraftResponse
 	(*ReleaseDraftRequest)(nil),   // 17: assay.v1.ReleaseDraftRequest
 	(*ReleaseDraftResponse)(nil),  // 18: assay.v1.ReleaseDraftResponse
-	(*ModelRef)(nil),              // 19: assay.v1.ModelRef
-	(*timestamppb.Timestamp)(nil), // 20: google.protobuf.Timestamp
-	(*TemplateFile)(nil),          // 21: assay.v1.TemplateFile
-	(*RecipeRef)(nil),             // 22: assay.v1.RecipeRef
-	(*ApplyRecipeRequest)(nil),    // 23: assay.v1.ApplyRecipeRequest
-	(*Revision)(nil),              // 24: assay.v1.Revision
+	(*ListReleasesRequest)(nil),   // 19: assay.v1.ListReleasesRequest
+	(*ListReleasesResponse)(nil),  // 20: assay.v1.ListReleasesResponse
+	(*Release)(nil),               // 21: assay.v1.Release
+	(*RestoreReleaseRequest)(nil), // 22: assay.v1.RestoreReleaseRequest
+	(*ModelRef)(nil),              // 23: assay.v1.ModelRef
+	(*timestamppb.Timestamp)(nil), // 24: google.protobuf.Timestamp
+	(*TemplateFile)(nil),          // 25: assay.v1.TemplateFile
+	(*RecipeRef)(nil),             // 26: assay.v1.RecipeRef
+	(*ApplyRecipeRequest)(nil),    // 27: assay.v1.ApplyRecipeRequest
+	(*Revision)(nil),              // 28: assay.v1.Revision
 }
 var file_assay_v1_drafts_proto_depIdxs = []int32{
 	3,  // 0: assay.v1.Draft.recipes:type_name -> assay.v1.DraftRecipe
-	19, // 1: assay.v1.Draft.models:type_name -> assay.v1.ModelRef
-	20, // 2: assay.v1.Draft.time:type_name -> google.protobuf.Timestamp
+	23, // 1: assay.v1.Draft.models:type_name -> assay.v1.ModelRef
+	24, // 2: assay.v1.Draft.time:type_name -> google.protobuf.Timestamp
 	0,  // 3: assay.v1.Draft.state:type_name -> assay.v1.DraftState
-	20, // 4: assay.v1.Draft.close_time:type_name -> google.protobuf.Timestamp
-	21, // 5: assay.v1.DraftRecipe.templates:type_name -> assay.v1.TemplateFile
-	22, // 6: assay.v1.DraftEffect.active_recipe:type_name -> assay.v1.RecipeRef
-	19, // 7: assay.v1.DraftEffect.active_model:type_name -> assay.v1.ModelRef
-	19, // 8: assay.v1.DraftEffect.draft_model:type_name -> assay.v1.ModelRef
+	24, // 4: assay.v1.Draft.close_time:type_name -> google.protobuf.Timestamp
+	25, // 5: assay.v1.DraftRecipe.templates:type_name -> assay.v1.TemplateFile
+	26, // 6: assay.v1.DraftEffect.active_recipe:type_name -> assay.v1.RecipeRef
+	23, // 7: assay.v1.DraftEffect.active_model:type_name -> assay.v1.ModelRef
+	23, // 8: assay.v1.DraftEffect.draft_model:type_name -> assay.v1.ModelRef
 	5,  // 9: assay.v1.DraftEffect.rule:type_name -> assay.v1.ReleaseRule
-	23, // 10: assay.v1.SaveDraftRequest.recipes:type_name -> assay.v1.ApplyRecipeRequest
+	27, // 10: assay.v1.SaveDraftRequest.recipes:type_name -> assay.v1.ApplyRecipeRequest
 	2,  // 11: assay.v1.SaveDraftResponse.draft:type_name -> assay.v1.Draft
 	2,  // 12: assay.v1.ListDraftsResponse.drafts:type_name -> assay.v1.Draft
 	2,  // 13: assay.v1.GetDraftResponse.draft:type_name -> assay.v1.Draft
@@ -1557,25 +1898,32 @@ var file_assay_v1_drafts_proto_depIdxs = []int32{
 	14, // 15: assay.v1.CheckDraftResponse.objections:type_name -> assay.v1.Objection
 	1,  // 16: assay.v1.Objection.cause:type_name -> assay.v1.ObjectionCause
 	2,  // 17: assay.v1.DiscardDraftResponse.draft:type_name -> assay.v1.Draft
-	24, // 18: assay.v1.ReleaseDraftResponse.recipes:type_name -> assay.v1.Revision
-	19, // 19: assay.v1.ReleaseDraftResponse.models:type_name -> assay.v1.ModelRef
-	6,  // 20: assay.v1.DraftService.SaveDraft:input_type -> assay.v1.SaveDraftRequest
-	8,  // 21: assay.v1.DraftService.ListDrafts:input_type -> assay.v1.ListDraftsRequest
-	10, // 22: assay.v1.DraftService.GetDraft:input_type -> assay.v1.GetDraftRequest
-	12, // 23: assay.v1.DraftService.CheckDraft:input_type -> assay.v1.CheckDraftRequest
-	15, // 24: assay.v1.DraftService.DiscardDraft:input_type -> assay.v1.DiscardDraftRequest
-	17, // 25: assay.v1.DraftService.ReleaseDraft:input_type -> assay.v1.ReleaseDraftRequest
-	7,  // 26: assay.v1.DraftService.SaveDraft:output_type -> assay.v1.SaveDraftResponse
-	9,  // 27: assay.v1.DraftService.ListDrafts:output_type -> assay.v1.ListDraftsResponse
-	11, // 28: assay.v1.DraftService.GetDraft:output_type -> assay.v1.GetDraftResponse
-	13, // 29: assay.v1.DraftService.CheckDraft:output_type -> assay.v1.CheckDraftResponse
-	16, // 30: assay.v1.DraftService.DiscardDraft:output_type -> assay.v1.DiscardDraftResponse
-	18, // 31: assay.v1.DraftService.ReleaseDraft:output_type -> assay.v1.ReleaseDraftResponse
-	26, // [26:32] is the sub-list for method output_type
-	20, // [20:26] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	28, // 18: assay.v1.ReleaseDraftResponse.recipes:type_name -> assay.v1.Revision
+	23, // 19: assay.v1.ReleaseDraftResponse.models:type_name -> assay.v1.ModelRef
+	21, // 20: assay.v1.ListReleasesResponse.releases:type_name -> assay.v1.Release
+	23, // 21: assay.v1.Release.models:type_name -> assay.v1.ModelRef
+	24, // 22: assay.v1.Release.time:type_name -> google.protobuf.Timestamp
+	6,  // 23: assay.v1.DraftService.SaveDraft:input_type -> assay.v1.SaveDraftRequest
+	8,  // 24: assay.v1.DraftService.ListDrafts:input_type -> assay.v1.ListDraftsRequest
+	10, // 25: assay.v1.DraftService.GetDraft:input_type -> assay.v1.GetDraftRequest
+	12, // 26: assay.v1.DraftService.CheckDraft:input_type -> assay.v1.CheckDraftRequest
+	15, // 27: assay.v1.DraftService.DiscardDraft:input_type -> assay.v1.DiscardDraftRequest
+	17, // 28: assay.v1.DraftService.ReleaseDraft:input_type -> assay.v1.ReleaseDraftRequest
+	19, // 29: assay.v1.DraftService.ListReleases:input_type -> assay.v1.ListReleasesRequest
+	22, // 30: assay.v1.DraftService.RestoreRelease:input_type -> assay.v1.RestoreReleaseRequest
+	7,  // 31: assay.v1.DraftService.SaveDraft:output_type -> assay.v1.SaveDraftResponse
+	9,  // 32: assay.v1.DraftService.ListDrafts:output_type -> assay.v1.ListDraftsResponse
+	11, // 33: assay.v1.DraftService.GetDraft:output_type -> assay.v1.GetDraftResponse
+	13, // 34: assay.v1.DraftService.CheckDraft:output_type -> assay.v1.CheckDraftResponse
+	16, // 35: assay.v1.DraftService.DiscardDraft:output_type -> assay.v1.DiscardDraftResponse
+	18, // 36: assay.v1.DraftService.ReleaseDraft:output_type -> assay.v1.ReleaseDraftResponse
+	20, // 37: assay.v1.DraftService.ListReleases:output_type -> assay.v1.ListReleasesResponse
+	18, // 38: assay.v1.DraftService.RestoreRelease:output_type -> assay.v1.ReleaseDraftResponse
+	31, // [31:39] is the sub-list for method output_type
+	23, // [23:31] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_drafts_proto_init() }
@@ -1593,7 +1941,7 @@ func file_assay_v1_drafts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_drafts_proto_rawDesc), len(file_assay_v1_drafts_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   17,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,12 +19,14 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	DraftService_SaveDraft_FullMethodName    = "/assay.v1.DraftService/SaveDraft"
-	DraftService_ListDrafts_FullMethodName   = "/assay.v1.DraftService/ListDrafts"
-	DraftService_GetDraft_FullMethodName     = "/assay.v1.DraftService/GetDraft"
-	DraftService_CheckDraft_FullMethodName   = "/assay.v1.DraftService/CheckDraft"
-	DraftService_DiscardDraft_FullMethodName = "/assay.v1.DraftService/DiscardDraft"
-	DraftService_ReleaseDraft_FullMethodName = "/assay.v1.DraftService/ReleaseDraft"
+	DraftService_SaveDraft_FullMethodName      = "/assay.v1.DraftService/SaveDraft"
+	DraftService_ListDrafts_FullMethodName     = "/assay.v1.DraftService/ListDrafts"
+	DraftService_GetDraft_FullMethodName       = "/assay.v1.DraftService/GetDraft"
+	DraftService_CheckDraft_FullMethodName     = "/assay.v1.DraftService/CheckDraft"
+	DraftService_DiscardDraft_FullMethodName   = "/assay.v1.DraftService/DiscardDraft"
+	DraftService_ReleaseDraft_FullMethodName   = "/assay.v1.DraftService/ReleaseDraft"
+	DraftService_ListReleases_FullMethodName   = "/assay.v1.DraftService/ListReleases"
+	DraftService_RestoreRelease_FullMethodName = "/assay.v1.DraftService/RestoreRelease"
 )
 
 // DraftServiceClient is the client API for DraftService service.
@@ -52,6 +54,11 @@ type DraftServiceClient interface {
 	// Puts a draft into production on all nodes. Either all of its changes take effect, or none. Returns ABORTED if a
 	// recipe has changed since the draft was made, and PERMISSION_DENIED if the requested override needs an admin.
 	ReleaseDraft(ctx context.Context, in *ReleaseDraftRequest, opts ...grpc.CallOption) (*ReleaseDraftResponse, error)
+	// Returns a product's history, with one entry for each release that changed its recipe or one of its models.
+	ListReleases(ctx context.Context, in *ListReleasesRequest, opts ...grpc.CallOption) (*ListReleasesResponse, error)
+	// Restores the recipe and the model versions of an earlier release together. Undoing the latest release takes effect
+	// at once, whereas going back further passes the gate. Returns ABORTED if `base` is not the latest release.
+	RestoreRelease(ctx context.Context, in *RestoreReleaseRequest, opts ...grpc.CallOption) (*ReleaseDraftResponse, error)
 }
 
 type draftServiceClient struct {
@@ -125,6 +132,26 @@ func (c *draftServiceClient) ReleaseDraft(ctx context.Context, in *ReleaseDraftR
 	return out, nil
 }
 
+func (c *draftServiceClient) ListReleases(ctx context.Context, in *ListReleasesRequest, opts ...grpc.CallOption) (*ListReleasesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListReleasesResponse)
+	err := c.cc.Invoke(ctx, DraftService_ListReleases_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *draftServiceClient) RestoreRelease(ctx context.Context, in *RestoreReleaseRequest, opts ...grpc.CallOption) (*ReleaseDraftResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReleaseDraftResponse)
+	err := c.cc.Invoke(ctx, DraftService_RestoreRelease_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // DraftServiceServer is the server API for DraftService service.
 // All implementations must embed UnimplementedDraftServiceServer
 // for forward compatibility.
@@ -150,6 +177,11 @@ type DraftServiceServer interface {
 	// Puts a draft into production on all nodes. Either all of its changes take effect, or none. Returns ABORTED if a
 	// recipe has changed since the draft was made, and PERMISSION_DENIED if the requested override needs an admin.
 	ReleaseDraft(context.Context, *ReleaseDraftRequest) (*ReleaseDraftResponse, error)
+	// Returns a product's history, with one entry for each release that changed its recipe or one of its models.
+	ListReleases(context.Context, *ListReleasesRequest) (*ListReleasesResponse, error)
+	// Restores the recipe and the model versions of an earlier release together. Undoing the latest release takes effect
+	// at once, whereas going back further passes the gate. Returns ABORTED if `base` is not the latest release.
+	RestoreRelease(context.Context, *RestoreReleaseRequest) (*ReleaseDraftResponse, error)
 	mustEmbedUnimplementedDraftServiceServer()
 }
 
@@ -177,6 +209,12 @@ func (UnimplementedDraftServiceServer) DiscardDraft(context.Context, *DiscardDra
 }
 func (UnimplementedDraftServiceServer) ReleaseDraft(context.Context, *ReleaseDraftRequest) (*ReleaseDraftResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReleaseDraft not implemented")
+}
+func (UnimplementedDraftServiceServer) ListReleases(context.Context, *ListReleasesRequest) (*ListReleasesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListReleases not implemented")
+}
+func (UnimplementedDraftServiceServer) RestoreRelease(context.Context, *RestoreReleaseRequest) (*ReleaseDraftResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RestoreRelease not implemented")
 }
 func (UnimplementedDraftServiceServer) mustEmbedUnimplementedDraftServiceServer() {}
 func (UnimplementedDraftServiceServer) testEmbeddedByValue()                      {}
@@ -296,6 +334,42 @@ func _DraftService_ReleaseDraft_Handler(srv interface{}, ctx context.Context, de
 	return interceptor(ctx, in, info, handler)
 }
 
+func _DraftService_ListReleases_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListReleasesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DraftServiceServer).ListReleases(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DraftService_ListReleases_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DraftServiceServer).ListReleases(ctx, req.(*ListReleasesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _DraftService_RestoreRelease_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RestoreReleaseRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DraftServiceServer).RestoreRelease(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DraftService_RestoreRelease_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DraftServiceServer).RestoreRelease(ctx, req.(*RestoreReleaseRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // DraftService_ServiceDesc is the grpc.ServiceDesc for DraftService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -322,6 +396,14 @@ var DraftService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ReleaseDraft",
 			Handler:    _DraftService_ReleaseDraft_Handler,
+		},
+		{
+			MethodName: "ListReleases",
+			Handler:    _DraftService_ListReleases_Handler,
+		},
+		{
+			MethodName: "RestoreRelease",
+			Handler:    _DraftService_RestoreRelease_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -255,11 +256,118 @@ func (x *ImportProductResponse) GetNotes() []string {
 	return nil
 }
 
+type PreviewProductExportRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The recipe's name.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PreviewProductExportRequest) Reset() {
+	*x = PreviewProductExportRequest{}
+	mi := &file_assay_v1_product_archives_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PreviewProductExportRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PreviewProductExportRequest) ProtoMessage() {}
+
+func (x *PreviewProductExportRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_product_archives_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PreviewProductExportRequest.ProtoReflect.Descriptor instead.
+func (*PreviewProductExportRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_product_archives_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *PreviewProductExportRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type PreviewProductExportResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The total size of the collection's labelled images.
+	ImageBytes int64 `protobuf:"varint,1,opt,name=image_bytes,json=imageBytes,proto3" json:"image_bytes,omitempty"`
+	// The room that the recipe, its templates and its models leave for images.
+	RoomBytes     int64 `protobuf:"varint,2,opt,name=room_bytes,json=roomBytes,proto3" json:"room_bytes,omitempty"`
+	ImagesFit     bool  `protobuf:"varint,3,opt,name=images_fit,json=imagesFit,proto3" json:"images_fit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PreviewProductExportResponse) Reset() {
+	*x = PreviewProductExportResponse{}
+	mi := &file_assay_v1_product_archives_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PreviewProductExportResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PreviewProductExportResponse) ProtoMessage() {}
+
+func (x *PreviewProductExportResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_product_archives_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PreviewProductExportResponse.ProtoReflect.Descriptor instead.
+func (*PreviewProductExportResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_product_archives_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *PreviewProductExportResponse) GetImageBytes() int64 {
+	if x != nil {
+		return x.ImageBytes
+	}
+	return 0
+}
+
+func (x *PreviewProductExportResponse) GetRoomBytes() int64 {
+	if x != nil {
+		return x.RoomBytes
+	}
+	return 0
+}
+
+func (x *PreviewProductExportResponse) GetImagesFit() bool {
+	if x != nil {
+		return x.ImagesFit
+	}
+	return false
+}
+
 var File_assay_v1_product_archives_proto protoreflect.FileDescriptor
 
 const file_assay_v1_product_archives_proto_rawDesc = "" +
 	"\n" +
-	"\x1fassay/v1/product_archives.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\"E\n" +
+	"\x1fassay/v1/product_archives.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\"E\n" +
 	"\x14ExportProductRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
 	"\btest_set\x18\x02 \x01(\bR\atestSet\"+\n" +
@@ -273,10 +381,20 @@ const file_assay_v1_product_archives_proto_rawDesc = "" +
 	"\x15ImportProductResponse\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
 	"\x05draft\x18\x02 \x01(\tR\x05draft\x12\x14\n" +
-	"\x05notes\x18\x03 \x03(\tR\x05notes2\xcf\x01\n" +
+	"\x05notes\x18\x03 \x03(\tR\x05notes\"1\n" +
+	"\x1bPreviewProductExportRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"}\n" +
+	"\x1cPreviewProductExportResponse\x12\x1f\n" +
+	"\vimage_bytes\x18\x01 \x01(\x03R\n" +
+	"imageBytes\x12\x1d\n" +
+	"\n" +
+	"room_bytes\x18\x02 \x01(\x03R\troomBytes\x12\x1d\n" +
+	"\n" +
+	"images_fit\x18\x03 \x01(\bR\timagesFit2\xe9\x02\n" +
 	"\x15ProductArchiveService\x12Z\n" +
 	"\rExportProduct\x12\x1e.assay.v1.ExportProductRequest\x1a\x1f.assay.v1.ExportProductResponse\"\x06\x8a\xb5\x18\x02\b\t0\x01\x12Z\n" +
-	"\rImportProduct\x12\x1e.assay.v1.ImportProductRequest\x1a\x1f.assay.v1.ImportProductResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01B6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\rImportProduct\x12\x1e.assay.v1.ImportProductRequest\x1a\x1f.assay.v1.ImportProductResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12\x97\x01\n" +
+	"\x14PreviewProductExport\x12%.assay.v1.PreviewProductExportRequest\x1a&.assay.v1.PreviewProductExportResponse\"0\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02$\x12\"/v1/recipes/{name}/archive/previewB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_product_archives_proto_rawDescOnce sync.Once
@@ -290,20 +408,24 @@ func file_assay_v1_product_archives_proto_rawDescGZIP() []byte {
 	return file_assay_v1_product_archives_proto_rawDescData
 }
 
-var file_assay_v1_product_archives_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_assay_v1_product_archives_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_assay_v1_product_archives_proto_goTypes = []any{
-	(*ExportProductRequest)(nil),  // 0: assay.v1.ExportProductRequest
-	(*ExportProductResponse)(nil), // 1: assay.v1.ExportProductResponse
-	(*ImportProductRequest)(nil),  // 2: assay.v1.ImportProductRequest
-	(*ImportProductResponse)(nil), // 3: assay.v1.ImportProductResponse
+	(*ExportProductRequest)(nil),         // 0: assay.v1.ExportProductRequest
+	(*ExportProductResponse)(nil),        // 1: assay.v1.ExportProductResponse
+	(*ImportProductRequest)(nil),         // 2: assay.v1.ImportProductRequest
+	(*ImportProductResponse)(nil),        // 3: assay.v1.ImportProductResponse
+	(*PreviewProductExportRequest)(nil),  // 4: assay.v1.PreviewProductExportRequest
+	(*PreviewProductExportResponse)(nil), // 5: assay.v1.PreviewProductExportResponse
 }
 var file_assay_v1_product_archives_proto_depIdxs = []int32{
 	0, // 0: assay.v1.ProductArchiveService.ExportProduct:input_type -> assay.v1.ExportProductRequest
 	2, // 1: assay.v1.ProductArchiveService.ImportProduct:input_type -> assay.v1.ImportProductRequest
-	1, // 2: assay.v1.ProductArchiveService.ExportProduct:output_type -> assay.v1.ExportProductResponse
-	3, // 3: assay.v1.ProductArchiveService.ImportProduct:output_type -> assay.v1.ImportProductResponse
-	2, // [2:4] is the sub-list for method output_type
-	0, // [0:2] is the sub-list for method input_type
+	4, // 2: assay.v1.ProductArchiveService.PreviewProductExport:input_type -> assay.v1.PreviewProductExportRequest
+	1, // 3: assay.v1.ProductArchiveService.ExportProduct:output_type -> assay.v1.ExportProductResponse
+	3, // 4: assay.v1.ProductArchiveService.ImportProduct:output_type -> assay.v1.ImportProductResponse
+	5, // 5: assay.v1.ProductArchiveService.PreviewProductExport:output_type -> assay.v1.PreviewProductExportResponse
+	3, // [3:6] is the sub-list for method output_type
+	0, // [0:3] is the sub-list for method input_type
 	0, // [0:0] is the sub-list for extension type_name
 	0, // [0:0] is the sub-list for extension extendee
 	0, // [0:0] is the sub-list for field type_name
@@ -321,7 +443,7 @@ func file_assay_v1_product_archives_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_product_archives_proto_rawDesc), len(file_assay_v1_product_archives_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,8 +19,9 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	ProductArchiveService_ExportProduct_FullMethodName = "/assay.v1.ProductArchiveService/ExportProduct"
-	ProductArchiveService_ImportProduct_FullMethodName = "/assay.v1.ProductArchiveService/ImportProduct"
+	ProductArchiveService_ExportProduct_FullMethodName        = "/assay.v1.ProductArchiveService/ExportProduct"
+	ProductArchiveService_ImportProduct_FullMethodName        = "/assay.v1.ProductArchiveService/ImportProduct"
+	ProductArchiveService_PreviewProductExport_FullMethodName = "/assay.v1.ProductArchiveService/PreviewProductExport"
 )
 
 // ProductArchiveServiceClient is the client API for ProductArchiveService service.
@@ -34,6 +35,8 @@ type ProductArchiveServiceClient interface {
 	// Imports a recipe and its models from an archive, as a draft that is not active yet. Names that are already in use
 	// are changed. A failed import changes nothing.
 	ImportProduct(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[ImportProductRequest, ImportProductResponse], error)
+	// Says whether a product's images would fit into its file.
+	PreviewProductExport(ctx context.Context, in *PreviewProductExportRequest, opts ...grpc.CallOption) (*PreviewProductExportResponse, error)
 }
 
 type productArchiveServiceClient struct {
@@ -76,6 +79,16 @@ func (c *productArchiveServiceClient) ImportProduct(ctx context.Context, opts ..
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type ProductArchiveService_ImportProductClient = grpc.ClientStreamingClient[ImportProductRequest, ImportProductResponse]
 
+func (c *productArchiveServiceClient) PreviewProductExport(ctx context.Context, in *PreviewProductExportRequest, opts ...grpc.CallOption) (*PreviewProductExportResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PreviewProductExportResponse)
+	err := c.cc.Invoke(ctx, ProductArchiveService_PreviewProductExport_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ProductArchiveServiceServer is the server API for ProductArchiveService service.
 // All implementations must embed UnimplementedProductArchiveServiceServer
 // for forward compatibility.
@@ -87,6 +100,8 @@ type ProductArchiveServiceServer interface {
 	// Imports a recipe and its models from an archive, as a draft that is not active yet. Names that are already in use
 	// are changed. A failed import changes nothing.
 	ImportProduct(grpc.ClientStreamingServer[ImportProductRequest, ImportProductResponse]) error
+	// Says whether a product's images would fit into its file.
+	PreviewProductExport(context.Context, *PreviewProductExportRequest) (*PreviewProductExportResponse, error)
 	mustEmbedUnimplementedProductArchiveServiceServer()
 }
 
@@ -102,6 +117,9 @@ func (UnimplementedProductArchiveServiceServer) ExportProduct(*ExportProductRequ
 }
 func (UnimplementedProductArchiveServiceServer) ImportProduct(grpc.ClientStreamingServer[ImportProductRequest, ImportProductResponse]) error {
 	return status.Error(codes.Unimplemented, "method ImportProduct not implemented")
+}
+func (UnimplementedProductArchiveServiceServer) PreviewProductExport(context.Context, *PreviewProductExportRequest) (*PreviewProductExportResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PreviewProductExport not implemented")
 }
 func (UnimplementedProductArchiveServiceServer) mustEmbedUnimplementedProductArchiveServiceServer() {}
 func (UnimplementedProductArchiveServiceServer) testEmbeddedByValue()                               {}
@@ -142,13 +160,36 @@ func _ProductArchiveService_ImportProduct_Handler(srv interface{}, stream grpc.S
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type ProductArchiveService_ImportProductServer = grpc.ClientStreamingServer[ImportProductRequest, ImportProductResponse]
 
+func _ProductArchiveService_PreviewProductExport_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PreviewProductExportRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ProductArchiveServiceServer).PreviewProductExport(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ProductArchiveService_PreviewProductExport_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ProductArchiveServiceServer).PreviewProductExport(ctx, req.(*PreviewProductExportRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // ProductArchiveService_ServiceDesc is the grpc.ServiceDesc for ProductArchiveService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
 var ProductArchiveService_ServiceDesc = grpc.ServiceDesc{
 	ServiceName: "assay.v1.ProductArchiveService",
 	HandlerType: (*ProductArchiveServiceServer)(nil),
-	Methods:     []grpc.MethodDesc{},
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "PreviewProductExport",
+			Handler:    _ProductArchiveService_PreviewProductExport_Handler,
+		},
+	},
 	Streams: []grpc.StreamDesc{
 		{
 			StreamName:    "ExportProduct",

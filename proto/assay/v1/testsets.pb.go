@@ -36,7 +36,7 @@ const (
 	TestKind_TEST_KIND_FALSE_CALL TestKind = 3
 	// The image shows a good part. Either an operator confirmed a PASS, or the image was uploaded as good.
 	TestKind_TEST_KIND_GOOD TestKind = 4
-	// The image has no label any more. It was added by hand, and the operator's decision on it was later withdrawn.
+	// The image has no label. It was collected and is not confirmed yet, or the operator's decision on it was withdrawn.
 	TestKind_TEST_KIND_UNDECIDED TestKind = 5
 )
 
@@ -85,6 +85,58 @@ func (x TestKind) Number() protoreflect.EnumNumber {
 // Deprecated: Use TestKind.Descriptor instead.
 func (TestKind) EnumDescriptor() ([]byte, []int) {
 	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{0}
+}
+
+// What an image is used for. The gate checks every bad image, whatever its use.
+type ImageUse int32
+
+const (
+	// No engineer has chosen a use. The image is tested and not taught, but learning from decisions may use its result.
+	ImageUse_IMAGE_USE_UNSPECIFIED ImageUse = 0
+	ImageUse_IMAGE_USE_TEACHING    ImageUse = 1
+	// An engineer has reserved the image for testing, so no model learns it.
+	ImageUse_IMAGE_USE_TESTING ImageUse = 2
+)
+
+// Enum value maps for ImageUse.
+var (
+	ImageUse_name = map[int32]string{
+		0: "IMAGE_USE_UNSPECIFIED",
+		1: "IMAGE_USE_TEACHING",
+		2: "IMAGE_USE_TESTING",
+	}
+	ImageUse_value = map[string]int32{
+		"IMAGE_USE_UNSPECIFIED": 0,
+		"IMAGE_USE_TEACHING":    1,
+		"IMAGE_USE_TESTING":     2,
+	}
+)
+
+func (x ImageUse) Enum() *ImageUse {
+	p := new(ImageUse)
+	*p = x
+	return p
+}
+
+func (x ImageUse) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ImageUse) Descriptor() protoreflect.EnumDescriptor {
+	return file_assay_v1_testsets_proto_enumTypes[1].Descriptor()
+}
+
+func (ImageUse) Type() protoreflect.EnumType {
+	return &file_assay_v1_testsets_proto_enumTypes[1]
+}
+
+func (x ImageUse) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ImageUse.Descriptor instead.
+func (ImageUse) EnumDescriptor() ([]byte, []int) {
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{1}
 }
 
 // Numbers of items by kind.
@@ -309,8 +361,10 @@ type TestItem struct {
 	// The item was added by hand, so it is never dropped automatically.
 	Pinned bool `protobuf:"varint,14,opt,name=pinned,proto3" json:"pinned,omitempty"`
 	// The user who added the item, or who last reviewed it.
-	By            string                 `protobuf:"bytes,15,opt,name=by,proto3" json:"by,omitempty"`
-	At            *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=at,proto3" json:"at,omitempty"`
+	By string                 `protobuf:"bytes,15,opt,name=by,proto3" json:"by,omitempty"`
+	At *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=at,proto3" json:"at,omitempty"`
+	// Images with one serial, or with the same bytes, have the same use.
+	Use           ImageUse `protobuf:"varint,17,opt,name=use,proto3,enum=assay.v1.ImageUse" json:"use,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -455,6 +509,13 @@ func (x *TestItem) GetAt() *timestamppb.Timestamp {
 		return x.At
 	}
 	return nil
+}
+
+func (x *TestItem) GetUse() ImageUse {
+	if x != nil {
+		return x.Use
+	}
+	return ImageUse_IMAGE_USE_UNSPECIFIED
 }
 
 type ListTestSetsRequest struct {
@@ -699,7 +760,9 @@ type TestSetAddition struct {
 	// An explanation for each file that was not added.
 	Rejected []string `protobuf:"bytes,5,rep,name=rejected,proto3" json:"rejected,omitempty"`
 	// The set after the addition.
-	Set           *TestSet `protobuf:"bytes,6,opt,name=set,proto3" json:"set,omitempty"`
+	Set *TestSet `protobuf:"bytes,6,opt,name=set,proto3" json:"set,omitempty"`
+	// The names of the files that the set already has for the other use. They keep that use.
+	OtherUse      []string `protobuf:"bytes,7,rep,name=other_use,json=otherUse,proto3" json:"other_use,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -772,6 +835,13 @@ func (x *TestSetAddition) GetRejected() []string {
 func (x *TestSetAddition) GetSet() *TestSet {
 	if x != nil {
 		return x.Set
+	}
+	return nil
+}
+
+func (x *TestSetAddition) GetOtherUse() []string {
+	if x != nil {
+		return x.OtherUse
 	}
 	return nil
 }
@@ -1007,8 +1077,9 @@ type TestFilesHeader struct {
 	View      string `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
 	Reference string `protobuf:"bytes,3,opt,name=reference,proto3" json:"reference,omitempty"`
 	// The requester's name. With a credential, its name is recorded instead.
-	By            string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
-	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	By            string   `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	Reason        string   `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	Use           ImageUse `protobuf:"varint,6,opt,name=use,proto3,enum=assay.v1.ImageUse" json:"use,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1076,6 +1147,13 @@ func (x *TestFilesHeader) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *TestFilesHeader) GetUse() ImageUse {
+	if x != nil {
+		return x.Use
+	}
+	return ImageUse_IMAGE_USE_UNSPECIFIED
 }
 
 type AddTestFilesResponse struct {
@@ -1341,11 +1419,162 @@ func (x *RemoveTestSetResponse) GetRemoved() int32 {
 	return 0
 }
 
+type UpdateTestItemsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The ids of up to 1000 items.
+	Items []string `protobuf:"bytes,2,rep,name=items,proto3" json:"items,omitempty"`
+	// The new label, GOOD or DEFECTIVE. By default, the label stays.
+	Truth Truth `protobuf:"varint,3,opt,name=truth,proto3,enum=assay.v1.Truth" json:"truth,omitempty"`
+	// The new use, which also applies to the other images of the same parts. By default, the use stays.
+	Use ImageUse `protobuf:"varint,4,opt,name=use,proto3,enum=assay.v1.ImageUse" json:"use,omitempty"`
+	// Whether to replace each image's boxes with `boxes`.
+	SetBoxes bool `protobuf:"varint,5,opt,name=set_boxes,json=setBoxes,proto3" json:"set_boxes,omitempty"`
+	// Up to 32 boxes around the defects, in pixels of the image.
+	Boxes []*Box `protobuf:"bytes,6,rep,name=boxes,proto3" json:"boxes,omitempty"`
+	// The requester's name. With a credential, its name is recorded instead.
+	By            string `protobuf:"bytes,7,opt,name=by,proto3" json:"by,omitempty"`
+	Reason        string `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateTestItemsRequest) Reset() {
+	*x = UpdateTestItemsRequest{}
+	mi := &file_assay_v1_testsets_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateTestItemsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateTestItemsRequest) ProtoMessage() {}
+
+func (x *UpdateTestItemsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_testsets_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateTestItemsRequest.ProtoReflect.Descriptor instead.
+func (*UpdateTestItemsRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *UpdateTestItemsRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *UpdateTestItemsRequest) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+func (x *UpdateTestItemsRequest) GetTruth() Truth {
+	if x != nil {
+		return x.Truth
+	}
+	return Truth_TRUTH_UNSPECIFIED
+}
+
+func (x *UpdateTestItemsRequest) GetUse() ImageUse {
+	if x != nil {
+		return x.Use
+	}
+	return ImageUse_IMAGE_USE_UNSPECIFIED
+}
+
+func (x *UpdateTestItemsRequest) GetSetBoxes() bool {
+	if x != nil {
+		return x.SetBoxes
+	}
+	return false
+}
+
+func (x *UpdateTestItemsRequest) GetBoxes() []*Box {
+	if x != nil {
+		return x.Boxes
+	}
+	return nil
+}
+
+func (x *UpdateTestItemsRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *UpdateTestItemsRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+type UpdateTestItemsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of images that have changed.
+	Updated       int32 `protobuf:"varint,1,opt,name=updated,proto3" json:"updated,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateTestItemsResponse) Reset() {
+	*x = UpdateTestItemsResponse{}
+	mi := &file_assay_v1_testsets_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateTestItemsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateTestItemsResponse) ProtoMessage() {}
+
+func (x *UpdateTestItemsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_testsets_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateTestItemsResponse.ProtoReflect.Descriptor instead.
+func (*UpdateTestItemsResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *UpdateTestItemsResponse) GetUpdated() int32 {
+	if x != nil {
+		return x.Updated
+	}
+	return 0
+}
+
 var File_assay_v1_testsets_proto protoreflect.FileDescriptor
 
 const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\n" +
-	"\x17assay/v1/testsets.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x17assay/v1/products.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x93\x01\n" +
+	"\x17assay/v1/testsets.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x17assay/v1/products.proto\x1a\x16assay/v1/results.proto\x1a\x19assay/v1/thresholds.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x93\x01\n" +
 	"\n" +
 	"TestCounts\x12\x18\n" +
 	"\aescapes\x18\x01 \x01(\x05R\aescapes\x12\x18\n" +
@@ -1363,7 +1592,7 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x05bytes\x18\x06 \x01(\x03R\x05bytes\x12.\n" +
 	"\adropped\x18\a \x01(\v2\x14.assay.v1.TestCountsR\adropped\x12\x16\n" +
 	"\x06digest\x18\b \x01(\tR\x06digest\x12#\n" +
-	"\rdefect_digest\x18\t \x01(\tR\fdefectDigest\"\xc4\x03\n" +
+	"\rdefect_digest\x18\t \x01(\tR\fdefectDigest\"\xea\x03\n" +
 	"\bTestItem\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12&\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x12.assay.v1.TestKindR\x04kind\x12\x16\n" +
@@ -1381,7 +1610,8 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x05boxes\x18\r \x03(\v2\r.assay.v1.BoxR\x05boxes\x12\x16\n" +
 	"\x06pinned\x18\x0e \x01(\bR\x06pinned\x12\x0e\n" +
 	"\x02by\x18\x0f \x01(\tR\x02by\x12*\n" +
-	"\x02at\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"-\n" +
+	"\x02at\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12$\n" +
+	"\x03use\x18\x11 \x01(\x0e2\x12.assay.v1.ImageUseR\x03use\"-\n" +
 	"\x13ListTestSetsRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\"=\n" +
 	"\x14ListTestSetsResponse\x12%\n" +
@@ -1396,14 +1626,15 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x12GetTestSetResponse\x12#\n" +
 	"\x03set\x18\x01 \x01(\v2\x11.assay.v1.TestSetR\x03set\x12(\n" +
 	"\x05items\x18\x02 \x03(\v2\x12.assay.v1.TestItemR\x05items\x12&\n" +
-	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\xb3\x01\n" +
+	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\xd0\x01\n" +
 	"\x0fTestSetAddition\x12\x14\n" +
 	"\x05added\x18\x01 \x01(\x05R\x05added\x12\x14\n" +
 	"\x05known\x18\x02 \x01(\x05R\x05known\x12\x19\n" +
 	"\bno_truth\x18\x03 \x01(\x05R\anoTruth\x12\x18\n" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
 	"\brejected\x18\x05 \x03(\tR\brejected\x12#\n" +
-	"\x03set\x18\x06 \x01(\v2\x11.assay.v1.TestSetR\x03set\"\x9d\x01\n" +
+	"\x03set\x18\x06 \x01(\v2\x11.assay.v1.TestSetR\x03set\x12\x1b\n" +
+	"\tother_use\x18\a \x03(\tR\botherUse\"\x9d\x01\n" +
 	"\x15AddTestResultsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aresults\x18\x02 \x03(\tR\aresults\x12.\n" +
@@ -1416,13 +1647,14 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x06header\x18\x01 \x01(\v2\x19.assay.v1.TestFilesHeaderH\x00R\x06header\x12,\n" +
 	"\x04file\x18\x02 \x01(\v2\x16.assay.v1.LabelledFileH\x00R\x04file\x12\x16\n" +
 	"\x05chunk\x18\x03 \x01(\fH\x00R\x05chunkB\t\n" +
-	"\amessage\"\x7f\n" +
+	"\amessage\"\xa5\x01\n" +
 	"\x0fTestFilesHeader\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04view\x18\x02 \x01(\tR\x04view\x12\x1c\n" +
 	"\treference\x18\x03 \x01(\tR\treference\x12\x0e\n" +
 	"\x02by\x18\x04 \x01(\tR\x02by\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"M\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12$\n" +
+	"\x03use\x18\x06 \x01(\x0e2\x12.assay.v1.ImageUseR\x03use\"M\n" +
 	"\x14AddTestFilesResponse\x125\n" +
 	"\baddition\x18\x01 \x01(\v2\x19.assay.v1.TestSetAdditionR\baddition\"j\n" +
 	"\x16RemoveTestItemsRequest\x12\x12\n" +
@@ -1437,14 +1669,29 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\"1\n" +
 	"\x15RemoveTestSetResponse\x12\x18\n" +
-	"\aremoved\x18\x01 \x01(\x05R\aremoved*\x98\x01\n" +
+	"\aremoved\x18\x01 \x01(\x05R\aremoved\"\xf9\x01\n" +
+	"\x16UpdateTestItemsRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05items\x18\x02 \x03(\tR\x05items\x12%\n" +
+	"\x05truth\x18\x03 \x01(\x0e2\x0f.assay.v1.TruthR\x05truth\x12$\n" +
+	"\x03use\x18\x04 \x01(\x0e2\x12.assay.v1.ImageUseR\x03use\x12\x1b\n" +
+	"\tset_boxes\x18\x05 \x01(\bR\bsetBoxes\x12#\n" +
+	"\x05boxes\x18\x06 \x03(\v2\r.assay.v1.BoxR\x05boxes\x12\x0e\n" +
+	"\x02by\x18\a \x01(\tR\x02by\x12\x16\n" +
+	"\x06reason\x18\b \x01(\tR\x06reason\"3\n" +
+	"\x17UpdateTestItemsResponse\x12\x18\n" +
+	"\aupdated\x18\x01 \x01(\x05R\aupdated*\x98\x01\n" +
 	"\bTestKind\x12\x19\n" +
 	"\x15TEST_KIND_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10TEST_KIND_ESCAPE\x10\x01\x12\x14\n" +
 	"\x10TEST_KIND_DEFECT\x10\x02\x12\x18\n" +
 	"\x14TEST_KIND_FALSE_CALL\x10\x03\x12\x12\n" +
 	"\x0eTEST_KIND_GOOD\x10\x04\x12\x17\n" +
-	"\x13TEST_KIND_UNDECIDED\x10\x052\xd5\x05\n" +
+	"\x13TEST_KIND_UNDECIDED\x10\x05*T\n" +
+	"\bImageUse\x12\x19\n" +
+	"\x15IMAGE_USE_UNSPECIFIED\x10\x00\x12\x16\n" +
+	"\x12IMAGE_USE_TEACHING\x10\x01\x12\x15\n" +
+	"\x11IMAGE_USE_TESTING\x10\x022\xe1\x06\n" +
 	"\x0eTestSetService\x12k\n" +
 	"\fListTestSets\x12\x1d.assay.v1.ListTestSetsRequest\x1a\x1e.assay.v1.ListTestSetsResponse\"\x1c\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x0e\x12\f/v1/testsets\x12l\n" +
 	"\n" +
@@ -1452,7 +1699,8 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x0eAddTestResults\x12\x1f.assay.v1.AddTestResultsRequest\x1a .assay.v1.AddTestResultsResponse\".\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/v1/testsets/{name}/results\x12W\n" +
 	"\fAddTestFiles\x12\x1d.assay.v1.AddTestFilesRequest\x1a\x1e.assay.v1.AddTestFilesResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12\x89\x01\n" +
 	"\x0fRemoveTestItems\x12 .assay.v1.RemoveTestItemsRequest\x1a!.assay.v1.RemoveTestItemsResponse\"1\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02%:\x01*\" /v1/testsets/{name}/items/remove\x12}\n" +
-	"\rRemoveTestSet\x12\x1e.assay.v1.RemoveTestSetRequest\x1a\x1f.assay.v1.RemoveTestSetResponse\"+\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/v1/testsets/{name}/removeB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\rRemoveTestSet\x12\x1e.assay.v1.RemoveTestSetRequest\x1a\x1f.assay.v1.RemoveTestSetResponse\"+\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/v1/testsets/{name}/remove\x12\x89\x01\n" +
+	"\x0fUpdateTestItems\x12 .assay.v1.UpdateTestItemsRequest\x1a!.assay.v1.UpdateTestItemsResponse\"1\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02%:\x01*\" /v1/testsets/{name}/items/updateB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_testsets_proto_rawDescOnce sync.Once
@@ -1466,68 +1714,79 @@ func file_assay_v1_testsets_proto_rawDescGZIP() []byte {
 	return file_assay_v1_testsets_proto_rawDescData
 }
 
-var file_assay_v1_testsets_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_testsets_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_assay_v1_testsets_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_assay_v1_testsets_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_assay_v1_testsets_proto_goTypes = []any{
 	(TestKind)(0),                   // 0: assay.v1.TestKind
-	(*TestCounts)(nil),              // 1: assay.v1.TestCounts
-	(*TestSet)(nil),                 // 2: assay.v1.TestSet
-	(*TestItem)(nil),                // 3: assay.v1.TestItem
-	(*ListTestSetsRequest)(nil),     // 4: assay.v1.ListTestSetsRequest
-	(*ListTestSetsResponse)(nil),    // 5: assay.v1.ListTestSetsResponse
-	(*GetTestSetRequest)(nil),       // 6: assay.v1.GetTestSetRequest
-	(*GetTestSetResponse)(nil),      // 7: assay.v1.GetTestSetResponse
-	(*TestSetAddition)(nil),         // 8: assay.v1.TestSetAddition
-	(*AddTestResultsRequest)(nil),   // 9: assay.v1.AddTestResultsRequest
-	(*AddTestResultsResponse)(nil),  // 10: assay.v1.AddTestResultsResponse
-	(*AddTestFilesRequest)(nil),     // 11: assay.v1.AddTestFilesRequest
-	(*TestFilesHeader)(nil),         // 12: assay.v1.TestFilesHeader
-	(*AddTestFilesResponse)(nil),    // 13: assay.v1.AddTestFilesResponse
-	(*RemoveTestItemsRequest)(nil),  // 14: assay.v1.RemoveTestItemsRequest
-	(*RemoveTestItemsResponse)(nil), // 15: assay.v1.RemoveTestItemsResponse
-	(*RemoveTestSetRequest)(nil),    // 16: assay.v1.RemoveTestSetRequest
-	(*RemoveTestSetResponse)(nil),   // 17: assay.v1.RemoveTestSetResponse
-	(*FrameKey)(nil),                // 18: assay.v1.FrameKey
-	(*ImageInfo)(nil),               // 19: assay.v1.ImageInfo
-	(*Box)(nil),                     // 20: assay.v1.Box
-	(*timestamppb.Timestamp)(nil),   // 21: google.protobuf.Timestamp
-	(*ResultFilter)(nil),            // 22: assay.v1.ResultFilter
-	(*LabelledFile)(nil),            // 23: assay.v1.LabelledFile
+	(ImageUse)(0),                   // 1: assay.v1.ImageUse
+	(*TestCounts)(nil),              // 2: assay.v1.TestCounts
+	(*TestSet)(nil),                 // 3: assay.v1.TestSet
+	(*TestItem)(nil),                // 4: assay.v1.TestItem
+	(*ListTestSetsRequest)(nil),     // 5: assay.v1.ListTestSetsRequest
+	(*ListTestSetsResponse)(nil),    // 6: assay.v1.ListTestSetsResponse
+	(*GetTestSetRequest)(nil),       // 7: assay.v1.GetTestSetRequest
+	(*GetTestSetResponse)(nil),      // 8: assay.v1.GetTestSetResponse
+	(*TestSetAddition)(nil),         // 9: assay.v1.TestSetAddition
+	(*AddTestResultsRequest)(nil),   // 10: assay.v1.AddTestResultsRequest
+	(*AddTestResultsResponse)(nil),  // 11: assay.v1.AddTestResultsResponse
+	(*AddTestFilesRequest)(nil),     // 12: assay.v1.AddTestFilesRequest
+	(*TestFilesHeader)(nil),         // 13: assay.v1.TestFilesHeader
+	(*AddTestFilesResponse)(nil),    // 14: assay.v1.AddTestFilesResponse
+	(*RemoveTestItemsRequest)(nil),  // 15: assay.v1.RemoveTestItemsRequest
+	(*RemoveTestItemsResponse)(nil), // 16: assay.v1.RemoveTestItemsResponse
+	(*RemoveTestSetRequest)(nil),    // 17: assay.v1.RemoveTestSetRequest
+	(*RemoveTestSetResponse)(nil),   // 18: assay.v1.RemoveTestSetResponse
+	(*UpdateTestItemsRequest)(nil),  // 19: assay.v1.UpdateTestItemsRequest
+	(*UpdateTestItemsResponse)(nil), // 20: assay.v1.UpdateTestItemsResponse
+	(*FrameKey)(nil),                // 21: assay.v1.FrameKey
+	(*ImageInfo)(nil),               // 22: assay.v1.ImageInfo
+	(*Box)(nil),                     // 23: assay.v1.Box
+	(*timestamppb.Timestamp)(nil),   // 24: google.protobuf.Timestamp
+	(*ResultFilter)(nil),            // 25: assay.v1.ResultFilter
+	(*LabelledFile)(nil),            // 26: assay.v1.LabelledFile
+	(Truth)(0),                      // 27: assay.v1.Truth
 }
 var file_assay_v1_testsets_proto_depIdxs = []int32{
-	1,  // 0: assay.v1.TestSet.counts:type_name -> assay.v1.TestCounts
-	1,  // 1: assay.v1.TestSet.dropped:type_name -> assay.v1.TestCounts
+	2,  // 0: assay.v1.TestSet.counts:type_name -> assay.v1.TestCounts
+	2,  // 1: assay.v1.TestSet.dropped:type_name -> assay.v1.TestCounts
 	0,  // 2: assay.v1.TestItem.kind:type_name -> assay.v1.TestKind
-	18, // 3: assay.v1.TestItem.key:type_name -> assay.v1.FrameKey
-	19, // 4: assay.v1.TestItem.image:type_name -> assay.v1.ImageInfo
-	20, // 5: assay.v1.TestItem.boxes:type_name -> assay.v1.Box
-	21, // 6: assay.v1.TestItem.at:type_name -> google.protobuf.Timestamp
-	2,  // 7: assay.v1.ListTestSetsResponse.sets:type_name -> assay.v1.TestSet
-	2,  // 8: assay.v1.GetTestSetResponse.set:type_name -> assay.v1.TestSet
-	3,  // 9: assay.v1.GetTestSetResponse.items:type_name -> assay.v1.TestItem
-	2,  // 10: assay.v1.TestSetAddition.set:type_name -> assay.v1.TestSet
-	22, // 11: assay.v1.AddTestResultsRequest.filter:type_name -> assay.v1.ResultFilter
-	8,  // 12: assay.v1.AddTestResultsResponse.addition:type_name -> assay.v1.TestSetAddition
-	12, // 13: assay.v1.AddTestFilesRequest.header:type_name -> assay.v1.TestFilesHeader
-	23, // 14: assay.v1.AddTestFilesRequest.file:type_name -> assay.v1.LabelledFile
-	8,  // 15: assay.v1.AddTestFilesResponse.addition:type_name -> assay.v1.TestSetAddition
-	4,  // 16: assay.v1.TestSetService.ListTestSets:input_type -> assay.v1.ListTestSetsRequest
-	6,  // 17: assay.v1.TestSetService.GetTestSet:input_type -> assay.v1.GetTestSetRequest
-	9,  // 18: assay.v1.TestSetService.AddTestResults:input_type -> assay.v1.AddTestResultsRequest
-	11, // 19: assay.v1.TestSetService.AddTestFiles:input_type -> assay.v1.AddTestFilesRequest
-	14, // 20: assay.v1.TestSetService.RemoveTestItems:input_type -> assay.v1.RemoveTestItemsRequest
-	16, // 21: assay.v1.TestSetService.RemoveTestSet:input_type -> assay.v1.RemoveTestSetRequest
-	5,  // 22: assay.v1.TestSetService.ListTestSets:output_type -> assay.v1.ListTestSetsResponse
-	7,  // 23: assay.v1.TestSetService.GetTestSet:output_type -> assay.v1.GetTestSetResponse
-	10, // 24: assay.v1.TestSetService.AddTestResults:output_type -> assay.v1.AddTestResultsResponse
-	13, // 25: assay.v1.TestSetService.AddTestFiles:output_type -> assay.v1.AddTestFilesResponse
-	15, // 26: assay.v1.TestSetService.RemoveTestItems:output_type -> assay.v1.RemoveTestItemsResponse
-	17, // 27: assay.v1.TestSetService.RemoveTestSet:output_type -> assay.v1.RemoveTestSetResponse
-	22, // [22:28] is the sub-list for method output_type
-	16, // [16:22] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	21, // 3: assay.v1.TestItem.key:type_name -> assay.v1.FrameKey
+	22, // 4: assay.v1.TestItem.image:type_name -> assay.v1.ImageInfo
+	23, // 5: assay.v1.TestItem.boxes:type_name -> assay.v1.Box
+	24, // 6: assay.v1.TestItem.at:type_name -> google.protobuf.Timestamp
+	1,  // 7: assay.v1.TestItem.use:type_name -> assay.v1.ImageUse
+	3,  // 8: assay.v1.ListTestSetsResponse.sets:type_name -> assay.v1.TestSet
+	3,  // 9: assay.v1.GetTestSetResponse.set:type_name -> assay.v1.TestSet
+	4,  // 10: assay.v1.GetTestSetResponse.items:type_name -> assay.v1.TestItem
+	3,  // 11: assay.v1.TestSetAddition.set:type_name -> assay.v1.TestSet
+	25, // 12: assay.v1.AddTestResultsRequest.filter:type_name -> assay.v1.ResultFilter
+	9,  // 13: assay.v1.AddTestResultsResponse.addition:type_name -> assay.v1.TestSetAddition
+	13, // 14: assay.v1.AddTestFilesRequest.header:type_name -> assay.v1.TestFilesHeader
+	26, // 15: assay.v1.AddTestFilesRequest.file:type_name -> assay.v1.LabelledFile
+	1,  // 16: assay.v1.TestFilesHeader.use:type_name -> assay.v1.ImageUse
+	9,  // 17: assay.v1.AddTestFilesResponse.addition:type_name -> assay.v1.TestSetAddition
+	27, // 18: assay.v1.UpdateTestItemsRequest.truth:type_name -> assay.v1.Truth
+	1,  // 19: assay.v1.UpdateTestItemsRequest.use:type_name -> assay.v1.ImageUse
+	23, // 20: assay.v1.UpdateTestItemsRequest.boxes:type_name -> assay.v1.Box
+	5,  // 21: assay.v1.TestSetService.ListTestSets:input_type -> assay.v1.ListTestSetsRequest
+	7,  // 22: assay.v1.TestSetService.GetTestSet:input_type -> assay.v1.GetTestSetRequest
+	10, // 23: assay.v1.TestSetService.AddTestResults:input_type -> assay.v1.AddTestResultsRequest
+	12, // 24: assay.v1.TestSetService.AddTestFiles:input_type -> assay.v1.AddTestFilesRequest
+	15, // 25: assay.v1.TestSetService.RemoveTestItems:input_type -> assay.v1.RemoveTestItemsRequest
+	17, // 26: assay.v1.TestSetService.RemoveTestSet:input_type -> assay.v1.RemoveTestSetRequest
+	19, // 27: assay.v1.TestSetService.UpdateTestItems:input_type -> assay.v1.UpdateTestItemsRequest
+	6,  // 28: assay.v1.TestSetService.ListTestSets:output_type -> assay.v1.ListTestSetsResponse
+	8,  // 29: assay.v1.TestSetService.GetTestSet:output_type -> assay.v1.GetTestSetResponse
+	11, // 30: assay.v1.TestSetService.AddTestResults:output_type -> assay.v1.AddTestResultsResponse
+	14, // 31: assay.v1.TestSetService.AddTestFiles:output_type -> assay.v1.AddTestFilesResponse
+	16, // 32: assay.v1.TestSetService.RemoveTestItems:output_type -> assay.v1.RemoveTestItemsResponse
+	18, // 33: assay.v1.TestSetService.RemoveTestSet:output_type -> assay.v1.RemoveTestSetResponse
+	20, // 34: assay.v1.TestSetService.UpdateTestItems:output_type -> assay.v1.UpdateTestItemsResponse
+	28, // [28:35] is the sub-list for method output_type
+	21, // [21:28] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_testsets_proto_init() }
@@ -1538,6 +1797,7 @@ func file_assay_v1_testsets_proto_init() {
 	file_assay_v1_options_proto_init()
 	file_assay_v1_products_proto_init()
 	file_assay_v1_results_proto_init()
+	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_testsets_proto_msgTypes[10].OneofWrappers = []any{
 		(*AddTestFilesRequest_Header)(nil),
@@ -1549,8 +1809,8 @@ func file_assay_v1_testsets_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_testsets_proto_rawDesc), len(file_assay_v1_testsets_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   17,
+			NumEnums:      2,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

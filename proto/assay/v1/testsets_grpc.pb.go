@@ -25,6 +25,7 @@ const (
 	TestSetService_AddTestFiles_FullMethodName    = "/assay.v1.TestSetService/AddTestFiles"
 	TestSetService_RemoveTestItems_FullMethodName = "/assay.v1.TestSetService/RemoveTestItems"
 	TestSetService_RemoveTestSet_FullMethodName   = "/assay.v1.TestSetService/RemoveTestSet"
+	TestSetService_UpdateTestItems_FullMethodName = "/assay.v1.TestSetService/UpdateTestItems"
 )
 
 // TestSetServiceClient is the client API for TestSetService service.
@@ -47,6 +48,11 @@ type TestSetServiceClient interface {
 	RemoveTestItems(ctx context.Context, in *RemoveTestItemsRequest, opts ...grpc.CallOption) (*RemoveTestItemsResponse, error)
 	// Removes all images from a test set. A reason is required if any of them shows a defect.
 	RemoveTestSet(ctx context.Context, in *RemoveTestSetRequest, opts ...grpc.CallOption) (*RemoveTestSetResponse, error)
+	// Changes the label, the boxes or the use of images atomically. It changes no result and no verdict. Calling a bad
+	// image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad,
+	// and an admin if the recipe has a release rule. Returns FAILED_PRECONDITION for the label GOOD if an operator has
+	// found a defect in the image's result.
+	UpdateTestItems(ctx context.Context, in *UpdateTestItemsRequest, opts ...grpc.CallOption) (*UpdateTestItemsResponse, error)
 }
 
 type testSetServiceClient struct {
@@ -120,6 +126,16 @@ func (c *testSetServiceClient) RemoveTestSet(ctx context.Context, in *RemoveTest
 	return out, nil
 }
 
+func (c *testSetServiceClient) UpdateTestItems(ctx context.Context, in *UpdateTestItemsRequest, opts ...grpc.CallOption) (*UpdateTestItemsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UpdateTestItemsResponse)
+	err := c.cc.Invoke(ctx, TestSetService_UpdateTestItems_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // TestSetServiceServer is the server API for TestSetService service.
 // All implementations must embed UnimplementedTestSetServiceServer
 // for forward compatibility.
@@ -140,6 +156,11 @@ type TestSetServiceServer interface {
 	RemoveTestItems(context.Context, *RemoveTestItemsRequest) (*RemoveTestItemsResponse, error)
 	// Removes all images from a test set. A reason is required if any of them shows a defect.
 	RemoveTestSet(context.Context, *RemoveTestSetRequest) (*RemoveTestSetResponse, error)
+	// Changes the label, the boxes or the use of images atomically. It changes no result and no verdict. Calling a bad
+	// image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad,
+	// and an admin if the recipe has a release rule. Returns FAILED_PRECONDITION for the label GOOD if an operator has
+	// found a defect in the image's result.
+	UpdateTestItems(context.Context, *UpdateTestItemsRequest) (*UpdateTestItemsResponse, error)
 	mustEmbedUnimplementedTestSetServiceServer()
 }
 
@@ -167,6 +188,9 @@ func (UnimplementedTestSetServiceServer) RemoveTestItems(context.Context, *Remov
 }
 func (UnimplementedTestSetServiceServer) RemoveTestSet(context.Context, *RemoveTestSetRequest) (*RemoveTestSetResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveTestSet not implemented")
+}
+func (UnimplementedTestSetServiceServer) UpdateTestItems(context.Context, *UpdateTestItemsRequest) (*UpdateTestItemsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method UpdateTestItems not implemented")
 }
 func (UnimplementedTestSetServiceServer) mustEmbedUnimplementedTestSetServiceServer() {}
 func (UnimplementedTestSetServiceServer) testEmbeddedByValue()                        {}
@@ -286,6 +310,24 @@ func _TestSetService_RemoveTestSet_Handler(srv interface{}, ctx context.Context,
 	return interceptor(ctx, in, info, handler)
 }
 
+func _TestSetService_UpdateTestItems_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UpdateTestItemsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(TestSetServiceServer).UpdateTestItems(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: TestSetService_UpdateTestItems_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(TestSetServiceServer).UpdateTestItems(ctx, req.(*UpdateTestItemsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // TestSetService_ServiceDesc is the grpc.ServiceDesc for TestSetService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -312,6 +354,10 @@ var TestSetService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RemoveTestSet",
 			Handler:    _TestSetService_RemoveTestSet_Handler,
+		},
+		{
+			MethodName: "UpdateTestItems",
+			Handler:    _TestSetService_UpdateTestItems_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -79,6 +79,71 @@ func (Truth) EnumDescriptor() ([]byte, []int) {
 	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{0}
 }
 
+// Where a part's score comes from. Only CHOSEN and HELD_OUT scores support an upper limit for an error rate.
+type ScoreSource int32
+
+const (
+	ScoreSource_SCORE_SOURCE_UNSPECIFIED ScoreSource = 0
+	// An image of the collection that a person uploaded or took in setup mode, and that the model has not learned.
+	ScoreSource_SCORE_SOURCE_CHOSEN ScoreSource = 1
+	// A taught image, which was scored by cross-validation.
+	ScoreSource_SCORE_SOURCE_HELD_OUT ScoreSource = 2
+	// An image of the collection that comes from production, and that the model has not learned.
+	ScoreSource_SCORE_SOURCE_RECORDED ScoreSource = 3
+	// An image of a taught part that has no held-out score, for example because Assay 0.2.0 taught the model. Its score
+	// is too good, so the chart leaves it out.
+	ScoreSource_SCORE_SOURCE_LEARNED ScoreSource = 4
+	// A recent production part.
+	ScoreSource_SCORE_SOURCE_LINE ScoreSource = 5
+)
+
+// Enum value maps for ScoreSource.
+var (
+	ScoreSource_name = map[int32]string{
+		0: "SCORE_SOURCE_UNSPECIFIED",
+		1: "SCORE_SOURCE_CHOSEN",
+		2: "SCORE_SOURCE_HELD_OUT",
+		3: "SCORE_SOURCE_RECORDED",
+		4: "SCORE_SOURCE_LEARNED",
+		5: "SCORE_SOURCE_LINE",
+	}
+	ScoreSource_value = map[string]int32{
+		"SCORE_SOURCE_UNSPECIFIED": 0,
+		"SCORE_SOURCE_CHOSEN":      1,
+		"SCORE_SOURCE_HELD_OUT":    2,
+		"SCORE_SOURCE_RECORDED":    3,
+		"SCORE_SOURCE_LEARNED":     4,
+		"SCORE_SOURCE_LINE":        5,
+	}
+)
+
+func (x ScoreSource) Enum() *ScoreSource {
+	p := new(ScoreSource)
+	*p = x
+	return p
+}
+
+func (x ScoreSource) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ScoreSource) Descriptor() protoreflect.EnumDescriptor {
+	return file_assay_v1_thresholds_proto_enumTypes[1].Descriptor()
+}
+
+func (ScoreSource) Type() protoreflect.EnumType {
+	return &file_assay_v1_thresholds_proto_enumTypes[1]
+}
+
+func (x ScoreSource) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ScoreSource.Descriptor instead.
+func (ScoreSource) EnumDescriptor() ([]byte, []int) {
+	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{1}
+}
+
 // The scores, from 0 to 1, at which a defect causes REVIEW or FAIL.
 type Thresholds struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -453,6 +518,8 @@ type ScoredPart struct {
 	Others Verdict `protobuf:"varint,8,opt,name=others,proto3,enum=assay.v1.Verdict" json:"others,omitempty"`
 	// True if a confirmed defect on this part is detected under another class.
 	FoundByOthers bool `protobuf:"varint,9,opt,name=found_by_others,json=foundByOthers,proto3" json:"found_by_others,omitempty"`
+	// Unless the source is LINE, `id` names an item of the collection.
+	Source        ScoreSource `protobuf:"varint,10,opt,name=source,proto3,enum=assay.v1.ScoreSource" json:"source,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -548,6 +615,13 @@ func (x *ScoredPart) GetFoundByOthers() bool {
 		return x.FoundByOthers
 	}
 	return false
+}
+
+func (x *ScoredPart) GetSource() ScoreSource {
+	if x != nil {
+		return x.Source
+	}
+	return ScoreSource_SCORE_SOURCE_UNSPECIFIED
 }
 
 // Counts the parts by the outcome that they would have had with the given thresholds.
@@ -700,7 +774,9 @@ type SaveThresholdsRequest struct {
 	// Only check that the recipe's text can be edited, and save nothing. The release checks are not run.
 	DryRun bool `protobuf:"varint,8,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	// Make the change even if it fails the release checks (see DraftService). A reason is then required.
-	Override      bool `protobuf:"varint,9,opt,name=override,proto3" json:"override,omitempty"`
+	Override bool `protobuf:"varint,9,opt,name=override,proto3" json:"override,omitempty"`
+	// The id of a draft to change instead of the active revision. A new draft then replaces it, and nothing is released.
+	Draft         string `protobuf:"bytes,10,opt,name=draft,proto3" json:"draft,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -798,12 +874,28 @@ func (x *SaveThresholdsRequest) GetOverride() bool {
 	return false
 }
 
+func (x *SaveThresholdsRequest) GetDraft() string {
+	if x != nil {
+		return x.Draft
+	}
+	return ""
+}
+
 type SaveThresholdsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The revision with the change, which is now active; 0 after a dry run.
 	Revision int32 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Names the nodes that have not got the revision.
-	Warning       string `protobuf:"bytes,2,opt,name=warning,proto3" json:"warning,omitempty"`
+	Warning string `protobuf:"bytes,2,opt,name=warning,proto3" json:"warning,omitempty"`
+	// The id of the new draft, if the request named a draft.
+	Draft string `protobuf:"bytes,3,opt,name=draft,proto3" json:"draft,omitempty"`
+	// The review_share, from 0 to 1, that is written with the threshold of a taught model so that learning keeps the
+	// choice. It is also set after a dry run. It is 0 if review_at stays, or if no share could be measured.
+	ReviewShare float64 `protobuf:"fixed64,4,opt,name=review_share,json=reviewShare,proto3" json:"review_share,omitempty"`
+	// The number of good parts on which review_share was measured.
+	ShareParts int32 `protobuf:"varint,5,opt,name=share_parts,json=shareParts,proto3" json:"share_parts,omitempty"`
+	// True if the threshold flags none of those parts. A new version's threshold then lies just above all good scores.
+	MarginNotKept bool `protobuf:"varint,6,opt,name=margin_not_kept,json=marginNotKept,proto3" json:"margin_not_kept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -852,6 +944,34 @@ func (x *SaveThresholdsResponse) GetWarning() string {
 	return ""
 }
 
+func (x *SaveThresholdsResponse) GetDraft() string {
+	if x != nil {
+		return x.Draft
+	}
+	return ""
+}
+
+func (x *SaveThresholdsResponse) GetReviewShare() float64 {
+	if x != nil {
+		return x.ReviewShare
+	}
+	return 0
+}
+
+func (x *SaveThresholdsResponse) GetShareParts() int32 {
+	if x != nil {
+		return x.ShareParts
+	}
+	return 0
+}
+
+func (x *SaveThresholdsResponse) GetMarginNotKept() bool {
+	if x != nil {
+		return x.MarginNotKept
+	}
+	return false
+}
+
 var File_assay_v1_thresholds_proto protoreflect.FileDescriptor
 
 const file_assay_v1_thresholds_proto_rawDesc = "" +
@@ -884,7 +1004,7 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\x11weakest_confirmed\x18\x05 \x01(\v2\x19.assay.v1.ConfirmedDefectR\x10weakestConfirmed\"?\n" +
 	"\x0fConfirmedDefect\x12\x16\n" +
 	"\x06result\x18\x01 \x01(\tR\x06result\x12\x14\n" +
-	"\x05score\x18\x02 \x01(\x01R\x05score\"\x9e\x02\n" +
+	"\x05score\x18\x02 \x01(\x01R\x05score\"\xcd\x02\n" +
 	"\n" +
 	"ScoredPart\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
@@ -896,7 +1016,9 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"countScore\x12\x14\n" +
 	"\x05floor\x18\a \x01(\x01R\x05floor\x12)\n" +
 	"\x06others\x18\b \x01(\x0e2\x11.assay.v1.VerdictR\x06others\x12&\n" +
-	"\x0ffound_by_others\x18\t \x01(\bR\rfoundByOthers\"\xef\x02\n" +
+	"\x0ffound_by_others\x18\t \x01(\bR\rfoundByOthers\x12-\n" +
+	"\x06source\x18\n" +
+	" \x01(\x0e2\x15.assay.v1.ScoreSourceR\x06source\"\xef\x02\n" +
 	"\x10ThresholdOutcome\x124\n" +
 	"\n" +
 	"thresholds\x18\x01 \x01(\v2\x14.assay.v1.ThresholdsR\n" +
@@ -912,7 +1034,7 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\x05saved\x18\t \x01(\x05R\x05saved\x12-\n" +
 	"\x12undecided_released\x18\n" +
 	" \x01(\x05R\x11undecidedReleased\x12(\n" +
-	"\aescapes\x18\v \x01(\v2\x0e.assay.v1.RateR\aescapes\"\x93\x02\n" +
+	"\aescapes\x18\v \x01(\v2\x0e.assay.v1.RateR\aescapes\"\xa9\x02\n" +
 	"\x15SaveThresholdsRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\tR\x06digest\x12!\n" +
@@ -924,17 +1046,31 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\x02by\x18\x06 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12\x17\n" +
 	"\adry_run\x18\b \x01(\bR\x06dryRun\x12\x1a\n" +
-	"\boverride\x18\t \x01(\bR\boverride\"N\n" +
+	"\boverride\x18\t \x01(\bR\boverride\x12\x14\n" +
+	"\x05draft\x18\n" +
+	" \x01(\tR\x05draft\"\xd0\x01\n" +
 	"\x16SaveThresholdsResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x05R\brevision\x12\x18\n" +
-	"\awarning\x18\x02 \x01(\tR\awarning*p\n" +
+	"\awarning\x18\x02 \x01(\tR\awarning\x12\x14\n" +
+	"\x05draft\x18\x03 \x01(\tR\x05draft\x12!\n" +
+	"\freview_share\x18\x04 \x01(\x01R\vreviewShare\x12\x1f\n" +
+	"\vshare_parts\x18\x05 \x01(\x05R\n" +
+	"shareParts\x12&\n" +
+	"\x0fmargin_not_kept\x18\x06 \x01(\bR\rmarginNotKept*p\n" +
 	"\x05Truth\x12\x15\n" +
 	"\x11TRUTH_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fTRUTH_UNDECIDED\x10\x01\x12\x0e\n" +
 	"\n" +
 	"TRUTH_GOOD\x10\x02\x12\x13\n" +
 	"\x0fTRUTH_DEFECTIVE\x10\x03\x12\x16\n" +
-	"\x12TRUTH_OTHER_DEFECT\x10\x042\x8f\x02\n" +
+	"\x12TRUTH_OTHER_DEFECT\x10\x04*\xab\x01\n" +
+	"\vScoreSource\x12\x1c\n" +
+	"\x18SCORE_SOURCE_UNSPECIFIED\x10\x00\x12\x17\n" +
+	"\x13SCORE_SOURCE_CHOSEN\x10\x01\x12\x19\n" +
+	"\x15SCORE_SOURCE_HELD_OUT\x10\x02\x12\x19\n" +
+	"\x15SCORE_SOURCE_RECORDED\x10\x03\x12\x18\n" +
+	"\x14SCORE_SOURCE_LEARNED\x10\x04\x12\x15\n" +
+	"\x11SCORE_SOURCE_LINE\x10\x052\x8f\x02\n" +
 	"\x10ThresholdService\x12q\n" +
 	"\tGetScores\x12\x1a.assay.v1.GetScoresRequest\x1a\x1b.assay.v1.GetScoresResponse\"+\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x1d\x12\x1b/v1/recipes/{recipe}/scores\x12\x87\x01\n" +
 	"\x0eSaveThresholds\x12\x1f.assay.v1.SaveThresholdsRequest\x1a .assay.v1.SaveThresholdsResponse\"2\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02$:\x01*\"\x1f/v1/recipes/{recipe}/thresholdsB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
@@ -951,46 +1087,48 @@ func file_assay_v1_thresholds_proto_rawDescGZIP() []byte {
 	return file_assay_v1_thresholds_proto_rawDescData
 }
 
-var file_assay_v1_thresholds_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_assay_v1_thresholds_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_assay_v1_thresholds_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_assay_v1_thresholds_proto_goTypes = []any{
 	(Truth)(0),                     // 0: assay.v1.Truth
-	(*Thresholds)(nil),             // 1: assay.v1.Thresholds
-	(*GetScoresRequest)(nil),       // 2: assay.v1.GetScoresRequest
-	(*GetScoresResponse)(nil),      // 3: assay.v1.GetScoresResponse
-	(*ClassScores)(nil),            // 4: assay.v1.ClassScores
-	(*ConfirmedDefect)(nil),        // 5: assay.v1.ConfirmedDefect
-	(*ScoredPart)(nil),             // 6: assay.v1.ScoredPart
-	(*ThresholdOutcome)(nil),       // 7: assay.v1.ThresholdOutcome
-	(*SaveThresholdsRequest)(nil),  // 8: assay.v1.SaveThresholdsRequest
-	(*SaveThresholdsResponse)(nil), // 9: assay.v1.SaveThresholdsResponse
-	(*RecipeRef)(nil),              // 10: assay.v1.RecipeRef
-	(*ModelRef)(nil),               // 11: assay.v1.ModelRef
-	(Verdict)(0),                   // 12: assay.v1.Verdict
-	(*Rate)(nil),                   // 13: assay.v1.Rate
+	(ScoreSource)(0),               // 1: assay.v1.ScoreSource
+	(*Thresholds)(nil),             // 2: assay.v1.Thresholds
+	(*GetScoresRequest)(nil),       // 3: assay.v1.GetScoresRequest
+	(*GetScoresResponse)(nil),      // 4: assay.v1.GetScoresResponse
+	(*ClassScores)(nil),            // 5: assay.v1.ClassScores
+	(*ConfirmedDefect)(nil),        // 6: assay.v1.ConfirmedDefect
+	(*ScoredPart)(nil),             // 7: assay.v1.ScoredPart
+	(*ThresholdOutcome)(nil),       // 8: assay.v1.ThresholdOutcome
+	(*SaveThresholdsRequest)(nil),  // 9: assay.v1.SaveThresholdsRequest
+	(*SaveThresholdsResponse)(nil), // 10: assay.v1.SaveThresholdsResponse
+	(*RecipeRef)(nil),              // 11: assay.v1.RecipeRef
+	(*ModelRef)(nil),               // 12: assay.v1.ModelRef
+	(Verdict)(0),                   // 13: assay.v1.Verdict
+	(*Rate)(nil),                   // 14: assay.v1.Rate
 }
 var file_assay_v1_thresholds_proto_depIdxs = []int32{
-	10, // 0: assay.v1.GetScoresResponse.recipe:type_name -> assay.v1.RecipeRef
-	11, // 1: assay.v1.GetScoresResponse.model:type_name -> assay.v1.ModelRef
-	4,  // 2: assay.v1.GetScoresResponse.classes:type_name -> assay.v1.ClassScores
-	6,  // 3: assay.v1.ClassScores.parts:type_name -> assay.v1.ScoredPart
-	7,  // 4: assay.v1.ClassScores.current:type_name -> assay.v1.ThresholdOutcome
-	7,  // 5: assay.v1.ClassScores.proposal:type_name -> assay.v1.ThresholdOutcome
-	5,  // 6: assay.v1.ClassScores.weakest_confirmed:type_name -> assay.v1.ConfirmedDefect
+	11, // 0: assay.v1.GetScoresResponse.recipe:type_name -> assay.v1.RecipeRef
+	12, // 1: assay.v1.GetScoresResponse.model:type_name -> assay.v1.ModelRef
+	5,  // 2: assay.v1.GetScoresResponse.classes:type_name -> assay.v1.ClassScores
+	7,  // 3: assay.v1.ClassScores.parts:type_name -> assay.v1.ScoredPart
+	8,  // 4: assay.v1.ClassScores.current:type_name -> assay.v1.ThresholdOutcome
+	8,  // 5: assay.v1.ClassScores.proposal:type_name -> assay.v1.ThresholdOutcome
+	6,  // 6: assay.v1.ClassScores.weakest_confirmed:type_name -> assay.v1.ConfirmedDefect
 	0,  // 7: assay.v1.ScoredPart.truth:type_name -> assay.v1.Truth
-	12, // 8: assay.v1.ScoredPart.others:type_name -> assay.v1.Verdict
-	1,  // 9: assay.v1.ThresholdOutcome.thresholds:type_name -> assay.v1.Thresholds
-	13, // 10: assay.v1.ThresholdOutcome.escapes:type_name -> assay.v1.Rate
-	1,  // 11: assay.v1.SaveThresholdsRequest.thresholds:type_name -> assay.v1.Thresholds
-	2,  // 12: assay.v1.ThresholdService.GetScores:input_type -> assay.v1.GetScoresRequest
-	8,  // 13: assay.v1.ThresholdService.SaveThresholds:input_type -> assay.v1.SaveThresholdsRequest
-	3,  // 14: assay.v1.ThresholdService.GetScores:output_type -> assay.v1.GetScoresResponse
-	9,  // 15: assay.v1.ThresholdService.SaveThresholds:output_type -> assay.v1.SaveThresholdsResponse
-	14, // [14:16] is the sub-list for method output_type
-	12, // [12:14] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	13, // 8: assay.v1.ScoredPart.others:type_name -> assay.v1.Verdict
+	1,  // 9: assay.v1.ScoredPart.source:type_name -> assay.v1.ScoreSource
+	2,  // 10: assay.v1.ThresholdOutcome.thresholds:type_name -> assay.v1.Thresholds
+	14, // 11: assay.v1.ThresholdOutcome.escapes:type_name -> assay.v1.Rate
+	2,  // 12: assay.v1.SaveThresholdsRequest.thresholds:type_name -> assay.v1.Thresholds
+	3,  // 13: assay.v1.ThresholdService.GetScores:input_type -> assay.v1.GetScoresRequest
+	9,  // 14: assay.v1.ThresholdService.SaveThresholds:input_type -> assay.v1.SaveThresholdsRequest
+	4,  // 15: assay.v1.ThresholdService.GetScores:output_type -> assay.v1.GetScoresResponse
+	10, // 16: assay.v1.ThresholdService.SaveThresholds:output_type -> assay.v1.SaveThresholdsResponse
+	15, // [15:17] is the sub-list for method output_type
+	13, // [13:15] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_thresholds_proto_init() }
@@ -1005,7 +1143,7 @@ func file_assay_v1_thresholds_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_thresholds_proto_rawDesc), len(file_assay_v1_thresholds_proto_rawDesc)),
-			NumEnums:      1,
+			NumEnums:      2,
 			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,

@@ -808,9 +808,11 @@ type TeachToolRequest struct {
 	Job string `protobuf:"bytes,12,opt,name=job,proto3" json:"job,omitempty"`
 	// Also add the training images to the recipe's test set. To see the training report first, leave this unset. Then
 	// repeat the request with the same `job` and this field set.
-	AddToTestSet  bool `protobuf:"varint,13,opt,name=add_to_test_set,json=addToTestSet,proto3" json:"add_to_test_set,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	AddToTestSet bool `protobuf:"varint,13,opt,name=add_to_test_set,json=addToTestSet,proto3" json:"add_to_test_set,omitempty"`
+	// Also teach from the images that the recipe's collection has for teaching. Their indices follow those of `results`.
+	FromCollection bool `protobuf:"varint,14,opt,name=from_collection,json=fromCollection,proto3" json:"from_collection,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *TeachToolRequest) Reset() {
@@ -930,6 +932,13 @@ func (x *TeachToolRequest) GetJob() string {
 func (x *TeachToolRequest) GetAddToTestSet() bool {
 	if x != nil {
 		return x.AddToTestSet
+	}
+	return false
+}
+
+func (x *TeachToolRequest) GetFromCollection() bool {
+	if x != nil {
+		return x.FromCollection
 	}
 	return false
 }
@@ -1069,7 +1078,7 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"SketchMark\x12\x12\n" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12'\n" +
 	"\x06points\x18\x02 \x03(\v2\x0f.assay.v1.PointR\x06points\x12\x14\n" +
-	"\x05label\x18\x03 \x01(\tR\x05label\"\x97\x03\n" +
+	"\x05label\x18\x03 \x01(\tR\x05label\"\xc0\x03\n" +
 	"\x10TeachToolRequest\x12.\n" +
 	"\x06edited\x18\x01 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x18\n" +
@@ -1085,7 +1094,8 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	" \x01(\x05R\x04size\x12\x17\n" +
 	"\adry_run\x18\v \x01(\bR\x06dryRun\x12\x10\n" +
 	"\x03job\x18\f \x01(\tR\x03job\x12%\n" +
-	"\x0fadd_to_test_set\x18\r \x01(\bR\faddToTestSet\"\xb4\x01\n" +
+	"\x0fadd_to_test_set\x18\r \x01(\bR\faddToTestSet\x12'\n" +
+	"\x0ffrom_collection\x18\x0e \x01(\bR\x0efromCollection\"\xb4\x01\n" +
 	"\x11TeachToolResponse\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12-\n" +
 	"\x05crops\x18\x02 \x03(\v2\x17.assay.v1.ScreenedImageR\x05crops\x120\n" +

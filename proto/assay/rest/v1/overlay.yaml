@@ -204,7 +204,7 @@ tags:
       Images with their truth, on which drafts are replayed. A recipe's own set has the recipe's name, and grows with
       the operators' decisions. Any other set is named RECIPE:LABEL.
   - name: Products
-    services: [ProductService, ProductArchiveService]
+    services: [ProductService, CollectionService, ProductArchiveService]
     description: Models that are taught from good images, and improved with operator decisions.
   - name: Sessions
     description: Logins of the review page. A program uses an API key instead.
@@ -578,6 +578,12 @@ neverNull:
   RecordDispositionsResponse: [result]
   RecordPartDispositionsResponse: [part]
   Repair: [at]
+  CollectionImage: [item]
+  CollectionSummary: [recipe, model]
+  GetCollectionResponse: [summary]
+  TestCollectionResponse: [summary]
+  TeachCollectionResponse: [taught]
+  Release: [time]
   CancelReplayResponse: [replay]
   GetReplayResponse: [replay]
   Replay: [draft, startedAt]
