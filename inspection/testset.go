@@ -17,8 +17,8 @@ const (
 	TestFalseCall TestKind = "false_call" // TestFalseCall is a good image that was wrongly flagged in production.
 	// TestGood is a passed image that an operator confirmed as good, or a file from the good/ folder.
 	TestGood TestKind = "good"
-	// TestUndecided is a test image with no label. It results when an image is added to a test set by hand, and an
-	// operator later withdraws the disposition that labelled it.
+	// TestUndecided is a test image with no label. Either the image was collected and nobody has confirmed it yet, or
+	// it was added by hand and an operator later withdrew the disposition that labelled it.
 	TestUndecided TestKind = "undecided"
 )
 
@@ -38,6 +38,19 @@ func (k TestKind) Truth() Truth {
 	}
 	return TruthUndecided
 }
+
+// ImageUse says what an image of a recipe's own test set is for (ADR 0136). The empty value means that no engineer has
+// chosen: the image is tested and not taught, but learning from dispositions may use its result.
+type ImageUse string
+
+// The uses that an engineer can choose.
+const (
+	UseTeaching ImageUse = "teaching"
+	UseTesting  ImageUse = "testing" // UseTesting reserves the image, so that no model learns it.
+)
+
+// Valid reports whether u is UseTeaching, UseTesting or empty.
+func (u ImageUse) Valid() bool { return u == "" || u == UseTeaching || u == UseTesting }
 
 // TestItem is one image in a test set. It contains everything needed to judge the image, so it remains usable after the
 // original result is deleted.
@@ -61,6 +74,12 @@ type TestItem struct {
 	Class   string
 	Boxes   []Box // the confirmed and missed defects, in frame pixels; may be empty
 	Decided DecidedCalls
+
+	Use ImageUse
+	// Serial identifies the physical part, and may be empty. Unlike Frame.Serial, it may have been read from the image.
+	Serial string
+	// Part is the ID of one item that stands for all images of the same physical part. It is set when a set is read.
+	Part string
 	// Pinned is true if a person added the item. Pinned items are exempt from the size limits of a recipe's automatic
 	// test set.
 	Pinned bool
@@ -82,6 +101,10 @@ func (it TestItem) Name() string {
 // Defects from production are a biased sample: either the model found them, so they are easy, or it missed them, so
 // they are hard. Correcting that bias takes data for a whole period of production; see stats.LineSample.
 func (it TestItem) Independent() bool { return it.Result == "" && it.Kind.Truth() == TruthDefective }
+
+// FromProduction reports whether the image shows a production part, rather than a part that a person chose and then
+// uploaded or captured in setup mode.
+func (it TestItem) FromProduction() bool { return it.Result != "" && !it.Frame.Simulated }
 
 // TestSetRecipe returns the name of the recipe that a test set belongs to. That is the set's name up to the first
 // colon.

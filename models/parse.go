@@ -77,6 +77,7 @@ func (d *manifestParser) parse(data []byte) *yaml.Node {
 		return nil
 	}
 	data = bytes.Replace(data, []byte(heldOutComment), []byte(heldOutKey), 1)
+	data = bytes.ReplaceAll(data, []byte(scoreComment), []byte(scoreKey))
 	dec := yaml.NewDecoder(bytes.NewReader(data))
 	var doc, more yaml.Node
 	switch err := dec.Decode(&doc); {

@@ -20,10 +20,12 @@ const MaxTrainingImages = 1500
 const maxTurns = 64
 
 // Assay 0.1.0 rejects unknown manifest keys, but must be able to load newer models during a rolling upgrade. So the new
-// key held_out is written as a special YAML comment, which ParseManifest turns back into a key.
+// keys held_out and held_out_score are written as special YAML comments, which ParseManifest turns back into keys.
 const (
 	heldOutKey     = "\n  held_out: {"
 	heldOutComment = "\n  #+ held_out: {"
+	scoreKey       = "\n      held_out_score: "
+	scoreComment   = "\n      #+ held_out_score: "
 )
 
 // Training records how Assay trained a model version: the images, the settings and the requesting user. Training of the
@@ -94,8 +96,12 @@ type TrainingImage struct {
 	// Whether this bad part is a fair test of the model. That is so if it was among the first version's training
 	// images, and no model helped to find it.
 	Independent bool `yaml:"independent,omitempty"`
-	// Whether this good image was added after the first version.
+	// Whether this good image was added after the first version, or was taught because a model had flagged it. Such an
+	// image never raises the threshold.
 	Added bool `yaml:"added,omitempty"`
+	// The image's score in cross-validation. Assay writes `#+` before this key, so that earlier versions of Assay ignore
+	// the line as a comment. Values: 0 to 1. Default: unknown.
+	HeldOutScore float64 `yaml:"held_out_score,omitempty"`
 }
 
 // Defective reports whether the image shows a bad part.
@@ -139,7 +145,8 @@ func WithTraining(manifest []byte, t Training) ([]byte, error) {
 	enc := yaml.NewEncoder(out)
 	enc.SetIndent(2)
 	err := errors.Join(enc.Encode(&doc), enc.Close())
-	return bytes.Replace(out.Bytes(), []byte(heldOutKey), []byte(heldOutComment), 1), err
+	text := bytes.ReplaceAll(out.Bytes(), []byte(scoreKey), []byte(scoreComment))
+	return bytes.Replace(text, []byte(heldOutKey), []byte(heldOutComment), 1), err
 }
 
 // quotePlaceholders quotes each value in n that happens to equal Placeholder ("UNKNOWN"), such as an operator's name.
@@ -180,6 +187,9 @@ func (d *manifestParser) validateTraining(t Training) {
 			d.errorf(field+".file", "%q: want a PNG within the version's folder, such as good/0001.png", im.File)
 		}
 		boxes(field+".defects", im.Defects)
+		if !(im.HeldOutScore >= 0 && im.HeldOutScore <= 1) {
+			d.errorf(field+".held_out_score", "%g: want 0 to 1", im.HeldOutScore)
+		}
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli/bench"
 	"github.com/assay-vision/assay/internal/cli/cameras"
 	"github.com/assay-vision/assay/internal/cli/challenges"
+	"github.com/assay-vision/assay/internal/cli/collectioncmd"
 	"github.com/assay-vision/assay/internal/cli/completion"
 	"github.com/assay-vision/assay/internal/cli/containments"
 	"github.com/assay-vision/assay/internal/cli/deliveries"
@@ -101,6 +102,7 @@ func addCommands(a *cli.App, root *cobra.Command) {
 		recipes.Command(a),
 		recipes.DraftsCommand(a),
 		recipes.ProductsCommand(a),
+		collectioncmd.Command(a),
 		recipes.ThresholdsCommand(a),
 		recipes.TemplateCommand(a),
 		replays.Command(a),

@@ -12,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -76,4 +77,15 @@ func CurrentUser() string {
 		name += "@" + host
 	}
 	return name
+}
+
+// UseHelp is the help text of the flag --use.
+const UseHelp = "what the images are for: teaching, or testing so that no model learns them"
+
+// ParseUse parses the value of the flag --use, which may be empty.
+func ParseUse(text string) (assayv1.ImageUse, error) {
+	if !inspection.ImageUse(text).Valid() {
+		return 0, fmt.Errorf("%w: --use is %q: give teaching or testing", usage.Err, text)
+	}
+	return proto.EnumByName[assayv1.ImageUse](text), nil
 }

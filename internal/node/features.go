@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -20,6 +21,7 @@ import (
 	"github.com/assay-vision/assay/internal/report/spc"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/store/images"
+	"github.com/assay-vision/assay/internal/teach/collection"
 	"github.com/assay-vision/assay/internal/teach/learn"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/internal/teach/thresholds"
@@ -29,6 +31,7 @@ import (
 // openFeatures creates the node's features. The server mounts their APIs, Run starts their background work, and Status
 // collects their warnings.
 func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory) {
+	n.testSetKeeper.SetSharedSerials(n.isSharedSerial)
 	sets := testset.New(n.testSetStore(), images)
 	replays := replay.New(replay.Deps{
 		Node:     n.cfg.Name(),
@@ -90,12 +93,6 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		learner.Feature(),
 		trials.Feature(),
 		draftservice.Feature(n.store, n.catalog, n.versions),
-		thresholds.New(thresholds.Deps{
-			Parts:    n.store,
-			Catalog:  n.catalog,
-			IsTaught: learner.IsTaught,
-			Models:   n.models.Repository(),
-		}).Feature(),
 		n.alarms.Feature(n.store, alarmRules{n}, n.cameras),
 		n.outbox.Feature(),
 		containment.New(n.store, replays, n.log).Feature(),
@@ -109,6 +106,28 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		archive.Feature(n.store, n.catalog, n.versions, n.models.Repository(), sets),
 		backup.Feature(n.cfg, n.pinnedFiles, n.log),
 	}
+	n.openCollections(collection.Deps{Sets: sets, Replays: replays, Learner: learner, Trials: trials})
+}
+
+// openCollections completes deps, and adds the features that test a product and set its thresholds.
+func (n *Node) openCollections(deps collection.Deps) {
+	deps.Catalog = n.catalog
+	deps.Models = n.models.Repository()
+	deps.Thresholds = thresholds.New(thresholds.Deps{
+		Parts:      n.store,
+		Catalog:    n.catalog,
+		Drafts:     n.catalog,
+		IsTaught:   deps.Learner.IsTaught,
+		MatchShare: deps.Learner.MatchShare,
+		Models:     deps.Models,
+	})
+	n.features = append(n.features, deps.Thresholds.Feature(), collection.Feature(deps))
+}
+
+// isSharedSerial reports whether a serial stands for many parts, because it is a no-read text or belongs to a carrier.
+func (n *Node) isSharedSerial(at inspection.FrameKey, serial string) bool {
+	return inspection.IsNoRead(serial, n.noReadTexts()) ||
+		slices.Contains(n.settings.Current().Parts.CarrierStations, at.Line+"/"+at.Station)
 }
 
 // stamp sets f.Calibration and f.LocalTime to their values at the time of capture, so that judging f later, or on

@@ -275,6 +275,7 @@ func (n *Node) openPipeline(context.Context) error {
 	cfg.Answered = n.capacity.Observe
 	cfg.Challenges = n.store
 	cfg.InSetup = n.store.InSetup
+	cfg.Collects = n.testSetKeeper.Collects
 	cfg.CutOff = n.cutOff.refusal
 	inspector := n.catalog.WaitForModel(n.bindings.Guard(n.inspector()))
 	coordinator, err := pipeline.New(cfg, inspector, withFailpoint(n.recorder()), imageSink{n.images}, n.log, n.reg)

@@ -47,7 +47,8 @@ func (c *Coordinator) commit(
 	}
 	rec.Announced = append(slices.Clone(rec.Announced), announced...)
 	effective := effectiveForLine(rec)
-	info := c.retention.imageInfo(f, effective.Verdict, j.Reason, j.SpotCheck || challengePart)
+	isEvidence := challengePart || c.collects(f, frame) || j.SpotCheck
+	info := c.retention.imageInfo(f, effective.Verdict, j.Reason, isEvidence)
 	info, data := f.reduce(info, passes, reduced, j.Facts)
 	received := c.cfg.Now().Add(-time.Since(f.job.Received)).Round(0)
 	entries := []inspection.Entry{{
@@ -85,7 +86,7 @@ func (c *Coordinator) commit(
 			Key:       frame.Key,
 			Received:  received,
 			Verdict:   effective.Verdict,
-			SpotCheck: j.SpotCheck || challengePart,
+			SpotCheck: isEvidence,
 			Unjudged:  isUnjudged(j),
 			Simulated: frame.Simulated,
 			Info:      info,
@@ -93,6 +94,11 @@ func (c *Coordinator) commit(
 		})
 	}
 	return rec, nil
+}
+
+// collects offers a production frame that has an image to Config.Collects.
+func (c *Coordinator) collects(f *inFlightFrame, frame *inspection.Frame) bool {
+	return c.cfg.Collects != nil && !frame.Simulated && f.image.Len() > 0 && c.cfg.Collects(frame)
 }
 
 // cutOffJudgement returns the judgement that keeps a frame from passing while this node is cut off from the database.

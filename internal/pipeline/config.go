@@ -20,6 +20,9 @@ type Config struct {
 	Answered func(inspection.Job, inspection.Answer)
 	// Challenges provides the state of each station's challenges. It may be nil.
 	Challenges Challenges
+	// Collects, if set, reports whether a production frame's whole image must be kept for its recipe's collection. It is
+	// called before the frame's commit, and must not block.
+	Collects func(*inspection.Frame) bool
 	// InSetup, if set, reports whether a station is in setup mode. It is called for every frame and must not block.
 	InSetup func(line, station string) bool
 	// CutOff returns a message if the node is cut off from the database and so may not pass parts, and "" otherwise. It

@@ -59,7 +59,8 @@ func newImageRetention(simulated bool) *imageRetention {
 // imageInfo decides whether to keep a frame's image. The returned State is ImagePending if the image will be stored,
 // and ImageEvicted if not.
 //
-// Setting isEvidence keeps the image whatever the verdict. It is used for spot checks and challenge parts.
+// Setting isEvidence keeps the image whatever the verdict. It is used for spot checks, challenge parts and collected
+// frames.
 func (k *imageRetention) imageInfo(
 	f *inFlightFrame,
 	v inspection.Verdict,

@@ -152,13 +152,14 @@ var auditedRoutes = map[string][]string{
 	"recipe.change": {
 		"ApplyRecipe", "POST /v1/recipes", "SaveThresholds", "POST /v1/products",
 	},
-	"recipe.rollback": {"RollbackRecipe"},
+	"recipe.rollback": {"RollbackRecipe", "RestoreRelease"},
 	"recipe.retire":   {"RetireRecipe"},
 	"model.add": {
 		"ImportProduct", "POST /v1/recipes/import", "POST /v1/models/golden",
 		"PushModel",
 		"Learn",
 		"LearnFromFiles",
+		"TeachCollection",
 		"POST /v1/recipes/teach",
 		"PUT /v1/models/{name}/versions/{version}",
 	},
@@ -225,8 +226,10 @@ var auditedRoutes = map[string][]string{
 		"POST /v1/testsets/{name}/files",
 		"AddTestResults",
 	},
-	"testset.remove": {"RemoveTestItems"},
-	"testset.delete": {"RemoveTestSet"},
+	"testset.collect": {"CollectImages"},
+	"testset.update":  {"UpdateTestItems"},
+	"testset.remove":  {"RemoveTestItems"},
+	"testset.delete":  {"RemoveTestSet"},
 }
 
 // unauditedRoutes lists the routes that may write without an audit entry, grouped by the reason for the exemption.
@@ -244,8 +247,9 @@ var unauditedRoutes = map[string][]string{
 	},
 	"the node that takes the request records it": {"Attach", "ForwardCommand", "ForwardIo"},
 	"a study keeps each sample, with its author": {"AddStudySample"},
+	"it only keeps scores, which no gate reads":  {"TestCollection"},
 	"it changes nothing": {
-		"POST /v1/recipes/check", "POST /v1/try", "PreviewReplay",
+		"POST /v1/recipes/check", "POST /v1/try", "PreviewReplay", "PreviewProductExport", "TryCollectionImage",
 		"POST /v1/models/{name}/import",
 		"ForwardWatch",
 		"FindUnrecorded", "FindTaughtImage",

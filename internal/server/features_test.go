@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/node/backup"
 	"github.com/assay-vision/assay/internal/plant/binding"
 	"github.com/assay-vision/assay/internal/plant/calibration"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
 	"github.com/assay-vision/assay/internal/plant/ioconfig"
 	"github.com/assay-vision/assay/internal/plant/plcports"
@@ -31,6 +32,7 @@ import (
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/teach/collection"
 	"github.com/assay-vision/assay/internal/teach/learn"
 	"github.com/assay-vision/assay/internal/teach/thresholds"
 	"github.com/assay-vision/assay/internal/teach/trial"
@@ -61,6 +63,7 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		trial.New(trial.Deps{}).Feature(),
 		draftservice.Feature(st, nil, nil),
 		thresholds.New(thresholds.Deps{Parts: echoService{}, Catalog: echo}).Feature(),
+		collection.Feature(collection.Deps{Catalog: noVersions{}, Sets: sets}),
 		alarmFeature(t, st),
 		deliveryFeature(t, st),
 		containment.New(st, replays, log).Feature(),
@@ -80,6 +83,12 @@ type noStations struct{ api.StationDirectory }
 
 func (noStations) Station(context.Context, string, string) (none readiness.StationInfo, _ error) {
 	return none, inspection.ErrNotFound
+}
+
+type noVersions struct{ thresholds.Drafts }
+
+func (noVersions) Version(context.Context, string, string) (none draft.Version, _ error) {
+	return none, inspection.ErrUnknownRecipe
 }
 
 type noRecipes struct{ replay.Catalog }

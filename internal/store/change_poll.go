@@ -45,6 +45,8 @@ const (
 	TopicConfig       Topic = "config"
 	TopicContainments Topic = "containments"
 	TopicJobOrders    Topic = "job_orders"
+	// TopicCollectRequests covers the requests to add the next frames to a collection.
+	TopicCollectRequests Topic = "collect_requests"
 	// TopicReplays changes when a re-inspection of stored images begins or ends.
 	TopicReplays       Topic = "replays"
 	TopicSharedRecords Topic = "shared_records"

@@ -44,7 +44,8 @@ type GoodImage struct {
 	// FromBase is true if the image is inherited from the model's previous ("base") version. Such an image is already
 	// resized, so the new version keeps the same input size.
 	FromBase bool
-	Added    bool // Added is true if the image was added during an earlier retraining of the model.
+	// Added is true if the image was added during an earlier retraining, or because a model had flagged it.
+	Added bool
 }
 
 // Request contains the images and options for Train. Training always starts from scratch, so to extend a model, pass

@@ -45,6 +45,11 @@ func (m *Model) Version(
 		files[entry.File] = data.Bytes()
 		t.Images = append(t.Images, entry)
 	}
+	heldOut := map[string]float64{}
+	for _, s := range m.Validation.Scores {
+		// Rounding down keeps a score on its side of the threshold. The value 0 would mean that the score is unknown.
+		heldOut[s.Name] = max(math.Floor(s.Score*1e4), 1) / 1e4
+	}
 	entryOf := func(file, name, part string) models.TrainingImage {
 		origin, known := origins[name]
 		entry := models.TrainingImage{
@@ -54,6 +59,7 @@ func (m *Model) Version(
 			Operators:    origin.Operators,
 			Dispositions: origin.Dispositions,
 			Part:         origin.Part,
+			HeldOutScore: heldOut[name],
 		}
 		// Record which physical part the image shows. Retraining needs this to keep a part's images together in
 		// cross-validation.

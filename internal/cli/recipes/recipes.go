@@ -63,6 +63,8 @@ func Command(a *cli.App) *cobra.Command {
 		exportCommand(a),
 		historyCommand(a),
 		rollbackCommand(a),
+		versionsCommand(a),
+		restoreCommand(a),
 		retireCommand(a),
 	)
 	return cmd

@@ -1,7 +1,6 @@
 package recipes
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -18,6 +17,8 @@ import (
 // ThresholdsCommand returns "assay thresholds".
 func ThresholdsCommand(a *cli.App) *cobra.Command {
 	req := &assayv1.GetScoresRequest{}
+	var withImages bool
+	var draftID string
 	cmd := &cobra.Command{
 		Use:   "thresholds RECIPE",
 		Short: "Show how good and defective parts scored, and propose review_at and reject_at",
@@ -34,24 +35,34 @@ func ThresholdsCommand(a *cli.App) *cobra.Command {
 		Args: cli.Args(1, 1, "the name of a recipe"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Recipe = args[0]
-			return cli.Call(
-				a,
-				cmd,
-				"read scores",
-				assayv1.NewThresholdServiceClient,
-				func(ctx context.Context, c assayv1.ThresholdServiceClient) error {
-					report, err := c.GetScores(ctx, req)
-					if err != nil {
-						return err
-					}
-					if a.JSON {
-						return a.PrintProto(report)
-					}
-					return printScores(a, report)
-				},
-			)
+			conn, err := a.Dial()
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			ctx, cancel := cli.CallContext(cmd.Context())
+			defer cancel()
+			var report *assayv1.GetScoresResponse
+			if withImages || draftID != "" {
+				report, err = assayv1.NewCollectionServiceClient(conn).GetCollectionScores(ctx,
+					&assayv1.GetCollectionScoresRequest{Recipe: args[0], Draft: draftID, Last: req.GetLast()})
+			} else {
+				report, err = assayv1.NewThresholdServiceClient(conn).GetScores(ctx, req)
+			}
+			if err != nil {
+				return a.WrapError("read scores", err)
+			}
+			report.Classes = slices.DeleteFunc(report.Classes, func(c *assayv1.ClassScores) bool {
+				return req.GetClass() != "" && c.GetClass() != req.GetClass()
+			})
+			if a.JSON {
+				return a.PrintProto(report)
+			}
+			return printScores(a, report)
 		},
 	}
+	cmd.Flags().BoolVar(&withImages, "collection", false, "also count the images that 'assay collection' has judged")
+	cmd.Flags().StringVar(&draftID, "draft", "", "show the scores of this draft; implies --collection")
 	cmd.Flags().StringVar(&req.Class, "class", "", "only this key of the recipe's classes")
 	cmd.Flags().Int32Var(&req.Last, "last", 1000, "how many of the newest parts to read, up to 10000")
 	return cmd

@@ -96,7 +96,8 @@ func testSetNotes(s *assayv1.TestSet) (notes []string) {
 			"see 'assay testsets show %[1]s --missing'.", s.GetName(), n))
 	}
 	if n := s.GetCounts().GetUndecided(); n > 0 {
-		notes = append(notes, fmt.Sprintf("%s: %d without truth, because the decision was withdrawn.", s.GetName(), n))
+		notes = append(notes, fmt.Sprintf("%s: %d without truth, because the decision was withdrawn "+
+			"or the collected image is not confirmed.", s.GetName(), n))
 	}
 	if d := s.GetDropped(); d.GetEscapes()+d.GetDefects()+d.GetFalseCalls()+d.GetGood() > 0 {
 		notes = append(notes, fmt.Sprintf("%s is full, and has dropped %d escapes, %d defects, %d false calls and "+

@@ -38,6 +38,7 @@ var resultID = regexp.MustCompile(`^[0-9a-f]{32}$`)
 func addToTestSetCommand(a *cli.App) *cobra.Command {
 	var filter resultFlags
 	var all bool
+	var use string
 	header := &assayv1.TestFilesHeader{}
 	cmd := &cobra.Command{
 		Use:   "add SET [RESULT... | FOLDER]",
@@ -56,6 +57,9 @@ func addToTestSetCommand(a *cli.App) *cobra.Command {
 			header.Name = args[0]
 			req := &assayv1.AddTestResultsRequest{Name: args[0], By: header.GetBy(), Reason: header.GetReason()}
 			query, err := filter.build()
+			if err == nil {
+				header.Use, err = cli.ParseUse(use)
+			}
 			if err != nil {
 				return err
 			}
@@ -66,6 +70,8 @@ func addToTestSetCommand(a *cli.App) *cobra.Command {
 				return fmt.Errorf("%w: give result ids, a folder, or a filter such as --lot or --all", usage.Err)
 			case !isFolder && header.GetView()+header.GetReference() != "":
 				return fmt.Errorf("%w: --view and --reference are for a folder: a result has its own", usage.Err)
+			case !isFolder && use != "":
+				return fmt.Errorf("%w: --use is for a folder: for results, run 'assay collection label'", usage.Err)
 			case filtered:
 				req.Filter = query
 			case !isFolder:
@@ -77,6 +83,7 @@ func addToTestSetCommand(a *cli.App) *cobra.Command {
 	filter.register(cmd)
 	flags := cmd.Flags()
 	flags.BoolVar(&all, "all", false, "all decided results of the set's recipe")
+	flags.StringVar(&use, "use", "", cli.UseHelp)
 	flags.StringVar(&header.View, "view", "", "the view that the folder's images show")
 	flags.StringVar(&header.Reference, "reference", "", "the template that the folder's images are compared with")
 	registerAuthor(cmd, &header.By, &header.Reason, "reason, for the audit log")
@@ -131,6 +138,9 @@ func printAddition(a *cli.App, sum *assayv1.TestSetAddition) error {
 	fmt.Fprintln(a.Out)
 	for _, why := range sum.GetRejected() {
 		fmt.Fprintln(a.Out, "Left out:", cli.OneLine(why))
+	}
+	for _, name := range sum.GetOtherUse() {
+		fmt.Fprintf(a.Out, "%s is in the set already for the other use, which it keeps.\n", cli.OneLine(name))
 	}
 	if sum.GetSet().GetDigest() == "" {
 		return nil
@@ -270,6 +280,7 @@ func (u *folderUpload) flush() error {
 	u.sum.Added += one.GetAdded()
 	u.sum.Known += one.GetKnown()
 	u.sum.Rejected = append(u.sum.Rejected, one.GetRejected()...)
+	u.sum.OtherUse = append(u.sum.OtherUse, one.GetOtherUse()...)
 	u.sum.Set = one.GetSet()
 	return err
 }

@@ -11,10 +11,10 @@ import (
 func Programs() map[string][]string {
 	return map[string][]string{
 		"assay": {
-			"alarms", "audit", "bench", "cameras", "certs", "challenges", "cluster", "containments", "deliveries",
-			"demo", "drafts", "eval", "export", "hermes", "interlock", "job", "keys", "models", "parts", "products",
-			"receive", "recipes", "release", "render", "replay", "results", "settings", "stations", "status", "stream",
-			"template", "testsets", "thresholds", "users", "version",
+			"alarms", "audit", "bench", "cameras", "certs", "challenges", "cluster", "collection", "containments",
+			"deliveries", "demo", "drafts", "eval", "export", "hermes", "interlock", "job", "keys", "models", "parts",
+			"products", "receive", "recipes", "release", "render", "replay", "results", "settings", "stations",
+			"status", "stream", "template", "testsets", "thresholds", "users", "version",
 		},
 		"assayd": {
 			"backup", "config", "devices", "golden", "init", "join", "learn", "record", "restore", "runtime", "teach",

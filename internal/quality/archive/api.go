@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"archive/zip"
 	"cmp"
 	"context"
 	"errors"
@@ -92,6 +93,26 @@ func (s handlers) writeInTurn(ctx context.Context, out io.Writer, r *assayv1.Exp
 	}
 	defer s.turn.Release(1)
 	return s.write(ctx, out, r.GetName(), r.GetTestSet())
+}
+
+func (s handlers) PreviewProductExport(
+	ctx context.Context,
+	r *assayv1.PreviewProductExportRequest,
+) (*assayv1.PreviewProductExportResponse, error) {
+	if _, err := s.Catalog.RecipeHistory(r.GetName()); err != nil {
+		return nil, err
+	}
+	if err := s.turn.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	defer s.turn.Release(1)
+	w := &writer{zip: zip.NewWriter(io.Discard)}
+	var x index
+	if err := s.writeProduct(ctx, w, r.GetName(), &x); err != nil {
+		return nil, err
+	}
+	_, items, err := s.sets.Items(ctx, r.GetName())
+	return previewImages(w.size, x, items), err
 }
 
 func (s handlers) handleExport(w http.ResponseWriter, r *http.Request) {

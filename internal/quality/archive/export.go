@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"path"
 	"slices"
@@ -12,10 +13,28 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/models"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // write exports the named recipe to `out` as a ZIP archive. It uses the recipe's active revision.
 func (s handlers) write(ctx context.Context, out io.Writer, name string, withTestSet bool) error {
+	w := &writer{zip: zip.NewWriter(out)}
+	var x index
+	if err := s.writeProduct(ctx, w, name, &x); err != nil {
+		return err
+	}
+	if withTestSet {
+		if err := s.writeTestSet(ctx, w, name, &x); err != nil {
+			return err
+		}
+	}
+	text, err := json.MarshalIndent(x, "", " ")
+	w.add(indexFile, text, err)
+	return cmp.Or(w.err, w.zip.Close())
+}
+
+// writeProduct writes the recipe with its templates and models.
+func (s handlers) writeProduct(ctx context.Context, w *writer, name string, x *index) error {
 	active, err := s.catalog.ResolveActive(ctx, name)
 	if err != nil {
 		return err
@@ -24,8 +43,8 @@ func (s handlers) write(ctx context.Context, out io.Writer, name string, withTes
 	if err != nil {
 		return err
 	}
-	w := &writer{zip: zip.NewWriter(out)}
-	x := index{Format: format, Versions: map[string]string{}}
+	x.Format = format
+	x.Versions = map[string]string{}
 	text, err := recipe.Portable(revision.Body, recipe.Renaming{})
 	w.add(recipeFile, text, err)
 	for _, a := range revision.Attachments {
@@ -43,14 +62,7 @@ func (s handlers) write(ctx context.Context, out io.Writer, name string, withTes
 			return err
 		}
 	}
-	if withTestSet {
-		if err := s.writeTestSet(ctx, w, name, &x); err != nil {
-			return err
-		}
-	}
-	text, err = json.MarshalIndent(x, "", " ")
-	w.add(indexFile, text, err)
-	return cmp.Or(w.err, w.zip.Close())
+	return w.err
 }
 
 func (s handlers) writeModel(w *writer, ref inspection.ModelRef) error {
@@ -71,8 +83,13 @@ func (s handlers) writeModel(w *writer, ref inspection.ModelRef) error {
 
 func (s handlers) writeTestSet(ctx context.Context, w *writer, name string, x *index) error {
 	_, items, err := s.sets.Items(ctx, name)
+	if p := previewImages(w.size, *x, items); !p.GetImagesFit() {
+		return fmt.Errorf("%w: the images have %d MiB, but the file's limit of 1 GiB leaves %d MiB for them: "+
+			"export the product without its test set, or remove images",
+			inspection.ErrRefused, p.GetImageBytes()>>20, p.GetRoomBytes()>>20)
+	}
 	for _, it := range items {
-		if it.Image.State != inspection.ImageKept || it.Kind.Truth() == inspection.TruthUndecided {
+		if !isExported(it) {
 			x.LeftOut++
 			continue
 		}
@@ -83,4 +100,24 @@ func (s handlers) writeTestSet(ctx context.Context, w *writer, name string, x *i
 		x.TestSet = append(x.TestSet, fromItem(it))
 	}
 	return err
+}
+
+func isExported(it inspection.TestItem) bool {
+	return it.Image.State == inspection.ImageKept && it.Kind.Truth() != inspection.TruthUndecided
+}
+
+// previewImages says whether the items fit into an archive that has `used` bytes and the index x so far. It reads no
+// image.
+func previewImages(used int, x index, items []inspection.TestItem) *assayv1.PreviewProductExportResponse {
+	var size int64
+	for _, it := range items {
+		if isExported(it) {
+			size += it.Image.Size
+			used += entrySize(fromItem(it).path(), 0)
+			x.TestSet = append(x.TestSet, fromItem(it))
+		}
+	}
+	text, _ := json.MarshalIndent(x, "", " ") // The export reports this error.
+	room := int64(max(maxBytes-used-entrySize(indexFile, len(text)), 0))
+	return &assayv1.PreviewProductExportResponse{ImageBytes: size, RoomBytes: room, ImagesFit: size <= room}
 }

@@ -48,18 +48,20 @@ type index struct {
 
 // testItem is an inspection.TestItem without the plant-specific data: line, camera, calibration and user names.
 type testItem struct {
-	ID        string                  `json:"id"`
-	Kind      inspection.TestKind     `json:"kind"`
-	File      string                  `json:"file,omitempty"`
-	Image     inspection.ImageInfo    `json:"image"`
-	Class     string                  `json:"class,omitempty"`
-	Boxes     []inspection.Box        `json:"boxes,omitempty"`
-	Decided   inspection.DecidedCalls `json:"decided,omitzero"`
-	View      string                  `json:"view,omitempty"`
-	Reference string                  `json:"reference,omitempty"`
-	Serial    string                  `json:"serial,omitempty"`
-	Lot       string                  `json:"lot,omitempty"`
-	LocalTime time.Time               `json:"local_time,omitzero"`
+	ID         string                  `json:"id"`
+	Kind       inspection.TestKind     `json:"kind"`
+	File       string                  `json:"file,omitempty"`
+	Image      inspection.ImageInfo    `json:"image"`
+	Class      string                  `json:"class,omitempty"`
+	Boxes      []inspection.Box        `json:"boxes,omitempty"`
+	Decided    inspection.DecidedCalls `json:"decided,omitzero"`
+	View       string                  `json:"view,omitempty"`
+	Reference  string                  `json:"reference,omitempty"`
+	Serial     string                  `json:"serial,omitempty"`
+	Lot        string                  `json:"lot,omitempty"`
+	LocalTime  time.Time               `json:"local_time,omitzero"`
+	Use        inspection.ImageUse     `json:"use,omitempty"`
+	PartSerial string                  `json:"part_serial,omitempty"`
 }
 
 func (it testItem) path() string { return fmt.Sprintf("test-set/%s.%s", it.ID, it.Image.Format) }
@@ -68,18 +70,20 @@ func fromItem(it inspection.TestItem) testItem {
 	it.Image.Ref = ""
 	it.Image.Node = ""
 	return testItem{
-		ID:        it.ID,
-		Kind:      it.Kind,
-		File:      it.File,
-		Image:     it.Image,
-		Class:     it.Class,
-		Boxes:     it.Boxes,
-		Decided:   it.Decided,
-		View:      it.Frame.View,
-		Reference: it.Frame.Reference,
-		Serial:    it.Frame.Serial,
-		Lot:       it.Frame.Lot,
-		LocalTime: it.Frame.LocalTime,
+		ID:         it.ID,
+		Kind:       it.Kind,
+		File:       it.File,
+		Image:      it.Image,
+		Class:      it.Class,
+		Boxes:      it.Boxes,
+		Decided:    it.Decided,
+		View:       it.Frame.View,
+		Reference:  it.Frame.Reference,
+		Serial:     it.Frame.Serial,
+		Lot:        it.Frame.Lot,
+		LocalTime:  it.Frame.LocalTime,
+		Use:        it.Use,
+		PartSerial: it.Serial,
 	}
 }
 
@@ -94,6 +98,8 @@ func (it testItem) toItem() inspection.TestItem {
 		Boxes:   it.Boxes,
 		Decided: it.Decided,
 		Frame:   frame,
+		Use:     it.Use,
+		Serial:  it.PartSerial,
 	}
 }
 
@@ -101,12 +107,16 @@ func (it testItem) validate() error {
 	if it.Kind.Truth() == inspection.TruthUndecided || strings.ContainsRune(it.File, 0) {
 		return damaged("a test image has the kind %.40q and the name %.80q", it.Kind, it.File)
 	}
+	if !it.Use.Valid() {
+		return damaged("a test image has the use %.40q", it.Use)
+	}
 	return errors.Join(
 		api.ValidateID(inspection.ResultID(it.ID)),
 		inspection.ValidName("class", it.Class),
 		inspection.ValidName("view", it.View),
 		inspection.ValidName("reference", it.Reference),
 		inspection.ValidName("serial", it.Serial),
+		inspection.ValidName("part_serial", it.PartSerial),
 		inspection.ValidName("lot", it.Lot),
 	)
 }
@@ -219,8 +229,7 @@ type writer struct {
 // add writes an entry without compression, because images and model weights compress poorly and the CPU is needed for
 // inspection.
 func (w *writer) add(name string, data []byte, readErr error) {
-	const headers = 256
-	if w.size += len(data) + 2*len(name) + headers; w.size > maxBytes {
+	if w.size += entrySize(name, len(data)); w.size > maxBytes {
 		readErr = errTooLarge
 	}
 	if w.err = cmp.Or(w.err, readErr); w.err != nil {
@@ -230,4 +239,10 @@ func (w *writer) add(name string, data []byte, readErr error) {
 	if entry, w.err = w.zip.CreateHeader(&zip.FileHeader{Name: name, Modified: time.Now()}); w.err == nil {
 		_, w.err = entry.Write(data)
 	}
+}
+
+// entrySize returns an upper limit for the bytes that an entry with `size` bytes of data adds to the archive.
+func entrySize(name string, size int) int {
+	const headers = 256
+	return size + 2*len(name) + headers
 }

@@ -116,7 +116,7 @@ func (c *check) effect(ctx context.Context, e draft.Effect) (err error) {
 	}
 	c.done = nil
 	for _, recipe := range append([]string{c.request.Recipe()}, e.Replaces...) {
-		q := replay.Query{Recipe: recipe, State: replay.Done, Limit: maxReports}
+		q := replay.Query{Recipe: recipe, State: replay.Done, NoAutomatic: true, Limit: maxReports}
 		done, err := c.replays.List(ctx, q)
 		if err != nil {
 			return err

@@ -128,7 +128,7 @@ func (s handlers) ListReplays(
 	ctx context.Context,
 	r *assayv1.ListReplaysRequest,
 ) (*assayv1.ListReplaysResponse, error) {
-	q := Query{Recipe: r.GetRecipe(), DraftID: r.GetDraft(), After: r.GetPageToken()}
+	q := Query{Recipe: r.GetRecipe(), DraftID: r.GetDraft(), After: r.GetPageToken(), NoAutomatic: true}
 	var err error
 	// Give ParsePage only the page size. The page token here is a plain replay ID, which needs no parsing.
 	q.Limit, _, err = api.ParsePage(&assayv1.ListReplaysRequest{PageSize: r.GetPageSize()})

@@ -24,7 +24,7 @@ func (s *Service) earlierOutcomes(ctx context.Context, r Replay) (outcomes, erro
 	if r.Purpose != ForRelease || r.TestSet == "" {
 		return known, nil
 	}
-	all, err := s.List(ctx, Query{Recipe: r.Recipe(), DraftKey: r.Draft.Key(), Limit: searchedReplays})
+	all, err := s.List(ctx, Query{Recipe: r.Recipe(), DraftKey: r.Draft.Key(), NoAutomatic: true, Limit: searchedReplays})
 	if err != nil {
 		return nil, err
 	}
@@ -63,6 +63,7 @@ func (known outcomes) apply(im ReplayImage) ReplayImage {
 		return im
 	}
 	im.State = was.State
+	im.Problem = was.Problem
 	im.Draft = was.Draft
 	im.Baseline = was.Baseline
 	im.Learned = was.Learned

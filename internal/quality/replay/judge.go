@@ -94,6 +94,9 @@ func (r *runner) loadSides(ctx context.Context, t *task) (*sides, error) {
 		return nil, err
 	}
 	s := &sides{draft: draft, ofFilter: req.Filter != nil, unload: []func(){unloadDraft}}
+	if req.Purpose == ForCollection {
+		s.turns.Store(firstTimed) // Nobody reads the latencies of an automatic test.
+	}
 	if req.Baseline.Key() != "" {
 		baseline, unloadBaseline, err := r.deps.Catalog.Load(ctx, "", req.Baseline.Recipe, req.Baseline.Model)
 		switch {

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru"
+
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/plant/draft"
@@ -90,6 +92,9 @@ type Service struct {
 	starting sync.Map
 	// proven is the set of tools that are known to have found a real defect. Its keys come from proofKey.
 	proven sync.Map
+
+	scoring  sync.Mutex // scoring keeps two open pages from starting the same automatic test.
+	scorings *lru.Cache // the []ReplayImage of finished automatic tests, by replay ID
 }
 
 // New returns a service. This node takes part in replays while Work runs.
@@ -97,7 +102,8 @@ func New(deps Deps) *Service {
 	if deps.Tap == nil {
 		deps.Tap = new(Tap)
 	}
-	return &Service{deps: deps, awayNodes: deps.Store.AwayNodes, limits: limits{
+	scorings, _ := lru.New(cachedScorings) // fails only for a size below 1
+	return &Service{deps: deps, scorings: scorings, awayNodes: deps.Store.AwayNodes, limits: limits{
 		lease:      15 * time.Second,
 		poll:       250 * time.Millisecond,
 		firstPause: time.Second,

@@ -57,6 +57,7 @@ func (s SQLStore) CreateReplay(ctx context.Context, r Replay, node string, ttl t
 			{"recipe", r.Recipe()},
 			{"draft_id", r.DraftID},
 			{"draft_key", r.Draft.Key()},
+			{"score_key", r.ScoreKey},
 			{"request", string(request)},
 			{"set_digest", r.SetDigest},
 			{"defect_digest", r.DefectDigest},
@@ -65,7 +66,8 @@ func (s SQLStore) CreateReplay(ctx context.Context, r Replay, node string, ttl t
 			{"led_until", s.after(ttl)},
 			{"started", store.Micros(r.Started)},
 		})
-		if err != nil {
+		// An automatic test is not audited, because it follows from opening a page and decides nothing.
+		if err != nil || r.Purpose == ForCollection {
 			return err
 		}
 		detail := fmt.Sprintf("recipe %s, %s", r.Recipe(), r.Source())
@@ -104,11 +106,15 @@ func (s SQLStore) Replays(ctx context.Context, q Query) ([]Replay, error) {
 		return nil, err
 	}
 	from := "replays WHERE kept >= 0"
+	if q.NoAutomatic {
+		from += " AND score_key = ''"
+	}
 	args := []any{limit}
 	for _, term := range []struct{ format, value string }{
 		{"recipe = $%d", q.Recipe},
 		{"draft_id = $%d", q.DraftID},
 		{"draft_key = $%d", q.DraftKey},
+		{"score_key = $%d", q.ScoreKey},
 		{"state = $%d", string(q.State)},
 		{"(started, id) < (SELECT started, id FROM replays WHERE id = $%d)", q.After},
 	} {

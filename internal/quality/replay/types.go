@@ -33,6 +33,7 @@ const (
 	ForRelease     Purpose = "release"
 	ForLearning    Purpose = "learning"
 	ForContainment Purpose = "containment"
+	ForCollection  Purpose = "collection"
 )
 
 // Request describes a replay of one recipe. Exactly one of TestSet, Filter and Items selects the images.
@@ -44,6 +45,9 @@ type Request struct {
 	Baseline Side    `json:"baseline"`
 	Purpose  Purpose `json:"purpose,omitempty"`
 	By       string  `json:"by"`
+	// ScoreKey is set only for the automatic test of a collection. It is the same for all versions that give an image
+	// the same scores.
+	ScoreKey string `json:"-"`
 
 	TestSet string `json:"test_set,omitempty"`
 	// Only is an optional label, such as "defective". If it is set, just the test items with that label are replayed.
@@ -148,12 +152,14 @@ func (r Replay) Err() error {
 
 // Query selects replays, newest first. Fields with a zero value are ignored.
 type Query struct {
-	Recipe   string
-	DraftID  string
-	DraftKey string // DraftKey selects the replays whose Draft.Key() has this value.
-	State    State
-	After    string // the id of the last replay of the previous page
-	Limit    int    // 1..1000; 0 means DefaultLimit
+	Recipe      string
+	DraftID     string
+	DraftKey    string // DraftKey selects the replays whose Draft.Key() has this value.
+	State       State
+	ScoreKey    string // ScoreKey selects the automatic tests with this Request.ScoreKey.
+	NoAutomatic bool   // NoAutomatic leaves out the automatic tests of collections.
+	After       string // the id of the last replay of the previous page
+	Limit       int    // 1..1000; 0 means DefaultLimit
 }
 
 // Report summarises how a draft performed compared with the active recipe (the baseline).

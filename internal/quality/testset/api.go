@@ -1,6 +1,7 @@
 package testset
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,7 +79,7 @@ func (s handlers) GetTestSet(
 	items = items[min(skip, uint64(len(items))):]
 	resp := &assayv1.GetTestSetResponse{Set: fromTestSet(set)}
 	for _, it := range items[:min(size, len(items))] {
-		resp.Items = append(resp.Items, fromTestItem(it))
+		resp.Items = append(resp.Items, FromItem(it))
 	}
 	if len(items) > size {
 		resp.NextPageToken = api.PageToken(skip + uint64(len(resp.Items)))
@@ -155,6 +156,26 @@ func (s handlers) RemoveTestItems(
 	}
 	n, err := s.sets.Remove(ctx, c, r.GetItems())
 	return &assayv1.RemoveTestItemsResponse{Removed: int32(n)}, err
+}
+
+func (s handlers) UpdateTestItems(
+	ctx context.Context,
+	r *assayv1.UpdateTestItemsRequest,
+) (*assayv1.UpdateTestItemsResponse, error) {
+	c, err := testSetChange(ctx, r, len(r.GetItems()))
+	for _, id := range r.GetItems() {
+		err = cmp.Or(err, api.ValidateID(inspection.ResultID(id)))
+	}
+	if err != nil {
+		return nil, err
+	}
+	n, err := s.sets.Update(ctx, c, r.GetItems(), Update{
+		Truth:    inspection.Truth(proto.EnumName(r.GetTruth())),
+		Use:      inspection.ImageUse(proto.EnumName(r.GetUse())),
+		SetBoxes: r.GetSetBoxes(),
+		Boxes:    proto.MapSlice(r.GetBoxes(), proto.ToBox),
+	})
+	return &assayv1.UpdateTestItemsResponse{Updated: int32(n)}, err
 }
 
 func (s handlers) RemoveTestSet(

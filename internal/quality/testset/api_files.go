@@ -38,7 +38,7 @@ func (s handlers) receiveFiles(stream testFilesStream) (*assayv1.AddTestFilesRes
 	if err != nil {
 		return nil, err
 	}
-	return s.addFiles(stream.Context(), header, upload)
+	return s.addFiles(stream.Context(), header, proto.EnumName(header.GetUse()), upload)
 }
 
 // handleAddFiles adds uploaded images to a test set. The request is a multipart form with the fields of
@@ -57,12 +57,13 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 	}
 	defer upload.Close()
 	h := &assayv1.TestFilesHeader{Name: r.PathValue("name")}
-	texts := map[string]*string{"view": &h.View, "reference": &h.Reference, "by": &h.By, "reason": &h.Reason}
+	var use string
+	texts := map[string]*string{"use": &use, "view": &h.View, "reference": &h.Reference, "by": &h.By, "reason": &h.Reason}
 	for {
 		part, err := form.NextPart()
 		switch {
 		case err == io.EOF: //nolint:errorlint // a form that is cut short gives a wrapped EOF
-			return s.addFiles(r.Context(), h, upload)
+			return s.addFiles(r.Context(), h, use, upload)
 		case err != nil:
 			err = fmt.Errorf("%w: the form is not well formed: %w", inspection.ErrInvalid, err)
 		case part.FormName() == "good", part.FormName() == "defect":
@@ -73,7 +74,7 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 			*texts[part.FormName()] = string(text)
 			delete(texts, part.FormName())
 		default:
-			err = fmt.Errorf("%w: field %.40q: use good and defect for files, and view, reference, by and reason once",
+			err = fmt.Errorf("%w: field %.40q: use good and defect for files, and use, view, reference, by and reason once",
 				inspection.ErrInvalid, part.FormName())
 		}
 		if err != nil {
@@ -106,9 +107,11 @@ func (s handlers) spoolPart(upload *api.FileUpload, part *multipart.Part) error 
 func (s handlers) addFiles(
 	ctx context.Context,
 	h *assayv1.TestFilesHeader,
+	use string,
 	upload *api.FileUpload,
 ) (*assayv1.AddTestFilesResponse, error) {
 	c, err := testSetChange(ctx, h, 0)
+	c.Use = inspection.ImageUse(use)
 	if err = errors.Join(err, s.checkRecipe(c.Set)); err != nil {
 		return nil, err
 	}

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/store"
@@ -112,6 +114,14 @@ func (s *Service) KeepForGood(ctx context.Context, im inspection.Image) (inspect
 	return s.put(ctx, im, math.MaxInt64)
 }
 
+// putItemImage stores the image of a new item. It notes the checksum that the image would have as a frame, by which
+// PartKeys recognises the image when it comes again from the line.
+func (s *Service) putItemImage(ctx context.Context, im inspection.Image) (inspection.ImageInfo, error) {
+	info, err := s.put(ctx, im, keepUntilAdded)
+	info.XXH128 = fmt.Sprintf("%x", xxh3.Hash128(im.Data.Bytes()).Bytes())
+	return info, err
+}
+
 func (s *Service) put(ctx context.Context, im inspection.Image, keep time.Duration) (inspection.ImageInfo, error) {
 	digest, err := s.store.PutTestImage(ctx, im.Data.Bytes(), keep)
 	info := im.Info()
@@ -125,6 +135,7 @@ func (s *Service) put(ctx context.Context, im inspection.Image, keep time.Durati
 func (s *Service) keepImages(ctx context.Context, log *slog.Logger) {
 	var work sync.WaitGroup
 	defer work.Wait()
+	work.Go(func() { s.collectFrames(ctx, log) })
 	work.Go(func() {
 		syncutil.Repeat(ctx, 5*time.Second, log, "images cannot be copied into test sets", s.CopyImages)
 	})

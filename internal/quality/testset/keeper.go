@@ -30,6 +30,9 @@ type Keeper struct {
 	// rules says which test sets only an admin may weaken, and which inherit from older recipes. It is nil until
 	// SetReleaseRules is called, which means that neither applies to any set.
 	rules atomic.Pointer[ReleaseRules]
+	// isSharedSerial is nil until SetSharedSerials is called.
+	isSharedSerial atomic.Pointer[func(inspection.FrameKey, string) bool]
+	collector      collector
 }
 
 // SetReleaseRules sets the release rules. They cannot be passed at construction, because r itself depends on the store.
@@ -61,6 +64,10 @@ func distinctItems(rows []testItemRow, sets []string) map[string]inspection.Test
 	slices.SortFunc(rows, func(a, b testItemRow) int { return slices.Index(sets, a.set) - slices.Index(sets, b.set) })
 	items := map[string]inspection.TestItem{}
 	for _, r := range rows {
+		// A successor is tested on the images that it inherits, but is not taught from them.
+		if r.set != sets[0] && r.Use != inspection.UseTesting {
+			r.Use = items[r.ID].Use
+		}
 		if r.Kind.Truth() == inspection.TruthDefective || items[r.ID].Kind.Truth() != inspection.TruthDefective {
 			items[r.ID] = r.TestItem
 		}

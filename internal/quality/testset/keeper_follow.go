@@ -64,6 +64,10 @@ func (k *Keeper) Follow(t *store.Tx, results []inspection.ResultID) error {
 // relabelTestItem updates an item's label. An item that becomes undecided is deleted, unless a user added it
 // explicitly.
 func (k *Keeper) relabelTestItem(t *store.Tx, old testItemRow, now inspection.TestItem) error {
+	// A bulk disposition labels no image, so it does not replace the label that an engineer gave.
+	if old.Pinned && now.By == "" {
+		return nil
+	}
 	// If the new label would make a protected test set easier to pass, keep the old label unless the user is an admin.
 	// Do not return an error: the disposition must still take effect for the part, because production cannot wait for
 	// an admin.
@@ -160,9 +164,7 @@ func (k *Keeper) limitOwnSet(t *store.Tx, set string) error {
 // readTruth converts the given results to labelled test items. It may return extra items: if an operator judged a whole
 // part bad, all frames covered by that disposition have to be labelled together.
 func readTruth(t *store.Tx, ids []inspection.ResultID) (map[inspection.ResultID]inspection.TestItem, error) {
-	from := t.Dialect().StringTable("$1", "wanted") + t.Dialect().LookupJoin("results", "r", "r.id = wanted.value")
-	distinct := slices.Compact(slices.Sorted(slices.Values(ids)))
-	rows, err := store.ReadResults(t.Context(), t, from, store.JSONList(distinct))
+	rows, err := readResults(t, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -175,12 +177,20 @@ func readTruth(t *store.Tx, ids []inspection.ResultID) (map[inspection.ResultID]
 		if err != nil {
 			return nil, err
 		}
-		for _, f := range frames {
-			items[f.ID] = truth.Item(f, frames)
+		for _, f := range append(slices.Clip(frames), r) {
+			it := truth.Item(f, frames)
+			it.Serial = f.Frame.Serial
+			items[f.ID] = it
 		}
-		items[r.ID] = truth.Item(r, frames)
 	}
 	return items, nil
+}
+
+// readResults returns those of the results that the database has.
+func readResults[ID ~string](t *store.Tx, ids []ID) ([]inspection.Result, error) {
+	from := t.Dialect().StringTable("$1", "wanted") + t.Dialect().LookupJoin("results", "r", "r.id = wanted.value")
+	distinct := slices.Compact(slices.Sorted(slices.Values(ids)))
+	return store.ReadResults(t.Context(), t, from, store.JSONList(distinct))
 }
 
 // framesJudgedWith returns the frames that were judged bad together with r, by a single disposition about their part.

@@ -177,6 +177,7 @@ func (s *Service) AddFiles(
 ) (Addition, error) {
 	err := errors.Join(
 		validateName(c.Set),
+		validateUse(c.Set, c.Use),
 		inspection.ValidName("view", view),
 		inspection.ValidName("reference", reference),
 	)
@@ -193,13 +194,14 @@ func (s *Service) AddFiles(
 		}
 		it := inspection.TestItem{Kind: inspection.TestGood, Frame: inspection.Frame{View: view, Reference: reference}}
 		if err == nil {
-			it.Image, err = s.put(ctx, im, keepUntilAdded)
+			it.Image, err = s.putItemImage(ctx, im)
 		}
 		if err != nil {
 			return Addition{}, fmt.Errorf("%s: %w", f.Name, err)
 		}
 		it.ID = it.Image.SHA256[:32]
 		it.File = cmp.Or(f.Name, it.ID)
+		it.Use = c.Use
 		if f.Defective {
 			it.Kind = inspection.TestDefect
 			it.Class = f.Class
@@ -214,7 +216,24 @@ func (s *Service) AddFiles(
 		return sum, err
 	}
 	sum.Rejected = append(unreadable, sum.Rejected...)
-	return s.finish(ctx, c.Set, sum, nil)
+	var stored []inspection.TestItem
+	sum.Set, stored, err = s.store.TestSet(ctx, c.Set, nil)
+	sum.OtherUse = withOtherUse(items, stored)
+	return sum, err
+}
+
+// withOtherUse returns the names of the added items that did not get the use that they asked for.
+func withOtherUse(added, stored []inspection.TestItem) (names []string) {
+	uses := map[string]inspection.ImageUse{}
+	for _, it := range stored {
+		uses[it.ID] = it.Use
+	}
+	for _, it := range added {
+		if it.Use != "" && uses[it.ID] != it.Use {
+			names = append(names, it.Name())
+		}
+	}
+	return names
 }
 
 // AddItems atomically adds existing test items, such as those from another plant or from a model's training.
@@ -241,7 +260,7 @@ func (s *Service) AddItems(
 	for i := range items {
 		im, err := image(i)
 		if err == nil {
-			items[i].Image, err = s.put(ctx, im, keepUntilAdded)
+			items[i].Image, err = s.putItemImage(ctx, im)
 		}
 		if err != nil {
 			return Addition{}, fmt.Errorf("%s: %w", items[i].Name(), err)

@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -49,6 +50,7 @@ func (r *testItemRow) summaryColumns() []store.Column {
 		{"image_size", &r.Image.Size},
 		{"sha256", &r.Image.SHA256},
 		{"file", &r.File},
+		{"used_for", &r.Use},
 	}
 }
 
@@ -59,6 +61,7 @@ func selectTestItems(terms string, args ...any) store.Query[testItemRow] {
 		return slices.Concat([]store.Column{{"image", store.JSONColumn{&r.Image}}}, r.summaryColumns(), []store.Column{
 			{"missing", &r.Missing},
 			{"class", &r.Class},
+			{"serial", &r.Serial},
 			{"author", &r.By},
 			{"at", store.TimeColumn{&r.At}},
 			{"boxes", store.JSONColumn{&r.Boxes}},
@@ -120,11 +123,7 @@ func (s SQLStore) TestSet(
 	if err != nil {
 		return set, nil, fmt.Errorf("store: read test set %s: %w", name, err)
 	}
-	for _, it := range distinctItems(rows, sets) {
-		if it.VisibleTo(lines) {
-			items = append(items, it)
-		}
-	}
+	items = slices.Collect(maps.Values(distinctItems(rows, sets)))
 	kinds := inspection.TestKinds()
 	slices.SortFunc(items, func(a, b inspection.TestItem) int {
 		return cmp.Or(
@@ -134,6 +133,8 @@ func (s SQLStore) TestSet(
 			strings.Compare(a.ID, b.ID),
 		)
 	})
+	s.joinParts(items)
+	items = slices.DeleteFunc(items, func(it inspection.TestItem) bool { return !it.VisibleTo(lines) })
 	set = NewSet(name, items)
 	set.Dropped = map[inspection.TestKind]int{}
 	for _, d := range drops {
@@ -236,14 +237,14 @@ func pinTestItems(
 			out.Rejected = append(out.Rejected, fmt.Sprintf("%s is the same image as %s, which is labelled %s: "+
 				"remove item %s first if that is wrong", it.Name(), old.Name(), old.Kind.Truth(), old.ID))
 			continue
-		case found && old.Pinned:
+		case found && old.Pinned && useAfterAdding(old, it) == old.Use:
 			out.Known++
 			continue
 		case found:
 			out.Known++
 			err = t.Update(
 				"test_items",
-				[]store.Column{{"pinned", true}},
+				[]store.Column{{"pinned", true}, {"used_for", string(useAfterAdding(old, it))}},
 				store.Column{"test_set", c.Set},
 				store.Column{"id", it.ID},
 			)
@@ -272,6 +273,15 @@ func pinTestItems(
 	return t.Audit(e)
 }
 
+// useAfterAdding returns the use of an item that is added a second time. That can reserve an image for which no use was
+// chosen. It never moves an image to teaching, because only Service.Update checks who may do so.
+func useAfterAdding(old, added inspection.TestItem) inspection.ImageUse {
+	if old.Use == "" && added.Use == inspection.UseTesting {
+		return added.Use
+	}
+	return old.Use
+}
+
 func insertTestItem(t *store.Tx, set string, it inspection.TestItem) error {
 	image, err := json.Marshal(it.Image)
 	if err != nil {
@@ -297,6 +307,8 @@ func insertTestItem(t *store.Tx, set string, it inspection.TestItem) error {
 		{"sha256", it.Image.SHA256},
 		{"missing", it.Missing},
 		{"file", it.File},
+		{"used_for", string(it.Use)},
+		{"serial", it.Serial},
 		{"author", it.By},
 		{"at", store.Micros(it.At)},
 		{"image", string(image)},

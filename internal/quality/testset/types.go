@@ -86,6 +86,7 @@ type Addition struct {
 	NoTruth  int
 	Missing  []string // the names of added items whose image is not kept
 	Rejected []string // one sentence for each file that was left out
+	OtherUse []string // the names of the files that the set already has for the other use, which they keep
 	Set      Set      // the set after the addition
 }
 
@@ -93,4 +94,5 @@ type Addition struct {
 type Change struct {
 	Set        string
 	By, Reason string
+	Use        inspection.ImageUse // the use of the files that Service.AddFiles adds
 }

@@ -1,6 +1,8 @@
 package testset
 
 import (
+	"cmp"
+
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -30,7 +32,8 @@ func fromTestCounts(n map[inspection.TestKind]int) *assayv1.TestCounts {
 	}
 }
 
-func fromTestItem(it inspection.TestItem) *assayv1.TestItem {
+// FromItem converts a test item to its protobuf message.
+func FromItem(it inspection.TestItem) *assayv1.TestItem {
 	m := &assayv1.TestItem{
 		Id:        it.ID,
 		Kind:      proto.EnumByName[assayv1.TestKind](it.Kind),
@@ -38,7 +41,8 @@ func fromTestItem(it inspection.TestItem) *assayv1.TestItem {
 		File:      it.File,
 		View:      it.Frame.View,
 		Reference: it.Frame.Reference,
-		Serial:    it.Frame.Serial,
+		Serial:    cmp.Or(it.Frame.Serial, it.Serial),
+		Use:       proto.EnumByName[assayv1.ImageUse](it.Use),
 		Lot:       it.Frame.Lot,
 		Image:     proto.FromImageInfo(it.Image),
 		Missing:   it.Missing,
@@ -61,6 +65,7 @@ func fromTestSetAddition(a Addition) *assayv1.TestSetAddition {
 		NoTruth:  proto.FromInt(a.NoTruth),
 		Missing:  a.Missing,
 		Rejected: a.Rejected,
+		OtherUse: a.OtherUse,
 		Set:      fromTestSet(a.Set),
 	}
 }

@@ -34,6 +34,10 @@ type frame struct {
 	label  label
 	called bool // called is true if the frame was flagged, that is, its first verdict was not PASS.
 	usable bool
+	// reserved is true if an engineer has reserved the part for testing, so that it must not be learned.
+	reserved bool
+	// falseCall is true for a good image that is in the collection because a model had flagged it.
+	falseCall bool
 	// rejected is true if the frame was marked as bad in a bulk disposition. Bulk dispositions are not used as training
 	// labels.
 	rejected  bool
@@ -136,6 +140,7 @@ func (f frame) origin() models.TrainingImage {
 		Defects:      models.CornersOf(f.boxes),
 		Bad:          f.label == defective,
 		Class:        f.class,
+		Added:        f.falseCall,
 	}
 }
 

@@ -51,6 +51,9 @@ func newJobKey(req NewProduct, settings any) (jobKey, error) {
 		}
 		content = append(content, file.Name, sha256.Sum256(data))
 	}
+	for _, it := range req.items {
+		content = append(content, it.ID, it.Kind, it.Class, it.Boxes)
+	}
 	text, err := json.Marshal(content)
 	if err != nil {
 		return jobKey{}, fmt.Errorf("%w: %w: give only finite numbers", inspection.ErrInvalid, err)

@@ -3,6 +3,7 @@ package learn
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -108,8 +109,18 @@ func (s *Service) newRound(ctx context.Context, req Request) (r round, err error
 		return r, err
 	}
 	var files []frame
-	files, r.images, err = s.withFiles(ctx, r.product, req.Files)
+	if files, r.images, err = s.withFiles(ctx, r.product, req.Files); err != nil {
+		return r, err
+	}
 	r.frames = append(r.frames, files...)
+	reserved, err := s.markReserved(ctx, r.frames, r.recipeNames()...)
+	r.base.Images = slices.DeleteFunc(slices.Clone(r.base.Images), func(im models.TrainingImage) bool {
+		return hasAny(reserved, TrainingKeys(im))
+	})
+	isGood := func(im models.TrainingImage) bool { return !im.Defective() }
+	if len(reserved) > 0 && !slices.ContainsFunc(r.base.Images, isGood) {
+		err = refusal("all good images of the active version are reserved for testing: teach again from the collection")
+	}
 	return r, err
 }
 
@@ -157,6 +168,10 @@ func (p *plan) describe(report *Report, r round) {
 	report.Retracted = p.retracted
 	report.Disputed = p.disputed
 	report.Unusable += p.unusable
+	if p.reserved > 0 {
+		report.Notes = append(report.Notes,
+			fmt.Sprintf("%d labelled images were not learned, because they are reserved for testing", p.reserved))
+	}
 }
 
 // compare replays stored images on both the newly trained model version and the active one, and reports which is

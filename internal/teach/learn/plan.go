@@ -35,6 +35,8 @@ type plan struct {
 	// fresh counts the frames that were labelled since the active version was trained.
 	fresh                                  FrameCounts
 	retracted, renamed, disputed, unusable int
+	// reserved counts the labelled frames that are not learned because they are reserved for testing.
+	reserved int
 	// postponed is true if the newly labelled frames are left for the next retraining.
 	postponed bool
 
@@ -162,6 +164,8 @@ func (p *plan) selectEligible(frames []frame, learned map[string]bool) {
 		}
 		switch {
 		case f.label == undecided, f.presumed, learned[f.Key()]:
+		case f.reserved:
+			p.reserved++
 		case f.label != defective && p.suspect[place{p.partOf(f), f.Region}]:
 			p.disputed++
 			if f.file != "" {

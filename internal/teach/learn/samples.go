@@ -3,6 +3,7 @@ package learn
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/quality/testset"
@@ -54,18 +55,22 @@ func (s *Service) samples(
 	if err != nil {
 		return nil, nil, err
 	}
-	files := map[string]inspection.ImageFile{}
+	files := map[string]func(context.Context) (inspection.Image, error){}
+	// Files from different folders may have the same name.
+	unique := func(name string) string {
+		key := name
+		for n := 2; files[key] != nil; n++ {
+			key = fmt.Sprintf("%s (%d)", name, n)
+		}
+		return key
+	}
 	for i, file := range req.Files {
 		data, err := file.Read()
 		if err != nil {
 			return nil, nil, err
 		}
-		key := file.Name
-		// Make the name unique, because files from different folders may have the same name.
-		for n := 2; files[key].Read != nil; n++ {
-			key = fmt.Sprintf("%s (%d)", file.Name, n)
-		}
-		files[key] = file
+		key := unique(file.Name)
+		files[key] = func(context.Context) (inspection.Image, error) { return file.Image() }
 		withSerial := inspection.Result{Frame: inspection.Frame{Serial: labels[i].Serial}}
 		f := frame{
 			Frame: worker.Frame{ID: inspection.ResultID(key), View: like.View, Reference: like.Reference},
@@ -85,12 +90,19 @@ func (s *Service) samples(
 		}
 		frames = append(frames, f)
 	}
+	for _, it := range req.items {
+		if !slices.Contains(req.Results, it.Result) {
+			key := unique(it.Name())
+			files[key] = func(ctx context.Context) (inspection.Image, error) { return s.deps.TestSets.Image(ctx, it.Image) }
+			frames = append(frames, itemSample(it, key))
+		}
+	}
 	return frames, func(ctx context.Context, key string) (inspection.Image, error) {
-		f, uploaded := files[key]
-		if !uploaded {
+		read, found := files[key]
+		if !found {
 			return testset.ReadImage(ctx, s.deps.Images, inspection.ResultID(key))
 		}
-		return f.Image()
+		return read(ctx)
 	}, nil
 }
 
@@ -132,6 +144,9 @@ func addSamples(t *worker.TrainTask, frames []frame) {
 	}
 	t.Parts = map[string]string{}
 	for i, f := range frames {
+		if f.reserved {
+			continue
+		}
 		regions := []string{""}
 		if t.For != nil {
 			f.Recipe = t.For.Name

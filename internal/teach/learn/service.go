@@ -43,6 +43,7 @@ type Replays interface {
 type TestSets interface {
 	Items(ctx context.Context, name string, replaces ...string) (testset.Set, []inspection.TestItem, error)
 	CheckRoom(size int64) error
+	Image(ctx context.Context, info inspection.ImageInfo) (inspection.Image, error)
 	Keep(ctx context.Context, im inspection.Image) (inspection.ImageInfo, error)
 	AddItems(
 		ctx context.Context, c testset.Change, items []inspection.TestItem, image func(int) (inspection.Image, error),
@@ -190,6 +191,9 @@ func (s *Service) Products(ctx context.Context) ([]Product, error) {
 	for _, p := range s.products() {
 		base := trainingOf(p.model)
 		frames, err := s.decisions(ctx, p, base)
+		if err == nil {
+			_, err = s.markReserved(ctx, frames, p.recipeNames()...)
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -239,6 +239,10 @@ func (*serviceFixture) Keep(context.Context, inspection.Image) (inspection.Image
 	return inspection.ImageInfo{}, errors.ErrUnsupported
 }
 
+func (*serviceFixture) Image(context.Context, inspection.ImageInfo) (inspection.Image, error) {
+	return inspection.Image{}, errors.ErrUnsupported
+}
+
 func (*serviceFixture) AddItems(
 	context.Context, testset.Change, []inspection.TestItem, func(int) (inspection.Image, error),
 ) (testset.Addition, error) {

@@ -25,6 +25,13 @@ func (s *Service) TeachTool(
 	req NewProduct,
 	files inspection.Frame,
 ) (TaughtProduct, error) {
+	var leftOut []string
+	if req.FromCollection {
+		var err error
+		if leftOut, err = s.withCollection(ctx, r, &req); err != nil {
+			return TaughtProduct{}, err
+		}
+	}
 	// Key the job on just the recipe settings that affect training. The console may repeat the request after changing
 	// only the time budget, and should then get the same job instead of a new training run.
 	settings := []any{
@@ -34,12 +41,15 @@ func (s *Service) TeachTool(
 	out, err := s.jobs.do(ctx, req, settings, func(ctx context.Context) (TaughtProduct, error) {
 		return s.teachTool(ctx, r, req, files)
 	})
+	out.Notes = append(out.Notes, leftOut...)
 	if err != nil || !req.AddToTestSet || req.DryRun {
 		return out, err
 	}
-	if out.Notes, err = s.addToTestSet(ctx, r.Name, req, files, out.Images); err != nil {
-		out.Notes = []string{fmt.Sprintf(notAdded, err)}
+	notes, err := s.addToTestSet(ctx, r.Name, req, files, out.Images)
+	if err != nil {
+		notes = []string{fmt.Sprintf(notAdded, err)}
 	}
+	out.Notes = append(out.Notes, notes...)
 	return out, nil
 }
 
@@ -65,13 +75,16 @@ func (s *Service) teachTool(
 		return out, err
 	}
 	frames, images, err := s.samples(ctx, req, files)
+	if err == nil {
+		_, err = s.markReserved(ctx, frames, r.Name)
+	}
 	if err != nil {
 		return out, err
 	}
 	addSamples(&task, frames)
 	if len(task.New) == 0 {
-		return out, fmt.Errorf("%w: the images give 0 crops: give images of a view that the tool's regions are in",
-			inspection.ErrInvalid)
+		return out, fmt.Errorf("%w: the images give 0 crops: give images of a view that the tool's regions are in, "+
+			"and that are not reserved for testing", inspection.ErrInvalid)
 	}
 	if err := teach.CheckCrops(len(frames), len(task.New)); err != nil {
 		return out, err
@@ -80,7 +93,9 @@ func (s *Service) teachTool(
 	if err != nil {
 		return out, err
 	}
-	if out = taughtProduct(req, trained); req.DryRun {
+	out = taughtProduct(req, trained)
+	out.Notes = notesOnSamples(req, frames, out.Images)
+	if req.DryRun {
 		return out, nil
 	}
 	out.Model, err = s.install(ctx, inspection.Activation{
@@ -91,6 +106,25 @@ func (s *Service) teachTool(
 		Reason: fmt.Sprintf("taught for recipe %s from %d images", r.Name, len(frames)),
 	}, trained)
 	return out, err
+}
+
+// notesOnSamples names the images that are reserved for testing, and those of the collection that training left out.
+func notesOnSamples(req NewProduct, frames []frame, screened []worker.ScreenedImage) (notes []string) {
+	var reserved, unfit []string
+	for i, f := range frames {
+		if f.reserved {
+			reserved = append(reserved, string(f.ID))
+		} else if i >= len(req.Files)+len(req.Results) && !joinsTestSet(screened, i) {
+			unfit = append(unfit, string(f.ID))
+		}
+	}
+	if len(reserved) > 0 {
+		notes = append(notes, notTaught("the image is reserved for testing", reserved))
+	}
+	if len(unfit) > 0 {
+		notes = append(notes, notTaught("the image or a region is unusable, unlike the others, or needs a box", unfit))
+	}
+	return notes
 }
 
 // checkTeachable returns an error if the recipe uses tiles, if the model was trained outside Assay, or if another

@@ -2,6 +2,7 @@ package learn
 
 import (
 	"context"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/quality/testset"
@@ -20,6 +21,7 @@ func (s *Service) addToTestSet(
 	like inspection.Frame,
 	screened []worker.ScreenedImage,
 ) (notes []string, _ error) {
+	req.items = nil // The test set has these images already.
 	frames, images, err := s.samples(ctx, req, like)
 	if err != nil {
 		return nil, err
@@ -30,6 +32,10 @@ func (s *Service) addToTestSet(
 			continue
 		}
 		it := inspection.TestItem{Kind: inspection.TestGood, File: f.file, Frame: like, Boxes: f.boxes}
+		it.Use = inspection.UseTeaching
+		if at := slices.IndexFunc(req.Labels, func(l SampleLabel) bool { return l.Image == i }); at >= 0 {
+			it.Serial = req.Labels[at].Serial
+		}
 		if f.label == defective {
 			it.Kind = inspection.TestDefect
 		}
@@ -41,6 +47,7 @@ func (s *Service) addToTestSet(
 			it.ID = string(r.ID)
 			it.Result = r.ID
 			it.Frame = r.Frame
+			it.Serial = r.Frame.Serial
 		}
 		items = append(items, it)
 	}

@@ -36,8 +36,9 @@ func (c *comparison) threshold(d worker.Draft) float64 {
 	s := c.score(d)
 	limit := teach.Lift(s.limit, s.good, c.independent(d)) + aboveTies
 	// Without enough production data, use the engineer's manual threshold (c.lifted) as a lower bound. That threshold
-	// is meaningless for a different model grade or a classifier, because their scores are on another scale.
-	if !s.fromLine && !c.regraded && !d.Validation.Classifier {
+	// is meaningless for a different model grade or a classifier, because their scores are on another scale. The
+	// same holds if the recipe states a share, which has then moved the scale already.
+	if c.line.stated == 0 && !s.fromLine && !c.regraded && !d.Validation.Classifier {
 		limit = max(limit, c.lifted)
 	}
 	lowered := limit

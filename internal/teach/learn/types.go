@@ -177,6 +177,9 @@ type NewProduct struct {
 	Job string
 	// AddToTestSet makes TeachTool add the images to the recipe's test set. Service.Create always adds them.
 	AddToTestSet bool
+	// FromCollection makes TeachTool also teach from the images that the recipe's collection has for teaching.
+	FromCollection bool
+	items          []inspection.TestItem // those images, whose indices follow those of Results
 	// DryRun only checks the images for problems such as outliers, and saves nothing.
 	DryRun         bool
 	Evaluate       bool // Evaluate trains the model and returns the report, but saves nothing.

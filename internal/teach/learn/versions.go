@@ -110,12 +110,8 @@ func (s *Service) Activate(ctx context.Context, a inspection.Activation) (inspec
 	if !slices.Equal(p.ruleChanges(r.RejectAt, len(r.Classes) > 0), r.Changes) {
 		return a, refusal("the thresholds of a recipe have changed since version %s was compared: learn again", a.To)
 	}
-	frames, err := s.decisions(ctx, p, m.Manifest.Training)
-	if err != nil {
+	if err := s.checkTraining(ctx, p, m.Manifest.Training); err != nil {
 		return a, err
-	}
-	if n := newPlan(m.Manifest.Training, frames).retracted; n > 0 {
-		return a, refusal("the decisions on %d of its training images were withdrawn or contradicted: learn again", n)
 	}
 	d, err := s.draftOf(ctx, p, a.To, r.Changes, a.By)
 	if err != nil {
@@ -134,4 +130,20 @@ func (s *Service) Activate(ctx context.Context, a inspection.Activation) (inspec
 		return a, err
 	}
 	return s.deps.Versions.Activations(a.Model, false)[0], nil
+}
+
+// checkTraining refuses a proposal with a training image that could no longer be learned today.
+func (s *Service) checkTraining(ctx context.Context, p product, t models.Training) error {
+	frames, err := s.decisions(ctx, p, t)
+	if err != nil {
+		return err
+	}
+	if n := newPlan(t, frames).retracted; n > 0 {
+		return refusal("the decisions on %d of its training images were withdrawn or contradicted: learn again", n)
+	}
+	reserved, err := s.markReserved(ctx, nil, p.recipeNames()...)
+	if slices.ContainsFunc(t.Images, func(im models.TrainingImage) bool { return hasAny(reserved, TrainingKeys(im)) }) {
+		return refusal("one of its training images has since been reserved for testing: learn again")
+	}
+	return err
 }

@@ -1,6 +1,7 @@
 package thresholds
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,7 +45,7 @@ func (s handlers) GetScores(
 	if err != nil {
 		return nil, err
 	}
-	return fromScoreReport(report), nil
+	return FromScoreReport(report), nil
 }
 
 func (s handlers) SaveThresholds(
@@ -60,16 +61,23 @@ func (s handlers) SaveThresholds(
 		return nil, fmt.Errorf("%w: thresholds is missing: give review_at and reject_at", inspection.ErrInvalid)
 	}
 	return api.AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.SaveThresholdsResponse, error) {
-		revision, err := s.thresholds.Save(ctx, c)
-		resp := &assayv1.SaveThresholdsResponse{Revision: int32(revision)}
-		if revision != 0 {
+		saved, err := s.thresholds.Save(ctx, c)
+		resp := &assayv1.SaveThresholdsResponse{
+			Revision:      int32(saved.Revision),
+			Draft:         saved.Draft,
+			ReviewShare:   saved.Share,
+			ShareParts:    int32(saved.Parts),
+			MarginNotKept: saved.FlagsNone,
+		}
+		if saved.Revision != 0 {
 			resp.Warning = s.Behind.Warning(ctx)
 		}
 		return resp, err
 	})
 }
 
-func fromScoreReport(r ScoreReport) *assayv1.GetScoresResponse {
+// FromScoreReport converts a report to its protobuf message.
+func FromScoreReport(r ScoreReport) *assayv1.GetScoresResponse {
 	m := &assayv1.GetScoresResponse{
 		Recipe:        proto.FromRecipeRef(r.Recipe),
 		Model:         proto.FromModelRef(r.Model),
@@ -99,6 +107,7 @@ func fromScoreReport(r ScoreReport) *assayv1.GetScoresResponse {
 				Floor:         p.Floor,
 				Others:        assayv1.Verdict(p.Others),
 				FoundByOthers: p.FoundByOthers,
+				Source:        proto.EnumByName[assayv1.ScoreSource](cmp.Or(r.Sources[p.ID], SourceLine)),
 			})
 		}
 		m.Classes = append(m.Classes, class)
@@ -129,6 +138,7 @@ func fromThresholdOutcome(o *Outcome) *assayv1.ThresholdOutcome {
 func toThresholdChange(m *assayv1.SaveThresholdsRequest) Change {
 	return Change{
 		Recipe:      m.GetRecipe(),
+		Draft:       m.GetDraft(),
 		Digest:      m.GetDigest(),
 		ModelDigest: m.GetModelDigest(),
 		Class:       m.GetClass(),

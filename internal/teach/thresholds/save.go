@@ -1,6 +1,7 @@
 package thresholds
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,65 +11,87 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
 // maxHistory is how many revisions a ScoreReport lists.
 const maxHistory = 20
 
-// Save stores the thresholds in c as a new recipe revision, and returns its number once it is active on this node. A
-// dry run returns 0.
+// Save stores the thresholds in c as a new recipe revision, and returns once that is active on this node. If c names a
+// draft, Save stores a new draft instead. For a taught model it also writes the matching review share (ADR 0094).
 //
 // Errors wrap one of:
 //   - inspection.ErrInvalid or ErrUnknownRecipe
 //   - ErrStale, if the recipe or its model has changed since the author began editing
 //   - ErrRefused, if the release gate blocks the change, or the YAML cannot be edited automatically
-func (s *Service) Save(ctx context.Context, c Change) (revision int, _ error) {
-	change, err := s.edit(ctx, c)
-	if err != nil || c.DryRun {
-		return 0, err
-	}
-	active, _, err := s.deps.Catalog.ApplyRecipe(ctx, change)
+func (s *Service) Save(ctx context.Context, c Change) (out Saved, _ error) {
+	v, err := s.versionToEdit(ctx, c)
 	if err != nil {
-		return 0, err
+		return out, err
 	}
-	return active.Number, nil
-}
-
-// edit returns a change that writes c's thresholds into the active recipe. It saves nothing.
-func (s *Service) edit(ctx context.Context, c Change) (none inspection.RecipeChange, _ error) {
-	if strings.TrimSpace(c.By) == "" || strings.TrimSpace(c.Reason) == "" || c.Digest == "" {
-		return none, fmt.Errorf("%w: by, reason or digest is empty: say who changes which revision, and why",
-			inspection.ErrInvalid)
+	was := thresholdsOf(v.Recipe, c.Class)
+	what := fmt.Sprintf("set %s to %s (was %s)", c.Class, describe(c.To), describe(was))
+	edited, err := recipe.SetThresholds(v.Source.Body, c.Class, c.To)
+	if err == nil && s.deps.MatchShare != nil && c.To.ReviewAt != was.ReviewAt {
+		tool, _ := v.Recipe.SplitClassKey(c.Class)
+		out.MatchedShare, err = s.deps.MatchShare(ctx, v.Recipe, v.Recipe.ModelOf(tool, v.Model), c.To.ReviewAt)
 	}
-	active, text, err := s.deps.Catalog.Recipe(ctx, c.Recipe, 0)
-	switch {
-	case err != nil:
-		return none, err
-	case active.Recipe.Digest != c.Digest:
-		return none, fmt.Errorf("%w: revision %d is active, which is not the one that you saw: reload",
-			inspection.ErrStale, active.Recipe.Revision)
-	case c.ModelDigest != "" && active.Model.Digest != c.ModelDigest:
-		return none, fmt.Errorf("%w: the scores that you saw are not from the active model %s: reload",
-			inspection.ErrStale, active.Model.Label())
+	if out.Share > 0 {
+		edited, err = recipe.SetReviewShare(edited, out.Share)
 	}
-	edited, err := recipe.SetThresholds([]byte(text), c.Class, c.To)
 	if errors.Is(err, recipe.ErrLayout) {
 		err = fmt.Errorf("%w: %w: run 'assay recipes export %s', give class %s the thresholds %s, and apply it",
 			inspection.ErrRefused, err, c.Recipe, c.Class, describe(c.To))
 	}
-	if err != nil {
-		return none, err
+	if err != nil || c.DryRun {
+		return out, err
 	}
-	what := fmt.Sprintf("set %s to %s (was %s)",
-		c.Class, describe(c.To), describe(thresholdsOf(active.Recipe, c.Class)))
-	return inspection.RecipeChange{
+	if c.Draft != "" {
+		d, err := s.deps.Drafts.Amend(ctx, v, draft.Amendment{YAML: edited, By: c.By, Reason: what + ": " + c.Reason})
+		out.Draft = d.ID
+		return out, err
+	}
+	active, _, err := s.deps.Catalog.ApplyRecipe(ctx, inspection.RecipeChange{
 		YAML:      edited,
-		Templates: recipe.Templates(active.Recipe),
-		Base:      active.Recipe.Revision,
+		Templates: recipe.Templates(v.Recipe),
+		Base:      v.Recipe.Revision,
 		By:        c.By,
 		Reason:    what + ": " + c.Reason,
 		Override:  c.Override,
-	}, nil
+	})
+	if err == nil {
+		out.Revision = active.Number
+	}
+	return out, err
+}
+
+// versionToEdit returns the version that c changes, if that is the version which c's author saw.
+func (s *Service) versionToEdit(ctx context.Context, c Change) (v draft.Version, err error) {
+	switch {
+	case strings.TrimSpace(c.By) == "" || strings.TrimSpace(c.Reason) == "" || c.Digest == "":
+		err = fmt.Errorf("%w: by, reason or digest is empty: say who changes which revision, and why",
+			inspection.ErrInvalid)
+	case draft.IsID(c.Draft):
+		v, err = s.deps.Drafts.Version(ctx, c.Recipe, c.Draft)
+	case c.Draft != "":
+		err = fmt.Errorf("%w: draft %.40q: give the 12 digits of its id", inspection.ErrInvalid, c.Draft)
+	default:
+		var active inspection.RecipeStatus
+		var text string
+		active, text, err = s.deps.Catalog.Recipe(ctx, c.Recipe, 0)
+		v.ResolvedRecipe = draft.ResolvedRecipe{Recipe: active.Recipe, Model: active.Model}
+		v.Source.Body = []byte(text)
+	}
+	switch {
+	case err != nil:
+	case v.Recipe.Digest != c.Digest:
+		err = fmt.Errorf("%w: revision %d is active, which is not the one that you saw: reload",
+			inspection.ErrStale, cmp.Or(v.Recipe.Revision, v.Source.Base))
+	case c.ModelDigest != "" && v.Model.Digest != c.ModelDigest:
+		err = fmt.Errorf("%w: the scores that you saw are not from the active model %s: reload",
+			inspection.ErrStale, v.Model.Label())
+	}
+	return v, err
 }
 
 func describe(t inspection.Thresholds) string {

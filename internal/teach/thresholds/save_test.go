@@ -34,9 +34,9 @@ func TestSaveSubmitsOneChangeOrNone(t *testing.T) {
 			Reason: "seen",
 		}
 		c.prepare(&change)
-		revision, err := New(Deps{Catalog: l, Parts: l}).Save(t.Context(), change)
-		if !errors.Is(err, c.err) || revision != c.revision || len(l.applied) != min(c.revision, 1) {
-			t.Errorf("%s: got revision %d, %v and %d changes", what, revision, err, len(l.applied))
+		saved, err := New(Deps{Catalog: l, Parts: l}).Save(t.Context(), change)
+		if !errors.Is(err, c.err) || saved.Revision != c.revision || len(l.applied) != min(c.revision, 1) {
+			t.Errorf("%s: got revision %d, %v and %d changes", what, saved.Revision, err, len(l.applied))
 		}
 		for _, got := range l.applied {
 			if !strings.HasSuffix(string(got.YAML), "a: {review_at: 0.4, reject_at: 0.6} # mine\n") || got.By != "李娜" ||

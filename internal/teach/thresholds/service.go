@@ -13,7 +13,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/inspection/truth"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -44,10 +46,19 @@ type Catalog interface {
 	) (active inspection.ConfigRevision, changed bool, err error)
 }
 
+// Drafts reads and amends the version that a draft would release. catalog.Catalog implements it.
+type Drafts interface {
+	Version(ctx context.Context, name, draftID string) (draft.Version, error)
+	Amend(ctx context.Context, v draft.Version, a draft.Amendment) (draft.Draft, error)
+}
+
 // Deps holds the dependencies of a Service.
 type Deps struct {
 	Parts   Parts
 	Catalog Catalog
+	Drafts  Drafts
+	// MatchShare is learn.Service.MatchShare. If it is nil, saving a threshold writes no review share.
+	MatchShare func(context.Context, *inspection.Recipe, inspection.ModelRef, float64) (teach.MatchedShare, error)
 	// IsTaught reports whether Assay itself trained a model. For such a model, the proposed threshold aims to flag a
 	// set fraction of good parts. IsTaught may be nil.
 	IsTaught func(inspection.ModelSelector) bool
@@ -69,10 +80,6 @@ func (s *Service) Scores(
 	q trace.RunQuery,
 	class string,
 ) (out ScoreReport, err error) {
-	last := cmp.Or(q.Limit, defaultParts)
-	if last < 1 || last > maxParts {
-		return out, fmt.Errorf("%w: last is %d: give 1 to %d parts", inspection.ErrInvalid, last, maxParts)
-	}
 	active, _, err := s.deps.Catalog.Recipe(ctx, q.Recipe, 0)
 	if err != nil {
 		return out, err
@@ -81,7 +88,23 @@ func (s *Service) Scores(
 		return out, fmt.Errorf("%w: recipe %s has no model that is ready: see 'assay recipes'",
 			inspection.ErrNotReady, q.Recipe)
 	}
-	r := newRescorer(active.Recipe)
+	v := draft.ResolvedRecipe{Recipe: active.Recipe, Model: active.Model}
+	return s.scoresOf(ctx, q, v, class, func(trace.Run, []inspection.Result) {})
+}
+
+// scoresOf reports the scores that are valid for the version v. It calls visit for each run that has such scores.
+func (s *Service) scoresOf(
+	ctx context.Context,
+	q trace.RunQuery,
+	v draft.ResolvedRecipe,
+	class string,
+	visit func(trace.Run, []inspection.Result),
+) (out ScoreReport, err error) {
+	last := cmp.Or(q.Limit, defaultParts)
+	if last < 1 || last > maxParts {
+		return out, fmt.Errorf("%w: last is %d: give 1 to %d parts", inspection.ErrInvalid, last, maxParts)
+	}
+	r := newRescorer(v.Recipe)
 	names := r.classes
 	if class != "" {
 		if !slices.Contains(names, class) {
@@ -91,27 +114,28 @@ func (s *Service) Scores(
 		names = []string{class}
 	}
 	history, err := s.deps.Catalog.RecipeHistory(q.Recipe)
-	if err != nil {
+	if err != nil && !errors.Is(err, inspection.ErrUnknownRecipe) { // The draft of a new recipe has no history.
 		return out, err
 	}
 	out = ScoreReport{
-		Recipe:  refOf(active.Recipe),
-		Model:   active.Model,
+		Recipe:  refOf(v.Recipe),
+		Model:   v.Model,
 		History: describeHistory(history),
 	}
 	c := collector{
 		catalog:   s.deps.Catalog,
 		rescorer:  r,
 		report:    &out,
-		revisions: map[inspection.RecipeRef]*inspection.Recipe{out.Recipe: active.Recipe},
+		revisions: map[inspection.RecipeRef]*inspection.Recipe{out.Recipe: v.Recipe},
 	}
-	c.learned, c.err = s.learnedBy(active.Model)
+	c.learned, c.err = s.learnedBy(v.Model)
 	var runs []scoredRun
 	err = s.deps.Parts.EachRun(ctx, q, func(run trace.Run, results []inspection.Result) bool {
 		if run.IsChallengePart {
 			return true
 		}
 		if frames := c.frames(ctx, run, results); frames != nil {
+			visit(run, results)
 			runs = append(runs, r.scoreRun(names, run, truth.OfPart(run, results), frames))
 		}
 		out.Parts++
@@ -123,10 +147,10 @@ func (s *Service) Scores(
 	weakest, err := s.weakestConfirmed(ctx, r)
 	for i, name := range names {
 		samples, rated := oncePerPart(runs, i)
-		scores := summarize(active.Recipe, name, samples, rated)
+		scores := summarize(v.Recipe, name, samples, rated)
 		scores.WeakestConfirmed = weakest[name]
-		if s.isTaught(active.Recipe, name) {
-			scores.Proposal = proposeByShare(active.Recipe, len(r.classes), scores, rated)
+		if s.isTaught(v.Recipe, name) {
+			scores.Proposal = proposeByShare(v.Recipe, len(r.classes), scores, rated)
 		}
 		out.Classes = append(out.Classes, scores)
 	}

@@ -1,6 +1,9 @@
 package thresholds
 
-import "github.com/assay-vision/assay/inspection"
+import (
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach"
+)
 
 // Outcome counts the verdicts that parts would have received with the given thresholds.
 type Outcome struct {
@@ -37,6 +40,8 @@ type ScoreReport struct {
 	Model   inspection.ModelRef
 	Classes []ClassScores // sorted by name, excluding ignored classes
 	History []string      // the recipe's latest revisions with time, author and reason, newest first
+	// Sources has the source of each part of a collection, by its ID. All other parts come from the line.
+	Sources map[inspection.ResultID]Source
 
 	Parts int // total number of parts read, including skipped parts
 	// NotJudged counts the parts that were skipped because an image is missing or has no usable scores.
@@ -50,6 +55,7 @@ type ScoreReport struct {
 // Change is a request to set new thresholds for one defect class of a recipe.
 type Change struct {
 	Recipe string
+	Draft  string // Draft is the ID of a draft to amend. If it is empty, the active revision is changed.
 	// Digest identifies the recipe revision that the author saw. The change fails if another revision is active now.
 	Digest string
 	// ModelDigest, if set, is the model version for which the thresholds were chosen. The change fails if that version
@@ -60,4 +66,11 @@ type Change struct {
 	By, Reason  string
 	DryRun      bool // only check that the edit is possible
 	Override    bool // Override applies the change even if it fails the checks that protect production.
+}
+
+// Saved is the outcome of a Change. After a dry run, only the share is set.
+type Saved struct {
+	Revision int    // the new active revision, or 0 if a draft was amended
+	Draft    string // the ID of the draft that replaces Change.Draft
+	teach.MatchedShare
 }

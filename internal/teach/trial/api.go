@@ -111,11 +111,12 @@ func (s handlers) try(
 		return nil, err
 	}
 	return api.AbortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (*assayv1.TryImageResponse, error) {
-		return s.judge(ctx, m, edited, &frame)
+		return s.trials.Answer(ctx, m, edited, &frame)
 	})
 }
 
-func (s handlers) judge(
+// Answer calls Try, and returns the response with the drawings or the proposals that m asks for.
+func (s *Service) Answer(
 	ctx context.Context,
 	m *assayv1.TryImageRequest,
 	edited draft.Request,
@@ -125,12 +126,12 @@ func (s handlers) judge(
 	if m.GetSketch() || m.GetPropose() {
 		seen = &inspection.Trial{Colour: m.GetPropose()}
 	}
-	j, judgedBy, err := s.trials.Try(ctx, edited, frame, inspection.ResultID(m.GetResult()), seen)
+	j, judgedBy, err := s.Try(ctx, edited, frame, inspection.ResultID(m.GetResult()), seen)
 	if err != nil {
 		return nil, err
 	}
 	if m.GetResult() != "" && j.Verdict == inspection.Pass {
-		if err := s.trials.noteSettings(ctx, judgedBy, frame); err != nil {
+		if err := s.noteSettings(ctx, judgedBy, frame); err != nil {
 			return nil, err
 		}
 	}
@@ -142,7 +143,7 @@ func (s handlers) judge(
 		Optics:    proto.FromOptics(frame.Optics()),
 	}
 	if seen != nil {
-		resp.Sketches, err = s.trials.sketches(ctx, judgedBy, frame, seen, m)
+		resp.Sketches, err = s.sketches(ctx, judgedBy, frame, seen, m.GetPropose())
 	}
 	return resp, err
 }
@@ -189,8 +190,9 @@ func (s handlers) teach(
 		By:        api.AuthorName(r.Context(), m.GetBy()),
 		Peer:      r.RemoteAddr,
 
-		Job:          m.GetJob(),
-		AddToTestSet: m.GetAddToTestSet(),
+		Job:            m.GetJob(),
+		AddToTestSet:   m.GetAddToTestSet(),
+		FromCollection: m.GetFromCollection(),
 	}
 	like := inspection.Frame{View: m.GetView(), Reference: m.GetReference()}
 	edited, err := editedDraft(files, m.GetEdited())
@@ -206,18 +208,23 @@ func (s handlers) teach(
 	ctx := req.Context(r.Context())
 	return api.AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.TeachToolResponse, error) {
 		taught, err := s.trials.Teach(ctx, edited, m.GetTool(), req, like)
-		all := learn.FromTaughtProduct(taught)
-		for _, crop := range all.GetImages() {
-			crop.Heatmap = nil
-			crop.HeatmapWidth = 0
-		}
-		return &assayv1.TeachToolResponse{
-			Model:  all.GetModel(),
-			Crops:  all.GetImages(),
-			Report: all.GetReport(),
-			Notes:  all.GetNotes(),
-		}, err
+		return FromTaughtTool(taught), err
 	})
+}
+
+// FromTaughtTool converts the result of Teach to its protobuf response.
+func FromTaughtTool(taught learn.TaughtProduct) *assayv1.TeachToolResponse {
+	all := learn.FromTaughtProduct(taught)
+	for _, crop := range all.GetImages() {
+		crop.Heatmap = nil
+		crop.HeatmapWidth = 0
+	}
+	return &assayv1.TeachToolResponse{
+		Model:  all.GetModel(),
+		Crops:  all.GetImages(),
+		Report: all.GetReport(),
+		Notes:  all.GetNotes(),
+	}
 }
 
 func (s handlers) handleTemplate(w http.ResponseWriter, r *http.Request) {

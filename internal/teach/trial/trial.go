@@ -144,7 +144,9 @@ func (s *Service) Try(
 		return j, nil, err
 	}
 	defer s.keep(unload)
-	f.LocalTime = s.deps.LocalTime()
+	if f.LocalTime.IsZero() {
+		f.LocalTime = s.deps.LocalTime()
+	}
 	if result != "" {
 		was, err := s.deps.Store.Get(ctx, result)
 		if err == nil {

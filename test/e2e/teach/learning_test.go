@@ -95,6 +95,9 @@ func TestProposalFollowsTheDispositions(t *testing.T) {
 	l.withdraw(learned, "first")
 	wantError(t, l.activate("3"), "withdrawn")
 	l.withdraw(learned, "not first")
+	l.MustAssay("collection", "label", "cover", learned, "--use", "testing")
+	wantError(t, l.activate("3"), "reserved for testing")
+	l.MustAssay("testsets", "remove", "cover", learned)
 	check(l.activate("3"))
 	if rule := l.Recipe("cover").GetClasses()["*"]; rule.GetReviewAt() != 0.5 {
 		t.Errorf("got %v, want the threshold that is built into version 3", rule)

@@ -29,6 +29,10 @@ type Catalog interface {
 	Effects(ctx context.Context, d draft.Draft) ([]draft.Effect, error)
 	CheckDraft(ctx context.Context, d draft.Draft) (draft.GateResult, error)
 	Release(ctx context.Context, d draft.Draft, r draft.ReleaseRequest) ([]inspection.ConfigRevision, error)
+	Releases(ctx context.Context, name string) ([]draft.Release, error)
+	RestoreRelease(
+		ctx context.Context, name string, to, base int, r draft.ReleaseRequest,
+	) ([]inspection.ConfigRevision, error)
 }
 
 // Feature returns the API feature that serves drafts over gRPC and HTTP.
@@ -293,9 +297,17 @@ func (s handlers) ReleaseDraft(
 	if err != nil {
 		return nil, err
 	}
-	added, err := api.AbortOnDrain(ctx, s.Drain, func(ctx context.Context) ([]inspection.ConfigRevision, error) {
+	return s.release(ctx, func(ctx context.Context) ([]inspection.ConfigRevision, error) {
 		return s.drafts.Release(ctx, d, a)
 	})
+}
+
+// release calls commit, and describes the revisions that it has made active.
+func (s handlers) release(
+	ctx context.Context,
+	commit func(context.Context) ([]inspection.ConfigRevision, error),
+) (*assayv1.ReleaseDraftResponse, error) {
+	added, err := api.AbortOnDrain(ctx, s.Drain, commit)
 	if err != nil {
 		return nil, err
 	}

@@ -204,7 +204,8 @@ func (t *TrainTask) addImages(ctx context.Context, cfg teach.Config, req *teach.
 				set.sizes[e.Key()] = inspection.Size{Width: h.Width, Height: h.Height}
 			}
 			cell := models.CellOf(t.regionOf(e.Frame))
-			if !yield(teach.GoodImage{Name: e.Key(), Image: im, Part: t.Parts[e.Key()], Cell: cell}, err) {
+			g := teach.GoodImage{Name: e.Key(), Image: im, Part: t.Parts[e.Key()], Cell: cell, Added: e.Origin.Added}
+			if !yield(g, err) {
 				return
 			}
 		}

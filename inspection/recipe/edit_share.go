@@ -1,0 +1,80 @@
+package recipe
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// SetReviewShare returns a recipe's YAML with a new review_share. The share is a fraction above 0 and up to 0.5. Like
+// SetThresholds, it patches the text, and any error wraps inspection.ErrInvalid or ErrLayout.
+func SetReviewShare(text []byte, share float64) ([]byte, error) {
+	want := read("the recipe", text)
+	if len(want.errs) > 0 {
+		return nil, want.errs
+	}
+	body, _ := bytes.CutPrefix(text, []byte("\ufeff"))
+	e := editor{text: string(body), newline: "\n"}
+	if strings.Contains(e.text, "\r\n") {
+		e.newline = "\r\n"
+	}
+	percent := fmt.Sprintf("%.4g%%", 100*share)
+	root := (&reader{}).document(body)
+	if _, value := child(root, "review_share"); value != nil {
+		at := e.offset(value)
+		e.text = e.text[:at] + strings.Replace(e.text[at:], value.Value, percent, 1)
+	} else if root.Style&yaml.FlowStyle != 0 {
+		at := e.offset(root.Content[0])
+		e.replace(at, at, "review_share: "+percent+", ")
+	} else {
+		indent := strings.Repeat(" ", root.Column-1)
+		e.text = strings.TrimSuffix(e.text, e.newline) + e.newline + indent + "review_share: " + percent + e.newline
+	}
+	edited := slices.Concat(text[:len(text)-len(body)], []byte(e.text))
+	want.recipe.ReviewShare, _ = parsePercentage(percent)
+	if got := read("the recipe", edited); len(got.errs) > 0 || !reflect.DeepEqual(got.recipe, want.recipe) {
+		return nil, ErrLayout
+	}
+	return edited, nil
+}
+
+// SplitDigest returns two hashes of a recipe's revision. The hash `thresholds` covers review_at, reject_at and
+// review_share, and the hash `checks` covers all other keys and the templates. With the same models, revisions that
+// agree in `checks` give an image the same scores. Comments and layout affect neither hash.
+func SplitDigest(rev inspection.ConfigRevision) (checks, thresholds string) {
+	var root map[string]any
+	if yaml.Unmarshal(rev.Body, &root) != nil {
+		return rev.Digest, rev.Digest
+	}
+	mapping := func(value any) map[string]any {
+		m, _ := value.(map[string]any)
+		return m
+	}
+	taken := map[string]any{"": root["review_share"]}
+	delete(root, "review_share")
+	owners := map[string]any{"": root}
+	maps.Copy(owners, mapping(root["tools"]))
+	for tool, owner := range owners {
+		for class, rule := range mapping(mapping(owner)["classes"]) {
+			for _, key := range []string{"review_at", "reject_at"} {
+				taken[inspection.ClassKey(tool, class)+" "+key] = mapping(rule)[key]
+				delete(mapping(rule), key)
+			}
+		}
+	}
+	templates := map[string]string{}
+	for _, a := range rev.Attachments {
+		templates[a.Key] = a.Digest
+	}
+	// Package fmt prints a map in the order of its keys.
+	hash := func(values ...any) string { return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%#v", values))) }
+	return hash(root, templates), hash(taken)
+}

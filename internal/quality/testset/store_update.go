@@ -1,0 +1,223 @@
+package testset
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// The limits of one Update.
+const (
+	maxUpdatedItems = 1000
+	maxBoxes        = 32
+)
+
+// Update says how to change items. A field with the zero value changes nothing.
+type Update struct {
+	Truth    inspection.Truth // TruthGood or TruthDefective
+	Use      inspection.ImageUse
+	SetBoxes bool
+	Boxes    []inspection.Box // Boxes replaces each item's boxes if SetBoxes is true.
+}
+
+func (u Update) validate(items int) error {
+	isEmpty := func(b inspection.Box) bool { return !(b.W() > 0 && b.H() > 0) || math.IsInf(b.W()*b.H(), 0) }
+	switch {
+	case items == 0 || items > maxUpdatedItems:
+		return fmt.Errorf("%w: %d items are named: give 1 to %d", inspection.ErrInvalid, items, maxUpdatedItems)
+	case u.Truth != "" && u.Truth != inspection.TruthGood && u.Truth != inspection.TruthDefective:
+		return fmt.Errorf("%w: the label is %s: give good or defective", inspection.ErrInvalid, u.Truth)
+	case u.Truth == "" && u.Use == "" && !u.SetBoxes, len(u.Boxes) > 0 && !u.SetBoxes:
+		return fmt.Errorf("%w: the change is incomplete: give a label, a use, or boxes with set_boxes",
+			inspection.ErrInvalid)
+	case len(u.Boxes) > maxBoxes || slices.ContainsFunc(u.Boxes, isEmpty):
+		return fmt.Errorf("%w: the boxes are not valid: give at most %d, each with x1 < x2 and y1 < y2",
+			inspection.ErrInvalid, maxBoxes)
+	}
+	return nil
+}
+
+// relabel returns the item with the label and the boxes of u.
+func (u Update) relabel(it inspection.TestItem) (inspection.TestItem, error) {
+	if u.Truth != "" && u.Truth != it.Kind.Truth() {
+		switch {
+		case u.Truth == inspection.TruthDefective:
+			it.Kind = inspection.TestDefect
+		case it.Kind == inspection.TestDefect && it.FromProduction():
+			it.Kind = inspection.TestFalseCall
+		default:
+			it.Kind = inspection.TestGood
+		}
+		it.Class = ""
+		it.Boxes = nil
+		it.Decided = inspection.DecidedCalls{}
+	}
+	if u.SetBoxes {
+		it.Boxes = u.Boxes
+	}
+	if len(it.Boxes) > 0 && it.Kind.Truth() != inspection.TruthDefective {
+		return it, fmt.Errorf("%w: %s is not labelled bad, so it has no defect to mark: label it first",
+			inspection.ErrInvalid, it.Name())
+	}
+	return it, nil
+}
+
+// weakens reports whether the change of an item could get a draft past the gate. Teaching an image does, because a
+// model finds the defects and passes the good parts that it has learned.
+func weakens(old, now inspection.TestItem) bool {
+	isRemoved := func(b inspection.Box) bool { return !slices.Contains(now.Boxes, b) }
+	return old.Kind.Truth() == inspection.TruthDefective && now.Kind.Truth() != inspection.TruthDefective ||
+		slices.ContainsFunc(old.Boxes, isRemoved) ||
+		old.Kind != inspection.TestUndecided && old.Use != inspection.UseTeaching && now.Use == inspection.UseTeaching
+}
+
+// Update changes items atomically, writes an audit entry, and returns the number of items that have changed. A new use
+// also applies to the other images of the same parts. No result and no disposition changes.
+//
+// It returns the errors of SQLStore.RemoveTestItems if the change weakens the set, and ErrRefused if an image would be
+// labelled good although an operator has found a defect in it.
+func (s *Service) Update(ctx context.Context, c Change, ids []string, u Update) (n int, _ error) {
+	if err := errors.Join(u.validate(len(ids)), validateUse(c.Set, u.Use)); err != nil {
+		return 0, err
+	}
+	// The parts are found outside the transaction, because reading a large set would hold up the commits of frames.
+	_, items, err := s.Items(ctx, c.Set)
+	if err != nil {
+		return 0, err
+	}
+	moved := movedItems(items, ids, u.Use)
+	affected := slices.AppendSeq(slices.Clone(ids), maps.Keys(moved))
+	err = s.store.DB().Transact(ctx, func(t *store.Tx) error {
+		rows, err := ownItems(t, c.Set, affected, ids)
+		if err == nil && u.Truth == inspection.TruthGood {
+			err = refuseFoundDefects(t, ids)
+		}
+		if err != nil {
+			return err
+		}
+		var before, after []inspection.TestItem
+		for _, old := range rows {
+			now := old.TestItem
+			if slices.Contains(ids, old.ID) {
+				if now, err = u.relabel(now); err != nil {
+					return err
+				}
+			}
+			if was, moves := moved[old.ID]; moves {
+				old.Use = was
+				now.Use = u.Use
+			}
+			if describeLabel(now) != describeLabel(old.TestItem) {
+				before = append(before, old.TestItem)
+				after = append(after, now)
+			}
+		}
+		n = len(after)
+		return s.store.writeUpdates(t, c, before, after)
+	})
+	return n, err
+}
+
+// movedItems returns the present use, by ID, of all items that get the new use if the named items do. Confirming a
+// collected copy of a test image does not end the reservation of that image.
+func movedItems(items []inspection.TestItem, ids []string, to inspection.ImageUse) map[string]inspection.ImageUse {
+	reserved := map[string]bool{}
+	for _, it := range items {
+		reserved[it.Part] = reserved[it.Part] || it.Use == inspection.UseTesting && it.Kind != inspection.TestUndecided
+	}
+	moves := map[string]bool{}
+	for _, it := range items {
+		isCopy := it.Kind == inspection.TestUndecided && reserved[it.Part]
+		moves[it.Part] = moves[it.Part] || to != "" && !isCopy && slices.Contains(ids, it.ID)
+	}
+	moved := map[string]inspection.ImageUse{}
+	for _, it := range items {
+		if moves[it.Part] {
+			moved[it.ID] = it.Use
+		}
+	}
+	return moved
+}
+
+// ownItems reads items that a set does not merely inherit. It returns ErrNotFound if one of `required` is missing.
+func ownItems(t *store.Tx, set string, ids, required []string) ([]testItemRow, error) {
+	terms := "test_set = $1 AND " + t.Dialect().InStrings("id", "$2") + " ORDER BY id"
+	rows, err := selectTestItems(terms, set, store.JSONList(ids)).All(t.Context(), t)
+	found := map[string]bool{}
+	for _, r := range rows {
+		found[r.ID] = true
+	}
+	if at := slices.IndexFunc(required, func(id string) bool { return !found[id] }); at >= 0 && err == nil {
+		err = fmt.Errorf("item %.40s of test set %s: %w: if the image is inherited, change it in the earlier product",
+			required[at], set, inspection.ErrNotFound)
+	}
+	return rows, err
+}
+
+func refuseFoundDefects(t *store.Tx, ids []string) error {
+	results, err := readResults(t, ids)
+	for _, r := range results {
+		saysDefective := slices.ContainsFunc(inspection.IndividualDispositions(r.Dispositions), truth.SaysDefective)
+		if saysDefective && truth.Of(r).Truth != inspection.TruthGood {
+			return fmt.Errorf("%w: an operator found a defect in result %s (serial %q), so it cannot be labelled good: "+
+				"leave it out, or correct that decision on the review page", inspection.ErrRefused, r.ID, r.Frame.Serial)
+		}
+	}
+	return err
+}
+
+// writeUpdates replaces each item before[i] with after[i], if the caller may do so.
+func (s SQLStore) writeUpdates(t *store.Tx, c Change, before, after []inspection.TestItem) error {
+	if len(after) == 0 {
+		return nil
+	}
+	e := testSetEntry("testset.update", c, after)
+	for i, old := range before {
+		if weakens(old, after[i]) {
+			if !s.mayWeaken(t, c.Set) {
+				return fmt.Errorf("%w: a release rule depends on %s, so only an admin can call it good, "+
+					"remove its boxes or teach it: ask one", inspection.ErrForbidden, old.Name())
+			}
+			e.Override = e.Override || old.Kind.Truth() == inspection.TruthDefective
+		}
+		if e.Override && strings.TrimSpace(c.Reason) == "" {
+			return fmt.Errorf("%w: the bad image %s would protect releases less well after this change: give a reason",
+				inspection.ErrInvalid, old.Name())
+		}
+		columns, err := labelColumns(after[i])
+		if err != nil {
+			return err
+		}
+		columns = append(columns, store.Column{"used_for", string(after[i].Use)}, store.Column{"pinned", true})
+		if err := t.Update("test_items", columns, store.Column{"test_set", c.Set}, store.Column{"id", old.ID}); err != nil {
+			return err
+		}
+		e.Before += describeLabel(old)
+		e.After += describeLabel(after[i])
+	}
+	return t.Audit(e)
+}
+
+// describeLabel returns a line for the audit log with all that Update can change.
+func describeLabel(it inspection.TestItem) string {
+	return fmt.Sprintf("%s %s use=%s boxes=%v\n", it.Kind, strings.TrimSpace(it.ID+" "+it.File), it.Use, it.Boxes)
+}
+
+func validateUse(set string, use inspection.ImageUse) error {
+	switch {
+	case !use.Valid():
+		return fmt.Errorf("%w: the use is %.40q: give teaching or testing", inspection.ErrInvalid, use)
+	case use != "" && inspection.TestSetRecipe(set) != set:
+		return fmt.Errorf("%w: only the images of a recipe's own set have a use: leave it out, or name the set %s",
+			inspection.ErrInvalid, inspection.TestSetRecipe(set))
+	}
+	return nil
+}

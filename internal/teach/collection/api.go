@@ -1,0 +1,212 @@
+package collection
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/plant/draft"
+	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/teach/learn"
+	"github.com/assay-vision/assay/internal/teach/thresholds"
+	"github.com/assay-vision/assay/internal/teach/trial"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Feature returns the API for teaching and testing a product on its collection.
+func Feature(deps Deps) api.Feature {
+	return api.Feature{Mount: func(host *api.Host) {
+		assayv1.RegisterCollectionServiceServer(host.GRPC, handlers{Host: host, deps: deps})
+	}}
+}
+
+type handlers struct {
+	assayv1.UnsafeCollectionServiceServer
+	*api.Host
+	deps Deps
+}
+
+func (s handlers) GetCollection(
+	ctx context.Context,
+	r *assayv1.GetCollectionRequest,
+) (*assayv1.GetCollectionResponse, error) {
+	size, skip, err := api.ParsePage(r)
+	if err != nil {
+		return nil, err
+	}
+	out, summary, err := s.summarize(ctx, r, s.deps.Replays.KeptScores)
+	if err != nil {
+		return nil, err
+	}
+	rest := out.images[min(skip, uint64(len(out.images))):]
+	resp := &assayv1.GetCollectionResponse{Summary: summary}
+	resp.Images = proto.MapSlice(rest[:min(size, len(rest))], fromImage)
+	if len(rest) > size {
+		resp.NextPageToken = api.PageToken(skip + uint64(size))
+	}
+	return resp, nil
+}
+
+func (s handlers) summarize(
+	ctx context.Context,
+	r request,
+	scores func(context.Context, replay.Request) (replay.Scores, error),
+) (out result, _ *assayv1.CollectionSummary, _ error) {
+	if err := inspection.ValidName("recipe", r.GetRecipe()); err != nil {
+		return out, nil, err
+	}
+	// This is read before the images, so that a client which sees 0 also sees the last collected image.
+	toCollect, err := s.deps.Sets.ToCollect(ctx, r.GetRecipe())
+	if err == nil {
+		out, err = s.deps.evaluate(ctx, r, scores)
+	}
+	if err != nil {
+		return out, nil, err
+	}
+	summary := out.summary()
+	summary.ToCollect = proto.FromInt(toCollect)
+	return out, summary, nil
+}
+
+func (s handlers) TestCollection(
+	ctx context.Context,
+	r *assayv1.TestCollectionRequest,
+) (*assayv1.TestCollectionResponse, error) {
+	by := api.AuthorName(ctx, r.GetBy())
+	if err := api.ValidateAuthor(by, ""); err != nil {
+		return nil, err
+	}
+	_, summary, err := s.summarize(ctx, r, func(ctx context.Context, req replay.Request) (replay.Scores, error) {
+		req.By = by
+		return s.deps.Replays.ScoreMore(ctx, req)
+	})
+	return &assayv1.TestCollectionResponse{Summary: summary}, err
+}
+
+func (s handlers) GetCollectionScores(
+	ctx context.Context,
+	r *assayv1.GetCollectionScoresRequest,
+) (*assayv1.GetScoresResponse, error) {
+	out, err := s.deps.evaluate(ctx, r, s.deps.Replays.KeptScores)
+	if err != nil {
+		return nil, err
+	}
+	q := trace.RunQuery{Recipe: r.GetRecipe(), Limit: int(r.GetLast()), Lines: access.Caller(ctx).Lines}
+	report, err := s.deps.Thresholds.ScoresWith(ctx, q, out.version.ResolvedRecipe, out.parts())
+	return thresholds.FromScoreReport(report), err
+}
+
+// asEdited returns a version in the form in which package trial takes a recipe.
+func asEdited(v draft.Version) draft.Request {
+	change := inspection.RecipeChange{YAML: v.Source.Body, Templates: recipe.Templates(v.Recipe)}
+	req := draft.Request{Recipes: []inspection.RecipeChange{change}}
+	for _, m := range v.Draft.Models {
+		req.Models = append(req.Models, inspection.ModelSelector{Name: m.Name, Version: m.Version})
+	}
+	return req
+}
+
+func (s handlers) TryCollectionImage(
+	ctx context.Context,
+	r *assayv1.TryCollectionImageRequest,
+) (*assayv1.TryImageResponse, error) {
+	v, err := s.deps.version(ctx, r)
+	if err = cmp.Or(err, api.ValidateID(inspection.ResultID(r.GetId()))); err != nil {
+		return nil, err
+	}
+	it, err := s.deps.Sets.Item(ctx, r.GetRecipe(), r.GetId())
+	if err == nil {
+		it.Frame.Image, err = s.deps.Sets.Image(ctx, it.Image)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("image %s: %w", r.GetId(), err)
+	}
+	it.Frame.Recipe = ""
+	return api.AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.TryImageResponse, error) {
+		return s.deps.Trials.Answer(ctx, &assayv1.TryImageRequest{Sketch: true}, asEdited(v), &it.Frame)
+	})
+}
+
+// toolToTeach returns the named tool, or else a tool of the version's only taught model.
+func (d Deps) toolToTeach(v draft.Version, named string) (string, error) {
+	byTool, err := d.taughtModels(v)
+	if err != nil || named != "" {
+		return named, err
+	}
+	tools := slices.Sorted(maps.Keys(byTool))
+	switch {
+	case len(tools) == 0:
+		return "", fmt.Errorf("%w: recipe %s has no taught model: add a check for surface defects first",
+			inspection.ErrRefused, v.Recipe.Name)
+	case slices.ContainsFunc(tools, func(tool string) bool { return byTool[tool].Ref != byTool[tools[0]].Ref }):
+		return "", fmt.Errorf("%w: recipe %s has several taught models: name one of the tools %q",
+			inspection.ErrInvalid, v.Recipe.Name, tools)
+	}
+	return tools[0], nil
+}
+
+func (s handlers) TeachCollection(
+	ctx context.Context,
+	r *assayv1.TeachCollectionRequest,
+) (*assayv1.TeachCollectionResponse, error) {
+	req := learn.NewProduct{
+		FromCollection: true,
+		Grade:          r.GetGrade(),
+		Job:            r.GetJob(),
+		By:             api.AuthorName(ctx, r.GetBy()),
+		Peer:           inspection.ActorOf(ctx).From,
+	}
+	v, err := s.deps.version(ctx, r)
+	if err = cmp.Or(err, api.ValidateAuthor(req.By, "")); err != nil {
+		return nil, err
+	}
+	tool, err := s.deps.toolToTeach(v, r.GetTool())
+	if err != nil {
+		return nil, err
+	}
+	teachAndSave := func(ctx context.Context) (*assayv1.TeachCollectionResponse, error) {
+		made, err := s.deps.Trials.Teach(ctx, asEdited(v), tool, req, inspection.Frame{})
+		if err != nil {
+			return nil, err
+		}
+		change := draft.Amendment{Model: made.Model, By: req.By, Reason: "taught again from the collection"}
+		if change.YAML, err = s.deps.Learner.ResetThresholds(v, made.Model); err != nil {
+			return nil, err
+		}
+		d, err := s.deps.Catalog.Amend(ctx, v, change)
+		return &assayv1.TeachCollectionResponse{Draft: d.ID, Taught: trial.FromTaughtTool(made)}, err
+	}
+	return api.AbortOnDrain(req.Context(ctx), s.Drain, teachAndSave)
+}
+
+func (s handlers) CollectImages(
+	ctx context.Context,
+	r *assayv1.CollectImagesRequest,
+) (*assayv1.CollectImagesResponse, error) {
+	c := testset.Change{Set: r.GetRecipe(), By: api.AuthorName(ctx, r.GetBy())}
+	_, err := s.deps.version(ctx, &assayv1.GetCollectionRequest{Recipe: c.Set})
+	var ids []inspection.ResultID
+	for _, id := range r.GetResults() {
+		err = cmp.Or(err, api.ValidateID(inspection.ResultID(id)))
+		ids = append(ids, inspection.ResultID(id))
+	}
+	switch err = cmp.Or(err, api.ValidateAuthor(c.By, "")); {
+	case err != nil:
+	case len(ids) == 0:
+		err = s.deps.Sets.CollectNext(ctx, c, int(r.GetNext()))
+	case r.GetNext() != 0:
+		err = fmt.Errorf("%w: give either next or results", inspection.ErrInvalid)
+	default:
+		err = s.deps.Sets.CollectResults(ctx, c, ids)
+	}
+	return &assayv1.CollectImagesResponse{}, err
+}

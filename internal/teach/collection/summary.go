@@ -1,0 +1,150 @@
+package collection
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/thresholds"
+	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+func (r result) summary() *assayv1.CollectionSummary {
+	s := &assayv1.CollectionSummary{
+		Recipe:      proto.FromRecipeRef(r.version.Recipe.Ref()),
+		Model:       proto.FromModelRef(r.version.Model),
+		Images:      proto.FromInt(len(r.images)),
+		Counts:      countBySource(r.parts()),
+		Problem:     r.problem,
+		Picture:     r.picture(),
+		TaughtTools: slices.Sorted(maps.Keys(r.taught)),
+	}
+	outcomes := map[assayv1.TestOutcome]int32{}
+	good := map[string]bool{}
+	bad := map[string]bool{}
+	for _, im := range r.images {
+		outcomes[im.outcome()]++
+		switch label := im.item.Kind.Truth(); {
+		case label == inspection.TruthUndecided:
+			s.Unlabelled++
+		case label == inspection.TruthGood && im.item.Use == inspection.UseTeaching:
+			good[im.item.Part] = true
+		case label == inspection.TruthDefective && !im.item.FromProduction():
+			bad[im.item.Part] = true
+		}
+	}
+	s.Pending = outcomes[assayv1.TestOutcome_TEST_OUTCOME_PENDING]
+	s.NotJudged = outcomes[assayv1.TestOutcome_TEST_OUTCOME_NOT_JUDGED]
+	s.GoodTeachingParts = proto.FromInt(len(good))
+	s.IndependentBadParts = proto.FromInt(len(bad))
+	mistakes := outcomes[assayv1.TestOutcome_TEST_OUTCOME_MISSED] + outcomes[assayv1.TestOutcome_TEST_OUTCOME_FLAGGED]
+	if mistakes == 0 || s.Pending > 0 || len(r.taught) == 0 {
+		return s
+	}
+	if len(good) < teach.ManyTaughtParts {
+		s.Advice = append(s.Advice, assayv1.Advice_ADVICE_MORE_GOOD_PARTS)
+	}
+	if len(bad) < teach.MinIndependentDefects {
+		s.Advice = append(s.Advice, assayv1.Advice_ADVICE_MORE_BAD_PARTS)
+	}
+	if slices.ContainsFunc(r.images, r.hasSmallDefect) {
+		s.Advice = append(s.Advice, assayv1.Advice_ADVICE_SMALLER_REGION)
+	}
+	return s
+}
+
+func countBySource(all []thresholds.Part) (counts []*assayv1.SourceCounts) {
+	for _, source := range sources {
+		n := &assayv1.SourceCounts{Source: proto.EnumByName[assayv1.ScoreSource](source)}
+		for _, p := range all {
+			switch {
+			case p.Source != source:
+			case p.Truth == inspection.TruthGood:
+				n.Good++
+				if !p.Passes() {
+					n.Flagged++
+				}
+			default:
+				n.Bad++
+				if p.Passes() {
+					n.Missed++
+				}
+			}
+		}
+		if n.Good+n.Bad > 0 {
+			counts = append(counts, n)
+		}
+	}
+	return counts
+}
+
+// picture returns the ID of the oldest whole image of a good part, so that a product's picture seldom changes.
+func (r result) picture() string {
+	var oldest inspection.TestItem
+	for _, im := range r.images {
+		it := im.item
+		isWhole := it.Image.State == inspection.ImageKept && it.Image.Format != inspection.FormatReduced
+		isOlder := oldest.ID == "" || cmp.Or(it.At.Compare(oldest.At), cmp.Compare(it.Name(), oldest.Name())) < 0
+		if isWhole && isOlder && it.Kind.Truth() == inspection.TruthGood {
+			oldest = it
+		}
+	}
+	return oldest.ID
+}
+
+// hasSmallDefect reports whether a marked defect is narrower than teach.MinDefectPixels in the input of a taught model.
+func (r result) hasSmallDefect(im image) bool {
+	for _, box := range im.item.Boxes {
+		for tool, m := range r.taught {
+			area := seenSize(im, box, tool, m)
+			input := m.Manifest.Inputs[0]
+			// An area of size 0 gives an infinite width.
+			width := min(box.W()*float64(input.Width)/area.W(), box.H()*float64(input.Height)/area.H())
+			if width < teach.MinDefectPixels {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// seenSize returns a box with the size of the area that a tool shrinks to its model's input. The box is empty if the
+// tool does not see the defect, or if the size is unknown.
+func seenSize(im image, defect inspection.Box, tool string, m *models.Model) inspection.Box {
+	j := cmp.Or(im.kept.Draft, &inspection.Judgement{})
+	if tool == "" {
+		size := m.Manifest.Training.Frame()
+		if size.Width == 0 && j.Facts != nil { // The model was taught from images of several sizes.
+			size = inspection.Size{Width: j.Facts.Width, Height: j.Facts.Height}
+		}
+		return inspection.Box{X2: float64(size.Width), Y2: float64(size.Height)}
+	}
+	for _, g := range j.Regions {
+		if g.Tool == tool && g.Box.Overlap(defect) > 0 {
+			return g.Crop
+		}
+	}
+	return inspection.Box{}
+}
+
+func fromImage(im image) *assayv1.CollectionImage {
+	m := &assayv1.CollectionImage{
+		Item:    testset.FromItem(im.item),
+		Outcome: im.outcome(),
+		Verdict: assayv1.Verdict(im.Verdict),
+		Score:   im.Score,
+		Source:  proto.EnumByName[assayv1.ScoreSource](im.source),
+		Problem: im.kept.Problem,
+		Part:    im.item.Part,
+	}
+	if j := im.kept.Draft; j != nil && j.Verdict == inspection.Undetermined {
+		m.Problem = j.Detail
+		m.Reason = string(j.Reason)
+	}
+	return m
+}

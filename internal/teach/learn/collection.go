@@ -1,0 +1,211 @@
+package learn
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/plant/draft"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/models"
+)
+
+// The most images that one teaching takes from a collection.
+const (
+	maxCollectionGood = 300
+	maxCollectionBad  = 100
+)
+
+// Collection returns the items of a recipe's own test set. Assay 0.2.0 stored no use with the images from which a model
+// was taught, so such images get inspection.UseTeaching here.
+func (s *Service) Collection(ctx context.Context, r *inspection.Recipe) ([]inspection.TestItem, error) {
+	_, items, err := s.deps.TestSets.Items(ctx, r.Name)
+	first := map[string]bool{}
+	for _, selector := range r.Models() {
+		m, err := s.deps.Models.Get(selector.Name, selector.Version)
+		if err != nil {
+			continue // The model is not taught yet.
+		}
+		for _, im := range m.Manifest.Training.Images {
+			for _, key := range TrainingKeys(im) {
+				first[key] = first[key] || len(im.Operators) == 0 && !im.Added
+			}
+		}
+	}
+	for i, it := range items {
+		// The ID of an uploaded file begins with the file's part key.
+		isFirst := first[it.ID] || it.Result == "" && hasAny(first, models.PartKeys(inspection.Frame{}, it.ID))
+		if it.Use == "" && it.Pinned && isFirst {
+			items[i].Use = inspection.UseTeaching
+		}
+	}
+	return items, err
+}
+
+// TrainingKeys returns the keys that a training image shares with testset.PartKeys of the same part.
+func TrainingKeys(im models.TrainingImage) []string {
+	if im.Result == "" {
+		return im.Part
+	}
+	return append(slices.Clip(im.Part), string(im.Result))
+}
+
+func hasAny(set map[string]bool, keys []string) bool {
+	return slices.ContainsFunc(keys, func(key string) bool { return set[key] })
+}
+
+// markReserved marks the frames whose parts an engineer has reserved for testing one of the recipes. It returns the
+// keys of all reserved parts.
+func (s *Service) markReserved(ctx context.Context, frames []frame, recipes ...string) (map[string]bool, error) {
+	reserved := map[string]bool{}
+	for _, name := range recipes {
+		_, items, err := s.deps.TestSets.Items(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		for _, it := range items {
+			if it.Use != inspection.UseTesting {
+				continue
+			}
+			for _, key := range testset.PartKeys(it) {
+				reserved[key] = true
+			}
+		}
+	}
+	for i, f := range frames {
+		isCopy := f.item != nil && reserved[f.item.Image.XXH128]
+		frames[i].reserved = isCopy || reserved[string(f.ID)] || hasAny(reserved, f.part)
+	}
+	return reserved, nil
+}
+
+// chooseTeaching selects the images from which the named model of recipe r is taught again. If there are too many, it
+// takes the newest, and gives the bad images at most half of the crops. The notes say what was left out.
+func chooseTeaching(
+	items []inspection.TestItem,
+	r *inspection.Recipe,
+	model string,
+) (chosen []inspection.TestItem, notes []string) {
+	items = slices.Clone(items)
+	// Bad images come first, so that an image with both labels is never taught as good.
+	slices.SortStableFunc(items, func(a, b inspection.TestItem) int {
+		return cmp.Or(cmp.Compare(a.Kind.Truth(), b.Kind.Truth()), b.At.Compare(a.At))
+	})
+	room := map[inspection.Truth]int{inspection.TruthGood: maxCollectionGood, inspection.TruthDefective: maxCollectionBad}
+	maxCrops := map[inspection.Truth]int{
+		inspection.TruthGood:      models.MaxTrainingImages,
+		inspection.TruthDefective: models.MaxTrainingImages / 2,
+	}
+	crops := 0
+	seen := map[string]bool{}
+	leftOut := map[string][]string{}
+	for _, it := range items {
+		label := it.Kind.Truth()
+		regions := len(regionsOf(r, model, it.Frame.View))
+		if it.Use != inspection.UseTeaching || label == inspection.TruthUndecided || regions == 0 {
+			continue
+		}
+		var why string
+		switch {
+		case it.Image.State != inspection.ImageKept || it.Image.Format == inspection.FormatReduced:
+			why = "the whole image is not kept"
+		case inspection.IsCodeFault(it.Class):
+			why = "only the code is faulty"
+		case seen[it.Image.SHA256]:
+			why = "the collection has the same image twice"
+		case room[label] == 0 || crops+regions > maxCrops[label]:
+			why = fmt.Sprintf("a model takes at most %d good images, %d bad images and %d crops",
+				maxCollectionGood, maxCollectionBad, models.MaxTrainingImages)
+		default:
+			chosen = append(chosen, it)
+			room[label]--
+			crops += regions
+		}
+		seen[it.Image.SHA256] = true
+		if why != "" {
+			leftOut[why] = append(leftOut[why], cmp.Or(it.File, it.Serial, it.ID))
+		}
+	}
+	for _, why := range slices.Sorted(maps.Keys(leftOut)) {
+		notes = append(notes, notTaught(why, leftOut[why]))
+	}
+	return chosen, notes
+}
+
+func notTaught(why string, names []string) string {
+	return fmt.Sprintf("Not taught, because %s: %s", why, abbreviatedList(names))
+}
+
+// withCollection adds the images that recipe r has for teaching to a request.
+func (s *Service) withCollection(ctx context.Context, r *inspection.Recipe, req *NewProduct) (notes []string, _ error) {
+	items, err := s.Collection(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	req.items, notes = chooseTeaching(items, r, req.Name)
+	// False calls do not count, because the threshold must not depend on them alone.
+	ordinary := testset.NewSet(r.Name, req.items).Counts[inspection.TestGood] + len(req.Files) + len(req.Results)
+	if ordinary < minNewImages {
+		return nil, refusal("the collection has %d whole images of ordinary good parts for teaching: "+
+			"add at least %d, and 20 or more if you can", ordinary, minNewImages)
+	}
+	return notes, nil
+}
+
+// itemSample converts an image of a collection to a frame with the given ID.
+func itemSample(it inspection.TestItem, id string) frame {
+	it.Frame.Serial = it.Serial
+	f := frame{
+		Frame:     worker.Frame{ID: inspection.ResultID(id), View: it.Frame.View, Reference: it.Frame.Reference},
+		part:      models.PartKeys(it.Frame, it.Image.SHA256),
+		boxes:     it.Boxes,
+		falseCall: it.Kind == inspection.TestFalseCall,
+	}
+	if it.Result == "" {
+		f.file = id
+	}
+	if it.Kind.Truth() == inspection.TruthDefective {
+		f.label = defective
+		f.called = it.FromProduction()
+		f.class = namedClass([]inspection.Disposition{{Kind: inspection.JudgedBad, Class: it.Class}})
+	}
+	return f
+}
+
+// ResetThresholds returns the text of v's recipe with the thresholds that the newly taught version `ref` needs. The
+// thresholds of an earlier version do not fit, because each version has its own scale.
+func (s *Service) ResetThresholds(v draft.Version, ref inspection.ModelRef) ([]byte, error) {
+	m, err := s.deps.Models.Get(ref.Name, ref.Version)
+	if err != nil {
+		return nil, err
+	}
+	p := product{model: m, recipes: map[string]*inspection.Recipe{v.Recipe.Name: v.Recipe}}
+	text := v.Source.Body
+	for _, c := range p.ruleChanges(rejectAt(validationOf(m)), len(m.Manifest.Labels) > 1) {
+		if text, err = recipe.ChangeRule(text, c); err != nil {
+			return nil, refusal(`recipe %s: %v: give it the one rule "*": {review_at: 0.5}, and teach again`, c.Recipe, err)
+		}
+	}
+	return text, nil
+}
+
+// validationOf returns the held-out scores from a version's manifest, with the images' files as their names.
+func validationOf(m *models.Model) (v teach.Validation) {
+	for _, im := range m.Manifest.Training.Images {
+		if im.HeldOutScore == 0 {
+			continue
+		}
+		v.Scores = append(v.Scores, teach.HeldOutScore{Name: im.File, Defective: im.Defective(), Score: im.HeldOutScore})
+		if im.Defective() {
+			v.Defective++
+		}
+	}
+	v.Labelled = v.Parts().BadParts >= teach.MinDefects
+	return v
+}

@@ -1,0 +1,165 @@
+package thresholds
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/inspection/truth"
+	"github.com/assay-vision/assay/internal/plant/draft"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/proto"
+)
+
+// Source says where a part's score comes from. The API's enum ScoreSource describes the values.
+type Source string
+
+// The sources of scores.
+const (
+	SourceChosen   Source = "chosen"
+	SourceHeldOut  Source = "held_out"
+	SourceRecorded Source = "recorded"
+	SourceLearned  Source = "learned"
+	SourceLine     Source = "line"
+)
+
+// Scorer applies a recipe's thresholds to the kept scores of a collection's images.
+type Scorer struct{ rescorer *rescorer }
+
+// NewScorer returns a Scorer for the recipe.
+func NewScorer(r *inspection.Recipe) Scorer { return Scorer{newRescorer(r)} }
+
+// Image is a scored image of a collection.
+type Image struct {
+	Verdict inspection.Verdict
+	Score   float64 // the highest score of any model, or inspection.NoScore
+	frame   frame
+}
+
+// Score returns what the recipe makes of an image of the given view. The judgement j may come from a revision with
+// other thresholds. Each held-out score, of which Tool, Region, Class and Score are set, replaces what j has found in
+// that region. The judgement may be nil if the held-out scores cover the whole image.
+func (s Scorer) Score(view string, j *inspection.Judgement, heldOut []inspection.Defect) Image {
+	r := s.rescorer
+	im := Image{Score: inspection.NoScore}
+	if j != nil {
+		im.frame = r.keptFrame(view, *j)
+	}
+	for _, d := range heldOut {
+		im.frame.candidates = slices.DeleteFunc(im.frame.candidates, func(c candidate) bool {
+			return c.key != noThreshold && (d.Tool == "" || c.Region == d.Region)
+		})
+		if key := r.key(d.Tool, d.Class); slices.Contains(r.classes, key) {
+			im.frame.candidates = append(im.frame.candidates, candidate{Defect: d, key: key})
+		}
+	}
+	slices.SortStableFunc(im.frame.candidates, func(a, b candidate) int { return cmp.Compare(b.Score, a.Score) })
+	for _, c := range im.frame.candidates {
+		if c.key != noThreshold {
+			im.Score = max(im.Score, c.Score)
+		}
+	}
+	// No class has an empty key, so all classes count as others.
+	im.Verdict = r.sample("", trace.Run{}, inspection.TruthUndecided, []frame{im.frame}).Others
+	if j != nil && j.Recipe.Digest == r.recipe.Digest && len(heldOut) == 0 {
+		im.Verdict = j.Verdict
+	}
+	return im
+}
+
+// keptFrame rescores a judgement. A verdict that no defect explains, such as that for a misshapen part, stays whatever
+// the thresholds are.
+func (r *rescorer) keptFrame(view string, j inspection.Judgement) (f frame) {
+	result := inspection.Result{Frame: inspection.Frame{View: view}, Judgements: []inspection.Judgement{j}}
+	rescored := false
+	if truth.ScoredJudgementIndex(result) >= 0 {
+		f, rescored = r.frame(result, r.recipe)
+	}
+	if j.Verdict != inspection.Pass && (!rescored || len(j.Called()) == 0) {
+		f.candidates = append(f.candidates, candidate{Defect: inspection.Defect{Verdict: j.Verdict}, key: noThreshold})
+	}
+	return f
+}
+
+// Part is a labelled physical part of a collection.
+type Part struct {
+	ID, Name string
+	Truth    inspection.Truth // TruthGood or TruthDefective
+	Source   Source
+	Keys     []string // the testset.PartKeys of all of its images
+	Images   []Image
+}
+
+// Passes reports whether all of the part's images pass.
+func (p Part) Passes() bool {
+	return !slices.ContainsFunc(p.Images, func(im Image) bool { return im.Verdict != inspection.Pass })
+}
+
+// scoredPart returns a part's scores for one class. A bad part counts as found if it does not pass, because its label
+// need not say where the defect is.
+func (r *rescorer) scoredPart(class string, p Part) inspection.ScoredPart {
+	frames := proto.MapSlice(p.Images, func(im Image) frame { return im.frame })
+	s := r.sample(class, trace.Run{}, inspection.TruthUndecided, frames).ScoredPart
+	s.ID = inspection.ResultID(p.ID)
+	s.Serial = p.Name
+	s.Truth = p.Truth
+	if p.Truth == inspection.TruthDefective {
+		s.DefectScore = s.Score
+		s.FoundByOthers = s.Others != inspection.Pass
+		if s.FoundByOthers && s.Score < thresholdsOf(r.recipe, class).ReviewAt {
+			s.Truth = inspection.TruthOtherDefect
+		}
+	}
+	return s
+}
+
+// ScoresWith is like Scores, but reports on the version v, and adds the parts of a collection. A part that the line has
+// seen too counts once. It counts for the line if it joined the collection through an operator's disposition, and
+// otherwise for the collection. Proposed thresholds and escape rates still come from the line alone.
+func (s *Service) ScoresWith(
+	ctx context.Context,
+	q trace.RunQuery,
+	v draft.ResolvedRecipe,
+	all []Part,
+) (ScoreReport, error) {
+	byKey := map[string]Part{}
+	for _, p := range all {
+		for _, key := range p.Keys {
+			byKey[key] = p
+		}
+	}
+	inCollection := map[inspection.ResultID]bool{} // the runs that count for the collection
+	onLine := map[string]bool{}                    // the collection's parts that count for the line
+	out, err := s.scoresOf(ctx, q, v, "", func(run trace.Run, results []inspection.Result) {
+		for _, key := range slices.Concat(proto.MapSlice(results, testset.ResultKeys)...) {
+			if p, found := byKey[key]; found {
+				isDecided := p.Source == SourceRecorded && truth.OfPart(run, results) == p.Truth
+				inCollection[run.ID] = !isDecided
+				onLine[p.ID] = onLine[p.ID] || isDecided
+				return
+			}
+		}
+	})
+	r := newRescorer(v.Recipe)
+	out.Sources = map[inspection.ResultID]Source{}
+	for i := range out.Classes {
+		c := &out.Classes[i]
+		c.Parts = slices.DeleteFunc(c.Parts, func(p inspection.ScoredPart) bool { return inCollection[p.ID] })
+		for _, p := range all {
+			if !onLine[p.ID] && p.Source != SourceLearned {
+				c.Parts = append(c.Parts, r.scoredPart(c.Class, p))
+				out.Sources[inspection.ResultID(p.ID)] = p.Source
+			}
+		}
+		for _, o := range []*Outcome{&c.Current, c.Proposal} {
+			if o != nil {
+				escapes := o.Escapes
+				*o = outcome(c.Parts, c.Current.Thresholds, o.Thresholds)
+				o.Escapes = escapes
+			}
+		}
+	}
+	return out, err
+}
