@@ -170,7 +170,8 @@ func (t *trainer) screenAmong(ctx context.Context, images []int) (screening, err
 	}
 	threshold := taught.Quantile(pick(distances, falseIndices(outliers)), 1-DefaultReviewShare)
 	for i, d := range distances {
-		excluded[i] = outliers[i] || taught.ScoreOf(d, threshold) > outlierScore
+		// A false call is unusual by its nature, and an operator has looked at it.
+		excluded[i] = !t.set.added[images[i]] && (outliers[i] || taught.ScoreOf(d, threshold) > outlierScore)
 	}
 	return screening{excluded, outliers, distances}, nil
 }

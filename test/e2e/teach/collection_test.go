@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -66,22 +67,25 @@ func TestCollectionIsTestedTaughtAgainAndReleased(t *testing.T) {
 		t.Errorf("got %v, want only the two images without a held-out score pending", summary)
 	}
 	testutil.WantText(t, l.MustAssay("collection", "cover"), "flagged", "good/100.jpg", "More good parts may help: 8 ")
-	testutil.WantText(t, l.addCovers("teaching", "good", parts.Stamped, 100, 102, 103, 104),
+	testutil.WantText(t, l.addCovers("teaching", "good", parts.Stamped, 100),
 		"good/100.jpg is in the set already for the other use")
-	falseCall := l.decide(105, parts.Stamped, "judged_good")
+	var falseCalls []string
+	for number := 102; number <= 105; number++ {
+		falseCalls = append(falseCalls, l.decide(number, parts.Stamped, "judged_good"))
+	}
 	l.decide(106, parts.Stamped, "judged_good")
-	l.MustAssay("collection", "label", "cover", falseCall, "--use", "teaching")
+	l.MustAssay(append([]string{"collection", "label", "cover", "--use", "teaching"}, falseCalls...)...)
 
 	first := draftIn(l.MustAssay("collection", "teach", "cover"))
 	learned := l.training("2").Images
 	for _, im := range learned {
-		if len(learned) != 12 || im.Added != (string(im.Result) == falseCall) || im.HeldOutScore == 0 {
-			t.Errorf("got %+v among %d images, want 12, of which only the false call cannot raise the threshold",
+		if len(learned) != 12 || im.Added != slices.Contains(falseCalls, string(im.Result)) || im.HeldOutScore == 0 {
+			t.Errorf("got %+v among %d images, want 12, of which only the false calls cannot raise the threshold",
 				im, len(learned))
 		}
 	}
 	out := l.MustAssay("collection", "threshold", "cover", "--draft", first, "--review-at", "0.6", "--reason", "calm")
-	testutil.WantText(t, out, "none of the 11 good parts", "margin is not kept")
+	testutil.WantText(t, out, "none of the 8 good parts", "margin is not kept")
 	summary, predicted := l.images(draftIn(out))
 	if summary.GetPending() != 0 || predicted["0.jpg"].GetScore() < 0.3 {
 		t.Errorf("got %v and %v, want the kept scores and a held-out score", summary, predicted["0.jpg"])
