@@ -36,19 +36,25 @@ func collectCommand(a *cli.App) *cobra.Command {
 			if cmd.Flags().Changed("next") == (len(args) > 1) {
 				return fmt.Errorf("%w: give either --next or result ids", usage.Err)
 			}
-			return cli.Call(a, cmd, "collect", assayv1.NewCollectionServiceClient, func(ctx context.Context, c client) error {
-				resp, err := c.CollectImages(ctx, req)
-				switch {
-				case err != nil:
-				case a.JSON:
-					return a.PrintProto(resp)
-				case len(args) == 1 && req.GetNext() == 0:
-					fmt.Fprintln(a.Out, "No more parts are collected.")
-				default:
-					fmt.Fprintf(a.Out, "To see the images that have been collected: assay collection %s\n", args[0])
-				}
-				return err
-			})
+			return cli.Call(
+				a,
+				cmd,
+				"collect",
+				assayv1.NewCollectionServiceClient,
+				func(ctx context.Context, c client) error {
+					resp, err := c.CollectImages(ctx, req)
+					switch {
+					case err != nil:
+					case a.JSON:
+						return a.PrintProto(resp)
+					case len(args) == 1 && req.GetNext() == 0:
+						fmt.Fprintln(a.Out, "No more parts are collected.")
+					default:
+						fmt.Fprintf(a.Out, "To see the images that have been collected: assay collection %s\n", args[0])
+					}
+					return err
+				},
+			)
 		},
 	}
 	cmd.Flags().Int32Var(&req.Next, "next", 0, "how many frames to collect, up to 1000; 0 stops collecting")
@@ -112,7 +118,12 @@ func labelCommand(a *cli.App) *cobra.Command {
 	flags.BoolVar(&unlabelled, "unlabelled", false, "change all images without a label, up to 1000")
 	flags.StringVar(&parsed.label, "as", "", "the new label: good or bad")
 	flags.StringVar(&parsed.use, "use", "", cli.UseHelp)
-	flags.StringArrayVar(&parsed.boxes, "box", nil, "replace the boxes: left,top,right,bottom in px, or none (repeatable)")
+	flags.StringArrayVar(
+		&parsed.boxes,
+		"box",
+		nil,
+		"replace the boxes: left,top,right,bottom in px, or none (repeatable)",
+	)
 	flags.StringVar(&req.Reason, "reason", "", "reason, for the audit log")
 	registerBy(cmd, &req.By)
 	return cmd
@@ -121,7 +132,10 @@ func labelCommand(a *cli.App) *cobra.Command {
 // label sends the request. If the request names no items, it applies to the items without a label.
 func label(ctx context.Context, a *cli.App, c assayv1.TestSetServiceClient, req *assayv1.UpdateTestItemsRequest) error {
 	if len(req.GetItems()) == 0 {
-		set, err := c.GetTestSet(ctx, &assayv1.GetTestSetRequest{Name: req.GetName(), Kind: "undecided", PageSize: 1000})
+		set, err := c.GetTestSet(
+			ctx,
+			&assayv1.GetTestSetRequest{Name: req.GetName(), Kind: "undecided", PageSize: 1000},
+		)
 		if err != nil || len(set.GetItems()) == 0 {
 			return cmp.Or(err, errors.New("every image has a label: name the items that you want to change"))
 		}
@@ -211,7 +225,12 @@ func thresholdCommand(a *cli.App) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.Float64Var(&req.Thresholds.ReviewAt, "review-at", 0, "the score from which a part gets REVIEW (required)")
-	flags.Float64Var(&req.Thresholds.RejectAt, "reject-at", 0, "the score for FAIL, or 2 for never (default: unchanged)")
+	flags.Float64Var(
+		&req.Thresholds.RejectAt,
+		"reject-at",
+		0,
+		"the score for FAIL, or 2 for never (default: unchanged)",
+	)
 	flags.StringVar(&req.Class, "class", "", "the key of the class, if the recipe has several")
 	flags.StringVar(&req.Draft, "draft", "", "change this draft instead of the active version")
 	flags.StringVar(&req.Reason, "reason", "", "why the change is made (required)")
@@ -250,8 +269,12 @@ func saveThreshold(ctx context.Context, a *cli.App, conn *grpc.ClientConn, req *
 		fmt.Fprintf(a.Out, "Revision %d is active.\n", resp.GetRevision())
 	}
 	if resp.GetMarginNotKept() {
-		fmt.Fprintf(a.Out, "The threshold flags none of the %d good parts that learning uses. A new version's threshold "+
-			"will lie just above all good scores, so your margin is not kept.\n", resp.GetShareParts())
+		fmt.Fprintf(
+			a.Out,
+			"The threshold flags none of the %d good parts that learning uses. A new version's threshold "+
+				"will lie just above all good scores, so your margin is not kept.\n",
+			resp.GetShareParts(),
+		)
 	} else if resp.GetReviewShare() > 0 {
 		fmt.Fprintf(a.Out, "Learning keeps the review share of %.4g %%, which was measured on %d good parts.\n",
 			100*resp.GetReviewShare(), resp.GetShareParts())

@@ -76,7 +76,10 @@ func callUntimed(
 // test waits until a version has judged all images, and returns them.
 func test(ctx context.Context, c client, name, draftID string) (*assayv1.GetCollectionResponse, error) {
 	for {
-		resp, err := c.TestCollection(ctx, &assayv1.TestCollectionRequest{Recipe: name, Draft: draftID, By: cli.CurrentUser()})
+		resp, err := c.TestCollection(
+			ctx,
+			&assayv1.TestCollectionRequest{Recipe: name, Draft: draftID, By: cli.CurrentUser()},
+		)
 		switch {
 		case err != nil:
 			return nil, err
@@ -153,8 +156,11 @@ func printSummary(a *cli.App, s *assayv1.CollectionSummary) error {
 	for _, advice := range s.GetAdvice() {
 		switch advice {
 		case assayv1.Advice_ADVICE_MORE_GOOD_PARTS:
-			fmt.Fprintf(a.Out, "More good parts may help: %d are used for teaching, and a line should have about 150.\n",
-				s.GetGoodTeachingParts())
+			fmt.Fprintf(
+				a.Out,
+				"More good parts may help: %d are used for teaching, and a line should have about 150.\n",
+				s.GetGoodTeachingParts(),
+			)
 		case assayv1.Advice_ADVICE_MORE_BAD_PARTS:
 			fmt.Fprintf(a.Out, "More bad parts may help: a person has chosen %d, and a reliable test needs 30.\n",
 				s.GetIndependentBadParts())

@@ -24,7 +24,10 @@ func (s *Service) earlierOutcomes(ctx context.Context, r Replay) (outcomes, erro
 	if r.Purpose != ForRelease || r.TestSet == "" {
 		return known, nil
 	}
-	all, err := s.List(ctx, Query{Recipe: r.Recipe(), DraftKey: r.Draft.Key(), NoAutomatic: true, Limit: searchedReplays})
+	all, err := s.List(
+		ctx,
+		Query{Recipe: r.Recipe(), DraftKey: r.Draft.Key(), NoAutomatic: true, Limit: searchedReplays},
+	)
 	if err != nil {
 		return nil, err
 	}

@@ -58,7 +58,13 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 	defer upload.Close()
 	h := &assayv1.TestFilesHeader{Name: r.PathValue("name")}
 	var use string
-	texts := map[string]*string{"use": &use, "view": &h.View, "reference": &h.Reference, "by": &h.By, "reason": &h.Reason}
+	texts := map[string]*string{
+		"use":       &use,
+		"view":      &h.View,
+		"reference": &h.Reference,
+		"by":        &h.By,
+		"reason":    &h.Reason,
+	}
 	for {
 		part, err := form.NextPart()
 		switch {
@@ -74,8 +80,11 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 			*texts[part.FormName()] = string(text)
 			delete(texts, part.FormName())
 		default:
-			err = fmt.Errorf("%w: field %.40q: use good and defect for files, and use, view, reference, by and reason once",
-				inspection.ErrInvalid, part.FormName())
+			err = fmt.Errorf(
+				"%w: field %.40q: use good and defect for files, and use, view, reference, by and reason once",
+				inspection.ErrInvalid,
+				part.FormName(),
+			)
 		}
 		if err != nil {
 			return nil, err

@@ -42,7 +42,7 @@ func (p *plant) collect(serials ...string) {
 		p.inspect(seq, inspection.Pass, 100+i, func(e *inspection.Entry) {
 			e.Frame.Serial = serial
 			e.Frame.View = fmt.Sprint("view-", i)
-			e.Image.XXH128 = fmt.Sprintf("%032x", seq)
+			e.Frame.RunID = fmt.Sprint("run-", i%2)
 		})
 		p.check(p.CollectResults(p.t.Context(), byEve, []inspection.ResultID{id(seq)}))
 	}
@@ -84,7 +84,11 @@ func TestWeakeningNeedsAReasonAndAnAdmin(t *testing.T) {
 	onBothDatabases(t, func(p *plant) {
 		p.collect("A", "B", "C")
 		p.store.SetReleaseRules(successor{})
-		marked := testset.Update{Truth: inspection.TruthDefective, SetBoxes: true, Boxes: []inspection.Box{{X2: 9, Y2: 9}}}
+		marked := testset.Update{
+			Truth:    inspection.TruthDefective,
+			SetBoxes: true,
+			Boxes:    []inspection.Box{{X2: 9, Y2: 9}},
+		}
 		p.check(p.update(byEve, marked, 1, 2, 3))
 		admin := inspection.WithActor(p.t.Context(), inspection.Actor{Name: "anna", Role: inspection.RoleAdmin})
 		withReason := testset.Change{Set: own, By: "eve", Reason: "dust"}
@@ -100,7 +104,10 @@ func TestWeakeningNeedsAReasonAndAnAdmin(t *testing.T) {
 			p.check(err)
 		}
 		p.wantItems(own, "false_call/", "defect/", "defect/teaching")
-		overrides := slices.DeleteFunc(p.audited("testset.update"), func(e inspection.AuditEntry) bool { return !e.Override })
+		overrides := slices.DeleteFunc(
+			p.audited("testset.update"),
+			func(e inspection.AuditEntry) bool { return !e.Override },
+		)
 		if len(overrides) != 3 || overrides[0].Reason != "dust" {
 			p.t.Errorf("got the overrides %+v, want three with their reason", overrides)
 		}

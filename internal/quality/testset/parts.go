@@ -11,6 +11,9 @@ import (
 // training images of a model. Two images show the same part if they share a key.
 func PartKeys(it inspection.TestItem) []string {
 	it.Frame.Serial = it.Serial
+	if it.Serial != "" {
+		it.Frame.RunID = "" // A client may use one run ID with several serials.
+	}
 	keys := append(models.PartKeys(it.Frame, it.Image.SHA256), it.ID)
 	// A reduced image has another SHA-256 than its frame, but it keeps the frame's XXH128.
 	if it.Image.XXH128 != "" {

@@ -167,8 +167,13 @@ func refuseFoundDefects(t *store.Tx, ids []string) error {
 	for _, r := range results {
 		saysDefective := slices.ContainsFunc(inspection.IndividualDispositions(r.Dispositions), truth.SaysDefective)
 		if saysDefective && truth.Of(r).Truth != inspection.TruthGood {
-			return fmt.Errorf("%w: an operator found a defect in result %s (serial %q), so it cannot be labelled good: "+
-				"leave it out, or correct that decision on the review page", inspection.ErrRefused, r.ID, r.Frame.Serial)
+			return fmt.Errorf(
+				"%w: an operator found a defect in result %s (serial %q), so it cannot be labelled good: "+
+					"leave it out, or correct that decision on the review page",
+				inspection.ErrRefused,
+				r.ID,
+				r.Frame.Serial,
+			)
 		}
 	}
 	return err
@@ -197,7 +202,12 @@ func (s SQLStore) writeUpdates(t *store.Tx, c Change, before, after []inspection
 			return err
 		}
 		columns = append(columns, store.Column{"used_for", string(after[i].Use)}, store.Column{"pinned", true})
-		if err := t.Update("test_items", columns, store.Column{"test_set", c.Set}, store.Column{"id", old.ID}); err != nil {
+		if err := t.Update(
+			"test_items",
+			columns,
+			store.Column{"test_set", c.Set},
+			store.Column{"id", old.ID},
+		); err != nil {
 			return err
 		}
 		e.Before += describeLabel(old)

@@ -36,7 +36,9 @@ func TestEachAdviceAppearsAndDisappears(t *testing.T) {
 	inRegion := func(r *result, side float64) {
 		r.taught = map[string]*models.Model{"t": r.taught[""]}
 		area := inspection.Box{X2: side, Y2: side}
-		r.images[0].kept.Draft = &inspection.Judgement{Regions: []inspection.RegionResult{{Tool: "t", Box: area, Crop: area}}}
+		r.images[0].kept.Draft = &inspection.Judgement{
+			Regions: []inspection.RegionResult{{Tool: "t", Box: area, Crop: area}},
+		}
 	}
 	for name, tc := range map[string]struct {
 		change func(*result)
@@ -68,7 +70,8 @@ func TestAFalseCallOnTheGoodSideDoesNotFindABadPart(t *testing.T) {
 	r.images[0].Verdict = inspection.Pass
 	r.images[40].item.Part = "0"
 	r.images[40].Verdict = inspection.Review
-	if n := r.summary().GetCounts()[0]; n.GetGood() != 149 || n.GetFlagged() != 0 || n.GetBad() != 30 || n.GetMissed() != 1 {
+	if n := r.summary().GetCounts()[0]; n.GetGood() != 149 || n.GetFlagged() != 0 || n.GetBad() != 30 ||
+		n.GetMissed() != 1 {
 		t.Errorf("got %v, want one missed part", n)
 	}
 }

@@ -97,7 +97,10 @@ func chooseTeaching(
 	slices.SortStableFunc(items, func(a, b inspection.TestItem) int {
 		return cmp.Or(cmp.Compare(a.Kind.Truth(), b.Kind.Truth()), b.At.Compare(a.At))
 	})
-	room := map[inspection.Truth]int{inspection.TruthGood: maxCollectionGood, inspection.TruthDefective: maxCollectionBad}
+	room := map[inspection.Truth]int{
+		inspection.TruthGood:      maxCollectionGood,
+		inspection.TruthDefective: maxCollectionBad,
+	}
 	maxCrops := map[inspection.Truth]int{
 		inspection.TruthGood:      models.MaxTrainingImages,
 		inspection.TruthDefective: models.MaxTrainingImages / 2,
@@ -189,7 +192,11 @@ func (s *Service) ResetThresholds(v draft.Version, ref inspection.ModelRef) ([]b
 	text := v.Source.Body
 	for _, c := range p.ruleChanges(rejectAt(validationOf(m)), len(m.Manifest.Labels) > 1) {
 		if text, err = recipe.ChangeRule(text, c); err != nil {
-			return nil, refusal(`recipe %s: %v: give it the one rule "*": {review_at: 0.5}, and teach again`, c.Recipe, err)
+			return nil, refusal(
+				`recipe %s: %v: give it the one rule "*": {review_at: 0.5}, and teach again`,
+				c.Recipe,
+				err,
+			)
 		}
 	}
 	return text, nil
@@ -201,7 +208,10 @@ func validationOf(m *models.Model) (v teach.Validation) {
 		if im.HeldOutScore == 0 {
 			continue
 		}
-		v.Scores = append(v.Scores, teach.HeldOutScore{Name: im.File, Defective: im.Defective(), Score: im.HeldOutScore})
+		v.Scores = append(
+			v.Scores,
+			teach.HeldOutScore{Name: im.File, Defective: im.Defective(), Score: im.HeldOutScore},
+		)
 		if im.Defective() {
 			v.Defective++
 		}

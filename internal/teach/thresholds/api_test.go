@@ -11,7 +11,7 @@ import (
 func TestTruthMatchesItsEnum(t *testing.T) {
 	truth := func(truth inspection.Truth) assayv1.Truth {
 		classes := []ClassScores{{Parts: []inspection.ScoredPart{{Truth: truth}}}}
-		return fromScoreReport(ScoreReport{Classes: classes}).GetClasses()[0].GetParts()[0].GetTruth()
+		return FromScoreReport(ScoreReport{Classes: classes}).GetClasses()[0].GetParts()[0].GetTruth()
 	}
 	prototest.CheckEnum(t, truth,
 		inspection.TruthUndecided, inspection.TruthGood, inspection.TruthDefective, inspection.TruthOtherDefect)

@@ -92,7 +92,12 @@ func TestCollectionIsTestedTaughtAgainAndReleased(t *testing.T) {
 	}
 	var tried assayv1.TryImageResponse
 	bad := predicted["defect/101.jpg"]
-	l.MustCall("GET", "/v1/collections/cover/images/"+bad.GetItem().GetId()+"/judgement?draft="+draftIn(out), "", &tried)
+	l.MustCall(
+		"GET",
+		"/v1/collections/cover/images/"+bad.GetItem().GetId()+"/judgement?draft="+draftIn(out),
+		"",
+		&tried,
+	)
 	if j := tried.GetJudgement(); j.GetHeatmap() == nil || j.GetModel().GetVersion() != "2" {
 		t.Errorf("got %v, want the draft's heatmap", j)
 	}
@@ -105,7 +110,8 @@ func TestCollectionIsTestedTaughtAgainAndReleased(t *testing.T) {
 		"defect/101.jpg": l.decide(101, parts.MissingPlate, "judged_bad"),
 	} {
 		got := l.Result(inspection.ResultID(id)).Primary().Verdict
-		if im := predicted[name]; assayv1.Verdict(got) != im.GetVerdict() || proto.EnumName(im.GetOutcome()) != "correct" {
+		if im := predicted[name]; assayv1.Verdict(got) != im.GetVerdict() ||
+			proto.EnumName(im.GetOutcome()) != "correct" {
 			t.Errorf("%s: got %s, and the prediction was %v", name, got, im)
 		}
 	}
@@ -195,7 +201,12 @@ func TestClusterCollectsExactlyTheNextFramesWhole(t *testing.T) {
 func TestAutomaticTestOfAnImportedModelSatisfiesNoReleaseRule(t *testing.T) {
 	t.Parallel()
 	n := testutil.NewNode(t)
-	text := strings.Replace(testutil.BoardRecipe(testutil.Boards), "report_at", "release: {max_escapes: 0}\nreport_at", 1)
+	text := strings.Replace(
+		testutil.BoardRecipe(testutil.Boards),
+		"report_at",
+		"release: {max_escapes: 0}\nreport_at",
+		1,
+	)
 	n.WriteRecipe("boards.yaml", text)
 	n.Start().WaitReady()
 	n.Judge(n.NewCamera("cam"), n.BadBoard(inspection.FormatPNG))
