@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/truth"
 	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/proto"
 )
 
 // The limits of one Update.
@@ -185,6 +186,8 @@ func (s SQLStore) writeUpdates(t *store.Tx, c Change, before, after []inspection
 		return nil
 	}
 	e := testSetEntry("testset.update", c, after)
+	e.Before = strings.Join(proto.MapSlice(before, describeLabel), "")
+	e.After = strings.Join(proto.MapSlice(after, describeLabel), "")
 	for i, old := range before {
 		if weakens(old, after[i]) {
 			if !s.mayWeaken(t, c.Set) {
@@ -210,8 +213,6 @@ func (s SQLStore) writeUpdates(t *store.Tx, c Change, before, after []inspection
 		); err != nil {
 			return err
 		}
-		e.Before += describeLabel(old)
-		e.After += describeLabel(after[i])
 	}
 	return t.Audit(e)
 }

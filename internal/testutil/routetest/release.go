@@ -80,6 +80,7 @@ func largestTestSets(images [][]byte) []routeCall {
 			contentType: "multipart/form-data; boundary=edge",
 			body:        form + "--edge--\r\n",
 		},
+		{route: service + "UpdateTestItems", body: `{"truth": "TRUTH_GOOD", ` + first + files},
 		{route: service + "RemoveTestItems", body: "{" + first + files},
 		{route: service + "RemoveTestSet", body: "{" + first + signed + "}"},
 		{
