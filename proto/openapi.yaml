@@ -16315,6 +16315,7 @@ components:
         - marks
         - refusal
         - proposal
+        - questions
     Release:
       type: object
       properties:

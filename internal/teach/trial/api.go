@@ -143,7 +143,7 @@ func (s *Service) Answer(
 		Optics:    proto.FromOptics(frame.Optics()),
 	}
 	if seen != nil {
-		resp.Sketches, err = s.sketches(ctx, judgedBy, frame, seen, m.GetPropose())
+		resp.Sketches, err = s.sketches(ctx, judgedBy, frame, seen, m)
 	}
 	return resp, err
 }
