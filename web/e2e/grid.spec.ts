@@ -2,7 +2,8 @@
 import { cpSync, writeFileSync } from 'node:fs'
 import { auditConsole } from './support/audit.ts'
 import { expect, test } from './support/fixtures.ts'
-import { saveAndRelease } from './support/journey.ts'
+import { placeOf } from './support/editor.ts'
+import { beginProduct, saveAndRelease } from './support/journey.ts'
 import { Program } from './support/program.ts'
 import { filesIn } from './support/teaching.ts'
 
@@ -41,10 +42,10 @@ test('a region is divided and taught, and a defect names its row and column', as
   const cells = page.locator('[data-cell]')
   const repeat = page.getByRole('combobox', { name: 'Repeat' })
   await review.open(node, { hash: 'products/lid' })
-  await page.getByText('Advanced settings').click()
   await repeat.selectOption('copy')
   await page.getByRole('spinbutton', { name: 'Rows' }).fill('2')
   await expect(page.getByText('"face-r2c1" reaches beyond the image')).toBeVisible()
+  await page.getByText('Exact distances').click()
   await page.getByRole('spinbutton', { name: 'Row to row' }).fill('50')
   await expect(page.getByText(/runs 2 times for each image.*took \d+ ms/)).toBeVisible()
 
@@ -74,4 +75,28 @@ test('a region is divided and taught, and a defect names its row and column', as
   await expect(
     page.getByRole('listitem').filter({ hasText: 'face, row 2, column 2' }),
   ).toContainText('Review')
+})
+
+test('a tray begins with the card Surface defects, and its grid is drawn on the image', async ({
+  node,
+  page,
+  review,
+}) => {
+  const at = (x: number, y: number) => placeOf(page, [480, 480], x, y)
+  await review.open(node, { hash: 'products?new' })
+  await beginProduct(page, 'tray', filesIn(node.path('good'))[0], /^Surface/)
+  await review.button(/^A tray of parts/).click()
+  await expect(page.getByText('around the top left place')).toBeVisible()
+  await review.drag(await at(40, 40), await at(140, 140))
+  await page.getByRole('spinbutton', { name: 'Columns' }).fill('3')
+  await expect(page.locator('[data-cell]')).toHaveCount(6)
+  await review.drag(await at(290, 190), await at(390, 370))
+  await auditConsole(review, 'grid-tray', { quick: true })
+
+  await page.getByText('Exact distances').click()
+  const pitch = async (name: string) =>
+    Number(await page.getByRole('spinbutton', { name }).inputValue())
+  expect(await pitch('Column to column')).toBeCloseTo(150, -1)
+  expect(await pitch('Row to row')).toBeCloseTo(280, -1)
+  await expect(review.button('Teach')).toBeEnabled()
 })

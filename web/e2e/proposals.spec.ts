@@ -92,6 +92,6 @@ test('a GS1 code gives the serial that was freed', async ({ node, page, review }
   await review.screenshot('editor-code-question')
   await review.button(/^Done/).click()
   await expect(page.getByLabel('Regular expression')).toHaveValue('21(?P<serial>\\d{2})')
-  await expect(page.getByLabel('The code gives')).toHaveValue('serial')
+  await expect(page.getByLabel('Use the code as')).toHaveValue('serial')
   await expectVerdict(page, 'PASS')
 })

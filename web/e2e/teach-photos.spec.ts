@@ -67,7 +67,7 @@ test("an engineer teaches from photos, and a reviewer's false calls are learned"
   await dropImages(engineer, cells('train/good', 0, 2).slice(0, 20))
   await submit(engineer, 'Teach')
   await submit(engineer, 'Create product')
-  await openTab(page, 'Model', 'Learning')
+  await openTab(page, 'Images')
   await setSpotChecks(node, 'cell', 'none')
 
   const defective = await calledAmong(cells('test/defect', 0, 25))

@@ -61,7 +61,7 @@ test('a product is taught from dropped images, learns a false call, and passes t
 }) => {
   const stamped = covers(node, 'stamped')
   const defective = covers(node, 'defective')
-  const latestVerdicts = review.section('Latest verdicts').getByRole('listitem')
+  const latestVerdicts = page.getByRole('list', { name: 'Latest parts' }).getByRole('listitem')
 
   await test.step('teach', async () => {
     await sendUnjudged(node, covers(node, 'empty'))
@@ -81,7 +81,7 @@ test('a product is taught from dropped images, learns a false call, and passes t
     await auditConsole(review, 'new-product', { findFaults: axeViolations })
 
     await submit(review, 'Create product')
-    await openTab(page, 'Model', 'Learning')
+    await openTab(page, 'Run')
     expect(await node.cli(['recipes', 'pump-cover'])).toMatch(
       /kind: exclude.*\[\[\d, \d\], \[1(19|20|21), \d\]/,
     )
@@ -123,7 +123,7 @@ test('a product is taught from dropped images, learns a false call, and passes t
 
   await test.step('learn', async () => {
     await page.goto(`${node.url}#products/pump-cover`)
-    await openTab(page, 'Model', 'Learning')
+    await openTab(page, 'Images')
     await submit(review, 'Learn from today’s decisions')
     await expect(page.getByText('The new version is better')).toBeVisible()
     // The stamp is new to the model.
@@ -135,7 +135,7 @@ test('a product is taught from dropped images, learns a false call, and passes t
     await expect(review.section('Measured on the line')).toContainText(/decided spot checks: [1-9]/)
 
     expect(await inspect(node, [stamped[4]]), 'a proposal does not judge').toEqual(['REVIEW'])
-    await expect(latestVerdicts.filter({ hasText: 'cover-204' }).locator('img')).toBeVisible()
+    await review.section('Learning').evaluate((it) => it.scrollIntoView())
     await auditConsole(review, 'proposal', { findFaults: axeViolations })
     await review.section('Measured on the line').scrollIntoViewIfNeeded()
     await review.screenshot('line-rates')

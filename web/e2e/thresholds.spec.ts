@@ -1,6 +1,7 @@
 // An engineer changes thresholds and exports records.
 import { appendFileSync, readFileSync } from 'node:fs'
 import type { Locator, Page } from '@playwright/test'
+import type { ListRecipesResponse } from '../src/wire.gen.ts'
 import { allFaults, auditConsole } from './support/audit.ts'
 import { decideByTruth, inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
 import { expect, test } from './support/fixtures.ts'
@@ -21,7 +22,7 @@ test.use({
   viewport: { width: 1440, height: 900 },
 })
 
-const save = 'Save as a new revision'
+const save = 'Save and release'
 const recipeFile = (node: AssayNode) => node.path('recipes', `${recipe}.yaml`)
 const reviewSlider = (page: Page) => page.getByRole('slider', { name: 'Review at' })
 const rejectSlider = (page: Page) => page.getByRole('slider', { name: 'Fail at' })
@@ -37,6 +38,7 @@ function forecast(page: Page, figure: string): Promise<string> {
 test.beforeEach(async ({ node, page, review }) => {
   await review.open(node, { hash: `products/${recipe}/thresholds?class=short` })
   await expect(reviewSlider(page)).toBeVisible()
+  await expect(page.getByRole('progressbar')).toBeHidden()
 })
 
 test('sliders move by pointer and keyboard, and a saved revision does what was forecast', async ({
@@ -60,6 +62,7 @@ test('sliders move by pointer and keyboard, and a saved revision does what was f
 
   await expect(review.button(save)).toBeDisabled()
   await page.getByLabel('Reason for the change').fill('Operators check weak shorts')
+  await page.getByText('What would have happened').click()
   const expectedRow = [
     'current',
     await valueOf(reviewAt),
@@ -72,8 +75,8 @@ test('sliders move by pointer and keyboard, and a saved revision does what was f
   ]
   await review.button(save).click()
   // The node started from a copy of its data, and revision numbers jump after a restore.
-  const saved = await page.getByText(/^Saved\. Revision \d+ is active for all nodes\.$/).innerText()
-  const revision = Number(/\d+/.exec(saved)![0])
+  await expect(page.getByText('Released. The new version is active')).toBeVisible()
+  const { revision } = (await node.get<ListRecipesResponse>('v1/recipes')).recipes[0].ref
   expect(revision).toBeGreaterThan(1)
 
   await expect.poll(() => node.cli(['thresholds', recipe])).toContain(`revision ${revision}`)
@@ -143,7 +146,18 @@ test.describe('without saving', () => {
     await page.getByLabel('Fail automatically').uncheck()
     await review.button('Use the proposal').click()
     await expect(rejectSlider(page)).toBeVisible()
+    await page.locator('.thresholds').evaluate((it) => it.scrollIntoView())
     await auditConsole(review, 'thresholds')
+    await review
+      .button(/^Undecided, /)
+      .first()
+      .click()
+    const image = page
+      .getByRole('list', { name: /^Undecided, / })
+      .locator('img')
+      .first()
+    await image.scrollIntoViewIfNeeded()
+    await expect(image).not.toHaveJSProperty('naturalWidth', 0)
 
     await review.button('Export').click()
     await expect(review.dialog).toBeVisible()

@@ -50,14 +50,18 @@ async function activeRecipe(review: ReviewPage, node: AssayNode) {
   return ((await response.json()) as ListRecipesResponse).recipes[0]
 }
 
-/** Checks the active threshold, and that the page names its revision. Numbers jump on a copied node. */
-async function expectActive(review: ReviewPage, node: AssayNode, rejectAt: number) {
-  const { classes, ref } = await activeRecipe(review, node)
+/** Checks the active threshold, and that the page names its version. */
+async function expectActive(
+  review: ReviewPage,
+  node: AssayNode,
+  rejectAt: number,
+  version: number,
+) {
+  const { classes } = await activeRecipe(review, node)
   expect(classes.short.rejectAt).toBe(rejectAt)
   await expect(review.page.getByRole('main')).toContainText(
-    ref.revision > 1 ? `Active, revision ${ref.revision}` : 'Active',
+    version > 1 ? `Active, version ${version}` : 'Active',
   )
-  return ref.revision
 }
 
 /** Sends the open dialog by this button, with a reason if it takes one. */
@@ -98,14 +102,14 @@ test('a blind draft is replayed, overridden, rolled back and contained', async (
   await auditConsole(review, 'versions-draft')
   await before.getByRole('button').first().click()
   await expect(after.getByRole('img')).toHaveAttribute('src', /box=/)
-  await expectActive(review, node, 0.49)
+  await expectActive(review, node, 0.49, 1)
 
   await review.button('Override…').click()
   await review.dialog.getByLabel('I accept this').check()
   await review.screenshot('versions-override')
   await confirm(review, 'Override and release', 'The customer accepts them')
   await expect(main).toContainText('ann released this draft')
-  const blindRevision = await expectActive(review, node, 1)
+  await expectActive(review, node, 1, 2)
   expect(await node.cli(['audit', '--overrides'])).toContain('ann')
   await inspectBoards(node, readBoards(node))
   await node.waitForImages()
@@ -113,9 +117,9 @@ test('a blind draft is replayed, overridden, rolled back and contained', async (
   await review.button('Roll back').click()
   await expect(review.dialog).toContainText('short: fail threshold 1 → 0.49')
   await confirm(review, 'Roll back', 'Defects escaped')
-  await expectActive(review, node, 0.49)
+  await expectActive(review, node, 0.49, 3)
   await expect(page.getByRole('button', { name: 'Roll back', exact: true })).toHaveCount(0)
-  await openTab(page, 'Versions', 'Containment')
+  await openTab(page, 'Versions')
   await review.button('Find affected parts').click()
   await confirm(review, 'Find')
   await review.button('Hold the parts').click()
@@ -137,9 +141,9 @@ test('a blind draft is replayed, overridden, rolled back and contained', async (
   await expect(main).toContainText('This product is retired')
   await review.button('Bring back').click()
   await confirm(review, 'Bring back', 'A new order')
-  await expectActive(review, node, 0.49)
+  await expectActive(review, node, 0.49, 5)
   await openTab(page, 'Versions')
-  await review.section('Changes').getByLabel('Before').selectOption(`${blindRevision}`)
+  await review.section('Changes').getByLabel('Before').selectOption({ label: 'Version 2' })
   await expect(review.section('Changes').locator('.added').first()).toContainText('0.49')
   await review.screenshot('versions-revisions')
 })
@@ -179,18 +183,19 @@ test('a rule needs a replay and a second person, and a viewer only looks', async
   await expect(main).toContainText('Ready to release')
   await expect(main.getByRole('figure', { name: 'After: Draft' })).toBeVisible()
   await expect(controls).toHaveCount(0)
-  for (const [section, tab, text] of [
-    ['Versions', 'Revisions', 'approver'],
-    ['Tests', 'Replays', 'Done'],
-    ['Tests', 'Test images', 'All 5'],
-    ['Model', 'Model versions', 'Loaded on'],
-    ['Versions', 'Containment', 'has no containment'],
+  // These are the links of Assay 0.2.0.
+  for (const [tab, text] of [
+    ['revisions', 'approver'],
+    ['replays', 'Done'],
+    ['tests', 'All 5'],
+    ['models', 'Loaded on'],
+    ['containment', 'has no containment'],
   ]) {
-    await openTab(page, section, tab)
+    await review.navigate(`products/${recipe}/${tab}`)
     await expect(main).toContainText(text)
     await expect(controls).toHaveCount(0)
     await expect(main.getByRole('alert')).toHaveCount(0)
-    if (tab === 'Revisions' || tab === 'Test images') {
+    if (tab === 'revisions' || tab === 'tests') {
       await auditConsole(review, `versions-viewer-${tab[0]}`)
     }
   }
@@ -211,8 +216,8 @@ test('test images are added and removed, and models are uploaded', async ({
   const main = page.getByRole('main')
   await openAs(review, node, 'ann', `versions/${recipe}/tests`) // a link of release 0.1.0
   const [board] = readBoards(node)
-  await review.button('Add images').click()
-  await review.dialog.getByLabel('Defective images').setInputFiles(board.file)
+  await review.button('Add to a test set').click()
+  await review.dialog.getByLabel('Bad images').setInputFiles(board.file)
   await review.dialog.getByLabel('Name of a separate set').fill('golden')
   await review.screenshot('versions-add')
   await confirm(review, 'Add')
@@ -221,11 +226,17 @@ test('test images are added and removed, and models are uploaded', async ({
   await main.getByRole('button', { name: board.serial }).click()
   await review.screenshot('versions-item')
   await review.button('Remove').click()
-  await confirm(review, 'Remove', 'Wrong label')
+  await page
+    .getByRole('dialog', { name: 'Remove: 1 image' })
+    .getByLabel('Reason')
+    .fill('Wrong label')
+  await page.keyboard.press('Enter')
+  await expect(review.button('All 1')).toBeHidden()
+  await page.getByLabel('Test set', { exact: true }).selectOption(recipe)
   await expect(review.button('All 5')).toBeVisible()
 
   // A folder with a version that finds nothing.
-  await openTab(page, 'Model', 'Model versions')
+  await openTab(page, 'Versions')
   await main.getByRole('link', { name: 'Upload a model' }).click()
   await review.dialog
     .getByLabel('Choose a folder')
@@ -240,9 +251,13 @@ test('test images are added and removed, and models are uploaded', async ({
   await review.button('Override…').click()
   await review.dialog.getByLabel('I accept this').check()
   await confirm(review, 'Override and release', 'A test')
-  await openTab(page, 'Model', 'Model versions')
-  await review.button('Roll back model: pcb-pair@1').click()
-  await confirm(review, 'Roll back model', 'It is blind')
+  await openTab(page, 'Versions')
+  await expect(main.getByRole('row', { name: /^Version 2 Active Model/ })).toContainText(
+    'pcb-pair@2',
+  )
+  await review.button('Roll back').click()
+  await expect(review.dialog).toContainText('pcb-pair@2 → pcb-pair@1')
+  await confirm(review, 'Roll back', 'It is blind')
   await expect(main.getByRole('row', { name: /^pcb-pair@1 Active/ })).toBeVisible()
   await review.screenshot('versions-models')
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { cellsOf } from '../src/console/products/editor/grid.ts'
+import { cellsOf, stretchedPitch } from '../src/console/products/editor/grid.ts'
 import { boundsOf, boxOutline, cropsOf } from '../src/console/products/editor/recipe.ts'
 import { resize } from '../src/console/products/editor/resize.ts'
 
@@ -33,4 +33,11 @@ test('a model must be taught again after its grid has changed', () => {
 test('the pitch follows a template of another size', () => {
   const resized = resize(tray, 'a', ['a'], { width: 200, height: 200 }, { width: 200, height: 300 })
   expect(resized).toContain('pitch_px: [0, 105]')
+})
+
+test('dragging the last cell spreads the cells between, and leaves a single row alone', () => {
+  expect(stretchedPitch({ rows: 3, columns: 5, pitch_px: [50, 60] }, { x: 10, y: -10 })).toEqual([
+    52.5, 55,
+  ])
+  expect(stretchedPitch({ columns: 2, pitch_px: [50, 60] }, { x: -99, y: 30 })).toEqual([1, 60])
 })

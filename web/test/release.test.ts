@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest'
-import { api } from '../src/console/thresholds/api.ts'
+import { releaseThresholds } from '../src/console/thresholds/api.ts'
 import type { GetScoresResponse } from '../src/wire.gen.ts'
 
 afterEach(() => vi.unstubAllGlobals())
@@ -7,7 +7,6 @@ afterEach(() => vi.unstubAllGlobals())
 const report = {
   recipe: { name: 'r', digest: 'd' },
   model: { digest: 'm' },
-  classes: [{ class: '*' }],
 } as GetScoresResponse
 
 // An admin who accepts a missed defect must not override a release rule without knowing.
@@ -25,9 +24,13 @@ test.each([
       ? Response.json({ revision: 2 })
       : Response.json({ message: 'refused', held }, { status: 409 })
   })
-  const outcome = await api
-    .save(report, { reviewAt: 0.9, rejectAt: 2 }, 'eve', 'why', accepted)
-    .catch((error: unknown) => error)
+  const change = {
+    class: '*',
+    thresholds: { reviewAt: 0.9, rejectAt: 2 },
+    by: 'eve',
+    reason: 'why',
+  }
+  const outcome = await releaseThresholds(report, change, accepted).catch((error: unknown) => error)
   expect(sent).toEqual(overrides)
   expect(outcome).toMatchObject(overrides.includes(true) ? { revision: 2 } : { gateError: held })
 })

@@ -1,9 +1,8 @@
 import { expect, test } from 'vitest'
-import { changedReferences, diffHunks, lastVersion } from '../src/console/versions/changes.ts'
+import { changedReferences, diffHunks } from '../src/console/versions/changes.ts'
 import { parseProblem, sortModelFiles } from '../src/console/versions/modelFiles.ts'
 import { words } from '../src/console/versions/i18n/words.en.ts'
 import { describeChanges } from '../src/console/versions/words.ts'
-import type { Activation, Revision } from '../src/wire.gen.ts'
 
 test('a diff numbers its lines, and marks the words that changed', () => {
   const [hunk, ...more] = diffHunks('a: 1\r\nb: 2\r\nc: 3', 'a: 1\nb: 5\nc: 3\n', 1)
@@ -30,14 +29,6 @@ test('a reference image is replaced, added or removed', () => {
     { name: 'c', before: '3' },
     { name: 'd', after: '5' },
   ])
-})
-
-test('an old revision had the model version from before the release that replaced it', () => {
-  const at = (hour: number) => `2026-01-01T0${hour}:00:00Z`
-  const activations = [3, 2, 1].map((n) => ({ name: 'net', to: `${n}`, time: at(n) }) as Activation)
-  const replacedBy = { time: at(3) } as Revision
-  expect(lastVersion('net', replacedBy, activations)).toBe('net@2')
-  expect(lastVersion('net@1', replacedBy, activations)).toBe('net@1')
 })
 
 test('chosen files get the names of a model version', () => {

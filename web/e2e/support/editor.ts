@@ -19,8 +19,14 @@ export const expectVerdict = (page: Page, verdict: string) =>
   expect(page.getByTestId('try-verdict')).toHaveAttribute('data-verdict', verdict)
 
 /** Where a pixel of an image of a size is on the screen, while all of the image is shown. */
-export async function placeOf(page: Page, [width, height]: number[], x: number, y: number) {
-  const pane = (await canvas(page).boundingBox())!
+export async function placeOf(
+  page: Page,
+  [width, height]: number[],
+  x: number,
+  y: number,
+  stage = canvas(page),
+) {
+  const pane = (await stage.boundingBox())!
   const zoom = 0.99 * Math.min(pane.width / width, pane.height / height)
   return {
     x: pane.x + pane.width / 2 + (x - width / 2) * zoom,

@@ -130,6 +130,14 @@ export class Journey {
     this.pauses--
   }
 
+  /** Prints the clicks of one job, checks them against its bar, and begins to count the next job. */
+  async endJob(name: string, bar: number): Promise<void> {
+    await this.flush()
+    const clicks = this.clicks.splice(0)
+    process.stdout.write(`${name}: ${clicks.length} clicks: ${clicks.join(' | ')}\n`)
+    expect.soft(clicks.length, name).toBeLessThanOrEqual(bar)
+  }
+
   /** Prints the counts, and checks them against their bars. */
   async finish(bars: { clicks: number; numbers?: number; terms?: number }): Promise<void> {
     await this.flush()
@@ -173,13 +181,11 @@ export const saveAndRelease = (page: Page, reason?: string) =>
 /** Goes on to the draft under Versions. */
 export const saveDraft = (page: Page, reason: string) => save(page, /Save as draft/, reason)
 
-/** Opens a section of a product's page, and then one of its tabs. */
-export async function openTab(page: Page, section: string, tab?: string): Promise<void> {
-  for (const [bar, name] of [['Sections', section], ...(tab ? [[section, tab]] : [])]) {
-    const link = page.getByRole('navigation', { name: bar }).getByRole('link', { name })
-    await link.click()
-    await expect(link).toHaveAttribute('aria-current', 'true')
-  }
+/** Opens a tab of a product's page. */
+export async function openTab(page: Page, name: string): Promise<void> {
+  const link = page.getByRole('navigation', { name: 'Sections' }).getByRole('link', { name })
+  await link.click()
+  await expect(link).toHaveAttribute('aria-current', 'true')
 }
 
 /** On the tab Run, asks for a folder, and copies up to 12 images into it. The copy counts as one drag in a file manager. */

@@ -230,9 +230,9 @@ function formatSize({ box: inFrame, templateBox, boxMm }: CalledDefect): string 
   return `${Math.round(box.x2 - box.x1)} × ${Math.round(box.y2 - box.y1)} px`
 }
 
-/** A folder of samples allows each file an hour in place of the recipe's budget, because no part waits for the verdict. */
+/** A folder of samples allows each file an hour in place of the recipe's budget, because no part waits for the verdict. That hour is not shown. */
 const formatBudget = (milliseconds: number, t: Texts) =>
-  milliseconds > 59 * 60_000 ? t.budgetWaived : formatDuration(milliseconds, t)
+  milliseconds > 59 * 60_000 ? undefined : formatDuration(milliseconds, t)
 
 /** The time from the frame's arrival to its verdict. */
 function formatLatency({ received }: Result, verdictAt: string | null | undefined, t: Texts) {

@@ -75,7 +75,6 @@ export const en = (part: string) => ({
   unsigned: 'A mirror image would get the same value. Choose the side of a good part.',
   overexposed: 'The edges are overexposed, so they move with the light.',
   product: 'Product',
-  budgetWaived: 'Waived by the camera',
   valueIn: (value: string, region: string) => `${value} (${region})`,
   valuesOutside: (names: string) => `Outside the limits: ${names}.`,
   toolsFound: (names: string) => `Found: ${names}.`,

@@ -67,7 +67,6 @@ export const zh = (part: string): Texts => ({
   unsigned: '镜像件会得到相同的数值。请选择良品所在的一侧。',
   overexposed: '边缘过曝，其位置会随光照变化。',
   product: '产品',
-  budgetWaived: '相机未作限制',
   valueIn: (value, region) => `${value}（${region}）`,
   valuesOutside: (names) => `超出限值：${names}。`,
   toolsFound: (names) => `发现：${names}。`,

@@ -13,7 +13,12 @@ interface Props {
 export function Dialog({ title, className, persistent, children, onClose }: Props) {
   const ref = useRef<HTMLDialogElement>(null)
   useEffect(() => {
-    ref.current?.showModal()
+    const dialog = ref.current!
+    dialog.showModal()
+    // The console hides a page that the user leaves. A modal dialog within that page would block every click.
+    return () => {
+      if (dialog.isConnected) dialog.close()
+    }
   }, [])
 
   const closeOnBackdrop = (event: MouseEvent) => {
@@ -25,7 +30,7 @@ export function Dialog({ title, className, persistent, children, onClose }: Prop
       ref={ref}
       className={className}
       aria-label={title}
-      onClose={({ target }) => target === ref.current && onClose()} // React passes on that of a dialog within
+      onClose={({ target }) => target === ref.current && !ref.current.open && onClose()} // React passes on that of a dialog within
       onClick={closeOnBackdrop}
     >
       <div className="dialog-body">

@@ -4,8 +4,7 @@ export const en = {
   unproven: {
     title: (name: string) => `${name} is not yet tested with bad parts.`,
     tools: (names: string) => `This concerns these tools: ${names}.`,
-    remedy:
-      'It may miss many defects. Under Tests, add images of bad parts that it has not learned, and have them judged.',
+    remedy: 'It may miss many defects. Under Images, add bad parts that it has not learned.',
     action: 'Test it',
     question: 'Go live anyway?',
   },

@@ -5,7 +5,7 @@ export const zh: typeof en = {
   unproven: {
     title: (name) => `${name} 尚未用不良品测试。`,
     tools: (names) => `涉及的工具：${names}。`,
-    remedy: '它可能漏检很多。请在“测试”中添加未参与学习的不良品图像，并进行判定。',
+    remedy: '它可能漏检很多。请在“图像”中添加未参与学习的不良品图像。',
     action: '去测试',
     question: '仍要投入生产吗？',
   },

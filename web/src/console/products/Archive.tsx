@@ -10,13 +10,21 @@ import type { ImportProductResponse } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { ErrorText, Note } from '../ui/layout.tsx'
 import { UploadSteps } from '../ui/Steps.tsx'
+import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
+
+const mebibyte = 2 ** 20
 
 export function ExportProduct({ name }: { name: string }) {
   const text = useTexts(texts).archive
   const [open, setOpen] = useState(false)
   const [withTestSet, setWithTestSet] = useState(false)
+  const preview = useResource(
+    open ? apiURL('/v1/recipes/{name}/archive/preview', { path: { name } }) : undefined,
+    60_000,
+  )
+  const tooLarge = preview.value?.imagesFit === false && preview.value
   // A plain link would turn a refusal into a failed download without a reason.
   const download = async (_: string, { signal }: Work) => {
     const url = apiURL('/v1/recipes/{name}/archive', {
@@ -49,10 +57,20 @@ export function ExportProduct({ name }: { name: string }) {
             <input
               type="checkbox"
               checked={withTestSet}
+              disabled={!!tooLarge && !withTestSet}
               onChange={(e) => setWithTestSet(e.target.checked)}
             />
             {text.withTestSet}
           </label>
+          {tooLarge && (
+            <Note tone="warning">
+              {text.tooLarge(
+                Math.ceil(Number(tooLarge.imageBytes) / mebibyte),
+                Math.floor(Number(tooLarge.roomBytes) / mebibyte),
+              )}
+            </Note>
+          )}
+          <ErrorText error={preview.error} />
         </FormDialog>
       )}
     </>

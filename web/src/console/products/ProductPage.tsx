@@ -1,43 +1,26 @@
-import { Activity, useState, type ComponentType, type ReactNode } from 'react'
+import { Activity, useEffect, useState, type ReactNode } from 'react'
 import type { Params } from '../../app/route.ts'
 import type { ListProductsResponse } from '../../wire.gen.ts'
 import { RunTab } from '../start/RunTab.tsx'
-import { ThresholdsView } from '../thresholds/ThresholdsView.tsx'
-import { Note, Tabs } from '../ui/layout.tsx'
-import { useLastKnown } from '../ui/useLastKnown.ts'
-import type { Resource } from '../ui/useResource.ts'
+import { apiURL } from '../../api/routes.ts'
+import { useLatest } from '../../ui/hooks.ts'
+import { ImagesTab } from '../collection/ImagesTab.tsx'
+import { ErrorText, Note, Tabs } from '../ui/layout.tsx'
+import { useResource, type Resource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import {
-  go,
   isOpen,
   isRetirement,
   linkTo,
   sections,
-  selectorsOf,
   type Section,
-  type Tab,
   type TabProps,
 } from '../versions/api.ts'
-import { Containments } from '../versions/Containments.tsx'
 import { texts as versionTexts } from '../versions/i18n/index.ts'
-import { Models } from '../versions/Models.tsx'
-import { Replays } from '../versions/Replays.tsx'
-import { RecipeActions, Revisions } from '../versions/Revisions.tsx'
-import { TestSets } from '../versions/TestSets.tsx'
+import { VersionsTab } from '../versions/VersionsTab.tsx'
 import { ChecksTab, type Beginning } from './ChecksTab.tsx'
 import { texts } from './i18n/index.ts'
-import { LearningTab } from './learning/LearningTab.tsx'
-import { ProductQuality, ProductState } from './ProductState.tsx'
-
-/** The tabs that have nothing to keep while another is shown. */
-const plainTabs: Partial<Record<Tab, ComponentType<TabProps>>> = {
-  run: RunTab,
-  tests: TestSets,
-  replays: Replays,
-  revisions: Revisions,
-  containment: Containments,
-  models: Models,
-}
+import { ProductQuality, ProductState, useSummary } from './ProductState.tsx'
 
 const sectionNames = Object.keys(sections) as Section[]
 
@@ -54,33 +37,44 @@ interface Props extends TabProps {
 
 /** Everything about one product, under one slim header. */
 export function ProductPage(props: Props) {
-  const { recipe, user, params, taught, reload } = props
-  const { name, active } = recipe
+  const { user, params, taught } = props
+  const { name, active, revisions } = props.recipe
+  const history = useResource(
+    revisions.length > 0 ? apiURL('/v1/recipes/{name}/releases', { path: { name } }) : undefined,
+    15_000,
+  )
+  const tested = useSummary(active, 5000)
+  useEffect(() => {
+    history.reload()
+    tested.reload()
+  }, [revisions[0]?.number, active?.model?.digest])
+  const recipe = { ...props.recipe, releases: revisions.length > 0 ? history.value?.releases : [] }
   const text = useTexts(texts)
   const versionText = useTexts(versionTexts)
   const section =
     sectionNames.find((it) => sections[it].some((known) => known === props.tab)) ?? 'checks'
   const tab = sections[section].find((known) => known === props.tab) ?? 'checks'
-  const lastActive = useLastKnown(active)
 
   // A tab with a form stays mounted, with the parameters that it was last shown with.
-  const [opened, setOpened] = useState<Partial<Record<Tab, Params>>>({})
-  if (!plainTabs[tab] && opened[tab] !== params) setOpened({ ...opened, [tab]: params })
-  const mode = (it: Tab) => (it === tab ? 'visible' : 'hidden')
+  const [opened, setOpened] = useState<Partial<Record<Section, Params>>>({})
+  const hasForm = section === 'checks' || section === 'images'
+  if (hasForm && opened[section] !== params) setOpened({ ...opened, [section]: params })
+  const mode = (it: Section) => (it === section ? 'visible' : 'hidden')
+  // Teaching may end while the engineer is elsewhere, and must not take them away from there.
+  const shownAt = useLatest(section === 'images' && linkTo(name, tab))
+  const setImageParams = (chosen: Params) => {
+    if (location.hash.split('?')[0] === shownAt.current) {
+      location.replace(linkTo(name, 'images', chosen))
+    } else setOpened((all) => ({ ...all, images: chosen }))
+  }
   const openDrafts = recipe.drafts.filter(isOpen)
   const editsOpenDraft = openDrafts.some(({ id }) => id === opened.checks?.draft)
-  const link = (to: Tab) => linkTo(name, to, to !== 'checks' || editsOpenDraft ? opened[to] : {})
+  const link = (to: Section) =>
+    linkTo(name, sections[to][0], to !== 'checks' || editsOpenDraft ? opened[to] : {})
 
-  const hasModel = selectorsOf(active).length > 0
   const isStored = Boolean(active) || recipe.revisions.length + recipe.drafts.length > 0
-  const offered = {
-    checks: true,
-    run: active,
-    tests: isStored,
-    versions: isStored,
-    model: hasModel,
-  }
-  const isTaught = hasModel && taught?.value?.products.some((it) => it.recipes.includes(name))
+  const offered = { checks: true, images: isStored, run: active, versions: isStored }
+  const isTaught = taught?.value?.products.some((it) => it.recipes.includes(name))
   const notes = (
     <>
       {props.notes}
@@ -94,22 +88,23 @@ export function ProductPage(props: Props) {
       )}
     </>
   )
-  const Content = plainTabs[tab]
-  const tabProps = { recipe, user, params, reload }
+  const tabProps = { recipe, user, params, reload: props.reload }
   return (
     <main className="product-page">
       <div className="product-header">
         <h1 title={name}>{name}</h1>
         <ProductState product={recipe} />
         <div className="product-quality">
-          {active && user.seesReports && <ProductQuality recipe={active} isTaught={isTaught} />}
+          {active && user.seesReports && (
+            <ProductQuality recipe={active} isTaught={isTaught} tested={tested} />
+          )}
         </div>
         <Tabs
           label={text.sectionsLabel}
           links={sectionNames
             .filter((it) => offered[it] || it === section)
             .map((it) => ({
-              href: link(sections[it][0]),
+              href: link(it),
               title: text.sections[it],
               current: it === section,
               detail: it === 'versions' && openDrafts.length > 0 && openDrafts.length,
@@ -127,41 +122,32 @@ export function ProductPage(props: Props) {
           />
         </Activity>
       )}
-      <Activity mode={tab === 'checks' ? 'hidden' : 'visible'}>
-        <div className={Content ? 'sheet versions' : 'sheet'}>
-          {sections[section].length > 1 && (
-            <div className="heading product-tabs">
-              <Tabs
-                label={text.sections[section]}
-                links={sections[section].map((it) => ({
-                  href: link(it),
-                  title: versionText.tabs[it],
-                  current: it === tab,
-                }))}
-              />
-              {section === 'versions' && <RecipeActions {...tabProps} />}
-            </div>
-          )}
-          {tab !== 'checks' && notes}
-          {Content && <Content {...tabProps} />}
-          {lastActive && opened.thresholds && (
-            <Activity mode={mode('thresholds')}>
-              <ThresholdsView
-                recipe={lastActive}
-                params={opened.thresholds}
-                onParams={(chosen) => go(linkTo(name, 'thresholds', chosen))}
-                canSave={user.canChange}
-                onSaved={() => reload()}
-              />
-            </Activity>
-          )}
-          {opened.learning && (
-            <Activity mode={mode('learning')}>
-              <LearningTab recipe={name} taught={taught} />
-            </Activity>
-          )}
+      {opened.images && (
+        <Activity mode={mode('images')}>
+          <div className="sheet">
+            {section === 'images' && notes}
+            <ImagesTab
+              {...tabProps}
+              {...{ tab, taught }}
+              params={opened.images}
+              onParams={setImageParams}
+            />
+          </div>
+        </Activity>
+      )}
+      {section === 'run' && (
+        <div className="sheet versions">
+          {notes}
+          <RunTab {...tabProps} />
         </div>
-      </Activity>
+      )}
+      {section === 'versions' && (
+        <div className="sheet">
+          {notes}
+          <ErrorText error={history.error} />
+          <VersionsTab {...tabProps} tab={tab} />
+        </div>
+      )}
     </main>
   )
 }

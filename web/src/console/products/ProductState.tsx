@@ -7,7 +7,7 @@ import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { isRetirement, type RecipeHistory } from '../versions/api.ts'
 import { texts } from './i18n/index.ts'
-import { lastMeasured } from './quality.ts'
+import { collectionQuality, lastMeasured } from './quality.ts'
 
 export function ProductState({ product }: { product: RecipeHistory }) {
   const text = useTexts(texts)
@@ -18,19 +18,48 @@ export function ProductState({ product }: { product: RecipeHistory }) {
   }
   if (active?.loading) return <Status tone="neutral">{text.loading}</Status>
   if (!active?.ready) return <Status tone="bad">{text.notReady}</Status>
-  const { revision } = active.ref
-  return <Status tone="good">{revision > 1 ? text.activeRevision(revision) : text.active}</Status>
+  const version = product.releases?.at(0)?.number ?? 1
+  return <Status tone="good">{version > 1 ? text.activeVersion(version) : text.active}</Status>
 }
 
-/** isTaught is undefined if the user may not read the results of teaching. */
-export function ProductQuality({ recipe, isTaught }: { recipe: Recipe; isTaught?: boolean }) {
+/** How the active version does on the product's collection. The interval is in milliseconds. */
+export const useSummary = (recipe: Recipe | undefined, interval: number) =>
+  useResource(
+    recipe &&
+      apiURL('/v1/collections/{recipe}', {
+        path: { recipe: recipe.ref.name },
+        query: { page_size: 1 },
+      }),
+    interval,
+  )
+
+interface QualityProps {
+  recipe: Recipe
+  tested: ReturnType<typeof useSummary>
+  /** Undefined if the user may not read the results of teaching. */
+  isTaught?: boolean
+}
+
+/** The collection's result. Without a bad part there, a replay on another test set or the first teaching may say more. */
+export function ProductQuality({ recipe, tested, isTaught }: QualityProps) {
   const text = useTexts(texts)
   const { name } = recipe.ref
-  const replays = useResource(apiURL('/v1/replays', { query: { recipe: name, page_size: 50 } }))
-    .value?.replays
+  const { counts = [], notJudged = 0 } = tested.value?.summary ?? {}
+  const quality = collectionQuality(counts)
+  const needsReplays = (tested.value ?? tested.error) && quality.badParts === 0
+  const replays = useResource(
+    needsReplays ? apiURL('/v1/replays', { query: { recipe: name, page_size: 50 } }) : undefined,
+  ).value?.replays
+  const ofCollection = (
+    <>
+      <QualityCounts counts={quality} /> {notJudged > 0 && <b>{text.notJudged(notJudged)}</b>}
+    </>
+  )
+  if (quality.badParts > 0) return ofCollection
   if (!replays) return null
   const measured = lastMeasured(replays, recipe)
   if (measured?.isCurrent) return <QualityCounts counts={measured.counts} />
+  if (quality.goodParts > 0) return ofCollection
   if (isTaught) return <TaughtQuality product={name} />
   if (measured) {
     return (

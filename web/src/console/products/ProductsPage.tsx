@@ -7,13 +7,12 @@ import type { ViewProps } from '../../app/views.ts'
 import { canChangeRecipes } from '../../auth/api.ts'
 import { useLatest } from '../../ui/hooks.ts'
 import { NewProduct } from '../start/NewProduct.tsx'
-import { ErrorText, Note, Page, Status } from '../ui/layout.tsx'
+import { ErrorText, Note, Page } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import {
   go,
   historiesOf,
-  isOpen,
   linkTo,
   type Change,
   type RecipeHistory,
@@ -25,7 +24,7 @@ import type { Beginning } from './ChecksTab.tsx'
 import { editKey, useHistories } from './editor/edits.ts'
 import { texts } from './i18n/index.ts'
 import { ProductPage } from './ProductPage.tsx'
-import { ProductState } from './ProductState.tsx'
+import { ProductList } from './ProductList.tsx'
 import './style.css'
 
 /** The node reads many decisions for the list of taught models. Milliseconds. */
@@ -105,28 +104,6 @@ export default function ProductsPage({ route, identity, operator }: ViewProps) {
       ))}
     </>
   )
-  const tile = (product: RecipeHistory) => {
-    const drafts = product.drafts.filter(isOpen).length
-    const isEdited = edited.includes(product.name)
-    const hasProposal = taught.value?.products.some(
-      (it) => it.proposal && it.recipes.includes(product.name),
-    )
-    return (
-      <a
-        key={product.name}
-        className="card"
-        href={linkTo(product.name, product.active || isEdited ? 'checks' : 'revisions')}
-      >
-        <b>{product.name}</b>
-        <span className="button-row">
-          <ProductState product={product} />
-          {isEdited && product.active && <Status tone="warning">{text.unsaved}</Status>}
-          {drafts > 0 && <Status tone="warning">{versionText.openDrafts(drafts)}</Status>}
-          {hasProposal && <Status tone="good">{text.proposalWaits}</Status>}
-        </span>
-      </a>
-    )
-  }
   const actions = (
     <>
       <a className="button-secondary" href="#products?models">
@@ -153,9 +130,9 @@ export default function ProductsPage({ route, identity, operator }: ViewProps) {
               setBeginnings([beginning, ...beginnings])
               leaveForm(linkTo(beginning.name))
             }}
-            onCreated={(created, station) => {
+            onCreated={(created, station, tab = 'run') => {
               reload()
-              leaveForm(linkTo(created, 'run', station))
+              leaveForm(linkTo(created, tab, station))
             }}
           />
         </Activity>
@@ -164,7 +141,11 @@ export default function ProductsPage({ route, identity, operator }: ViewProps) {
         <Page title={text.title} actions={actions}>
           {notes}
           {names.length === 0 && <p className="muted">{products ? text.none : t.loading}</p>}
-          <div className="product-list">{names.map(find).map(tile)}</div>
+          <ProductList
+            products={names.map(find)}
+            {...{ edited, user }}
+            taught={taught.value?.products}
+          />
         </Page>
       )}
       {showsModels && (

@@ -1,4 +1,13 @@
-import type { Recipe, Replay } from '../../wire.gen.ts'
+import type { Recipe, Replay, SourceCounts } from '../../wire.gen.ts'
+import { isFairSample } from '../thresholds/outcome.ts'
+
+/** The result on a product's collection. For good and for bad parts, test images come before held-out scores. */
+export function collectionQuality(counts: SourceCounts[]) {
+  const fair = counts.filter(isFairSample).sort((a, b) => a.source.localeCompare(b.source))
+  const { bad = 0, missed = 0 } = fair.find((it) => it.bad > 0) ?? {}
+  const { good = 0, flagged = 0 } = fair.find((it) => it.good > 0) ?? {}
+  return { badParts: bad, found: bad - missed, goodParts: good, falseCalls: flagged }
+}
 
 /**
  * The counts of the latest replay that has measured a released revision on independent bad parts (ADR 0093).

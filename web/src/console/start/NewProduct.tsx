@@ -1,4 +1,4 @@
-import { ArrowLeft, Camera, ImagePlus } from 'lucide-react'
+import { ArrowLeft, Camera, Grid3x3, ImagePlus } from 'lucide-react'
 import { useEffect, useRef, useState, type DragEvent, type ReactNode } from 'react'
 import { href, navigate, type Params } from '../../app/route.ts'
 import { useRequest } from '../../ui/hooks.ts'
@@ -17,7 +17,7 @@ import { droppedFiles } from '../products/try/files.ts'
 import { SkippedFiles, useImageSelection } from '../products/try/SkippedFiles.tsx'
 import { ErrorText, Field, Page } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import { linkTo, type User } from '../versions/api.ts'
+import { linkTo, type Tab, type User } from '../versions/api.ts'
 import { CameraImage } from './CameraImage.tsx'
 import { texts } from './i18n/index.ts'
 import { ModelChoice } from './ModelChoice.tsx'
@@ -35,7 +35,7 @@ interface Props {
   /** The product goes on in the editor. */
   onBegun(beginning: Beginning): void
   /** The product was taught or made from a model, and is active. */
-  onCreated(name: string, station?: StationName): void
+  onCreated(name: string, station?: StationName, tab?: Tab): void
 }
 
 /** Asks for a name, one image, and what to check. Only the user and the URL decide what it shows, never the node. */
@@ -57,28 +57,39 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
       setImage({ ...sample, file, optics })
       setWantsCamera(false)
     })
-  const choose = (check: CheckKind) => {
-    if (check === 'surface' || check === 'model') return navigate('products', step({ check, name }))
+  const beginInEditor = (check: CheckKind) =>
     request.run(async () => {
       const { file, optics } = image!
       const blank = await firstEdit(name, { file })
       blank.templates[0].optics = optics
       onBegun({ name, check, station, blank })
     })
+  const choose = (check: CheckKind) => {
+    if (check === 'surface' || check === 'model') navigate('products', step({ check, name }))
+    else beginInEditor(check)
   }
 
   if (params.check && params.name) {
     const { check, model, name: product } = params
     const first = product === name ? image?.file : undefined
-    const created = (it: string) => onCreated(it, station)
-    const back = (
-      <a className="button-secondary" href={href('products', step())}>
-        <ArrowLeft size={16} aria-hidden />
-        {text.back}
-      </a>
+    const created = (it: string, tab?: Tab) => onCreated(it, station, tab)
+    const actions = (
+      <>
+        {check === 'surface' && first && (
+          <button className="button-secondary" onClick={() => beginInEditor(check)}>
+            <Grid3x3 size={16} aria-hidden />
+            {text.tray}
+          </button>
+        )}
+        <a className="button-secondary" href={href('products', step())}>
+          <ArrowLeft size={16} aria-hidden />
+          {text.back}
+        </a>
+      </>
     )
     return (
-      <Page className="products" title={text.titleOf(product)} actions={back}>
+      <Page className="products" title={text.titleOf(product)} actions={actions}>
+        <ErrorText error={request.error} />
         {check === 'surface' && (
           <TeachProduct
             key={product}

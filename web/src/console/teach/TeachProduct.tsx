@@ -6,6 +6,7 @@ import { SkippedFiles, useImageSelection } from '../products/try/SkippedFiles.ts
 import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
 import { UploadSteps } from '../ui/Steps.tsx'
 import { useTexts } from '../ui/useTexts.ts'
+import type { Tab } from '../versions/api.ts'
 import { createProduct, fetchRenderedPart, type StationKey } from './api.ts'
 import { BoxEditor } from './BoxEditor.tsx'
 import { Capture } from './Capture.tsx'
@@ -30,7 +31,8 @@ interface Props {
   station?: StationKey
   /** Fills the form with rendered parts. */
   rendered?: boolean
-  onCreated(name: string): void
+  /** Gets the tab on which the engineer wants to go on. */
+  onCreated(name: string, tab: Tab): void
 }
 
 /** The form that teaches a new product from good and bad parts. It belongs into a Page. */
@@ -42,6 +44,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
   const cameras = useCameras(station)
   const [chosenCamera, setChosenCamera] = useState<string>()
   const [acceptedKey, setAcceptedKey] = useState('')
+  const [nextTab, setNextTab] = useState<Tab>('run')
   const [notes, setNotes] = useState<string[]>()
 
   const cameraLabels = [...cameras.keys()].sort()
@@ -83,7 +86,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
     else teaching.addFirst(first!)
   }, [isRestored, rendered, first])
 
-  const create = () =>
+  const create = (tab: Tab) =>
     request.run(async ({ onUpload }) => {
       const response = await createProduct(
         { ...draft, ...teaching.lesson, ignore, outline, align, acceptHidden },
@@ -91,9 +94,10 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
         { onUpload },
       )
       await teaching.discard()
+      setNextTab(tab)
       const unread = response.notes.filter((note) => !answer?.notes?.includes(note))
       if (unread.length > 0) setNotes(unread)
-      else onCreated(name)
+      else onCreated(name, tab)
     })
 
   const intro = rendered ? text.rendered : text.intro
@@ -118,7 +122,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
             <span lang="en">{note}</span>
           </Note>
         ))}
-        <button className="button-primary" onClick={() => onCreated(name)}>
+        <button className="button-primary" onClick={() => onCreated(name, nextTab)}>
           {text.next}
         </button>
       </Card>
@@ -229,6 +233,15 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
         <p className="grow" role="status">
           {statusText()}
         </p>
+        {isTaught && (
+          <button
+            className="button-secondary"
+            disabled={!complete || request.busy || mustAccept}
+            onClick={() => create('images')}
+          >
+            {text.createAndTest}
+          </button>
+        )}
         {!isCurrent && (
           <button
             className="button-secondary"
@@ -241,7 +254,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
         <button
           className="button-primary"
           disabled={!complete || request.busy || mustAccept}
-          onClick={isTaught ? create : teaching.teach}
+          onClick={isTaught ? () => create('run') : teaching.teach}
         >
           {submitLabel()}
         </button>

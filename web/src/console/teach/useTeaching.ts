@@ -37,7 +37,7 @@ export interface Job {
 }
 
 /** crypto.randomUUID is missing on a page without TLS. */
-const newJobID = () => crypto.getRandomValues(new Uint32Array(3)).join('-')
+export const newJobID = () => crypto.getRandomValues(new Uint32Array(3)).join('-')
 
 interface Answer {
   images: ScreenedImage[]
@@ -85,6 +85,8 @@ interface Options {
   toolModel?: string
   /** Anything else whose change makes the node's answer stale. */
   context?: unknown
+  /** The number of good parts that the node adds from the product's collection. */
+  storedGood?: number
   send(lesson: Lesson, dryRun: boolean, work: Work, settings: Settings): Promise<Answer>
 }
 
@@ -92,7 +94,7 @@ interface Options {
  * The samples and settings of a product or tool, and what the node says of them. They are stored in
  * the browser until `discard` is called. The product and the tool must not change.
  */
-export function useTeaching({ product, toolModel = '', context, send }: Options) {
+export function useTeaching({ product, toolModel = '', context, storedGood = 0, send }: Options) {
   const { operator } = useApp()
   const text = useTexts(texts)
   const request = useRequest()
@@ -232,7 +234,7 @@ export function useTeaching({ product, toolModel = '', context, send }: Options)
     isTooSmall: ({ id }: Sample) =>
       answer?.images.some(({ image, smallDefect }) => smallDefect && answer.ids[image] === id),
     lesson: lessonOf(selected, settings, answer?.job ?? ''),
-    hasEnough: good.length >= minGood && loading === 0,
+    hasEnough: good.length + storedGood >= minGood && loading === 0,
     isCurrent: answer?.key === key,
     /** Adds images one by one, and names those that cannot be read. */
     async load<T extends { name: string }>(

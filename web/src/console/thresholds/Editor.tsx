@@ -1,27 +1,98 @@
 import { useMemo, useState, type FormEvent } from 'react'
 import { useRequest } from '../../ui/hooks.ts'
 import { Refusal, useReleaseTexts } from '../products/Refusal.tsx'
-import { api } from './api.ts'
+import { longCall } from '../../api/routes.ts'
+import { useAnswer } from '../products/try/useAnswer.ts'
+import { Note } from '../ui/layout.tsx'
+import { releaseThresholds, saveThresholds, type Report } from './api.ts'
+import { SourceTable } from './SourceTable.tsx'
 import { texts } from './i18n/index.ts'
-import { equalThresholds, neverReject, reaches, simulate, toYAML } from './outcome.ts'
+import {
+  countBySource,
+  countFlagged,
+  equalThresholds,
+  isFairSample,
+  neverReject,
+  reaches,
+  simulate,
+  toYAML,
+} from './outcome.ts'
 import { EscapeRates, OutcomeTable, risks } from './OutcomeTable.tsx'
 import { ScoreChart } from './ScoreChart.tsx'
-import type { GetScoresResponse, SaveThresholdsResponse, Thresholds } from '../../wire.gen.ts'
+import type { ClassScores, Thresholds } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
 
 interface Props {
-  report: GetScoresResponse
+  report: Report
+  scores: ClassScores
   reportAt: number
   operator: string
   canSave: boolean
-  onSaved(response: SaveThresholdsResponse): void
+  onDraft(id: string): void
+  onReleased(warning: string): void
 }
 
-/** The draft of one class. A newer report keeps what was typed, but asks again for consent to its risks. */
-export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) {
+/** The node is asked when a line has rested for so long. Milliseconds. */
+const draggingPause = 400
+
+/** Says what the next learning will keep of a threshold. A failure shows when the engineer saves. */
+function ReviewShare({
+  report,
+  scores,
+  operator,
+  thresholds,
+}: Pick<Props, 'report' | 'scores' | 'operator'> & { thresholds: Thresholds }) {
+  const text = useTexts(texts)
+  const change = { class: scores.class, thresholds, by: operator, reason: 'dry run', dryRun: true }
+  const ask = (signal: AbortSignal) => saveThresholds(report, change, signal)
+  const { value, pending } = useAnswer(
+    useMemo(() => ask, [report, thresholds]),
+    draggingPause,
+  )
+  if (pending || !value) return null
+  if (value.marginNotKept) return <Note tone="warning">{text.marginNotKept(value.shareParts)}</Note>
+  return (
+    value.reviewShare > 0 && (
+      <p className="muted">
+        {text.keepsShare(Number((100 * value.reviewShare).toFixed(1)), value.shareParts)}
+      </p>
+    )
+  )
+}
+
+function Counts({ scores: { parts, current }, at }: { scores: ClassScores; at: Thresholds }) {
+  const text = useTexts(texts)
+  const counts = countBySource(parts, at)
+  const before = equalThresholds(at, current.thresholds)
+    ? undefined
+    : countBySource(parts, current.thresholds)
+  const undecided = parts.filter(({ truth }) => truth === 'TRUTH_UNDECIDED')
+  return (
+    parts.length > 0 && (
+      <section aria-label={text.atThreshold}>
+        <h2>{text.atThreshold}</h2>
+        <SourceTable label={text.atThreshold} {...{ counts, before }} withLimits />
+        {undecided.length > 0 && (
+          <p>{text.undecided(countFlagged(undecided, at), undecided.length)}</p>
+        )}
+        {counts.some(isFairSample) && <p className="muted">{text.limitHint}</p>}
+      </section>
+    )
+  )
+}
+
+/** The thresholds of one class. A newer report keeps what was typed, but asks again for consent to its risks. */
+export function Editor({
+  report,
+  scores,
+  reportAt,
+  operator,
+  canSave,
+  onDraft,
+  onReleased,
+}: Props) {
   const text = useTexts(texts)
   const release = useReleaseTexts()
-  const scores = report.classes[0]
   const { parts, proposal, weakestConfirmed } = scores
   const current = scores.current.thresholds
   const [edited, setDraft] = useState<Thresholds>()
@@ -50,11 +121,12 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
     regressions.push(text.confirmedPasses(weakestConfirmed.score.toFixed(2)))
   }
   // The gate replays the images, so it may object where the recorded scores show nothing.
-  const gateObjects = gateError?.byRule === false && sent === draft
+  const gateObjects = !report.draft && gateError?.byRule === false && sent === draft
   if (gateObjects && !missesConfirmed) regressions.push(release.risk)
+  const isMoved = !equalThresholds(draft, current)
   const ready =
     !busy &&
-    !equalThresholds(draft, current) &&
+    (isMoved || !!report.draft) &&
     reason.trim() !== '' &&
     (regressions.length === 0 || accepted === draft)
   const setAutoReject = (enabled: boolean) => {
@@ -65,17 +137,21 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
     event.preventDefault()
     setSent(draft)
     if (!missesConfirmed && !gateObjects) setAccepted(undefined) // a refusal needs its own consent
-    run(async () =>
-      onSaved(
-        await api.save(
-          report,
-          draft,
-          operator,
-          reason,
-          (missesConfirmed || gateObjects) && accepted === draft,
-        ),
-      ),
-    )
+    const change = { class: scores.class, thresholds: draft, by: operator, reason }
+    run(async () => {
+      if (!report.draft) {
+        const acceptMissed = (missesConfirmed || gateObjects) && accepted === draft
+        return onReleased((await releaseThresholds(report, change, acceptMissed)).warning)
+      }
+      // A draft changes more than this chart shows, so only the draft's own page can override the gate.
+      const id = isMoved ? (await saveThresholds(report, change)).draft : report.draft
+      onDraft(id)
+      const { warnings } = await longCall('POST /v1/drafts/{id}/release', {
+        path: { id },
+        body: { by: operator, reason },
+      })
+      onReleased(warnings.join(' '))
+    })
   }
   return (
     <div className="editor">
@@ -120,32 +196,23 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
           <p className="muted">
             {proposal ? (
               <>
-                {text.proposal} <code>{toYAML(proposal.thresholds)}</code>
+                {text.proposal(proposal.thresholds.reviewAt)}{' '}
+                {proposal.thresholds.rejectAt !== neverReject &&
+                  text.proposedFail(proposal.thresholds.rejectAt)}
               </>
             ) : (
               text.noProposal
             )}
           </p>
+          <details>
+            <summary>{text.wouldHave(parts.length)}</summary>
+            <OutcomeTable current={before} draft={after} />
+            <EscapeRates scores={scores} />
+          </details>
         </section>
-        {report.history.length > 0 && (
-          <section aria-label={text.history}>
-            <h2>{text.history}</h2>
-            <ul>
-              {report.history.slice(0, 10).map((change, i) => (
-                <li key={i} lang="en">
-                  {change}
-                </li>
-              ))}
-            </ul>
-          </section>
-        )}
       </div>
       <div>
-        <section aria-label={text.wouldHave(parts.length)}>
-          <h2>{text.wouldHave(parts.length)}</h2>
-          <OutcomeTable current={before} draft={after} />
-          <EscapeRates scores={scores} />
-        </section>
+        <Counts scores={scores} at={draft} />
         {canSave ? (
           <form onSubmit={save}>
             <label>
@@ -175,8 +242,11 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
               </p>
             )}
             <button className="button-primary" disabled={!ready}>
-              {busy ? text.saving : text.save}
+              {busy ? text.saving : text[report.draft ? 'releaseDraft' : 'save']}
             </button>
+            {draft.reviewAt !== current.reviewAt && (
+              <ReviewShare {...{ report, scores, operator }} thresholds={draft} />
+            )}
           </form>
         ) : (
           <section>

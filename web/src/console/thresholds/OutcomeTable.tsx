@@ -1,7 +1,7 @@
-import { href } from '../../app/route.ts'
+import { PartImages } from '../collection/PartImages.tsx'
 import type { ClassScores, Rate } from '../../wire.gen.ts'
 import { texts } from './i18n/index.ts'
-import { plottedScore, type Outcome } from './outcome.ts'
+import type { Outcome } from './outcome.ts'
 import { useTexts } from '../ui/useTexts.ts'
 
 /** The figures that must not grow unnoticed. */
@@ -9,8 +9,6 @@ export const risks = ['missed', 'onlyByOthers', 'falseRejects', 'undecidedReleas
 
 /** These figures have a row only where they are not zero. */
 const optionalRows = ['unknown', 'onlyByOthers']
-
-const maxListed = 8
 
 export function OutcomeTable({ current, draft }: { current: Outcome; draft: Outcome }) {
   const text = useTexts(texts)
@@ -50,19 +48,7 @@ export function OutcomeTable({ current, draft }: { current: Outcome; draft: Outc
               <summary>
                 {text.figure[name]} ({draft[name].length})
               </summary>
-              {draft[name].slice(0, maxListed).map((part) => (
-                <a
-                  key={part.id}
-                  href={href('results', { serial: part.serial, id: part.id })}
-                  target="_blank"
-                >
-                  {part.serial || part.id.slice(0, 8)}
-                  <span>{plottedScore(part) < 0 ? '–' : plottedScore(part).toFixed(3)}</span>
-                </a>
-              ))}
-              {draft[name].length > maxListed && (
-                <p className="muted">{text.more(draft[name].length - maxListed)}</p>
-              )}
+              <PartImages label={text.figure[name]} parts={draft[name]} />
             </details>
           ),
       )}

@@ -1,5 +1,6 @@
-import { memo, useRef, type KeyboardEvent, type PointerEvent } from 'react'
+import { memo, useEffect, useRef, useState, type KeyboardEvent, type PointerEvent } from 'react'
 import { shortName } from '../../api/enums.ts'
+import { PartImages } from '../collection/PartImages.tsx'
 import { texts } from './i18n/index.ts'
 import { allowedRange, moveThreshold, neverReject, plottedScore, truths } from './outcome.ts'
 import type { ScoredPart, Thresholds } from '../../wire.gen.ts'
@@ -8,13 +9,19 @@ import { useTexts } from '../ui/useTexts.ts'
 const bins = 100
 const percent = (score: number) => `${Math.min(score, 1) * 100}%`
 
+/** The parts of one bar. */
+interface Bar {
+  label: string
+  parts: ScoredPart[]
+}
+
 interface Props {
   draft: Thresholds
   reportAt: number
   onChange(t: Thresholds): void
 }
 
-/** One histogram for each operator decision, on a common score axis, under the two thresholds. */
+/** One histogram for each label, on a common score axis, under the two thresholds. */
 export function ScoreChart({
   parts,
   current,
@@ -22,49 +29,73 @@ export function ScoreChart({
 }: Props & { parts: ScoredPart[]; current: Thresholds }) {
   const { draft } = props
   const text = useTexts(texts)
+  const [bar, setBar] = useState<Bar>()
+  useEffect(() => setBar(undefined), [text]) // the bar's label is in the former language
+  const shown = bar && parts.includes(bar.parts[0]) ? bar : undefined // newer scores have other bars
   return (
-    <div className="score-chart">
-      <Histograms parts={parts} />
-      <div className="score-axis">
-        <i className="unrecorded" style={{ width: percent(props.reportAt) }} />
-        <i
-          className="zone reviewAt"
-          style={{ left: percent(draft.reviewAt), right: percent(1 - Math.min(draft.rejectAt, 1)) }}
-        />
-        <i className="zone rejectAt" style={{ left: percent(draft.rejectAt), right: 0 }} />
-        {[current.reviewAt, current.rejectAt].map(
-          (at, i) =>
-            at !== neverReject && (
-              <i key={i} className="current-threshold" style={{ left: percent(at) }} />
-            ),
-        )}
-        {[0, 0.2, 0.4, 0.6, 0.8, 1].map((at) => (
-          <span key={at} className="score-tick" style={{ left: percent(at) }}>
-            {at}
-          </span>
-        ))}
-        <ThresholdSlider threshold="reviewAt" label={text.reviewAt} {...props} />
-        {draft.rejectAt !== neverReject && (
-          <ThresholdSlider threshold="rejectAt" label={text.rejectAt} {...props} />
-        )}
+    <>
+      <div className="score-chart">
+        <Histograms parts={parts} chosen={shown?.label} onChosen={setBar} />
+        <div className="score-axis">
+          <i className="unrecorded" style={{ width: percent(props.reportAt) }} />
+          <i
+            className="zone reviewAt"
+            style={{
+              left: percent(draft.reviewAt),
+              right: percent(1 - Math.min(draft.rejectAt, 1)),
+            }}
+          />
+          <i className="zone rejectAt" style={{ left: percent(draft.rejectAt), right: 0 }} />
+          {[current.reviewAt, current.rejectAt].map(
+            (at, i) =>
+              at !== neverReject && (
+                <i key={i} className="current-threshold" style={{ left: percent(at) }} />
+              ),
+          )}
+          {[0, 0.2, 0.4, 0.6, 0.8, 1].map((at) => (
+            <span key={at} className="score-tick" style={{ left: percent(at) }}>
+              {at}
+            </span>
+          ))}
+          <ThresholdSlider threshold="reviewAt" label={text.reviewAt} {...props} />
+          {draft.rejectAt !== neverReject && (
+            <ThresholdSlider threshold="rejectAt" label={text.rejectAt} {...props} />
+          )}
+        </div>
       </div>
-    </div>
+      {shown && (
+        <>
+          <b>{shown.label}</b>
+          <PartImages key={shown.label} {...shown} />
+        </>
+      )}
+    </>
   )
 }
 
-const Histograms = memo(({ parts }: { parts: ScoredPart[] }) => {
+interface HistogramProps {
+  parts: ScoredPart[]
+  /** The label of the bar whose images are shown. */
+  chosen?: string
+  onChosen(bar?: Bar): void
+}
+
+const Histograms = memo(({ parts, chosen, onChosen }: HistogramProps) => {
   const text = useTexts(texts)
   return truths.map((truth) => {
     const all = parts.filter((part) => shortName(part.truth, 'TRUTH_') === truth)
     const scores = all.map(plottedScore).filter((score) => score >= 0)
-    const counts = new Array<number>(bins).fill(0)
-    for (const score of scores) counts[Math.min(Math.floor(score * bins + 1e-6), bins - 1)]++
-    const top = Math.max(...counts, 4)
+    const bars = Array.from({ length: bins }, (): ScoredPart[] => [])
+    for (const part of all) {
+      const score = plottedScore(part)
+      if (score >= 0) bars[Math.min(Math.floor(score * bins + 1e-6), bins - 1)].push(part)
+    }
+    const top = Math.max(...bars.map(({ length }) => length), 4)
     const range = scores.length
       ? `${Math.min(...scores).toFixed(3)} – ${Math.max(...scores).toFixed(3)}`
       : ''
     return (
-      (all.length > 0 || truth !== 'other_defect') && (
+      (all.length > 0 || truth === 'good' || truth === 'defective') && (
         <div key={truth} className="score-lane" data-truth={truth}>
           <p>
             <b>
@@ -73,15 +104,31 @@ const Histograms = memo(({ parts }: { parts: ScoredPart[] }) => {
             <span>{range}</span>
             {all.length > scores.length && <span>{text.noScore(all.length - scores.length)}</span>}
           </p>
-          <svg viewBox={`0 0 ${bins} 100`} preserveAspectRatio="none" aria-hidden>
-            {counts.map((n, i) => {
-              const height = Math.max((88 * n) / top, 6) // a single outlier matters most, so it stays visible
+          <svg viewBox={`0 0 ${bins} 100`} preserveAspectRatio="none">
+            {bars.map((inBar, i) => {
+              if (inBar.length === 0) return null
+              const height = Math.max((88 * inBar.length) / top, 6) // a single outlier matters most, so it stays visible
+              const label = text.bar(
+                text.truth[truth],
+                (i / bins).toFixed(2),
+                ((i + 1) / bins).toFixed(2),
+                inBar.length,
+              )
+              const toggle = () => onChosen(label === chosen ? undefined : { label, parts: inBar })
               return (
-                n > 0 && (
-                  <rect key={i} x={i + 0.08} width={0.84} y={100 - height} height={height}>
-                    <title>{`${i / bins} – ${(i + 1) / bins}: ${n}`}</title>
-                  </rect>
-                )
+                <g
+                  key={i}
+                  role="button"
+                  tabIndex={0}
+                  aria-label={label}
+                  aria-pressed={label === chosen}
+                  onClick={toggle}
+                  onKeyDown={({ key }) => key === 'Enter' && toggle()}
+                >
+                  <title>{label}</title>
+                  <rect x={i} width={1} y={70} height={30} fill="none" />
+                  <rect x={i + 0.08} width={0.84} y={100 - height} height={height} />
+                </g>
               )
             })}
           </svg>

@@ -2,103 +2,37 @@ import { useEffect, useState } from 'react'
 import { useApp } from '../../app/context.ts'
 import type { Params } from '../../app/route.ts'
 import { languageTag } from '../../i18n/index.ts'
-import { api } from './api.ts'
-import { Editor } from './Editor.tsx'
-import type { GetScoresResponse, Recipe, SaveThresholdsResponse } from '../../wire.gen.ts'
+import type { Recipe } from '../../wire.gen.ts'
+import { ErrorText, Note } from '../ui/layout.tsx'
+import { modelLabels } from '../versions/api.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
+import { readScores, type Report } from './api.ts'
+import { Editor } from './Editor.tsx'
 import './style.css'
-
-interface ViewProps {
-  recipe: Recipe
-  /** class: NAME or TOOL/NAME. last: how many parts. */
-  params: Params
-  onParams(params: Params): void
-  canSave: boolean
-  onSaved(): void
-}
-
-/** A product's tab "Thresholds". */
-export function ThresholdsView({ recipe, params, onParams, canSave, onSaved }: ViewProps) {
-  const { language, operator } = useApp()
-  const text = useTexts(texts)
-  const [reloadCount, setReloadCount] = useState(0)
-  const reload = () => {
-    setReloadCount((n) => n + 1)
-    onSaved()
-  }
-  const tools = [['', recipe] as const, ...Object.entries(recipe.tools)]
-  const classes = tools
-    .flatMap(([tool, { classes: rules }]) =>
-      Object.entries(rules)
-        .filter(([, rule]) => !rule.ignore)
-        .map(([key, { labels }]) => {
-          const label = key === '*' ? text.wildcard : (labels[languageTag(language)] ?? key)
-          return tool ? [`${tool}/${key}`, `${tool}: ${label}`] : [key, label]
-        }),
-    )
-    .sort()
-  const [firstClass] = useState(classes.at(0)?.[0]) // somebody else's new class must not take its place
-  const name = params.class ?? firstClass ?? classes.at(0)?.[0]
-  const last = params.last ?? '1000'
-  if (!name) return <p className="muted">{text.noClass}</p>
-  return (
-    <div className="thresholds">
-      <div className="controls">
-        <label>
-          {text.class}
-          <select
-            value={name}
-            onChange={({ target }) => onParams({ ...params, class: target.value })}
-          >
-            {!classes.some(([key]) => key === name) && <option>{name}</option>}
-            {classes.map(([key, title]) => (
-              <option key={key} value={key}>
-                {title}
-              </option>
-            ))}
-          </select>
-        </label>
-        <label>
-          {text.last}
-          <select
-            value={last}
-            onChange={({ target }) => onParams({ ...params, last: target.value })}
-          >
-            {[...new Set(['100', '1000', '10000', last])].map((n) => (
-              <option key={n}>{n}</option>
-            ))}
-          </select>
-        </label>
-        <button className="button-secondary" onClick={reload}>
-          {text.reload}
-        </button>
-      </div>
-      <Scores key={name} {...{ recipe, name, last, reloadCount, reload, operator, canSave }} />
-    </div>
-  )
-}
 
 interface Props {
   recipe: Recipe
-  name: string
-  last: string
-  reloadCount: number
-  reload(): void
-  operator: string
+  /** The id of the draft whose scores are shown. */
+  draft?: string
+  /** The scores are read again when this changes. */
+  evidence: string
+  /** class: NAME or TOOL/NAME. last: how many of the line's parts. */
+  params: Params
+  onParams(params: Params): void
   canSave: boolean
+  /** Gets the draft that has the new thresholds, or nothing once they are released. */
+  onSaved(draft?: string): void
 }
 
-/** Loads on request only: figures must not change while somebody weighs them. */
-function Scores({ recipe, name, last, reloadCount, reload, operator, canSave }: Props) {
-  const { t } = useApp()
-  const text = useTexts(texts)
-  const [{ report, error }, setState] = useState<{ report?: GetScoresResponse; error?: string }>({})
-  const [saved, setSaved] = useState<SaveThresholdsResponse>()
+/** The line's parts are not polled, because figures must not change while somebody weighs them. */
+function useScores(recipe: string, last: string, draft: string | undefined, evidence: string) {
+  const { operator } = useApp()
+  const [reloads, setReloads] = useState(0)
+  const [state, setState] = useState<{ report?: Report; error?: string }>({})
   useEffect(() => {
     let cancelled = false
-    void api
-      .scores(recipe.ref.name, name, last)
+    void readScores(recipe, last, draft)
       .then(
         (report) => ({ report, error: undefined }),
         (error: Error) => ({ error: error.message }),
@@ -107,54 +41,101 @@ function Scores({ recipe, name, last, reloadCount, reload, operator, canSave }: 
     return () => {
       cancelled = true
     }
-  }, [recipe.ref.name, name, last, reloadCount, operator])
-  const leftOut = (['otherModel', 'otherSettings', 'notJudged'] as const).flatMap((reason) =>
-    report?.[reason] ? [text[reason](report[reason])] : [],
-  )
-  return (
-    <>
-      {error && (
-        <p className="worse" role="alert">
-          {error}
-        </p>
-      )}
-      {!error && (
-        <p className="muted">
-          {report ? describeBasis(report, text) : t.loading}
-          {leftOut.length > 0 && <b> {text.leftOut(leftOut)}</b>}
-        </p>
-      )}
-      {saved && <SaveResult saved={saved} />}
-      {report && (
-        <Editor
-          key={saved?.revision}
-          report={report}
-          reportAt={recipe.reportAt}
-          operator={operator}
-          canSave={canSave}
-          onSaved={(response) => {
-            setSaved(response)
-            reload()
-          }}
-        />
-      )}
-    </>
-  )
+  }, [recipe, last, draft, evidence, reloads, operator])
+  return { ...state, reload: () => setReloads((n) => n + 1) }
 }
 
-function describeBasis({ recipe, model, parts }: GetScoresResponse, text: typeof texts.en): string {
-  return text.basis(recipe.revision, `${model.name}@${model.version}`, parts)
-}
-
-function SaveResult({ saved }: { saved: SaveThresholdsResponse }) {
+/** The chart of a product's scores, in which an engineer drags the thresholds. */
+export function ThresholdsView({
+  recipe,
+  draft,
+  evidence,
+  params,
+  onParams,
+  canSave,
+  onSaved,
+}: Props) {
+  const { language, operator } = useApp()
   const text = useTexts(texts)
-  useEffect(() => {
-    document.querySelector('.thresholds')?.closest('.sheet')?.scrollTo(0, 0)
-  }, [saved])
+  const last = params.last ?? '1000'
+  const { report, error, reload } = useScores(recipe.ref.name, last, draft, evidence)
+  const [released, setReleased] = useState({ count: 0, warning: '' })
+  const [firstClass, setFirstClass] = useState<string>() // somebody else's new class must not take its place
+  if (!report?.classes.length) return <ErrorText error={error} />
+  const scores =
+    report.classes.find((it) => it.class === (params.class ?? firstClass)) ?? report.classes[0]
+  if (!firstClass) setFirstClass(scores.class)
+
+  const titleOf = (name: string) => {
+    const [, tool, key] = /^(?:([^/]*)\/)?(.*)$/s.exec(name)!
+    const rules = (recipe.tools[tool] ?? recipe).classes
+    const wildcard = Object.keys(rules).length > 1 ? text.otherClasses : text.wildcard
+    const label = key === '*' ? wildcard : (rules[key]?.labels[languageTag(language)] ?? key)
+    return tool ? `${tool}: ${label}` : label
+  }
+  const select = (name: 'class' | 'last', value: string, options: string[][]) =>
+    options.length > 1 && (
+      <label>
+        {text[name]}
+        <select
+          value={value}
+          onChange={({ target }) => onParams({ ...params, [name]: target.value })}
+        >
+          {options.map(([key, title = key]) => (
+            <option key={key} value={key}>
+              {title}
+            </option>
+          ))}
+        </select>
+      </label>
+    )
+  const leftOut = (['otherModel', 'otherSettings', 'notJudged'] as const).flatMap((reason) =>
+    report[reason] ? [text[reason](report[reason])] : [],
+  )
+  const onReleased = (warning: string) => {
+    setReleased({ count: released.count + 1, warning })
+    reload()
+    onSaved()
+  }
   return (
-    <p className="better" role="alert">
-      {text.saved(saved.revision)}
-      {saved.warning && <strong lang="en"> {saved.warning}</strong>}
-    </p>
+    <div className="thresholds">
+      <div className="controls">
+        <div>
+          <h2>{text.title}</h2>
+          <p className="muted">
+            {text.basis(modelLabels(report.model).join(', '))}
+            {leftOut.length > 0 && <b> {text.leftOut(leftOut)}</b>}
+          </p>
+        </div>
+        {select(
+          'class',
+          scores.class,
+          report.classes.map((it) => [it.class, titleOf(it.class)]),
+        )}
+        {select(
+          'last',
+          last,
+          [...new Set(['100', '1000', '10000', last])].map((n) => [n]),
+        )}
+        <button className="button-secondary" onClick={reload}>
+          {text.reload}
+        </button>
+      </div>
+      <ErrorText error={error} />
+      {released.count > 0 && !draft && (
+        <Note tone="good">
+          <p role="status">
+            {text.saved} <b lang="en">{released.warning}</b>
+          </p>
+        </Note>
+      )}
+      {/* A threshold that was dragged for one model means nothing for another. */}
+      <Editor
+        key={`${scores.class} ${report.model.digest} ${released.count}`}
+        {...{ report, scores, operator, canSave, onReleased }}
+        reportAt={recipe.reportAt}
+        onDraft={onSaved}
+      />
+    </div>
   )
 }

@@ -1,45 +1,41 @@
 // The node's API for thresholds. Names and meaning: proto/assay/v1/thresholds.proto.
 import { gateErrorOf } from '../../api/http.ts'
-import { call } from '../../api/routes.ts'
-import type { GetScoresResponse, Thresholds } from '../../wire.gen.ts'
+import { longCall } from '../../api/routes.ts'
+import type { GetScoresResponse, SaveThresholdsRequest, Thresholds } from '../../wire.gen.ts'
 
-/** A save waits until the revision is active. Milliseconds. */
-const timeout = 300_000
+/** The scores of the active version, or of a draft. */
+export type Report = GetScoresResponse & { draft?: string }
 
-export const api = {
-  scores: (recipe: string, name: string, last: string) =>
-    call('GET /v1/recipes/{recipe}/scores', {
-      path: { recipe },
-      query: { class: name, last: Number(last) },
-      timeout,
-    }),
-  /** `acceptMissed` accepts that confirmed defects pass. It never overrides a release rule. */
-  async save(
-    report: GetScoresResponse,
-    thresholds: Thresholds,
-    by: string,
-    reason: string,
-    acceptMissed: boolean,
-  ) {
-    const send = (override: boolean) =>
-      call('POST /v1/recipes/{recipe}/thresholds', {
-        path: { recipe: report.recipe.name },
-        body: {
-          digest: report.recipe.digest,
-          modelDigest: report.model.digest,
-          class: report.classes[0].class,
-          thresholds,
-          by,
-          reason,
-          override,
-        },
-        timeout,
-      })
-    try {
-      return await send(false)
-    } catch (error) {
-      if (acceptMissed && gateErrorOf(error)?.byRule === false) return send(true)
-      throw error
-    }
-  },
+export async function readScores(recipe: string, last: string, draft?: string): Promise<Report> {
+  const query = { draft, last: Number(last) }
+  return {
+    ...(await longCall('GET /v1/collections/{recipe}/scores', { path: { recipe }, query })),
+    draft,
+  }
+}
+
+type Change = Pick<SaveThresholdsRequest, 'class' | 'by' | 'reason' | 'dryRun' | 'override'> & {
+  thresholds: Thresholds
+}
+
+/** For the report of a draft, this gives a new draft and releases nothing. */
+export const saveThresholds = (
+  { recipe, model, draft }: Report,
+  change: Change,
+  signal?: AbortSignal,
+) =>
+  longCall('POST /v1/recipes/{recipe}/thresholds', {
+    path: { recipe: recipe.name },
+    body: { digest: recipe.digest, modelDigest: model.digest, draft, ...change },
+    signal,
+  })
+
+/** `acceptMissed` accepts that confirmed defects pass. It never overrides a release rule. */
+export async function releaseThresholds(report: Report, change: Change, acceptMissed: boolean) {
+  try {
+    return await saveThresholds(report, { ...change, override: false })
+  } catch (error) {
+    if (!acceptMissed || gateErrorOf(error)?.byRule !== false) throw error
+    return saveThresholds(report, { ...change, override: true })
+  }
 }

@@ -1,6 +1,6 @@
 // What thresholds would have done. internal/teach/thresholds/propose.go does the same, and its
 // testdata/outcomes.json tests both.
-import type { ScoredPart, Thresholds } from '../../wire.gen.ts'
+import type { ScoredPart, SourceCounts, Thresholds } from '../../wire.gen.ts'
 
 export const truths = ['good', 'defective', 'other_defect', 'undecided'] as const
 
@@ -60,6 +60,30 @@ export function simulate(parts: ScoredPart[], current: Thresholds, to: Threshold
 }
 
 export type Outcome = ReturnType<typeof simulate>
+
+export const countFlagged = (parts: ScoredPart[], at: Thresholds) =>
+  parts.filter((part) => verdict(part, at) !== 'pass').length
+
+/** The mistakes of some thresholds, for each source that has a labelled part. */
+export function countBySource(parts: ScoredPart[], at: Thresholds): SourceCounts[] {
+  const labelled = parts.filter(({ truth }) => truth !== 'TRUTH_UNDECIDED')
+  return [...new Set(labelled.map(({ source }) => source))].sort().map((source) => {
+    const own = labelled.filter((part) => part.source === source)
+    const good = own.filter(({ truth }) => truth === 'TRUTH_GOOD')
+    const bad = own.filter(({ truth }) => truth !== 'TRUTH_GOOD')
+    return {
+      source,
+      good: good.length,
+      flagged: countFlagged(good, at),
+      bad: bad.length,
+      missed: bad.length - countFlagged(bad, at),
+    }
+  })
+}
+
+/** Whether the counts support an upper limit. Those of the line do not, because a model chose which parts were decided. */
+export const isFairSample = ({ source }: SourceCounts) =>
+  source === 'SCORE_SOURCE_CHOSEN' || source === 'SCORE_SOURCE_HELD_OUT'
 
 /** A defective part is plotted at the score of its defect, not at that of a false call beside it. */
 export const plottedScore = (part: ScoredPart) =>

@@ -19,7 +19,7 @@ export function Unproven({ recipes, asks }: { recipes: string[]; asks?: boolean 
             {text.remedy} {asks && taught && <b>{text.question}</b>}
           </p>
           {!asks && (
-            <a className="button-secondary" href={href(path`products/${name}/tests`)}>
+            <a className="button-secondary" href={href(path`products/${name}/images`)}>
               {text.action}
             </a>
           )}

@@ -1,22 +1,27 @@
-// Compares any two revisions or drafts of a recipe: in words, by their templates, and as YAML.
+// Compares any two releases or drafts of a product: in words, by their templates, and as YAML.
 import { memo, useState } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
-import type { TemplateFile } from '../../wire.gen.ts'
+import type { Release, TemplateFile } from '../../wire.gen.ts'
 import { Card, ErrorText, Field } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { draftNumber, isOpen, isRetirement, linkTo, modelLabels, selectorsOf } from './api.ts'
+import { draftNumber, isOpen, isRetirement, linkTo, modelLabels } from './api.ts'
 import type { RecipeHistory, TabProps } from './api.ts'
 import { ChangeList } from './ChangeList.tsx'
-import { changedReferences, diffHunks, lastVersion, type ReferenceChange } from './changes.ts'
+import { changedReferences, diffHunks, type ReferenceChange } from './changes.ts'
 import { texts } from './i18n/index.ts'
 import { Button } from './parts.tsx'
 
-/** A revision's number, a draft's id, or "none". */
+/** A release as in "v3", a draft's id, or "none". A link of Assay 0.2.0 has a revision's number instead. */
 type Key = string
 
-const isRevision = (key: Key) => /^\d{1,9}$/.test(key)
+export const keyOf = ({ number }: Release) => `v${number}`
+
+export const modelsOf = ({ models }: Release) => models.flatMap(modelLabels).sort().join(', ')
+
+const releaseOf = ({ releases }: RecipeHistory, key: Key) =>
+  releases?.find((it) => key === keyOf(it) || key === `${it.revision}`)
 
 interface Content {
   yaml: string
@@ -28,11 +33,12 @@ interface Content {
 const rarely = 60_000
 
 function useContent(recipe: RecipeHistory, key: Key): { content?: Content; error?: string } {
-  const isDraft = key !== 'none' && !isRevision(key)
+  const release = releaseOf(recipe, key)
+  const isDraft = !/^(none|v?\d{1,9})$/.test(key)
   const draft = useResource(isDraft ? apiURL('/v1/drafts/{id}', { path: { id: key } }) : undefined)
   const proposed = draft.value?.draft.recipes.find((it) => it.name === recipe.name)
   // A draft of model versions alone leaves the recipe as it is.
-  let number = isRevision(key) ? Number(key) : undefined
+  let number = release?.revision
   if (draft.value && !proposed) number = recipe.revisions.find((it) => !isRetirement(it))?.number
   const revision = useResource(
     number
@@ -42,25 +48,15 @@ function useContent(recipe: RecipeHistory, key: Key): { content?: Content; error
       : undefined,
     rarely,
   )
-  const replacedBy = isDraft ? undefined : recipe.revisions.findLast((it) => it.number > number!)
-  const history = useResource(
-    replacedBy && apiURL('/v1/activations', { query: { page_size: 1000 } }),
-    rarely,
-  )
 
   if (key === 'none') return { content: { yaml: '', templates: [], models: '' } }
-  let models: string[] | undefined = modelLabels(recipe.active?.model)
-  if (draft.value) {
-    const effect = draft.value.effects.find((it) => it.recipe === recipe.name)
-    models = effect && modelLabels(effect.draftModel)
-  } else if (replacedBy) {
-    const activations = history.value?.activations
-    const selectors = selectorsOf(revision.value?.recipe)
-    models = activations && selectors.map((it) => lastVersion(it, replacedBy, activations))
-  }
+  const effect = draft.value?.effects.find((it) => it.recipe === recipe.name)
+  const models = release
+    ? modelsOf(release)
+    : effect && modelLabels(effect.draftModel).sort().join(', ')
   const source = proposed ?? revision.value
   return {
-    content: source && { ...source, models: models?.toSorted().join(', ') },
+    content: source && { ...source, models },
     error: draft.error ?? revision.error,
   }
 }
@@ -147,39 +143,41 @@ function Differences({ before, after }: { before: Content; after: Content }) {
   )
 }
 
-/** What going from one revision to another does to the recipe, in words. */
-export function RevisionChanges(props: { recipe: RecipeHistory; from: number; to: number }) {
+/** What going from one release to another does to the product, in words. */
+export function ReleaseChanges(props: { recipe: RecipeHistory; from: Release; to: Release }) {
   const { t } = useApp()
-  const before = useContent(props.recipe, `${props.from}`)
-  const after = useContent(props.recipe, `${props.to}`)
+  const before = useContent(props.recipe, keyOf(props.from))
+  const after = useContent(props.recipe, keyOf(props.to))
   const error = before.error ?? after.error
   if (!before.content || !after.content) {
     return error ? <ErrorText error={error} /> : <p className="muted">{t.loading}</p>
   }
-  // A rollback does not always bring back the model versions of that time.
-  return <ChangeList before={before.content} after={{ ...after.content, models: undefined }} />
+  return <ChangeList before={before.content} after={after.content} />
 }
 
-/** Compares the parameters "from" and "to". Without them, it shows what the draft or the latest revision changes. */
+/** Compares the parameters "from" and "to". Without them, it shows what the draft or the latest release changes. */
 export function Comparison({ recipe, params, base }: TabProps & { base?: number }) {
   const { t } = useApp()
   const text = useTexts(texts)
-  const numbers = recipe.revisions.filter((it) => !isRetirement(it)).map((it) => it.number)
-  const to = params.to ?? params.draft ?? `${numbers[0] ?? recipe.drafts[0]?.id ?? 'none'}`
-  const limit = isRevision(to) ? Number(to) - 1 : (base ?? Infinity)
-  const from = params.from ?? `${numbers.find((it) => it <= limit) ?? 'none'}`
+  const releases = recipe.releases?.filter((it) => !it.retired) ?? []
+  const to =
+    params.to ?? params.draft ?? releases.map(keyOf).at(0) ?? recipe.drafts[0]?.id ?? 'none'
+  const shown = releaseOf(recipe, to)
+  const earlier = releases.find((it) =>
+    shown ? it.number < shown.number : it.revision <= (base ?? Infinity),
+  )
+  const from = params.from ?? (earlier ? keyOf(earlier) : 'none')
   const before = useContent(recipe, from)
   const after = useContent(recipe, to)
 
+  if (!recipe.releases) return null
   const drafts = recipe.drafts.filter(isOpen).map((it) => it.id)
-  const keys = [...new Set([...drafts, ...numbers.map(String), from, to])]
+  const keys = [...new Set([...drafts, ...releases.map(keyOf), from, to])]
   const titleOf = (key: Key) => {
     if (key === 'none') return text.compare.nothing
-    if (!isRevision(key)) return text.draft(draftNumber(recipe, key))
-    const number = Number(key)
-    return number === recipe.revisions[0]?.number
-      ? text.activeRevision(number)
-      : text.revision(number)
+    const release = releaseOf(recipe, key)
+    if (!release) return text.draft(draftNumber(recipe, key))
+    return text[release === recipe.releases![0] ? 'activeVersion' : 'version'](release.number)
   }
   const select = (name: 'from' | 'to', label: string, value: Key) => {
     const choose = (key: Key) =>

@@ -231,9 +231,7 @@ export function Containments(props: TabProps) {
     </a>
   )
   const plan = user.canChange && recipe.active && (
-    <Button primary={!params.id} onClick={() => setPlanning(true)}>
-      {text.plan}
-    </Button>
+    <Button onClick={() => setPlanning(true)}>{text.plan}</Button>
   )
   return (
     <>

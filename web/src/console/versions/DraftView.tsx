@@ -68,6 +68,11 @@ function DraftDetails({ details, ...props }: Props) {
   }
   const actions = user.canChange && (
     <>
+      {open && !isStale(draft) && (
+        <a className="button-secondary" href={linkTo(recipe.name, 'images', { draft: draft.id })}>
+          {text.drafts.test}
+        </a>
+      )}
       {open && proposed && !proposed.stale && (
         <a className="button-secondary" href={path`#products/${recipe.name}?draft=${draft.id}`}>
           {text.drafts.edit}

@@ -187,7 +187,7 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
     props.reload(done)
   }
   return (
-    <Card title={name} actions={user.canChange && previous && ask('rollback', previous)}>
+    <Card title={name} actions={user.canChange && !recipe && previous && ask('rollback', previous)}>
       <p className="muted">{facts.filter(Boolean).join(' · ')}</p>
       {recipe && !follower && <p>{text.pinned}</p>}
       {activation?.warning && (
@@ -224,7 +224,7 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
 
 export function Models(props: Props) {
   const { recipe, user, params } = props
-  const { models: text, upload } = useTexts(texts)
+  const { models: text, tabs, upload } = useTexts(texts)
   const list = useResource(apiURL('/v1/models'))
   const [uploaded, setUploaded] = useState<ModelRef>()
   const used = recipe && selectorsOf(recipe.active).map(modelOf)
@@ -259,7 +259,8 @@ export function Models(props: Props) {
     <>
       {user.canChange && (
         <div className="button-row">
-          <a className="button-primary" href={link('1')}>
+          {recipe && <h2 className="grow">{tabs.models}</h2>}
+          <a className={recipe ? 'button-secondary' : 'button-primary'} href={link('1')}>
             {upload.title}
           </a>
         </div>

@@ -62,11 +62,7 @@ function RecipeReplays(props: TabProps) {
   const page = usePage(apiURL('/v1/replays', { query: { recipe: recipe.name, page_size: 10 } }))
   const linkOf = (replay: string) => linkTo(recipe.name, 'replays', { replay })
   const canStart = user.canChange && (recipe.active || recipe.drafts.some(isOpen))
-  const start = canStart && (
-    <Button primary onClick={() => setStarting(true)}>
-      {text.replays.start}
-    </Button>
-  )
+  const start = canStart && <Button onClick={() => setStarting(true)}>{text.replays.start}</Button>
   return (
     <>
       <Card title={text.tabs.replays} actions={start}>

@@ -83,7 +83,7 @@ export function StartReplayDialog({ recipe, user, onStarted, onClose, ...props }
               </option>
             ))}
             {recipe.active && (
-              <option value="">{all.activeRevision(recipe.active.ref.revision)}</option>
+              <option value="">{all.activeVersion(recipe.releases?.at(0)?.number ?? 1)}</option>
             )}
           </select>
         </Field>

@@ -6,6 +6,7 @@ import type {
   Identity,
   ModelRef,
   Recipe,
+  Release,
   Revision,
   SaveDraftRequest,
 } from '../../wire.gen.ts'
@@ -29,6 +30,8 @@ export interface RecipeHistory {
   revisions: Revision[]
   /** The latest first, also closed ones. */
   drafts: Draft[]
+  /** The latest first. Only a product's own page reads them. */
+  releases?: Release[]
 }
 
 /** What each tab gets. */
@@ -43,13 +46,12 @@ export interface TabProps {
 /** The response to a change. Its warning names the nodes that have not got it. */
 export type Change = Partial<Record<'revision' | 'activation', { warning: string } | null>>
 
-/** The tabs of a product's page, by the section of the header that they belong to. */
+/** The four tabs of a product's page. A link opens a tab by its first name, and a card within the tab by a further name. */
 export const sections = {
   checks: ['checks'],
+  images: ['images', 'tests', 'thresholds', 'learning'],
   run: ['run'],
-  tests: ['tests', 'replays'],
-  versions: ['revisions', 'containment'],
-  model: ['thresholds', 'learning', 'models'],
+  versions: ['revisions', 'models', 'replays', 'containment'],
 } as const
 export type Section = keyof typeof sections
 export type Tab = (typeof sections)[Section][number]

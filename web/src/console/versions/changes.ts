@@ -1,6 +1,6 @@
 // What differs between two versions of a recipe. Pure functions.
 import { diffWordsWithSpace, structuredPatch } from 'diff'
-import type { Activation, Revision, TemplateFile } from '../../wire.gen.ts'
+import type { TemplateFile } from '../../wire.gen.ts'
 
 export interface DiffLine {
   kind: 'same' | 'removed' | 'added'
@@ -65,14 +65,4 @@ export function changedReferences(before: TemplateFile[], after: TemplateFile[])
       after: digest(after, name),
     }))
     .filter((it) => it.before !== it.after)
-}
-
-/**
- * The version that a selector meant when a revision was replaced, as NAME@VERSION. Both lists have the latest
- * first. It returns the selector itself if that names a version, or if no activation is known.
- */
-export function lastVersion(selector: string, replacedBy: Revision, activations: Activation[]) {
-  const end = Date.parse(replacedBy.time ?? '')
-  const last = activations.find((it) => it.name === selector && Date.parse(it.time ?? '') < end)
-  return last?.to ? `${selector}@${last.to}` : selector
 }

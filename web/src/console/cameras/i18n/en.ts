@@ -128,7 +128,7 @@ export const en = {
   path: 'Path',
   pathHint:
     'A new or empty folder on the agent’s computer. Judged files move to its subfolder “processed”.',
-  purpose: 'It gets',
+  purpose: 'Source of the files',
   samples: 'Samples',
   samplesHint: 'Files are sent as fast as they can be judged, so none of them is late.',
   production: 'A running line’s images',

@@ -44,11 +44,12 @@ export function AddPanel({ bench }: { bench: Bench }) {
     )
   }
   const card = adding && text.cards[adding.kind]
+  const where = adding?.isGrid ? text.repeat.firstPlace : card?.where
   return (
     <>
       <h2>{card?.title ?? text.draw.region}</h2>
       <p className="instruction" role="status">
-        {added.pending ? text.proposing : (card?.where ?? text.drawHint.region)}
+        {added.pending ? text.proposing : (where ?? text.drawHint.region)}
       </p>
       {added.pending ? (
         <progress aria-label={text.proposing} />

@@ -91,6 +91,8 @@ function Check({ bench }: { bench: Bench }) {
   const settings = valueAt(recipe, path) as Recipe
   const kind = selected && !tool ? undefined : kindOf(settings)
   const result = worstOf(tried, selected?.label ?? '')
+  // A model is taught from the cells, so its grid comes before the button Teach.
+  const isModel = kind?.name === 'model'
   const form: ToolFormProps = {
     tool,
     path,
@@ -127,6 +129,7 @@ function Check({ bench }: { bench: Bench }) {
       )}
       {questions.length > 0 && <Questions bench={bench} questions={questions} />}
       <fieldset disabled={readOnly} hidden={questions.length > 0}>
+        {selected && isModel && <Repeat bench={bench} shape={selected} />}
         {kind && <kind.Form {...form} />}
         {tool && !kind && <Note tone="neutral">{text.noForm}</Note>}
       </fieldset>
@@ -144,7 +147,7 @@ function Check({ bench }: { bench: Bench }) {
         )}
         {selected && (
           <More>
-            <Repeat bench={bench} shape={selected} />
+            {!isModel && <Repeat bench={bench} shape={selected} />}
             {kind?.Advanced && <kind.Advanced {...form} />}
             <ShapeSettings bench={bench} shape={selected} />
             {tool && settings && (

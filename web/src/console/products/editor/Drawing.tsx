@@ -8,6 +8,7 @@ import type { TryImageResponse } from '../../../wire.gen.ts'
 import { Sketch, useLayers } from '../try/Sketch.tsx'
 import { arrows, Stage, toPane, toPoints, useImageViewport } from '../try/Stage.tsx'
 import { cellsOf } from './grid.ts'
+import { GridHandle } from './GridHandle.tsx'
 import { boundsOf, boxOutline, type Outline, type Shape } from './recipe.ts'
 
 /** A pointer that moves less has tapped. CSS pixels. */
@@ -42,6 +43,7 @@ interface Props {
   /** Without these, shapes can only be selected. source is as in Editing.change. */
   onChanged?(outline: Outline, source?: string): void
   onRemove?(): void
+  onPitch?(pitch: number[]): void
 }
 
 /** Moves an outline by whole pixels, as far as the image allows. */
@@ -80,6 +82,7 @@ export function Drawing({
   onDrawn,
   onChanged,
   onRemove,
+  onPitch,
 }: Props) {
   const viewport = useImageViewport(size)
   const { transform, paneSize } = viewport
@@ -223,6 +226,7 @@ export function Drawing({
             </g>
           )
         })}
+      {editable && onPitch && <GridHandle shape={selected} {...{ viewport, onPitch }} />}
     </Stage>
   )
 }

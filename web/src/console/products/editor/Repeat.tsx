@@ -30,7 +30,11 @@ export function Repeat({ bench, shape }: { bench: Bench; shape: ShownShape }) {
   return (
     <EditingContext value={mode === 'divide' ? { ...editing, changeText: follow } : editing}>
       <Field label={text.title} hint={mode ? text.hints[mode] : undefined}>
-        <select value={mode} onChange={({ target }) => choose(target.value as RepeatMode)}>
+        <select
+          value={mode}
+          disabled={editing.template.pending}
+          onChange={({ target }) => choose(target.value as RepeatMode)}
+        >
           <option value="">{text.once}</option>
           <option value="copy">{text.copy}</option>
           <option value="divide" disabled={!shape.isBox}>
@@ -42,16 +46,20 @@ export function Repeat({ bench, shape }: { bench: Bench; shape: ShownShape }) {
         <div className="pair">
           <NumberSetting label={text.rows} path={[...path, 'rows']} fallback={1} required />
           <NumberSetting label={text.columns} path={[...path, 'columns']} fallback={1} required />
-          {isNumbers(valueAt(editing.recipe, pitch), 2) && (
-            <>
-              <NumberSetting label={text.rowPitch} path={[...pitch, 1]} step={0.5} required />
-              <NumberSetting label={text.columnPitch} path={[...pitch, 0]} step={0.5} required />
-            </>
-          )}
+
           {mode === 'divide' && (
             <NumberSetting label={text.overlap} path={[...path, 'overlap_px']} required />
           )}
         </div>
+      )}
+      {isNumbers(valueAt(editing.recipe, pitch), 2) && (
+        <details className="exact-pitch">
+          <summary>{text.exactPitch}</summary>
+          <div className="pair">
+            <NumberSetting label={text.rowPitch} path={[...pitch, 1]} step={0.5} required />
+            <NumberSetting label={text.columnPitch} path={[...pitch, 0]} step={0.5} required />
+          </div>
+        </details>
       )}
       {cells > 1 && bench.tool && <Cost cells={cells} />}
     </EditingContext>

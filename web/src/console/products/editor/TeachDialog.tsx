@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'react'
-import { call, longCall } from '../../../api/routes.ts'
+import { apiURL, call, longCall } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
 import { Dialog } from '../../../ui/Dialog.tsx'
 import type { Work } from '../../../ui/hooks.ts'
@@ -13,6 +13,7 @@ import '../../teach/style.css'
 import { Tiles } from '../../teach/Tiles.tsx'
 import { useTeaching } from '../../teach/useTeaching.ts'
 import { ErrorText, Note } from '../../ui/layout.tsx'
+import { useResource } from '../../ui/useResource.ts'
 import { useTexts } from '../../ui/useTexts.ts'
 import { toEdited, toForm, type TestImage } from '../try/api.ts'
 import { ImageChooser } from '../try/ImageChooser.tsx'
@@ -45,12 +46,30 @@ async function sampleOf(image: TestImage) {
 }
 
 /** Teaches a tool's model from good and bad parts. The line gets it only with the draft. */
-export function TeachDialog({ tool, shownKey, onClose }: Props) {
+export function TeachDialog(props: Props) {
+  const { name, edit } = useEditing()
+  const isNew = edit.base === 0
+  const url = apiURL('/v1/collections/{recipe}', {
+    path: { recipe: name },
+    query: { page_size: 1 },
+  })
+  const { value, error } = useResource(isNew ? undefined : url, 3600_000)
+  // The form may resume a job at once, so it must know the collection from the start.
+  return (
+    (isNew || value || error) && (
+      <Form {...props} collected={value?.summary?.goodTeachingParts ?? 0} />
+    )
+  )
+}
+
+/** `collected` counts the good parts that the product's collection has for teaching. */
+function Form({ tool, shownKey, collected, onClose }: Props & { collected: number }) {
   const { t, operator } = useApp()
   const text = useTexts(texts)
   const { name, edit, recipe, missing, template, change } = useEditing()
   const model = modelOf(recipe, tool)
   const [isNew] = useState(missing.includes(model))
+  const [fromCollection, setFromCollection] = useState(collected > 0)
   const [raisedBudget, setRaisedBudget] = useState(0)
   const [notes, setNotes] = useState<string[]>([])
 
@@ -65,6 +84,7 @@ export function TeachDialog({ tool, shownKey, onClose }: Props) {
       ...factsOf(recipe, shownKey),
       ...lesson,
       ...mode,
+      fromCollection,
       edited: toEdited({ ...edit, yaml: withShare(edit.yaml, reviewPercent) }),
       tool,
       results: images.filter((image) => typeof image === 'string'),
@@ -80,7 +100,8 @@ export function TeachDialog({ tool, shownKey, onClose }: Props) {
   const teaching = useTeaching({
     product: name,
     toolModel: model,
-    context: taughtCrops,
+    context: fromCollection ? [taughtCrops, collected] : taughtCrops,
+    storedGood: fromCollection ? collected : 0,
     async send(lesson, dryRun, work) {
       const { model: version, report, crops: images } = await post(lesson, { dryRun }, work)
       if (version && report) {
@@ -105,6 +126,7 @@ export function TeachDialog({ tool, shownKey, onClose }: Props) {
   // The labels are final only now, and a test set does not let a label change without a reason.
   const finish = () =>
     teaching.request.run(async (work) => {
+      if (teaching.selected.length === 0) return discard()
       const response = await post(teaching.lesson, { addToTestSet: true }, work)
       if (response.notes.length > 0) setNotes(response.notes)
       else discard()
@@ -131,7 +153,7 @@ export function TeachDialog({ tool, shownKey, onClose }: Props) {
           <ul className="teach-left-out">
             {leftOut.map(({ name: crop, image, detail }) => (
               <li key={crop}>
-                <b>{crop.replace(/^[^/]*/, () => selected[image].name)}</b>{' '}
+                <b>{crop.replace(/^[^/]*/, (own) => selected[image]?.name ?? own)}</b>{' '}
                 <span className="muted">{detail || text.warning.outlier}</span>
               </li>
             ))}
@@ -142,6 +164,16 @@ export function TeachDialog({ tool, shownKey, onClose }: Props) {
         <p>
           {text.teachIntro} {tool && text.badRegions}
         </p>
+        {collected > 0 && (
+          <label className="check">
+            <input
+              type="checkbox"
+              checked={fromCollection}
+              onChange={() => setFromCollection(!fromCollection)}
+            />
+            {text.fromCollection(collected)}
+          </label>
+        )}
         {!isNew && <Note tone="warning">{text.teachAnew}</Note>}
         <div className="teach-settings">
           <SettingsFields

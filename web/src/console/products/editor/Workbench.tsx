@@ -51,7 +51,8 @@ export function Workbench({ trial, templateVerdict, firstCheck, notes, foot }: P
   useEffect(() => {
     if (hasBegun || !isReady) return
     setHasBegun(true)
-    if (firstCheck && isEmpty) bench.checks.begin(firstCheck)
+    // A surface check begins in the editor only for a tray. A single part has its own form.
+    if (firstCheck && isEmpty) bench.checks.begin(firstCheck, firstCheck === 'surface')
   }, [isReady])
 
   // Shapes are drawn on the template, by pointer or with Enter.
@@ -164,6 +165,7 @@ function Canvas({ trial, bench }: { trial: Trial; bench: Bench }) {
           onDrawn={bench.draw}
           onChanged={readOnly || moves ? undefined : bench.reshape}
           onRemove={bench.box ? undefined : bench.remove}
+          onPitch={bench.box ? undefined : bench.setPitch}
         />
       ) : (
         <div className="no-template">

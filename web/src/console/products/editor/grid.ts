@@ -1,6 +1,6 @@
 // The cells of a repeated region, as inspection/recipe/repeat.go computes them. The editor needs them during a drag,
 // and before a tool is taught, when the node has no result. Pure functions.
-import type { Size } from '../../../viewer/geometry.ts'
+import type { Point, Size } from '../../../viewer/geometry.ts'
 import { boundsOf, boxOutline, isMapping, isNumbers, type Outline, type Recipe } from './recipe.ts'
 
 /** The node refuses more. */
@@ -65,4 +65,14 @@ export function firstRepeat(mode: RepeatMode, outline: Outline, image?: Size): R
     columns: image && right + width > image.width ? 1 : 2,
     pitch_px: [width, height],
   }
+}
+
+/** The pitch that moves a grid's last cell by a distance, while its first cell stays. Pixels, as [x, y]. */
+export function stretchedPitch(repeat: Recipe, by: Point): number[] {
+  const gaps = [repeat.columns, repeat.rows].map((count) => Number(count ?? 1) - 1)
+  return [by.x, by.y].map((distance, axis) => {
+    const pitch = (repeat.pitch_px as number[])[axis]
+    if (gaps[axis] === 0) return pitch
+    return Math.max(1, Math.round(100 * (pitch + distance / gaps[axis])) / 100)
+  })
 }

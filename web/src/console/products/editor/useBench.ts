@@ -86,6 +86,11 @@ export function useBench() {
     ...{ section, mode, setMode, checks, shapes, listed, selected, tool, boxes, box, select, add },
     reshapeRegion,
     reshape: box ? reshapeBox : reshapeRegion,
+    setPitch: (pitch: number[]) =>
+      changeText(
+        (yaml) => setValue(yaml, [...selected!.path, 'repeat', 'pitch_px'], pitch),
+        'pitch',
+      ),
     /** Present while a drag draws a box. */
     draw: checks.adding ? checks.place : mode && drawShape,
     open(to: Section) {

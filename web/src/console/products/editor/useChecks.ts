@@ -6,7 +6,7 @@ import { useAnswer } from '../try/useAnswer.ts'
 import type { CheckKind } from './CheckCards.tsx'
 import { useEditing } from './context.ts'
 import type { Edit } from './edits.ts'
-import { cellsOf } from './grid.ts'
+import { cellsOf, firstRepeat } from './grid.ts'
 import { answersTo, applyProposal, askProposal, type Answers, type Proposal } from './proposal.ts'
 import { addShape, addTool, boundsOf, boxOutline, cropsOf, listAt, modelOf } from './recipe.ts'
 import { parseRecipe, shapesOf, textAt, toTools } from './recipe.ts'
@@ -28,7 +28,12 @@ const toolOf = (recipe: Recipe, region: Shape['path']) =>
 export function useChecks(onAdded: (id: string) => void) {
   const { recipe, models, template, change, changeText } = useEditing()
   /** The check that is being added. It has an outline once there is a place to try. */
-  const [adding, setAdding] = useState<{ kind: CheckKind; outline?: Outline; isDrawn?: boolean }>()
+  const [adding, setAdding] = useState<{
+    kind: CheckKind
+    outline?: Outline
+    isDrawn?: boolean
+    isGrid?: boolean
+  }>()
   const [retaking, setRetaking] = useState<{ id: string; answers?: Answers }>()
   /** The questions of each proposal, by the JSON of the tool that it led to. They therefore follow Undo. */
   const asked = useRef(new Map<string, ProposalQuestion[]>())
@@ -72,7 +77,8 @@ export function useChecks(onAdded: (id: string) => void) {
     change((edit) => {
       const { key, keys, bitmap } = template
       const isView = keys.length > 1 && listAt(recipe, ['views']).map(String).includes(key)
-      const entry = { name: preset.name, view: isView ? key : undefined }
+      const repeat = adding?.isGrid ? firstRepeat('copy', outline, bitmap) : undefined
+      const entry = { name: preset.name, view: isView ? key : undefined, repeat }
       // A box in pixels needs the image's size, unless the part is located by the template.
       const lacksSize = isFixed && keys.length === 1 && !valueAt(recipe, ['image', 'size'])
       const sized = lacksSize
@@ -130,14 +136,18 @@ export function useChecks(onAdded: (id: string) => void) {
     added,
     lacksTextModel,
     retaken,
-    begin(kind: CheckKind) {
+    begin(kind: CheckKind, isGrid = false) {
       const isFirst = !listAt(recipe, ['regions']).some((it) => (it as Recipe)?.name === kind)
       const { width, height } = template.bitmap!
       // The whole template would leave the frame as soon as the part moves.
       const triesWhole = isFixed && isFirst && findsItsPlace.includes(kind)
-      setAdding({ kind, outline: triesWhole ? boxOutline([0, 0, width, height]) : undefined })
+      setAdding({
+        kind,
+        isGrid,
+        outline: triesWhole ? boxOutline([0, 0, width, height]) : undefined,
+      })
     },
-    place: (outline: Outline) => setAdding({ kind: adding!.kind, outline, isDrawn: true }),
+    place: (outline: Outline) => setAdding({ ...adding!, outline, isDrawn: true }),
     addByHand: () => insert(presetsOf(adding!.kind)[0], adding!.outline!),
     cancel() {
       setAdding(undefined)

@@ -1,13 +1,27 @@
 // The English texts of the Products page. Each tab has its own too.
+import { count } from '../../../i18n/helpers.ts'
+
 export const en = {
   title: 'Products',
   newProduct: 'New product',
   none: 'There is no product yet. An engineer with access to all lines can create one.',
   unknown: (name: string) => `There is no active product “${name}”.`,
   sectionsLabel: 'Sections',
-  sections: { checks: 'Checks', run: 'Run', tests: 'Tests', versions: 'Versions', model: 'Model' },
   active: 'Active',
-  activeRevision: (n: number) => `Active, revision ${n}`,
+  sections: {
+    checks: 'Checks',
+    images: 'Images',
+    run: 'Run',
+    versions: 'Versions',
+  },
+  activeVersion: (n: number) => `Active, version ${n}`,
+  stations: 'Stations',
+  noStation: 'None yet',
+  yieldToday: 'Yield today',
+  yieldOf: (percent: string, parts: number) => `${percent} % of ${count(parts, 'part')}`,
+  noParts: 'No parts yet',
+  lastTest: 'Last test',
+  notJudged: (n: number) => `Images not judged: ${n}.`,
   retired: 'Retired',
   notReleased: 'Not released',
   untested: 'Not yet tested with bad parts.',
@@ -17,7 +31,7 @@ export const en = {
   loading: 'Loading',
   notReady: 'Not ready',
   proposalWaits: 'Proposal',
-  toActive: 'Open the active revision',
+  toActive: 'Open the active version',
   draftWaits: (n: number, author: string, reason: string) =>
     `Draft ${n} by ${author} is not released yet: ${reason}`,
   reviewDraft: 'Review it',
@@ -62,11 +76,11 @@ export const en = {
     needsSamples:
       'First check the model on two or more images of good and bad parts, of up to 8 MB each.',
     golden: (n: number) =>
-      `The model’s answers on ${n} samples become its golden set. A node that answers differently does not load it.`,
+      `The model’s answers on ${n} samples become its self-test. A node that answers differently does not load it.`,
     oneSided:
       'The samples all pass, or none does. Check the classes, and try both good and bad parts.',
     create: 'Create product',
-    record: 'Record the golden set',
+    record: 'Record the self-test',
     release: 'Release the product',
     reason: (label: string) => `New product from ${label}`,
   },
@@ -74,7 +88,9 @@ export const en = {
     export: 'Export product',
     exportHint:
       'One file has the recipe, its templates and its models. Calibrations, the masters of gauges and measured escape rates stay here.',
-    withTestSet: 'With the test set, which shows serials and defects',
+    withTestSet: 'With its images, which show serials and defects',
+    tooLarge: (images: number, room: number) =>
+      `The images will not fit: they have ${images} MiB, and the file has room for ${room} MiB. Export the product without them, or remove some under Images.`,
     download: 'Download',
     import: 'Import product',
     file: 'Product file',

@@ -56,6 +56,7 @@ export function Learning({
   return (
     <section className="card learning">
       <h2>{text.learning}</h2>
+      <p className="muted">{text.model(`${name}@${version}`, product.images)}</p>
       {warning && (
         <Note tone="warning">
           <p lang="en">{warning}</p>

@@ -1,5 +1,5 @@
 // The node's API for taught products. Names and meaning: proto/assay/v1/products.proto.
-import { call, longCall, type Query } from '../../../api/routes.ts'
+import { call, longCall } from '../../../api/routes.ts'
 
 export const api = {
   lineRates: async (name: string) => {
@@ -15,6 +15,4 @@ export const api = {
       path: { name },
       body: { version, by, reason, override: reason !== '' },
     }),
-  results: async (query: Query<'GET /v1/results'>) =>
-    (await call('GET /v1/results', { query })).results,
 }

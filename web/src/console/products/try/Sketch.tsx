@@ -34,11 +34,15 @@ async function colourHeatmap(png: string): Promise<OffscreenCanvas> {
   return context.canvas
 }
 
-/** An image, with a model's heatmap over it. */
-export function useLayers(bitmap?: ImageBitmap, judgement?: Judgement): Layer[] {
+/** An image, with a model's heatmap over it. By default, the heatmap is shown only if a model has called a defect. */
+export function useLayers(
+  bitmap?: ImageBitmap,
+  judgement?: Judgement,
+  withHeatmap?: boolean,
+): Layer[] {
   // If no model has called anything, the map would only tint what is slightly unusual.
   const byModel = judgement?.defects.some((d) => d.called && (d.count || hasScore(d, judgement)))
-  const heatmap = byModel ? judgement?.heatmap : undefined
+  const heatmap = (withHeatmap ?? byModel) ? judgement?.heatmap : undefined
   const heat = useAnswer(
     useMemo(() => (heatmap?.png ? () => colourHeatmap(heatmap.png) : undefined), [heatmap]),
   )

@@ -6,17 +6,18 @@ import { builtInLabel } from '../../../i18n/index.ts'
 import { parseVerdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
 import { ValueBar } from '../../../ui/ValueBar.tsx'
+import type { Size } from '../../../viewer/geometry.ts'
 import { toFrame } from '../../../viewer/pose.ts'
-import type { Judgement, RegionResult, TryImageResponse } from '../../../wire.gen.ts'
+import type { Box, Judgement, RegionResult, TryImageResponse } from '../../../wire.gen.ts'
 import { Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import type { TestImage } from './api.ts'
 import { texts } from './i18n/index.ts'
 import { poseOf, Sketch, useLayers } from './Sketch.tsx'
-import { Stage, toPoints, useBitmap, useImageViewport } from './Stage.tsx'
+import { cornersOf, Stage, toPoints, useBitmap, useImageViewport } from './Stage.tsx'
 
 /** The widest view that the node makes. Pixels. */
-const maxViewWidth = 4096
+export const maxViewWidth = 4096
 
 export const sourceOf = (image: TestImage) =>
   'file' in image ? image.file : previewURL(image.result, maxViewWidth)
@@ -38,7 +39,17 @@ export function regionResults(judgement: Judgement): RegionResult[] {
 }
 
 interface Props {
-  image: TestImage
+  /** An image, or the URL of one. */
+  image: TestImage | string
+  /** The size of the original, if the URL may give a smaller copy. */
+  size?: Size
+  /** The defects that a person has marked. */
+  boxes?: Box[]
+  onBoxDrawn?(box: Box): void
+  /** See useLayers. */
+  heatmap?: boolean
+  /** Stand above the verdict. */
+  children?: ReactNode
   /** Absent while there is no answer for this image. */
   response?: TryImageResponse
   /** The response is for the recipe before its last edit. */
@@ -46,20 +57,39 @@ interface Props {
 }
 
 /** A test image with what was found on it, its verdict, and the result of each region. */
-export function TryResult({ image, response, stale }: Props) {
+export function TryResult({
+  image,
+  size,
+  boxes,
+  onBoxDrawn,
+  heatmap,
+  children,
+  response,
+  stale,
+}: Props) {
   const text = useTexts(texts)
   const judgement = response?.judgement
-  const { value: bitmap } = useBitmap(sourceOf(image))
+  const { value: bitmap } = useBitmap(typeof image === 'string' ? image : sourceOf(image))
   const stats = judgement?.imageStats
-  const viewport = useImageViewport(stats?.width ? stats : (bitmap ?? { width: 1, height: 1 }))
-  const layers = useLayers(bitmap, judgement)
+  const viewport = useImageViewport(
+    stats?.width ? stats : (size ?? bitmap ?? { width: 1, height: 1 }),
+  )
+  const layers = useLayers(bitmap, judgement, heatmap)
   const outlineOf = (name: string) => {
     const corners = response!.regions.find((region) => region.name === name)?.polygon ?? []
     return corners.map((corner) => toFrame(poseOf(judgement!), corner))
   }
   return (
     <div className="try-result" aria-busy={stale}>
-      <Stage label={text.marked} viewport={viewport} layers={layers}>
+      <Stage
+        label={text.marked}
+        viewport={viewport}
+        layers={layers}
+        onBoxDrawn={bitmap && onBoxDrawn}
+      >
+        {boxes?.map((box, i) => (
+          <polygon key={i} className="marked-defect" points={toPoints(viewport, cornersOf(box))} />
+        ))}
         {judgement?.regions.map(({ name, verdict }) => (
           <polygon
             key={name}
@@ -69,17 +99,19 @@ export function TryResult({ image, response, stale }: Props) {
         ))}
         {response && <Sketch response={response} viewport={viewport} />}
       </Stage>
-      {response && (
+      {(response || children) && (
         <div className="findings">
-          <Summary response={response} stale={stale} />
-          {regionResults(response.judgement).map((result) => (
-            <Findings key={result.name} response={response} result={result}>
-              {result.name && <b>{result.name}</b>}
-              {result.values.filter(isMainValue).map((value) => (
-                <ValueBar key={value.name} value={value} />
-              ))}
-            </Findings>
-          ))}
+          {children}
+          {response && <Summary response={response} stale={stale} />}
+          {response &&
+            regionResults(response.judgement).map((result) => (
+              <Findings key={result.name} response={response} result={result}>
+                {result.name && <b>{result.name}</b>}
+                {result.values.filter(isMainValue).map((value) => (
+                  <ValueBar key={value.name} value={value} />
+                ))}
+              </Findings>
+            ))}
         </div>
       )}
     </div>

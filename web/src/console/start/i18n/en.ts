@@ -16,6 +16,7 @@ export const en = {
   questionHint: 'Choose one. You can add more checks afterwards.',
   incomplete: 'First enter a name and choose an image.',
   back: 'Back',
+  tray: 'A tray of parts: draw its grid',
   model: {
     title: 'Your own model',
     hint: 'Upload a detector, classifier or segmentation model as an ONNX file. You then try it on some images.',
@@ -75,7 +76,7 @@ export const en = {
       `The more a part differs from the good ones, the higher its score. This one scores ${score}, and an operator decides from ${review} on.`,
     threshold: 'Fail from this score',
     thresholdHint:
-      'One bad part is little evidence. Once operators have confirmed five, the tab Model proposes a better threshold.',
+      'One bad part is little evidence. Once operators have confirmed five, the tab Images proposes a better threshold.',
     reason: (score: string) => `A bad part scored ${score}`,
     release: 'Save and release',
   },

@@ -16,6 +16,7 @@ export const zh: typeof en = {
   question: '您想检查什么？',
   questionHint: '请选择一项。之后还可以添加更多检查项。',
   incomplete: '请先输入名称并选择图像。',
+  tray: '整盘工件：绘制网格',
   back: '返回',
   model: {
     title: '自己的模型',
@@ -68,7 +69,7 @@ export const zh: typeof en = {
     explanation: (score, review) =>
       `工件与良品差异越大，得分越高。此工件得分 ${score}，得分达到 ${review} 的工件由操作员复判。`,
     threshold: '达到此得分即不合格',
-    thresholdHint: '一个不良品的依据还很少。操作员确认五个不良品后，“模型”栏会建议更合适的阈值。',
+    thresholdHint: '一个不良品的依据还很少。操作员确认五个不良品后，“图像”栏会建议更合适的阈值。',
     reason: (score) => `一个不良品得分 ${score}`,
     release: '保存并发布',
   },

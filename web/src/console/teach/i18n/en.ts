@@ -50,6 +50,7 @@ export const en = {
   },
   check: 'Check images',
   create: 'Create product',
+  createAndTest: 'Create and test',
   incomplete: 'Choose at least 3 good images.',
   working: 'Working. This takes longer while parts are being inspected.',
   unsaved: 'Nothing is saved yet.',
@@ -131,7 +132,7 @@ export const en = {
   advanced: 'Advanced',
   advancedResult: 'Advanced: the models that were tried',
   found: (found: number, bad: number, [n, of]: Odds) =>
-    `Found ${found} of ${bad} bad parts, so up to ${n} in ${of} could be missed.`,
+    `Found ${found} of ${bad} bad parts, so up to ${n} in ${of} others could be missed.`,
   flagged: (flagged: number, good: number, [n, of]: Odds) =>
     `Wrongly flagged ${flagged} of ${good} good parts, so up to ${n} in ${of} could be flagged.`,
   untested: 'Not yet tested with bad parts.',
@@ -178,7 +179,9 @@ export const en = {
   teachIntro:
     'Give one whole image each of 20 or more good parts. The check learns from its own areas in them.',
   teachAnew:
-    'The new version knows only these images, and none of the decisions that were learned.',
+    'The new version knows only the images for teaching, and none of the decisions that were learned.',
+  fromCollection: (good: number) =>
+    `Start from the product’s images for teaching, which show ${good} good parts`,
   badRegions:
     'On a bad part, draw a box in each area that is bad. Its other areas are not learned.',
   budgetRaised: (ms: number) =>

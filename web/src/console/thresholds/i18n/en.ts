@@ -1,23 +1,55 @@
-// The English texts of the Thresholds tab.
+// The English texts of the chart that sets the thresholds.
 import { count } from '../../../i18n/helpers.ts'
 
 export const en = {
   class: 'Class',
   last: 'Last parts',
   reload: 'Reload',
-  wildcard: '* (classes without a rule)',
-  noClass: 'This product has no class with a threshold.',
-  basis: (revision: number, model: string, parts: number) =>
-    `Revision ${revision}, model ${model}, parts read: ${parts}.`,
   leftOut: (reason: string[]) => `Left out: ${reason.join(', ')}.`,
   notJudged: (n: number) => `${n} not judged`,
   otherModel: (n: number) => `${n} of another model version`,
   otherSettings: (n: number) => `${n} of another template, alignment or tiling`,
-  scores: 'Scores by operator decision',
+  title: 'Threshold',
+  wildcard: 'All defects',
+  otherClasses: 'All other defects',
+  scores: 'Scores of good and bad parts',
+  basis: (model: string) =>
+    `The product’s images and the line’s latest parts, as model ${model} scores them.`,
+  chartHint:
+    'Drag a line, or use the arrow keys (with Shift: 0.001). Click a bar to see its images. Each row has its own scale.',
+  floor: (at: number) => `Scores below ${at} are not recorded.`,
+  bar: (truth: string, from: string, to: string, n: number) =>
+    `${truth}, ${from} to ${to}: ${count(n, 'part')}`,
+  proposal: (at: number) => `The proposal is to review at ${at}.`,
+  proposedFail: (at: number) => `Parts would fail at ${at}.`,
+  atThreshold: 'At this threshold',
+  source: 'Source',
+  sources: {
+    chosen: 'Test images',
+    held_out: 'Taught, held out',
+    recorded: 'Kept from the line',
+    learned: 'Taught, no fair test',
+    line: 'Latest parts',
+  },
+  flagged: 'Good, flagged',
+  missed: 'Bad, passed',
+  outOf: (n: number, of: number) => `${n} of ${of}`,
+  upTo: (percent: number) => `up to ${percent} %`,
+  undecided: (flagged: number, of: number) =>
+    `Parts that nobody has decided: ${flagged} of ${of} flagged.`,
+  limitHint:
+    '“Up to” is the limit at 95 % confidence. It is too low if you choose the threshold on these same images, and an unknown kind of defect may score lower.',
+  keepsShare: (percent: number, parts: number) =>
+    `Learning keeps your choice: a new model may flag ${percent} % of good parts, as measured on ${parts}.`,
+  marginNotKept: (parts: number) =>
+    `This threshold flags none of the ${parts} good parts that learning uses. A new model’s threshold will lie just above all good scores, so your margin is not kept.`,
+  save: 'Save and release',
+  releaseDraft: 'Release the draft with this threshold',
+  saved: 'Released. The new version is active at all stations.',
   noScore: (n: number) => `${n} without a score`,
   truth: {
     good: 'Good',
-    defective: 'Defective',
+    defective: 'Bad',
     other_defect: 'Other defect',
     undecided: 'Undecided',
   },
@@ -25,9 +57,6 @@ export const en = {
   rejectAt: 'Fail at',
   reject: 'Fail automatically',
   reset: 'Reset',
-  chartHint: 'Drag a line, or use the arrow keys (with Shift: 0.001). Each row has its own scale.',
-  floor: (at: number) => `Scores below ${at} (report_at) are not recorded.`,
-  proposal: 'Proposal:',
   useProposal: 'Use the proposal',
   noProposal: 'No proposal yet: it needs 5 parts with a scored defect of this class.',
   wouldHave: (n: number) => `What would have happened to ${count(n, 'part')}`,
@@ -54,15 +83,11 @@ export const en = {
   },
   onlyKnown:
     'Only defects that operators found can count as missed. Undecided parts may have more.',
-  more: (n: number) => `and ${n} more`,
   reason: 'Reason for the change',
   accept: (risks: string[]) => `I accept: ${risks.join('; ')}`,
-  save: 'Save as a new revision',
   saving: 'Saving…',
   confirmedPasses: (score: string) =>
     `a confirmed defect that scored ${score} is no longer flagged`,
   cannotSave: (name: string) =>
     `Only an engineer with access to all lines may save. In the recipe, class ${name} needs:`,
-  saved: (revision: number) => `Saved. Revision ${revision} is active for all nodes.`,
-  history: 'Changes',
 }

@@ -6,18 +6,11 @@ export const en = {
   words,
   allModels: 'All models',
   tabs: {
-    tests: 'Test images',
     replays: 'Replays',
-    revisions: 'Revisions',
     containment: 'Containment',
-    thresholds: 'Thresholds',
-    learning: 'Learning',
     models: 'Model versions',
-    checks: 'Checks',
-    run: 'Run',
   },
   revision: (n: number) => `Revision ${n}`,
-  activeRevision: (n: number) => `Revision ${n} (active)`,
   draft: (id: number | string) => `Draft ${id}`,
   openDrafts: (n: number) => count(n, 'draft'),
   active: 'Active',
@@ -33,7 +26,7 @@ export const en = {
   onlyAllLines: 'Replay reports cover all lines, and your account is limited to some of them.',
   summary: {
     retired: 'This product is retired. No station can use it. Its history is kept.',
-    notReleased: 'No revision has been released.',
+    notReleased: 'No version has been released.',
   },
   frames: {
     from: 'From',
@@ -43,24 +36,32 @@ export const en = {
     station: 'Station',
     all: 'all',
   },
+  version: (n: number) => `Version ${n}`,
+  activeVersion: (n: number) => `Version ${n} (active)`,
   history: {
-    title: 'Revisions',
-    name: 'Revision',
+    title: 'Released versions',
+    name: 'Version',
     showAll: (n: number) => `Show all ${n}`,
+    changed: 'What changed',
+    changes: {
+      rollback: 'Rollback',
+      checksChanged: 'Checks',
+      modelChanged: 'Model',
+      thresholdsChanged: 'Threshold',
+    },
   },
   rollback: {
     action: 'Roll back',
     toThis: 'Roll back to this',
-    title: (n: number) => `Roll back to revision ${n}`,
+    title: (n: number) => `Roll back to version ${n}`,
     bringBack: 'Bring back',
     bringBackTitle: (name: string) => `Bring back ${name}`,
-    effect: (n: number) => `All stations will inspect with the content of revision ${n}.`,
+    effect: (n: number) =>
+      `All stations will inspect with the checks, thresholds and models of version ${n}.`,
     oneStep:
-      'One step back needs no replay and no second person. It may pass a defect that was confirmed since. ' +
-      'A model version that was released with the present revision goes back too.',
+      'One step back needs no test and no second person. It may pass a defect that was confirmed since.',
     further:
-      'This is more than one step back, so it is checked like a new change. ' +
-      'If the gate objects, the change is kept as a draft.',
+      'This is more than one step back, so it is checked like a new change. If the gate objects, the change is kept as a draft.',
   },
   retire: {
     action: 'Retire',
@@ -92,6 +93,7 @@ export const en = {
       'The product has changed since this draft was saved, so the draft cannot be released. ' +
       'Open the product, and make the change again.',
     cannotJudge: 'This draft cannot inspect an image.',
+    test: 'See its mistakes',
     edit: 'Edit',
     discard: 'Discard',
     discardTitle: (id: number) => `Discard draft ${id}`,
@@ -119,7 +121,7 @@ export const en = {
     secondPerson: 'released by a second person',
     ready: 'Ready to release',
     meetsRule: 'The draft meets the release rule, and still finds the confirmed defects.',
-    losesNothing: 'The draft finds every confirmed defect that the active revision finds.',
+    losesNothing: 'The draft finds every confirmed defect that the active version finds.',
     nothingToCheck:
       'There was nothing to check it against: no release rule and no confirmed defect applies. ' +
       'A replay shows what it would change.',
@@ -137,13 +139,13 @@ export const en = {
       false_calls: (n, set) =>
         `It wrongly flags ${count(n, 'good image')} of test set ${set}. The release rule allows fewer.`,
       no_defects: () =>
-        'The release rule needs a test set with a defective image. Add one under Tests.',
+        'The release rule needs a test set with a defective image. Add one under Images.',
       no_good_images: () =>
-        'The release rule needs good images that the model was not taught from. Add some under Tests.',
+        'The release rule needs good images that the model was not taught from. Add some under Images.',
       not_judged: (n, set) =>
         `The replay could not judge ${count(n, 'image')} of test set ${set}. Run it again.`,
       passes_defects: (n) =>
-        `It would pass ${count(n, 'image')} with a confirmed defect that the active revision finds.`,
+        `It would pass ${count(n, 'image')} with a confirmed defect that the active version finds.`,
       calls_elsewhere: (n) =>
         `In ${count(n, 'image')} it misses the confirmed defect, although it flags another.`,
       refuses_images: (n) =>
@@ -176,7 +178,7 @@ export const en = {
   replays: {
     name: (id: string) => `Replay ${id}`,
     ofDraft: 'All replays of this draft',
-    none: 'There is no replay yet. A replay shows what a draft would change, before you release it.',
+    none: 'There is no replay yet. A replay tests a version on recorded parts, on live parts, or on a separate test set.',
     start: 'Run a replay',
     run: 'Start',
     effect:
@@ -195,7 +197,7 @@ export const en = {
     allReducedServe: (n: number) => `Reduced images: ${n}. They have the pixels that are needed.`,
     reducedLackPixels: (n: number) =>
       `Images that will stay unjudged: ${n}. They were kept reduced and lack pixels that are needed now, or their node is away.`,
-    noSets: 'This product has no test images yet. Add some under Tests, or use recorded images.',
+    noSets: 'This product has no test images yet. Add some under Images, or use recorded images.',
     setSize: (defective: number, good: number) => `${defective} defective, ${good} good`,
     onSet: (name: string) => `Test set ${name}`,
     share: 'Share of the parts, %',
@@ -222,9 +224,9 @@ export const en = {
     truths: (defective: number, good: number, unknown: number) =>
       `${defective} defective, ${good} good, ${unknown} undecided`,
     draft: 'Draft',
-    again: 'Judged again',
+    again: 'This test',
     missed: 'Defects passed',
-    escapes: 'Escapes, of independent defects',
+    escapes: 'Missed, of bad parts that a person chose',
     unknown: 'unknown',
     noIndependent:
       'The escape rate needs defects that no model has selected or learned. Add bad samples of your own to a test set.',
@@ -235,7 +237,7 @@ export const en = {
     rate: (n: number, of: number, percent: string) => `${n} of ${of} (${percent} %)`,
     interval: (low: string, high: string) => `95 % interval: ${low} to ${high} %`,
     times: (median: string, p99: string) => `${median} / ${p99} ms`,
-    overBudget: (n: number, of: number) => `${n} of ${of} over budget`,
+    overBudget: (n: number, of: number) => `${n} of ${of} timed images over budget`,
     states: {
       changed: (n: number) => `Changed: ${n}`,
       same: (n: number) => `Unchanged: ${n}`,
@@ -255,44 +257,6 @@ export const en = {
     newEscape: 'New escape',
     wasLearned: 'Taught image',
     wholeImage: 'Whole image',
-  },
-  tests: {
-    own: 'This set grows with the operators’ decisions. Every change is checked on its defects.',
-    other: 'This set contains only the images that people have added.',
-    empty: 'There is no image here yet.',
-    kind: 'Kind',
-    all: (n: number) => `All ${n}`,
-    kinds: {
-      escape: 'Escape',
-      defect: 'Defect',
-      false_call: 'False call',
-      good: 'Good',
-      undecided: 'Undecided',
-    },
-    missing: (n: number) => `Entries whose image is not kept, and cannot be replayed: ${n}.`,
-    dropped: (n: number) => `The set is full, and has dropped ${count(n, 'older image')}.`,
-    add: 'Add images',
-    addAction: 'Add',
-    source: 'Source',
-    sources: { files: 'Files', results: 'Parts that operators decided' },
-    files: {
-      good: 'Good images',
-      defect: 'Defective images',
-      chosen: (n: number) => `${n} chosen. You can also drop JPEG or PNG files here.`,
-      view: 'View',
-      reference: 'Template',
-    },
-    label: 'Name of a separate set',
-    labelHint: (name: string) => `For example “golden”. Empty: the images go into the set ${name}.`,
-    added: (added: number, known: number) => `Added: ${added}. Already in the set: ${known}.`,
-    noTruth: (n: number) => `Left out, because no decision says what the image shows: ${n}.`,
-    remove: 'Remove',
-    removeTitle: (name: string) => `Remove ${name} from the set`,
-    delete: 'Delete set',
-    deleteTitle: (name: string) => `Delete test set ${name}`,
-    removeEffect:
-      'Later releases are no longer checked on what you remove. ' +
-      'For a defective image, the audit log marks this as an override.',
   },
   models: {
     createProduct: 'Make a product',
@@ -365,7 +329,7 @@ export const en = {
     scope: 'Covers',
     plan: 'Find affected parts',
     planEffect:
-      'The active revision judges these recorded images again. You get a list, and no part is held yet.',
+      'The active version judges these recorded images again. You get a list, and no part is held yet.',
     needsRange: 'Enter a start time or a lot.',
     search: 'Find',
     states: {

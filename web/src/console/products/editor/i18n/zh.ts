@@ -61,9 +61,11 @@ export const zh: typeof en = {
     copy: '按行列复制',
     divide: '按行列分割',
     hints: {
-      copy: '适用于托盘、泡罩或组件。请将框放在左上角的位置。',
+      copy: '请将框放在左上角的位置并输入行数和列数，然后将大圆点拖到右下角的位置。',
       divide: '适用于大面积上的小缺陷。单元格可能漏检大缺陷，请同时保留对整个区域的检查。',
     },
+    firstPlace: '请拖出一个框，框住托盘左上角的位置。',
+    exactPitch: '精确间距',
     rows: '行数',
     columns: '列数',
     rowPitch: '行距（像素）',

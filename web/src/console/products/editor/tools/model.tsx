@@ -109,40 +109,44 @@ function ClassRule({ path, labels }: { path: Path; labels: string[] }) {
           setValue(yaml, [...path, key], value),
         )
     })
+  // A single rule for every defect leaves nothing to choose but its thresholds.
+  const isPlain = label === '*' && labels.length === 1 && kind === 'call'
   const score = { step: 0.05, placeholder: text.never }
   return (
     <div className="class-rule" role="group" aria-label={text.ruleFor(label)}>
-      <div className="rule-heading">
-        {label === '*' ? (
-          <b>{labels.length > 1 ? text.otherClasses : text.allClasses}</b>
-        ) : (
-          <NameSetting
-            label={text.className}
-            name={label}
-            taken={labels}
-            onRenamed={(name) => changeText((yaml) => renameKey(yaml, path, name), 'class name')}
-          />
-        )}
-        <Field label={text.rule}>
-          <select value={kind} onChange={({ target }) => setKind(target.value)}>
-            {Object.keys(ruleKinds).map((option) => (
-              <option key={option} value={option} disabled={option === 'count' && label === '*'}>
-                {text.ruleKinds[option]}
-              </option>
-            ))}
-          </select>
-        </Field>
-        {!readOnly && labels.length > 1 && (
-          <button
-            className="tool-button"
-            title={text.removeRule}
-            aria-label={text.removeRule}
-            onClick={() => changeText((yaml) => removeValue(yaml, path))}
-          >
-            <Trash2 size={17} />
-          </button>
-        )}
-      </div>
+      {!isPlain && (
+        <div className="rule-heading">
+          {label === '*' ? (
+            <b>{labels.length > 1 ? text.otherClasses : text.allClasses}</b>
+          ) : (
+            <NameSetting
+              label={text.className}
+              name={label}
+              taken={labels}
+              onRenamed={(name) => changeText((yaml) => renameKey(yaml, path, name), 'class name')}
+            />
+          )}
+          <Field label={text.rule}>
+            <select value={kind} onChange={({ target }) => setKind(target.value)}>
+              {Object.keys(ruleKinds).map((option) => (
+                <option key={option} value={option} disabled={option === 'count' && label === '*'}>
+                  {text.ruleKinds[option]}
+                </option>
+              ))}
+            </select>
+          </Field>
+          {!readOnly && labels.length > 1 && (
+            <button
+              className="tool-button"
+              title={text.removeRule}
+              aria-label={text.removeRule}
+              onClick={() => changeText((yaml) => removeValue(yaml, path))}
+            >
+              <Trash2 size={17} />
+            </button>
+          )}
+        </div>
+      )}
       {kind === 'call' && (
         <div className="pair">
           <NumberSetting label={text.reviewAt} {...at('review_at')} {...score} />

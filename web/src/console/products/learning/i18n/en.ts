@@ -1,14 +1,11 @@
-// The English texts of the Learning tab.
+// The English texts of learning from decisions.
 export const en = {
   version: (v: string) => `Version ${v}`,
   good: 'Good',
   working: 'Working. The line has priority, so this takes longer on a busy node.',
-  model: 'Model',
-  activeVersion: 'Active version',
-  trainingImages: 'Training images',
   recipes: 'Product',
-  latestVerdicts: 'Latest verdicts',
-  noFrames: (recipe: string) => `No frame has arrived for the product “${recipe}” yet.`,
+  model: (label: string, images: number) =>
+    `The active model ${label} has learned ${images} images.`,
   learning: 'Learning',
   learn: 'Learn from today’s decisions',
   decisions: (good: number, bad: number) =>
@@ -98,8 +95,5 @@ export const en = {
   lost: 'A confirmed defect that would pass',
   activate: (v: string) => `Activate version ${v}`,
   activated: (v: string) => `Version ${v} is active.`,
-  nothingTaught: 'No model of this product was taught, so none can learn from decisions.',
-  onlyEngineers:
-    'An engineer with access to all lines can let this product’s models learn from decisions.',
   step: 'Learn, and compare with the active version',
 }

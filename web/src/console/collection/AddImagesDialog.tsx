@@ -5,10 +5,11 @@ import type { TestSetAddition } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Field } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import type { TabProps } from './api.ts'
-import { FilePicker } from './FilePicker.tsx'
+import type { TabProps } from '../versions/api.ts'
+import { FilePicker } from '../versions/FilePicker.tsx'
 import { texts } from './i18n/index.ts'
-import { Choices, FramesFields, lastShift, toFilter } from './parts.tsx'
+import { Choices, FramesFields, lastShift, toFilter } from '../versions/parts.tsx'
+import { useViewChoice } from './AddImages.tsx'
 
 const sources = ['files', 'results'] as const
 
@@ -20,14 +21,11 @@ interface Props extends TabProps {
 
 /** Adds labelled files, or results that an operator has decided, to a test set. */
 export function AddImagesDialog({ recipe, user, set, onAdded, onClose }: Props) {
-  const text = useTexts(texts).tests
-  const { views = [], references = [] } = recipe.active ?? {}
+  const text = useTexts(texts)
+  const { shows, fields } = useViewChoice(recipe.active)
   const [source, setSource] = useState<(typeof sources)[number]>('files')
   const [label, setLabel] = useState(set.slice(recipe.name.length + 1))
   const [files, setFiles] = useState({ good: [] as File[], defect: [] as File[] })
-  // Where the references are named after the views, the view selects one.
-  const keys = references.filter((it) => !views.includes(it))
-  const [shows, setShows] = useState({ view: views[0] ?? '', reference: keys[0] ?? '' })
   const [frames, setFrames] = useState(lastShift)
 
   const send = (work: Work) => {
@@ -54,19 +52,6 @@ export function AddImagesDialog({ recipe, user, set, onAdded, onClose }: Props) 
       {text.files.chosen(files[truth].length)}
     </FilePicker>
   )
-  const select = (name: keyof typeof shows, options: string[]) =>
-    options.length > 1 && (
-      <Field label={text.files[name]}>
-        <select
-          value={shows[name]}
-          onChange={(event) => setShows({ ...shows, [name]: event.target.value })}
-        >
-          {options.map((it) => (
-            <option key={it}>{it}</option>
-          ))}
-        </select>
-      </Field>
-    )
   return (
     <FormDialog
       title={text.add}
@@ -84,8 +69,7 @@ export function AddImagesDialog({ recipe, user, set, onAdded, onClose }: Props) 
         <>
           {picker('good')}
           {picker('defect')}
-          {select('view', views)}
-          {select('reference', keys)}
+          {fields}
         </>
       ) : (
         <FramesFields value={frames} onChange={setFrames} />

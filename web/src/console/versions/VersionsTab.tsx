@@ -1,42 +1,56 @@
-// A recipe's drafts and revisions, and the changes that need no draft.
+// A product's tab "Versions": its drafts, its one history of releases, and the changes that need no draft.
 import { useState } from 'react'
 import { longCall } from '../../api/routes.ts'
-import type { Draft, Revision } from '../../wire.gen.ts'
+import type { Draft, Release } from '../../wire.gen.ts'
 import { ExportProduct } from '../products/Archive.tsx'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Card, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import { isOpen, isRetirement, linkTo, type RecipeHistory, type TabProps } from './api.ts'
-import { Comparison, RevisionChanges } from './Comparison.tsx'
+import { isOpen, linkTo, selectorsOf, type Tab, type RecipeHistory, type TabProps } from './api.ts'
+import { Comparison, keyOf, modelsOf, ReleaseChanges } from './Comparison.tsx'
+import { Anchor } from '../ui/Anchor.tsx'
+import { Containments } from './Containments.tsx'
+import { Models } from './Models.tsx'
+import { Replays } from './Replays.tsx'
 import { DraftStatus, DraftView } from './DraftView.tsx'
 import { texts } from './i18n/index.ts'
 import { Button, Stamp, throughGate } from './parts.tsx'
 
-/** How many revisions are listed until the user asks for all. */
+/** How many releases are listed until the user asks for all. */
 const shortList = 5
 
-/** The revision that a rollback brings back without the gate. */
-const previousOf = (recipe: RecipeHistory) =>
-  recipe.revisions.slice(1).find((it) => !isRetirement(it))
+/** The release that a rollback brings back without the gate. */
+const previousOf = ({ releases }: RecipeHistory) => releases?.slice(1).find((it) => !it.retired)
+
+/** Whether restoring a release would change anything. */
+function differsFromLatest({ revisions, releases }: RecipeHistory, release: Release): boolean {
+  const stateOf = (it: Release) =>
+    `${revisions.find(({ number }) => number === it.revision)?.digest} ${modelsOf(it)}`
+  return stateOf(release) !== stateOf(releases![0])
+}
 
 interface DialogProps extends TabProps {
   onClose(): void
 }
 
-function RollbackDialog({ recipe, user, to, reload, onClose }: DialogProps & { to: Revision }) {
+function RollbackDialog({ recipe, user, to, reload, onClose }: DialogProps & { to: Release }) {
   const text = useTexts(texts).rollback
   // The node refuses the change if somebody else makes one while the dialog is open.
   const [{ base, isPrevious }] = useState({
-    base: recipe.revisions[0],
+    base: recipe.releases![0],
     isPrevious: to.number === previousOf(recipe)?.number,
   })
   const submit = async (reason: string) => {
     const body = { base: base.number, to: to.number, by: user.by, reason }
-    const change = longCall('POST /v1/recipes/{name}/rollback', { path: recipe, body })
-    reload(await throughGate(change, recipe.name))
+    const change = longCall('POST /v1/recipes/{name}/releases/restore', {
+      path: { name: recipe.name },
+      body,
+    })
+    const done = await throughGate(change, recipe.name)
+    reload(done && { revision: { warning: done.warnings.join(' ') } })
   }
-  const retired = isRetirement(base)
+  const { retired } = base
   return (
     <FormDialog
       title={retired ? text.bringBackTitle(recipe.name) : text.title(to.number)}
@@ -46,7 +60,7 @@ function RollbackDialog({ recipe, user, to, reload, onClose }: DialogProps & { t
       onClose={onClose}
     >
       <p>{text.effect(to.number)}</p>
-      {!retired && <RevisionChanges recipe={recipe} from={base.number} to={to.number} />}
+      {!retired && <ReleaseChanges recipe={recipe} from={base} to={to} />}
       <p className="muted">{isPrevious ? text.oneStep : text.further}</p>
     </FormDialog>
   )
@@ -77,20 +91,19 @@ function RetireDialog({ recipe, user, reload, onClose }: DialogProps) {
   )
 }
 
-/** The buttons beside the tabs of Versions. */
-export function RecipeActions(props: TabProps) {
+function RecipeActions(props: TabProps) {
   const { recipe, user } = props
   const text = useTexts(texts)
-  const [dialog, setDialog] = useState<Revision | 'retire'>()
-  const [latest] = recipe.revisions
-  // After a rollback, the previous revision is the faulty one.
+  const [dialog, setDialog] = useState<Release | 'retire'>()
+  const latest = recipe.releases?.at(0)
+  // After a rollback, the previous release is the faulty one.
   const previous = !latest?.rollback && previousOf(recipe)
-  const retired = isRetirement(latest)
+  const retired = latest?.retired
   const close = () => setDialog(undefined)
   return (
     <>
       {user.canChange && recipe.active && <ExportProduct name={recipe.name} />}
-      {user.canChange && previous && previous.digest !== latest.digest && (
+      {user.canChange && previous && differsFromLatest(recipe, previous) && (
         <Button primary={retired} onClick={() => setDialog(previous)}>
           {retired ? text.rollback.bringBack : text.rollback.action}
         </Button>
@@ -140,42 +153,58 @@ function History(props: TabProps) {
   const { recipe, user } = props
   const text = useTexts(texts)
   const [all, setAll] = useState(false)
-  const [target, setTarget] = useState<Revision>()
-  const { revisions } = recipe
-  const [latest] = revisions
-  const state = (it: Revision) => {
-    if (isRetirement(it)) return <Status tone="neutral">{text.retired}</Status>
-    return it === latest && <Status tone="good">{text.active}</Status>
+  const [target, setTarget] = useState<Release>()
+  const { releases } = recipe
+  if (!releases) return null
+  const state = (it: Release) => {
+    if (it.retired) return <Status tone="neutral">{text.retired}</Status>
+    return it === releases[0] && <Status tone="good">{text.active}</Status>
   }
-  const name = (it: Revision) =>
-    isRetirement(it) ? (
-      text.revision(it.number)
+  const name = (it: Release) =>
+    it.retired ? (
+      text.version(it.number)
     ) : (
-      <a className="versions-link" href={linkTo(recipe.name, 'revisions', { to: `${it.number}` })}>
-        {text.revision(it.number)}
+      <a className="versions-link" href={linkTo(recipe.name, 'revisions', { to: keyOf(it) })}>
+        {text.version(it.number)}
       </a>
     )
-  const restore = (it: Revision) =>
+  const { changes } = text.history
+  const changed = (it: Release) =>
+    !it.retired && (
+      <span className="versions-stamp">
+        <b>
+          {(Object.keys(changes) as (keyof typeof changes)[])
+            .filter((key) => it[key])
+            .map((key) => changes[key])
+            .join(' · ')}
+        </b>{' '}
+        <span className="muted">
+          {[text.revision(it.revision), modelsOf(it)].filter(Boolean).join(' · ')}
+        </span>
+      </span>
+    )
+  const restore = (it: Release) =>
     user.canChange &&
-    !isRetirement(it) &&
-    it.digest !== latest.digest && (
-      <Button label={text.revision(it.number)} onClick={() => setTarget(it)}>
+    !it.retired &&
+    differsFromLatest(recipe, it) && (
+      <Button label={text.version(it.number)} onClick={() => setTarget(it)}>
         {text.rollback.toThis}
       </Button>
     )
-  const more = !all && revisions.length > shortList && (
-    <Button onClick={() => setAll(true)}>{text.history.showAll(revisions.length)}</Button>
+  const more = !all && releases.length > shortList && (
+    <Button onClick={() => setAll(true)}>{text.history.showAll(releases.length)}</Button>
   )
   return (
     <Card title={text.history.title} actions={more}>
       <Table
         label={text.history.title}
-        rows={all ? revisions : revisions.slice(0, shortList)}
+        rows={all ? releases : releases.slice(0, shortList)}
         keyOf={(it) => it.number}
         empty={text.summary.notReleased}
         columns={[
           { title: text.history.name, cell: name },
           { title: text.state, cell: state },
+          { title: text.history.changed, cell: changed },
           { title: text.by, cell: (it) => <Stamp by={it.author} at={it.time} /> },
           { title: text.reason, cell: (it) => it.reason },
           { title: text.actions, cell: restore, kind: 'actions' },
@@ -186,14 +215,32 @@ function History(props: TabProps) {
   )
 }
 
-export function Revisions(props: TabProps) {
+export function VersionsTab({ tab, ...props }: TabProps & { tab: Tab }) {
   const { recipe, params } = props
-  if (params.draft) return <DraftView key={params.draft} id={params.draft} {...props} />
   return (
-    <>
-      <Drafts recipe={recipe} />
-      <History {...props} />
-      <Comparison {...props} />
-    </>
+    <div className="card-stack versions">
+      <div className="button-row end">
+        <RecipeActions {...props} />
+      </div>
+      {params.draft ? (
+        <DraftView key={params.draft} id={params.draft} {...props} />
+      ) : (
+        <>
+          {recipe.drafts.some(isOpen) && <Drafts recipe={recipe} />}
+          <History {...props} />
+          <Comparison {...props} />
+          {recipe.drafts.length > 0 && !recipe.drafts.some(isOpen) && <Drafts recipe={recipe} />}
+          <Anchor isTarget={tab === 'replays'}>
+            <Replays {...props} />
+          </Anchor>
+          <Anchor isTarget={tab === 'containment'}>
+            <Containments {...props} />
+          </Anchor>
+          <Anchor isTarget={tab === 'models'}>
+            {selectorsOf(recipe.active).length > 0 && <Models {...props} />}
+          </Anchor>
+        </>
+      )}
+    </div>
   )
 }

@@ -1,0 +1,384 @@
+// The loop of teaching, testing and setting the threshold, from an empty node, on real images with the grade fine.
+// It takes minutes, so it runs only with the backbone: E2E_FINE_MODELS=DIR scripts/web.sh e2e collection-photos.
+import { copyFileSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import type { Locator, Page } from '@playwright/test'
+import type { Result } from '../src/wire.gen.ts'
+import { calledDefects, Kind } from './support/api.ts'
+import {
+  addImages,
+  countsOf,
+  drawBox,
+  expectTested,
+  long,
+  teachAgain,
+  tilesOf,
+} from './support/collection.ts'
+import { dataDir, fineModelsDir, screenshotDir } from './support/environment.ts'
+import { expect, test } from './support/fixtures.ts'
+import { beginProduct, Journey, openTab } from './support/journey.ts'
+import { modelsDir, type AssayNode } from './support/node.ts'
+import type { ReviewPage } from './support/review-page.ts'
+import { chooseGrade, filesIn } from './support/teaching.ts'
+
+const backbone = 'dinov2-small.onnx'
+
+test.skip(!fineModelsDir || !existsSync(dataDir), 'set E2E_FINE_MODELS and INSPECTION_DATA')
+test.setTimeout(4 * long.timeout)
+test.use({
+  operator: '',
+  viewport: { width: 1280, height: 800 },
+  nodeSetup: {
+    cameras: true,
+    prepare: async (node) => cpSync(join(fineModelsDir!, backbone), node.path(modelsDir, backbone)),
+  },
+})
+
+// Without a GPU, the browser's own animation of a progress bar takes as much CPU as the teaching.
+test.beforeEach(({ page }) =>
+  page.addInitScript(() => {
+    const sheet = new CSSStyleSheet()
+    sheet.replaceSync('progress:indeterminate { appearance: none }')
+    document.adoptedStyleSheets = [sheet]
+  }),
+)
+
+const photos = (folder: string) =>
+  filesIn(dataDir, 'teach', folder).filter((it) => it.endsWith('.jpg'))
+const print = (line: string) => process.stdout.write(`${line}\n`)
+
+/** Takes a screenshot in each language, with an element at the top. */
+async function look(review: ReviewPage, name: string, top?: Locator) {
+  if (!screenshotDir) return
+  await top?.evaluate((it) => it.scrollIntoView())
+  for (const language of ['en', 'zh']) {
+    await review.page.waitForFunction(() =>
+      [...document.images].every(
+        (it) =>
+          it.complete ||
+          !it.checkVisibility() ||
+          Math.abs(it.getBoundingClientRect().top) > innerHeight,
+      ),
+    )
+    await review.screenshot(`images-${name}-${language}`)
+    await review.toggleLanguageAndTheme()
+  }
+}
+
+async function teachFirst(review: ReviewPage, name: string, good: string[]) {
+  const { page } = review
+  await beginProduct(page, name, good[0], /^Surface/)
+  await page.getByLabel('Images of good parts').setInputFiles(good.slice(1))
+  await expect(page.getByText(`${good.length} of ${good.length} chosen`)).toBeVisible()
+  await chooseGrade(review, 'fine')
+  await review.button('Teach').click()
+  await expect(review.button('Create and test')).toBeEnabled(long)
+  await look(review, `${name}-taught`)
+  await review.button('Create and test').click()
+  await expectTested(review)
+}
+
+/** The mistakes on the commutator's 79 test images, once a table counts them all. */
+async function mistakesIn(page: Page, table: string) {
+  const cells = countsOf(page, table)
+  await expect(cells).toHaveText([/ of 40$/, / of 39$/], long)
+  const [flagged, missed] = (await cells.allInnerTexts()).map((it) => parseInt(it))
+  return { flagged, missed }
+}
+
+async function markCracks(review: ReviewPage) {
+  const { images, annotations } = JSON.parse(
+    readFileSync(join(dataDir, 'teach/commutator/train/defect/annotations.json'), 'utf8'),
+  ) as {
+    images: { id: number; file_name: string; width: number; height: number }[]
+    annotations: { image_id: number; bbox: number[] }[]
+  }
+  await review.button('Mark the defects in 9 images').click()
+  for (let n = 1; n <= 9; n++) {
+    await expect(review.dialog).toContainText(`Image ${n} of 9`)
+    const name = await review.dialog.getByRole('heading').innerText()
+    const { id, width, height } = images.find((it) => it.file_name === name)!
+    for (const { bbox } of annotations.filter((it) => it.image_id === id)) {
+      await drawBox(review, [width, height], bbox)
+    }
+    if (n === 1) await look(review, 'mark')
+    await review.button(n < 9 ? 'Next' : 'Close').click()
+  }
+}
+
+/** One drag to the right, which stops as soon as the counts beside the chart are good enough. */
+async function dragUntil(page: Page, maxFlagged: number) {
+  const slider = page.getByRole('slider', { name: 'Review at' })
+  await page.locator('.thresholds').evaluate((it) => it.scrollIntoView())
+  const axis = (await slider.locator('..').boundingBox())!
+  const { x, y } = (await slider.getByText('Review at').boundingBox())!
+  await page.mouse.move(x + 9, y + 9)
+  await page.mouse.down()
+  for (let step = 1; step <= 40; step++) {
+    const before = await slider.getAttribute('aria-valuenow')
+    await page.mouse.move(x + 9 + (step * axis.width) / 100, y + 9)
+    await expect(slider).not.toHaveAttribute('aria-valuenow', before!)
+    if ((await mistakesIn(page, 'At this threshold')).flagged <= maxFlagged) break
+  }
+  await page.mouse.up()
+  print(`dragged to ${await slider.getAttribute('aria-valuenow')}`)
+}
+
+async function release(review: ReviewPage, reason: string) {
+  const { page } = review
+  await page.getByLabel('Reason for the change').fill(reason)
+  for (const consent of await page.getByLabel(/^I accept/).all()) await consent.check()
+  await review.button(/^Release the draft/).click()
+  const outcome = page.locator('.thresholds').locator('[role=status], [role=alert]')
+  expect(await outcome.innerText(long)).toContain('Released.')
+}
+
+async function openFolder(review: ReviewPage): Promise<string> {
+  await openTab(review.page, 'Run')
+  await review.button('Use a folder').click()
+  return review.page.getByTestId('folder').innerText()
+}
+
+async function resultsOf(node: AssayNode, count: number): Promise<Result[]> {
+  const list = () => node.results('page_size=1000')
+  await expect.poll(async () => (await list()).length, { ...long, intervals: [2000] }).toBe(count)
+  await node.waitForImages()
+  return list()
+}
+
+/** Encodes a photo again, mirrored or as a PNG. */
+async function convert(page: Page, file: string, to: 'mirrored' | 'png'): Promise<Buffer> {
+  const url = await page.evaluate(
+    async ([base64, kind]) => {
+      const image = await createImageBitmap(
+        new Blob([Uint8Array.from(atob(base64), (it) => it.charCodeAt(0))]),
+      )
+      const canvas = Object.assign(document.createElement('canvas'), {
+        width: image.width,
+        height: image.height,
+      })
+      const context = canvas.getContext('2d')!
+      if (kind === 'png') {
+        context.drawImage(image, 0, 0)
+        return canvas.toDataURL()
+      }
+      context.scale(-1, 1)
+      context.drawImage(image, -image.width, 0)
+      return canvas.toDataURL('image/jpeg', 0.95)
+    },
+    [readFileSync(file, 'base64'), to],
+  )
+  return Buffer.from(url.split(',')[1], 'base64')
+}
+
+/** Plays the operator, who knows the truth from the serial. */
+async function decide(node: AssayNode, result: Result) {
+  const isBad = result.frame.serial.includes('defect')
+  const called = calledDefects(result).map(({ id }) => ({
+    id: `${id}`,
+    defectId: id,
+    kind: isBad ? Kind.real : Kind.falseCall,
+  }))
+  const dispositions =
+    called.length > 0 ? called : [{ id: 'part', kind: isBad ? Kind.judgedBad : Kind.judgedGood }]
+  await node.post(`v1/results/${result.id}/dispositions`, { operator: 'Wang Fang', dispositions })
+}
+
+test('commutators are taught, tested, improved, run and learned', async ({
+  node,
+  page,
+  review,
+}) => {
+  const job = await Journey.start(page, node.url)
+  const result = review.section('Test result')
+  const top = page.locator('.card-stack').first()
+
+  const first = await test.step('teach, add the test images, and see the mistakes', async () => {
+    await teachFirst(review, 'commutator', photos('commutator/train/good'))
+    await addImages(page, 'Good images for testing', photos('commutator/test/good'))
+    await addImages(page, 'Bad images for testing', photos('commutator/test/defect'))
+    await look(review, 'testing')
+    const mistakes = await mistakesIn(page, 'Test result')
+    await expect(tilesOf(page, 'Mistakes').first()).toBeInViewport()
+    await job.endJob('see the mistakes', 14)
+    await look(review, 'mistakes')
+    await job.uncounted(async () => {
+      await tilesOf(page, 'Mistakes').first().click()
+      await expect(page.getByLabel('Heatmap')).toBeChecked()
+      await look(review, 'mistake')
+      await review.button('Close').click()
+    })
+    return mistakes
+  })
+  print(`good parts only: ${JSON.stringify(first)}`)
+
+  const dragged = await test.step('add bad parts, teach again, drag, and release', async () => {
+    await addImages(page, 'Bad images for teaching', photos('commutator/train/defect'))
+    await expect(page.getByText('Also a test image')).toContainText('001.jpg')
+    await job.uncounted(() => markCracks(review))
+    await teachAgain(review)
+    await look(review, 'draft', top)
+    await expect(page.locator('.thresholds')).toContainText('commutator@2')
+    print(`with bad parts: ${JSON.stringify(await mistakesIn(page, 'At this threshold'))}`)
+    await dragUntil(page, 4)
+    const mistakes = await mistakesIn(page, 'At this threshold')
+    print(`after the drag: ${JSON.stringify(mistakes)}`)
+    print(await page.getByText(/Learning keeps your choice|margin is not kept/).innerText())
+    await review
+      .button(/^Good, 0/)
+      .last()
+      .click()
+    await expect(tilesOf(page, /^Good, 0/)).not.toHaveCount(0)
+    await look(review, 'threshold', page.locator('.thresholds'))
+    await release(review, 'Taught with cracks')
+    await job.endJob('improve and release', 12)
+    expect(mistakes.flagged).toBeLessThanOrEqual(4)
+    expect.soft(mistakes.missed).toBeLessThanOrEqual(first.missed)
+    expect
+      .soft(readFileSync(node.modelPath('commutator@2', 'model.yaml'), 'utf8'))
+      .toContain('grade fine')
+    return mistakes
+  })
+
+  const folder = await test.step('a station gives the predicted verdicts', async () => {
+    await expect(result).not.toContainText('→')
+    await expect.poll(() => mistakesIn(page, 'Test result')).toEqual(dragged)
+    for (const more of await result.getByRole('button', { name: 'Show more' }).all()) {
+      await more.click()
+    }
+    const tiles = await tilesOf(page, 'Mistakes').filter({ hasText: 'For testing' }).allInnerTexts()
+    const predicted = tiles.map(
+      (it) => `${it.includes('Good') ? 'good' : 'defect'}-${it.slice(0, 3)}`,
+    )
+    const path = await openFolder(review)
+    for (const kind of ['good', 'defect']) {
+      for (const file of photos(`commutator/test/${kind}`)) {
+        copyFileSync(file, join(path, `${kind}-${basename(file)}`))
+      }
+    }
+    const wrong = (await resultsOf(node, 79))
+      .filter(
+        ({ frame, effective }) =>
+          effective.verdict !==
+          (frame.serial.startsWith('good') ? 'VERDICT_PASS' : 'VERDICT_REVIEW'),
+      )
+      .map(({ frame }) => frame.serial)
+    print(`misjudged at the station: ${wrong.sort()}; predicted: ${predicted.sort()}`)
+    expect.soft(wrong).toEqual(predicted)
+    await look(review, 'station')
+    return path
+  })
+
+  await test.step('learning keeps the choice, and is rolled back', async () => {
+    // The data set has no further parts, and test images are never learned, so mirror images stand in for new parts.
+    // The first bad image is left out, because it is also a test image.
+    const parts = {
+      good: photos('commutator/train/good').slice(0, 20),
+      defect: photos('commutator/train/defect').slice(1, 6),
+    }
+    for (const [kind, files] of Object.entries(parts)) {
+      for (const file of files) {
+        writeFileSync(
+          join(folder, `new-${kind}-${basename(file)}`),
+          await convert(page, file, 'mirrored'),
+        )
+      }
+    }
+    for (const it of await resultsOf(node, 104)) {
+      if (it.effective.verdict !== 'VERDICT_PASS') await decide(node, it)
+    }
+    await openTab(page, 'Images')
+    await review.button('Learn from today’s decisions').click()
+    const learning = review.section('Learning')
+    print(`learning: ${await learning.locator('.badge').innerText(long)}`)
+    await look(review, 'learned', learning)
+    await review.button(/^Activate version/).click()
+    await expect(page.locator('.thresholds')).toContainText('commutator@3', long)
+    const learned = await mistakesIn(page, 'Test result')
+    print(`after learning: ${JSON.stringify(learned)}`)
+    expect.soft(learned.flagged).toBeLessThanOrEqual(dragged.flagged + 2)
+
+    await openTab(page, 'Versions')
+    await review.button('Roll back').click()
+    await review.dialog.getByLabel('Reason').fill('Back to my own model')
+    await page.keyboard.press('Enter')
+    await expect(
+      page.getByRole('table', { name: 'Released versions' }).locator('tbody tr'),
+    ).toHaveText([
+      /^Version 4ActiveRollback.*commutator@2/,
+      /^Version 3.*Model.*commutator@3/,
+      /^Version 2.*Model · Threshold.*commutator@2/,
+      /^Version 1/,
+    ])
+    await look(review, 'versions')
+    await openTab(page, 'Images')
+    await expect(page.locator('.thresholds')).toContainText('commutator@2')
+    await expect.poll(() => mistakesIn(page, 'Test result'), long).toEqual(dragged)
+  })
+  await page.getByRole('link', { name: 'Products' }).click()
+  await expect(page.getByRole('link', { name: 'commutator Active' })).toContainText(
+    /of 104 parts.*of 39 bad/,
+  )
+  await look(review, 'products')
+})
+
+test('capsules are collected from a folder, confirmed and taught', async ({
+  node,
+  page,
+  review,
+}) => {
+  const good = photos('capsule/train/good')
+  const job = await Journey.start(page, node.url)
+  const result = review.section('Test result')
+  await teachFirst(review, 'capsule', good.slice(0, 20))
+  await job.endJob('first teaching', 14)
+  await expect(result).toContainText('Teach more good parts')
+
+  await review.button('Collect from the line').click()
+  await page.getByLabel('Number of parts').fill('140')
+  await look(review, 'collect')
+  await review.button('Collect the next 140 parts').click()
+  await expect(page.getByText('Waiting for 140 more parts')).toBeVisible()
+  const folder = await openFolder(review)
+  // These JPEGs are smaller than a reduced image, so a node keeps them whole anyway (ADR 0102). A PNG arrives as raw pixels, as from a camera.
+  const send = async (files: string[], prefix = '') => {
+    for (const file of files) {
+      writeFileSync(
+        join(folder, `${prefix}${basename(file, '.jpg')}.png`),
+        await convert(page, file, 'png'),
+      )
+    }
+  }
+  await send(good.slice(20))
+  job.clicks.push('(copy the files)')
+  const formatsOf = (results: Result[]) => results.map(({ image }) => image?.format)
+  expect(new Set(formatsOf(await resultsOf(node, 140)))).toEqual(new Set(['IMAGE_FORMAT_RAW']))
+  // Once it has collected 140, the node keeps passed frames reduced again.
+  await send(photos('capsule/test/good').slice(0, 6), 'later-')
+  const later = formatsOf((await resultsOf(node, 146)).slice(0, 6))
+  print(`later frames: ${later}`)
+  expect(later).toContain('IMAGE_FORMAT_REDUCED')
+
+  await openTab(page, 'Images')
+  await expect(review.section('140 images to confirm')).toBeVisible(long)
+  await expect(review.button(/^Confirm these/)).toBeEnabled(long)
+  const scores = (await tilesOf(page, 'Collected images').locator('b').allInnerTexts()).map(Number)
+  expect(scores).toEqual(scores.toSorted((a, b) => b - a))
+  await look(review, 'confirm')
+  for (const left of [140, 92, 44]) {
+    await review
+      .section(`${left} images to confirm`)
+      .getByRole('button', { name: /^Confirm these/ })
+      .click()
+  }
+  await expect(review.button('For teaching 160')).toBeVisible()
+  await teachAgain(review)
+  await expect(countsOf(page, 'At this threshold', 'Taught, held out')).toHaveText([/ of 1[56]\d$/])
+  print(
+    `capsules flagged, held out: ${await countsOf(page, 'Test result', 'Taught, held out').innerText()}`,
+  )
+  await expect(result).toContainText('Add more bad parts')
+  await expect(result).not.toContainText('Teach more good parts')
+  await look(review, 'capsules', page.locator('.card-stack').first())
+  await job.endJob('collect, confirm and teach again', 14)
+})

@@ -1,0 +1,139 @@
+// A product's collection, on rendered covers. collection-photos.spec.ts does the same jobs on real images.
+import { basename } from 'node:path'
+import { auditConsole } from './support/audit.ts'
+import {
+  addImages,
+  countsOf,
+  drawBox,
+  expectTested,
+  teachAgain,
+  tilesOf,
+} from './support/collection.ts'
+import { expect, test } from './support/fixtures.ts'
+import { openTab } from './support/journey.ts'
+import { chooseGrade, dropImages, filesIn, submit, teachingHash } from './support/teaching.ts'
+
+test.use({
+  viewport: { width: 1280, height: 800 },
+  nodeSetup: {
+    async prepare(node) {
+      await node.cli(['render', '--covers', 'covers'])
+    },
+  },
+})
+
+test('images are tested, relabelled, collected and taught on one tab', async ({
+  node,
+  page,
+  review,
+}) => {
+  test.slow()
+  const covers = (kind: string) => filesIn(node.path('covers', kind))
+  const [mislabelled, ...bad] = covers('defective')
+  const advice = page.getByRole('list', { name: 'What would help next' })
+  const giveReason = async (title: string) => {
+    const dialog = page.getByRole('dialog', { name: title })
+    await dialog.getByLabel('Reason').fill('A test')
+    await page.keyboard.press('Enter')
+    await expect(dialog).toBeHidden()
+  }
+  await review.open(node, { hash: teachingHash('lid') })
+  await chooseGrade(review, 'fast')
+  await page.getByLabel('Seconds from one part').fill('60')
+  await dropImages(review, covers('good').slice(0, 10))
+  await submit(review, 'Teach')
+  await submit(review, 'Create and test')
+
+  await test.step('a wrong label is the first mistake', async () => {
+    await addImages(page, 'Good images for testing', [mislabelled])
+    await addImages(page, 'Bad images for testing', bad)
+    await expectTested(review, 14)
+    await expect(countsOf(page, 'Test result')).toHaveText(['1 of 1', '0 of 3'])
+    await expect(advice).toContainText(/good parts. You have 10.*bad parts.*You have 3/)
+    await auditConsole(review, 'images-covers')
+    await tilesOf(page, 'Mistakes').first().click()
+    await expect(review.dialog).toContainText(basename(mislabelled))
+    await expect(review.dialog.getByLabel('Heatmap')).toBeChecked()
+    await review.button('Label as bad').click()
+  })
+
+  await test.step('removing a box needs a reason', async () => {
+    await page.getByLabel('Mark defects').check()
+    await drawBox(review, [480, 480], [200, 200, 60, 40])
+    await auditConsole(review, 'images-box', { quick: true })
+    await review.button('Remove the boxes').click()
+    await giveReason('Remove the boxes: 1 image')
+    await expect(page.locator('.marked-defect')).toHaveCount(0)
+    await review.button('Close').click()
+    await expect(countsOf(page, 'Test result')).toHaveText(['0 of 4'])
+  })
+
+  await test.step('a test image is taught only once it is moved, with a reason', async () => {
+    await addImages(page, 'Bad images for teaching', [bad[0]])
+    await expect(page.getByText('Also a test image')).toContainText(basename(bad[0]))
+    for (const file of bad.slice(0, 2)) await page.getByLabel(`Select ${basename(file)}`).check()
+    await review.button('Use for teaching').click()
+    await giveReason('Use for teaching: 2 images')
+    await expect(review.button('For teaching 12')).toBeVisible()
+  })
+
+  await test.step('parts of the line are good only once they are confirmed', async () => {
+    await review.button('Collect from the line').click()
+    await page.getByLabel('Number of parts').fill('3')
+    await review.button('Collect the next 3 parts').click()
+    await expect(page.getByText('Waiting for 3 more parts')).toBeVisible()
+    await node.stream(covers('good').slice(10, 14), { recipe: 'lid', line: 'L1', station: 'lids' })
+    await expectTested(review, 17)
+    await expect(review.button('Good 10')).toBeVisible()
+    await review.button('Confirm these 3 as good').click()
+    await expect(review.button('Good 13')).toBeVisible()
+  })
+
+  await test.step('a new model and its threshold are one release', async () => {
+    await teachAgain(review)
+    // Both versions are counted on the same parts.
+    await expect(countsOf(page, 'Test result').locator('..')).toHaveText('0 of 2 → 0 of 2')
+    await expect(countsOf(page, 'At this threshold', 'Taught, held out')).toHaveText([
+      /of 13$/,
+      /of 2$/,
+    ])
+    await page.getByRole('slider', { name: 'Review at' }).press('ArrowRight')
+    await expect(page.getByText(/Learning keeps your choice|margin is not kept/)).toBeVisible()
+    await page.getByLabel('Reason for the change').fill('More parts')
+    for (const consent of await page.getByLabel(/^I accept/).all()) await consent.check()
+    await review.button(/^Release the draft/).click()
+    await expect(page.getByText('Released. The new version')).toBeVisible()
+    await openTab(page, 'Versions')
+    await expect(page.getByRole('row', { name: /^Version 2 Active/ })).toContainText(
+      /Model · Threshold.*lid@2/,
+    )
+  })
+
+  await test.step('the export warns before the download', async () => {
+    const json = { imageBytes: `${2 ** 31}`, roomBytes: `${2 ** 29}`, imagesFit: false }
+    await page.route('**/archive/preview', (route) => route.fulfill({ json }))
+    await review.button('Export product').click()
+    await expect(review.dialog).toContainText(/will not fit.*2048 MiB.*512 MiB/)
+    await review.button('Cancel').click()
+  })
+
+  await test.step('a dialog that is left by the Back button does not block the page', async () => {
+    await openTab(page, 'Images')
+    await review.button('Collect from the line').click()
+    await page.goBack()
+    await expect(page.locator('dialog:modal')).toHaveCount(0)
+  })
+
+  await test.step('the editor teaches from the collection too', async () => {
+    await openTab(page, 'Checks')
+    await review.button('Teach again').click()
+    await review.dialog.getByRole('button', { name: 'Teach', exact: true }).click()
+    await expect(review.dialog).toContainText(/flagged \d+ of 13 good parts/)
+    await review.button('Done').click()
+  })
+
+  await page.getByRole('link', { name: 'Products' }).click()
+  const tile = page.getByRole('link', { name: 'lid Active' })
+  await expect(tile).toContainText(/L1 \/ lids.* % of 4 parts.*Found 2 of 2 bad parts/)
+  await expect(tile.locator('img')).not.toHaveJSProperty('naturalWidth', 0)
+})

@@ -1,0 +1,50 @@
+// Helpers for a product's tab Images.
+import { expect, type Page } from '@playwright/test'
+import { placeOf } from './editor.ts'
+import { waitTimeout } from './environment.ts'
+import type { ReviewPage } from './review-page.ts'
+
+/** For a wait that includes teaching, or judging a whole collection. */
+export const long = { timeout: 5 * waitTimeout }
+
+export async function addImages(page: Page, input: string, files: string[]): Promise<void> {
+  const answered = page.waitForResponse('**/v1/testsets/*/files')
+  await page.getByLabel(input, { exact: true }).setInputFiles(files)
+  await answered
+  await expect(page.getByText(/^Added: /)).toBeVisible()
+}
+
+/** Waits until the collection has so many images, and all of them are tested. */
+export async function expectTested(
+  review: ReviewPage,
+  images: number | string = '\\d+',
+): Promise<void> {
+  await expect(review.button(new RegExp(`^All ${images}$`))).toBeVisible(long)
+  await expect(review.page.getByRole('progressbar')).toHaveCount(0, long)
+}
+
+export async function teachAgain(review: ReviewPage): Promise<void> {
+  const answered = review.page.waitForResponse('**/v1/collections/*/teach', long)
+  await review.button('Teach again').click()
+  const response = await answered
+  expect(response.ok(), response.ok() ? undefined : await response.text()).toBe(true)
+  await expect(review.page.getByText('Active version → draft')).toBeVisible()
+  await expectTested(review)
+}
+
+/** Drags a box in the open image, and waits until the box is saved. The size and the box are in pixels of the image. */
+export async function drawBox(review: ReviewPage, size: number[], [x, y, width, height]: number[]) {
+  const stage = review.dialog.locator('.drawing').getByRole('application')
+  const boxes = review.dialog.locator('.marked-defect')
+  const from = await placeOf(review.page, size, x, y, stage)
+  const before = await boxes.count()
+  await review.drag(from, await placeOf(review.page, size, x + width, y + height, stage))
+  await expect(boxes).toHaveCount(before + 1)
+}
+
+/** The cells "Good, flagged" and "Bad, passed" of a source in one of the two tables. */
+export const countsOf = (page: Page, table: string, source = 'Test images') =>
+  page.getByRole('table', { name: table }).getByRole('row', { name: source }).locator('b')
+
+export const tilesOf = (page: Page, name: string | RegExp) =>
+  page.getByRole('list', { name }).getByRole('button')

@@ -1,0 +1,121 @@
+// Images from the line: keeping the next parts whole, and confirming them.
+import { useState } from 'react'
+import { longCall } from '../../api/routes.ts'
+import { useRequest } from '../../ui/hooks.ts'
+import type { CollectionSummary } from '../../wire.gen.ts'
+import { FormDialog } from '../ui/FormDialog.tsx'
+import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
+import { Button } from '../versions/parts.tsx'
+import { useTexts } from '../ui/useTexts.ts'
+import { texts } from './i18n/index.ts'
+import { useShownSet, type ShownSet } from './context.ts'
+import { ImageGrid } from './ImageGrid.tsx'
+import { actions, hasImage, labelOf, type Entry } from './images.ts'
+
+/** The number of good parts from which the node no longer advises more. */
+export const advisedGoodParts = 150
+
+const collect = ({ name, user, reload }: ShownSet, next: number) =>
+  longCall('POST /v1/collections/{recipe}/collect', {
+    path: { recipe: name },
+    body: { next, by: user.by },
+  }).then(reload)
+
+export function CollectButton({ summary }: { summary: CollectionSummary }) {
+  const text = useTexts(texts).collect
+  const set = useShownSet()
+  const [count, setCount] = useState<string>()
+  const proposed = Math.max(advisedGoodParts - summary.goodTeachingParts, 20)
+  return (
+    <>
+      <Button onClick={() => setCount(`${proposed}`)}>{text.title}</Button>
+      {count !== undefined && (
+        <FormDialog
+          title={text.title}
+          submit={text.start(Number(count))}
+          onSubmit={() => collect(set, Number(count))}
+          onClose={() => setCount(undefined)}
+        >
+          <p>{text.effect}</p>
+          <Field label={text.count} hint={text.countHint}>
+            <input
+              type="number"
+              required
+              min={1}
+              max={1000}
+              value={count}
+              onChange={({ target }) => setCount(target.value)}
+            />
+          </Field>
+        </FormDialog>
+      )}
+    </>
+  )
+}
+
+/** The images without a label. One press confirms only those that are on the page. */
+export function Collected({ summary }: { summary: CollectionSummary }) {
+  const text = useTexts(texts).collect
+  const set = useShownSet()
+  const { name, user } = set
+  const request = useRequest()
+  const entries = set.entries
+    .filter(({ item }) => labelOf(item) === 'unlabelled')
+    .sort((a, b) => b.score! - a.score!)
+  if (entries.length + summary.toCollect === 0) return null
+
+  // While images arrive or get their scores, one that nobody has seen could slip into the grid.
+  const isMoving =
+    summary.toCollect > 0 ||
+    (!summary.problem && entries.some(({ outcome }) => outcome === 'TEST_OUTCOME_PENDING'))
+  const confirm = (shown: Entry[]) =>
+    request.run(async () => {
+      for (const isReserved of [false, true]) {
+        const items = shown
+          .filter(({ item }) => hasImage(item) && isReserved === (item.use === 'IMAGE_USE_TESTING'))
+          .map(({ item }) => item.id)
+        const teaches = !isReserved && summary.taughtTools.length > 0
+        const body = {
+          items,
+          ...actions.good.change,
+          ...(teaches && actions.teaching.change),
+          by: user.by,
+        }
+        if (items.length > 0) {
+          await longCall('POST /v1/testsets/{name}/items/update', { path: { name }, body })
+        }
+      }
+      set.reload()
+    })
+  return (
+    <Card title={text.toConfirm(entries.length)}>
+      {summary.toCollect > 0 && (
+        <Note tone="neutral">
+          <div className="button-row">
+            <p className="grow" role="status">
+              {text.waiting(summary.toCollect)}
+            </p>
+            {user.canChange && (
+              <Button onClick={() => request.run(() => collect(set, 0))}>{text.stop}</Button>
+            )}
+          </div>
+        </Note>
+      )}
+      <p className="muted">{text.confirmHint}</p>
+      <ImageGrid label={text.collected} entries={entries} pageSize={48} selectable>
+        {(shown) =>
+          user.canChange && (
+            <>
+              <span className="grow" />
+              {isMoving && <span className="muted">{text.moving}</span>}
+              <Button primary disabled={isMoving || request.busy} onClick={() => confirm(shown)}>
+                {text.confirm(shown.length)}
+              </Button>
+            </>
+          )
+        }
+      </ImageGrid>
+      <ErrorText error={request.error} />
+    </Card>
+  )
+}

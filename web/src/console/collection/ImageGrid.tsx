@@ -1,0 +1,114 @@
+import { useState, type ReactNode } from 'react'
+import { shortName } from '../../api/enums.ts'
+import { Status } from '../ui/layout.tsx'
+import { Button } from '../versions/parts.tsx'
+import { useTexts } from '../ui/useTexts.ts'
+import { texts } from './i18n/index.ts'
+import { itemURL, useShownSet } from './context.ts'
+import { hasImage, isForTeaching, labelOf, nameOf, scoreOf, type Entry } from './images.ts'
+import { ItemActions } from './ItemActions.tsx'
+
+const tones = { good: 'good', bad: 'bad', unlabelled: 'neutral' } as const
+
+/** An image's label or, if the test has misjudged the image, the mistake. */
+export function EntryStatus({ entry: { item, outcome } }: { entry: Entry }) {
+  const text = useTexts(texts)
+  const label = labelOf(item)
+  const mistake = outcome && text.mistake[shortName(outcome, 'TEST_OUTCOME_')]
+  if (!mistake) return <Status tone={tones[label]}>{text.labels[label]}</Status>
+  return <Status tone={outcome === 'TEST_OUTCOME_MISSED' ? 'bad' : 'warning'}>{mistake}</Status>
+}
+
+function Tile({ entry, onOpen }: { entry: Entry; onOpen(): void }) {
+  const text = useTexts(texts)
+  const { name, isCollection } = useShownSet()
+  const { item, problem, source } = entry
+  const use = isForTeaching(item) ? text.uses.teaching : text.uses.testing
+  return (
+    <button className="collection-tile" onClick={onOpen}>
+      {hasImage(item) ? (
+        <img loading="lazy" fetchPriority="low" alt="" src={itemURL(name, item, 240)} />
+      ) : (
+        <i />
+      )}
+      <span className="caption">
+        <span title={nameOf(item)}>{nameOf(item)}</span> <b>{scoreOf(entry)}</b>
+      </span>
+      <EntryStatus entry={entry} />
+      {isCollection && labelOf(item) !== 'unlabelled' && (
+        <span className="muted">{source === 'SCORE_SOURCE_HELD_OUT' ? text.heldOut : use}</span>
+      )}
+      {(problem || item.missing) && (
+        <span className="problem" lang="en">
+          {problem || item.missing}
+        </span>
+      )}
+    </button>
+  )
+}
+
+interface Props {
+  label: string
+  entries: Entry[]
+  /** How many images are shown at first, and how many each press adds. */
+  pageSize: number
+  selectable?: boolean
+  /** Buttons for the images that are shown. They give way to those of a selection. */
+  children?(shown: Entry[]): ReactNode
+}
+
+/** Uncropped thumbnails, each of which opens its image. */
+export function ImageGrid({ label, entries, pageSize, children, ...props }: Props) {
+  const text = useTexts(texts)
+  const { user, open } = useShownSet()
+  const [limit, setLimit] = useState(pageSize)
+  const [chosen, setChosen] = useState<string[]>([])
+  const selectable = props.selectable && user.canChange
+  const shown = entries.slice(0, limit)
+  const selected = entries.map(({ item }) => item).filter(({ id }) => chosen.includes(id))
+  const toggle = (id: string) =>
+    setChosen(chosen.includes(id) ? chosen.filter((it) => it !== id) : [...chosen, id])
+  if (entries.length === 0) return null
+  return (
+    <>
+      <ul className="collection-grid" aria-label={label}>
+        {shown.map((entry, i) => (
+          <li key={entry.item.id}>
+            <Tile entry={entry} onOpen={() => open(entries, i)} />
+            {selectable && (
+              <label className="check">
+                <input
+                  type="checkbox"
+                  aria-label={text.select(nameOf(entry.item))}
+                  checked={chosen.includes(entry.item.id)}
+                  onChange={() => toggle(entry.item.id)}
+                />
+              </label>
+            )}
+          </li>
+        ))}
+      </ul>
+      <div className={`button-row collection-actions ${selected.length > 0 ? 'sticky' : ''}`}>
+        {entries.length > limit && (
+          <Button onClick={() => setLimit(limit + pageSize)}>
+            {text.showMore(entries.length - limit)}
+          </Button>
+        )}
+        {selectable && selected.length < shown.length && (
+          <Button onClick={() => setChosen(shown.map(({ item }) => item.id))}>
+            {text.selectShown}
+          </Button>
+        )}
+        {selected.length > 0 ? (
+          <>
+            <Button onClick={() => setChosen([])}>{text.unselect(selected.length)}</Button>
+            <span className="grow" />
+            <ItemActions items={selected} onDone={() => setChosen([])} />
+          </>
+        ) : (
+          children?.(shown)
+        )}
+      </div>
+    </>
+  )
+}

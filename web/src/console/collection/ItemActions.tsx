@@ -1,0 +1,63 @@
+import { useState } from 'react'
+import { longCall } from '../../api/routes.ts'
+import { useRequest } from '../../ui/hooks.ts'
+import type { TestItem } from '../../wire.gen.ts'
+import { FormDialog } from '../ui/FormDialog.tsx'
+import { ErrorText } from '../ui/layout.tsx'
+import { Button } from '../versions/parts.tsx'
+import { useTexts } from '../ui/useTexts.ts'
+import { texts } from './i18n/index.ts'
+import { useShownSet } from './context.ts'
+import { actions, filters, type ActionName } from './images.ts'
+
+/** The buttons that change the label, the use or the boxes of one image or of many. */
+export function ItemActions({ items, onDone }: { items: TestItem[]; onDone?(): void }) {
+  const text = useTexts(texts)
+  const { name, isCollection, user, reload } = useShownSet()
+  const request = useRequest()
+  const [asked, setAsked] = useState<ActionName>()
+  const affectedBy = (action: ActionName) => items.filter(actions[action].appliesTo)
+  const needsReason = (action: ActionName) =>
+    actions[action].weakensGate && affectedBy(action).some(filters.bad)
+  const send = async (action: ActionName, reason = '') => {
+    const { change } = actions[action]
+    const path = { name }
+    const body = { items: affectedBy(action).map(({ id }) => id), by: user.by, reason }
+    if (change) {
+      await longCall('POST /v1/testsets/{name}/items/update', {
+        path,
+        body: { ...body, ...change },
+      })
+    } else await longCall('POST /v1/testsets/{name}/items/remove', { path, body })
+    reload()
+    onDone?.()
+  }
+  const choose = (action: ActionName) => {
+    if (action === 'remove' || needsReason(action)) setAsked(action)
+    else request.run(() => send(action))
+  }
+  const offered = (Object.keys(actions) as ActionName[]).filter(
+    (it) => affectedBy(it).length > 0 && (isCollection || !actions[it].change?.use),
+  )
+  return (
+    <>
+      {offered.map((it) => (
+        <Button key={it} disabled={request.busy} onClick={() => choose(it)}>
+          {text.actions[it]}
+        </Button>
+      ))}
+      <ErrorText error={request.error} />
+      {asked && (
+        <FormDialog
+          title={text.actionTitle(text.actions[asked], affectedBy(asked).length)}
+          submit={text.actions[asked]}
+          withReason={needsReason(asked)}
+          onSubmit={(reason) => send(asked, reason)}
+          onClose={() => setAsked(undefined)}
+        >
+          <p>{text.weakensGate}</p>
+        </FormDialog>
+      )}
+    </>
+  )
+}

@@ -1,0 +1,89 @@
+import { useState } from 'react'
+import { apiURL, call, longCall } from '../../api/routes.ts'
+import { useRequest } from '../../ui/hooks.ts'
+import type { Recipe } from '../../wire.gen.ts'
+import { Reason } from '../products/try/TryResult.tsx'
+import { newJobID } from '../teach/useTeaching.ts'
+import { ErrorText, Note } from '../ui/layout.tsx'
+import { Steps } from '../ui/Steps.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { Button } from '../versions/parts.tsx'
+import { useTexts } from '../ui/useTexts.ts'
+import { texts } from './i18n/index.ts'
+import { useShownSet } from './context.ts'
+import { filters, isForTeaching } from './images.ts'
+
+interface Props {
+  recipe: Recipe
+  /** The tools with a taught model. The name is empty for a recipe without tools. */
+  tools: string[]
+  onTaught(draft: string): void
+}
+
+/** Teaches from the collection. The result is a draft, which the tab then shows beside the active version. */
+export function TeachAgain({ recipe, tools, onTaught }: Props) {
+  const text = useTexts(texts).teach
+  const { name, draft, entries, user, open } = useShownSet()
+  const request = useRequest()
+  const stopping = useRequest()
+  const [job, setJob] = useState({ id: '', model: '' })
+  const [taught, setTaught] = useState<{ draft: string; notes: string[] }>()
+  const path = { name: job.model }
+  const { done = 0, total = 0 } =
+    useResource(request.busy ? apiURL('/v1/products/{name}/progress', { path }) : undefined, 1000)
+      .value ?? {}
+  const unmarked = entries.filter(
+    ({ item }) => filters.bad(item) && isForTeaching(item) && item.boxes.length === 0,
+  )
+
+  const teach = (tool: string) =>
+    request.run(async ({ signal }) => {
+      const id = newJobID()
+      setJob({ id, model: (recipe.tools[tool] ?? recipe).modelSelector || name })
+      const body = { draft, tool, job: id, by: user.by }
+      const response = await longCall('POST /v1/collections/{recipe}/teach', {
+        path: { recipe: name },
+        body,
+        signal,
+      })
+      setTaught({ draft: response.draft, notes: response.taught?.notes ?? [] })
+      onTaught(response.draft)
+    })
+  const stop = () =>
+    stopping.run(async () => {
+      request.cancel()
+      await call('POST /v1/products/{name}/cancel', { path, body: { job: job.id } })
+    })
+  return (
+    <>
+      {unmarked.length > 0 && (
+        <Button onClick={() => open(unmarked, 0, true)}>{text.mark(unmarked.length)}</Button>
+      )}
+      {tools.map((tool) => (
+        <Button key={tool} primary disabled={request.busy} onClick={() => teach(tool)}>
+          {tools.length > 1 ? text.tool(tool) : text.action}
+        </Button>
+      ))}
+      <div className="collection-teaching">
+        {request.busy && (
+          <Steps
+            steps={[text.step]}
+            at={0}
+            share={done < total - 1 ? done / total : undefined}
+            onCancel={stop}
+          />
+        )}
+        <ErrorText error={request.error || stopping.error} />
+        {taught && taught.draft === draft && taught.notes.length > 0 && (
+          <Note tone="warning">
+            {taught.notes.map((note) => (
+              <p key={note}>
+                <Reason>{note}</Reason>
+              </p>
+            ))}
+          </Note>
+        )}
+      </div>
+    </>
+  )
+}

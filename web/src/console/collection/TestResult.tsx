@@ -1,0 +1,95 @@
+import { shortName } from '../../api/enums.ts'
+import type { CollectionSummary } from '../../wire.gen.ts'
+import { Reason } from '../products/try/TryResult.tsx'
+import { SourceTable } from '../thresholds/SourceTable.tsx'
+import { Card, Note } from '../ui/layout.tsx'
+import { useTexts } from '../ui/useTexts.ts'
+import { texts } from './i18n/index.ts'
+import { advisedGoodParts } from './Collect.tsx'
+import { useShownSet } from './context.ts'
+import { ImageGrid } from './ImageGrid.tsx'
+
+const mistakenOutcomes = ['TEST_OUTCOME_MISSED', 'TEST_OUTCOME_FLAGGED', 'TEST_OUTCOME_NOT_JUDGED']
+
+export function TestProgress({
+  summary: { images, pending, problem },
+}: {
+  summary: CollectionSummary
+}) {
+  const text = useTexts(texts).result
+  const { user } = useShownSet()
+  if (pending === 0) return null
+  if (problem) {
+    return (
+      <Note tone="bad">
+        {text.stopped} <Reason>{problem}</Reason>
+      </Note>
+    )
+  }
+  if (!user.canChange) return <p className="muted">{text.needsEngineer(pending)}</p>
+  return (
+    <label className="versions-progress">
+      {text.progress(images - pending, images)}
+      <progress max={images} value={images - pending} />
+    </label>
+  )
+}
+
+function Advice({ summary }: { summary: CollectionSummary }) {
+  const text = useTexts(texts).advice
+  const sentences = {
+    more_good_parts: text.moreGood(summary.goodTeachingParts, advisedGoodParts),
+    more_bad_parts: text.moreBad(summary.independentBadParts),
+    smaller_region: text.smallerRegion,
+  }
+  return (
+    summary.advice.length > 0 && (
+      <Note tone="neutral">
+        <b>{text.title}</b>
+        <ul aria-label={text.title}>
+          {summary.advice.map((it) => (
+            <li key={it}>{sentences[shortName(it, 'ADVICE_')]}</li>
+          ))}
+        </ul>
+      </Note>
+    )
+  )
+}
+
+/** The mistakes, their counts, and what would help. `baseline` is the active version's result beside that of a draft. */
+export function TestResult({
+  summary,
+  baseline,
+}: {
+  summary: CollectionSummary
+  baseline?: CollectionSummary
+}) {
+  const text = useTexts(texts).result
+  const { entries } = useShownSet()
+  const groups = mistakenOutcomes.map((it) => entries.filter(({ outcome }) => outcome === it))
+  const [missed, flagged, notJudged] = groups.map(({ length }) => length)
+  const mistakes = groups.flat()
+  if (summary.images === summary.unlabelled) {
+    return (
+      <Card title={text.title}>
+        <p>{text.empty}</p>
+      </Card>
+    )
+  }
+  return (
+    <Card title={text.title}>
+      <div className="collection-result">
+        <div>
+          {mistakes.length > 0 && <p>{text.mistakeCounts(missed, flagged, notJudged)}</p>}
+          {mistakes.length + summary.pending === 0 && <Note tone="good">{text.noMistake}</Note>}
+          <ImageGrid label={text.mistakes} entries={mistakes} pageSize={10} />
+        </div>
+        <div>
+          {baseline && <b>{text.comparison}</b>}
+          <SourceTable label={text.title} counts={summary.counts} before={baseline?.counts} />
+          <Advice summary={summary} />
+        </div>
+      </div>
+    </Card>
+  )
+}

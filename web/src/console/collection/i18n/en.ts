@@ -1,0 +1,158 @@
+// The English texts of a product's tab Images.
+import { byValue, count } from '../../../i18n/helpers.ts'
+
+export const en = {
+  intro: 'Each image is tested as soon as you add it.',
+  tested: 'Tested version',
+  activeVersion: 'Active version',
+  draft: (n: number) => `Draft ${n}, not released`,
+  reviewDraft: 'See what the draft changes',
+  labels: {
+    good: 'Good',
+    bad: 'Bad',
+    unlabelled: 'Not confirmed',
+  },
+  uses: {
+    teaching: 'For teaching',
+    testing: 'For testing',
+  },
+  mistake: byValue({
+    missed: 'Bad, passed',
+    flagged: 'Good, flagged',
+    not_judged: 'Not judged',
+  }),
+  heldOut: 'Taught, held out',
+  heldOutHint:
+    'This image was taught, so its score comes from a model that had not seen it. The heatmap and the verdict below come from the finished model, which knows the image.',
+  learnedHint:
+    'The model has learned this part, so the score is too good. Teach again to get a fair score.',
+  score: (score: string) => `Score ${score}`,
+  judging: 'Judging the image',
+  heatmap: 'Heatmap',
+  mark: 'Mark defects',
+  markHint: 'Drag a tight box around each defect. Each box is saved at once.',
+  position: (n: number, total: number) => `Image ${n} of ${total}`,
+  previous: 'Previous',
+  next: 'Next',
+  select: (name: string) => `Select ${name}`,
+  selectShown: 'Select all shown',
+  unselect: (n: number) => `Unselect ${n}`,
+  showMore: (n: number) => `Show more (${n} left)`,
+  actions: {
+    good: 'Label as good',
+    bad: 'Label as bad',
+    teaching: 'Use for teaching',
+    testing: 'Reserve for testing',
+    clearBoxes: 'Remove the boxes',
+    remove: 'Remove',
+  },
+  actionTitle: (action: string, n: number) => `${action}: ${count(n, 'image')}`,
+  weakensGate:
+    'This weakens the test of later releases, so the audit log records it. If the product has a release rule, only an admin may do it.',
+  addFor: {
+    testing: 'Add for testing',
+    teaching: 'Add for teaching',
+  },
+  parts: {
+    good: 'Good parts',
+    bad: 'Bad parts',
+  },
+  inputs: {
+    testing: {
+      good: 'Good images for testing',
+      bad: 'Bad images for testing',
+    },
+    teaching: {
+      good: 'Good images for teaching',
+      bad: 'Bad images for teaching',
+    },
+  },
+  otherUse: {
+    teaching: (names: string) => `Also a test image, and therefore not taught: ${names}.`,
+    testing: (names: string) => `Already used for teaching, and therefore no test image: ${names}.`,
+  },
+  added: (added: number, known: number) => `Added: ${added}. Already there: ${known}.`,
+  noTruth: (n: number) => `Left out, because no decision says what the image shows: ${n}.`,
+  missing: (n: number) => `Entries whose image is not kept, and cannot be tested: ${n}.`,
+  dropped: (n: number) => `The set is full, and has dropped ${count(n, 'older image')}.`,
+  collect: {
+    title: 'Collect from the line',
+    effect:
+      'Teaching needs whole images, but most passed parts are kept reduced. Assay keeps the next parts whole, and you then confirm which of them are good. The inspection does not change.',
+    count: 'Number of parts',
+    countHint: 'If a part has several views, each view counts.',
+    start: (n: number) => `Collect the next ${count(n, 'part')}`,
+    waiting: (n: number) =>
+      `Waiting for ${count(n, 'more part')} from the line. You can close this page meanwhile.`,
+    stop: 'Stop collecting',
+    collected: 'Collected images',
+    toConfirm: (n: number) => `${count(n, 'image')} to confirm`,
+    confirmHint:
+      'A part that passed is not always good, so the highest scores come first. Label or remove each bad part, and confirm the rest. No verdict changes.',
+    moving: 'You can confirm once all images have arrived and are tested.',
+    confirm: (n: number) => `Confirm these ${n} as good`,
+  },
+  teach: {
+    action: 'Teach again',
+    tool: (tool: string) => `Teach ${tool} again`,
+    mark: (n: number) => `Mark the defects in ${count(n, 'image')}`,
+    step: 'Teaching from the product’s images',
+  },
+  result: {
+    title: 'Test result',
+    empty: 'There is nothing to test yet. Add images of good and bad parts.',
+    progress: (done: number, total: number) => `Testing: ${done} of ${total} images`,
+    stopped: 'The test has stopped, and is tried again after five minutes.',
+    needsEngineer: (n: number) =>
+      `Images that will be tested when an engineer opens this page: ${n}.`,
+    mistakes: 'Mistakes',
+    mistakeCounts: (missed: number, flagged: number, notJudged: number) =>
+      `Bad images that pass: ${missed}. Good images that do not: ${flagged}. Not judged: ${notJudged}.`,
+    noMistake: 'No image is misjudged.',
+    comparison: 'Active version → draft',
+  },
+  advice: {
+    title: 'What would help next',
+    moreGood: (n: number, advised: number) =>
+      `Teach more good parts. You have ${n}, and a line should have about ${advised}.`,
+    moreBad: (n: number) =>
+      `Add more bad parts that a person has found. You have ${n}, and fewer than 30 say little about the next defect.`,
+    smallerRegion:
+      'Check a smaller region, or divide it into a grid. A marked defect is narrower than three of the model’s pixels.',
+  },
+  allImages: 'All images',
+  testSet: 'Test set',
+  namedSet: (name: string) => `Test set ${name}`,
+  own: 'The collection also grows with the operators’ decisions. Every change is checked on its bad images, whatever their use.',
+  other:
+    'This set is separate from the product’s collection. To test on it, run a replay under Versions.',
+  filter: 'Filter',
+  filters: {
+    all: 'All',
+    good: 'Good',
+    bad: 'Bad',
+    teaching: 'For teaching',
+    testing: 'For testing',
+    escape: 'Missed on the line',
+    falseCall: 'Wrongly flagged on the line',
+  },
+  add: 'Add to a test set',
+  addAction: 'Add',
+  source: 'Source',
+  sources: {
+    files: 'Files',
+    results: 'Parts that operators decided',
+  },
+  files: {
+    good: 'Good images',
+    defect: 'Bad images',
+    chosen: (n: number) => `${n} chosen. You can also drop JPEG or PNG files here.`,
+    view: 'View',
+    reference: 'Template',
+  },
+  label: 'Name of a separate set',
+  labelHint: (name: string) =>
+    `For example “golden”. Empty: the images go into the collection of ${name}.`,
+  delete: 'Delete set',
+  deleteTitle: (name: string) => `Delete test set ${name}`,
+}
