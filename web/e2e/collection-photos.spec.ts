@@ -220,7 +220,7 @@ test('commutators are taught, tested, improved, run and learned', async ({
     await look(review, 'draft', top)
     await expect(page.locator('.thresholds')).toContainText('commutator@2')
     print(`with bad parts: ${JSON.stringify(await mistakesIn(page, 'At this threshold'))}`)
-    await dragUntil(page, 4)
+    await dragUntil(page, 2)
     const mistakes = await mistakesIn(page, 'At this threshold')
     print(`after the drag: ${JSON.stringify(mistakes)}`)
     print(await page.getByText(/Learning keeps your choice|margin is not kept/).innerText())
@@ -284,13 +284,16 @@ test('commutators are taught, tested, improved, run and learned', async ({
         )
       }
     }
-    for (const it of await resultsOf(node, 104)) {
-      if (it.effective.verdict !== 'VERDICT_PASS') await decide(node, it)
-    }
+    await resultsOf(node, 104)
     await openTab(page, 'Images')
-    await review.button('Learn from today’s decisions').click()
     const learning = review.section('Learning')
-    print(`learning: ${await learning.locator('.badge').innerText(long)}`)
+    // A candidate that flags parts which had passed sends them to review, and must then be learned again.
+    for (let open = await node.openResults(); open.length > 0; open = await node.openResults()) {
+      for (const it of open) await decide(node, it)
+      await review.button('Learn from today’s decisions').click()
+      print(`learning: ${await learning.locator('.badge').innerText(long)}`)
+      if (await review.button(/^Activate version/).isVisible()) break
+    }
     await look(review, 'learned', learning)
     await review.button(/^Activate version/).click()
     await expect(page.locator('.thresholds')).toContainText('commutator@3', long)
