@@ -69,7 +69,7 @@ function GaugeSettings(props: ToolFormProps) {
       <div className={measure === 'distance' ? 'triple' : 'beside'}>
         <Field label={text.measure}>
           <select
-            value={isBore ? bore : hasThread ? thread : measure}
+            value={(isBore && bore) || (hasThread && thread) || measure}
             onChange={({ target: { value } }) =>
               repurpose((yaml) => setValue(yaml, at(), firstSettings(value, boundsOf(region!))))
             }
