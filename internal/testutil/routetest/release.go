@@ -59,6 +59,9 @@ func largestTestSets(images [][]byte) []routeCall {
 	wide := func(i int) string { return seededID(widePart + i) }
 	results := ids("results", widePart-1+inspection.MaxDispositions, func(i int) string { return seededID(i + 1) })
 	files := ids("items", mostFiles, func(i int) string { return fmt.Sprintf("%.16x", sha256.Sum256(images[i])) })
+	relabelled := `"truth": "TRUTH_GOOD", "items": [` + repeated(mostFiles, ",", func(i int) string {
+		return fmt.Sprintf(`"%.16x"`, sha256.Sum256(images[i-1]))
+	}) + "], "
 	stream := func(n int) string {
 		return `{"header": {` + first + signed + "}}\n" + repeated(n, "\n", func(i int) string {
 			return fmt.Sprintf(`{"file": {"name": "%d.png", "defective": true, "format": "IMAGE_FORMAT_PNG"}}
@@ -80,7 +83,7 @@ func largestTestSets(images [][]byte) []routeCall {
 			contentType: "multipart/form-data; boundary=edge",
 			body:        form + "--edge--\r\n",
 		},
-		{route: service + "UpdateTestItems", body: `{"truth": "TRUTH_GOOD", ` + first + files},
+		{route: service + "UpdateTestItems", body: "{" + first + relabelled + signed + "}"},
 		{route: service + "RemoveTestItems", body: "{" + first + files},
 		{route: service + "RemoveTestSet", body: "{" + first + signed + "}"},
 		{
