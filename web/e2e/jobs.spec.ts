@@ -387,6 +387,7 @@ test.describe('as an admin', () => {
     await review.button('Connect an I/O module').click()
     await review.dialog.getByLabel('Address of the module').fill(module.address)
     await review.dialog.getByLabel('Fastest part change').fill('3000')
+    await review.dialog.getByLabel('Watchdog test output').fill('2')
     await auditConsole(review, 'jobs-io-dialog', { quick: true })
     await confirm(review, 'Save')
     await expect(io).toContainText('not ready until the watchdog has been measured')

@@ -35,6 +35,8 @@ type Config struct {
 	PartChange    time.Duration  `json:"part_change_ns"`
 	Timeout       time.Duration  `json:"timeout_ns"`
 	WatchdogReset string         `json:"watchdog_reset,omitempty"`
+	// WatchdogTestOutput is the coil with which the watchdog is tested on each new connection, or nil for no such test.
+	WatchdogTestOutput *uint16 `json:"watchdog_test_output,omitempty"`
 	// Watchdog is how long the module takes to switch its outputs off when the node goes silent. The wiring test
 	// measures it. It is 0 if there is no valid measurement.
 	Watchdog time.Duration `json:"watchdog_ns,omitempty"`
@@ -64,6 +66,14 @@ func (c *Config) coils() []uint16 {
 	return coils
 }
 
+// allCoils is like coils, but also lists a spare coil that is used to test the watchdog.
+func (c *Config) allCoils() []uint16 {
+	if test := c.WatchdogTestOutput; test != nil && *test != c.NGOutput {
+		return append(c.coils(), *test)
+	}
+	return c.coils()
+}
+
 // Validate returns an error that names the first invalid setting and its remedy.
 func (c *Config) Validate() error {
 	for _, limit := range []struct {
@@ -83,7 +93,11 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("an OK pulse of %v would still be on for the next part, which can be in place after %v: "+
 			"shorten the pulse", c.Pulse, c.PartChange)
 	}
-	coils := c.coils()
+	if test := c.WatchdogTestOutput; test != nil && *test != c.NGOutput && slices.Contains(c.coils(), *test) {
+		return errors.New("the watchdog test would switch on OK, Ready or the trigger without a part: " +
+			"name a spare coil, or the NG output if it only drives a lamp")
+	}
+	coils := c.allCoils()
 	if len(slices.Compact(slices.Sorted(slices.Values(coils)))) < len(coils) {
 		return errors.New("two outputs have the same coil: give each output its own coil")
 	}
@@ -111,10 +125,13 @@ func (c *Config) WatchdogProblem() string {
 	return ""
 }
 
-// SameWatchdog reports whether c and `other` agree on every setting that affects the module's watchdog. If so, the
-// watchdog time need not be measured again.
-func (c *Config) SameWatchdog(other *Config) bool {
-	return c.SameModule(other) && c.OKOutput == other.OKOutput && c.WatchdogReset == other.WatchdogReset
+// SameWatchdog reports whether a wiring test with the settings `old` also holds for c. If so, the watchdog time need
+// not be measured again.
+func (c *Config) SameWatchdog(old *Config) bool {
+	if test := c.WatchdogTestOutput; test != nil && (old.WatchdogTestOutput == nil || *test != *old.WatchdogTestOutput) {
+		return false
+	}
+	return c.SameModule(old) && c.OKOutput == old.OKOutput && c.WatchdogReset == old.WatchdogReset
 }
 
 // SameModule reports whether both settings address the same device.

@@ -9,6 +9,9 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
+// ControllerPrefix begins the name under which an I/O module appears in its station's handshake.
+const ControllerPrefix = "I/O module "
+
 // cycle tracks the inspection of the current part. The zero value means that the station is idle, with the OK and NG
 // outputs both off.
 type cycle struct {
@@ -49,6 +52,8 @@ func (s *session) whyNotReady(now time.Time) string {
 		return cmp.Or(state.GetReason(), "the node has only just connected: wait for Ready")
 	case s.station.Busy() || now.Before(s.pausedUntil):
 		return "the station pauses after a fault, because a late image may still arrive: wait for Ready"
+	case s.watchdogUntested:
+		return cmp.Or(s.cfg.WatchdogProblem(), testingWatchdog)
 	}
 	return s.cfg.WatchdogProblem()
 }
@@ -66,7 +71,7 @@ func (s *session) begin(now time.Time) {
 		return
 	}
 	resp, err := s.deps.Handshakes.Write(s.station, "", &assayv1.WriteHandshakeRequest{
-		Controller: "I/O module " + s.cfg.Address.String(),
+		Controller: ControllerPrefix + s.cfg.Address.String(),
 		Command: &assayv1.WriteHandshakeRequest_Request{
 			Request: &assayv1.PartRequest{Trigger: s.cfg.TriggerOutput == nil},
 		},

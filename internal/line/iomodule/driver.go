@@ -42,6 +42,8 @@ type Driver struct {
 
 	// Only the goroutine of Run uses the following fields.
 	starts uint32
+	// watchdogFailed is true if the watchdog failed its test on the previous connection.
+	watchdogFailed bool
 	// pausedUntil is when the Ready output may come on again after an aborted inspection. The pause keeps a late image
 	// from being assigned to the next part.
 	pausedUntil time.Time

@@ -204,6 +204,7 @@ func TestValidateNamesTheProblem(t *testing.T) {
 		"shorten the pulse":     func(c *Config) { c.Pulse = c.PartChange },
 		"time to change a part": func(c *Config) { c.PartChange = 0 },
 		"its own coil":          func(c *Config) { c.TriggerOutput = &c.OKOutput },
+		"name a spare coil":     func(c *Config) { c.WatchdogTestOutput = &c.ReadyOutput },
 		"which is an output":    func(c *Config) { c.WatchdogReset = "coil 0=1" },
 		"not a valid write":     func(c *Config) { c.WatchdogReset = "register 70000=1" },
 	} {

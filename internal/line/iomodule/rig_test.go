@@ -30,6 +30,8 @@ type moduleKind struct {
 	ignoresReads bool // only writes restart the watchdog
 	stopsOnClose bool // the watchdog runs only while a client is connected
 	tripsOnClose bool
+	wholeSeconds bool // the watchdog trips only when the module's clock begins a new second
+	keepsNG      bool // the safe state of NG is its last value
 	readsZero    bool // readsZero makes the module report every output as off, whatever was written.
 }
 
@@ -174,7 +176,7 @@ func (r *rig) serve(conn net.Conn) {
 }
 
 func (r *rig) trip() {
-	r.coils = outputs{}
+	r.coils = outputs{outputNG: r.kind.keepsNG && r.coils[outputNG]}
 	r.tripped = r.kind.latches
 	if r.kind.hangsUp {
 		r.conn.Close()
@@ -191,7 +193,11 @@ func (r *rig) respond(pdu []byte) []byte {
 	r.requests = append(r.requests, req)
 	if r.kind.watchdog > 0 && (!r.kind.ignoresReads || req.function == writeSingleCoil) {
 		// Add a nanosecond, so that the watchdog never fires at the same instant as a request arrives.
-		r.timer.Reset(r.kind.watchdog + time.Nanosecond)
+		trips := time.Now().Add(r.kind.watchdog)
+		if r.kind.wholeSeconds {
+			trips = trips.Truncate(time.Second)
+		}
+		r.timer.Reset(time.Until(trips) + time.Nanosecond)
 	}
 	bit := func(on bool) []byte { return []byte{req.function, 1, map[bool]byte{true: 1}[on]} }
 	switch {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,6 +33,10 @@ type session struct {
 	lastScan  time.Time
 	start     debouncer
 	cycle     cycle
+	// wiringTest is true while a step of the wiring test runs, which must end if the station leaves setup mode.
+	wiringTest bool
+	// watchdogUntested is true until the watchdog has passed the test that the settings require on each connection.
+	watchdogUntested bool
 }
 
 // runSession connects to the I/O module and polls it until an error occurs. It returns nil when ctx ends, or after
@@ -42,6 +47,7 @@ func (d *Driver) runSession(ctx context.Context) error {
 		return errNoLease
 	}
 	s.term = s.station.LeaseTerm()
+	s.watchdogUntested = d.cfg.WatchdogTestOutput != nil
 	if err := s.dial(ctx); err != nil {
 		return err
 	}
@@ -54,12 +60,16 @@ func (d *Driver) runSession(ctx context.Context) error {
 	tick := time.NewTicker(scanInterval)
 	defer tick.Stop()
 	for s.lastScan = time.Now(); ; {
+		if err := s.testWatchdogIfDue(ctx); err != nil {
+			return err
+		}
 		if err := s.scan(); err != nil {
 			return err
 		}
 		select {
 		case <-tick.C:
 		case test := <-d.tests:
+			s.wiringTest = true
 			test(ctx, s)
 			return nil
 		case <-ctx.Done():
@@ -137,7 +147,7 @@ func (s *session) resetWatchdog() error {
 
 // allOff switches every output off, even those that should be off already. It returns the first error.
 func (s *session) allOff(call func(request) (bool, error)) (first error) {
-	for _, coil := range s.cfg.coils() {
+	for _, coil := range s.cfg.allCoils() {
 		_, err := call(coilWrite(coil, false))
 		first = cmp.Or(first, err)
 	}
@@ -189,13 +199,17 @@ func (s *session) scan() error {
 	return s.refresh()
 }
 
-func (s *session) write(out output, on bool) error {
+func (s *session) write(out output, on bool) error { return s.writeCoil(s.cfg.coils()[out], on) }
+
+func (s *session) writeCoil(coil uint16, on bool) error {
 	if s.stalled() {
 		return errStalled
 	}
-	s.written[out] = on
+	if out := slices.Index(s.cfg.coils(), coil); out >= 0 {
+		s.written[out] = on
+	}
 	s.lastWrite = time.Now()
-	_, err := s.call(coilWrite(s.cfg.coils()[out], on))
+	_, err := s.call(coilWrite(coil, on))
 	return err
 }
 

@@ -16,8 +16,6 @@ const (
 	// connectWait is how long a wiring test waits for a connection to the I/O module. In a cluster, this includes the
 	// time to acquire the station's lease.
 	connectWait = 5 * time.Second
-	// firstSilence is the initial guess when measuring the module's watchdog time.
-	firstSilence = 160 * time.Millisecond
 )
 
 // ErrNotInSetup is returned when a wiring test is attempted while the station is in production.
@@ -46,7 +44,7 @@ func (d *Driver) Test(ctx context.Context, step assayv1.WiringStep) (watchdog ti
 		defer stop()
 		done <- inspection.CatchPanic(func() (err error) {
 			if out, isLamp := testedOutputs[step]; isLamp {
-				return s.switchOn(ctx, out, lampTestTime)
+				return s.switchOn(ctx, s.cfg.coils()[out], lampTestTime)
 			}
 			watchdog, err = s.measureWatchdog(ctx)
 			return err
@@ -64,13 +62,13 @@ func (d *Driver) Test(ctx context.Context, step assayv1.WiringStep) (watchdog ti
 }
 
 // during calls the function `each` repeatedly for the given length of time. It stops with an error if ctx ends, the
-// station leaves setup mode, or the lease is lost.
+// station leaves setup mode during a wiring test, or the lease is lost.
 func (s *session) during(ctx context.Context, length time.Duration, each func() error) error {
 	for end := time.Now().Add(length); ; {
 		switch {
 		case ctx.Err() != nil:
 			return errors.New("the wiring test was interrupted: run it again")
-		case !s.station.InSetup():
+		case s.wiringTest && !s.station.InSetup():
 			return ErrNotInSetup
 		case !s.station.HasLease(s.term):
 			return errNoLease
@@ -85,80 +83,15 @@ func (s *session) during(ctx context.Context, length time.Duration, each func() 
 
 // switchOn switches one output on and all others off. It repeats the write for the given time, to keep the module's
 // watchdog from tripping. The output is still on when switchOn returns.
-func (s *session) switchOn(ctx context.Context, out output, length time.Duration) error {
+func (s *session) switchOn(ctx context.Context, coil uint16, length time.Duration) error {
 	if err := s.initialize(); err != nil {
 		return err
 	}
 	s.cycle.ngReason = ""
 	return s.during(ctx, length, func() error {
-		defer s.publish(false)
-		return s.write(out, true)
+		if s.wiringTest {
+			defer s.publish(false)
+		}
+		return s.writeCoil(coil, true)
 	})
-}
-
-// measureWatchdog measures the I/O module's watchdog timeout, after which the module switches its OK output off. It
-// cannot poll the output, because every request resets the watchdog. So it pauses, doubling the pause until the
-// watchdog trips, and then narrows the timeout down by binary search.
-func (s *session) measureWatchdog(ctx context.Context) (time.Duration, error) {
-	var tooShort, enough time.Duration
-	silence := min(firstSilence, s.cfg.PartChange)
-	// A frozen node leaves its connection open, whereas a killed node closes it. Measure the watchdog's timeout in both
-	// cases. Only the longer timeout matters, so the second search starts where the first ended.
-	for _, disconnect := range []bool{false, true} {
-		var measured time.Duration
-		for enough = 0; enough == 0 || enough-tooShort > max(enough/16, scanInterval); {
-			took, dropped, err := s.trySilence(ctx, silence, disconnect)
-			switch {
-			case err != nil, !dropped && silence >= s.cfg.PartChange:
-				return 0, err
-			case dropped:
-				enough = silence
-				measured = min(took, cmp.Or(measured, took))
-			default:
-				tooShort = silence
-			}
-			silence = min(2*silence, s.cfg.PartChange)
-			if enough > 0 {
-				silence = (tooShort + enough) / 2
-			}
-		}
-		silence = measured
-		tooShort = measured
-	}
-	return silence.Truncate(scanInterval) + scanInterval, nil
-}
-
-// trySilence switches the OK output on, sends nothing for the given time, and reports whether the module's watchdog has
-// switched it off. took is an upper bound on the silence that the module saw, because it includes the requests before
-// and after.
-func (s *session) trySilence(
-	ctx context.Context,
-	silence time.Duration,
-	disconnect bool,
-) (took time.Duration, dropped bool, _ error) {
-	readOK := request{readCoils, s.cfg.OKOutput, 1}
-	if err := s.switchOn(ctx, outputOK, refreshInterval); err != nil {
-		return 0, false, err
-	}
-	began := s.lastWrite
-	if on, err := s.call(readOK); err != nil || !on {
-		return 0, false, cmp.Or(err, errors.New("the OK output reads as off although the node has switched it on: "+
-			"check its address, and whether the watchdog needs a reset"))
-	}
-	if disconnect {
-		s.module.close()
-	}
-	aborted := s.during(ctx, silence, func() error { return nil })
-	on, err := s.call(readOK)
-	if err != nil && !isException(err) {
-		// The connection was closed, either above or by the module's watchdog. Reconnect even if ctx is cancelled,
-		// because the OK output may still need to be switched off.
-		if err = s.dial(context.WithoutCancel(ctx)); err == nil {
-			on, err = s.call(readOK)
-		}
-	}
-	if isException(err) && s.resetWatchdog() == nil { // some modules refuse all requests after the watchdog has tripped
-		on, err = s.call(readOK)
-	}
-	return time.Since(began), !on, cmp.Or(aborted, err)
 }

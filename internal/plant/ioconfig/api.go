@@ -24,7 +24,7 @@ const (
 
 // Feature returns the API feature that configures, tests and drives the I/O modules.
 func (m *Modules) Feature() api.Feature {
-	return api.Feature{Run: m.run, Mount: func(host *api.Host) {
+	return api.Feature{Run: m.run, Warnings: m.warnings, Mount: func(host *api.Host) {
 		assayv1.RegisterIoModuleServiceServer(host.GRPC, handlers{Host: host, Modules: m})
 		assayv1.RegisterIoHolderServiceServer(host.GRPC, handlers{Host: host, Modules: m})
 	}}

@@ -21,7 +21,8 @@ func toConfig(m *assayv1.IoModule) (*iomodule.Config, error) {
 	if host, err := netip.ParseAddr(m.GetAddress()); err == nil {
 		address = netip.AddrPortFrom(host, iomodule.DefaultPort)
 	}
-	highest := max(m.GetStartInput(), m.GetReadyOutput(), m.GetOkOutput(), m.GetNgOutput(), m.GetTriggerOutput())
+	highest := max(m.GetStartInput(), m.GetReadyOutput(), m.GetOkOutput(), m.GetNgOutput(), m.GetTriggerOutput(),
+		m.GetWatchdogTestOutput())
 	switch {
 	case address.Port() == 0 || address.Addr().IsUnspecified():
 		return nil, fmt.Errorf("%.80q is not a module's IP address: write it like 10.0.0.30:502", m.GetAddress())
@@ -46,6 +47,9 @@ func toConfig(m *assayv1.IoModule) (*iomodule.Config, error) {
 	if m.TriggerOutput != nil {
 		cfg.TriggerOutput = new(uint16(m.GetTriggerOutput()))
 	}
+	if m.WatchdogTestOutput != nil {
+		cfg.WatchdogTestOutput = new(uint16(m.GetWatchdogTestOutput()))
+	}
 	return cfg, cfg.Validate()
 }
 
@@ -65,6 +69,9 @@ func fromConfig(cfg *iomodule.Config) *assayv1.IoModule {
 	}
 	if cfg.TriggerOutput != nil {
 		m.TriggerOutput = new(uint32(*cfg.TriggerOutput))
+	}
+	if cfg.WatchdogTestOutput != nil {
+		m.WatchdogTestOutput = new(uint32(*cfg.WatchdogTestOutput))
 	}
 	return m
 }

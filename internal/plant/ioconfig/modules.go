@@ -104,6 +104,16 @@ func (m *Modules) Problem(name arming.Name) string {
 	return cfg.WatchdogProblem()
 }
 
+func (m *Modules) warnings(context.Context) (warnings []string) {
+	for _, r := range m.deps.Plant.AllActive(inspection.RevisionIO) {
+		if cfg := configOf(r); cfg != nil && cfg.WatchdogTestOutput == nil {
+			warnings = append(warnings, "station "+r.Name+" would not notice if its I/O module lost the watchdog in a "+
+				"power cut: enter a watchdog test output on the station's page")
+		}
+	}
+	return warnings
+}
+
 func (m *Modules) driver(name arming.Name) runningDriver {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/line/iomodule"
 	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/proto"
@@ -173,11 +175,14 @@ func lacksOnlyAJudgement(d interlock.Decision) bool {
 	return d.Run().Verdict == inspection.Undetermined && len(d.Run().UnresolvedFindings()) == 0
 }
 
-// lastRequest returns the PLC's latest request to inspect a part, or nil. It skips requests made in setup mode, and
-// requests that are still waiting for their first image.
+// lastRequest returns the PLC's latest request to inspect a part, or nil. It skips requests made in setup mode.
+//
+// It also skips requests that are still waiting for their first image, because a PLC may announce a part long before
+// the part arrives. At a station with an I/O module, however, a request means that the next part is already in place.
 func lastRequest(h *assayv1.Handshake) *assayv1.HandshakeRequest {
+	inPlace := strings.HasPrefix(h.GetModbus().GetHost(), iomodule.ControllerPrefix)
 	for _, r := range h.GetRequests() {
-		if !r.GetSetup() && (r.GetDecided() || r.GetImageAfter() != nil) {
+		if !r.GetSetup() && (inPlace || r.GetDecided() || r.GetImageAfter() != nil) {
 			return r
 		}
 	}

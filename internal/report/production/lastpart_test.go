@@ -37,6 +37,8 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 	late := &inspection.EffectiveVerdict{Verdict: inspection.Review, Source: inspection.SourceFallback}
 	notReady := told(ok)
 	notReady.Modbus = &assayv1.ModbusLink{}
+	pedal := told(&request{}, ok)
+	pedal.Modbus = &assayv1.ModbusLink{Host: "I/O module 10.0.0.30:502", Ready: true}
 	for name, c := range map[string]struct {
 		station readiness.StationInfo
 		part    *trace.Run
@@ -47,6 +49,7 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 	}{
 		"good":                      {part: good},
 		"the next one is announced": {part: good, plc: told(&request{}, ok)},
+		"the pedal is pressed":      {part: good, plc: pedal, want: "INCOMPLETE"},
 		"the newest frame is lost":  {part: good, newest: &inspection.EffectiveVerdict{}, want: "NOT_JUDGED", fault: true},
 		"the newest frame was late": {part: good, newest: late, want: "NOT_JUDGED", fault: true},
 		"another view is unusable":  {part: &trace.Run{Complete: true}, want: "NOT_JUDGED", fault: true},

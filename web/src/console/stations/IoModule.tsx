@@ -165,6 +165,9 @@ function Wiring({ station, io, module }: { station: Station; io: StationIo; modu
       ) : (
         <WatchdogNote module={module} watchdog={io.watchdog} />
       )}
+      {typeof module.watchdogTestOutput !== 'number' && (
+        <Note tone="warning">{text.noWatchdogTest}</Note>
+      )}
       {signals.ngReason && (
         <p className="muted">
           {text.ngReason} <span lang="en">{signals.ngReason}</span>

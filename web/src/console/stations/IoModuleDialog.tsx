@@ -24,7 +24,7 @@ const defaults: IoModule = {
   watchdogReset: '',
 }
 
-type NumberKey = 'unit' | 'startInput' | `${'ready' | 'ok' | 'ng' | 'trigger'}Output`
+type NumberKey = 'unit' | 'startInput' | `${'ready' | 'ok' | 'ng' | 'trigger' | 'watchdogTest'}Output`
 
 interface Props {
   old: IoModule | null
@@ -40,7 +40,7 @@ export function IoModuleDialog({ old, onSave, onClose }: Props) {
   const numberField = (key: NumberKey, hint?: string) => (
     <Field label={text[key]} hint={hint}>
       <input
-        required={key !== 'triggerOutput'}
+        required={key !== 'triggerOutput' && key !== 'watchdogTestOutput'}
         type="number"
         min={0}
         max={key === 'unit' ? 255 : 65535}
@@ -87,6 +87,7 @@ export function IoModuleDialog({ old, onSave, onClose }: Props) {
         {timeField('debounce')}
         {timeField('timeout')}
         {numberField('triggerOutput', text.triggerHint)}
+        {numberField('watchdogTestOutput', text.watchdogTestHint)}
         <Field label={text.watchdogReset} hint={text.watchdogResetHint}>
           <input
             value={module.watchdogReset}

@@ -176,9 +176,14 @@ export const en = {
     pulse: 'OK pulse, ms',
     debounce: 'Debounce, ms',
     timeout: 'Timeout for a verdict, ms',
+    watchdogTestOutput: 'Watchdog test output',
+    watchdogTestHint:
+      'Goes on briefly at each new connection. Name a spare coil, or the NG output if it only drives a lamp.',
+    noWatchdogTest:
+      'Some modules forget their watchdog in a power cut. To let the node notice that, press Change module and enter a watchdog test output.',
     watchdogReset: 'Watchdog reset',
     watchdogResetHint:
-      'Only if the module’s manual requires it. For example: register 0x1003=1, coil 4144=1',
+      'Only if the module’s manual requires it. For example: register 0x1003=1, register 0x1003=2',
     input: (n: number) => `Input ${n}`,
     coil: (n: number) => `Coil ${n}`,
     starts: (n: number) => `Presses seen: ${n}`,
