@@ -109,4 +109,6 @@ type CameraReport struct {
 	SettingsView string `json:"settings_view,omitempty"`
 	// Settings lists the settings from a recipe that are currently applied to the camera.
 	Settings CameraSettings `json:"settings,omitempty"`
+	// AutoBrightness is true if the camera adjusts its exposure or gain by itself.
+	AutoBrightness bool `json:"auto_brightness,omitempty"`
 }

@@ -83,7 +83,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		trials.Close()
 		return nil
 	})
-	n.catalog.SetGate(release.New(sets, replays, n.bindings, trials))
+	n.catalog.SetGate(release.New(sets, replays, n.bindings, trials, n.camerasRunning))
 	n.catalog.SetLearner(learner)
 
 	n.features = []api.Feature{
@@ -97,7 +97,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		n.outbox.Feature(),
 		containment.New(n.store, replays, n.log).Feature(),
 		n.calibrations.Feature(n.store, testset.ReaderOf(images)),
-		n.bindings.Feature(trials.Rejudge),
+		n.bindings.Feature(trials.Rejudge, n.camerasRunning),
 		study.Feature(n.store, sets, images),
 		spc.Feature(n.store, n.catalog),
 		n.plcPorts.Feature(),

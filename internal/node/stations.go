@@ -36,6 +36,18 @@ func (n *Node) isRemoved(at station) bool {
 		len(n.cameras.ListByStation(at.line, at.name).All()) == 0
 }
 
+// camerasRunning returns the cameras on any node that currently inspect with the named recipe.
+func (n *Node) camerasRunning(recipe string) (running []inspection.CameraConn) {
+	for _, at := range n.knownStations() {
+		for _, c := range n.cameras.ListByStation(at.line, at.name).All() {
+			if cmp.Or(c.Recipe, n.jobs.Order(at.line, at.name).Recipe) == recipe {
+				running = append(running, c)
+			}
+		}
+	}
+	return running
+}
+
 // sortStations sorts by line and name, and removes duplicates.
 func sortStations(all []station) []station {
 	slices.SortFunc(all, func(a, b station) int {

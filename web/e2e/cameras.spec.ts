@@ -76,7 +76,7 @@ test.describe('an engineer', () => {
       await audit(review, 'exposure')
 
       // The gate would block this change without the trial.
-      await applyRecipe(`${cover}camera_settings: {'*': {exposure_us: 60}}`, '--base=1')
+      await applyRecipe(`${cover}camera_settings: {'*': {exposure_us: 60, gain: 0}}`, '--base=1')
       await review.navigate(hash)
       await expect.poll(mean).toBeGreaterThan(0.85 * ownMean)
       expect(file()).not.toContain('ExposureTime')

@@ -21,7 +21,7 @@ func (s *Stream) cameraState() *assayv1.CameraState {
 	if s.cfg.Fault == nil && s.cfg.Settings == nil {
 		return nil
 	}
-	state := &assayv1.CameraState{}
+	state := &assayv1.CameraState{AutoBrightness: s.cfg.AutoBrightness != nil && s.cfg.AutoBrightness()}
 	if s.cfg.Settings != nil {
 		state.CameraSettings = string(s.cfg.Settings())
 	}

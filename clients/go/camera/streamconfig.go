@@ -42,6 +42,9 @@ type StreamConfig struct {
 	// effect, or inspection.SettingsUnknown during a change. It is called four times a second and must not block. Such
 	// clients must also set Frame.CameraSettings in each frame.
 	Settings func() inspection.CameraSettings
+	// AutoBrightness reports whether the camera adjusts its exposure or gain by itself. It may be nil, must not block,
+	// and is used only together with Fault or Settings.
+	AutoBrightness func() bool
 	// SettingsView names the view, such as "top", whose camera settings the client wants from the recipe. It defaults
 	// to View.
 	SettingsView string

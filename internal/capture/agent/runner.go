@@ -120,6 +120,10 @@ func (r *runner) connect(client Client) (*camera.Stream, error) {
 	cfg.Fault = r.fault
 	if r.cam.GenICam != nil {
 		cfg.Settings = r.appliedSettings
+		cfg.AutoBrightness = func() bool {
+			in := r.input.Load()
+			return in != nil && in.controls().Automatic
+		}
 	}
 	cfg.Simulated = r.simulated
 	cfg.Files = !r.traits.live

@@ -96,6 +96,12 @@ var arv struct {
 	FloatStep    func(object, **gError) float64         `c:"arv_gc_float_get_inc"`
 	FloatUnit    func(object) string                    `c:"arv_gc_float_get_unit"`
 
+	FirstChild  func(object) object          `c:"arv_dom_node_get_first_child"`
+	NextSibling func(object) object          `c:"arv_dom_node_get_next_sibling"`
+	Tag         func(object) string          `c:"arv_dom_node_get_node_name"`
+	Linked      func(object) object          `c:"arv_gc_property_node_get_linked_node"`
+	PropertyInt func(object, **gError) int64 `c:"arv_gc_property_node_get_int64"`
+
 	Push       func(object, object)        `c:"arv_stream_push_buffer"`
 	Pop        func(object, uint64) object `c:"arv_stream_timeout_pop_buffer"`
 	Counter    func(object, string) uint64 `c:"arv_stream_get_info_uint64_by_name"`

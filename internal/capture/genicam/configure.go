@@ -25,6 +25,49 @@ type configurator struct {
 	// switched is true if a recipe's settings were applied or undone. Images still in the camera's memory may then have
 	// been taken with the previous settings.
 	switched bool
+	// expected lists the values that the camera must still have when it streams.
+	expected []Setting
+}
+
+var (
+	reductionNames = []string{"BinningHorizontal", "BinningVertical", "DecimationHorizontal", "DecimationVertical"}
+	mirrorNames    = []string{"ReverseX", "ReverseY"}
+	autoModeNames  = []string{"ExposureAuto", "GainAuto"}
+)
+
+func (s *configurator) userSet() string { return cmp.Or(s.values.UserSet, s.cfg.UserSet) }
+
+// expect notes the current values of the features, for checkExpected. It skips features that cannot be read, and an
+// adjustment that runs once and then switches itself off.
+func (s *configurator) expect(names ...string) {
+	for _, name := range names {
+		if s.err != nil {
+			return
+		}
+		value, err := s.nodes.first(name).text()
+		if isAway(err) {
+			s.fail(err)
+		} else if err == nil && value != "Once" {
+			s.expected = append(s.expected, Setting{Name: name, Value: value})
+		}
+	}
+}
+
+// checkExpected reads the settings back once the acquisition has started. Reading each value right after writing it is
+// not enough, because a later write can change it. For example, a high frame rate may shorten the exposure.
+func (s *configurator) checkExpected() {
+	for _, want := range s.expected {
+		// Some cameras hide a feature while they stream.
+		if got := s.text(want.Name); got != "" && got != want.Value && !s.nodes.node(want.Name).rounded(want.Value, got) {
+			s.fail(invalid("%s was set to %s, but the streaming camera has %s: check whether the frame rate or "+
+				"another feature limits it", want.Name, want.Value, got))
+		}
+	}
+	for _, name := range autoModeNames {
+		if mode := s.text(name); mode != "" && mode != "Off" {
+			s.controls.Automatic = true
+		}
+	}
 }
 
 func (s *configurator) fail(err error) {
@@ -91,7 +134,7 @@ func (s *configurator) configure() (layout, error) {
 	}
 	s.setIfAvailable("TLParamsLocked", 0)
 	s.prepareRecipe()
-	if userSet := cmp.Or(s.values.UserSet, s.cfg.UserSet); userSet != "" {
+	if userSet := s.userSet(); userSet != "" {
 		s.set("UserSetSelector", userSet)
 		s.set("UserSetLoad", "execute")
 	}
@@ -111,6 +154,8 @@ func (s *configurator) configure() (layout, error) {
 		}
 	}
 	s.applyRecipe()
+	s.expectExposureAndGain()
+	s.expect(slices.Concat([]string{"PixelFormat", "Width", "Height", "OffsetX", "OffsetY"}, reductionNames, mirrorNames)...)
 	// Set the frame rate last, because its allowed range depends on the region and the exposure time.
 	s.configureRate()
 	got := region{s.int("Width"), s.int("Height"), s.int("OffsetX"), s.int("OffsetY")}
@@ -138,12 +183,12 @@ func (s *configurator) configure() (layout, error) {
 // because stored calibrations depend on this text.
 func (s *configurator) describeReadout(r region) string {
 	words := []string{r.String()}
-	for _, name := range []string{"BinningHorizontal", "BinningVertical", "DecimationHorizontal", "DecimationVertical"} {
+	for _, name := range reductionNames {
 		if factor := s.text(name); factor != "" && factor != "1" {
 			words = append(words, name+"="+factor)
 		}
 	}
-	for _, name := range []string{"ReverseX", "ReverseY"} {
+	for _, name := range mirrorNames {
 		if on := s.text(name); on == "true" || on == "1" {
 			words = append(words, name)
 		}
@@ -158,10 +203,10 @@ func (s *configurator) reset() {
 	s.setIfAvailable("TestImageSelector", "Off")
 	s.setIfAvailable("OffsetX", 0)
 	s.setIfAvailable("OffsetY", 0)
-	if s.cfg.UserSet != "" {
+	if s.userSet() != "" {
 		return
 	}
-	for _, name := range []string{"BinningHorizontal", "BinningVertical", "DecimationHorizontal", "DecimationVertical"} {
+	for _, name := range reductionNames {
 		s.setIfAvailable(name, 1)
 	}
 	s.setIfAvailable("ReverseX", 0)
@@ -230,7 +275,7 @@ func (s *configurator) configureAxis(sizeName string, size int, offsetName strin
 func (s *configurator) configureTrigger() {
 	selectors := s.entries("TriggerSelector")
 	for _, selector := range selectors {
-		if selector != "LineStart" || s.cfg.UserSet == "" {
+		if selector != "LineStart" || s.userSet() == "" {
 			s.set("TriggerSelector", selector)
 			s.setIfAvailable("TriggerMode", "Off")
 		}
@@ -252,7 +297,7 @@ func (s *configurator) configureTrigger() {
 		return
 	}
 	s.set("TriggerSource", s.cfg.Trigger)
-	if s.cfg.UserSet == "" {
+	if s.userSet() == "" {
 		s.setIfAvailable("TriggerActivation", "RisingEdge")
 	}
 }

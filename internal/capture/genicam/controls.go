@@ -27,6 +27,8 @@ type Controls struct {
 	X, Y, Width, Height Number
 	Triggers            []string // the values that Config.Trigger may have
 	UserSets            []string // UserSets names the presets that are stored in the camera, such as UserSet1.
+	// Automatic is true if the streaming camera adjusts its exposure or gain by itself, in spite of any recipe.
+	Automatic bool
 }
 
 // Controls returns the settings that were read when the camera last connected. It does not query the camera, which may

@@ -46,11 +46,12 @@ const (
 // receiver.
 type receiver struct {
 	*session
-	source     *Source
-	connection int
-	answered   chan struct{} // signalled when a frame arrives, even an incomplete one
-	first      region        // first is the sensor region that the first complete frame reported.
-	resent     uint64
+	source         *Source
+	connection     int
+	answered       chan struct{} // signalled when a frame arrives, even an incomplete one
+	first          region        // first is the sensor region that the first complete frame reported.
+	resent         uint64
+	roundingLogged sync.Once
 	// triggering is held from a software trigger until the frame arrives. It keeps the camera's settings from being
 	// changed in between.
 	triggering sync.Mutex

@@ -3,8 +3,11 @@ package genicam
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -27,6 +30,8 @@ var errChangeover = errors.New("the camera is changing to another recipe's setti
 var (
 	exposureNames = []string{"ExposureTime", "ExposureTimeAbs"}
 	gainNames     = []string{"Gain", "GainAbs", "GainRaw"}
+	// mainGains lists the entries of GainSelector that amplify all colours alike, in order of preference.
+	mainGains = []string{"All", "AnalogAll", "DigitalAll"}
 )
 
 // autoModeOf returns the name of a feature's automatic mode, such as GainAuto for Gain. It returns "" if there is none.
@@ -92,16 +97,26 @@ func (s *Source) changeOver(r *receiver) *session {
 }
 
 // settingsOf returns the camera settings with which a buffer's image was taken. It returns SettingsUnknown if the
-// image's timestamp or exposure time suggests that the image predates the last change of settings.
+// image predates the last change of settings, or has another exposure time than the recipe states. A wrong exposure
+// time is also reported as a fault of the camera, until a frame has the right time or the settings change.
 func (r *receiver) settingsOf(buffer object, exposure time.Duration) inspection.CameraSettings {
 	if !r.switched {
 		return r.settings
 	}
 	exposureStart := r.clock.exposureEnd(arv.CameraTime(buffer), 0, time.Now())
-	deviates := math.Abs(float64(exposure-r.exposure)) > maxRounding*float64(r.exposure)
-	if exposureStart.Before(r.configured) || r.values.ExposureUS != 0 && deviates {
+	if exposureStart.Before(r.configured) {
 		return inspection.SettingsUnknown
 	}
+	if r.values.ExposureUS != 0 && (exposure-r.exposure).Abs() >= time.Microsecond {
+		text := fmt.Sprintf("the camera exposes for %d us instead of the recipe's %s us",
+			exposure.Microseconds(), decimal(r.values.ExposureUS))
+		if math.Abs(float64(exposure-r.exposure)) > maxRounding*float64(r.exposure) {
+			r.source.exposureFault.Store(new(text + ": state the camera's value in the recipe"))
+			return inspection.SettingsUnknown
+		}
+		r.roundingLogged.Do(func() { r.source.log.Warn("camera setup", "note", text) })
+	}
+	r.source.exposureFault.Store(nil)
 	return r.settings
 }
 
@@ -134,17 +149,81 @@ func (s *configurator) applyRecipe() {
 		return
 	}
 	s.controls.Exposure = s.nodes.number("ExposureAuto", exposureNames...)
-	s.controls.Gain = s.nodes.number("GainAuto", gainNames...)
+	previous := s.text("GainSelector")
+	hasMainGain := s.selectMainGain()
+	if hasMainGain {
+		s.controls.Gain = s.nodes.number("GainAuto", gainNames...)
+	}
 	if s.values.ExposureUS != 0 {
 		if mode := s.text("ExposureMode"); mode != "" && mode != "Timed" {
 			s.fail(invalid("the camera ignores exposure_us, because its ExposureMode is %s: set it to Timed", mode))
 		}
 		s.setWithinStep(exposureNames, s.values.ExposureUS)
 	}
-	if s.values.Gain != nil {
-		s.setIfAvailable("GainSelector", "All")
+	switch {
+	case s.values.Gain != nil && !hasMainGain:
+		s.fail(invalid("the camera has no gain for all colours, only %s: remove gain from the recipe, and use a user set",
+			strings.Join(s.entries("GainSelector"), ", ")))
+	case s.values.Gain != nil:
 		s.setWithinStep(gainNames, *s.values.Gain)
+	case s.values.ExposureUS != 0 && s.controls.Gain.Auto != "":
+		// Automatic gain would undo the recipe's exposure, and make a dark part look like a bright one.
+		gain, isConfigured := s.configuredValue(gainNames)
+		if !isConfigured {
+			gain = s.controls.Gain.Min
+		}
+		s.setWithinStep(gainNames, gain)
+	default:
+		s.setIfAvailable("GainSelector", previous)
 	}
+	if s.values.Gain != nil && s.values.ExposureUS == 0 && s.controls.Exposure.Auto != "" {
+		if exposure, isConfigured := s.configuredValue(exposureNames); isConfigured {
+			s.setWithinStep(exposureNames, exposure)
+		} else {
+			s.note("the recipe states a gain, but the exposure stays automatic: give the recipe an exposure time too")
+		}
+	}
+}
+
+// selectMainGain selects the gain that applies to all colours. It returns false if GainSelector has no such entry.
+func (s *configurator) selectMainGain() bool {
+	entries := s.entries("GainSelector")
+	for _, entry := range mainGains {
+		if slices.Contains(entries, entry) {
+			s.setIfAvailable("GainSelector", entry)
+			return true
+		}
+	}
+	return len(entries) == 0
+}
+
+// configuredValue returns the exposure time or the main gain that Config.Features states under one of the names.
+func (s *configurator) configuredValue(names []string) (value float64, found bool) {
+	ofOneColour := false
+	for _, f := range s.cfg.Features {
+		if f.Name == "GainSelector" && slices.Equal(names, gainNames) {
+			ofOneColour = !slices.Contains(mainGains, f.Value)
+		}
+		if v, err := strconv.ParseFloat(f.Value, 64); err == nil && slices.Contains(names, f.Name) && !ofOneColour {
+			value, found = v, true
+		}
+	}
+	return value, found
+}
+
+// expectExposureAndGain notes both automatic modes for checkExpected, and each manual value that somebody has asked for.
+func (s *configurator) expectExposureAndGain() {
+	s.expect(autoModeNames...)
+	expectIfAsked := func(names []string, byRecipe bool) {
+		_, isConfigured := s.configuredValue(names)
+		if s.err == nil && (byRecipe || isConfigured || s.userSet() != "") {
+			if n := s.nodes.number(autoModeOf(names[0]), names...); n.Name != "" && n.Auto == "" {
+				s.expect(n.Name)
+			}
+		}
+	}
+	expectIfAsked(exposureNames, s.values.ExposureUS != 0)
+	expectIfAsked(gainNames, s.values.Gain != nil)
 }
 
 // setWithinStep sets a numeric camera feature, after turning off its automatic mode. Cameras name features differently,

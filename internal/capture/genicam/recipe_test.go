@@ -75,11 +75,12 @@ func TestARecipeNeverInheritsSettings(t *testing.T) {
 		t.Errorf("the gain is %v, want 3", gain)
 	}
 	f.changeTo("user_set=UserSet1", 200)
-	f.changeTo("exposure_us=800", 800)
+	f.changeTo("", 300)
 	if auto, black := cam.Get("GainAuto"), cam.Get("BlackLevel"); auto != 1 || black != 4 {
 		t.Errorf("GainAuto is %d and BlackLevel is %d, want the original 1 and 4", auto, black)
 	}
 
+	f.changeTo("exposure_us=800", 800)
 	afterCrash := t.TempDir()
 	if err := os.CopyFS(afterCrash, os.DirFS(dir)); err != nil {
 		t.Fatal(err)
@@ -103,10 +104,11 @@ func TestRefusedSettingsStopTheCameraUntilTheNextRecipe(t *testing.T) {
 		t.Skip("the source backs off after a refusal")
 	}
 	t.Parallel()
-	f := follow(t, gvtest.Start(t, gvtest.Config{ExposureStep: 1}), t.TempDir())
+	f := follow(t, gvtest.Start(t, gvtest.Config{ExposureStep: 1, MaxExposure: 2000}), t.TempDir())
 	for settings, why := range map[inspection.CameraSettings]string{
 		"exposure_us=800 gain=99": "Gain 99 is out of range",
 		"exposure_us=1005":        "the camera has 1000",
+		"exposure_us=4000":        "was set to 4000, but the streaming camera has 2000",
 		"focus=3":                 "cannot be read",
 	} {
 		f.wantRefusal(settings, why)
@@ -136,5 +138,69 @@ func TestFramesKeepTheSettingsOfTheirExposure(t *testing.T) {
 		if acq, err := next(t, f); acq.Frame.CameraSettings != want {
 			t.Errorf("frame %d has %q, %v; want %q", i, acq.Frame.CameraSettings, err, want)
 		}
+	}
+}
+
+func TestAnExposureSwitchesAutomaticGainOff(t *testing.T) {
+	t.Parallel()
+	for want, features := range map[float32][]genicam.Setting{0: nil, 7: {{Name: "Gain", Value: "7"}}} {
+		cam := gvtest.Start(t, gvtest.Config{})
+		cam.Set("Gain", math.Float32bits(7))
+		cam.Set("GainAuto", 1)
+		f := follow(t, cam, t.TempDir(), features...)
+		if !f.Controls().Automatic {
+			t.Error("the automatic gain is not reported")
+		}
+		f.changeTo("exposure_us=800", 800)
+		if gain := math.Float32frombits(cam.Get("Gain")); gain != want || f.Controls().Automatic {
+			t.Errorf("the gain is %v and GainAuto is %d, want a fixed gain of %v", gain, cam.Get("GainAuto"), want)
+		}
+	}
+}
+
+func TestAGainAppliesToAllColours(t *testing.T) {
+	t.Parallel()
+	cam := gvtest.Start(t, gvtest.Config{GainChannels: "AnalogAll=0 DigitalBlue=1"})
+	blue := []genicam.Setting{{Name: "GainSelector", Value: "DigitalBlue"}, {Name: "Gain", Value: "1.5"}}
+	follow(t, cam, t.TempDir(), blue...).changeTo("gain=2", 100)
+	if selected, gain := cam.Get("GainSelector"), math.Float32frombits(cam.Get("Gain")); selected != 0 || gain != 2 {
+		t.Errorf("channel %d is selected and the gain is %v, want AnalogAll with 2", selected, gain)
+	}
+	cam = gvtest.Start(t, gvtest.Config{GainChannels: "DigitalRed=0 DigitalBlue=1"})
+	follow(t, cam, t.TempDir(), blue...).wantRefusal("gain=2", "no gain for all colours")
+}
+
+func TestAUserSetIsAwaitedAndKeepsItsMirroring(t *testing.T) {
+	t.Parallel()
+	cam := gvtest.Start(t, gvtest.Config{LoadTime: 300 * time.Millisecond})
+	follow(t, cam, t.TempDir()).changeTo("user_set=UserSet1 exposure_us=800", 800)
+	if loading, mirrored := cam.Get("UserSetLoad"), cam.Get("ReverseX"); loading != 0 || mirrored != 1 {
+		t.Errorf("UserSetLoad is %d and ReverseX is %d, want 0 and 1", loading, mirrored)
+	}
+}
+
+func TestAFrameWithAnotherExposureIsACameraFault(t *testing.T) {
+	t.Parallel()
+	cam := gvtest.Start(t, gvtest.Config{})
+	source := open(t, cam, genicam.Config{
+		Trigger:          "Line1",
+		Chunks:           true,
+		IgnoreTimestamps: true,
+		OriginalsDir:     t.TempDir(),
+		Recipe:           func() inspection.CameraSettings { return "exposure_us=60" },
+	})
+	faultWith := func(exposure float32) string {
+		cam.Set("ExposureTime", math.Float32bits(exposure))
+		cam.Pulse()
+		if _, err := next(t, source); err != nil {
+			t.Fatal(err)
+		}
+		return source.LiveStats().Fault()
+	}
+	if fault := faultWith(70); !strings.Contains(fault, "70 us instead of the recipe's 60 us") {
+		t.Errorf("the fault is %q, want both times", fault)
+	}
+	if fault := faultWith(63); fault != "" {
+		t.Errorf("rounding by 5 %% gives the fault %q", fault)
 	}
 }

@@ -112,7 +112,10 @@ func (s *session) start() (err error) {
 	}
 	s.setIfAvailable("TLParamsLocked", 1)
 	s.started = time.Now()
-	s.set("AcquisitionStart", "execute")
+	if s.err == nil { // do not wait for the command's end, because many cameras report it as running while they stream
+		s.err = s.nodes.node("AcquisitionStart").execute()
+	}
+	s.checkExpected()
 	return s.err
 }
 

@@ -35,8 +35,10 @@ type Source struct {
 	// pendingSince is when an unanswered health check was sent to the camera, or nil if none is pending.
 	pendingSince atomic.Pointer[time.Time]
 	changing     atomic.Bool // changing is true while streaming is interrupted to apply new camera settings.
-	stop         context.CancelFunc
-	done         chan struct{}
+	// exposureFault is set if the last frame had another exposure time than the recipe states.
+	exposureFault atomic.Pointer[string]
+	stop          context.CancelFunc
+	done          chan struct{}
 }
 
 var _ camera.Live = (*Source)(nil)
@@ -108,6 +110,10 @@ func (s *Source) LiveStats() camera.LiveStats {
 	if stats.State == camera.Streaming && overdue {
 		stats.State = camera.Away
 		stats.Detail = awayError("silent for " + responseTimeout.String()).Error()
+	}
+	if fault := s.exposureFault.Load(); stats.State == camera.Streaming && fault != nil {
+		stats.State = camera.Away
+		stats.Detail = *fault
 	}
 	return stats
 }
@@ -238,6 +244,7 @@ func (s *Source) publishConnection(c *session) {
 		}
 	}
 	s.pendingSince.Store(nil)
+	s.exposureFault.Store(nil)
 	s.changing.Store(false)
 	s.queue.Up()
 }

@@ -7,11 +7,17 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // maxRounding is how much a camera may round a float setting, as a fraction of the requested value. Cameras often round
 // without reporting a step size. For example, exposure times are rounded to whole sensor rows.
 const maxRounding = 0.1
+
+const (
+	commandTimeout = 5 * time.Second
+	commandPoll    = 10 * time.Millisecond
+)
 
 func isAway(err error) bool { return errors.Is(err, ErrAway) }
 
@@ -27,7 +33,7 @@ func (m nodeMap) write(name, value string) (note string, err error) {
 	case n.kind == kindCommand && value != "execute":
 		return "", invalid("%s is a command: give it the value execute", name)
 	case n.kind == kindCommand:
-		return "", n.execute()
+		return n.executeAndWait()
 	}
 	canonical, ok := n.parse(value)
 	if !ok {
@@ -40,6 +46,37 @@ func (m nodeMap) write(name, value string) (note string, err error) {
 		return "", writeErr
 	}
 	return n.readBack(canonical, writeErr)
+}
+
+// executeAndWait runs a command and waits until the camera has finished it, which Aravis does not do. A user set that is
+// still loading would otherwise overwrite the next settings. A timeout gives only a note, because a working camera may
+// simply never report the end.
+func (n node) executeAndWait() (note string, _ error) {
+	if err := n.execute(); err != nil {
+		return "", err
+	}
+	for began := time.Now(); n.isExecuting(); time.Sleep(commandPoll) {
+		if time.Since(began) > commandTimeout {
+			return fmt.Sprintf("the camera did not report the end of %s within %v", n.name, commandTimeout), nil
+		}
+	}
+	return "", nil
+}
+
+// isExecuting reports whether a command is still running. In GenICam, a command's register keeps the command's value
+// until then. A command whose register cannot be read counts as finished.
+func (n node) isExecuting() bool {
+	properties := map[string]object{}
+	for child := arv.FirstChild(n.handle); child != 0; child = arv.NextSibling(child) {
+		properties[arv.Tag(child)] = child
+	}
+	register, command := properties["pValue"], cmp.Or(properties["CommandValue"], properties["pCommandValue"])
+	if register == 0 || command == 0 || arv.Access(arv.Linked(register)) == accessWriteOnly {
+		return false
+	}
+	current, readErr := get(arv.PropertyInt, register)
+	running, err := get(arv.PropertyInt, command)
+	return readErr == nil && err == nil && current == running
 }
 
 func (n node) readBack(value string, writeErr error) (note string, err error) {

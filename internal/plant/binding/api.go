@@ -20,14 +20,16 @@ const recentResults = 50
 // Feature returns the hooks that plug the service into a node:
 //   - An API for confirming that a recipe's settings, such as its scale, are right for a camera.
 //   - A background task that saves the bindings between cameras and tools.
-//   - Warnings about missing confirmations.
-func (s *Service) Feature(rejudge Rejudge) api.Feature {
+//   - Warnings about missing confirmations, and about cameras with automatic exposure or gain.
+func (s *Service) Feature(rejudge Rejudge, cameras Cameras) api.Feature {
 	return api.Feature{
 		Mount: func(host *api.Host) {
-			assayv1.RegisterBindingServiceServer(host.GRPC, handlers{Host: host, Service: s, rejudge: rejudge})
+			assayv1.RegisterBindingServiceServer(host.GRPC, handlers{Host: host, Service: s, rejudge: rejudge, cameras: cameras})
 		},
-		Run:      s.run,
-		Warnings: s.warnings,
+		Run: s.run,
+		Warnings: func(ctx context.Context) []string {
+			return append(s.warnings(ctx), s.autoBrightnessWarnings(cameras)...)
+		},
 	}
 }
 
@@ -36,6 +38,7 @@ type handlers struct {
 	*api.Host
 	*Service
 	rejudge Rejudge
+	cameras Cameras
 }
 
 func (h handlers) ConfirmTools(
@@ -75,6 +78,11 @@ func (h handlers) ListBindings(
 		return resp, nil
 	}
 	for _, name := range names {
+		for _, c := range h.autoBrightnessCameras(name, h.cameras) {
+			if c.Line == r.GetLine() && c.Station == r.GetStation() {
+				resp.AutoBrightnessCameras = append(resp.AutoBrightnessCameras, c.Camera)
+			}
+		}
 		holding, _ := h.survey(name)
 		for _, b := range holding {
 			if strings.HasPrefix(b.Camera, r.GetLine()+"/"+r.GetStation()+"/") {

@@ -174,6 +174,8 @@ const (
 	ObjectionDropsTestSets   ObjectionCause = "drops_test_sets"
 	ObjectionUnsafeTool      ObjectionCause = "unsafe_tool"
 	ObjectionUntriedSettings ObjectionCause = "untried_settings"
+
+	ObjectionCameraNotSettable ObjectionCause = "camera_not_settable"
 )
 
 // Objection is one reason why a draft may not become active.

@@ -83,6 +83,7 @@ func (c *check) run(ctx context.Context, effects []draft.Effect) error {
 			err = c.stoppedCameras(ctx, e)
 		}
 		if err == nil {
+			c.unsettableCameras(e)
 			err = c.untriedSettings(ctx, e)
 		}
 		if err != nil {

@@ -45,11 +45,12 @@ type Gate struct {
 	replays  Replays
 	bindings Bindings
 	trials   Trials
+	cameras  Cameras
 }
 
 // New returns a Gate. It starts no goroutines.
-func New(sets TestSets, replays Replays, bindings Bindings, trials Trials) *Gate {
-	return &Gate{sets: sets, replays: replays, bindings: bindings, trials: trials}
+func New(sets TestSets, replays Replays, bindings Bindings, trials Trials, cameras Cameras) *Gate {
+	return &Gate{sets: sets, replays: replays, bindings: bindings, trials: trials, cameras: cameras}
 }
 
 // wouldStop returns the cameras that could no longer pass parts if the edited recipe in e were released. It returns

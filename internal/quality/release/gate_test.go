@@ -159,7 +159,7 @@ func (p *plant) check(
 	a draft.ReleaseRequest,
 ) (draft.GateResult, error) {
 	d := draft.Draft{ID: "d", Author: "ann", Authenticated: true}
-	return New(p, p, nil, nil).Check(access.WithCaller(t.Context(), who), d, []draft.Effect{effectWith(rule)}, a)
+	return New(p, p, nil, nil, nil).Check(access.WithCaller(t.Context(), who), d, []draft.Effect{effectWith(rule)}, a)
 }
 
 var (
@@ -328,7 +328,7 @@ func TestDryRunAnswersAsTheGateDoes(t *testing.T) {
 		replays := len(p.replays)
 		ann := access.Principal{Name: "ann", Role: access.Engineer}
 		d := draft.Draft{ID: "d", Author: "ann", Authenticated: true}
-		a, err := New(p, p, nil, nil).DryRun(access.WithCaller(t.Context(), ann), d, []draft.Effect{effectWith(c.rule)})
+		a, err := New(p, p, nil, nil, nil).DryRun(access.WithCaller(t.Context(), ann), d, []draft.Effect{effectWith(c.rule)})
 		if err != nil || len(p.replays) != replays || len(p.kept) > 0 {
 			t.Errorf("%s: got %v, %d new replays and %d kept; want none",
 				name, err, len(p.replays)-replays, len(p.kept))

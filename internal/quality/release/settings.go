@@ -3,8 +3,10 @@ package release
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
@@ -32,6 +34,27 @@ func viewsWithNewSettings(e draft.Effect) []string {
 	return slices.DeleteFunc(slices.Clone(views), func(view string) bool {
 		return before.SettingsFor(view) == after.SettingsFor(view)
 	})
+}
+
+// Cameras returns the connected cameras that currently inspect with the named recipe.
+type Cameras func(recipe string) []inspection.CameraConn
+
+// unsettableCameras objects to new camera settings that would stop a running camera, because the camera cannot be set.
+func (c *check) unsettableCameras(e draft.Effect) {
+	if len(viewsWithNewSettings(e)) == 0 {
+		return
+	}
+	var names []string
+	for _, camera := range c.cameras(e.Draft.Recipe.Name) {
+		if !camera.Files && readiness.CannotApply(camera, e.Draft.Recipe) != "" {
+			names = append(names, camera.Key.CameraName().String())
+		}
+	}
+	if len(names) > 0 {
+		c.object(passesDefects, draft.ObjectionCameraNotSettable, evidence{},
+			"states camera settings, so no part would pass at these cameras, which cannot be set: %s",
+			strings.Join(slices.Compact(names), ", "))
+	}
 }
 
 // untriedSettings blocks new camera settings until an image taken with them has passed inspection. The stored test

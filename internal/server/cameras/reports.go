@@ -34,11 +34,12 @@ func (c *Conn) SetReport(report inspection.CameraReport, reportsState bool) {
 
 // SetState stores a camera's periodic state report. The argument `fault` says why the camera cannot take images, and is
 // empty if the camera works.
-func (c *Conn) SetState(fault string, settings inspection.CameraSettings) {
+func (c *Conn) SetState(fault string, settings inspection.CameraSettings, autoBrightness bool) {
 	c.registry.mu.Lock()
 	defer c.registry.mu.Unlock()
 	c.report.Fault = fault
 	c.report.Settings = settings
+	c.report.AutoBrightness = autoBrightness
 	c.lastMessageAt = time.Now()
 }
 

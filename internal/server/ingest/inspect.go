@@ -96,7 +96,7 @@ func (st *stream) receiveLoop() error {
 		case *assayv1.InspectRequest_Dropped:
 			err = st.receiveDropped(m.Dropped)
 		case *assayv1.InspectRequest_State:
-			st.camera.SetState(sanitizeText(m.State.GetFault()), settingsOf(m.State))
+			st.camera.SetState(sanitizeText(m.State.GetFault()), settingsOf(m.State), m.State.GetAutoBrightness())
 			// State reports are exempt from backpressure, so skip Budget.wait at the end of the loop.
 			continue
 		case *assayv1.InspectRequest_Hello:

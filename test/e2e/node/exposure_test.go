@@ -72,6 +72,7 @@ func TestCameraSettingsOfARecipe(t *testing.T) {
 	applied.Store(new(inspection.CameraSettings))
 	l := connect("line-1", func(c *camera.StreamConfig) {
 		c.Settings = func() inspection.CameraSettings { return *applied.Load() }
+		c.AutoBrightness = func() bool { return true }
 	})
 	testutil.NoError(t, order(l.name))
 	testutil.WaitFor(t, "the camera is told", func() bool { return l.cam.CameraSettings() == "exposure_us=800" })
@@ -80,12 +81,19 @@ func TestCameraSettingsOfARecipe(t *testing.T) {
 	testutil.WaitFor(t, "the station is ready", func() bool { return !isAdjusting() })
 	l.wantExposed("exposure_us=800", "")
 
+	testutil.WaitFor(t, "the warning about the automatic mode", func() bool {
+		status, _, _ := n.Assay("status")
+		return strings.Contains(strings.Join(strings.Fields(status), " "), "line-1/aoi/top adjusts its exposure or gain")
+	})
+
 	old := connect("line-2", func(*camera.StreamConfig) {})
 	testutil.WantText(t, fmt.Sprint(order(old.name)), "camera top cannot be set")
 	unmarked := old.wantExposed("", inspection.ReasonCameraSettings)
 	// A camera that sends files has no settings to check, so it does not get ReasonCameraSettings. Like any new camera,
 	// it gets ReasonUnconfirmed until it has measured a part of known size.
 	connect("line-3", func(c *camera.StreamConfig) { c.Files = true }).wantExposed("", inspection.ReasonUnconfirmed)
+
+	connect("line-4", func(c *camera.StreamConfig) { c.Recipe = "ring" }).wantExposed("", inspection.ReasonCameraSettings)
 
 	edit := ringWithExposure(900)
 	apply := []string{"recipes", "apply", testutil.TempFile(t, "ring.yaml", edit), "--base=1", "--reason=darker parts"}
@@ -98,6 +106,7 @@ func TestCameraSettingsOfARecipe(t *testing.T) {
 		t.Errorf("after the trial the gate says: %s", refusal)
 	}
 	testutil.WantText(t, refusal, "until a known part confirms")
+	testutil.WantText(t, refusal, "line-4/aoi/top")
 
 	n.MustAssay(append(apply, "--override")...)
 	testutil.WaitFor(t, "the release is sent", func() bool { return l.cam.CameraSettings() == "exposure_us=900" })

@@ -40,6 +40,12 @@ type Config struct {
 	// ExposureStep is the exposure increment that the fake camera advertises, in microseconds. Its actual increment is
 	// always 20. Setting ExposureStep also makes it round exposures down instead of to the nearest step.
 	ExposureStep float64
+	// GainChannels lists the entries of GainSelector, such as "DigitalBlue=0 AnalogAll=1". The default is "All=0".
+	GainChannels string
+	// LoadTime is how long the camera goes on loading a user set after it has acknowledged the command.
+	LoadTime time.Duration
+	// MaxExposure, in microseconds, is the time to which a longer exposure is cut when the acquisition starts.
+	MaxExposure float32
 	// Discoverable makes the camera answer discovery broadcasts from this computer.
 	Discoverable bool
 }

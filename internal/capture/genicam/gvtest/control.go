@@ -87,6 +87,7 @@ func (c *Camera) loadUserSet() {
 	if !isDefault {
 		c.put(address("ExposureTime"), math.Float32bits(200))
 		c.put(address("BlackLevel"), 9)
+		c.put(address("ReverseX"), 1)
 	}
 }
 
@@ -213,7 +214,19 @@ func (c *Camera) write(at, value uint32) (status uint16) {
 			return statusOK
 		}
 	case address("UserSetLoad"):
-		c.loadUserSet()
+		if c.cfg.LoadTime == 0 {
+			c.loadUserSet()
+			return statusOK
+		}
+		time.AfterFunc(c.cfg.LoadTime, func() {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.loadUserSet() // this also clears the command's register
+		})
+	case address("AcquisitionStart"):
+		if limit := c.cfg.MaxExposure; limit != 0 && math.Float32frombits(c.get("ExposureTime")) > limit {
+			c.put(address("ExposureTime"), math.Float32bits(limit))
+		}
 	case address("AcquisitionStop"):
 		c.put(address("AcquisitionStart"), 0)
 	case address("TriggerSoftware"):

@@ -1,6 +1,7 @@
 package gvtest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -68,7 +69,8 @@ var features = []feature{
 	{"Float", "ExposureTime", "<Min>20</Min><Max>1000000</Max><Unit>us</Unit>", ""},
 	{"Enumeration", "GainAuto", entries("Off=0 Continuous=1"), ""},
 	// The camera ignores writes to Gain while GainAuto is on.
-	{"Float", "Gain", "<Min>0</Min><Max>24</Max><Unit>dB</Unit>", ""},
+	{"Float", "Gain", "<Min>0</Min><Max>24</Max><Unit>dB</Unit>", "GainSelector"},
+	{"Enumeration", "GainSelector", "<pSelected>Gain</pSelected>", ""},
 	{"Enumeration", "BlackLevelSelector", entries("Tap1=0 Tap2=1") + "<pSelected>BlackLevel</pSelected>", ""},
 	{"Integer", "BlackLevel", "", "BlackLevelSelector"},
 	{"Enumeration", "TriggerSelector", entries("FrameStart=0 AcquisitionStart=1"), ""},
@@ -120,6 +122,9 @@ func describe(cfg Config) string {
 		}
 		if f.name == "PixelFormat" && cfg.Colour {
 			f.body += entries("BayerRG8=0x01080009 RGB8=0x02180014 YUV422_8=0x02100032")
+		}
+		if f.name == "GainSelector" {
+			f.body += entries(cmp.Or(cfg.GainChannels, "All=0"))
 		}
 		if f.name == "ExposureTime" && cfg.ExposureStep != 0 {
 			f.body += fmt.Sprintf("<Inc>%v</Inc>", cfg.ExposureStep)

@@ -18,7 +18,7 @@ const imageWidth = 'image_width'
 
 const distinct = (names: string[]) => [...new Set(names)]
 
-/** Offers to confirm the tools that wait for a known part. It shows nothing while none waits. */
+/** Offers to confirm the tools that wait for a known part. It also warns of automatic exposure or gain. */
 export function KnownPart({ station }: { station: Station }) {
   const text = useTexts(texts).knownPart
   const list = useResource(apiURL('/v1/bindings', { query: nameOf(station) }), 1500)
@@ -30,6 +30,11 @@ export function KnownPart({ station }: { station: Station }) {
   }
   return (
     <>
+      {list.value?.autoBrightnessCameras.map((camera) => (
+        <Note key={camera} tone="warning">
+          {text.autoBrightness(camera)}
+        </Note>
+      ))}
       {done && waiting.length === 0 && <Note tone="good">{text.confirmed}</Note>}
       {done?.warning && <ErrorText error={done.warning} />}
       {waiting.length > 0 && (

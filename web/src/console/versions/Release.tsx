@@ -29,6 +29,8 @@ function explain(objection: Objection, details: GetDraftResponse, text: Text): s
     sentence = text.replayFailed
   } else if (cause === 'unsafe_tool') {
     sentence = text.unsafeTool(objection.text)
+  } else if (cause === 'camera_not_settable') {
+    sentence = text.notSettable(objection.text.split('cannot be set: ').at(-1)!)
   } else {
     sentence = text.causes[cause]?.(objection.count, objection.testSet) ?? objection.text
   }

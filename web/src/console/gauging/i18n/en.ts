@@ -45,6 +45,8 @@ export const en = {
       `The camera sees about ${width} × ${height} mm. If not, the pitch is wrong. Gauges measure only within the outline.`,
   },
   knownPart: {
+    autoBrightness: (camera: string) =>
+      `Camera ${camera} adjusts its exposure or gain automatically, so a measuring check may pass a bad part. Give the product an exposure time and a gain in the editor’s tab Camera.`,
     title: 'Confirm with a known part',
     subject: (recipe: string, camera: string, tools: string) =>
       `Product ${recipe} at camera ${camera}: ${tools}`,

@@ -41,6 +41,8 @@ export const zh: typeof en = {
       `相机视野约为 ${width} × ${height} 毫米；如不符，则点间距有误。仅在轮廓线内测量。`,
   },
   knownPart: {
+    autoBrightness: (camera) =>
+      `相机 ${camera} 正在自动调节曝光或增益，测量类检测可能放过不良品。请在编辑器的“相机”选项卡中为产品设置曝光时间和增益。`,
     title: '用已知样件确认',
     subject: (recipe, camera, tools) => `产品 ${recipe}，相机 ${camera}：${tools}`,
     causes: {

@@ -21,6 +21,12 @@ import { setValue, type Path } from './yamlEdit.ts'
 /** Milliseconds. */
 const refreshInterval = 1000
 
+/** A camera's value with six digits, which rounding must not move out of the camera's range. */
+function rounded(number: CameraNumber) {
+  const value = Number(number.value.toPrecision(6))
+  return hasRange(number) ? Math.min(Math.max(value, number.min), number.max) : value
+}
+
 const labelOf = ({ line, station, name }: Camera) => `${line} / ${station} / ${name}`
 
 /** The live image is drawn into stage, which takes the place of the editor's canvas. */
@@ -42,6 +48,14 @@ export function CameraTab({ trial, stage }: { trial: Trial; stage: HTMLElement |
   const scope = hasOtherEntries ? text.forOthers : text.forAll
   const userSets = (reported?.userSets ?? []).map((name): [string, string] => [name, name])
   const live = camera && <Live key={chosen} camera={camera} settings={reported?.recipeSettings} />
+  // The first value brings the other one along, because a value that stays automatic would undo it.
+  const stateBoth = (yaml: string) =>
+    settingsText(recipe, entry)
+      ? yaml
+      : Object.entries({ exposure_us: reported?.exposure, gain: reported?.gain }).reduce(
+          (stated, [key, own]) => (own ? setValue(stated, [...entry, key], rounded(own)) : stated),
+          yaml,
+        )
   const placeholder = <p className="muted">{cameras.length > 0 ? text.choose : text.none}</p>
   return (
     <>
@@ -55,8 +69,8 @@ export function CameraTab({ trial, stage }: { trial: Trial; stage: HTMLElement |
         </select>
       </Field>
       <fieldset disabled={readOnly}>
-        <Value label={text.exposure} path={[...entry, 'exposure_us']} number={reported?.exposure} />
-        <Value label={text.gain} path={[...entry, 'gain']} number={reported?.gain} />
+        <Value label={text.exposure} path={[...entry, 'exposure_us']} number={reported?.exposure} before={stateBoth} />
+        <Value label={text.gain} path={[...entry, 'gain']} number={reported?.gain} before={stateBoth} />
         <ChoiceSetting
           label={text.userSet}
           path={[...entry, 'user_set']}
@@ -82,16 +96,16 @@ function Live({ camera, settings }: { camera: Camera; settings?: string }) {
   return <LiveView camera={{ ...camera, session }} box={box} onBox={setBox} />
 }
 
-function Value(props: { label: string; path: Path; number?: CameraNumber | null }) {
-  const { label, path, number } = props
+function Value(props: { label: string; path: Path; number?: CameraNumber | null; before(yaml: string): string }) {
+  const { label, path, number, before } = props
   const text = useTexts(texts).camera
   const { recipe, changeText } = useEditing()
-  const own = number ? Number(number.value.toPrecision(6)) : undefined
+  const own = number ? rounded(number) : undefined
   const slide = (value: string) =>
-    changeText((yaml) => setValue(yaml, path, Number(value)), fieldOf(path))
+    changeText((yaml) => setValue(before(yaml), path, Number(value)), fieldOf(path))
   return (
     <div className="camera-value">
-      <NumberSetting label={label} path={path} placeholder={text.own(own)} />
+      <NumberSetting label={label} path={path} before={before} placeholder={text.own(own)} />
       {number && hasRange(number) && (
         <Slider
           label={label}

@@ -159,6 +159,8 @@ export const en = {
       no_identity: () =>
         'The release rule needs two people, each with their own account. You are not logged in.',
     }),
+    notSettable: (cameras: string) =>
+      `No part would pass at these cameras, because Assay cannot set their exposure or gain: ${cameras}`,
     unsafeTool: (detail: string) =>
       `A tool’s settings could let a defective part pass. Open the tool on the product’s page (${detail}).`,
     replayFailed: 'The replay of the confirmed defects failed.',
