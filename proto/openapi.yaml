@@ -13357,6 +13357,10 @@ components:
           type: integer
           description: The coil that is wired to the cameras' trigger input. It is on while the station waits for a part's images. If this field is absent, the node triggers the cameras by software.
           format: int64
+        watchdogTestOutput:
+          type: integer
+          description: The coil with which the node tests the watchdog on each new connection, before the station becomes ready. Name a spare coil, or `ng_output` if that only drives a lamp. The wiring test must see the watchdog switch this coil off. If this field is absent, the node does not notice when the module has lost its watchdog, and warns about that.
+          format: int64
       description: The settings of a Modbus TCP I/O module. Inputs, coils and registers are numbered from 0, as they are on the wire.
       required:
         - address
@@ -14007,9 +14011,15 @@ components:
           items:
             $ref: '#/components/schemas/UnconfirmedImage'
           description: Images with unconfirmed tools, taken from the station's latest 50 results.
+        autoBrightnessCameras:
+          type: array
+          items:
+            type: string
+          description: The names of the cameras that adjust their exposure or gain by themselves, although a measuring tool uses them.
       required:
         - bindings
         - unconfirmed
+        - autoBrightnessCameras
     ListCalibrationsResponse:
       type: object
       properties:
@@ -14883,6 +14893,7 @@ components:
         - `OBJECTION_CAUSE_DROPS_TEST_SETS`: The recipe would lose the release rule and test images that it inherits from its predecessor.
         - `OBJECTION_CAUSE_UNSAFE_TOOL`: The settings of a tool could let a defective part pass. The text names the tool and the remedy.
         - `OBJECTION_CAUSE_UNTRIED_SETTINGS`: The change has new camera settings that are untested. An image taken with them must first pass in the recipe editor.
+        - `OBJECTION_CAUSE_CAMERA_NOT_SETTABLE`: The change states camera settings, but a connected camera that runs the recipe cannot be set.
       enum:
         - OBJECTION_CAUSE_UNSPECIFIED
         - OBJECTION_CAUSE_NO_REPORT
@@ -14900,6 +14911,7 @@ components:
         - OBJECTION_CAUSE_DROPS_TEST_SETS
         - OBJECTION_CAUSE_UNSAFE_TOOL
         - OBJECTION_CAUSE_UNTRIED_SETTINGS
+        - OBJECTION_CAUSE_CAMERA_NOT_SETTABLE
       type: string
     Optics:
       type: object

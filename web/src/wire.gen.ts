@@ -5927,6 +5927,11 @@ export interface components {
              * @description The coil that is wired to the cameras' trigger input. It is on while the station waits for a part's images. If this field is absent, the node triggers the cameras by software.
              */
             triggerOutput?: number;
+            /**
+             * Format: int64
+             * @description The coil with which the node tests the watchdog on each new connection, before the station becomes ready. Name a spare coil, or `ng_output` if that only drives a lamp. The wiring test must see the watchdog switch this coil off. If this field is absent, the node does not notice when the module has lost its watchdog, and warns about that.
+             */
+            watchdogTestOutput?: number;
         };
         /** @description The state of an I/O module's inputs and outputs, as last read or written by the node that runs the station. */
         IoSignals: {
@@ -6245,6 +6250,8 @@ export interface components {
             bindings: components["schemas"]["Binding"][];
             /** @description Images with unconfirmed tools, taken from the station's latest 50 results. */
             unconfirmed: components["schemas"]["UnconfirmedImage"][];
+            /** @description The names of the cameras that adjust their exposure or gain by themselves, although a measuring tool uses them. */
+            autoBrightnessCameras: string[];
         };
         ListCalibrationsResponse: {
             calibrations: components["schemas"]["Calibration"][];
@@ -6674,9 +6681,10 @@ export interface components {
          *     - `OBJECTION_CAUSE_DROPS_TEST_SETS`: The recipe would lose the release rule and test images that it inherits from its predecessor.
          *     - `OBJECTION_CAUSE_UNSAFE_TOOL`: The settings of a tool could let a defective part pass. The text names the tool and the remedy.
          *     - `OBJECTION_CAUSE_UNTRIED_SETTINGS`: The change has new camera settings that are untested. An image taken with them must first pass in the recipe editor.
+         *     - `OBJECTION_CAUSE_CAMERA_NOT_SETTABLE`: The change states camera settings, but a connected camera that runs the recipe cannot be set.
          * @enum {string}
          */
-        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS";
+        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE";
         /** @description The camera, sensor settings and calibration that determine an image's scale. */
         Optics: {
             /** @description LINE/STATION/CAMERA. */

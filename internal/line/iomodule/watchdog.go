@@ -46,7 +46,12 @@ func (s *session) testWatchdogIfDue(ctx context.Context) error {
 // testWatchdog returns an error unless the watchdog switches Config.WatchdogTestOutput off within the given silence.
 func (s *session) testWatchdog(ctx context.Context, silence time.Duration) error {
 	coil := *s.cfg.WatchdogTestOutput
+	connection := s.module
 	took, dropped, err := s.trySilence(ctx, coil, silence, false)
+	// Some watchdogs also close the connection. A module that has restarted looks just the same, so ask for a repeat.
+	if err == nil && dropped && s.module != connection {
+		took, dropped, err = s.trySilence(ctx, coil, silence, false)
+	}
 	switch {
 	case err != nil:
 		return err

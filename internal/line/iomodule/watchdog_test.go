@@ -30,6 +30,7 @@ func TestAModuleThatHasLostItsWatchdogIsNotReady(t *testing.T) {
 				})
 				time.Sleep(3 * time.Second)
 			}
+			time.Sleep(time.Second)
 			r.wantLamps(outputReady)
 			// 600 ms is within a second of the measured time, but too slow for the part change.
 			for _, watchdog := range []time.Duration{0, 600 * ms} {

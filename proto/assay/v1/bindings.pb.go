@@ -338,9 +338,11 @@ type ListBindingsResponse struct {
 	// Says which tools of the active recipes are valid for which cameras.
 	Bindings []*Binding `protobuf:"bytes,1,rep,name=bindings,proto3" json:"bindings,omitempty"`
 	// Images with unconfirmed tools, taken from the station's latest 50 results.
-	Unconfirmed   []*UnconfirmedImage `protobuf:"bytes,2,rep,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Unconfirmed []*UnconfirmedImage `protobuf:"bytes,2,rep,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`
+	// The names of the cameras that adjust their exposure or gain by themselves, although a measuring tool uses them.
+	AutoBrightnessCameras []string `protobuf:"bytes,3,rep,name=auto_brightness_cameras,json=autoBrightnessCameras,proto3" json:"auto_brightness_cameras,omitempty"`
+	unknownFields         protoimpl.UnknownFields
+	sizeCache             protoimpl.SizeCache
 }
 
 func (x *ListBindingsResponse) Reset() {
@@ -383,6 +385,13 @@ func (x *ListBindingsResponse) GetBindings() []*Binding {
 func (x *ListBindingsResponse) GetUnconfirmed() []*UnconfirmedImage {
 	if x != nil {
 		return x.Unconfirmed
+	}
+	return nil
+}
+
+func (x *ListBindingsResponse) GetAutoBrightnessCameras() []string {
+	if x != nil {
+		return x.AutoBrightnessCameras
 	}
 	return nil
 }
@@ -534,10 +543,11 @@ const file_assay_v1_bindings_proto_rawDesc = "" +
 	"\x04unit\x18\x05 \x01(\tR\x04unit\"C\n" +
 	"\x13ListBindingsRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
-	"\astation\x18\x02 \x01(\tR\astation\"\x83\x01\n" +
+	"\astation\x18\x02 \x01(\tR\astation\"\xbb\x01\n" +
 	"\x14ListBindingsResponse\x12-\n" +
 	"\bbindings\x18\x01 \x03(\v2\x11.assay.v1.BindingR\bbindings\x12<\n" +
-	"\vunconfirmed\x18\x02 \x03(\v2\x1a.assay.v1.UnconfirmedImageR\vunconfirmed\"\xcc\x01\n" +
+	"\vunconfirmed\x18\x02 \x03(\v2\x1a.assay.v1.UnconfirmedImageR\vunconfirmed\x126\n" +
+	"\x17auto_brightness_cameras\x18\x03 \x03(\tR\x15autoBrightnessCameras\"\xcc\x01\n" +
 	"\x13ConfirmToolsRequest\x12\x16\n" +
 	"\x06result\x18\x01 \x01(\tR\x06result\x12N\n" +
 	"\vtrue_values\x18\x02 \x03(\v2-.assay.v1.ConfirmToolsRequest.TrueValuesEntryR\n" +

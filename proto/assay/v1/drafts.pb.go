@@ -112,6 +112,8 @@ const (
 	// The change has new camera settings that are untested. An image taken with them must first pass in the recipe
 	// editor.
 	ObjectionCause_OBJECTION_CAUSE_UNTRIED_SETTINGS ObjectionCause = 15
+	// The change states camera settings, but a connected camera that runs the recipe cannot be set.
+	ObjectionCause_OBJECTION_CAUSE_CAMERA_NOT_SETTABLE ObjectionCause = 20
 )
 
 // Enum value maps for ObjectionCause.
@@ -133,24 +135,26 @@ var (
 		13: "OBJECTION_CAUSE_DROPS_TEST_SETS",
 		14: "OBJECTION_CAUSE_UNSAFE_TOOL",
 		15: "OBJECTION_CAUSE_UNTRIED_SETTINGS",
+		20: "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE",
 	}
 	ObjectionCause_value = map[string]int32{
-		"OBJECTION_CAUSE_UNSPECIFIED":      0,
-		"OBJECTION_CAUSE_NO_REPORT":        1,
-		"OBJECTION_CAUSE_ESCAPES":          2,
-		"OBJECTION_CAUSE_FALSE_CALLS":      3,
-		"OBJECTION_CAUSE_NO_DEFECTS":       4,
-		"OBJECTION_CAUSE_NO_GOOD_IMAGES":   5,
-		"OBJECTION_CAUSE_NOT_JUDGED":       6,
-		"OBJECTION_CAUSE_PASSES_DEFECTS":   7,
-		"OBJECTION_CAUSE_CALLS_ELSEWHERE":  8,
-		"OBJECTION_CAUSE_REFUSES_IMAGES":   9,
-		"OBJECTION_CAUSE_NO_IDENTITY":      10,
-		"OBJECTION_CAUSE_NO_SECOND_PERSON": 11,
-		"OBJECTION_CAUSE_TOO_SLOW":         12,
-		"OBJECTION_CAUSE_DROPS_TEST_SETS":  13,
-		"OBJECTION_CAUSE_UNSAFE_TOOL":      14,
-		"OBJECTION_CAUSE_UNTRIED_SETTINGS": 15,
+		"OBJECTION_CAUSE_UNSPECIFIED":         0,
+		"OBJECTION_CAUSE_NO_REPORT":           1,
+		"OBJECTION_CAUSE_ESCAPES":             2,
+		"OBJECTION_CAUSE_FALSE_CALLS":         3,
+		"OBJECTION_CAUSE_NO_DEFECTS":          4,
+		"OBJECTION_CAUSE_NO_GOOD_IMAGES":      5,
+		"OBJECTION_CAUSE_NOT_JUDGED":          6,
+		"OBJECTION_CAUSE_PASSES_DEFECTS":      7,
+		"OBJECTION_CAUSE_CALLS_ELSEWHERE":     8,
+		"OBJECTION_CAUSE_REFUSES_IMAGES":      9,
+		"OBJECTION_CAUSE_NO_IDENTITY":         10,
+		"OBJECTION_CAUSE_NO_SECOND_PERSON":    11,
+		"OBJECTION_CAUSE_TOO_SLOW":            12,
+		"OBJECTION_CAUSE_DROPS_TEST_SETS":     13,
+		"OBJECTION_CAUSE_UNSAFE_TOOL":         14,
+		"OBJECTION_CAUSE_UNTRIED_SETTINGS":    15,
+		"OBJECTION_CAUSE_CAMERA_NOT_SETTABLE": 20,
 	}
 )
 
@@ -1802,7 +1806,7 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x17DRAFT_STATE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10DRAFT_STATE_OPEN\x10\x01\x12\x18\n" +
 	"\x14DRAFT_STATE_RELEASED\x10\x02\x12\x19\n" +
-	"\x15DRAFT_STATE_DISCARDED\x10\x03*\xb0\x04\n" +
+	"\x15DRAFT_STATE_DISCARDED\x10\x03*\xd9\x04\n" +
 	"\x0eObjectionCause\x12\x1f\n" +
 	"\x1bOBJECTION_CAUSE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19OBJECTION_CAUSE_NO_REPORT\x10\x01\x12\x1b\n" +
@@ -1820,7 +1824,8 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x18OBJECTION_CAUSE_TOO_SLOW\x10\f\x12#\n" +
 	"\x1fOBJECTION_CAUSE_DROPS_TEST_SETS\x10\r\x12\x1f\n" +
 	"\x1bOBJECTION_CAUSE_UNSAFE_TOOL\x10\x0e\x12$\n" +
-	" OBJECTION_CAUSE_UNTRIED_SETTINGS\x10\x0f2\x91\a\n" +
+	" OBJECTION_CAUSE_UNTRIED_SETTINGS\x10\x0f\x12'\n" +
+	"#OBJECTION_CAUSE_CAMERA_NOT_SETTABLE\x10\x142\x91\a\n" +
 	"\fDraftService\x12N\n" +
 	"\tSaveDraft\x12\x1a.assay.v1.SaveDraftRequest\x1a\x1b.assay.v1.SaveDraftResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12c\n" +
 	"\n" +

@@ -115,8 +115,12 @@ type IoModule struct {
 	// The coil that is wired to the cameras' trigger input. It is on while the station waits for a part's images. If this
 	// field is absent, the node triggers the cameras by software.
 	TriggerOutput *uint32 `protobuf:"varint,12,opt,name=trigger_output,json=triggerOutput,proto3,oneof" json:"trigger_output,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// The coil with which the node tests the watchdog on each new connection, before the station becomes ready. Name a
+	// spare coil, or `ng_output` if that only drives a lamp. The wiring test must see the watchdog switch this coil off.
+	// If this field is absent, the node does not notice when the module has lost its watchdog, and warns about that.
+	WatchdogTestOutput *uint32 `protobuf:"varint,13,opt,name=watchdog_test_output,json=watchdogTestOutput,proto3,oneof" json:"watchdog_test_output,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *IoModule) Reset() {
@@ -229,6 +233,13 @@ func (x *IoModule) GetWatchdogReset() string {
 func (x *IoModule) GetTriggerOutput() uint32 {
 	if x != nil && x.TriggerOutput != nil {
 		return *x.TriggerOutput
+	}
+	return 0
+}
+
+func (x *IoModule) GetWatchdogTestOutput() uint32 {
+	if x != nil && x.WatchdogTestOutput != nil {
+		return *x.WatchdogTestOutput
 	}
 	return 0
 }
@@ -772,7 +783,7 @@ var File_assay_v1_io_modules_proto protoreflect.FileDescriptor
 
 const file_assay_v1_io_modules_proto_rawDesc = "" +
 	"\n" +
-	"\x19assay/v1/io_modules.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\xf5\x03\n" +
+	"\x19assay/v1/io_modules.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\xc5\x04\n" +
 	"\bIoModule\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x12\n" +
 	"\x04unit\x18\x02 \x01(\rR\x04unit\x12\x1f\n" +
@@ -788,8 +799,10 @@ const file_assay_v1_io_modules_proto_rawDesc = "" +
 	"\atimeout\x18\n" +
 	" \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12%\n" +
 	"\x0ewatchdog_reset\x18\v \x01(\tR\rwatchdogReset\x12*\n" +
-	"\x0etrigger_output\x18\f \x01(\rH\x00R\rtriggerOutput\x88\x01\x01B\x11\n" +
-	"\x0f_trigger_output\"\xc4\x01\n" +
+	"\x0etrigger_output\x18\f \x01(\rH\x00R\rtriggerOutput\x88\x01\x01\x125\n" +
+	"\x14watchdog_test_output\x18\r \x01(\rH\x01R\x12watchdogTestOutput\x88\x01\x01B\x11\n" +
+	"\x0f_trigger_outputB\x17\n" +
+	"\x15_watchdog_test_output\"\xc4\x01\n" +
 	"\tIoSignals\x12\x1c\n" +
 	"\tconnected\x18\x01 \x01(\bR\tconnected\x12\x18\n" +
 	"\aproblem\x18\x02 \x01(\tR\aproblem\x12\x14\n" +
