@@ -24,7 +24,8 @@ const defaults: IoModule = {
   watchdogReset: '',
 }
 
-type NumberKey = 'unit' | 'startInput' | `${'ready' | 'ok' | 'ng' | 'trigger' | 'watchdogTest'}Output`
+type NumberKey =
+  'unit' | 'startInput' | `${'ready' | 'ok' | 'ng' | 'trigger' | 'watchdogTest'}Output`
 
 interface Props {
   old: IoModule | null

@@ -69,8 +69,18 @@ export function CameraTab({ trial, stage }: { trial: Trial; stage: HTMLElement |
         </select>
       </Field>
       <fieldset disabled={readOnly}>
-        <Value label={text.exposure} path={[...entry, 'exposure_us']} number={reported?.exposure} before={stateBoth} />
-        <Value label={text.gain} path={[...entry, 'gain']} number={reported?.gain} before={stateBoth} />
+        <Value
+          label={text.exposure}
+          path={[...entry, 'exposure_us']}
+          number={reported?.exposure}
+          before={stateBoth}
+        />
+        <Value
+          label={text.gain}
+          path={[...entry, 'gain']}
+          number={reported?.gain}
+          before={stateBoth}
+        />
         <ChoiceSetting
           label={text.userSet}
           path={[...entry, 'user_set']}
@@ -96,7 +106,12 @@ function Live({ camera, settings }: { camera: Camera; settings?: string }) {
   return <LiveView camera={{ ...camera, session }} box={box} onBox={setBox} />
 }
 
-function Value(props: { label: string; path: Path; number?: CameraNumber | null; before(yaml: string): string }) {
+function Value(props: {
+  label: string
+  path: Path
+  number?: CameraNumber | null
+  before(yaml: string): string
+}) {
   const { label, path, number, before } = props
   const text = useTexts(texts).camera
   const { recipe, changeText } = useEditing()

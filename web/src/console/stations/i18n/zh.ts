@@ -159,7 +159,8 @@ export const zh: typeof en = {
     timeout: '判定时限（ms）',
     watchdogTestOutput: '看门狗测试输出',
     watchdogTestHint: '每次重新连接时短暂接通。请填写备用线圈；若 NG 输出只接指示灯，也可填写它。',
-    noWatchdogTest: '有些模块断电后会丢失看门狗设置。请在模块设置中填写看门狗测试输出，以便节点发现这种情况。',
+    noWatchdogTest:
+      '有些模块断电后会丢失看门狗设置。请在模块设置中填写看门狗测试输出，以便节点发现这种情况。',
     watchdogReset: '看门狗复位',
     watchdogResetHint: '仅在模块手册要求时填写。例如：register 0x1003=1, register 0x1003=2',
     input: (n) => `输入 ${n}`,

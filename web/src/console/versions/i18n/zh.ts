@@ -132,7 +132,8 @@ export const zh: typeof en = {
       drops_test_sets: () => '它将失去被替代产品的测试集。请保留“replaces”一行。',
       no_identity: () => '发布规则要求两人各用自己的账户操作。您尚未登录。',
     },
-    notSettable: (cameras) => `Assay 无法设置以下相机的曝光或增益，其工位将没有工件能通过：${cameras}`,
+    notSettable: (cameras) =>
+      `Assay 无法设置以下相机的曝光或增益，其工位将没有工件能通过：${cameras}`,
     unsafeTool: (detail) => `某个工具的设置可能放过不良品。请在产品页面打开该工具（${detail}）。`,
     replayFailed: '已确认缺陷的回放失败。',
     isAuthor: (name) => `此草稿由您（${name}）保存，必须由第二人发布。请把本页链接发给对方。`,
