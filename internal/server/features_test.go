@@ -68,7 +68,7 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		deliveryFeature(t, st),
 		containment.New(st, replays, log).Feature(),
 		calibration.NewRevisions(plant).Feature(st, testset.ReaderOf(fakeImages{})),
-		bindings.Feature(nil),
+		bindings.Feature(nil, func(string) []inspection.CameraConn { return nil }),
 		study.Feature(st, sets, fakeImages{}),
 		spc.Feature(st, noRecipes{}),
 		plcports.New(plcports.Deps{Plant: plant, Nodes: func() []string { return nil }}).Feature(),
