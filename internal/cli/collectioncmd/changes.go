@@ -71,7 +71,7 @@ type labelFlags struct {
 func (f labelFlags) apply(req *assayv1.UpdateTestItemsRequest) (err error) {
 	labels := map[string]assayv1.Truth{"good": assayv1.Truth_TRUTH_GOOD, "bad": assayv1.Truth_TRUTH_DEFECTIVE}
 	if req.Truth = labels[f.label]; req.GetTruth() == assayv1.Truth_TRUTH_UNSPECIFIED && f.label != "" {
-		return fmt.Errorf("%w: --as is %q: give good or bad", usage.Err, f.label)
+		return fmt.Errorf("%w: --label is %q: give good or bad", usage.Err, f.label)
 	}
 	req.SetBoxes = len(f.boxes) > 0
 	for _, text := range f.boxes {
@@ -98,8 +98,8 @@ func labelCommand(a *cli.App) *cobra.Command {
 		Long: "Change images of a collection. No result and no verdict changes. Calling a bad image good, removing\n" +
 			"a box, and moving an image from testing to teaching need a reason if the image is bad, and the admin\n" +
 			"role if the recipe has a release rule.\n\n" + cli.ExitStatusHelp,
-		Example: "  assay collection label cups 208f21b5ff2d93c47320dc96cf64a647 --as bad --box 10,20,60,45\n" +
-			"  assay collection label cups --unlabelled --as good --use teaching",
+		Example: "  assay collection label cups 208f21b5ff2d93c47320dc96cf64a647 --label bad --box 10,20,60,45\n" +
+			"  assay collection label cups --unlabelled --label good --use teaching",
 		Args: cli.Args(1, 1001, "a recipe, and at most 1000 items"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Name = args[0]
@@ -116,7 +116,7 @@ func labelCommand(a *cli.App) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&unlabelled, "unlabelled", false, "change all images without a label, up to 1000")
-	flags.StringVar(&parsed.label, "as", "", "the new label: good or bad")
+	flags.StringVar(&parsed.label, "label", "", "the new label: good or bad")
 	flags.StringVar(&parsed.use, "use", "", cli.UseHelp)
 	flags.StringArrayVar(
 		&parsed.boxes,

@@ -188,7 +188,7 @@ func TestClusterCollectsExactlyTheNextFramesWhole(t *testing.T) {
 	})
 	testutil.WaitFor(t, "a reduces frames again", func() bool { return sendToA() == inspection.FormatReduced })
 	testutil.WantText(t, b.MustAssay("collection", "cover"), "9 images: 0 could not be judged, and 5 have no label")
-	a.MustAssay("collection", "label", "cover", "--unlabelled", "--as", "good", "--use", "teaching")
+	a.MustAssay("collection", "label", "cover", "--unlabelled", "--label", "good", "--use", "teaching")
 	a.Stop()
 	var again assayv1.TeachCollectionResponse
 	b.MustCall("POST", "/v1/collections/cover/teach", `{"by": "eve"}`, &again)
@@ -212,7 +212,7 @@ func TestAutomaticTestOfAnImportedModelSatisfiesNoReleaseRule(t *testing.T) {
 	n.Judge(n.NewCamera("cam"), n.BadBoard(inspection.FormatPNG))
 	id := string(n.ListResults(inspection.Query{})[0].ID)
 	n.MustAssay("collection", "collect", "boards", id)
-	n.MustAssay("collection", "label", "boards", id, "--as", "bad")
+	n.MustAssay("collection", "label", "boards", id, "--label", "bad")
 	assay := func(args ...string) string {
 		_, errs, _ := testutil.Assay(t, append(args, "--addr", n.Addr(), "--reason", "stricter")...)
 		return errs
