@@ -33,14 +33,17 @@ const labelOf = ({ line, station, name }: Camera) => `${line} / ${station} / ${n
 export function CameraTab({ trial, stage }: { trial: Trial; stage: HTMLElement | null }) {
   const text = useTexts(texts).camera
   const { recipe, readOnly } = useEditing()
-  const cameras = useCameras('', '').cameras.filter(({ kind }) => kind === 'genicam')
+  const listed = useCameras('', '')
+  const cameras = listed.cameras.filter(({ kind }) => kind === 'genicam')
   // The user must choose among several cameras, because a colleague may be setting one of them up.
   const [chosen = cameras.length === 1 ? labelOf(cameras[0]) : '', setChosen] = useState<string>()
   const camera = cameras.find((it) => labelOf(it) === chosen)
-  const reported = useResource(
+  const { value: reported, error } = useResource(
     camera && apiURL('/v1/agents/{id}/cameras/{name}/settings', { path: camera.path }),
     refreshInterval,
-  ).value
+  )
+  // An edit needs the camera's own values, so the form waits for the first answer.
+  const isLoading = camera ? !reported && !error : !listed.loaded && !listed.error
 
   const view = entryFor(recipe, camera?.view)
   const entry = ['camera_settings', view]
@@ -68,7 +71,7 @@ export function CameraTab({ trial, stage }: { trial: Trial; stage: HTMLElement |
           ))}
         </select>
       </Field>
-      <fieldset disabled={readOnly}>
+      <fieldset disabled={readOnly || isLoading}>
         <Value
           label={text.exposure}
           path={[...entry, 'exposure_us']}
