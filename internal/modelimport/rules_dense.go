@@ -196,17 +196,7 @@ func singleOutputRule(f *graphFacts) []hypothesis {
 			c.family = "Ultralytics semantic segmentation"
 			c.preprocessing = letterboxed(c.family, filterOpenCV)
 			c.background = false
-			c.output = nil
-			// A user who gives two labels has named the background too.
-			if len(u.names) == 1 && len(f.options.Labels) < 2 {
-				c.output = []field{
-					known(
-						"background",
-						"0",
-						"with one class, Ultralytics marks the class as 1 and the rest as 0, although it names the class 0",
-					),
-				}
-			}
+			c.output = ultralyticsBackground(f)
 		}
 		return []hypothesis{c}
 	}
@@ -306,4 +296,14 @@ func (f *graphFacts) activation(t onnx.Tensor) field {
 			maker,
 		),
 	)
+}
+
+// ultralyticsBackground returns the manifest's field for the background class of an Ultralytics semantic model. Only a
+// model with one class has such a background, unless the user has given two labels and so named the background too.
+func ultralyticsBackground(f *graphFacts) []field {
+	if len(f.ultra.names) != 1 || len(f.options.Labels) >= 2 {
+		return nil
+	}
+	const why = "with one class, Ultralytics marks the class as 1 and the rest as 0, although it names the class 0"
+	return []field{known("background", "0", why)}
 }

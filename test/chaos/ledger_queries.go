@@ -85,16 +85,7 @@ func (l *ledger) answered(q *interlockQuery, a *assayv1.CheckInterlockResponse, 
 func (l *ledger) refused(q *interlockQuery, a *assayv1.CheckInterlockResponse, id int) {
 	p := q.part
 	p.refusal = a.GetRefusal() + " " + a.GetDetail()
-	// While a station waits for a node, all of its parts get the same refusal, so one part asks for all of them.
-	// Otherwise 200 useless queries a second would take the cores that the nodes need to ship their journals. Asking less
-	// often can only make the measured wait longer.
-	if !p.since.IsZero() && strings.Contains(a.GetDetail(), "has not reached the database") {
-		for _, other := range l.waiting {
-			if other.station == p.station {
-				other.asked = time.Now()
-			}
-		}
-	}
+	l.shareRefusal(p)
 	// Remember whether the database knows of a defect from run id. Look for an unresolved finding of that run: a FAIL
 	// verdict is no proof, because it may be inherited from an earlier one.
 	own := func(f *assayv1.StandingFinding) bool {
@@ -137,4 +128,18 @@ func (l *ledger) timeStations(stations func(*station) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.timed = stations
+}
+
+// shareRefusal lets part p ask for all parts of its station while the station waits for a node. Otherwise 200 useless
+// queries a second would take the cores that the nodes need to ship their journals. Asking less often can only delay
+// the moment at which a yes is seen.
+func (l *ledger) shareRefusal(p *part) {
+	if p.since.IsZero() || !strings.Contains(p.refusal, "has not reached the database") {
+		return
+	}
+	for _, other := range l.waiting {
+		if other.station == p.station {
+			other.asked = time.Now()
+		}
+	}
 }

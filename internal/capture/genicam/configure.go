@@ -58,7 +58,10 @@ func (s *configurator) expect(names ...string) {
 func (s *configurator) checkExpected() {
 	for _, want := range s.expected {
 		// Some cameras hide a feature while they stream.
-		if got := s.text(want.Name); got != "" && got != want.Value && !s.nodes.node(want.Name).rounded(want.Value, got) {
+		if got := s.text(
+			want.Name,
+		); got != "" && got != want.Value &&
+			!s.nodes.node(want.Name).rounded(want.Value, got) {
 			s.fail(invalid("%s was set to %s, but the streaming camera has %s: check whether the frame rate or "+
 				"another feature limits it", want.Name, want.Value, got))
 		}
@@ -155,7 +158,8 @@ func (s *configurator) configure() (layout, error) {
 	}
 	s.applyRecipe()
 	s.expectExposureAndGain()
-	s.expect(slices.Concat([]string{"PixelFormat", "Width", "Height", "OffsetX", "OffsetY"}, reductionNames, mirrorNames)...)
+	s.expect(
+		slices.Concat([]string{"PixelFormat", "Width", "Height", "OffsetX", "OffsetY"}, reductionNames, mirrorNames)...)
 	// Set the frame rate last, because its allowed range depends on the region and the exposure time.
 	s.configureRate()
 	got := region{s.int("Width"), s.int("Height"), s.int("OffsetX"), s.int("OffsetY")}

@@ -162,8 +162,10 @@ func (s *configurator) applyRecipe() {
 	}
 	switch {
 	case s.values.Gain != nil && !hasMainGain:
-		s.fail(invalid("the camera has no gain for all colours, only %s: remove gain from the recipe, and use a user set",
-			strings.Join(s.entries("GainSelector"), ", ")))
+		s.fail(
+			invalid("the camera has no gain for all colours, only %s: remove gain from the recipe, and use a user set",
+				strings.Join(s.entries("GainSelector"), ", ")),
+		)
 	case s.values.Gain != nil:
 		s.setWithinStep(gainNames, *s.values.Gain)
 	case s.values.ExposureUS != 0 && s.controls.Gain.Auto != "":

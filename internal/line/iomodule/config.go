@@ -128,7 +128,8 @@ func (c *Config) WatchdogProblem() string {
 // SameWatchdog reports whether a wiring test with the settings `old` also holds for c. If so, the watchdog time need
 // not be measured again.
 func (c *Config) SameWatchdog(old *Config) bool {
-	if test := c.WatchdogTestOutput; test != nil && (old.WatchdogTestOutput == nil || *test != *old.WatchdogTestOutput) {
+	if test := c.WatchdogTestOutput; test != nil &&
+		(old.WatchdogTestOutput == nil || *test != *old.WatchdogTestOutput) {
 		return false
 	}
 	return c.SameModule(old) && c.OKOutput == old.OKOutput && c.WatchdogReset == old.WatchdogReset

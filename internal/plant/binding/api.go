@@ -24,7 +24,10 @@ const recentResults = 50
 func (s *Service) Feature(rejudge Rejudge, cameras Cameras) api.Feature {
 	return api.Feature{
 		Mount: func(host *api.Host) {
-			assayv1.RegisterBindingServiceServer(host.GRPC, handlers{Host: host, Service: s, rejudge: rejudge, cameras: cameras})
+			assayv1.RegisterBindingServiceServer(
+				host.GRPC,
+				handlers{Host: host, Service: s, rejudge: rejudge, cameras: cameras},
+			)
 		},
 		Run: s.run,
 		Warnings: func(ctx context.Context) []string {
@@ -78,11 +81,8 @@ func (h handlers) ListBindings(
 		return resp, nil
 	}
 	for _, name := range names {
-		for _, c := range h.autoBrightnessCameras(name, h.cameras) {
-			if c.Line == r.GetLine() && c.Station == r.GetStation() {
-				resp.AutoBrightnessCameras = append(resp.AutoBrightnessCameras, c.Camera)
-			}
-		}
+		automatic := namesAt(h.autoBrightnessCameras(name, h.cameras), r.GetLine(), r.GetStation())
+		resp.AutoBrightnessCameras = append(resp.AutoBrightnessCameras, automatic...)
 		holding, _ := h.survey(name)
 		for _, b := range holding {
 			if strings.HasPrefix(b.Camera, r.GetLine()+"/"+r.GetStation()+"/") {

@@ -39,3 +39,13 @@ func (s *Service) autoBrightnessWarnings(cameras Cameras) (warnings []string) {
 	}
 	return warnings
 }
+
+// namesAt returns the short names of those cameras that belong to a station.
+func namesAt(cameras []inspection.CameraName, line, station string) (names []string) {
+	for _, c := range cameras {
+		if c.Line == line && c.Station == station {
+			names = append(names, c.Camera)
+		}
+	}
+	return names
+}

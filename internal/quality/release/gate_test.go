@@ -328,7 +328,13 @@ func TestDryRunAnswersAsTheGateDoes(t *testing.T) {
 		replays := len(p.replays)
 		ann := access.Principal{Name: "ann", Role: access.Engineer}
 		d := draft.Draft{ID: "d", Author: "ann", Authenticated: true}
-		a, err := New(p, p, nil, nil, nil).DryRun(access.WithCaller(t.Context(), ann), d, []draft.Effect{effectWith(c.rule)})
+		a, err := New(
+			p,
+			p,
+			nil,
+			nil,
+			nil,
+		).DryRun(access.WithCaller(t.Context(), ann), d, []draft.Effect{effectWith(c.rule)})
 		if err != nil || len(p.replays) != replays || len(p.kept) > 0 {
 			t.Errorf("%s: got %v, %d new replays and %d kept; want none",
 				name, err, len(p.replays)-replays, len(p.kept))

@@ -83,7 +83,10 @@ func TestCameraSettingsOfARecipe(t *testing.T) {
 
 	testutil.WaitFor(t, "the warning about the automatic mode", func() bool {
 		status, _, _ := n.Assay("status")
-		return strings.Contains(strings.Join(strings.Fields(status), " "), "line-1/aoi/top adjusts its exposure or gain")
+		return strings.Contains(
+			strings.Join(strings.Fields(status), " "),
+			"line-1/aoi/top adjusts its exposure or gain",
+		)
 	})
 
 	old := connect("line-2", func(*camera.StreamConfig) {})
@@ -93,7 +96,10 @@ func TestCameraSettingsOfARecipe(t *testing.T) {
 	// it gets ReasonUnconfirmed until it has measured a part of known size.
 	connect("line-3", func(c *camera.StreamConfig) { c.Files = true }).wantExposed("", inspection.ReasonUnconfirmed)
 
-	connect("line-4", func(c *camera.StreamConfig) { c.Recipe = "ring" }).wantExposed("", inspection.ReasonCameraSettings)
+	connect(
+		"line-4",
+		func(c *camera.StreamConfig) { c.Recipe = "ring" },
+	).wantExposed("", inspection.ReasonCameraSettings)
 
 	edit := ringWithExposure(900)
 	apply := []string{"recipes", "apply", testutil.TempFile(t, "ring.yaml", edit), "--base=1", "--reason=darker parts"}

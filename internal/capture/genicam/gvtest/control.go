@@ -224,9 +224,7 @@ func (c *Camera) write(at, value uint32) (status uint16) {
 			c.loadUserSet() // this also clears the command's register
 		})
 	case address("AcquisitionStart"):
-		if limit := c.cfg.MaxExposure; limit != 0 && math.Float32frombits(c.get("ExposureTime")) > limit {
-			c.put(address("ExposureTime"), math.Float32bits(limit))
-		}
+		c.limitExposure()
 	case address("AcquisitionStop"):
 		c.put(address("AcquisitionStart"), 0)
 	case address("TriggerSoftware"):
@@ -244,5 +242,11 @@ func (c *Camera) trigger(source uint32) {
 	awaitsSource := c.streaming() && c.get("TriggerMode") != 0 && c.get("TriggerSource") == source
 	if awaitsSource && len(c.triggers) < cap(c.triggers) {
 		c.triggers <- struct{}{}
+	}
+}
+
+func (c *Camera) limitExposure() {
+	if limit := c.cfg.MaxExposure; limit != 0 && math.Float32frombits(c.get("ExposureTime")) > limit {
+		c.put(address("ExposureTime"), math.Float32bits(limit))
 	}
 }
