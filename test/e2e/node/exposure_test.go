@@ -96,10 +96,8 @@ func TestCameraSettingsOfARecipe(t *testing.T) {
 	// it gets ReasonUnconfirmed until it has measured a part of known size.
 	connect("line-3", func(c *camera.StreamConfig) { c.Files = true }).wantExposed("", inspection.ReasonUnconfirmed)
 
-	connect(
-		"line-4",
-		func(c *camera.StreamConfig) { c.Recipe = "ring" },
-	).wantExposed("", inspection.ReasonCameraSettings)
+	testutil.NoError(t, order("line-4"))
+	connect("line-4", func(*camera.StreamConfig) {}).wantExposed("", inspection.ReasonCameraSettings)
 
 	edit := ringWithExposure(900)
 	apply := []string{"recipes", "apply", testutil.TempFile(t, "ring.yaml", edit), "--base=1", "--reason=darker parts"}
