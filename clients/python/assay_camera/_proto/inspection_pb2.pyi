@@ -79,12 +79,14 @@ class Hello(_message.Message):
     def __init__(self, line: _Optional[str] = ..., station: _Optional[str] = ..., camera: _Optional[str] = ..., session: _Optional[str] = ..., recipe: _Optional[str] = ..., client: _Optional[str] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ..., state: _Optional[_Union[CameraState, _Mapping]] = ..., view: _Optional[str] = ..., simulated: bool = ..., settable: bool = ..., settings_view: _Optional[str] = ..., files: bool = ...) -> None: ...
 
 class CameraState(_message.Message):
-    __slots__ = ("fault", "camera_settings")
+    __slots__ = ("fault", "camera_settings", "auto_brightness")
     FAULT_FIELD_NUMBER: _ClassVar[int]
     CAMERA_SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    AUTO_BRIGHTNESS_FIELD_NUMBER: _ClassVar[int]
     fault: str
     camera_settings: str
-    def __init__(self, fault: _Optional[str] = ..., camera_settings: _Optional[str] = ...) -> None: ...
+    auto_brightness: bool
+    def __init__(self, fault: _Optional[str] = ..., camera_settings: _Optional[str] = ..., auto_brightness: bool = ...) -> None: ...
 
 class SendTime(_message.Message):
     __slots__ = ("monotonic", "wall")

@@ -201,20 +201,22 @@ class Point(_message.Message):
     def __init__(self, x: _Optional[float] = ..., y: _Optional[float] = ...) -> None: ...
 
 class ToolValue(_message.Message):
-    __slots__ = ("name", "number", "unit", "min", "max", "text")
+    __slots__ = ("name", "number", "unit", "min", "max", "text", "nominal")
     NAME_FIELD_NUMBER: _ClassVar[int]
     NUMBER_FIELD_NUMBER: _ClassVar[int]
     UNIT_FIELD_NUMBER: _ClassVar[int]
     MIN_FIELD_NUMBER: _ClassVar[int]
     MAX_FIELD_NUMBER: _ClassVar[int]
     TEXT_FIELD_NUMBER: _ClassVar[int]
+    NOMINAL_FIELD_NUMBER: _ClassVar[int]
     name: str
     number: float
     unit: str
     min: float
     max: float
     text: str
-    def __init__(self, name: _Optional[str] = ..., number: _Optional[float] = ..., unit: _Optional[str] = ..., min: _Optional[float] = ..., max: _Optional[float] = ..., text: _Optional[str] = ...) -> None: ...
+    nominal: float
+    def __init__(self, name: _Optional[str] = ..., number: _Optional[float] = ..., unit: _Optional[str] = ..., min: _Optional[float] = ..., max: _Optional[float] = ..., text: _Optional[str] = ..., nominal: _Optional[float] = ...) -> None: ...
 
 class CodeReading(_message.Message):
     __slots__ = ("tool", "region", "text", "serial", "lot", "fault", "detail", "product", "serials")
