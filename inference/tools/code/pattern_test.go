@@ -15,7 +15,6 @@ const wholeLabel = "box: [0, 0, 480, 160]"
 
 // label returns a frame with one code, which was captured on 10 March 2026.
 func label(t *testing.T, m codetest.Mark) tooltest.Frame {
-	testenv.Need(t, Load())
 	m.X, m.Y, m.ModulePx, m.Degrees = 240, 80, 3, 7
 	size := inspection.Size{Width: 480, Height: 160}
 	return tooltest.Frame{
@@ -25,6 +24,7 @@ func label(t *testing.T, m codetest.Mark) tooltest.Frame {
 }
 
 func TestProposalFailsAnotherArticle(t *testing.T) {
+	testenv.Need(t, Load())
 	for format, texts := range map[string][2]string{
 		"ean13":  {"4006381333931", "4006381333948"},
 		"ean8":   {"96385074", "96385081"},
@@ -49,6 +49,7 @@ func TestProposalFailsAnotherArticle(t *testing.T) {
 }
 
 func TestFreedGS1CodeKeepsItsArticleAndDates(t *testing.T) {
+	testenv.Need(t, Load())
 	for _, text := range []string{
 		"\x1d0104012345678901" + "11260310" + "17280310" + "10A7\x1d" + "21555",
 		"(01)04012345678901(11)260310(17)280310(10)A7(21)555",
@@ -74,6 +75,7 @@ func TestFreedGS1CodeKeepsItsArticleAndDates(t *testing.T) {
 }
 
 func TestExpiryOfAGS1Code(t *testing.T) {
+	testenv.Need(t, Load())
 	const tool = "code: {format: datamatrix, date_format: YYMM00, offset_months: 24}"
 	with := func(field string) tooltest.Frame {
 		return label(t, codetest.Mark{Text: "\x1d0104012345678901" + field})
@@ -87,6 +89,7 @@ func TestExpiryOfAGS1Code(t *testing.T) {
 }
 
 func TestSerialNeedsItsCheckCharacterAndLength(t *testing.T) {
+	testenv.Need(t, Load())
 	for mark, want := range map[codetest.Mark]string{
 		{Format: "code39", Text: "PC-4711", CheckCharacter: true}: "PC-4711",
 		{Format: "code39", Text: "PC-471", CheckCharacter: true}:  "",
