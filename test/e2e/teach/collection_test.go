@@ -152,6 +152,36 @@ func TestCollectionIsTestedTaughtAgainAndReleased(t *testing.T) {
 	}
 }
 
+func TestCollectionTravelsInABackup(t *testing.T) {
+	t.Parallel()
+	old := startLine(t)
+	must(old.create(goodCovers(4)))
+	old.addCovers("testing", "defect", parts.MissingPlate, 101)
+	_, images := old.images("")
+	old.MustAssay("collection", "label", "cover", images["defect/101.jpg"].GetItem().GetId(), "--box", "10,20,90,80")
+	old.MustAssay("collection", "cover")
+	_, want := old.Get("/v1/collections/cover")
+	testutil.WantText(t, want, "IMAGE_USE_TEACHING", "IMAGE_USE_TESTING", "SCORE_SOURCE_HELD_OUT", `"x2"`)
+
+	file := filepath.Join(t.TempDir(), "backup.tar.zst")
+	assayd := func(l line, command string) string {
+		cmd := testutil.Command(t, "assayd", command, file, "--set", "node.data_dir="+l.DataPath())
+		stdout, stderr, _ := testutil.Run(t, cmd)
+		return stdout + stderr
+	}
+	testutil.WantText(t, assayd(old, "backup"), "Backed up")
+	old.Stop()
+	check(os.RemoveAll(old.DataPath()))
+	restored := newLine(t)
+	testutil.WantText(t, assayd(restored, "restore"), "Restored")
+	restored.Start().WaitReady()
+	if _, got := restored.Get("/v1/collections/cover"); got != want {
+		t.Errorf("got the collection\n%s\nwant\n%s", got, want)
+	}
+	// Teaching again and testing the draft read the pixels of every image.
+	testutil.WantText(t, restored.MustAssay("collection", "teach", "cover"), "5 images: 0 could not be judged")
+}
+
 func TestClusterCollectsExactlyTheNextFramesWhole(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Database(t)
