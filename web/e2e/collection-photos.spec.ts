@@ -24,7 +24,7 @@ import { chooseGrade, filesIn } from './support/teaching.ts'
 const backbone = 'dinov2-small.onnx'
 
 test.skip(!fineModelsDir || !existsSync(dataDir), 'set E2E_FINE_MODELS and INSPECTION_DATA')
-test.setTimeout(4 * long.timeout)
+test.setTimeout(6 * long.timeout)
 test.use({
   operator: '',
   viewport: { width: 1280, height: 800 },
@@ -146,8 +146,8 @@ async function resultsOf(node: AssayNode, count: number): Promise<Result[]> {
   return list()
 }
 
-/** Encodes a photo again, mirrored or as a PNG. */
-async function convert(page: Page, file: string, to: 'mirrored' | 'png'): Promise<Buffer> {
+/** Encodes a photo again: as a PNG, or mirrored and with a supplier's ink stamp. */
+async function convert(page: Page, file: string, to: 'stamped' | 'png'): Promise<Buffer> {
   const url = await page.evaluate(
     async ([base64, kind]) => {
       const image = await createImageBitmap(
@@ -164,6 +164,11 @@ async function convert(page: Page, file: string, to: 'mirrored' | 'png'): Promis
       }
       context.scale(-1, 1)
       context.drawImage(image, -image.width, 0)
+      context.resetTransform()
+      context.lineWidth = 6
+      context.arc(image.width / 2, 120, 60, 0, 2 * Math.PI)
+      context.rect(image.width / 2 - 30, 105, 60, 30)
+      context.stroke()
       return canvas.toDataURL('image/jpeg', 0.95)
     },
     [readFileSync(file, 'base64'), to],
@@ -200,6 +205,7 @@ test('commutators are taught, tested, improved, run and learned', async ({
     await look(review, 'testing')
     const mistakes = await mistakesIn(page, 'Test result')
     await expect(tilesOf(page, 'Mistakes').first()).toBeInViewport()
+    await expect(page.locator('.product-quality')).toContainText('of 39 bad')
     await job.endJob('see the mistakes', 14)
     await look(review, 'mistakes')
     await job.uncounted(async () => {
@@ -212,6 +218,7 @@ test('commutators are taught, tested, improved, run and learned', async ({
   })
   print(`good parts only: ${JSON.stringify(first)}`)
 
+  let share = ''
   const dragged = await test.step('add bad parts, teach again, drag, and release', async () => {
     await addImages(page, 'Bad images for teaching', photos('commutator/train/defect'))
     await expect(page.getByText('Also a test image')).toContainText('001.jpg')
@@ -223,13 +230,15 @@ test('commutators are taught, tested, improved, run and learned', async ({
     await dragUntil(page, 2)
     const mistakes = await mistakesIn(page, 'At this threshold')
     print(`after the drag: ${JSON.stringify(mistakes)}`)
-    print(await page.getByText(/Learning keeps your choice|margin is not kept/).innerText())
     await review
       .button(/^Good, 0/)
       .last()
       .click()
     await expect(tilesOf(page, /^Good, 0/)).not.toHaveCount(0)
     await look(review, 'threshold', page.locator('.thresholds'))
+    const promise = await page.getByText('Learning keeps your choice').innerText()
+    print(promise)
+    share = /[\d.]+\s%/.exec(promise)![0]
     await release(review, 'Taught with cracks')
     await job.endJob('improve and release', 12)
     expect(mistakes.flagged).toBeLessThanOrEqual(4)
@@ -270,38 +279,38 @@ test('commutators are taught, tested, improved, run and learned', async ({
   })
 
   await test.step('learning keeps the choice, and is rolled back', async () => {
-    // The data set has no further parts, and test images are never learned, so mirror images stand in for new parts.
-    // The first bad image is left out, because it is also a test image.
-    const parts = {
-      good: photos('commutator/train/good').slice(0, 20),
-      defect: photos('commutator/train/defect').slice(1, 6),
+    // A version is proposed only if it does better on new parts, and test images are never learned. The data set has
+    // no further parts, so mirror images with a harmless stamp stand in for a new lot that causes false calls.
+    for (const file of photos('commutator/train/good').slice(0, 12)) {
+      writeFileSync(join(folder, `stamped-${basename(file)}`), await convert(page, file, 'stamped'))
     }
-    for (const [kind, files] of Object.entries(parts)) {
-      for (const file of files) {
-        writeFileSync(
-          join(folder, `new-${kind}-${basename(file)}`),
-          await convert(page, file, 'mirrored'),
-        )
-      }
-    }
-    await resultsOf(node, 104)
+    const falseCalls = (await resultsOf(node, 91)).filter(
+      (it) => it.frame.serial.startsWith('stamped') && calledDefects(it).length > 0,
+    )
+    print(`false calls in the new lot: ${falseCalls.length} of 12`)
+    expect(falseCalls).not.toEqual([])
+    for (const it of await node.openResults()) await decide(node, it)
     await openTab(page, 'Images')
     const learning = review.section('Learning')
-    // A candidate that flags parts which had passed sends them to review, and must then be learned again.
-    for (let open = await node.openResults(); open.length > 0; open = await node.openResults()) {
-      for (const it of open) await decide(node, it)
-      await review.button('Learn from today’s decisions').click()
-      print(`learning: ${await learning.locator('.badge').innerText(long)}`)
-      if (await review.button(/^Activate version/).isVisible()) break
-    }
+    await review.button('Learn from today’s decisions').click()
+    // Learning teaches a version, and then judges every bad image with both versions.
+    await learning.locator('.badge, .error:not(:empty)').waitFor({ timeout: 3 * long.timeout })
+    const report = await learning.innerText()
+    print(report)
+    expect(report).toContain('Activate version 3')
+    expect.soft(report).toContain(`The review share is ${share}`)
+    expect.soft(report).toContain('not learned, because they are reserved for testing')
     await look(review, 'learned', learning)
     await review.button(/^Activate version/).click()
+    // Until the new version is being tested, the table still has the counts of the old version.
+    await expect(page.getByText(/^Testing: /)).toBeVisible(long)
     await expect(page.locator('.thresholds')).toContainText('commutator@3', long)
     const learned = await mistakesIn(page, 'Test result')
     print(`after learning: ${JSON.stringify(learned)}`)
     expect.soft(learned.flagged).toBeLessThanOrEqual(dragged.flagged + 2)
 
     await openTab(page, 'Versions')
+    await expect(page.getByRole('row', { name: /^Version 3 Active/ })).toBeVisible()
     await review.button('Roll back').click()
     await review.dialog.getByLabel('Reason').fill('Back to my own model')
     await page.keyboard.press('Enter')
@@ -313,6 +322,7 @@ test('commutators are taught, tested, improved, run and learned', async ({
       /^Version 2.*Model · Threshold.*commutator@2/,
       /^Version 1/,
     ])
+    await job.endJob('run, learn and roll back', Infinity)
     await look(review, 'versions')
     await openTab(page, 'Images')
     await expect(page.locator('.thresholds')).toContainText('commutator@2')
@@ -320,7 +330,7 @@ test('commutators are taught, tested, improved, run and learned', async ({
   })
   await page.getByRole('link', { name: 'Products' }).click()
   await expect(page.getByRole('link', { name: 'commutator Active' })).toContainText(
-    /of 104 parts.*of 39 bad/,
+    /of 91 parts.*of 39 bad/,
   )
   await look(review, 'products')
 })
@@ -356,8 +366,8 @@ test('capsules are collected from a folder, confirmed and taught', async ({
   job.clicks.push('(copy the files)')
   const formatsOf = (results: Result[]) => results.map(({ image }) => image?.format)
   expect(new Set(formatsOf(await resultsOf(node, 140)))).toEqual(new Set(['IMAGE_FORMAT_RAW']))
-  // Once it has collected 140, the node keeps passed frames reduced again.
-  await send(photos('capsule/test/good').slice(0, 6), 'later-')
+  // Once it has collected 140, the node keeps passed frames reduced again. Taught parts are sure to pass.
+  await send(good.slice(0, 6), 'later-')
   const later = formatsOf((await resultsOf(node, 146)).slice(0, 6))
   print(`later frames: ${later}`)
   expect(later).toContain('IMAGE_FORMAT_REDUCED')

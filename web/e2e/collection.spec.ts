@@ -60,7 +60,12 @@ test('images are tested, relabelled, collected and taught on one tab', async ({
   await test.step('removing a box needs a reason', async () => {
     await page.getByLabel('Mark defects').check()
     await drawBox(review, [480, 480], [200, 200, 60, 40])
+    await drawBox(review, [480, 480], [100, 300, 40, 40])
     await auditConsole(review, 'images-box', { quick: true })
+    const second = await page.locator('.marked-defect').last().getAttribute('points')
+    await review.button('Remove box 1').click()
+    await giveReason('Remove box 1')
+    await expect(page.locator('.marked-defect')).toHaveAttribute('points', second!)
     await review.button('Remove the boxes').click()
     await giveReason('Remove the boxes: 1 image')
     await expect(page.locator('.marked-defect')).toHaveCount(0)

@@ -6,6 +6,7 @@ import { useRequest } from '../../ui/hooks.ts'
 import type { Box } from '../../wire.gen.ts'
 import { maxViewWidth, Reason, TryResult } from '../products/try/TryResult.tsx'
 import { useAnswer } from '../products/try/useAnswer.ts'
+import { FormDialog } from '../ui/FormDialog.tsx'
 import { ErrorText, Note } from '../ui/layout.tsx'
 import { Button, Stamp } from '../versions/parts.tsx'
 import { useTexts } from '../ui/useTexts.ts'
@@ -36,17 +37,17 @@ function Picture({ entry, marks }: { entry: Entry; marks?: boolean }) {
   const [saved, setSaved] = useState<{ over: string; boxes: Box[] }>()
   if (saved && saved.over !== stored) setSaved(undefined)
   const boxes = saved?.boxes ?? item.boxes
-  const addBox = ({ x1, y1, x2, y2 }: Box) =>
-    request.run(async () => {
-      const all = [
-        ...boxes,
-        { x1: Math.floor(x1), y1: Math.floor(y1), x2: Math.ceil(x2), y2: Math.ceil(y2) },
-      ]
-      const body = { items: [item.id], setBoxes: true, boxes: all, by: user.by }
-      await longCall('POST /v1/testsets/{name}/items/update', { path: { name }, body })
-      setSaved({ over: stored, boxes: all })
-      reload()
-    })
+  const [toRemove, setToRemove] = useState<number>()
+  const saveBoxes = async (all: Box[], reason = '') => {
+    const body = { items: [item.id], setBoxes: true, boxes: all, by: user.by, reason }
+    await longCall('POST /v1/testsets/{name}/items/update', { path: { name }, body })
+    setSaved({ over: stored, boxes: all })
+    reload()
+  }
+  const addBox = ({ x1, y1, x2, y2 }: Box) => {
+    const box = { x1: Math.floor(x1), y1: Math.floor(y1), x2: Math.ceil(x2), y2: Math.ceil(y2) }
+    request.run(() => saveBoxes([...boxes, box]))
+  }
   const judge = (signal: AbortSignal) =>
     longCall('GET /v1/collections/{recipe}/images/{id}/judgement', {
       path: { recipe: name, id: item.id },
@@ -67,6 +68,23 @@ function Picture({ entry, marks }: { entry: Entry; marks?: boolean }) {
       onBoxDrawn={marks && filters.bad(item) && !request.busy ? addBox : undefined}
     >
       {marks && <p>{text.markHint}</p>}
+      {marks &&
+        boxes.map((_, i) => (
+          <Button key={i} disabled={request.busy} onClick={() => setToRemove(i)}>
+            {text.removeBox(i + 1)}
+          </Button>
+        ))}
+      {toRemove !== undefined && (
+        <FormDialog
+          title={text.removeBox(toRemove + 1)}
+          submit={text.actions.remove}
+          withReason
+          onSubmit={(reason) => saveBoxes(boxes.toSpliced(toRemove, 1), reason)}
+          onClose={() => setToRemove(undefined)}
+        >
+          <p>{text.weakensGate}</p>
+        </FormDialog>
+      )}
       {scoreOf(entry) && <b>{text.score(scoreOf(entry))}</b>}
       {source === 'SCORE_SOURCE_HELD_OUT' && <p>{text.heldOutHint}</p>}
       {source === 'SCORE_SOURCE_LEARNED' && <p>{text.learnedHint}</p>}

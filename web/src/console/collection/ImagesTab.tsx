@@ -1,5 +1,5 @@
 // A product's tab "Images": the one place in which an engineer teaches, tests and sets the threshold (ADR 0137).
-import { useState } from 'react'
+import { useEffect, useState } from 'react'
 import { useApp } from '../../app/context.ts'
 import type { Params } from '../../app/route.ts'
 import type { CollectionSummary, ListProductsResponse } from '../../wire.gen.ts'
@@ -79,10 +79,12 @@ interface Props extends TabProps {
   /** The plant's taught models. Only an engineer for all lines may read them. */
   taught?: Resource<ListProductsResponse>
   onParams(params: Params): void
+  /** Is called when the active version's test result has changed. */
+  onTested(): void
 }
 
 /** The parameters are "draft", "set" for a named test set, and those of ThresholdsView. */
-export function ImagesTab({ tab, taught, onParams, ...props }: Props) {
+export function ImagesTab({ tab, taught, onParams, onTested, ...props }: Props) {
   const { t } = useApp()
   const { recipe, user, params } = props
   const active = useLastKnown(recipe.active)
@@ -97,6 +99,7 @@ export function ImagesTab({ tab, taught, onParams, ...props }: Props) {
     isActive: !!recipe.active,
   })
   const { entries = [], summary, baseline } = contents ?? {}
+  useEffect(onTested, [JSON.stringify(baseline ?? summary)])
   const [tour, setTour] = useState<Tour>()
   if (tour && !entries.some(({ item }) => item.id === tour.ids[tour.at])) {
     setTour(undefined) // the image was removed

@@ -131,6 +131,7 @@ export function ProductPage(props: Props) {
               {...{ tab, taught }}
               params={opened.images}
               onParams={setImageParams}
+              onTested={tested.reload}
             />
           </div>
         </Activity>

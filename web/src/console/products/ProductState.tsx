@@ -44,7 +44,7 @@ interface QualityProps {
 export function ProductQuality({ recipe, tested, isTaught }: QualityProps) {
   const text = useTexts(texts)
   const { name } = recipe.ref
-  const { counts = [], notJudged = 0 } = tested.value?.summary ?? {}
+  const { counts = [], notJudged = 0, pending = 0 } = tested.value?.summary ?? {}
   const quality = collectionQuality(counts)
   const needsReplays = (tested.value ?? tested.error) && quality.badParts === 0
   const replays = useResource(
@@ -52,7 +52,8 @@ export function ProductQuality({ recipe, tested, isTaught }: QualityProps) {
   ).value?.replays
   const ofCollection = (
     <>
-      <QualityCounts counts={quality} /> {notJudged > 0 && <b>{text.notJudged(notJudged)}</b>}
+      <QualityCounts counts={quality} /> {notJudged > 0 && <b>{text.notJudged(notJudged)}</b>}{' '}
+      {pending > 0 && <b>{text.notTested(pending)}</b>}
     </>
   )
   if (quality.badParts > 0) return ofCollection

@@ -109,9 +109,15 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
     if (mustAccept) return text.hidesMost
     return warned ? text.warned(warned) : text.unsaved
   }
+  // Teaching ends in the test and its chart. Only the guided starts, from a camera or with the sample, run first.
+  const endings = [
+    { tab: 'images', label: text.createAndTest },
+    { tab: 'run', label: text.create },
+  ] as const
+  const [mainEnding, otherEnding] = station || rendered ? endings.toReversed() : endings
   const submitLabel = () => {
     if (!isTaught) return answer?.report ? text.teachAgain : text.teach
-    return text.create
+    return mainEnding.label
   }
 
   if (notes) {
@@ -237,9 +243,9 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
           <button
             className="button-secondary"
             disabled={!complete || request.busy || mustAccept}
-            onClick={() => create('images')}
+            onClick={() => create(otherEnding.tab)}
           >
-            {text.createAndTest}
+            {otherEnding.label}
           </button>
         )}
         {!isCurrent && (
@@ -254,7 +260,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
         <button
           className="button-primary"
           disabled={!complete || request.busy || mustAccept}
-          onClick={isTaught ? () => create('run') : teaching.teach}
+          onClick={isTaught ? () => create(mainEnding.tab) : teaching.teach}
         >
           {submitLabel()}
         </button>

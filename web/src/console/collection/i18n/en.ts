@@ -31,6 +31,7 @@ export const en = {
   heatmap: 'Heatmap',
   mark: 'Mark defects',
   markHint: 'Drag a tight box around each defect. Each box is saved at once.',
+  removeBox: (n: number) => `Remove box ${n}`,
   position: (n: number, total: number) => `Image ${n} of ${total}`,
   previous: 'Previous',
   next: 'Next',

@@ -29,6 +29,7 @@ export const zh: typeof en = {
   heatmap: '热力图',
   mark: '标记缺陷',
   markHint: '请紧贴每个缺陷拖出一个框。每个框都会立即保存。',
+  removeBox: (n) => `移除缺陷框 ${n}`,
   position: (n, total) => `第 ${n} 张，共 ${total} 张`,
   previous: '上一张',
   next: '下一张',

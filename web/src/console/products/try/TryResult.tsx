@@ -14,7 +14,7 @@ import { useTexts } from '../../ui/useTexts.ts'
 import type { TestImage } from './api.ts'
 import { texts } from './i18n/index.ts'
 import { poseOf, Sketch, useLayers } from './Sketch.tsx'
-import { cornersOf, Stage, toPoints, useBitmap, useImageViewport } from './Stage.tsx'
+import { cornersOf, Stage, toPane, toPoints, useBitmap, useImageViewport } from './Stage.tsx'
 
 /** The widest view that the node makes. Pixels. */
 export const maxViewWidth = 4096
@@ -88,7 +88,12 @@ export function TryResult({
         onBoxDrawn={bitmap && onBoxDrawn}
       >
         {boxes?.map((box, i) => (
-          <polygon key={i} className="marked-defect" points={toPoints(viewport, cornersOf(box))} />
+          <g key={i}>
+            <polygon className="marked-defect" points={toPoints(viewport, cornersOf(box))} />
+            <text className="box-number" dy={-5} {...toPane(viewport, cornersOf(box)[0])}>
+              {i + 1}
+            </text>
+          </g>
         ))}
         {judgement?.regions.map(({ name, verdict }) => (
           <polygon

@@ -58,7 +58,8 @@ export const en = {
   reject: 'Fail automatically',
   reset: 'Reset',
   useProposal: 'Use the proposal',
-  noProposal: 'No proposal yet: it needs 5 parts with a scored defect of this class.',
+  noProposal:
+    'No proposal yet. A proposal uses only parts from the line: 5 with a confirmed defect of this class or, for a taught model, 50 inspected parts.',
   wouldHave: (n: number) => `What would have happened to ${count(n, 'part')}`,
   parts: 'Parts',
   current: 'Current',

@@ -54,7 +54,8 @@ export const zh: typeof en = {
   reject: '自动判为不合格',
   reset: '还原',
   useProposal: '采用建议值',
-  noProposal: '暂无建议值：需要 5 件带有此类缺陷得分的工件。',
+  noProposal:
+    '暂无建议值。建议值只依据产线上的工件：需要 5 件已确认有此类缺陷的工件；示教模型则需要 50 件已检工件。',
   wouldHave: (n) => `${n} 件工件的模拟结果`,
   parts: '工件',
   current: '当前',
