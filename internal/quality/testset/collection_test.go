@@ -77,6 +77,10 @@ func TestImagesOfOnePartHaveOneUse(t *testing.T) {
 		p.wantItems(own, "good/testing", "good/testing", "good/testing", "good/teaching")
 		p.check(p.update(byEve, testset.Update{Use: inspection.UseTeaching}, 2))
 		p.wantItems(own, "good/teaching", "good/teaching", "good/testing", "good/teaching")
+		// An image that arrives later gets the use of its part too.
+		p.inspect(5, inspection.Pass, 200, func(e *inspection.Entry) { e.Frame.Serial = "A" })
+		p.check(p.CollectResults(p.t.Context(), byEve, []inspection.ResultID{id(5)}))
+		p.wantItems(own, "good/teaching", "good/teaching", "good/testing", "good/teaching", "undecided/teaching")
 	})
 }
 
