@@ -16,6 +16,13 @@ type ConstantUser interface {
 	Constants(r *Recipe, view string, o Optics) Constants
 }
 
+// OriginFile is the origin of a constant that was taken from an image file. Any other origin is the full name of the
+// camera from whose image the constant was taken. See ADR 0140.
+const OriginFile = "file"
+
+// SizeInPixels begins the Constants.Values of a tool whose limits are sizes in pixels, without a scale or a master.
+const SizeInPixels = "size in px"
+
 // Constants describes a tool's camera-specific settings. The zero value means that the tool works with any camera.
 type Constants struct {
 	// Values is a fingerprint of the tool's camera-specific settings, excluding tolerances. It is empty if there are
@@ -24,6 +31,12 @@ type Constants struct {
 	Values string
 	// Geometric says that the tool also depends on the frame's calibration and sensor region.
 	Geometric bool
+	// MeasuresLength says that the tool's results change with the camera's distance from the part.
+	MeasuresLength bool
+	// UsesPxPerMM says that Values includes the recipe's scale, which other tools and views may use too.
+	UsesPxPerMM bool
+	// OnlyScale says that the tool has no constant of its own, and relies only on the recipe's scale or a calibration.
+	OnlyScale bool
 	// LacksScale says that the tool cannot measure unless the frame has a calibration.
 	LacksScale bool
 	// Mastered is true if the tool has a master (a part of known size) that was measured with exactly this camera
@@ -87,6 +100,10 @@ func (r *Recipe) ConstantsOf(view string, o Optics) map[string]Constants {
 			all[g.Tool] = Constants{
 				Values: fmt.Sprintf("%g px/mm", scale),
 				Proof:  Proof{Value: ImageWidth, Unit: "mm", Stated: true, Share: maxScaleError},
+
+				MeasuresLength: true,
+				UsesPxPerMM:    true,
+				OnlyScale:      true,
 			}
 		}
 		if user, ok := r.Tools[g.Tool].Checker.(ConstantUser); ok {

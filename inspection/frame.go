@@ -175,6 +175,8 @@ type Frame struct {
 	// Sensor describes the camera's sensor region and binning, such as 1280x960+320+0. It is empty if the camera does
 	// not report them.
 	Sensor string `json:"Sensor,omitzero"`
+	// CameraSerial is the serial number of the camera that took the image. It is empty if the camera reports none.
+	CameraSerial string `json:"CameraSerial,omitzero"`
 	// CameraSettings lists the recipe's camera settings, such as exposure, that were in effect when the image was
 	// taken. It is empty if the camera used its own settings.
 	CameraSettings CameraSettings `json:"CameraSettings,omitzero"`
@@ -218,6 +220,7 @@ func (f Frame) Validate() error {
 		{"product", f.Product},
 		{"recipe", f.Recipe},
 		{"sensor", f.Sensor},
+		{"camera_serial", f.CameraSerial},
 		{"camera_settings", string(f.CameraSettings)},
 	} {
 		if err := ValidName(n.name, n.value); err != nil {

@@ -30,6 +30,10 @@ type Recipe struct {
 
 	// PxPerMM is the image scale, keyed by view, with "*" for all other views. Sizes in mm cannot be used without it.
 	PxPerMM map[string]float64
+	// PxPerMMOrigin says where each entry of PxPerMM was measured: OriginFile, or a camera's full name. An entry is
+	// missing if the recipe does not say.
+	PxPerMMOrigin map[string]string
+
 	Regions []Region
 	// Classes maps each of the model's labels to a rule. The key "*" covers all other labels. Classes is empty if the
 	// recipe has Tools.
@@ -83,7 +87,8 @@ type Recipe struct {
 	// Release says which tests a change to this recipe must pass before it becomes active. If Release is nil, the
 	// changed recipe only has to keep finding the defects that operators have confirmed.
 	Release *ReleaseRule
-	// Replaces optionally names an older recipe. This recipe inherits the older recipe's release rule and test images.
+	// Replaces optionally names an older recipe. This recipe inherits the older recipe's release rule and test images,
+	// and the bindings of unchanged constants.
 	Replaces string
 
 	// OnlyStated makes tools check a printed lot, serial or date only if the frame supplies the expected value. It is

@@ -21,6 +21,9 @@ type Tool struct {
 	Checker Checker // Checker implements the tool. If it is nil, the tool's regions are UNDETERMINED.
 	// Bit is the tool's position in the bit mask of failed tools that a PLC receives, from 0 to LastToolBit.
 	Bit int
+	// Origins lists where the tool's constants were measured. Each entry is OriginFile or a camera's full name. The
+	// list is empty if the recipe does not say.
+	Origins []string
 
 	Model ModelSelector // the model that runs on each crop, if any
 	// Classes contains the rules that decide which of the model's detections are defects, as in Recipe.Classes.

@@ -67,6 +67,7 @@ func FromFrame(f inspection.Frame) *assayv1.FrameHeader {
 		Stride:      fromSize(f.Image.Stride),
 
 		CameraSettings: string(f.CameraSettings),
+		CameraSerial:   f.CameraSerial,
 	}
 }
 
@@ -104,6 +105,7 @@ func ToFrame(key inspection.FrameKey, h *assayv1.FrameHeader, image *inspection.
 			Data:        image,
 		},
 		CameraSettings: inspection.CameraSettings(h.GetCameraSettings()),
+		CameraSerial:   h.GetCameraSerial(),
 	}
 	if h != nil && h.Encoder != nil {
 		encoder := *h.Encoder

@@ -110,6 +110,7 @@ func read(source string, data []byte) *recipeParser {
 	d.image()
 	d.tiling()
 	d.scale()
+	d.scaleOrigin()
 	d.setup()
 	d.report()
 	d.tools()

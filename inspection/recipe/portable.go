@@ -61,6 +61,7 @@ func Portable(text []byte, to Renaming) ([]byte, error) {
 		return nil, err
 	}
 	setKey(root, "px_per_mm", nil)
+	setKey(root, "px_per_mm_origin", nil)
 	unscaled, err := encode(&document)
 	if len(read("the recipe", unscaled).errs) > 0 {
 		return scaled, nil

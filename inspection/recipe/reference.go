@@ -42,6 +42,7 @@ func (d *recipeParser) reference() {
 			}
 		}
 	}
+	d.checkTemplateOrigins()
 	spec := &d.recipe.Reference
 	spec.Patterns = d.areas("patterns")
 	spec.Mask = d.areas("mask")

@@ -41,6 +41,10 @@ type Schema struct {
 	// other views. Before a gauge can use the scale with a camera, the scale must be [confirmed for that
 	// camera](../how-to/gauging.md#confirm-with-a-known-part). Values: px/mm. Default: none.
 	PxPerMM float64 `yaml:"px_per_mm"`
+	// The [origin](../how-to/gauging.md#where-a-constant-holds) of `px_per_mm`. If views differ, write `view: origin`
+	// lines with the keys of `px_per_mm`. Values: `file`, or a camera as `LINE/STATION/CAMERA`. Default: the scale
+	// belongs to the first camera that uses it.
+	PxPerMMOrigin string `yaml:"px_per_mm_origin"`
 	// The name of the camera [calibration](../how-to/gauging.md#products-of-different-heights) that gauges use instead
 	// of `px_per_mm`. Gauges give UNDETERMINED on a camera that lacks this calibration. Without this key, a new product
 	// uses the calibration named `default`, or `none` if it has `px_per_mm`. Values: a name, or `none`. Default: the
@@ -98,7 +102,8 @@ type Schema struct {
 	Noun map[string]string `yaml:"noun"`
 	// How well a change to this recipe must do on test images before the change can become active. Default: no rule.
 	Release releaseKeys `yaml:"release"`
-	// The name of an earlier recipe whose release rule and test sets this recipe inherits. Default: none.
+	// The name of an earlier recipe whose release rule and test sets this recipe inherits. Constants that are
+	// unchanged also keep their [bindings](../how-to/gauging.md#where-a-constant-holds). Default: none.
 	Replaces string `yaml:"replaces"`
 	// A recurring test of each station with known good and bad parts. This section lists the parts and says when the
 	// test is due.
@@ -121,6 +126,10 @@ type referenceKeys struct {
 	// The folder of template images, relative to the recipe file and inside its directory. Each `.png`, `.jpg` and
 	// `.jpeg` file is a template. The template's key is the file name without the extension. Values: path. Required.
 	Folder string `yaml:"folder"`
+	// Where each template was taken, as in `{part: line-1/gauge/top}` or `{part: file}`. The editor copies this origin
+	// to the constants that it takes from the template. This key does not affect verdicts. Values: `template: origin`
+	// lines. Default: unknown.
+	Origins any `yaml:"origins"`
 	// How a frame is aligned with its template. `translation` measures the frame's shift and corrects it. `rigid`
 	// locates the part by its edges at any angle, and cuts it out upright. `silhouette` does so for a part without an
 	// exact shape, which it separates from the background. Values: `none`, `translation`, `rigid`, `silhouette`.
@@ -278,6 +287,10 @@ type toolKeys struct {
 	// The bit that represents this tool in the result sent to a PLC. Several tools may share a bit. Values: 0 to 31.
 	// Default: the lowest free bit, in the order of the file.
 	Bit int `yaml:"bit"`
+	// The [origin](../how-to/gauging.md#where-a-constant-holds) of the tool's colour, grey levels, masters or size in
+	// px. Every other camera needs a known part. Write a list if these constants come from different places. Values:
+	// `file`, or a camera as `LINE/STATION/CAMERA`. Default: the constants belong to the first camera that uses them.
+	Origin any `yaml:"origin"`
 	// The values that the recipe editor proposed from the template. The editor marks a setting as proposed while it
 	// still has the value listed here. This key does not affect verdicts. Values: `key: value` lines. Default: none.
 	Proposed any `yaml:"proposed"`

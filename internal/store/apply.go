@@ -243,6 +243,7 @@ func (t *Tx) frameColumns(f *inspection.Frame, im inspection.ImageInfo, ref stri
 		{"captured_at", Micros(f.CapturedAt)},
 		{"encoder", f.Encoder},
 		{"sensor", f.Sensor},
+		{"camera_serial", f.CameraSerial},
 		{"camera_settings", string(f.CameraSettings)},
 		{"calibration", f.Calibration},
 		{"local_time", Micros(f.LocalTime)},

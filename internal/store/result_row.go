@@ -72,6 +72,7 @@ func (r *resultRow) columns() []Column {
 		{"r.captured_at", TimeColumn{&f.CapturedAt}},
 		{"r.encoder", &f.Encoder},
 		{"r.sensor", &f.Sensor},
+		{"r.camera_serial", &f.CameraSerial},
 		{"r.camera_settings", (*string)(&f.CameraSettings)},
 		{"r.calibration", &f.Calibration},
 		{"r.local_time", TimeColumn{&f.LocalTime}},

@@ -187,6 +187,7 @@ class Camera:
         encoder: int | None = None,
         sensor: str = "",
         camera_settings: str = "",
+        camera_serial: str = "",
         simulated: bool = False,
         pixels: str = "",
         size: tuple[int, int] = (0, 0),
@@ -204,6 +205,7 @@ class Camera:
         station then detects an image that was triggered after the next request.
         sensor: any text that changes with the sensor's region or binning. A calibration holds only for the same text.
         camera_settings: the result of camera_settings() that the camera had when it took the image.
+        camera_serial: the camera's serial number, by which the node notices that the camera was replaced.
 
         It may be called by several threads at once, one for each part on its way. ValueError: `pixels` is wrong.
         RuntimeError: the camera was closed.
@@ -214,7 +216,7 @@ class Camera:
             pb.FrameHeader(
                 serial=serial, view=view, reference=reference, run_id=run_id, lot=lot, work_order=work_order,
                 product=product, recipe=recipe, encoder=encoder, simulated=simulated, sensor=sensor,
-                camera_settings=camera_settings,
+                camera_settings=camera_settings, camera_serial=camera_serial,
             )
         )  # fmt: skip
         if exposure > 0:

@@ -204,6 +204,7 @@ func (c *checker) checkNode(ctx context.Context, frame inspection.Frame) error {
 		Reference: cmp.Or(frame.Reference, c.cam.Reference),
 
 		CameraSettings: frame.CameraSettings,
+		CameraSerial:   frame.CameraSerial,
 	})
 }
 

@@ -177,6 +177,7 @@ func (r *receiver) read(buffer object) (acq camera.Acquisition, err error) {
 	}
 	r.layout.stated.WarnIfNarrow(acq.Frame.Image.Data.Bytes(), r.source.warn)
 	acq.Frame.Sensor = r.readout
+	acq.Frame.CameraSerial = r.device.Serial
 	acq.Chunks = &camera.Chunks{Connection: r.connection}
 	if r.reader != nil {
 		err = r.reader.read(buffer, r.layout.height, &acq)

@@ -11,3 +11,5 @@ CREATE TABLE collect_requests (
     author    TEXT COLLATE "C" NOT NULL
 );
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON collect_requests EXECUTE FUNCTION stamp_change('collect_requests');
+
+ALTER TABLE results ADD COLUMN camera_serial TEXT COLLATE "C" NOT NULL DEFAULT '';

@@ -12,3 +12,6 @@ CREATE TABLE collect_requests (
     remaining INTEGER NOT NULL,
     author    TEXT NOT NULL
 );
+
+-- camera_serial is inspection.Frame.CameraSerial (ADR 0140).
+ALTER TABLE results ADD COLUMN camera_serial TEXT NOT NULL DEFAULT '';
