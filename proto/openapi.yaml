@@ -8946,6 +8946,69 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List nodes
+  /v1/takeover:
+    get:
+      tags:
+        - Node
+      description: Returns whether the node is waiting for an admin to confirm the takeover.
+      operationId: getTakeover
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/GetTakeoverResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get takeover
+    post:
+      tags:
+        - Node
+      description: Confirms that the old node has stopped. This node then connects to the plant's devices, and sends the messages that have waited. The call cannot be undone. It changes nothing if no takeover is pending.
+      operationId: confirmTakeover
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ConfirmTakeoverRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ConfirmTakeoverResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Confirm takeover
   /v1/backup:
     get:
       tags:
@@ -9802,7 +9865,7 @@ components:
           description: LINE/STATION/CAMERA.
         origin:
           type: string
-          description: 'How the tool came to be accepted for this camera: first_use, master, known_part or upgrade.'
+          description: 'How the tool came to be accepted for this camera: first_use, own_image, master, known_part or upgrade.'
         by:
           type: string
           description: Who confirmed the tool. Empty unless the origin is known_part.
@@ -11038,6 +11101,17 @@ components:
         - problem
         - picture
         - taughtTools
+    ConfirmTakeoverRequest:
+      type: object
+      properties: {}
+    ConfirmTakeoverResponse:
+      type: object
+      properties:
+        wasPending:
+          type: boolean
+          description: False if the node was not waiting for a takeover, so that the call changed nothing.
+      required:
+        - wasPending
     ConfirmToolsRequest:
       type: object
       properties:
@@ -12718,6 +12792,14 @@ components:
         - devices
         - memory
         - capacity
+    GetTakeoverResponse:
+      type: object
+      properties:
+        pending:
+          type: boolean
+          description: True from `assayd restore` until the takeover is confirmed, even if the node restarts in between.
+      required:
+        - pending
     GetTeachingProgressResponse:
       type: object
       properties:
@@ -15551,7 +15633,7 @@ components:
       properties:
         code:
           type: string
-          description: Identifies the problem. The codes for a station are SETUP, IO_MODULE, NO_CAMERA, CAMERA_FAULT, CAMERA_ADJUSTING, CAMERA_NOT_SETTABLE, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER and BACKLOG.
+          description: Identifies the problem. The codes for a station are SETUP, IO_MODULE, NO_CAMERA, CAMERA_FAULT, CAMERA_ADJUSTING, CAMERA_NOT_SETTABLE, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER, BACKLOG and TAKEOVER.
         subject:
           type: string
           description: The camera, view or recipe that it is about. May be empty.
@@ -19663,7 +19745,7 @@ components:
           type: string
         cause:
           type: string
-          description: 'Why the tool needs confirming: other_camera, edited, imported, optics_changed, settings_changed, restored, no_calibration or upgrade. The tool gives UNDETERMINED until then, except if the cause is upgrade.'
+          description: 'Why the tool needs confirming: other_camera, from_file, edited, imported, optics_changed, settings_changed, camera_replaced, camera_moved, restored, no_calibration or upgrade. The tool gives UNDETERMINED until then, except if the cause is upgrade.'
         knownValue:
           type: string
           description: The name of the measurement for which ConfirmTools needs the true value. If empty, any good part is enough.

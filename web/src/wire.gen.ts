@@ -3490,6 +3490,30 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/takeover": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get takeover
+         * @description Returns whether the node is waiting for an admin to confirm the takeover.
+         */
+        get: operations["getTakeover"];
+        put?: never;
+        /**
+         * Confirm takeover
+         * @description Confirms that the old node has stopped. This node then connects to the plant's devices, and sends the messages that have waited. The call cannot be undone. It changes nothing if no takeover is pending.
+         */
+        post: operations["confirmTakeover"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/backup": {
         parameters: {
             query?: never;
@@ -3981,7 +4005,7 @@ export interface components {
             view: string;
             /** @description LINE/STATION/CAMERA. */
             camera: string;
-            /** @description How the tool came to be accepted for this camera: first_use, master, known_part or upgrade. */
+            /** @description How the tool came to be accepted for this camera: first_use, own_image, master, known_part or upgrade. */
             origin: string;
             /** @description Who confirmed the tool. Empty unless the origin is known_part. */
             by: string;
@@ -4682,6 +4706,11 @@ export interface components {
             picture: string;
             /** @description The tools whose models can be taught again. The name is empty for a recipe without tools. */
             taughtTools: string[];
+        };
+        ConfirmTakeoverRequest: Record<string, never>;
+        ConfirmTakeoverResponse: {
+            /** @description False if the node was not waiting for a takeover, so that the call changed nothing. */
+            wasPending: boolean;
         };
         ConfirmToolsRequest: {
             /** @description The id of the result that shows the known good part. It determines the recipe, camera and view. The result must be at most two hours old, and may come from production or setup mode. */
@@ -5545,6 +5574,10 @@ export interface components {
             memory: components["schemas"]["Memory"] | null;
             /** @description The throughput of each station that sent frames to this node in the last hour, sorted by line and name. */
             capacity: components["schemas"]["StationCapacity"][];
+        };
+        GetTakeoverResponse: {
+            /** @description True from `assayd restore` until the takeover is confirmed, even if the node restarts in between. */
+            pending: boolean;
         };
         GetTeachingProgressResponse: {
             /** @description The model types and input sizes that have been tried so far. */
@@ -7058,7 +7091,7 @@ export interface components {
         };
         /** @description A machine-readable problem, which a client can display in its own language. */
         Problem: {
-            /** @description Identifies the problem. The codes for a station are SETUP, IO_MODULE, NO_CAMERA, CAMERA_FAULT, CAMERA_ADJUSTING, CAMERA_NOT_SETTABLE, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER and BACKLOG. */
+            /** @description Identifies the problem. The codes for a station are SETUP, IO_MODULE, NO_CAMERA, CAMERA_FAULT, CAMERA_ADJUSTING, CAMERA_NOT_SETTABLE, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER, BACKLOG and TAKEOVER. */
             code: string;
             /** @description The camera, view or recipe that it is about. May be empty. */
             subject: string;
@@ -9413,7 +9446,7 @@ export interface components {
         UnconfirmedRegion: {
             name: string;
             tool: string;
-            /** @description Why the tool needs confirming: other_camera, edited, imported, optics_changed, settings_changed, restored, no_calibration or upgrade. The tool gives UNDETERMINED until then, except if the cause is upgrade. */
+            /** @description Why the tool needs confirming: other_camera, from_file, edited, imported, optics_changed, settings_changed, camera_replaced, camera_moved, restored, no_calibration or upgrade. The tool gives UNDETERMINED until then, except if the cause is upgrade. */
             cause: string;
             /** @description The name of the measurement for which ConfirmTools needs the true value. If empty, any good part is enough. */
             knownValue: string;
@@ -9778,6 +9811,8 @@ export type CollectImagesRequest = components['schemas']['CollectImagesRequest']
 export type CollectImagesResponse = components['schemas']['CollectImagesResponse'];
 export type CollectionImage = components['schemas']['CollectionImage'];
 export type CollectionSummary = components['schemas']['CollectionSummary'];
+export type ConfirmTakeoverRequest = components['schemas']['ConfirmTakeoverRequest'];
+export type ConfirmTakeoverResponse = components['schemas']['ConfirmTakeoverResponse'];
 export type ConfirmToolsRequest = components['schemas']['ConfirmToolsRequest'];
 export type ConfirmToolsResponse = components['schemas']['ConfirmToolsResponse'];
 export type ConfirmedDefect = components['schemas']['ConfirmedDefect'];
@@ -9852,6 +9887,7 @@ export type GetResultResponse = components['schemas']['GetResultResponse'];
 export type GetScoresResponse = components['schemas']['GetScoresResponse'];
 export type GetSettingsResponse = components['schemas']['GetSettingsResponse'];
 export type GetStatusResponse = components['schemas']['GetStatusResponse'];
+export type GetTakeoverResponse = components['schemas']['GetTakeoverResponse'];
 export type GetTeachingProgressResponse = components['schemas']['GetTeachingProgressResponse'];
 export type GetTestSetResponse = components['schemas']['GetTestSetResponse'];
 export type Handshake = components['schemas']['Handshake'];
@@ -17387,6 +17423,65 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
+        };
+    };
+    getTakeover: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GetTakeoverResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    confirmTakeover: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ConfirmTakeoverRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ConfirmTakeoverResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
         };
     };
     getBackup: {

@@ -32,7 +32,7 @@ type Binding struct {
 	View string `protobuf:"bytes,3,opt,name=view,proto3" json:"view,omitempty"`
 	// LINE/STATION/CAMERA.
 	Camera string `protobuf:"bytes,4,opt,name=camera,proto3" json:"camera,omitempty"`
-	// How the tool came to be accepted for this camera: first_use, master, known_part or upgrade.
+	// How the tool came to be accepted for this camera: first_use, own_image, master, known_part or upgrade.
 	Origin string `protobuf:"bytes,5,opt,name=origin,proto3" json:"origin,omitempty"`
 	// Who confirmed the tool. Empty unless the origin is known_part.
 	By            string                 `protobuf:"bytes,6,opt,name=by,proto3" json:"by,omitempty"`
@@ -205,8 +205,9 @@ type UnconfirmedRegion struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Tool  string                 `protobuf:"bytes,2,opt,name=tool,proto3" json:"tool,omitempty"`
-	// Why the tool needs confirming: other_camera, edited, imported, optics_changed, settings_changed, restored,
-	// no_calibration or upgrade. The tool gives UNDETERMINED until then, except if the cause is upgrade.
+	// Why the tool needs confirming: other_camera, from_file, edited, imported, optics_changed, settings_changed,
+	// camera_replaced, camera_moved, restored, no_calibration or upgrade. The tool gives UNDETERMINED until then,
+	// except if the cause is upgrade.
 	Cause string `protobuf:"bytes,3,opt,name=cause,proto3" json:"cause,omitempty"`
 	// The name of the measurement for which ConfirmTools needs the true value. If empty, any good part is enough.
 	KnownValue string `protobuf:"bytes,4,opt,name=known_value,json=knownValue,proto3" json:"known_value,omitempty"`
