@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -27,6 +28,8 @@ type configurator struct {
 	switched bool
 	// expected lists the values that the camera must still have when it streams.
 	expected []Setting
+	// asked maps a feature's name to the value that it had just after Config.Features or the recipe wrote to it.
+	asked map[string]string
 }
 
 var (
@@ -37,14 +40,31 @@ var (
 
 func (s *configurator) userSet() string { return cmp.Or(s.values.UserSet, s.cfg.UserSet) }
 
-// expect notes the current values of the features, for checkExpected. It skips features that cannot be read, and an
-// adjustment that runs once and then switches itself off.
+// ask notes a written value in s.asked, and forgets the values that this write is meant to replace. For example, after a
+// write to GainSelector, Gain stands for another channel, and after ExposureAuto=Once, the camera chooses ExposureTime.
+func (s *configurator) ask(name, value string) {
+	if s.asked == nil {
+		return
+	}
+	selected, isSelector := strings.CutSuffix(name, "Selector")
+	maps.DeleteFunc(s.asked, func(other, _ string) bool {
+		return isSelector && strings.HasPrefix(other, selected) || autoModeOf(other) == name && value != "Off"
+	})
+	// The region is left out, because binning is meant to scale it.
+	if isExposureOrGain(name) || slices.Contains(reductionNames, name) || slices.Contains(mirrorNames, name) {
+		s.asked[name], _ = s.nodes.node(name).text()
+	}
+}
+
+// expect notes for checkExpected the values that were asked of the features, or else their current values. It skips
+// features that cannot be read, and an adjustment that runs once and then switches itself off.
 func (s *configurator) expect(names ...string) {
 	for _, name := range names {
 		if s.err != nil {
 			return
 		}
 		value, err := s.nodes.first(name).text()
+		value = cmp.Or(s.asked[name], value)
 		if isAway(err) {
 			s.fail(err)
 		} else if err == nil && value != "Once" {
@@ -57,11 +77,11 @@ func (s *configurator) expect(names ...string) {
 // not enough, because a later write can change it. For example, a high frame rate may shorten the exposure.
 func (s *configurator) checkExpected() {
 	for _, want := range s.expected {
-		// Some cameras hide a feature while they stream.
-		if got := s.text(
-			want.Name,
-		); got != "" && got != want.Value &&
-			!s.nodes.node(want.Name).rounded(want.Value, got) {
+		switch got := s.text(want.Name); {
+		case got == "", got == want.Value: // Some cameras hide a feature while they stream.
+		case s.nodes.node(want.Name).rounded(want.Value, got):
+			s.note(fmt.Sprintf("the streaming camera rounded %s from %s to %s", want.Name, want.Value, got))
+		default:
 			s.fail(invalid("%s was set to %s, but the streaming camera has %s: check whether the frame rate or "+
 				"another feature limits it", want.Name, want.Value, got))
 		}
@@ -91,6 +111,9 @@ func (s *configurator) set(name string, value any) {
 		var note string
 		note, s.err = s.nodes.write(name, fmt.Sprint(value))
 		s.note(note)
+	}
+	if s.err == nil {
+		s.ask(name, fmt.Sprint(value))
 	}
 }
 
@@ -147,6 +170,7 @@ func (s *configurator) configure() (layout, error) {
 	wanted := s.configureRegion()
 	s.configureTrigger()
 	s.configureChunks()
+	s.asked = map[string]string{} // The writes above are only defaults, which a feature may change indirectly.
 	for _, f := range s.cfg.Features {
 		if f.Name == "UserSetLoad" {
 			s.fail(invalid("UserSetLoad among the features would undo region, format and trigger: use user_set"))

@@ -114,7 +114,7 @@ func (r *receiver) settingsOf(buffer object, exposure time.Duration) inspection.
 			r.source.exposureFault.Store(new(text + ": state the camera's value in the recipe"))
 			return inspection.SettingsUnknown
 		}
-		r.roundingLogged.Do(func() { r.source.log.Warn("camera setup", "note", text) })
+		r.roundingLogged.Do(func() { r.source.addNote(text) })
 	}
 	r.source.exposureFault.Store(nil)
 	return r.settings
@@ -225,7 +225,7 @@ func (s *configurator) expectExposureAndGain() {
 		}
 	}
 	expectIfAsked(exposureNames, s.values.ExposureUS != 0)
-	expectIfAsked(gainNames, s.values.Gain != nil)
+	expectIfAsked(gainNames, s.values.Gain != nil || s.values.ExposureUS != 0) // an exposure also fixes the gain
 }
 
 // setWithinStep sets a numeric camera feature, after turning off its automatic mode. Cameras name features differently,

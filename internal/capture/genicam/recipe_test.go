@@ -203,4 +203,18 @@ func TestAFrameWithAnotherExposureIsACameraFault(t *testing.T) {
 	if fault := faultWith(63); fault != "" {
 		t.Errorf("rounding by 5 %% gives the fault %q", fault)
 	}
+	if notes := strings.Join(source.Notes(), "\n"); !strings.Contains(notes, "63 us instead of the recipe's 60 us") {
+		t.Errorf("the notes are %q, want the rounding", notes)
+	}
+}
+
+func TestAFeatureThatALaterFeatureChangesIsACameraFault(t *testing.T) {
+	t.Parallel()
+	cam := gvtest.Start(t, gvtest.Config{MaxExposure: 2000})
+	features := []genicam.Setting{{Name: "ExposureTime", Value: "4000"}, {Name: "AcquisitionFrameRate", Value: "500"}}
+	source, err := genicam.Open(genicam.Config{Device: cam.Address(), Trigger: "Line1", Features: features}, nil)
+	if err == nil {
+		source.Close()
+	}
+	wantMessage(t, err, "was set to 4000, but the streaming camera has 2000")
 }

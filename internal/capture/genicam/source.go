@@ -125,6 +125,15 @@ func (s *Source) Device() Device { return s.latest.Load().device }
 // warnings are also logged.
 func (s *Source) Notes() []string { return slices.Clone(s.latest.Load().notes) }
 
+// addNote adds a warning to the Notes of the current connection, and logs it.
+func (s *Source) addNote(note string) {
+	s.log.Warn("camera setup", "note", note)
+	before := s.latest.Load()
+	now := *before
+	now.notes = append(slices.Clone(now.notes), note)
+	s.latest.CompareAndSwap(before, &now)
+}
+
 // String describes the camera, its region and the socket in use.
 func (s *Source) String() string { return s.latest.Load().summary }
 

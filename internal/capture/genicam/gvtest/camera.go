@@ -44,7 +44,8 @@ type Config struct {
 	GainChannels string
 	// LoadTime is how long the camera goes on loading a user set after it has acknowledged the command.
 	LoadTime time.Duration
-	// MaxExposure, in microseconds, is the time to which a longer exposure is cut when the acquisition starts.
+	// MaxExposure, in microseconds, is the time to which a longer exposure is cut when the frame rate is written or
+	// the acquisition starts.
 	MaxExposure float32
 	// Discoverable makes the camera answer discovery broadcasts from this computer.
 	Discoverable bool

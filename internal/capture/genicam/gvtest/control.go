@@ -223,7 +223,7 @@ func (c *Camera) write(at, value uint32) (status uint16) {
 			defer c.mu.Unlock()
 			c.loadUserSet() // this also clears the command's register
 		})
-	case address("AcquisitionStart"):
+	case address("AcquisitionStart"), address("AcquisitionFrameRate"):
 		c.limitExposure()
 	case address("AcquisitionStop"):
 		c.put(address("AcquisitionStart"), 0)
