@@ -92,6 +92,7 @@ func addCommands(a *cli.App, root *cobra.Command) {
 		stations.Command(a),
 		challenges.Command(a),
 		containments.Command(a),
+		admin.TakeoverCommand(a),
 		parts.FreeCommand(a),
 		deliveries.Command(a),
 		cameras.Command(a),

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -64,12 +65,23 @@ const restoreWarning = "The interlock refuses parts from before the restore, bec
 	"therefore give UNDETERMINED until a known part confirms them: see 'assay stations confirm --help'.\n\n" +
 	"Settings tuned for the old PC, such as threads, memory limit and providers, are not restored."
 
+const (
+	ownCamerasNote = "The backup contains the cameras of the node's own agent. To run them, start the node with --cameras,\n" +
+		"as 'make run' does."
+	otherCamerasNote = "A backup does not contain the cameras.yaml of an agent that runs separately ('assay cameras run'),\n" +
+		"so copy that file yourself."
+	takeoverNote = "The node connects to no camera, watched folder, I/O module, broker, webhook, MES folder or bucket\n" +
+		"until an admin confirms the takeover: stop the old node, then use the page or run 'assay takeover'."
+	takenOverNote = "The takeover is confirmed, so stop the old node before you start this one."
+)
+
 func restoreCommand(load func() (config.Config, error)) *cobra.Command {
-	return &cobra.Command{
+	var takeOver bool
+	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Unpack a backup into an empty node.data_dir",
 		Long: "Unpack a backup into node.data_dir, which must be new or empty. Run it as the node's user.\n\n" +
-			restoreWarning,
+			restoreWarning + "\n\n" + takeoverNote,
 		Example: "  assayd --config assay.yaml restore /backup/assay-2026-11-22.tar.zst",
 		Args:    oneBackup,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -77,7 +89,7 @@ func restoreCommand(load func() (config.Config, error)) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			toCopy, err := backup.Restore(cmd.Context(), args[0], cfg.Node.DataDir)
+			toCopy, err := backup.Restore(cmd.Context(), args[0], cfg.Node.DataDir, takeOver)
 			if err != nil {
 				return fmt.Errorf("restore node.data_dir: %w", err)
 			}
@@ -91,8 +103,20 @@ func restoreCommand(load func() (config.Config, error)) *cobra.Command {
 			if list, err := os.ReadFile(filepath.Join(cfg.Node.DataDir, datadir.DamageFile)); err == nil {
 				fmt.Fprintf(out, "These files were already damaged when the backup was made:\n%s", list)
 			}
-			fmt.Fprintln(out, restoreWarning)
+			if backup.HasCameras(cfg.Node.DataDir) {
+				fmt.Fprintln(out, ownCamerasNote)
+			} else {
+				fmt.Fprintln(out, "The backup contains no cameras.")
+			}
+			lastNote := strings.ReplaceAll(takeoverNote, "\n", " ")
+			if takeOver {
+				lastNote = takenOverNote
+			}
+			fmt.Fprintf(out, "%s\n\n%s\n\n%s\n", otherCamerasNote, restoreWarning, lastNote)
 			return nil
 		},
 	}
+	cmd.Flags().BoolVar(&takeOver, "takeover", false,
+		"confirm that the old node has stopped, so that this node connects to the plant's devices when it starts")
+	return cmd
 }

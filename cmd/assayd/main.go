@@ -84,7 +84,7 @@ func newRoot() *cobra.Command {
 	root.PersistentFlags().
 		StringArrayVar(&set, "set", nil, "override one key, such as --set listen.grpc=127.0.0.1:7070; may be repeated")
 	root.Flags().StringVar(&camerasDir, "cameras", "",
-		"also run a camera agent, with cameras.yaml and the subfolder cameras/ in this folder")
+		"also run a camera agent, which keeps its cameras.yaml and its watched folders in this folder")
 	usage.Group(root, "Set up", configCommand(load), devicesCommand(load), runtimeCommand(load))
 	usage.Group(root, "Models", teachCommand(load), learnCommand(load), goldenCommand(load))
 	usage.Group(root, "Backup", backupCommand(load), restoreCommand(load))

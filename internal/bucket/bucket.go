@@ -27,10 +27,16 @@ import (
 // ErrChecksum is returned when data does not match its expected SHA-256.
 var ErrChecksum = errors.New("the SHA-256 differs from the recorded one")
 
+// ErrTakeoverPending is returned by Get until Config.Takeover is closed.
+var ErrTakeoverPending = errors.New("a restored node does not read the bucket until an admin confirms the takeover")
+
 // Config specifies the location of a bucket and its credentials.
 type Config struct {
 	URL             string // https://host[:port]/bucket[/prefix][?region=NAME]
 	CredentialsFile string // the access key and the secret key, one per line
+	// Takeover, if not nil, is closed when a restored node may use the bucket. Until then the client sends no request:
+	// Put and Remove wait, and Get fails.
+	Takeover <-chan struct{}
 }
 
 // Validate checks the URL without connecting. The error never contains a secret.
@@ -50,7 +56,7 @@ func (c Config) parse() (*url.URL, *Bucket, error) {
 	if ip, _ := netip.ParseAddr(u.Hostname()); u.Scheme == "http" && u.Hostname() != "localhost" && !ip.IsLoopback() {
 		return nil, nil, errors.New("would send images over the network unencrypted: use https")
 	}
-	var b Bucket
+	b := Bucket{takeover: c.Takeover}
 	b.name, b.prefix, _ = strings.Cut(strings.Trim(u.Path, "/"), "/")
 	if err := s3utils.CheckValidBucketName(b.name); err != nil {
 		return nil, nil, fmt.Errorf("names no bucket (%w): write it like https://s3.plant/bucket/prefix", err)
@@ -63,6 +69,7 @@ type Bucket struct {
 	client       *minio.Client
 	name, prefix string
 	closeIdle    func()
+	takeover <-chan struct{}
 }
 
 // Open reads the credentials and returns a client. It does not connect, so that a node can start even while the bucket
@@ -99,6 +106,26 @@ func Open(c Config) (*Bucket, error) {
 // Close closes idle connections.
 func (b *Bucket) Close() { b.closeIdle() }
 
+// Wait blocks until the bucket may be used; see Config.Takeover. It returns an error if ctx has ended.
+func (b *Bucket) Wait(ctx context.Context) error {
+	if b.takeover != nil {
+		select {
+		case <-b.takeover:
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err()
+}
+
+func (b *Bucket) takeoverPending() bool {
+	select {
+	case <-b.takeover:
+		return false
+	default:
+		return b.takeover != nil
+	}
+}
+
 // withTimeout limits a request to ten seconds plus the time needed to transfer size bytes at 250 kB/s.
 func withTimeout(ctx context.Context, size int64) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, 10*time.Second+time.Duration(size)*4*time.Microsecond)
@@ -116,6 +143,9 @@ func (b *Bucket) Put(ctx context.Context, name string, data []byte, sum string) 
 	if err := verifySHA256(data, sum); err != nil {
 		return err
 	}
+	if err := b.Wait(ctx); err != nil {
+return err
+}
 	ctx, cancel := withTimeout(ctx, int64(len(data)))
 	defer cancel()
 	_, err := b.client.PutObject(ctx, b.name, path.Join(b.prefix, name), bytes.NewReader(data), int64(len(data)),
@@ -127,6 +157,9 @@ func (b *Bucket) Put(ctx context.Context, name string, data []byte, sum string) 
 // Get downloads an object whose length is known to be `size` bytes. It returns ErrChecksum if the object's SHA-256
 // differs from `sum`, which is hexadecimal.
 func (b *Bucket) Get(ctx context.Context, name string, size int64, sum string) ([]byte, error) {
+	if b.takeoverPending() {
+return nil, ErrTakeoverPending
+}
 	ctx, cancel := withTimeout(ctx, size)
 	defer cancel()
 	core := minio.Core{Client: b.client}
@@ -147,6 +180,9 @@ func (b *Bucket) Get(ctx context.Context, name string, size int64, sum string) (
 
 // Remove deletes an object. It succeeds even if the object does not exist.
 func (b *Bucket) Remove(ctx context.Context, name string) error {
+	if err := b.Wait(ctx); err != nil {
+return err
+}
 	ctx, cancel := withTimeout(ctx, 0)
 	defer cancel()
 	return b.client.RemoveObject(ctx, b.name, path.Join(b.prefix, name), minio.RemoveObjectOptions{})

@@ -185,6 +185,7 @@ func isExcluded(name string) bool {
 		FirstAdminFile,
 		ReserveFile,
 		RestoredDir,
+		TakeoverFile,
 		lostAndFound,
 		filepath.Join(ImagesDir, ImagesTempDir),
 	}

@@ -44,6 +44,11 @@ const (
 	OutsideDir = RestoredDir + "/files"
 	// DamageFile is created by restoring a backup that found damaged files, and lists those files.
 	DamageFile = RestoredDir + "/damaged.txt"
+	// RestoredCamerasDir contains the restored files of the node's own camera agent, until the agent receives them. It
+	// lies outside RestoredDir, so that a backup that is made in the meantime includes the cameras.
+	RestoredCamerasDir = "restored-cameras"
+	// TakeoverFile exists from a restore until an admin confirms that this node replaces the old node.
+	TakeoverFile = "TAKEOVER-PENDING"
 
 	formatFile = "FORMAT" // formatFile contains the version of the directory's layout.
 	lockFile   = "LOCK"   // lockFile is locked while a node uses the directory.

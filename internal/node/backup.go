@@ -1,6 +1,16 @@
 package node
 
-import "github.com/assay-vision/assay/inspection"
+import (
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/bucket"
+)
+
+// bucketConfig returns the settings of the bucket, which a restored node may use only after its takeover.
+func (n *Node) bucketConfig() bucket.Config {
+	c := n.cfg.Images.BucketConfig()
+	c.Takeover = n.takeover.Confirmed()
+	return c
+}
 
 // pinnedFiles returns the paths of the external files that the settings and recipes refer to. A backup must include
 // these files.

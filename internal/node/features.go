@@ -94,17 +94,18 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		trials.Feature(),
 		draftservice.Feature(n.store, n.catalog, n.versions),
 		n.alarms.Feature(n.store, alarmRules{n}, n.cameras),
-		n.outbox.Feature(),
+		n.takeover.Delay(n.outbox.Feature()),
 		containment.New(n.store, replays, n.log).Feature(),
 		n.calibrations.Feature(n.store, testset.ReaderOf(images)),
 		n.bindings.Feature(trials.Rejudge, n.camerasRunning),
 		study.Feature(n.store, sets, images),
 		spc.Feature(n.store, n.catalog),
 		n.plcPorts.Feature(),
-		n.ioModules.Feature(),
+		n.takeover.Delay(n.ioModules.Feature()),
 		production.Feature(n.store, n.plant, stations, new(n.stationRouter())),
 		archive.Feature(n.store, n.catalog, n.versions, n.models.Repository(), sets),
-		backup.Feature(n.cfg, n.pinnedFiles, n.log),
+		backup.Feature(n.cfg, backup.Deps{Pinned: n.pinnedFiles, AgentDir: n.agentDir, Takeover: n.takeover}, n.log),
+		n.takeover.Feature(n.cfg.Name()),
 	}
 	n.openCollections(collection.Deps{Sets: sets, Replays: replays, Learner: learner, Trials: trials})
 }

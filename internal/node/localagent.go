@@ -11,14 +11,15 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/node/backup"
 )
 
 // agentRestartPause is the delay before the node's camera agent is restarted after it exits.
 const agentRestartPause = 5 * time.Second
 
-// runWithAgent is like Run, but also runs a camera agent as a child process, with its configuration and folders in dir.
-// The agent stops before the node, so that its last frames are recorded.
-func (n *Node) runWithAgent(ctx context.Context, dir string) error {
+// runWithAgent is like Run, but also runs a camera agent as a child process, in n.agentDir. On a restored node, the
+// agent starts after the takeover. The agent stops before the node, so that its last frames are recorded.
+func (n *Node) runWithAgent(ctx context.Context) error {
 	if n.cfg.RequiresAuth(n.cfg.Listen.GRPC) {
 		return fmt.Errorf("--cameras: %s requires a credential: run 'assay --as FILE cameras run' beside the node",
 			n.cfg.Listen.GRPC)
@@ -33,7 +34,7 @@ func (n *Node) runWithAgent(ctx context.Context, dir string) error {
 			return fmt.Errorf("--cameras: %w: install it beside assayd", err)
 		}
 	}
-	if err := os.MkdirAll(dir, 0o750); err != nil {
+	if err := os.MkdirAll(n.agentDir, 0o750); err != nil {
 		return fmt.Errorf("--cameras: %w: name a folder into which the node may write", err)
 	}
 	var work sync.WaitGroup
@@ -43,8 +44,14 @@ func (n *Node) runWithAgent(ctx context.Context, dir string) error {
 	nodeCtx, stopNode := context.WithCancel(context.WithoutCancel(ctx))
 	work.Go(func() {
 		defer stopNode()
+		if !n.takeover.Wait(agentCtx) {
+			return
+		}
+		if err := backup.InstallCameras(n.cfg.Node.DataDir, n.agentDir); err != nil {
+			n.log.Error("the backup's cameras cannot be installed", "error", err)
+		}
 		for again := true; again; again = syncutil.Sleep(agentCtx, agentRestartPause) {
-			if err := n.runAgent(agentCtx, program, dir); agentCtx.Err() == nil {
+			if err := n.runAgent(agentCtx, program); agentCtx.Err() == nil {
 				n.log.Error("the camera agent has ended, and is started again", "error", err)
 			}
 		}
@@ -54,7 +61,7 @@ func (n *Node) runWithAgent(ctx context.Context, dir string) error {
 
 // runAgent runs the camera agent until ctx is done. The agent exits when its standard input closes, so it also stops if
 // the node is killed.
-func (n *Node) runAgent(ctx context.Context, program, dir string) error {
+func (n *Node) runAgent(ctx context.Context, program string) error {
 	agent := exec.CommandContext(
 		ctx,
 		program,
@@ -67,7 +74,7 @@ func (n *Node) runAgent(ctx context.Context, program, dir string) error {
 		"--listen",
 		"127.0.0.1:0",
 		"--config",
-		filepath.Join(dir, "cameras.yaml"),
+		filepath.Join(n.agentDir, backup.CamerasFile),
 	)
 	// Clear any credential inherited from the environment, because it would be meant for another node.
 	agent.Env = append(os.Environ(), "ASSAY_CREDENTIAL=")

@@ -44,7 +44,7 @@ func (n *Node) openModels(ctx context.Context) error {
 		return err
 	}
 	if n.cfg.Images.Bucket != "" {
-		b, err := bucket.Open(n.cfg.Images.BucketConfig())
+		b, err := bucket.Open(n.bucketConfig())
 		if err != nil {
 			return err
 		}

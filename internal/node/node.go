@@ -26,6 +26,7 @@ import (
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/capacity"
 	"github.com/assay-vision/assay/internal/line/plc"
+	"github.com/assay-vision/assay/internal/node/backup"
 	"github.com/assay-vision/assay/internal/pipeline"
 	"github.com/assay-vision/assay/internal/plant/binding"
 	"github.com/assay-vision/assay/internal/plant/calibration"
@@ -55,6 +56,9 @@ type Node struct {
 	version string
 	log     *slog.Logger
 	reg     *prometheus.Registry
+
+	agentDir string // agentDir is the folder of the node's own camera agent, or "" if the node has no agent.
+	takeover *backup.Takeover
 
 	store        *store.Store
 	journal      *store.Journal // journal is nil if there is no shared database.
@@ -119,6 +123,10 @@ type Node struct {
 // New opens the data directory, loads ONNX Runtime and binds the listeners. The node starts answering once Run has read
 // the recipes; frames then wait for their models to load, up to their deadline. The caller must call Close.
 func New(ctx context.Context, cfg config.Config, version string, log *slog.Logger) (*Node, error) {
+	return newNode(ctx, cfg, version, "", log)
+}
+
+func newNode(ctx context.Context, cfg config.Config, version, agentDir string, log *slog.Logger) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
@@ -131,6 +139,7 @@ func New(ctx context.Context, cfg config.Config, version string, log *slog.Logge
 		version: version,
 		log:     log,
 		reg:     prometheus.NewRegistry(),
+agentDir: agentDir,
 	}
 	n.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	// Close undoes the steps in reverse, so each component outlives its callers.
@@ -177,6 +186,9 @@ func (n *Node) openStore(ctx context.Context) error {
 	}
 	n.store = st
 	n.onClose(func(context.Context) error { return st.Close() })
+	if n.takeover, err = backup.OpenTakeover(n.cfg.Node.DataDir); err != nil {
+		return err
+	}
 	if err := n.openAudit(ctx); err != nil {
 		return err
 	}
@@ -207,7 +219,7 @@ func (n *Node) openStore(ctx context.Context) error {
 		MinFree:   int64(c.MinFree),
 		Compress:  c.Compress,
 		Retention: n.retention,
-		Bucket:    c.BucketConfig(),
+		Bucket:    n.bucketConfig(),
 
 		// n.engine is still nil here, but it is set before the first image arrives.
 		Busy: func() bool { return n.engine.Saturated() },
@@ -334,6 +346,9 @@ func (n *Node) Run(ctx context.Context) error {
 	defer stop()
 	n.log.Info("node is up", "node", n.cfg.Name(), "version", n.version,
 		"grpc", n.GRPCAddr(), "http", n.HTTPAddr(), "cluster", n.ClusterAddr(), "data", n.cfg.Node.DataDir)
+	if problem := n.takeover.Problem(); problem != "" {
+		n.log.Warn(problem)
+	}
 	if err := imaging.CheckFastJPEG(); err != nil {
 		n.log.Info("JPEGs are decoded by libjpeg alone, which gives the same pixels more slowly", "reason", err)
 	}
@@ -416,14 +431,14 @@ func (n *Node) Close(ctx context.Context) error {
 // tunes the Go scheduler. If camerasDir is set, Run also starts a camera agent in that folder.
 func Run(ctx context.Context, cfg config.Config, version, camerasDir string, log *slog.Logger) error {
 	cfg.Inference.Threads = TuneScheduler(cfg.Inference.Threads, log)
-	n, err := New(ctx, cfg, version, log)
+	n, err := newNode(ctx, cfg, version, camerasDir, log)
 	if err != nil {
 		return err
 	}
 	if camerasDir == "" {
 		err = n.Run(ctx)
 	} else {
-		err = n.runWithAgent(ctx, camerasDir)
+		err = n.runWithAgent(ctx)
 	}
 	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
 	defer cancel()

@@ -88,6 +88,7 @@ func (n *Node) newIOModules() *ioconfig.Modules {
 		Plant:   n.plant,
 		Router:  func() *control.Router { return new(n.stationRouter()) },
 		InSetup: n.store.InSetup,
+Takeover: n.takeover.Problem,
 		Apply:   plantSettings{n.settings, n}.updateFollowers,
 	})
 }

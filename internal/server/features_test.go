@@ -54,6 +54,9 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 	noError(t, err)
 	bindings, err := binding.Open(t.Context(), st, plant, calibration.NewRevisions(plant), log)
 	noError(t, err)
+	takeover, err := backup.OpenTakeover(t.TempDir())
+	noError(t, err)
+	backupDeps := backup.Deps{Pinned: func() []string { return nil }, Takeover: takeover}
 	echo := echoRecipe{&fakeCatalog{ready: true}}
 	return []api.Feature{
 		sets.Feature(log),
@@ -72,10 +75,11 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		study.Feature(st, sets, fakeImages{}),
 		spc.Feature(st, noRecipes{}),
 		plcports.New(plcports.Deps{Plant: plant, Nodes: func() []string { return nil }}).Feature(),
-		ioconfig.New(ioconfig.Deps{Plant: plant}).Feature(),
+		ioconfig.New(ioconfig.Deps{Plant: plant, Takeover: takeover.Problem}).Feature(),
 		production.Feature(st, plant, noStations{}, nil),
 		archive.Feature(st, nil, nil, noModels, sets),
-		backup.Feature(config.Config{Node: config.Node{DataDir: t.TempDir()}}, func() []string { return nil }, log),
+		backup.Feature(config.Config{Node: config.Node{DataDir: t.TempDir()}}, backupDeps, log),
+takeover.Feature("node"),
 	}
 }
 

@@ -1,5 +1,5 @@
 // The node of `make run`, which needs no login and runs its own camera agent.
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import type { ListAgentsResponse } from '../src/wire.gen.ts'
 import { auditConsole, axeViolations } from './support/audit.ts'
 import { drawCircles } from './support/circles.ts'
@@ -7,6 +7,7 @@ import { textModel } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
 import { beginProduct, saveAndRelease } from './support/journey.ts'
 import { password } from './support/node.ts'
+import { Program } from './support/program.ts'
 
 const recipe = `name: washer
 image: {size: [320, 240]}
@@ -159,4 +160,42 @@ test('the one-time link makes an admin, who installs the text model', async ({
   await review.navigate('system/addons')
   await expect(page.getByText(/text-\w{12} · installed by ada/)).toBeVisible()
   await auditConsole(review, 'local-addons', { quick: true })
+})
+
+test('a restored node gets its cameras back when an admin confirms the takeover', async ({
+  node,
+  page,
+  review,
+}) => {
+  const place = { line: 'L1', station: 'press', by: 'Li' }
+  const agents = async () => (await node.get<ListAgentsResponse>('v1/agents')).agents
+  const assayd = (command: string) =>
+    new Program('assayd', ['--set=node.data_dir=data', command, 'backup'], node.dir).output(0)
+  await node.addUser('ada', '--role=admin')
+  await node.post('v1/stations', place)
+  await expect.poll(agents).toHaveLength(1)
+  await node.post(`v1/agents/${encodeURIComponent((await agents())[0].id)}/cameras`, {
+    ...place,
+    name: 'top',
+    source: { kind: 'watch', device: 'samples' },
+  })
+  await assayd('backup')
+  await node.stop('SIGTERM')
+  for (const lost of ['data', 'assay-cameras']) rmSync(node.path(lost), { recursive: true })
+  await assayd('restore')
+  await node.start()
+
+  await review.open(node, { hash: 'stations' })
+  const logIn = page.getByRole('link', { name: 'Log in as an admin to confirm' })
+  await expect(logIn).toBeVisible()
+  await auditConsole(review, 'takeover-no-admin', { quick: true })
+  await logIn.click()
+  await review.button('Log in as admin').click()
+  await review.logIn('ada')
+  await expect(page.getByText('copy that agent’s cameras.yaml yourself')).toBeVisible()
+  await auditConsole(review, 'takeover', { quick: true })
+  expect(await agents()).toEqual([])
+  await review.button('Confirm takeover').click()
+  await expect(page.getByText('has not taken over')).toBeHidden()
+  await expect.poll(agents).toMatchObject([{ cameras: [{ name: 'top', state: 'streaming' }] }])
 })

@@ -94,6 +94,9 @@ type Station struct {
 	// IOModule describes a problem that keeps the station's I/O module from signalling OK. It is empty if the module
 	// works or the station has none.
 	IOModule string
+	// Takeover is a message if the node was restored and has not taken over yet. It explains a missing camera or I/O
+	// module, but does not itself stop a station.
+	Takeover string
 }
 
 // Status returns the station's readiness, with the first reason if it is not ready.
@@ -118,6 +121,10 @@ func (s Station) Status() StationStatus {
 		status = notReady(CauseNode, "IO_MODULE", "", "%s", s.IOModule)
 	default:
 		status = cmp.Or(s.checkRecipes(), s.checkHolder(), settings, s.checkBacklog())
+	}
+	if s.Takeover != "" && slices.Contains([]string{"NO_CAMERA", "NO_VIEW", "IO_MODULE"}, status.Problem.Code) {
+		status.Problem = Problem{Code: "TAKEOVER"}
+		status.Reason = s.Takeover
 	}
 	status.WrongSettings = settings.Reason
 	status.Line = s.Line

@@ -28,16 +28,26 @@ import (
 // can change whenever a recipe or delivery destination is added.
 const inventoryEvery = 5 * time.Second
 
-// Feature serves backup downloads and maintains the list of files to back up. It calls pinned to learn which files the
-// stored recipes and settings refer to.
-func Feature(cfg config.Config, pinned func() []string, log *slog.Logger) api.Feature {
+// Deps contains what a backup needs to know about a node besides its settings.
+type Deps struct {
+	// Pinned returns the files that the stored recipes and settings refer to.
+	Pinned   func() []string
+	AgentDir string // AgentDir is the folder of the node's own camera agent, or "" if the node has no agent.
+	Takeover *Takeover
+}
+
+// Feature serves backup downloads and maintains the list of files to back up.
+func Feature(cfg config.Config, deps Deps, log *slog.Logger) api.Feature {
 	own, ownErr := newInventory(cfg)
-	h := &handler{cfg: cfg, log: log}
+	if deps.AgentDir != "" {
+		own.Cameras = absolute(deps.AgentDir)
+	}
+	h := &handler{cfg: cfg, deps: deps, log: log}
 	h.saveInventory = func(context.Context) error {
 		if ownErr != nil || cfg.Record.URL != "" {
 			return ownErr
 		}
-		return own.save(cfg.Node.DataDir, pinned())
+		return own.save(cfg.Node.DataDir, deps.Pinned())
 	}
 	return api.Feature{
 		Mount: func(host *api.Host) {
@@ -62,6 +72,7 @@ func Feature(cfg config.Config, pinned func() []string, log *slog.Logger) api.Fe
 type handler struct {
 	*api.Host
 	cfg           config.Config
+	deps          Deps
 	saveInventory func(context.Context) error
 	running       sync.Mutex
 	log           *slog.Logger
@@ -83,13 +94,17 @@ func (h *handler) write(ctx context.Context, out io.Writer, withoutImages bool) 
 	return err
 }
 
-// warnings returns a warning if the last backup download had a problem. Keep the prefix "last backup: ", because the
-// web console's Backup page looks for it.
-func (h *handler) warnings(context.Context) []string {
+// warnings reports a problem with the last backup download, and restored cameras that no agent runs. Keep the prefix
+// "last backup: ", because the web console's Backup page looks for it.
+func (h *handler) warnings(context.Context) (warnings []string) {
 	if err := h.lastOutcome.Load(); err != nil && *err != nil {
-		return []string{fmt.Sprint("last backup: ", *err)}
+		warnings = append(warnings, fmt.Sprint("last backup: ", *err))
 	}
-	return nil
+	installsLater := h.deps.AgentDir != "" && h.deps.Takeover.Pending()
+	if !installsLater && HasCameras(h.cfg.Node.DataDir) {
+		warnings = append(warnings, unusedCamerasWarning(h.cfg.Node.DataDir, h.deps.AgentDir))
+	}
+	return warnings
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {

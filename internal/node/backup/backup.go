@@ -1,5 +1,5 @@
 // Package backup saves a standalone node to a single archive, and restores it. The archive contains the data directory,
-// the node's settings and the files that they refer to. See ADR 0106.
+// the node's settings, the files that they refer to, and the cameras of the node's own agent. See ADR 0106.
 package backup
 
 import (
@@ -42,6 +42,8 @@ type inventory struct {
 	Pinned []string `json:"pinned"`
 	// Reserve is the setting images.min_free, in bytes. It is nil in files written by version 0.1.0.
 	Reserve *int64 `json:"reserve"`
+	// Cameras is the folder of the node's own camera agent. It is empty if the node has no agent.
+	Cameras string `json:"cameras"`
 }
 
 // backboneKey is the key in inventory.Files for the pretrained base model (the backbone). The backbone is the only file
@@ -97,9 +99,15 @@ func readInventory(dataDir string) (v inventory, _ error) {
 }
 
 func (v inventory) options(withoutImages bool) datadir.BackupOptions {
+	outside := slices.AppendSeq(v.Pinned, maps.Values(v.Files))
+	if v.Cameras != "" {
+		for _, name := range agentFiles(v.Cameras) {
+			outside = append(outside, filepath.Join(v.Cameras, name))
+		}
+	}
 	return datadir.BackupOptions{
 		WithoutImages: withoutImages,
-		Outside:       slices.AppendSeq(v.Pinned, maps.Values(v.Files)),
+		Outside:       outside,
 		CheckOutside: func(path string) error {
 			// Only the backbone model can be verified, because the other files have no checksum.
 			if path != v.Files[backboneKey] {
@@ -184,38 +192,54 @@ func WriteFile(ctx context.Context, dataDir, path string, withoutImages bool) er
 // Restore unpacks a backup into a new or empty data directory, and points the node's settings at the restored files.
 //
 // It never writes outside dataDir. Files that belong elsewhere are returned in toCopy, as a map from destination to
-// source, for the user to copy.
-func Restore(ctx context.Context, path, dataDir string) (toCopy map[string]string, _ error) {
+// source, for the user to copy. Unless takeOver is true, the restored node waits for its [Takeover].
+func Restore(ctx context.Context, path, dataDir string, takeOver bool) (toCopy map[string]string, _ error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	copyOf := func(path string) string { return filepath.Join(absolute(dataDir), datadir.OutsideDir, path) }
-	exists := func(path string) bool {
-		_, err := os.Stat(path)
-		return err == nil
-	}
-	toCopy = map[string]string{}
-	return toCopy, datadir.Restore(ctx, file, dataDir, func() error {
-		v, err := readInventory(dataDir)
-		if err != nil || v.Settings == nil {
+	err = datadir.Restore(ctx, file, dataDir, func() (err error) {
+		if toCopy, err = restoreInventory(dataDir); err != nil || takeOver {
 			return err
 		}
-		config.DropTuned(v.Settings) // backups from version 0.1.0 still contain tuning settings
-		for key, path := range v.Files {
-			v.Files[key] = copyOf(path)
-			if key != backboneKey {
-				v.Settings[key] = copyOf(path)
-			} else if exists(copyOf(path)) {
-				v.Settings[key] = filepath.Dir(copyOf(path))
-			}
-		}
-		for _, path := range v.Pinned {
-			if !exists(path) && exists(copyOf(path)) {
-				toCopy[path] = copyOf(path)
-			}
-		}
-		return cmp.Or(v.save(dataDir, nil), config.WriteRestored(dataDir, v.Settings))
+		return atomicfile.Write(filepath.Join(dataDir, datadir.TakeoverFile), nil, 0o640)
 	})
+	return toCopy, err
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// restoreInventory makes the unpacked copies of the inventory's files available to the node. See Restore for toCopy.
+func restoreInventory(dataDir string) (toCopy map[string]string, _ error) {
+	v, err := readInventory(dataDir)
+	if err != nil || v.Settings == nil {
+		return nil, err
+	}
+	copyOf := func(path string) string { return filepath.Join(absolute(dataDir), datadir.OutsideDir, absolute(path)) }
+	config.DropTuned(v.Settings) // backups from version 0.1.0 still contain tuning settings
+	for key, path := range v.Files {
+		v.Files[key] = copyOf(path)
+		if key != backboneKey {
+			v.Settings[key] = copyOf(path)
+		} else if exists(copyOf(path)) {
+			v.Settings[key] = filepath.Dir(copyOf(path))
+		}
+	}
+	toCopy = map[string]string{}
+	for _, path := range v.Pinned {
+		if !exists(path) && exists(copyOf(path)) {
+			toCopy[path] = copyOf(path)
+		}
+	}
+	if v.Cameras != "" && exists(filepath.Join(copyOf(v.Cameras), CamerasFile)) {
+		if err := copyAgentFiles(copyOf(v.Cameras), filepath.Join(dataDir, datadir.RestoredCamerasDir)); err != nil {
+			return nil, err
+		}
+	}
+	v.Cameras = ""
+	return toCopy, cmp.Or(v.save(dataDir, nil), config.WriteRestored(dataDir, v.Settings))
 }

@@ -25,6 +25,9 @@ type Deps struct {
 	// after Modules.
 	Router  func() *control.Router
 	InSetup func(line, station string) bool
+	// Takeover returns a message while a restored node may not connect to any module, and otherwise "". The node delays
+	// the feature's background work for that time.
+	Takeover func() string
 	// Apply refreshes this node's list of armed stations, which inspect a part when a controller asks. It blocks until
 	// the list is up to date.
 	Apply func(context.Context)
@@ -124,6 +127,9 @@ func (m *Modules) signals(name arming.Name) *assayv1.IoSignals {
 	if d := m.driver(name); d.Driver != nil {
 		return d.Signals()
 	}
+	if problem := m.deps.Takeover(); problem != "" {
+		return &assayv1.IoSignals{Problem: problem}
+	}
 	return iomodule.Connecting()
 }
 
@@ -174,6 +180,9 @@ func (m *Modules) start(ctx context.Context, r inspection.ConfigRevision, cfg *i
 // awaitDriver waits until a station's driver is running with the given revision of its settings, and returns the
 // driver.
 func (m *Modules) awaitDriver(ctx context.Context, name arming.Name, revision int) (*iomodule.Driver, error) {
+	if problem := m.deps.Takeover(); problem != "" {
+		return nil, errors.New(problem)
+	}
 	if err := m.deps.Plant.Sync(ctx); err != nil {
 		return nil, err
 	}

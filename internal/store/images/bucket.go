@@ -22,6 +22,10 @@ const (
 
 // runBucketSync periodically uploads images to the storage bucket and deletes expired ones, until ctx ends.
 func (im *Store) runBucketSync(ctx context.Context) {
+	// Wait before choosing what to delete, because an admin may lengthen the retention before a restored node takes over.
+	if im.bucket.Wait(ctx) != nil {
+		return
+	}
 	for wait := bucketEvery; ; {
 		if !syncutil.Sleep(ctx, wait) {
 			return
@@ -139,6 +143,9 @@ func (im *Store) openObject(
 		return nil, errors.Join(notLocal, err)
 	}
 	data, err := im.bucket.Get(ctx, name, info.Size, info.SHA256)
+	if errors.Is(err, bucket.ErrTakeoverPending) {
+		return nil, fmt.Errorf("%w (%w)", notLocal, err)
+	}
 	if err != nil {
 		im.log.Warn("an image could not be read from the bucket", "result", id, "error", err)
 		return nil, notLocal

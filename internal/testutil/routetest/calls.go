@@ -49,7 +49,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.CertificateService/IssueCertificate", "/assay.v1.CertificateService/RevokeCertificate",
 	"/assay.v1.CertificateService/ReplaceCA",
 	"/assay.v1.ConveyorService/ReportWaiting", "/assay.v1.DeliveryService/Redeliver",
-	"/assay.v1.AlarmService/ForgetCamera",
+	"/assay.v1.AlarmService/ForgetCamera", "/assay.v1.TakeoverService/ConfirmTakeover",
 	"/assay.v1.AlarmService/SetAlarmRules",
 	// AcknowledgeAlarms runs only two SQL statements for each of at most 200 alarms.
 	"/assay.v1.AlarmService/AcknowledgeAlarms",

@@ -143,7 +143,7 @@ func TestAfterARestoreAnOversizePartDoesNotPass(t *testing.T) {
 	testutil.NoError(t, backup.WriteFile(t.Context(), n.DataPath(), file, false))
 	spare := testutil.NewNode(t)
 	spare.Config.Node.DataDir = testutil.ShortTempDir(t)
-	_, err := backup.Restore(t.Context(), file, spare.DataPath())
+	_, err := backup.Restore(t.Context(), file, spare.DataPath(), true)
 	testutil.NoError(t, err)
 
 	l := newRingLine(spare.Start(), "line-1")

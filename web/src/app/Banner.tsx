@@ -3,6 +3,7 @@ import { formatTime } from '../i18n/index.ts'
 import { EngineerDetails } from '../ui/EngineerDetails.tsx'
 import type { Identity } from '../wire.gen.ts'
 import { useApp } from './context.ts'
+import { Takeover } from './Takeover.tsx'
 import { WaitingBoards } from './WaitingBoards.tsx'
 
 /** Everything that is wrong at present, and what to do about it. */
@@ -19,6 +20,7 @@ export function Banner({
   return (
     <div className="banner" role="alert">
       <NodeProblem inConsole={inConsole} />
+      {identity && <Takeover />}
       <OthersDecisions />
       <RefusedDecisions />
       {identity && <AlarmBar key={identity.name} identity={identity} withSetup={withSetup} />}

@@ -176,6 +176,13 @@ export const en = (part: string) => ({
   notSetUp: 'Not set up',
   theme: 'Dark or light theme',
   language: '中文',
+  takeover: {
+    title: 'This node was restored from a backup, and has not taken over.',
+    hint: 'It connects to no camera, I/O module or bucket, and its messages wait. Confirm the takeover only after the old node has stopped, and never in a rehearsal.',
+    confirm: 'Confirm takeover',
+    logIn: 'Log in as an admin to confirm',
+    orRun: ', or run',
+  },
   firstStart: {
     welcome: 'Welcome to Assay',
     adminHint: (n: number) =>
@@ -698,6 +705,7 @@ export const en = (part: string) => ({
     CAMERA_NOT_SETTABLE: (camera: string) =>
       `Camera ${camera} cannot take this product’s settings. Notify an engineer.`,
     IO_MODULE: () => 'The I/O module is not connected or not tested. Notify an engineer.',
+    TAKEOVER: 'The node was restored from a backup. An admin must confirm the takeover.',
     NO_VIEW: (view: string) => `No camera takes the view ${view}. Notify an engineer.`,
     WRONG_RECIPE: (camera: string) =>
       `Camera ${camera} asks for another product than the job order. Notify an engineer.`,

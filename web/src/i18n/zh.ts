@@ -168,6 +168,13 @@ export const zh = (part: string): Texts => ({
   notSetUp: '尚未设置',
   theme: '切换深色或浅色主题',
   language: 'English',
+  takeover: {
+    title: '此节点由备份恢复，尚未接管。',
+    hint: '它不会连接相机、I/O 模块或存储桶，消息也暂不发送。请在原节点停止后再确认接管；演练时请勿确认。',
+    confirm: '确认接管',
+    logIn: '请以管理员身份登录后确认',
+    orRun: '，或运行',
+  },
   firstStart: {
     welcome: '欢迎使用 Assay',
     adminHint: (n) => `请创建管理员账户。密码至少需要 ${n} 个字符。`,
@@ -655,6 +662,7 @@ export const zh = (part: string): Texts => ({
       `相机 ${camera} 正在切换到此产品的设置。如长时间未完成，请通知工程师。`,
     CAMERA_NOT_SETTABLE: (camera) => `相机 ${camera} 无法使用此产品的设置。请通知工程师。`,
     IO_MODULE: () => 'I/O 模块未连接或未通过测试。请通知工程师。',
+    TAKEOVER: '节点由备份恢复，需要管理员确认接管。',
     NO_VIEW: (view) => `没有相机拍摄视图 ${view}。请通知工程师。`,
     WRONG_RECIPE: (camera) => `相机 ${camera} 指定的产品与作业不同。请通知工程师。`,
     RECIPE_NOT_READY: '其产品无法使用。请通知工程师。',

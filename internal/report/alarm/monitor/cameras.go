@@ -17,6 +17,8 @@ type Cameras struct {
 	Ended []inspection.FrameKey
 	// InSetup reports whether a station is in setup mode, in which its cameras are being mounted and aimed.
 	InSetup func(line, station string) bool
+	// TakeoverPending is true on a restored node that has not taken over yet. Its cameras are then expected to be absent.
+	TakeoverPending bool
 }
 
 // liveCamera is a camera that is expected to stay connected. It is saved in the database with the monitor's state, so
@@ -91,6 +93,7 @@ func (e *evaluator) checkCameras(now Cameras, elapsed time.Duration) {
 		case isConnected && readiness.TakesImages(conn):
 			*c = liveCamera{Key: c.Key}
 			e.resolve(key)
+		case !isConnected && now.TakeoverPending:
 		// Wait for rule.For before raising the alarm, unless the alarm is still active from earlier.
 		case c.Away < rule.For && !active:
 			c.Away += elapsed

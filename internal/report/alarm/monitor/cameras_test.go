@@ -103,3 +103,16 @@ func TestIntegrationCameraEndsItsStreamAtAStandbyNode(t *testing.T) {
 		t.Errorf("the other node has %+v, want the alarm with its first acknowledgement", got)
 	}
 }
+
+func TestARestoredNodeMissesItsCamerasOnlyAfterTheTakeover(t *testing.T) {
+	n := open(t, alarm.Rules{}.Effective()...)
+	n.connect(cameraConn("top", "1", ""))
+	n.run(1)
+	n.connect()
+	n.cameras.TakeoverPending = true
+	n.run(40)
+	n.expect("", "the old node may still have the camera")
+	n.cameras.TakeoverPending = false
+	n.run(40)
+	n.expect("+top", "the camera has not come back")
+}

@@ -26,6 +26,7 @@ export function Backup({ identity }: ViewProps) {
           <>
             <Card title={text.make}>
               <p>{text.contents}</p>
+<p>{text.cameras}</p>
               <label className="check">
                 <input
                   type="checkbox"
@@ -56,7 +57,8 @@ export function Backup({ identity }: ViewProps) {
             <Card title={text.restore}>
               <p>{text.restoreHint}</p>
               <code>assayd restore FILE</code>
-              <p>{text.afterRestore}</p>
+              <p>{text.takeover}</p>
+<p>{text.afterRestore}</p>
             </Card>
           </>
         )
