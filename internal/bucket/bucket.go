@@ -69,7 +69,7 @@ type Bucket struct {
 	client       *minio.Client
 	name, prefix string
 	closeIdle    func()
-	takeover <-chan struct{}
+	takeover     <-chan struct{}
 }
 
 // Open reads the credentials and returns a client. It does not connect, so that a node can start even while the bucket
@@ -144,8 +144,8 @@ func (b *Bucket) Put(ctx context.Context, name string, data []byte, sum string) 
 		return err
 	}
 	if err := b.Wait(ctx); err != nil {
-return err
-}
+		return err
+	}
 	ctx, cancel := withTimeout(ctx, int64(len(data)))
 	defer cancel()
 	_, err := b.client.PutObject(ctx, b.name, path.Join(b.prefix, name), bytes.NewReader(data), int64(len(data)),
@@ -158,8 +158,8 @@ return err
 // differs from `sum`, which is hexadecimal.
 func (b *Bucket) Get(ctx context.Context, name string, size int64, sum string) ([]byte, error) {
 	if b.takeoverPending() {
-return nil, ErrTakeoverPending
-}
+		return nil, ErrTakeoverPending
+	}
 	ctx, cancel := withTimeout(ctx, size)
 	defer cancel()
 	core := minio.Core{Client: b.client}
@@ -181,8 +181,8 @@ return nil, ErrTakeoverPending
 // Remove deletes an object. It succeeds even if the object does not exist.
 func (b *Bucket) Remove(ctx context.Context, name string) error {
 	if err := b.Wait(ctx); err != nil {
-return err
-}
+		return err
+	}
 	ctx, cancel := withTimeout(ctx, 0)
 	defer cancel()
 	return b.client.RemoveObject(ctx, b.name, path.Join(b.prefix, name), minio.RemoveObjectOptions{})

@@ -135,11 +135,11 @@ func newNode(ctx context.Context, cfg config.Config, version, agentDir string, l
 		return nil, err
 	}
 	n := &Node{
-		cfg:     cfg,
-		version: version,
-		log:     log,
-		reg:     prometheus.NewRegistry(),
-agentDir: agentDir,
+		cfg:      cfg,
+		version:  version,
+		log:      log,
+		reg:      prometheus.NewRegistry(),
+		agentDir: agentDir,
 	}
 	n.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	// Close undoes the steps in reverse, so each component outlives its callers.

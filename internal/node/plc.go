@@ -85,11 +85,11 @@ func (p plcPlant) Submit(ctx context.Context, o inspection.JobOrder) (inspection
 
 func (n *Node) newIOModules() *ioconfig.Modules {
 	return ioconfig.New(ioconfig.Deps{
-		Plant:   n.plant,
-		Router:  func() *control.Router { return new(n.stationRouter()) },
-		InSetup: n.store.InSetup,
-Takeover: n.takeover.Problem,
-		Apply:   plantSettings{n.settings, n}.updateFollowers,
+		Plant:    n.plant,
+		Router:   func() *control.Router { return new(n.stationRouter()) },
+		InSetup:  n.store.InSetup,
+		Takeover: n.takeover.Problem,
+		Apply:    plantSettings{n.settings, n}.updateFollowers,
 	})
 }
 

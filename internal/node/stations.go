@@ -76,7 +76,7 @@ func (n *Node) stationInputs(at station, cameras readiness.StationCameras) readi
 		Cameras:   cameras,
 		Recipes:   n.catalog.Recipes(),
 		Recording: n.recordingStatus(),
-Takeover: n.takeover.Problem(),
+		Takeover:  n.takeover.Problem(),
 		IOModule:  n.ioModules.Problem(arming.Name{Line: at.line, Station: at.name}),
 	}
 }

@@ -192,7 +192,7 @@ var auditedRoutes = map[string][]string{
 	"cluster.invite":         {"Invite"},
 	"cluster.join":           {"JoinCluster"},
 	"cluster.forget":         {"Forget"},
-	"node.takeover": {"ConfirmTakeover"},
+	"node.takeover":          {"ConfirmTakeover"},
 	"session.login":          {"POST /v1/login"},
 	"session.logout":         {"POST /v1/logout"},
 	"containment.plan":       {"CreateContainment"},

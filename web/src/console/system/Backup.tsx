@@ -26,7 +26,7 @@ export function Backup({ identity }: ViewProps) {
           <>
             <Card title={text.make}>
               <p>{text.contents}</p>
-<p>{text.cameras}</p>
+              <p>{text.cameras}</p>
               <label className="check">
                 <input
                   type="checkbox"
@@ -58,7 +58,7 @@ export function Backup({ identity }: ViewProps) {
               <p>{text.restoreHint}</p>
               <code>assayd restore FILE</code>
               <p>{text.takeover}</p>
-<p>{text.afterRestore}</p>
+              <p>{text.afterRestore}</p>
             </Card>
           </>
         )

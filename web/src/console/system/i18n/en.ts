@@ -260,7 +260,8 @@ export const en = {
     make: 'Make a backup',
     contents:
       'One file has this node’s results, products, models, settings and accounts. The line keeps running.',
-    cameras: 'The file has the cameras of the node’s own agent (assayd --cameras). It does not have those of an agent that runs separately, as a service or on another computer, so copy that agent’s cameras.yaml yourself.',
+    cameras:
+      'The file has the cameras of the node’s own agent (assayd --cameras). It does not have those of an agent that runs separately, as a service or on another computer, so copy that agent’s cameras.yaml yourself.',
     withImages: (mb: number) => `With the images of results (${mb} MB)`,
     secret:
       'It also has keys and certificates, so keep it secret. The audit log records the download.',
@@ -269,7 +270,8 @@ export const en = {
     restore: 'Restore',
     restoreHint:
       'Install Assay on the new machine. Run this as the node’s user, while its data directory is empty.',
-    takeover: 'The restored node connects to no device until an admin confirms the takeover, so you can rehearse a restore while the line runs.',
+    takeover:
+      'The restored node connects to no device until an admin confirms the takeover, so you can rehearse a restore while the line runs.',
     afterRestore:
       'After a restore, the interlock refuses all earlier parts, until they are inspected again or freed.',
     cluster: 'This node keeps its results in PostgreSQL. Back that database up with its own tools.',
