@@ -234,4 +234,26 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
     await take([await part(16)], 0, 'L2')
     expect(await node.results('line=L2&verdict=PASS')).toHaveLength(1)
   })
+
+  await test.step('a check from a camera’s template needs a known part elsewhere', async () => {
+    await node.post('v1/stations', { line: 'L3', station: 'gauge', by: 'Li' })
+    await take([await part(16)], notJudged, 'L3')
+    await expect
+      .poll(() => node.get('v1/stations/frames?line=L3&station=gauge'))
+      .toHaveProperty('frames.length', 1)
+    await review.navigate('products?new=true&line=L3&station=gauge')
+    await page.getByRole('textbox', { name: 'Product name' }).fill('disc')
+    await review.button('Use the latest image').click()
+    await review.button(/^A dimension/).click()
+    await expectVerdict(page, 'PASS')
+    await saveAndRelease(page)
+    expect(await node.cli(['recipes', 'disc'])).toContain(' origin: L3/gauge/top')
+    const camera = { station: 'discs', camera: 'top', recipe: 'disc' }
+    await node.stream([await part(16)], { ...camera, line: 'L4' }, notJudged)
+    await review.navigate('stations/L4/discs')
+    const offer = card(page, 'Confirm with a known part')
+    await expect(offer).toContainText('reads at a confirmed camera')
+    await offer.scrollIntoViewIfNeeded()
+    await review.screenshot('gauging-known-pixels')
+  })
 })

@@ -100,6 +100,9 @@ test('a washer is gauged in 18 clicks, and a reject shows its cause', async ({
   await runFolder(page, [good, burred])
   await expect(recorded(page).locator('.value-bar.outside')).toHaveText([/0\.3\d* mm/])
   await job.finish({ clicks: 18 })
+  const saved = await node.cli(['recipes', 'washer'])
+  expect(saved).toContain(' origin: file')
+  expect(saved).toContain('px_per_mm_origin: file')
   expect((await node.results()).map((it) => it.effective.verdict).sort()).toEqual([
     'VERDICT_FAIL',
     'VERDICT_PASS',

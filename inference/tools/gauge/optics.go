@@ -97,9 +97,9 @@ func (s masterSet) at(pxPerMM, typed float64) ([]master, error) {
 // Constants implements inspection.ConstantUser. It returns the gauge's camera-specific settings: the scale, the
 // readings of its masters (parts of known size), and its grey levels.
 //
-// The result's Values is empty if the gauge works with any camera, for example if it measures in pixels and has no
-// masters or grey levels. A gauge in an imported recipe always counts as camera-specific, because exporting the recipe
-// may have removed the masters.
+// The result's Values is empty if the gauge works with any camera, which is so for an angle without a scale, a
+// calibration or grey levels. A gauge in an imported recipe always counts as camera-specific, because exporting the
+// recipe may have removed the masters.
 func (c *checker) Constants(r *inspection.Recipe, view string, o inspection.Optics) inspection.Constants {
 	masters, borrowed := c.mastersFor(o)
 	_, slope := regress(masters)
@@ -110,12 +110,18 @@ func (c *checker) Constants(r *inspection.Recipe, view string, o inspection.Opti
 		Mastered:   len(masters) > 0 && !borrowed,
 		Foreign:    borrowed || c.needsSetup && len(masters) == 0,
 		Proof:      c.proof(),
+
+		MeasuresLength: c.measure != angle,
+		UsesPxPerMM:    c.unit == "mm" && r.Scale(view) > 0,
 	}
-	usesCalibration := k.Geometric && o.Calibration != 0
-	if scaled || usesCalibration || k.Foreign || r.Imported {
+	k.OnlyScale = k.Geometric && len(masters) == 0
+	switch {
+	case !k.Geometric:
+		k.Values = inspection.SizeInPixels
+	case scaled, o.Calibration != 0, k.Foreign, r.Imported:
 		k.Values = c.unit
 	}
-	if c.unit == "mm" && r.Scale(view) > 0 {
+	if k.UsesPxPerMM {
 		k.Values += fmt.Sprintf(", %g px/mm", r.Scale(view))
 	}
 	for _, m := range masters {
@@ -136,6 +142,7 @@ func (c *checker) withGrey(k inspection.Constants) inspection.Constants {
 				k.Values = c.unit
 				k.Proof = inspection.Proof{}
 			}
+			k.OnlyScale = false
 			k.Values += fmt.Sprintf(", %s %g to %g", greyKeys[side], grey.low, grey.high)
 		}
 		if c.isWidth() { // Both sides of a width have the same keys.

@@ -95,10 +95,13 @@ func TestSettingsOfTheLastUserAreOverwritten(t *testing.T) {
 }
 
 func TestFramesStateWhatACalibrationDependsOn(t *testing.T) {
-	cam := gvtest.Start(t, gvtest.Config{})
-	got := image(t, open(t, cam, genicam.Config{Region: "16x8+2+3", Features: set("ReverseX=true")})).Frame.Sensor
-	if want := "16x8+2+3 ReverseX"; got != want {
-		t.Errorf("got %q, want %q", got, want)
+	cam := gvtest.Start(t, gvtest.Config{Serial: "21334457"})
+	got := image(t, open(t, cam, genicam.Config{Region: "16x8+2+3", Features: set("ReverseX=true")})).Frame
+	if want := "16x8+2+3 ReverseX"; got.Sensor != want {
+		t.Errorf("got %q, want %q", got.Sensor, want)
+	}
+	if got.CameraSerial != "21334457" {
+		t.Errorf("got the serial number %q", got.CameraSerial)
 	}
 }
 

@@ -127,7 +127,7 @@ func (s *Service) unconfirmedImage(result *inspection.Result) *assayv1.Unconfirm
 	o := f.Optics()
 	o.Calibration = s.choose(r, f.View, o, anyRevision)
 	m := &assayv1.UnconfirmedImage{Result: string(result.ID), Recipe: r.Name, Camera: o.Camera, View: f.View}
-	for _, t := range s.waiting(r, f.View, o) {
+	for _, t := range s.waiting(r, f, o) {
 		for _, g := range toolRegions(r, f.View) {
 			if g.Tool != t.subject.Tool {
 				continue
@@ -152,12 +152,17 @@ func (s *Service) survey(name string) (holding ledger, waiting []toolState) {
 		return nil, nil
 	}
 	s.lock()
-	l := s.ledgerOf(name)
+	l := s.ledgerFor(r)
 	// sensors records which area of its image sensor each camera uses. The key is {camera, view}.
 	sensors := map[[2]string]string{}
+	serials := map[string]string{}
 	for from := range s.assessments {
 		if from.recipe == name {
 			sensors[[2]string{from.optics.Camera, namedView(r, from.view)}] = from.optics.Sensor
+		}
+		// Only a serial number that is still in the cache is recent. The camera may have gone to another node since.
+		if from.serial == s.serials[from.optics.Camera] {
+			serials[from.optics.Camera] = from.serial
 		}
 	}
 	s.mu.Unlock()
@@ -167,9 +172,9 @@ func (s *Service) survey(name string) (holding ledger, waiting []toolState) {
 		o := inspection.Optics{Camera: key[0], Sensor: sensors[key]}
 		o.Calibration = s.choose(r, key[1], o, anyRevision)
 		s.lock()
-		for _, t := range s.assess(r, key[1], o) {
-			if b, ok := l.find(t.subject); ok && b.Values != "" && !t.isWithheld() {
-				holding = append(holding, b)
+		for _, t := range s.assess(r, key[1], o, serials[o.Camera]) {
+			if t.binding.Values != "" && !t.isWithheld() {
+				holding = append(holding, t.binding)
 			}
 			if t.cause != "" {
 				waiting = append(waiting, t)
@@ -184,7 +189,7 @@ func (s *Service) survey(name string) (holding ledger, waiting []toolState) {
 // view}.
 func (l ledger) addSensors(sensors map[[2]string]string) {
 	for _, b := range l {
-		if key := [2]string{b.Camera, b.View}; b.Geometric || sensors[key] == "" {
+		if key := [2]string{b.Camera, b.View}; b.dependsOnSensor() || sensors[key] == "" {
 			sensors[key] = b.Sensor
 		}
 	}

@@ -1,6 +1,7 @@
 package binding
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
@@ -40,17 +41,19 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// testNode is a Service with a real store and one recipe, named "part". Inspection is faked so that every frame passes.
+// testNode is a Service with a real store and one current recipe. Inspection is faked so that every frame passes.
 type testNode struct {
 	*Service
-	t    testing.TB
-	dir  string
-	view string
-	seq  uint64
+	t       testing.TB
+	dir     string
+	view    string
+	product string // the name of the recipe
+	serial  string // the serial number that each camera reports
+	seq     uint64
 }
 
 func newNode(t testing.TB) *testNode {
-	n := &testNode{t: t, dir: t.TempDir()}
+	n := &testNode{t: t, dir: t.TempDir(), product: "part"}
 	n.restart()
 	t.Cleanup(func() { _ = n.store.Close() })
 	return n
@@ -98,7 +101,10 @@ func recipeText(name, tool, more string) []byte {
 // apply activates a new recipe revision with a single tool. The tool is called `name`, and `tool` contains its YAML
 // settings. If name is empty, there is no tool, and that YAML goes at the top level of the recipe.
 func (n *testNode) apply(name, tool, more string) {
-	text := recipeText(name, tool, more)
+	n.applyText(bytes.Replace(recipeText(name, tool, more), []byte("part"), []byte(n.product), 1))
+}
+
+func (n *testNode) applyText(text []byte) {
 	r, err := recipe.Parse("part.yaml", text, nil)
 	must(n.t, err)
 	n.revise(recipe.Change(r, text))
@@ -112,8 +118,12 @@ func (n *testNode) calibrate(name string) int {
 }
 
 func (n *testNode) job(camera string) inspection.Job {
-	job := inspection.Job{Recipe: n.active("part")}
+	job := inspection.Job{Recipe: n.active(n.product)}
 	job.Frame.Key = inspection.FrameKey{Line: "L", Station: "S", Camera: camera}
+	if camera == folder {
+		job.Frame.Key.Line = "samples"
+	}
+	job.Frame.CameraSerial = n.serial
 	job.Frame.View = n.view
 	job.Frame.CameraSettings = job.Recipe.SettingsFor(n.view)
 	job.Frame.Calibration = n.CalibrationAt(job.Recipe, &job.Frame, inspection.CaptureTime{})
@@ -166,7 +176,7 @@ func (n *testNode) show(camera string, offBy float64) error {
 	) (inspection.Judgement, *inspection.Recipe, inspection.Optics, error) {
 		return j, job.Recipe, job.Frame.Optics(), nil
 	}
-	result := &inspection.Result{Frame: job.Frame, Received: n.now()}
+	result := &inspection.Result{Frame: job.Frame, Received: n.store.WallClock()}
 	truth := map[string]float64{toolRegions(job.Recipe, n.view)[0].Name: 24}
 	_, err := n.confirm(n.t.Context(), rejudge, result, truth, "Li")
 	return err
@@ -182,6 +192,7 @@ func TestEachConstantHoldsForItsCamera(t *testing.T) {
 		tooFarOff  float64
 	}{
 		{"a typed scale", ring, 0.04},
+		{"a size in pixels", inPixels, 0.04},
 		{"a master from a file", withMaster(""), -0.04},
 		{"a master from the camera", withMaster(", camera: L/S/a"), 0.04},
 		{"a minimum size", "model: m, " + sized, -0.6},
@@ -234,8 +245,9 @@ func TestTheScaleOfARecipeWithoutToolsIsBound(t *testing.T) {
 
 func TestToolsWithoutConstantsWorkAtAnyCamera(t *testing.T) {
 	n := newNode(t)
-	inPixels := strings.Replace(ring, "mm", "px", 1)
-	for _, tool := range []string{inPixels, "count: {object: dark, min: 1, diameter_px: 20}"} {
+	const angle = "gauge: {measure: angle, unit: px, nominal: 10, tolerance: 1, max_deviation: 1, " +
+		"from: {shape: edge, object: dark, box: [0, 0, 40, 99]}, to: {shape: edge, object: dark, box: [50, 0, 99, 99]}}"
+	for _, tool := range []string{angle, "count: {object: dark, min: 1, diameter_px: 20}"} {
 		n.apply("t", tool, typed)
 		n.want("a", "")
 		n.want("b", "")
@@ -263,12 +275,12 @@ func TestBindingsFollowEditsAndRollbacks(t *testing.T) {
 
 func TestOnlyANamedViewHasACameraOfItsOwn(t *testing.T) {
 	n := newNode(t)
-	n.apply("t", red, "")
+	n.apply("t", ring, typed)
 	n.view = "top"
 	n.want("a", "")
 	n.view = "side"
 	n.want("b", otherCamera)
-	n.apply("t", red, "views: [top, side]")
+	n.apply("t", ring, "px_per_mm: {top: 10, side: 10}")
 	n.want("b", "")
 	n.want("a", otherCamera)
 	n.view = "top"
@@ -331,7 +343,7 @@ func TestANewRecipeDoesNotTrustARestoredCalibration(t *testing.T) {
 func TestTheLaterOfTwoProvisionalBindingsEndsWithAWarning(t *testing.T) {
 	first := newNode(t)
 	first.apply("t", red, "")
-	second := &testNode{t: t}
+	second := &testNode{t: t, product: "part"}
 	second.open(first.store)
 	second.judge(second.job("b"), "")
 	first.want("a", "")

@@ -75,7 +75,7 @@ func (s *Service) choose(
 	}
 	s.lock()
 	defer s.mu.Unlock()
-	key := source{r.Name, r.Digest, view, o}
+	key := source{r.Name, r.Digest, view, o, ""}
 	if _, known := s.choices[key]; !known {
 		if len(s.choices) >= maxSources {
 			clear(s.choices)
@@ -102,7 +102,7 @@ func (s *Service) usesDefault(r *inspection.Recipe, view string, o inspection.Op
 		}
 		hasOwnScale = hasOwnScale || uncalibrated[tool].Mastered
 	}
-	for _, b := range slices.Backward(s.ledgerOf(r.Name).as(r).at(o.Camera, namedView(r, view))) {
+	for _, b := range slices.Backward(s.ledgerFor(r).as(r).at(o.Camera, namedView(r, view))) {
 		name := s.calibrations.NameOf(b.optics())
 		if b.Geometric && (name == inspection.DefaultCalibration || name == inspection.NoCalibration) {
 			return name == inspection.DefaultCalibration

@@ -1,6 +1,7 @@
 package binding
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -64,17 +65,22 @@ func (s *Service) confirm(
 		}
 	}
 	notes := []string{"the known part of result " + string(result.ID)}
-	for _, t := range s.waiting(r, result.Frame.View, optics) {
+	for _, t := range s.waiting(r, &result.Frame, optics) {
 		measured, err := t.checkKnownPart(&j, truth)
 		if err != nil {
 			return nil, err
 		}
 		notes = append(notes, measured...)
-		confirmed = append(confirmed, binding{subject: t.subject, Origin: byKnownPart, By: by, At: s.now()})
+		b := binding{subject: t.subject, Origin: byKnownPart, By: by, At: s.now()}
+		b.Serial = cmp.Or(result.Frame.CameraSerial, t.binding.Serial)
+		confirmed = append(confirmed, b)
 	}
 	if len(confirmed) == 0 {
 		return nil, nil
 	}
+	s.lock()
+	s.claim(r.Name, s.inherited(r)) // A camera inherits nothing once it has a binding of its own.
+	s.mu.Unlock()
 	reason := strings.Join(notes, "; ")
 	reason = strings.ToValidUTF8(reason[:min(len(reason), inspection.MaxReason)], "")
 	return confirmed, s.save(ctx, r.Name, confirmed, by, reason)
@@ -99,12 +105,12 @@ func withImageWidth(
 	return regions
 }
 
-// waiting returns the tools of r that await confirmation with a known good part, for the given view and the camera in
-// o.
-func (s *Service) waiting(r *inspection.Recipe, view string, o inspection.Optics) []toolState {
+// waiting returns the tools of r that await confirmation with a known good part, at the camera that took f.
+func (s *Service) waiting(r *inspection.Recipe, f *inspection.Frame, o inspection.Optics) []toolState {
 	s.lock()
 	defer s.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(s.assess(r, view, o)), func(t toolState) bool { return t.cause == "" })
+	states := slices.Clone(s.assess(r, f.View, o, f.CameraSerial))
+	return slices.DeleteFunc(states, func(t toolState) bool { return t.cause == "" })
 }
 
 // isFromCamera reports whether a result comes from a real camera, in production or setup mode, rather than from an
@@ -129,6 +135,8 @@ func (s *Service) checkImage(r *inspection.Result) error {
 		return refused("the image equals the camera's previous one: %s", remedy)
 	case marks.Follow(r):
 		return refused("the image is older than the restore: %s", remedy)
+	case r.Received.Before(s.calibrations.LastMove(r.Frame.Optics().Camera).At):
+		return refused("the image is older than the camera's calibration: %s", remedy)
 	case s.store.WallClock().Sub(r.Received) > maxImageAge:
 		return refused("the image is more than %.0f hours old: %s", maxImageAge.Hours(), remedy)
 	}

@@ -25,9 +25,9 @@ func (s *Service) WouldStop(ctx context.Context, draft *inspection.Recipe) (came
 		return nil, err
 	}
 	s.lock()
-	before := s.ledgerOf(draft.Name)
+	before := s.ledgerFor(p.latest)
+	after := s.ledgerFor(draft).with(users)
 	s.mu.Unlock()
-	after := before.with(users)
 	sensors := map[[2]string]string{}
 	after.addSensors(sensors)
 	for _, key := range slices.SortedFunc(maps.Keys(sensors), comparePairs) {
@@ -76,5 +76,5 @@ func (s *Service) withholds(l ledger, r *inspection.Recipe, view string, o inspe
 	o.Calibration = s.choose(r, view, o, anyRevision)
 	s.lock()
 	defer s.mu.Unlock()
-	return slices.ContainsFunc(s.assessWith(l, r, view, o), toolState.isWithheld)
+	return slices.ContainsFunc(s.assessWith(l, r, view, o, ""), toolState.isWithheld)
 }

@@ -79,7 +79,7 @@ func TestAFirstConstantDoesNotBindToTheQuickerOfTwoCameras(t *testing.T) {
 func TestIntegrationLastUsesFindsCamerasBeyondTheSample(t *testing.T) {
 	st, err := storetest.TryOpenShared(t, pgtest.Database(t), "a", t.TempDir())
 	must(t, err)
-	shared := &testNode{t: t}
+	shared := &testNode{t: t, product: "part"}
 	shared.open(st)
 	for _, n := range []*testNode{newNode(t), shared} {
 		n.apply("t", red, "")

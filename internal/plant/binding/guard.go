@@ -14,7 +14,7 @@ import (
 const databaseSilence = 5 * time.Second
 
 // Guard wraps next so that a tool's camera-specific settings, such as its scale, are not used with the wrong camera.
-// Normally the settings are trusted for the first camera that uses the recipe, and another camera gets UNDETERMINED
+// Normally the settings are trusted for the camera that they were taken from, and another camera gets UNDETERMINED
 // until a person confirms them. See circumstances.objection for the exact rules.
 // Guard acts on the judgement that next returns, so next may forward the frame to a node that knows nothing of these
 // confirmations.
@@ -30,6 +30,9 @@ func (g guard) Inspect(ctx context.Context, job inspection.Job) (inspection.Judg
 	j, err := g.next.Inspect(ctx, job)
 	f := &job.Frame
 	fromCamera := !f.Simulated || f.IsSetup() && !f.Capture.Simulated
+	if fromCamera {
+		g.noteSerial(f)
+	}
 	if err != nil || !fromCamera || !job.Recipe.MayHaveConstants() {
 		return j, err
 	}
@@ -72,18 +75,18 @@ func (s *Service) use(
 ) (states []toolState, saved <-chan struct{}) {
 	s.lock()
 	defer s.mu.Unlock()
-	states = s.assess(r, f.View, f.Optics())
+	o := f.Optics()
+	s.refresh(r, o.Camera, f.CameraSerial)
+	states = s.assess(r, f.View, o, f.CameraSerial)
 	var claims ledger
 	for _, t := range states {
 		if !t.bound && t.cause == "" && hasJudged(regions, t.subject.Tool) {
-			claims = append(claims, s.newBinding(r, t, byFirstUse))
+			claims = append(claims, s.newBinding(r, t, byFirstUse, f.CameraSerial))
 		}
 	}
 	if len(claims) > 0 {
-		s.unsaved[r.Name] = slices.Concat(s.unsaved[r.Name], claims)
-		s.reread()
-		s.claimed.Notify()
-		states = s.assess(r, f.View, f.Optics())
+		s.claim(r.Name, claims)
+		states = s.assess(r, f.View, o, f.CameraSerial)
 	}
 	if slices.ContainsFunc(states, func(t toolState) bool { return t.contested }) {
 		// Another node may be making a rival claim, so wait for this node's claim to be saved, provided that the
@@ -96,13 +99,43 @@ func (s *Service) use(
 	return states, nil
 }
 
-// newBinding returns a binding, which marks tool t's settings as valid for a camera. Its Origin is o, or byMaster if
-// the tool was set up by measuring a master (a part of known size) with this camera.
-func (s *Service) newBinding(r *inspection.Recipe, t toolState, o origin) binding {
-	if t.constants.Mastered {
-		o = byMaster
+// claim adds entries to a recipe's ledger, and has them saved in the background. The caller must hold mu.
+func (s *Service) claim(recipe string, entries ledger) {
+	if len(entries) > 0 {
+		s.unsaved[recipe] = slices.Concat(s.unsaved[recipe], entries)
+		s.reread()
+		s.claimed.Notify()
 	}
-	return binding{subject: t.subject, Origin: o, At: s.now(), recipe: r}
+}
+
+// refresh copies the inherited bindings into the recipe's own ledger, so that they outlast the key `replaces`. It also
+// fills in the camera's serial number where that is missing. The caller must hold mu.
+func (s *Service) refresh(r *inspection.Recipe, camera, serial string) {
+	key := source{r.Name, r.Digest, "", inspection.Optics{Camera: camera}, serial}
+	if s.refreshed[key] {
+		return
+	}
+	s.claim(r.Name, s.inherited(r))
+	s.claim(r.Name, s.ledgerOf(r.Name).adopting(camera, serial))
+	if len(s.refreshed) >= maxSources {
+		clear(s.refreshed)
+	}
+	s.refreshed[key] = true
+}
+
+// newBinding returns a binding, which marks tool t's settings as valid for a camera. Its Origin is o, unless the recipe
+// itself shows that the settings belong to this camera.
+func (s *Service) newBinding(r *inspection.Recipe, t toolState, o origin, serial string) binding {
+	camera := t.subject.Camera
+	switch {
+	case t.subject.Values == "":
+		serial = "" // Such an entry is made at any camera, so it must not vouch for a replacement.
+	case t.constants.Mastered:
+		o = byMaster
+	case t.provenance.isOnly(camera), t.provenance.isOnly(inspection.OriginFile) && isSampleFolder(camera):
+		o = byOwnImage
+	}
+	return binding{subject: t.subject, Origin: o, At: s.now(), Serial: serial, recipe: r, views: t.provenance.views}
 }
 
 func (s *Service) now() time.Time { return s.store.WallClock().UTC().Truncate(time.Second) }

@@ -1,16 +1,17 @@
 // Package binding prevents a recipe's camera-specific settings from being used with the wrong camera.
 //
 // Some tools depend on constants, such as a scale, a colour or a grey level, that are valid only for the camera with
-// which they were measured. A binding records that a tool's constants are valid for a camera. The first camera to use
-// them is normally bound automatically. At any other camera the tool gives UNDETERMINED until a person confirms it with
-// a known part.
+// which they were measured. A binding records that a tool's constants are valid for a camera. The camera that the
+// recipe names as their origin is bound automatically. Without an origin, the first camera to use them is. At any other
+// camera the tool gives UNDETERMINED until a person confirms it with a known part.
 //
-// The package is independent of the kinds of tool. See ADR 0116.
+// The package is independent of the kinds of tool. See ADRs 0116 and 0140.
 package binding
 
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -25,6 +26,12 @@ type subject struct {
 	Camera string `json:"camera"`
 	// Values identifies the tool's camera-specific values, such as its scale. It is copied from inspection.Constants.
 	Values string `json:"constants,omitempty"`
+	// TakenFrom lists the origins that the recipe states for the constants. It is needed because Values omits limits,
+	// which the editor may take anew from another camera's image.
+	TakenFrom string `json:"taken_from,omitempty"`
+	// Move is the number of the latest calibration which showed that the camera had moved. It is 0 if the tool measures
+	// no length, or uses that calibration or a newer one.
+	Move int `json:"move,omitempty"`
 	// RestorePeriod increases with each database restore. Including it here invalidates all earlier bindings after a
 	// restore.
 	RestorePeriod int `json:"epoch,omitempty"`
@@ -34,11 +41,15 @@ type subject struct {
 	Settings inspection.CameraSettings `json:"camera_settings,omitempty"`
 
 	// Geometric is true if the tool depends on the image's geometry. Sensor and Calibration are set only for such a
-	// tool.
+	// tool, except that a size in pixels has a Sensor too.
 	Geometric   bool   `json:"geometric,omitempty"`
 	Sensor      string `json:"sensor,omitempty"`
 	Calibration int    `json:"calibration,omitempty"`
 }
+
+func isInPixels(values string) bool { return strings.HasPrefix(values, inspection.SizeInPixels) }
+
+func (s subject) dependsOnSensor() bool { return s.Geometric || isInPixels(s.Values) }
 
 // toolName returns the tool's display name, which is "model" for a recipe without tools.
 func (s subject) toolName() string { return cmp.Or(s.Tool, "model") }
@@ -50,10 +61,13 @@ type binding struct {
 	Origin origin    `json:"origin"`
 	By     string    `json:"by,omitempty"`
 	At     time.Time `json:"at"`
+	// Serial is the first serial number that the camera has reported for this binding, or "".
+	Serial string `json:"serial,omitempty"`
 
 	// recipe is the recipe revision for which this node created the binding. It is nil in a binding that was read from
 	// the database.
 	recipe *inspection.Recipe
+	views  []string // views is provenance.views, and is set together with recipe.
 }
 
 // origin says how a binding came about, for example by a recipe's first use with a camera. Do not change the values:
@@ -62,6 +76,7 @@ type origin string
 
 const (
 	byFirstUse  origin = "first_use"
+	byOwnImage  origin = "own_image" // The recipe says that the constants were taken from this camera's image.
 	byMaster    origin = "master"
 	byKnownPart origin = "known_part"
 	byUpgrade   origin = "upgrade"
@@ -78,6 +93,9 @@ type cause string
 
 const (
 	otherCamera     cause = "other_camera"
+	fromFile        cause = "from_file"
+	replaced        cause = "camera_replaced"
+	moved           cause = "camera_moved"
 	edited          cause = "edited"
 	imported        cause = "imported"
 	opticsChanged   cause = "optics_changed"
@@ -94,6 +112,9 @@ const howToConfirm = "take an image of a known good part, and confirm it on the 
 
 var explanations = map[cause]string{
 	otherCamera:     "its scale, colour or grey levels were set with another camera: " + howToConfirm,
+	fromFile:        "its scale, colour or grey levels were taken from an image file: " + howToConfirm,
+	replaced:        "the camera reports another serial number than before: " + howToConfirm,
+	moved:           "a new calibration has shown that the camera has moved: " + howToConfirm,
 	edited:          "its scale, colour or grey levels were edited, and several cameras use them: " + howToConfirm,
 	imported:        "it was set with another camera, at the plant that it was imported from: " + howToConfirm,
 	opticsChanged:   "the camera's calibration or sensor region has changed: " + howToConfirm,
@@ -127,36 +148,39 @@ func (l ledger) at(camera, view string) ledger {
 	return l.where(func(b binding) bool { return b.Camera == camera && b.View == view })
 }
 
-// hasOtherCamera reports whether another camera has used the recipe for s.View. If so, the recipe's scale and similar
-// values may not suit s.Camera. It ignores s.Tool, so that renaming a tool cannot bypass the check.
-func (l ledger) hasOtherCamera(s subject) bool {
-	return l.has(func(b binding) bool {
-		return b.View == s.View && b.Camera != s.Camera && (b.Values != "" || b.Origin == earlierUse)
-	})
-}
-
 // preempts reports whether another camera won the race to be a recipe's first camera. It is true if the unsaved binding
 // b was made on first use, but l already has a binding for another camera. The caller must then drop b.
 func (l ledger) preempts(b binding) bool {
-	if b.recipe != nil {
-		l = l.as(b.recipe)
-		b.View = namedView(b.recipe, b.View)
+	if b.recipe == nil || b.Origin != byFirstUse || b.Values == "" {
+		return false
 	}
+	l = l.as(b.recipe)
+	b.View = namedView(b.recipe, b.View)
 	_, stored := l.find(b.subject)
-	return !stored && b.Origin == byFirstUse && b.Values != "" && l.hasOtherCamera(b.subject)
+	return !stored && len(l.rivals(b.Camera, b.views)) > 0
 }
 
-// with returns a copy of l, merged with the bindings in `more`. A binding that was confirmed with a known part replaces
-// any binding for the same subject. Any other binding is added only if its subject is new, and it has not lost the race
-// to be the recipe's first camera (see preempts).
+// with returns a copy of l, merged with the bindings in `more`. A binding is added if its subject is new, and it has
+// not lost the race to be the recipe's first camera (see preempts). For a known subject, only a missing serial number
+// is filled in.
 func (l ledger) with(more ledger) ledger {
 	all := slices.Clone(l)
 	for _, b := range more {
-		if _, known := all.find(b.subject); b.Origin == byKnownPart || !known && !l.preempts(b) {
-			all = append(all.where(func(old binding) bool { return old.subject != b.subject }), b)
+		if i := slices.IndexFunc(all, func(old binding) bool { return old.subject == b.subject }); i >= 0 {
+			all[i].Serial = cmp.Or(all[i].Serial, b.Serial)
+		} else if !l.preempts(b) {
+			all = append(all, b)
 		}
 	}
 	return all
+}
+
+// replacing returns a copy of l that ends with the bindings in `newer`, and has no other binding for their subjects.
+func (l ledger) replacing(newer ledger) ledger {
+	return append(l.where(func(b binding) bool {
+		_, isReplaced := newer.find(b.subject)
+		return !isReplaced
+	}), newer...)
 }
 
 // circumstances contains the facts that decide whether a camera may use a recipe's tools without a person's
@@ -171,11 +195,14 @@ type circumstances struct {
 	// calibrationProven is true if a calibration that came from a backup has since been verified on a known good part.
 	// The part may be of any product.
 	calibrationProven bool
+
+	move    inspection.ConfigRevision // move is the latest calibration which showed that the camera had moved.
+	created time.Time                 // created is the time of the recipe's first revision.
 }
 
 // objection returns the reason why a tool's constants cannot be trusted for camera s.Camera, or "" if they can. To
 // overcome an objection, a person must check the tool with a known good part.
-func (c circumstances) objection(s subject, constants inspection.Constants) cause {
+func (c circumstances) objection(s subject, constants inspection.Constants, p provenance) cause {
 	here := c.ledger.at(s.Camera, s.View)
 	confirmed := here.has(func(b binding) bool { return b.Origin == byKnownPart && b.RestorePeriod == s.RestorePeriod })
 	switch {
@@ -183,22 +210,39 @@ func (c circumstances) objection(s subject, constants inspection.Constants) caus
 		// The tool has no camera-specific values for a person to check. The ledger lists such a tool only to record
 		// that it has run without a calibration.
 		return ""
+	case isSampleFolder(s.Camera) && p.isOnly(inspection.OriginFile) && !constants.Foreign:
+		return ""
+	case c.predatesMove(s):
+		return moved
 	case c.predatesRestore(s, constants, confirmed):
 		return restored
 	case dependsOnLight(constants) && c.ledger.predatesSettings(s):
 		return settingsChanged
 	case constants.Mastered:
 		return ""
-	case s.Geometric && here.hasOnlyOtherOptics(s):
+	case s.dependsOnSensor() && here.hasOnlyOtherOptics(s):
 		return opticsChanged
 	case c.imported && !confirmed:
 		return imported
-	case constants.Foreign, c.ledger.hasOtherCamera(s) && len(here) == 0:
+	case constants.Foreign:
 		return otherCamera
-	case c.ledger.hasOtherCamera(s):
-		return edited
 	}
-	return ""
+	return c.ledger.originObjection(s, p)
+}
+
+// predatesMove reports whether a tool's scale may have been measured before the camera was moved.
+func (c circumstances) predatesMove(s subject) bool {
+	here := c.ledger.at(s.Camera, s.View)
+	switch {
+	case s.Move == 0:
+		return false
+	case here.has(func(b binding) bool { return b.Tool == s.Tool && b.Values == s.Values && b.Move != s.Move }):
+		return true
+	case here.has(func(b binding) bool { return b.Move == s.Move && b.Calibration == s.Calibration }):
+		return false // The recipe has been bound since the move, so this is a later edit.
+	}
+	wasBound := here.has(func(b binding) bool { return b.At.Before(c.move.At) })
+	return s.Calibration != 0 || wasBound || c.created.Before(c.move.At)
 }
 
 // predatesRestore reports whether a tool relies on a calibration or other camera-specific values that came from a
@@ -208,7 +252,11 @@ func (c circumstances) predatesRestore(s subject, constants inspection.Constants
 	// A mastered tool got its values by measuring a part of known size. If it was mastered with a calibration that is
 	// newer than the backup, its values cannot come from the backup either.
 	masteredSinceRestore := constants.Mastered && s.Calibration != 0 && !c.calibrationFromBackup
-	return c.fromBackup && !confirmed && !masteredSinceRestore ||
+	// A recipe that is newer than the restore can still inherit its predecessor's bindings from the backup.
+	fromBackup := c.fromBackup || c.ledger.has(func(b binding) bool {
+		return b.Values != "" && b.RestorePeriod < s.RestorePeriod
+	})
+	return fromBackup && !confirmed && !masteredSinceRestore ||
 		s.Geometric && c.calibrationFromBackup && !c.calibrationProven
 }
 
@@ -236,7 +284,7 @@ func (l ledger) predatesSettings(s subject) bool {
 // calibration and sensor area in s. If the tool has no bindings, as after a rename, those of the other tools are
 // checked instead.
 func (l ledger) hasOnlyOtherOptics(s subject) bool {
-	earlier := l.where(func(b binding) bool { return b.Geometric })
+	earlier := l.where(func(b binding) bool { return b.dependsOnSensor() && b.Geometric == s.Geometric })
 	if own := earlier.where(func(b binding) bool { return b.Tool == s.Tool }); len(own) > 0 {
 		earlier = own
 	}

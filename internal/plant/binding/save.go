@@ -153,7 +153,7 @@ func (s *Service) save(ctx context.Context, name string, confirmed ledger, by, r
 		c := inspection.ConfigChange{Kind: inspection.RevisionBinding, Name: name, Base: active.Number}
 		c.Author = by
 		c.Reason = reason
-		err := s.submit(ctx, c, stored.with(slices.Concat(unsaved, confirmed)))
+		err := s.submit(ctx, c, stored.with(unsaved).replacing(confirmed))
 		if err == nil {
 			s.settle(name, len(unsaved), unsaved.where(stored.preempts))
 		}

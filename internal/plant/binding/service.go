@@ -6,7 +6,9 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -37,6 +39,8 @@ type Service struct {
 	stored      map[string]ledger
 	assessments map[source][]toolState
 	choices     map[source]bool   // choices caches whether a recipe uses a camera's default calibration.
+	refreshed   map[source]bool   // refreshed lists the sources for which Service.refresh has nothing left to do.
+	serials     map[string]string // serials maps each camera to the serial number that it last reported to this node.
 	unsaved     map[string]ledger // bindings that are not in the database yet, keyed by recipe
 	// provisional is the set of recipes that were used before their first camera binding could be saved. Another node
 	// may have bound a different camera in the meantime.
@@ -53,6 +57,7 @@ type Service struct {
 type source struct {
 	recipe, digest, view string
 	optics               inspection.Optics
+	serial               string // the camera's serial number, or ""
 }
 
 // maxSources limits the size of the Service's caches. Their keys include view names, so a client could otherwise grow
@@ -62,10 +67,12 @@ const maxSources = 4096
 // toolState says whether one tool of a recipe may judge one camera's frames.
 type toolState struct {
 	// subject identifies the tool and the camera. subject.View is copied from the frame without normalisation.
-	subject   subject
-	constants inspection.Constants
-	cause     cause // cause is why a person must confirm the tool, or "" if no confirmation is needed.
-	bound     bool
+	subject    subject
+	constants  inspection.Constants
+	provenance provenance
+	cause      cause // cause is why a person must confirm the tool, or "" if no confirmation is needed.
+	bound      bool
+	binding    binding // binding is set if bound is true.
 	// contested is true if this node has accepted the camera as the recipe's first user, but has not saved that to the
 	// database yet. Until it has, another node may accept a different camera as the first.
 	contested bool
@@ -92,6 +99,7 @@ func Open(
 		log:          log,
 		unsaved:      map[string]ledger{},
 		provisional:  map[string]bool{},
+		serials:      map[string]string{},
 		periodSaved:  true,
 	}
 	s.reread()
@@ -123,6 +131,7 @@ func (s *Service) reread() {
 	s.stored = map[string]ledger{}
 	s.assessments = map[source][]toolState{}
 	s.choices = map[source]bool{}
+	s.refreshed = map[source]bool{}
 	var latest restorePeriod
 	body := s.plant.Active(inspection.RevisionRestorePeriod, restorePeriodName).Body
 	if json.Unmarshal(body, &latest) == nil && latest.Number >= s.period.Number {
@@ -155,67 +164,95 @@ func (s *Service) ledgerOf(name string) ledger { return s.storedLedger(name).wit
 // assess checks whether a recipe's tools are valid for the given camera and view. It returns a state for each tool
 // whose settings depend on the camera, sorted by tool name. The slice is cached and must not be modified. The caller
 // must hold mu.
-func (s *Service) assess(r *inspection.Recipe, view string, o inspection.Optics) []toolState {
-	key := source{r.Name, r.Digest, view, o}
+func (s *Service) assess(r *inspection.Recipe, view string, o inspection.Optics, serial string) []toolState {
+	key := source{r.Name, r.Digest, view, o, serial}
 	if states, ok := s.assessments[key]; ok {
 		return states
 	}
 	if len(s.assessments) >= maxSources {
 		clear(s.assessments)
 	}
-	s.assessments[key] = s.assessWith(s.ledgerOf(r.Name), r, view, o)
+	s.assessments[key] = s.assessWith(s.ledgerFor(r), r, view, o, serial)
 	return s.assessments[key]
 }
 
 // assessWith is like assess, but uses the bindings in l and bypasses the cache. The caller must hold mu.
-func (s *Service) assessWith(l ledger, r *inspection.Recipe, view string, o inspection.Optics) []toolState {
+func (s *Service) assessWith(
+	l ledger,
+	r *inspection.Recipe,
+	view string,
+	o inspection.Optics,
+	serial string,
+) []toolState {
 	c := circumstances{
 		ledger:                l.as(r),
-		imported:              r.Imported || s.parsed(r.Name).imported,
+		imported:              s.isImported(r),
 		fromBackup:            slices.Contains(s.period.Recipes, r.Name),
 		calibrationFromBackup: o.Calibration != 0 && o.Calibration <= s.period.Calibrations[o.Camera],
+		move:                  s.calibrations.LastMove(o.Camera),
+		created:               s.parsed(r.Name).created,
 	}
 	c.calibrationProven = c.calibrationFromBackup && s.isProven(o)
 	isNewHere := len(s.storedLedger(r.Name).as(r).at(o.Camera, namedView(r, view))) == 0
-	var states []toolState
-	constants := r.ConstantsOf(view, o)
-	for _, tool := range slices.Sorted(maps.Keys(constants)) {
-		t := toolState{subject: newSubject(tool, view, o, constants[tool], s.period.Number), constants: constants[tool]}
-		if dependsOnLight(t.constants) {
-			t.subject.Settings = r.SettingsFor(view)
-		}
+	states := s.toolsAt(r, view, o)
+	for i := range states {
+		t := &states[i]
 		named := t.subject
 		named.View = namedView(r, view)
-		b, bound := c.ledger.find(named)
-		t.bound = bound
-		t.contested = isNewHere && b.Origin == byFirstUse && b.Values != ""
+		t.binding, t.bound = c.ledger.lookUp(named, t.provenance.origins)
+		b := t.binding
+		t.contested = isNewHere && b.recipe != nil && b.Origin == byFirstUse && b.Values != ""
 		switch {
 		case named.Geometric && !s.hasNamedCalibration(r, o):
 			t.cause = noCalibration
-		case !bound:
-			t.cause = c.objection(named, t.constants)
+		case c.ledger.isReplaced(named, b, serial):
+			t.cause = replaced
+		case !t.bound:
+			t.cause = c.objection(named, t.constants, t.provenance)
 		case b.Origin == byUpgrade && b.Values != "":
 			t.cause = upgraded
 		}
-		states = append(states, t)
 	}
 	return states
 }
 
-func newSubject(tool, view string, o inspection.Optics, c inspection.Constants, period int) subject {
-	s := subject{
-		Tool:          tool,
-		View:          view,
-		Camera:        o.Camera,
-		Values:        c.Values,
-		RestorePeriod: period,
-		Geometric:     c.Geometric,
+// toolsAt describes each tool that depends on the camera, sorted by name. It does not look at any binding. The caller
+// must hold mu.
+func (s *Service) toolsAt(r *inspection.Recipe, view string, o inspection.Optics) (states []toolState) {
+	constants := r.ConstantsOf(view, o)
+	byView := constantsByView(r)
+	move := s.calibrations.LastMove(o.Camera).Number
+	lens, _ := s.calibrations.Find(o) // A gauge does not judge with an unknown calibration.
+	for _, tool := range slices.Sorted(maps.Keys(constants)) {
+		c := constants[tool]
+		if c.Geometric && lens != nil {
+			c.UsesPxPerMM = false // The calibration takes the place of the recipe's scale.
+		}
+		t := toolState{constants: c, provenance: provenanceOf(r, tool, namedView(r, view), c, byView)}
+		t.subject = subject{
+			Tool:          tool,
+			View:          view,
+			Camera:        o.Camera,
+			Values:        c.Values,
+			TakenFrom:     strings.Join(t.provenance.origins, ", "),
+			RestorePeriod: s.period.Number,
+			Geometric:     c.Geometric,
+		}
+		if t.subject.dependsOnSensor() {
+			t.subject.Sensor = o.Sensor
+		}
+		if c.Geometric {
+			t.subject.Calibration = o.Calibration
+		}
+		if c.MeasuresLength && t.subject.Calibration < move {
+			t.subject.Move = move
+		}
+		if dependsOnLight(c) {
+			t.subject.Settings = r.SettingsFor(view)
+		}
+		states = append(states, t)
 	}
-	if c.Geometric {
-		s.Sensor = o.Sensor
-		s.Calibration = o.Calibration
-	}
-	return s
+	return states
 }
 
 // isProven reports whether the calibration in o has been checked with a known good part since the last database
@@ -236,8 +273,9 @@ type parsedRecipe struct {
 	// latest is the recipe's most recent content, even if the recipe has since been retired. It is nil if that content
 	// cannot be parsed.
 	latest   *inspection.Recipe
-	digest   string // digest is the digest of the recipe's active revision.
-	imported bool   // imported is true if the recipe was originally imported from another plant.
+	digest   string    // digest is the digest of the recipe's active revision.
+	imported bool      // imported is true if the recipe was originally imported from another plant.
+	created  time.Time // created is the time of the recipe's first revision.
 }
 
 func (s *Service) parsed(name string) (p parsedRecipe) {
@@ -245,6 +283,7 @@ func (s *Service) parsed(name string) (p parsedRecipe) {
 	if len(history) == 0 {
 		return p
 	}
+	p.created = history[0].At
 	p.digest = history[len(history)-1].Digest
 	if known, ok := s.recipes.Load(name); ok && known.(parsedRecipe).digest == p.digest {
 		return known.(parsedRecipe)
@@ -290,11 +329,7 @@ func hasConstants(r *inspection.Recipe) bool {
 	if !r.MayHaveConstants() {
 		return false
 	}
-	views := slices.Collect(maps.Keys(r.PxPerMM))
-	for _, g := range r.Regions {
-		views = append(views, g.View)
-	}
-	return slices.ContainsFunc(views, func(view string) bool {
+	return slices.ContainsFunc(viewsOf(r), func(view string) bool {
 		return len(r.ConstantsOf(view, inspection.Optics{})) > 0
 	})
 }

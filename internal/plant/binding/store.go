@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/store"
 )
 
@@ -99,62 +97,4 @@ func readLastUses(ctx context.Context, q store.Querier, from string, args ...any
 	return store.ReadResults(ctx, q, fmt.Sprintf(`results r WHERE r.n IN (
 		SELECT max(n) FROM (SELECT n, recipe = $1 AS of_recipe, simulated, %[1]s FROM %[2]s) used
 		WHERE of_recipe AND (simulated = 0 OR effective_reason = 'SETUP') GROUP BY %[1]s)`, group, from), args...)
-}
-
-// adopt creates bindings for recipes that have none, by looking up which cameras have used them in the past. Bindings
-// can be missing after an upgrade, or after a crash before they were first saved.
-//
-// adopt takes no lock, because Open calls it before the service is shared.
-func (s *Service) adopt(ctx context.Context) error {
-	for _, name := range s.recipesWithConstants() {
-		p := s.parsed(name)
-		if p.imported || s.plant.Active(inspection.RevisionBinding, name).Number != 0 {
-			continue
-		}
-		results, err := s.lastUses(ctx, name, sampledResults)
-		if err != nil {
-			return err
-		}
-		for _, result := range results {
-			f := &result.Frame
-			if len(s.unsaved[name].at(f.Optics().Camera, f.View)) == 0 && s.usedConstants(ctx, &result) {
-				s.adoptCamera(p.latest, f)
-			}
-		}
-	}
-	return nil
-}
-
-// usedConstants reports whether a stored result was judged by a tool with camera-specific values, such as a scale. It
-// looks at the recipe revision that produced the result.
-func (s *Service) usedConstants(ctx context.Context, result *inspection.Result) bool {
-	j := result.Primary()
-	key := inspection.RevisionKey{Kind: inspection.RevisionRecipe, Name: j.Recipe.Name, Number: j.Recipe.Revision}
-	revision, err := s.plant.Get(ctx, key)
-	if err != nil {
-		return false // the frame was not judged with a stored revision
-	}
-	then, err := recipe.FromRevision(revision)
-	if err != nil {
-		return false
-	}
-	for tool := range then.ConstantsOf(result.Frame.View, result.Frame.Optics()) {
-		if hasJudged(regionsOf(then, &j), tool) {
-			return true
-		}
-	}
-	return false
-}
-
-func (s *Service) adoptCamera(r *inspection.Recipe, f *inspection.Frame) {
-	constants := r.ConstantsOf(f.View, f.Optics())
-	for _, tool := range slices.Sorted(maps.Keys(constants)) {
-		if c := constants[tool]; !c.Foreign {
-			t := toolState{subject: newSubject(tool, f.View, f.Optics(), c, 0), constants: c}
-			if dependsOnLight(c) {
-				t.subject.Settings = f.CameraSettings
-			}
-			s.unsaved[r.Name] = append(s.unsaved[r.Name], s.newBinding(r, t, byUpgrade))
-		}
-	}
 }

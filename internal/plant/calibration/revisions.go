@@ -29,6 +29,9 @@ type body struct {
 	// Name is the calibration's name, or "" for the camera's default calibration.
 	Name string       `json:"name,omitempty"`
 	Fit  *dotgrid.Fit `json:"fit"` // nil if the calibration was removed
+	// MoveFactor is the factor by which a move of the camera has changed its scale, or 0 if this calibration showed no
+	// new move. It is decided once and stored, so that a move before the upgrade to this version stops no line.
+	MoveFactor float64 `json:"move_factor,omitempty"`
 }
 
 // NewRevisions returns a Revisions that reads calibrations from the given configuration log.
@@ -114,6 +117,7 @@ func (r *Revisions) read(revision inspection.ConfigRevision) (*body, error) {
 
 // add submits b as a new revision, unless it equals the active revision.
 func (r *Revisions) add(ctx context.Context, b body, by, reason string) (none inspection.ConfigRevision, _ error) {
+	b.MoveFactor = r.moveFactor(b)
 	text, err := json.Marshal(b)
 	if err != nil {
 		return none, err

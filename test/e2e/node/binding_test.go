@@ -31,14 +31,17 @@ type ringLine struct {
 	cam     *camera.Stream
 	pxPerMM float64
 	parts   float64
+	recipe  string
+	serial  string // the camera's serial number
 }
 
 func newRingLine(n *testutil.Node, name string) *ringLine {
 	n.WaitRecipeReady("ring")
-	return &ringLine{Node: n, name: name, pxPerMM: 10, cam: n.NewCamera("top", func(c *camera.StreamConfig) {
+	cam := n.NewCamera("top", func(c *camera.StreamConfig) {
 		c.Line = name
 		c.DialOptions = append(c.DialOptions, reachOnly(n))
-	})}
+	})
+	return &ringLine{Node: n, name: name, pxPerMM: 10, recipe: "ring", cam: cam}
 }
 
 func (l *ringLine) frame(mm float64) inspection.Frame {
@@ -50,7 +53,7 @@ func (l *ringLine) frame(mm float64) inspection.Frame {
 	im := inspection.Image{Format: inspection.FormatRaw, PixelFormat: inspection.Mono8, Width: 280, Height: 280}
 	im.Stride = im.Width
 	im.Data = inspection.NewBuffer(nil, pixels.Bytes)
-	return inspection.Frame{Recipe: "ring", Image: im}
+	return inspection.Frame{Recipe: l.recipe, CameraSerial: l.serial, Image: im}
 }
 
 func (l *ringLine) want(mm float64, reason inspection.Reason) inspection.ResultID {
@@ -157,4 +160,45 @@ func TestAfterARestoreAnOversizePartDoesNotPass(t *testing.T) {
 	l.pxPerMM = 10
 	testutil.WantText(t, l.confirm(24.1), "known_part")
 	l.want(24, "")
+}
+
+// The camera of line 2 stands 1 % further away, so it reads a ring of 24.3 mm as 24.06 mm.
+func TestAConstantHoldsWhereItWasMeasured(t *testing.T) {
+	t.Parallel()
+	n := testutil.NewNode(t)
+	n.WriteRecipe("ring.yaml", typedScaleRecipe)
+	first := newRingLine(n.Start(), "line-1")
+	twin := newRingLine(n, "line-2")
+	twin.pxPerMM = 9.9
+	folder := newRingLine(n, "samples")
+	run := func(name string, edits ...string) {
+		edits = append(edits, "name: ring", "name: "+name)
+		n.WriteRecipe(name+".yaml", strings.NewReplacer(edits...).Replace(typedScaleRecipe))
+		n.WaitRecipeReady(name)
+		for _, l := range []*ringLine{first, twin, folder} {
+			l.recipe = name
+		}
+	}
+	first.want(24, "")
+
+	run("successor", "px_per_mm", "replaces: ring\npx_per_mm")
+	twin.want(24.3, inspection.ReasonUnconfirmed)
+	first.want(24, "")
+
+	run("pixels", "unit: mm, nominal: 24, tolerance: 0.15", "unit: px, nominal: 240, tolerance: 1.5",
+		"max_deviation: 0.1", "max_deviation: 1")
+	first.want(24, "")
+	id := twin.want(24.3, inspection.ReasonUnconfirmed)
+	n.WaitImageKept(id)
+	_, refusal, _ := n.Assay("stations", "confirm", string(id), "--true", "rim=243")
+	testutil.WantText(t, refusal, "may be off by 0.3 at most")
+
+	run("from-file", "{gauge: {", "{origin: file, gauge: {masters: [{size: 24, reading: 240}], ")
+	twin.want(24.3, inspection.ReasonUnconfirmed)
+	folder.want(24, "")
+	// The second known part is needed because the camera was replaced.
+	for _, first.serial = range []string{"111", "222"} {
+		testutil.WantText(t, first.confirm(24.1), "known_part")
+		first.want(24, "")
+	}
 }

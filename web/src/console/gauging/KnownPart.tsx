@@ -89,6 +89,7 @@ function Confirmation(props: {
           <>
             <p>{text.instruction}</p>
             {asked.some((it) => it.knownValue === imageWidth) && <p>{text.measureWidth}</p>}
+            {asked.some((it) => it.unit === 'px') && <p>{text.readPixels}</p>}
             <div className="fields">
               {asked.map(({ name, knownValue, unit }) => (
                 <Field

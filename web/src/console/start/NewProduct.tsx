@@ -60,8 +60,7 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
   const beginInEditor = (check: CheckKind) =>
     request.run(async () => {
       const { file, optics } = image!
-      const blank = await firstEdit(name, { file })
-      blank.templates[0].optics = optics
+      const blank = await firstEdit(name, file, optics)
       onBegun({ name, check, station, blank })
     })
   const choose = (check: CheckKind) => {

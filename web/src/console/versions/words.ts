@@ -37,6 +37,7 @@ function normalise(yaml: string): Recipe {
   const regions = Array.isArray(recipe.regions) ? recipe.regions.map(mappingOf) : []
   const tools = mappingOf(recipe.tools)
   for (const tool of Object.values(tools)) delete mappingOf(tool).proposed // it only marks fields of the editor
+  delete mappingOf(recipe.reference).origins // a new template is reported anyway
   // The PLC reads its values by position, so each position is compared on its own.
   const sent = listAt(recipe, ['plc_values'])
     .map(mappingOf)

@@ -52,6 +52,9 @@ export const en = {
       `Product ${recipe} at camera ${camera}: ${tools}`,
     causes: byValue({
       other_camera: 'The scale, colour or grey levels were set with another camera.',
+      from_file: 'The scale, colour or grey levels were taken from an image file.',
+      camera_replaced: 'The camera reports another serial number than before.',
+      camera_moved: 'A new calibration has shown that the camera has moved.',
       edited: 'The scale, colour or grey levels were edited, and several cameras use them.',
       imported: 'The product was imported, so it was set with another camera.',
       settings_changed: 'The product’s exposure, gain or user set has changed.',
@@ -67,6 +70,8 @@ export const en = {
       'Place a good part that was checked elsewhere, and trigger the camera. Confirm when the image shows that part.',
     measureWidth:
       'Before that, lay a ruler at the height of the part, and read how many millimetres the image shows from left to right.',
+    readPixels:
+      'For a size in px, type what the same part reads at a confirmed camera, or in an image from the camera that took the template.',
     imageWidth: 'width of the image',
     trueValue: (name: string, unit: string) => `True ${name}${unit && `, ${unit}`}`,
     confirm: 'Confirm with this part',

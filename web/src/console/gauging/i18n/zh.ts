@@ -47,6 +47,9 @@ export const zh: typeof en = {
     subject: (recipe, camera, tools) => `产品 ${recipe}，相机 ${camera}：${tools}`,
     causes: {
       other_camera: '比例、颜色或灰度是用另一台相机设置的。',
+      from_file: '比例、颜色或灰度取自图像文件。',
+      camera_replaced: '相机报告的序列号与之前不同。',
+      camera_moved: '新的标定表明相机已被移动。',
       edited: '比例、颜色或灰度已被修改，且有多台相机在使用。',
       imported: '此产品是导入的，由另一台相机设置。',
       settings_changed: '产品的曝光、增益或用户设置组已改变。',
@@ -59,6 +62,8 @@ export const zh: typeof en = {
     askEngineer: '请工程师确认此相机。',
     instruction: '放入已在别处检验过的合格样件，然后触发相机。图像显示该样件后再确认。',
     measureWidth: '在此之前，请将直尺放在与产品相同的高度，读出图像从左到右覆盖多少毫米。',
+    readPixels:
+      '对于以 px 为单位的尺寸，请输入同一样件在已确认的相机上，或在拍摄模板的相机的图像中测得的读数。',
     imageWidth: '视野宽度',
     trueValue: (name, unit) => `${name} 真值${unit && `（${unit}）`}`,
     confirm: '用此样件确认',

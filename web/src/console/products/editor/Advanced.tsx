@@ -6,6 +6,7 @@ import { computeTime } from '../try/TryResult.tsx'
 import { describeProblem, useEditing } from './context.ts'
 import { ChoiceSetting, FlagSetting, NumberSetting, TextSetting } from './controls.tsx'
 import { texts } from './i18n/index.ts'
+import { setScaleOrigin } from './origin.ts'
 import { PlcValues } from './PlcValues.tsx'
 import { keysAt, listAt, millisecondsOf, modelOf, toolsOf } from './recipe.ts'
 
@@ -54,7 +55,7 @@ export function Advanced() {
 /** The budget and the limits. Beside each stands what the shown image measures. */
 function Limits() {
   const text = useTexts(texts)
-  const { recipe, readOnly, response } = useEditing()
+  const { recipe, readOnly, response, template } = useEditing()
   const judgement = response?.judgement
   const hasModel = toolsOf(recipe).some((tool) => modelOf(recipe, tool))
   const stats = judgement?.imageStats
@@ -119,7 +120,12 @@ function Limits() {
             placeholder={text.noLimit}
           />
           {keysAt(recipe, ['px_per_mm']).length === 0 && (
-            <NumberSetting label={text.scale} path={['px_per_mm']} step={0.1} />
+            <NumberSetting
+              label={text.scale}
+              path={['px_per_mm']}
+              step={0.1}
+              before={(yaml) => setScaleOrigin(yaml, ['px_per_mm'], template.origin)}
+            />
           )}
           {keysAt(recipe, ['tools']).length > 0 && (
             <TextSetting

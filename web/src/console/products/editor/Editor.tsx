@@ -18,6 +18,7 @@ import type { CheckKind } from './CheckCards.tsx'
 import { describeProblem, EditingContext, useEditing, type Editing } from './context.ts'
 import { presentEdit, record, undo, useHistories, type Edit } from './edits.ts'
 import { texts } from './i18n/index.ts'
+import { originOf } from './origin.ts'
 import { cropsOf, factsOf, modelOf, parseRecipe, textAt, toolsOf } from './recipe.ts'
 import { SaveButton } from './SaveButton.tsx'
 import './style.css'
@@ -117,6 +118,7 @@ export function Editor({ name, editKey, saved, active, readOnly, notes, firstChe
     isStale: shown.pending,
     tried: response ? regionResults(response.judgement) : [],
     optics: opticsOfShown(),
+    origin: trial.image ? originOf(opticsOfShown()) : template.origin,
     outdated: Object.keys(crops).filter(
       (model) => isTaught(model) && edit.taught[model] && edit.taught[model] !== crops[model],
     ),

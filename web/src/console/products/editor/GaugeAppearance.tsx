@@ -8,6 +8,7 @@ import { useEditing } from './context.ts'
 import { NumberSetting } from './controls.tsx'
 import { cellsOf } from './grid.ts'
 import { texts } from './i18n/index.ts'
+import { addToolOrigin, setToolOrigin } from './origin.ts'
 import { askProposal } from './proposal.ts'
 import { listAt, parseRecipe, type Recipe } from './recipe.ts'
 import type { ToolFormProps } from './toolKinds.ts'
@@ -42,7 +43,11 @@ export function TakeAppearance({ path, region }: ToolFormProps) {
       firstCell,
       signal,
     )
-    changeText((yaml) => withAppearance(yaml, [...path, 'gauge'], patch))
+    const gauge = [...path, 'gauge']
+    // Limits in pixels stay as they are, and so does their origin.
+    const { unit, measure } = valueAt(recipe, gauge) as Recipe
+    const note = unit === 'px' && measure !== 'angle' ? addToolOrigin : setToolOrigin
+    changeText((yaml) => note(withAppearance(yaml, gauge, patch), path, template.origin))
   }
   const { pending, error } = useAnswer(useMemo(() => (clicks ? take : undefined), [clicks]))
   return (

@@ -7,6 +7,7 @@ import { ImageChooser } from '../try/ImageChooser.tsx'
 import { useEditing } from './context.ts'
 import { readTemplate } from './firstEdit.ts'
 import { texts } from './i18n/index.ts'
+import { setTemplateOrigin } from './origin.ts'
 import { addReference, keyOf } from './recipe.ts'
 import { resize } from './resize.ts'
 
@@ -20,7 +21,7 @@ export function ReferenceChooser({ onResized }: { onResized?(to: Size): void }) 
     const before = template.bitmap ?? size
     change((edit) => {
       const templates = [...edit.templates.filter((old) => keyOf(old) !== template.key), taken]
-      const named = addReference(edit.yaml, size)
+      const named = setTemplateOrigin(addReference(edit.yaml, size), taken)
       return { yaml: resize(named, template.key, template.keys, before, size), templates }
     })
     if (before.width !== size.width || before.height !== size.height) onResized?.(size)

@@ -6,6 +6,7 @@ import { useTexts } from '../../ui/useTexts.ts'
 import { IconButton } from '../try/IconButton.tsx'
 import { useEditing } from './context.ts'
 import { texts } from './i18n/index.ts'
+import { addToolOrigin, setScaleOrigin } from './origin.ts'
 import { convertSetting, isProposed } from './proposal.ts'
 import { listAt, parseRecipe, textAt } from './recipe.ts'
 import type { ToolFormProps } from './toolKinds.ts'
@@ -34,9 +35,10 @@ export function setUnit(yaml: string, gauge: Path, unit: string, scale: number):
 
 export function Scale({ path, result }: ToolFormProps) {
   const text = useTexts(texts).gauge
-  const { recipe, readOnly, template, optics, isStale, changeText } = useEditing()
+  const { recipe, readOnly, template, optics, origin, isStale, changeText } = useEditing()
   const [typedScale, setTypedScale] = useState<string>()
   const [size, setSize] = useState('')
+  const { scalePath } = template
   const gauge = [...path, 'gauge']
   const at = (...keys: Path) => [...gauge, ...keys]
   const measure = textAt(recipe, at('measure'))
@@ -46,8 +48,8 @@ export function Scale({ path, result }: ToolFormProps) {
   const valueOf = (name: string) => result?.values.find((value) => value.name === name)?.number
   const reading = valueOf('reading')
 
-  const withScale = (yaml: string, scale: number) => {
-    const scaled = setValue(yaml, template.scalePath, scale)
+  const withScale = (yaml: string, scale: number, from = template.origin) => {
+    const scaled = setScaleOrigin(setValue(yaml, scalePath, scale), scalePath, from)
     if (masters.length > 0) return scaled
     if (unit === 'px') return setUnit(scaled, gauge, 'mm', scale)
     return convert(scaled, gauge, (template.scale || scale) / scale, true)
@@ -55,7 +57,9 @@ export function Scale({ path, result }: ToolFormProps) {
   // Not with each digit, because every conversion rounds.
   const commitScale = () => {
     if (Number(typedScale) > 0) changeText((yaml) => withScale(yaml, Number(typedScale)))
-    else if (typedScale === '') changeText((yaml) => removeValue(yaml, template.scalePath))
+    else if (typedScale === '') {
+      changeText((yaml) => removeValue(setScaleOrigin(yaml, scalePath, ''), scalePath))
+    }
     setTypedScale(undefined)
   }
 
@@ -74,7 +78,7 @@ export function Scale({ path, result }: ToolFormProps) {
     const isLikeTemplate = Math.abs(difference) < numberAt('tolerance') / 10
     changeText((yaml) => {
       let next = givesScale
-        ? withScale(yaml, Number((reading! / master.size).toPrecision(6)))
+        ? withScale(yaml, Number((reading! / master.size).toPrecision(6)), origin)
         : yaml
       if (corrects && isLikeTemplate) next = convertSetting(next, at('nominal'), master.size)
       else if (corrects && !givesScale) {
@@ -93,6 +97,7 @@ export function Scale({ path, result }: ToolFormProps) {
           Number((Number(textAt(recipe, root)) + offset).toFixed(4)),
         )
       }
+      if (!optics) next = addToolOrigin(next, path, origin) // otherwise the master names its camera
       return setValue(next, at('masters', masters.length), master)
     })
     setSize('')
@@ -112,7 +117,7 @@ export function Scale({ path, result }: ToolFormProps) {
             type="number"
             step="any"
             placeholder={template.optics && template.scale.toPrecision(5)}
-            value={typedScale ?? textAt(recipe, template.scalePath)}
+            value={typedScale ?? textAt(recipe, scalePath)}
             onChange={({ target }) => setTypedScale(target.value)}
             onBlur={commitScale}
             onKeyDown={(event) => {

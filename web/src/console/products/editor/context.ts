@@ -38,6 +38,8 @@ export interface Editing {
   isStale: boolean
   /** Of the image that is shown, if it is known to come from a camera. */
   optics?: Optics
+  /** Where the image that is shown was taken. See origin.ts. */
+  origin: string
   /** Changes with the same source, one after another, are undone together. */
   change(to: (edit: Edit) => Partial<Edit>, source?: string): void
   changeText(to: (yaml: string) => string, source?: string): void

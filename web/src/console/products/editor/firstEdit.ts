@@ -6,6 +6,7 @@ import { opaque } from '../try/opaque.ts'
 import { fetchImage } from '../try/Stage.tsx'
 import type { Edit } from './edits.ts'
 import { texts } from './i18n/index.ts'
+import { setTemplateOrigin } from './origin.ts'
 import { addReference } from './recipe.ts'
 import { setValue } from './yamlEdit.ts'
 
@@ -36,8 +37,18 @@ export async function readTemplate(key: string, image: TestImage): Promise<[Temp
 }
 
 /** The recipe of a new product, which has a template and no check yet. */
-export async function firstEdit(name: string, image: TestImage): Promise<Omit<Edit, 'taught'>> {
-  const [template, size] = await readTemplate('part', image)
+export async function firstEdit(
+  name: string,
+  file: File,
+  optics: Template['optics'],
+): Promise<Omit<Edit, 'taught'>> {
+  const [read, size] = await readTemplate('part', { file })
+  const template = { ...read, optics }
   const yaml = setValue('name: new\nbudget: 2s\nkeep: {pass: 1MB/s}\n', ['name'], name)
-  return { yaml: addReference(yaml, size), templates: [template], models: [], base: 0 }
+  return {
+    yaml: setTemplateOrigin(addReference(yaml, size), template),
+    templates: [template],
+    models: [],
+    base: 0,
+  }
 }

@@ -29,6 +29,8 @@ export interface ToolKind {
   Advanced?: ComponentType<ToolFormProps>
   /** The keys that are marked after a proposal. Absent if the kind proposes nothing. */
   proposed?: string[]
+  /** Its proposed settings depend on the camera, so the editor records their origin. */
+  hasConstants?: boolean
   /** Edits what a proposal implies outside the kind's own keys. `before` is the tool before the proposal. */
   afterProposal?(yaml: string, path: Path, before: Recipe): string
   /** The room that the tool needs around what it draws, as a share of the drawing's longer side. */

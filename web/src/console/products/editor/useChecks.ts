@@ -7,6 +7,7 @@ import type { CheckKind } from './CheckCards.tsx'
 import { useEditing } from './context.ts'
 import type { Edit } from './edits.ts'
 import { cellsOf, firstRepeat } from './grid.ts'
+import { setToolOrigin } from './origin.ts'
 import { answersTo, applyProposal, askProposal, type Answers, type Proposal } from './proposal.ts'
 import { addShape, addTool, boundsOf, boxOutline, cropsOf, listAt, modelOf } from './recipe.ts'
 import { parseRecipe, shapesOf, textAt, toTools } from './recipe.ts'
@@ -61,12 +62,13 @@ export function useChecks(onAdded: (id: string) => void) {
 
   const withProposal = (yaml: string, { id, path }: Shape, proposal?: Proposal) => {
     const now = parseRecipe(yaml)!
-    const { name, proposed = [], afterProposal } = kindOf(toolOf(now, path))!
+    const { name, proposed = [], afterProposal, hasConstants } = kindOf(toolOf(now, path))!
     const at = ['tools', textAt(now, [...path, 'tool']), name]
     let text = yaml
     if (proposal) {
       text = applyProposal(yaml, at, proposal.patch, proposed)
       text = afterProposal?.(text, at.slice(0, -1), toolOf(now, path)) ?? text
+      if (hasConstants) text = setToolOrigin(text, at.slice(0, -1), template.origin)
       asked.current.set(JSON.stringify(toolOf(parseRecipe(text)!, path)), proposal.questions)
       lastAnswers.current[id] = answersTo(proposal.questions)
     }

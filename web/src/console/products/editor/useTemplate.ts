@@ -67,6 +67,8 @@ export function useTemplate(recipe: Recipe, templates: Template[]) {
     pending: answer.pending || (!list.value && !list.error),
     /** Known only for a template that has just come from a camera. */
     takenWith,
+    /** Where the template was taken. See origin.ts. */
+    origin: textAt(recipe, ['reference', 'origins', key]),
     /** With which files are measured. */
     optics: lens && { camera: cameraOf(lens), sensor: lens.sensor, calibration: lens.revision },
     scalePath,

@@ -35,6 +35,7 @@ function BrightnessSettings({ path, region }: ToolFormProps) {
 export default {
   name: 'brightness',
   Form: BrightnessSettings,
+  hasConstants: true,
   proposed: ['min', 'max'],
   setLimit: (yaml, path, _, side, to) => setValue(yaml, [...path, 'brightness', side], to),
   presets: [{ name: 'presence', settings: () => ({ brightness: { min: 100, max: 150 } }) }],

@@ -3,6 +3,7 @@ import { useTexts } from '../../../ui/useTexts.ts'
 import { useEditing } from '../context.ts'
 import { ChoiceSetting, NumberSetting } from '../controls.tsx'
 import { texts } from '../i18n/index.ts'
+import { setToolOrigin } from '../origin.ts'
 import { listAt } from '../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
 import { removeValue, setValue, valueAt } from '../yamlEdit.ts'
@@ -12,7 +13,7 @@ const usualExponent = 2.2
 
 function ColourSettings({ path, result, follow }: ToolFormProps) {
   const text = useTexts(texts).colour
-  const { recipe, isStale, changeText } = useEditing()
+  const { recipe, isStale, origin, changeText } = useEditing()
   const at = (key: string) => [...path, 'colour', key]
   const seen = ['L', 'a', 'b'].map((name) => result?.values.find((it) => it.name === name)?.number)
   const gamma = valueAt(recipe, at('gamma'))
@@ -37,7 +38,9 @@ function ColourSettings({ path, result, follow }: ToolFormProps) {
       <button
         className="button-secondary"
         disabled={isStale || gamma === undefined || seen.includes(undefined)}
-        onClick={() => changeText((yaml) => setValue(yaml, at('lab'), seen))}
+        onClick={() =>
+          changeText((yaml) => setToolOrigin(setValue(yaml, at('lab'), seen), path, origin))
+        }
       >
         {text.take}
       </button>
@@ -61,6 +64,7 @@ export default {
   name: 'colour',
   Form: ColourSettings,
   boxes: (text) => [{ path: ['white'], label: text.whitePatch }],
+  hasConstants: true,
   proposed: ['max_delta_e', 'gamma'],
   setLimit: (yaml, path, _value, _side, to) =>
     setValue(yaml, [...path, 'colour', 'max_delta_e'], to),

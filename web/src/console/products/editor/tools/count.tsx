@@ -123,6 +123,7 @@ export default {
   margin: 0.1,
   Form: CountSettings,
   Advanced: Segmentation,
+  hasConstants: true,
   proposed: ['min', 'max', 'min_area_px', 'max_area_px', 'grey'],
   setLimit: (yaml, path, { name }, side, to) =>
     setValue(

@@ -9,6 +9,7 @@ import { ChoiceSetting, NumberSetting } from '../controls.tsx'
 import { GreyLevels, TakeAppearance } from '../GaugeAppearance.tsx'
 import { GaugeLimits, LimitsChoice, setLimit } from '../GaugeLimits.tsx'
 import { texts } from '../i18n/index.ts'
+import { addToolOrigin, scaleOriginOf } from '../origin.ts'
 import { boundsOf, isMapping, textAt } from '../recipe.ts'
 import { Scale, setUnit } from '../Scale.tsx'
 import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
@@ -111,6 +112,13 @@ function EdgeSettings(props: ToolFormProps) {
   const measure = textAt(recipe, at('measure'))
   const hasFeatures = valueAt(recipe, at('from')) !== undefined
   const hasStraightEdge = features.some((key) => textAt(recipe, at(key, 'shape')) === 'edge')
+  // Limits in pixels are computed from the scale, so they hold only where the scale holds.
+  const changeUnit = (unit: string) =>
+    changeText((yaml) => {
+      const converted = setUnit(yaml, at(), unit, template.scale)
+      const origin = template.optics?.camera ?? scaleOriginOf(yaml, template.scalePath)
+      return unit === 'px' ? addToolOrigin(converted, path, origin) : converted
+    })
   return (
     <>
       <LimitsChoice gauge={at()} />
@@ -121,7 +129,7 @@ function EdgeSettings(props: ToolFormProps) {
             label={text.unit}
             path={at('unit')}
             options={['mm', 'px'].map((unit) => [unit, unit])}
-            onChosen={(unit) => changeText((yaml) => setUnit(yaml, at(), unit, template.scale))}
+            onChosen={changeUnit}
           />
         )}
         {!hasFeatures && (
@@ -227,6 +235,7 @@ export default {
   Form: GaugeSettings,
   boxes: (text) => features.map((key, i) => ({ path: [key, 'box'], label: text.box(i + 1) })),
   Advanced: EdgeSettings,
+  hasConstants: true,
   proposed: ['nominal', 'tolerance', 'max_deviation', 'thread'],
   values: ({ values }) => values.filter((it) => !localSizes.includes(it.name) || isOutside(it)),
   setLimit,
