@@ -70,7 +70,7 @@ func TestMissingKeysWarnUnlessTheyAreDeclined(t *testing.T) {
 func TestGreyLevelsAreBoundToTheCamera(t *testing.T) {
 	r := tooltest.Recipe(t, inPx(width, 9, "object: dark, grey_inside: [20, 60]"))
 	got := r.ConstantsOf("", inspection.Optics{})["t"]
-	if got.Values != "px, grey_inside 20 to 60" || got.Proof.Stated {
-		t.Errorf("got %+v, want the grey levels, and no true size to type", got)
+	if got.Values != "size in px, grey_inside 20 to 60" || !got.Proof.Stated {
+		t.Errorf("got %+v, want the grey levels, and a reading to type", got)
 	}
 }

@@ -56,7 +56,7 @@ func TestCameraSettingsOfARecipe(t *testing.T) {
 			c.Line = line
 			c.Recipe = ""
 		})
-		return &ringLine{Node: n, name: line, pxPerMM: 10, cam: cam}
+		return &ringLine{Node: n, name: line, pxPerMM: 10, recipe: "ring", cam: cam}
 	}
 	order := func(line string) error {
 		request := &assayv1.SetJobRequest{Line: line, Station: "aoi", Recipe: "ring", By: "mes"}

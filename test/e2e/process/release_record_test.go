@@ -239,7 +239,7 @@ func (f fixture) tellStory(beginOutage func()) {
 // that contains this machine's name.
 func (f fixture) trimData() {
 	manifests, err := filepath.Glob(f.DataPath("models/*/model.yaml"))
-	testutil.NoError(f.t, err, os.Remove(f.DataPath("certs/node.pem")))
+	testutil.NoError(f.t, err, os.RemoveAll(f.DataPath("certs/node.pem")))
 	files, err := filepath.Glob(testutil.RepoPath("models/*/*/model.yaml"))
 	testutil.NoError(f.t, err)
 	bundled := map[string]bool{}

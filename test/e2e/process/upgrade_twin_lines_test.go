@@ -221,6 +221,7 @@ func TestMakingTheTwinLines(t *testing.T) {
 	p.MustAssay("stations", "live", "line-1/aoi", "--reason", "wired", "--by", "Li")
 	p.produce()
 	p.Stop()
+	p.trimData()
 	p.copyData("assay.db", "database_file")
 	p.pack("twin-lines-8a6d9277")
 }
