@@ -85,7 +85,7 @@ func TestARestoredNodeLeavesThePlantAloneUntilTheTakeover(t *testing.T) {
 		fmt.Sprintf(`delivery.webhooks=[{name: mes, url: "http://%s/", secret_file: %q}]`,
 			webhook.address, testutil.TempFile(t, "mes.secret", strings.Repeat("YWJj", 11))),
 		fmt.Sprintf(`delivery.mqtt=[{name: plant, url: "mqtt://%s"}]`, broker.address),
-		fmt.Sprintf("delivery.files=[{name: drop, folder: %q}]", folder))
+		fmt.Sprintf("delivery.files=[{name: drop, folder: %q, quiet: 1s}]", folder))
 	testutil.WriteFile(t, filepath.Join(withOwnAgent(t, old), "cameras.yaml"),
 		"cameras: {top: {line: line-2, station: press, watch: {dir: samples}}}\n")
 	old.Start().WaitReady()
@@ -107,6 +107,7 @@ func TestARestoredNodeLeavesThePlantAloneUntilTheTakeover(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "backup")
 	assayd(old, "backup", file)
 	spare := testutil.NewEmptyChildNode(t, bucketSettings...)
+	spare.Config.Delivery = old.Config.Delivery // The test's file states every key, which hides the restored settings.
 	said := strings.TrimSpace(assayd(spare, "restore", file))
 	testutil.WantText(t, said, "contains the cameras of the node's own agent", "copy that file yourself")
 	testutil.WantText(t, said[strings.LastIndex(said, "\n"):], "connects to no camera", "assay takeover")
@@ -114,6 +115,7 @@ func TestARestoredNodeLeavesThePlantAloneUntilTheTakeover(t *testing.T) {
 	spare.Start().WaitReady()
 	board := spare.BadBoard(inspection.FormatJPEG)
 	board.Serial = "WAITED"
+	board.Lot = "L1"
 	camera := spare.NewCamera("top")
 	id := spare.Judge(camera, board).Answer.ID
 	spare.WaitImageKept(id)
