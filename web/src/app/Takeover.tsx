@@ -28,11 +28,17 @@ export function Takeover() {
           {t.takeover.confirm}
         </button>
       ) : (
-        <span>
+        <>
           {/* On a page without logins, the tab Backup leads to the admin's login. */}
-          {role === 'local' ? <a href="#system/backup">{t.takeover.logIn}</a> : t.takeover.logIn}
+          {role === 'local' ? (
+            <a className="tool-button button-secondary" href="#system/backup">
+              {t.takeover.logIn}
+            </a>
+          ) : (
+            t.takeover.logIn
+          )}{' '}
           {t.takeover.orRun} <code>assay takeover</code>
-        </span>
+        </>
       )}
     </div>
   )

@@ -181,7 +181,7 @@ export const en = (part: string) => ({
     hint: 'It connects to no camera, I/O module or bucket, and its messages wait. Confirm the takeover only after the old node has stopped, and never in a rehearsal.',
     confirm: 'Confirm takeover',
     logIn: 'Log in as an admin to confirm',
-    orRun: ', or run',
+    orRun: 'or run',
   },
   firstStart: {
     welcome: 'Welcome to Assay',
