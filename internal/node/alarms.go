@@ -43,7 +43,12 @@ func (n *Node) openAlarms(ctx context.Context) error {
 
 func (n *Node) liveCameras() monitor.Cameras {
 	connected, ended := n.cameras.Live()
-	return monitor.Cameras{Connected: connected, Ended: ended, InSetup: n.store.InSetup, TakeoverPending: n.takeover.Pending()}
+	return monitor.Cameras{
+		Connected:       connected,
+		Ended:           ended,
+		InSetup:         n.store.InSetup,
+		TakeoverPending: n.takeover.Pending(),
+	}
 }
 
 // failingConsumers returns the names of the webhooks, brokers and folders to which some node is failing to deliver

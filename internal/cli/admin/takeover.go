@@ -20,7 +20,10 @@ func TakeoverCommand(a *cli.App) *cobra.Command {
 		case a.JSON:
 			return a.PrintProto(resp)
 		case resp.GetWasPending():
-			fmt.Fprintln(a.Out, "The node has taken over. It now connects to its devices, and sends the waiting messages.")
+			fmt.Fprintln(
+				a.Out,
+				"The node has taken over. It now connects to its devices, and sends the waiting messages.",
+			)
 		default:
 			fmt.Fprintf(a.Out, "Nothing has changed, because the node at %s was not waiting for a takeover.\n", a.Addr)
 		}

@@ -15,7 +15,10 @@ func TestRestoredCamerasNeverReplaceOtherCameras(t *testing.T) {
 		original = "original-settings/camera-17.json"
 	)
 	write := func(path, text string) {
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
+		if err := errors.Join(
+			os.MkdirAll(filepath.Dir(path), 0o700),
+			os.WriteFile(path, []byte(text), 0o600),
+		); err != nil {
 			t.Fatal(err)
 		}
 	}

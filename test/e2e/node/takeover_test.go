@@ -89,10 +89,23 @@ func TestARestoredNodeLeavesThePlantAloneUntilTheTakeover(t *testing.T) {
 	testutil.WriteFile(t, filepath.Join(withOwnAgent(t, old), "cameras.yaml"),
 		"cameras: {top: {line: line-2, station: press, watch: {dir: samples}}}\n")
 	old.Start().WaitReady()
-	old.MustCall(http.MethodPost, "/v1/stations", `{"line": "line-3", "station": "jig", "by": "Li"}`, &assayv1.CreateStationResponse{})
+	old.MustCall(
+		http.MethodPost,
+		"/v1/stations",
+		`{"line": "line-3", "station": "jig", "by": "Li"}`,
+		&assayv1.CreateStationResponse{},
+	)
 	_, err := assayv1.NewIoModuleServiceClient(old.AdminConn()).SetIoModule(old.Context(), &assayv1.SetIoModuleRequest{
-		Line: "line-3", Station: "jig", By: "Li", Reason: "new",
-		Module: &assayv1.IoModule{Address: module.address, OkOutput: 1, NgOutput: 2, PartChange: durationpb.New(time.Second)},
+		Line:    "line-3",
+		Station: "jig",
+		By:      "Li",
+		Reason:  "new",
+		Module: &assayv1.IoModule{
+			Address:    module.address,
+			OkOutput:   1,
+			NgOutput:   2,
+			PartChange: durationpb.New(time.Second),
+		},
 	})
 	testutil.NoError(t, err)
 	old.MustAssay("stations", "live", "line-3/jig", "--reason", "wired")
@@ -102,7 +115,10 @@ func TestARestoredNodeLeavesThePlantAloneUntilTheTakeover(t *testing.T) {
 	}
 
 	assayd := func(n *testutil.Node, args ...string) string {
-		return testutil.MustRun(t, testutil.Command(t, "assayd", append(args, "--set", "node.data_dir="+n.DataPath())...))
+		return testutil.MustRun(
+			t,
+			testutil.Command(t, "assayd", append(args, "--set", "node.data_dir="+n.DataPath())...),
+		)
 	}
 	file := filepath.Join(t.TempDir(), "backup")
 	assayd(old, "backup", file)
@@ -140,8 +156,19 @@ func TestARestoredNodeLeavesThePlantAloneUntilTheTakeover(t *testing.T) {
 		entries, _ := os.ReadDir(dir)
 		return len(entries)
 	}
-	if mes, cameras, agents := countFiles(folder), countFiles(agentDir), len(listAgents(spare)); mes+cameras+agents > 0 {
-		t.Errorf("before the takeover, there are %d files for the MES, %d for cameras, and %d agents", mes, cameras, agents)
+	if mes, cameras, agents := countFiles(
+		folder,
+	), countFiles(
+		agentDir,
+	), len(
+		listAgents(spare),
+	); mes+cameras+agents > 0 {
+		t.Errorf(
+			"before the takeover, there are %d files for the MES, %d for cameras, and %d agents",
+			mes,
+			cameras,
+			agents,
+		)
 	}
 
 	testutil.WantText(t, spare.MustAssay("--addr", spare.ControlAddr(), "takeover"), "has taken over")
@@ -151,7 +178,11 @@ func TestARestoredNodeLeavesThePlantAloneUntilTheTakeover(t *testing.T) {
 	testutil.WaitFor(t, "the message", func() bool { return strings.Contains(webhook.received(), "WAITED") })
 	testutil.WaitFor(t, "the image's upload", func() bool { return strings.Contains(bucket.received(), string(id)) })
 	testutil.WaitFor(t, "the MES's file", func() bool { return countFiles(folder) > 0 })
-	testutil.WaitFor(t, "the camera", func() bool { return strings.Contains(fmt.Sprint(listAgents(spare)), `"streaming"`) })
+	testutil.WaitFor(
+		t,
+		"the camera",
+		func() bool { return strings.Contains(fmt.Sprint(listAgents(spare)), `"streaming"`) },
+	)
 	testutil.WantText(t, spare.MustAssay("--addr", spare.ControlAddr(), "audit"), "node.takeover")
 	spare.Restart().WaitReady()
 	testutil.WantText(t, spare.MustAssay("--addr", spare.ControlAddr(), "takeover"), "Nothing has changed")
