@@ -45,6 +45,11 @@ func (t *Tx) apply(it *preparedEntry, now time.Time) error {
 // loadForUpdate reads a result that the transaction is about to change, including its judgements and dispositions. It
 // returns ErrNotFound if there is no such result.
 func (t *Tx) loadForUpdate(id inspection.ResultID) (*resultRow, error) {
+	if r := t.group.announced[id]; r != nil {
+		delete(t.group.announced, id)
+		t.stats.trackResult(r)
+		return r, nil
+	}
 	rs, err := readWithEvidence(t.ctx, t, resultByID(id))
 	if err != nil {
 		return nil, err

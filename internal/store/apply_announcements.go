@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -21,27 +22,35 @@ func (t *Tx) recordAnnouncement(it *preparedEntry, now time.Time) error {
 }
 
 func (t *Tx) addAnnouncement(r *resultRow, a inspection.Announcement) error {
-	if redundantAnnouncement(r, a) {
+	// Look for a repeated report here, because asking the database would cost a round trip under the write lock.
+	isSame := func(known inspection.Announcement) bool {
+		return known.Verdict == a.Verdict && known.Source == a.Source && known.Reason == a.Reason &&
+			announcedMicros(known) == announcedMicros(a)
+	}
+	if slices.ContainsFunc(r.Announced, isSame) || redundantAnnouncement(r, a) {
 		return nil
 	}
-	// Store an unknown time as 0 rather than NULL. The unique index treats all NULLs as different, and so would let
-	// duplicates in.
-	at := int64(0)
-	if !a.At.IsZero() {
-		at = a.At.UnixMicro()
-	}
-	inserted, err := t.tryInsert("announced", []Column{
+	err := t.InsertIfNew("announced", []Column{
 		{"result", r.n},
 		{"verdict", a.Verdict.String()},
 		{"source", a.Source.String()},
 		{"reason", a.Reason},
-		{"at", at},
+		{"at", announcedMicros(a)},
 	})
-	if err != nil || !inserted {
+	if err != nil {
 		return err
 	}
 	r.Announced = append(r.Announced, a)
 	return t.updateEffective(r)
+}
+
+// announcedMicros returns the time of an announcement as it is stored. An unknown time is 0 rather than NULL, because
+// the unique index treats all NULLs as different, and so would let duplicates in.
+func announcedMicros(a inspection.Announcement) int64 {
+	if a.At.IsZero() {
+		return 0
+	}
+	return a.At.UnixMicro()
 }
 
 // insertStub inserts a stub, which is a placeholder result that has a frame key but no frame yet.

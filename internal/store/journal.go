@@ -91,6 +91,7 @@ type Journal struct {
 	confirmed int64
 	// caughtUp measures the backlog: every record written before this time has reached the database.
 	caughtUp time.Time
+	outage   outage
 	// generation is the database's generation ID at the time when journal records were last copied to it. The ID
 	// changes whenever the database restarts or loses commits.
 	generation string
@@ -277,12 +278,6 @@ func (j *Journal) newRecord(entries []inspection.Entry) journalRecord {
 // isBehind reports whether copying records to the database is failing or lagging. The caller must hold j.mu.
 func (j *Journal) isBehind() bool {
 	return j.failure != nil || j.shipped < j.last && time.Since(j.caughtUp) > j.cfg.Lease
-}
-
-func (j *Journal) hasBacklog() bool {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.isBehind()
 }
 
 // isLeaseOver reports whether the lease has expired. The caller must hold j.mu.

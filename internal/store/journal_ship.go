@@ -162,11 +162,24 @@ func (j *Journal) shipNext(ctx context.Context) error {
 
 // shipmentSize controls how much of the journal is copied to the database per transaction. It shrinks when the database
 // is slow, because full-size batches would keep timing out and block other nodes' writes.
-type shipmentSize struct{ halvings int }
+type shipmentSize struct {
+	halvings int
+	// locked is how long the latest shipment held the write lock. It is 0 if the shipment failed or was relayed.
+	locked time.Duration
+}
 
 func (b *shipmentSize) bytes() int { return shipBytes >> b.halvings }
 
+// adapt sets the size of the next shipment from the time that the latest one took.
+//
+// The wait for the write lock counts only up to the time for which the lock was then held. After an outage all nodes
+// ship at once, and most of their time is spent waiting for each other. If that wait shrank the shipments, each turn
+// would carry fewer frames than the cameras send in the meantime, and no node would catch up.
 func (b *shipmentSize) adapt(took time.Duration) {
+	if b.locked > 0 {
+		took = min(took, 2*b.locked)
+		b.locked = 0
+	}
 	if took < shipTime/2 {
 		b.halvings = max(b.halvings-1, 0)
 	}
@@ -237,10 +250,12 @@ func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 	var row journalRow
 	var server postgres.Position
 	var committed *Tx
+	var gotLock time.Time
 	err = j.writer.transactFirst(ctx, func(t *Tx) {
 		t.prefetch(transactionScope{}, selectJournal(j.file.id).Statement)
 		t.prefetchShipment(b, items)
 	}, func(t *Tx) (err error) {
+		gotLock = time.Now()
 		if row, err = j.attach(t, known); err != nil {
 			return err
 		}
@@ -272,6 +287,7 @@ func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 	if err != nil {
 		return err
 	}
+	j.batch.locked += time.Since(gotLock)
 	j.store.changes.Notify()
 	j.mu.Lock()
 	defer j.mu.Unlock()

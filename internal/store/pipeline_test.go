@@ -150,6 +150,28 @@ func TestIntegrationSharedRoundTripsOfAnOvertakenBacklog(t *testing.T) {
 	}
 }
 
+func TestIntegrationSharedRoundTripsOfFallbacks(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	frames := newParts(1, 7) // seven good parts
+	noError(t, s.Commit(t.Context(), frames))
+	var fallbacks []inspection.Entry
+	for _, e := range frames {
+		a := inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceFallback, At: time.Now()}
+		fallbacks = append(fallbacks, inspection.Entry{Key: e.Key, Announcement: &a})
+	}
+	before := roundTrips(pipeline{s.w.conn})
+	noError(t, s.Commit(t.Context(), fallbacks))
+	if got := roundTrips(pipeline{s.w.conn}) - before; got != 8 {
+		t.Errorf("got %d round trips, want 8 for any number of frames: see prefetchAnnounced", got)
+	}
+	noError(t, s.Commit(t.Context(), append(fallbacks, fallbacks...)))
+	for _, query := range []string{"SELECT n FROM parts WHERE verdict = 'REVIEW'", "SELECT n FROM announced"} {
+		if got := queryStrings(t, s.queryPool.db, query); len(got) != len(frames) {
+			t.Errorf("%s: got %d rows, want one for each of the %d frames", query, len(got), len(frames))
+		}
+	}
+}
+
 func TestIntegrationSharedRoundTripsOfClosingParts(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
 	noError(t, s.Commit(t.Context(), newParts(1, 40)))
@@ -334,6 +356,7 @@ func checkPlans(t *testing.T, s *Store) {
 		{"parts_run", namedRunQuery(d, stationSerial{}, "").Statement},
 		{"results_serial", selectResults(frames+" ORDER BY r.received, r.n", frameArgs...).Statement},
 		{"results_id", resultByID("").Statement},
+		{"results_id", resultsByIDs(d, nil).Statement},
 		{"results_pkey", Statement{"SELECT * FROM results WHERE n = $1", oneArg}},
 		{"parts_current", runsOfSerialsQuery(d, nil).Statement},
 		{"frame_keys_pkey", frameKeysQuery(d, nil).Statement},

@@ -16,6 +16,8 @@ import (
 type groupReads struct {
 	frames map[inspection.ResultID]*listRead[inspection.ResultID]
 	runs   map[string]*listRead[*runRow] // runs maps a serial number to the lookup of its earlier runs.
+	// announced has the results for the current series of announcements. See prefetchAnnounced.
+	announced map[inspection.ResultID]*resultRow
 }
 
 // listRead looks up many keys with one query, and caches the rows after the first read.
@@ -43,6 +45,11 @@ func frameKeysQuery(d Dialect, ids []string) Query[inspection.ResultID] {
 func runsOfSerialsQuery(d Dialect, serials []string) Query[*runRow] {
 	from := d.StringTable("$1", "s") + " CROSS JOIN LATERAL (" + runsOfSerialSQL(d, "s.value") + " OFFSET 0) runs"
 	return NewQuery(scanRun, "SELECT runs.* FROM "+from, JSONList(serials))
+}
+
+// resultsByIDs selects the results that have the given ids.
+func resultsByIDs(d Dialect, ids []string) Query[*resultRow] {
+	return selectResults(d.StringTable("$1", "l")+d.LookupJoin("results", "r", "r.id = l.value"), JSONList(ids))
 }
 
 // prefetchFrames queues the queries that will be needed to record items, so that they share one round trip.
@@ -117,7 +124,9 @@ func (t *Tx) prefetchChanges(runs []*runRow) {
 
 func (t *Tx) prefetchSerials(serials []string) {
 	runs := &listRead[*runRow]{}
-	t.group.runs = make(map[string]*listRead[*runRow], len(serials))
+	if t.group.runs == nil {
+		t.group.runs = make(map[string]*listRead[*runRow], len(serials))
+	}
 	for _, serial := range serials {
 		// The prefetch query looks serials up without escaping them, so leave out any serial that may be stored in
 		// escaped form.
@@ -251,4 +260,45 @@ func (t *Tx) prefetchedRuns(serial string) (runs []*runRow, ok bool, err error) 
 		}
 	}
 	return runs, true, err
+}
+
+// prefetchAnnounced loads the results and runs for a series of announcements, if one begins at items[i]. When the
+// database stalls, every waiting frame gets a fallback verdict. Recording each of these with four round trips of its
+// own would hold the write lock for so long that the next frames miss their deadlines too.
+//
+// The loaded results stay valid throughout the series, because an announcement adds evidence only to its own result.
+// That does not hold for the frames in a gap, so nothing is loaded if the commit touches one.
+func (t *Tx) prefetchAnnounced(items []preparedEntry, i int) error {
+	if !t.w.shared || len(t.gaps) > 0 || i > 0 && items[i-1].isAnnouncement() {
+		return nil
+	}
+	var ids []string
+	for ; i < len(items) && items[i].isAnnouncement(); i++ {
+		ids = append(ids, string(items[i].id))
+	}
+	if len(ids) < 2 {
+		return nil
+	}
+	slices.Sort(ids)
+	results, err := readWithEvidence(t.ctx, t, resultsByIDs(t.Dialect(), slices.Compact(ids)))
+	if err != nil {
+		return err
+	}
+	t.group.announced = make(map[inspection.ResultID]*resultRow, len(results))
+	var reads readBatch
+	var runs []*runRow
+	for _, r := range results {
+		t.group.announced[r.ID] = r
+		reads = append(reads, runByNumber(r.run).then(func(found []*runRow) { runs = append(runs, found...) }))
+	}
+	if err := reads.run(t.ctx, t); err != nil {
+		return err
+	}
+	// A later frame may give a serial to a run without one, which would make the rows under the run's id stale.
+	t.prefetchChanges(slices.DeleteFunc(runs, func(run *runRow) bool { return run.Serial == "" }))
+	return nil
+}
+
+func (it *preparedEntry) isAnnouncement() bool {
+	return it.Announcement != nil && it.Frame == nil && it.Judgement == nil
 }

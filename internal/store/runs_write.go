@@ -83,6 +83,9 @@ func (t *Tx) changeRun(number int64, revision uint64, change func(run *runRow)) 
 
 // resaveRun saves a change to a part's run that is already in the database.
 func (t *Tx) resaveRun(run *runRow, before trace.Run, revision uint64) error {
+	if t.w.shared && run.Serial != "" { // saveRun needs this query, which can share the round trip of runsOf
+		t.prefetch(runScope(run.Serial), supersededRunsQuery(t.Dialect(), stationSerialOf(&run.Run), run.n).Statement)
+	}
 	others, err := t.runsOf(stationSerialOf(&run.Run))
 	if err != nil {
 		return err
@@ -209,13 +212,13 @@ const closeBatch = 200
 
 // CloseRuns closes the runs that have timed out waiting for images, and returns how many it closed. It also closes
 // inspection requests that a crashed node left open. It does nothing until this node's journal has been fully copied to
-// the database.
+// the database, and the other nodes have had time to copy theirs.
 func (s *Store) CloseRuns(ctx context.Context) (closed int, err error) {
 	if !s.cfg.shared() {
 		return s.closeOverdue(ctx)
 	}
 	// The missing images may be among the records that have not reached the database yet.
-	if j := s.w.journal.Load(); j != nil && j.hasBacklog() {
+	if j := s.w.journal.Load(); j != nil && j.mayHaveBacklog() {
 		return 0, nil
 	}
 	now := s.Now()

@@ -95,6 +95,9 @@ func (t *Tx) applyAll(items []preparedEntry, now time.Time) error {
 		items = slices.Concat(items, judgements)
 	}
 	for i := range items {
+		if err := t.prefetchAnnounced(items, i); err != nil {
+			return err
+		}
 		it := &items[i]
 		err := t.apply(it, now)
 		switch g := it.Gap; {
