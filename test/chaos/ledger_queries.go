@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -130,15 +131,18 @@ func (l *ledger) timeStations(stations func(*station) bool) {
 	l.timed = stations
 }
 
-// shareRefusal lets part p ask for all parts of its station while the station waits for a node. Otherwise 200 useless
-// queries a second would take the cores that the nodes need to ship their journals. Asking less often can only delay
-// the moment at which a yes is seen.
+// awaitsRecords matches the refusals that last until a node has shipped its journal.
+var awaitsRecords = regexp.MustCompile(`^NOT_INSPECTED|has shipped its journal`)
+
+// shareRefusal lets part p ask for the parts behind it at its station, while the database lacks that station's records.
+// Otherwise 200 useless queries a second would take the cores that the nodes need to ship their journals. Asking less
+// often can only delay the moment at which a yes is seen, and the search for a false yes goes on at its full rate.
 func (l *ledger) shareRefusal(p *part) {
-	if p.since.IsZero() || !strings.Contains(p.refusal, "has not reached the database") {
+	if p.since.IsZero() || !awaitsRecords.MatchString(p.refusal) {
 		return
 	}
 	for _, other := range l.waiting {
-		if other.station == p.station {
+		if other.station == p.station && other.since.After(p.since) {
 			other.asked = time.Now()
 		}
 	}

@@ -34,7 +34,9 @@ func (p *plant) adopt(added *testbed.Node) *node {
 	n := &node{Node: added, host: host{added.Name, mark, ports}, plant: p}
 	n.Settings = append(n.beltSettings(), "recipes.dir="+p.recipes())
 	n.Env = []string{"ASSAY_OMIT_RULE=" + p.scenario.omit, "ASSAY_CLOCK_FILE=" + n.Path(".clock")}
-	n.Attributes = &syscall.SysProcAttr{Credential: &syscall.Credential{Gid: uint32(mark)}}
+	// Linux shares the cores equally between sessions (autogroup), and each PostgreSQL backend starts one. Without a
+	// session of its own, a node that holds the write lock would get a fraction of the time of any one query.
+	n.Attributes = &syscall.SysProcAttr{Setsid: true, Credential: &syscall.Credential{Gid: uint32(mark)}}
 	n.setClock(0)
 	return n
 }
