@@ -45,20 +45,20 @@ func (t *Tx) apply(it *preparedEntry, now time.Time) error {
 // loadForUpdate reads a result that the transaction is about to change, including its judgements and dispositions. It
 // returns ErrNotFound if there is no such result.
 func (t *Tx) loadForUpdate(id inspection.ResultID) (*resultRow, error) {
-	if r := t.group.announced[id]; r != nil {
-		delete(t.group.announced, id)
-		t.stats.trackResult(r)
-		return r, nil
+	r, prefetched := t.group.announced[id]
+	delete(t.group.announced, id)
+	if !prefetched {
+		rs, err := readWithEvidence(t.ctx, t, resultByID(id))
+		if err != nil {
+			return nil, err
+		}
+		r = firstOrZero(rs)
 	}
-	rs, err := readWithEvidence(t.ctx, t, resultByID(id))
-	if err != nil {
-		return nil, err
-	}
-	if len(rs) == 0 {
+	if r == nil {
 		return nil, fmt.Errorf("result %s: %w", id, inspection.ErrNotFound)
 	}
-	t.stats.trackResult(rs[0])
-	return rs[0], nil
+	t.stats.trackResult(r)
+	return r, nil
 }
 
 // recordFrame stores a frame as a new result. If a placeholder result (a stub) already has the frame's key, the

@@ -153,14 +153,15 @@ func TestIntegrationSharedRoundTripsOfAnOvertakenBacklog(t *testing.T) {
 func TestIntegrationSharedRoundTripsOfFallbacks(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
 	frames := newParts(1, 7) // seven good parts
-	noError(t, s.Commit(t.Context(), frames))
-	var fallbacks []inspection.Entry
+	noError(t, s.Commit(t.Context(), frames[:1]))
+	var fallbacks, mixed []inspection.Entry
 	for _, e := range frames {
 		a := inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceFallback, At: time.Now()}
 		fallbacks = append(fallbacks, inspection.Entry{Key: e.Key, Announcement: &a})
+		mixed = append(mixed, e, fallbacks[len(fallbacks)-1])
 	}
 	before := roundTrips(pipeline{s.w.conn})
-	noError(t, s.Commit(t.Context(), fallbacks))
+	noError(t, s.Commit(t.Context(), mixed[1:]))
 	if got := roundTrips(pipeline{s.w.conn}) - before; got != 8 {
 		t.Errorf("got %d round trips, want 8 for any number of frames: see prefetchAnnounced", got)
 	}

@@ -16,7 +16,8 @@ import (
 type groupReads struct {
 	frames map[inspection.ResultID]*listRead[inspection.ResultID]
 	runs   map[string]*listRead[*runRow] // runs maps a serial number to the lookup of its earlier runs.
-	// announced has the results for the current series of announcements. See prefetchAnnounced.
+	// announced has the results for the current series of announcements, and nil for a frame that has no result yet.
+	// See prefetchAnnounced.
 	announced map[inspection.ResultID]*resultRow
 }
 
@@ -77,7 +78,7 @@ func (t *Tx) prefetchFrames(items []preparedEntry) {
 		session := items[i].Key
 		session.Seq = 0
 		sessions[session] = true
-		if items[i].Frame != nil {
+		if items[i].Frame != nil || items[i].Announcement != nil {
 			add(items[i].id)
 		}
 	}
@@ -280,11 +281,15 @@ func (t *Tx) prefetchAnnounced(items []preparedEntry, i int) error {
 		return nil
 	}
 	slices.Sort(ids)
-	results, err := readWithEvidence(t.ctx, t, resultsByIDs(t.Dialect(), slices.Compact(ids)))
+	ids = slices.Compact(ids)
+	results, err := readWithEvidence(t.ctx, t, resultsByIDs(t.Dialect(), ids))
 	if err != nil {
 		return err
 	}
-	t.group.announced = make(map[inspection.ResultID]*resultRow, len(results))
+	t.group.announced = make(map[inspection.ResultID]*resultRow, len(ids))
+	for _, id := range ids {
+		t.group.announced[inspection.ResultID(id)] = nil
+	}
 	var reads readBatch
 	var runs []*runRow
 	for _, r := range results {
@@ -301,4 +306,30 @@ func (t *Tx) prefetchAnnounced(items []preparedEntry, i int) error {
 
 func (it *preparedEntry) isAnnouncement() bool {
 	return it.Announcement != nil && it.Frame == nil && it.Judgement == nil
+}
+
+// announcementsLast moves the announcements of a commit to its end, where they form one series for prefetchAnnounced.
+// The outcome is the same as if the cameras had reported them a moment later. The entries of one frame keep their
+// order, and so does a commit with a gap, which concerns many frames.
+func announcementsLast(items []preparedEntry) []preparedEntry {
+	if !slices.ContainsFunc(items, func(it preparedEntry) bool { return it.isAnnouncement() }) {
+		return items
+	}
+	lastOther := map[inspection.ResultID]int{}
+	for i, it := range items {
+		if it.Gap != nil {
+			return items
+		} else if !it.isAnnouncement() {
+			lastOther[it.id] = i
+		}
+	}
+	var kept, moved []preparedEntry
+	for i, it := range items {
+		if it.isAnnouncement() && i >= lastOther[it.id] {
+			moved = append(moved, it)
+		} else {
+			kept = append(kept, it)
+		}
+	}
+	return append(kept, moved...)
 }

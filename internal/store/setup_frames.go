@@ -94,6 +94,9 @@ func (t *Tx) applyAll(items []preparedEntry, now time.Time) error {
 		}
 		items = slices.Concat(items, judgements)
 	}
+	if t.w.shared {
+		items = announcementsLast(items)
+	}
 	for i := range items {
 		if err := t.prefetchAnnounced(items, i); err != nil {
 			return err
