@@ -161,7 +161,8 @@ test('a rule needs a replay and a second person, and a viewer only looks', async
   writeFileSync(node.path('recipes', `${recipe}.yaml`), exported.replace('0.49', '0.48'))
 
   await openAs(review, node, 'ann', `products/${recipe}/revisions`)
-  await main.getByRole('link', { name: /^Draft / }).click()
+  // The list of replays also links to drafts, so look only among the open drafts.
+  await main.getByRole('table', { name: 'Drafts' }).getByRole('link').click()
   await expect(main).toContainText('The release rule needs a replay')
   const hash = new URL(page.url()).hash.slice(1)
   await review.button('Sign as author').click()
