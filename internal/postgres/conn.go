@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -194,6 +195,9 @@ func (c *Conn) flush(ctx context.Context) error {
 	c.queue = nil
 	limited, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
+	if c.pg == nil {
+		c.pg = c.shared.await(limited)
+	}
 	// A pooled connection may be dead after a server restart or failover, so allow one retry. A retry is safe only
 	// outside a transaction, and only if the first attempt cannot have committed anything.
 	retry := c.pg != nil && c.idle() && !slices.ContainsFunc(requests, func(r *request) bool {
@@ -221,9 +225,12 @@ func (c *Conn) send(ctx context.Context, requests []*request) error {
 		if err != nil {
 			return err
 		}
+		began := time.Now()
 		if c.pg, err = t.connect(ctx); err != nil {
+			c.shared.setWait(0) // During an outage, waiting for a session would only delay the error.
 			return err
 		}
+		c.shared.setWait(time.Since(began))
 	}
 	var batch pgx.Batch
 	for _, r := range requests {

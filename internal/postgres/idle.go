@@ -6,7 +6,12 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
+
+// maxSessionWait limits how long a query waits for another query's session, however slow the last connect was.
+const maxSessionWait = 250 * time.Millisecond
 
 // IdleSessions lets several connection pools share their idle database sessions. Together, the pools then keep only as
 // many sessions open as their recent peak needed. Each pool still has its own limit. The zero value is ready to use and
@@ -16,6 +21,9 @@ type IdleSessions struct {
 	// stack lists the idle sessions. The newest is reused first, so that surplus sessions stay idle and expire.
 	stack []*idleSession
 	pools int // the number of open pools
+	// wait is how long await waits for a session to become idle. It is the time that the latest connect took.
+	wait     time.Duration
+	returned syncutil.Broadcast // notified whenever a session becomes idle
 }
 
 type idleSession struct {
@@ -35,6 +43,40 @@ func (i *IdleSessions) Open(cfg Config, conns int, timeout time.Duration) *sql.D
 	// Stop database/sql from keeping idle connections. Conn.Close keeps them instead, on a stack that the pools share.
 	db.SetMaxIdleConns(-1)
 	return db
+}
+
+// setWait sets how long await waits, up to maxSessionWait. It does nothing if the receiver is nil.
+func (i *IdleSessions) setWait(d time.Duration) {
+	if i == nil {
+		return
+	}
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.wait = min(d, maxSessionWait)
+}
+
+// await is like take, but waits for a session to become idle, for as long as it last took to open a new session. Most
+// queries end sooner than that. Without the wait, a node would open a session whenever its periodic queries overlapped,
+// and they overlap most when the server is already overloaded.
+func (i *IdleSessions) await(ctx context.Context) *session {
+	if i == nil {
+		return nil
+	}
+	i.mu.Lock()
+	ctx, cancel := context.WithTimeout(ctx, i.wait)
+	i.mu.Unlock()
+	defer cancel()
+	for {
+		returned := i.returned.Next()
+		if s := i.take(); s != nil {
+			return s
+		}
+		select {
+		case <-returned:
+		case <-ctx.Done():
+			return nil
+		}
+	}
 }
 
 // take removes and returns the most recently used idle session. It returns nil if there is none, or if the receiver is
@@ -67,6 +109,7 @@ func (i *IdleSessions) put(s *session) bool {
 	idle := &idleSession{session: s}
 	idle.expiry = time.AfterFunc(idleTimeout, func() { i.expire(idle) })
 	i.stack = append(i.stack, idle)
+	i.returned.Notify()
 	return true
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/internal/datadir"
-	"github.com/assay-vision/assay/internal/postgres"
 )
 
 // roundTripTimeout is how long to wait for an answer from PostgreSQL. It is longer than the database's lock timeout.
@@ -48,7 +47,9 @@ func (s *Store) openShared(ctx context.Context) (err error) {
 			cfg.Dir,
 		)
 	}
-	s.leases = postgres.Open(cfg.Shared, 2, shortTimeout)
+	s.leases = s.sessions.Open(cfg.Shared, 2, shortTimeout)
+	// Keep one session for the leases alone, so that they are renewed even if the server accepts no more connections.
+	s.leases.SetMaxIdleConns(1)
 	s.w = newWriter(s.sessions.Open(cfg.Shared, 1, roundTripTimeout), cfg)
 	s.queryPool, err = s.newReader(ctx, s.sessions.Open(cfg.Shared, cfg.Readers, cfg.QueryTime+roundTripTimeout))
 	if err != nil {

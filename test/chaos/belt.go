@@ -73,10 +73,12 @@ func (p *plant) passCamera(ctx context.Context, l *line) *beltPart {
 	controller.request(part.number, part.serial)
 	for controller.inputs()[armedRegister] != part.number {
 		if !syncutil.Sleep(ctx, scanTime/4) || time.Since(part.requested) > inView {
+			p.log.Info("not armed", "serial", part.serial, "inputs", controller.inputs()[:firstSlot])
 			controller.withdraw(part.number)
 			return part
 		}
 	}
+	p.log.Info("armed", "serial", part.serial, "after", time.Since(part.requested), "plc_address", controller.address())
 	p.ledger.update(func() { part.triggered = true })
 	ticket, err := l.belt.camera.Send(p.ctx, inspection.Frame{
 		View: views[0],
