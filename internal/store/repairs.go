@@ -36,6 +36,9 @@ func (s *Store) Repair(ctx context.Context, r trace.Repair, lines ...string) ([]
 		if runs, err = t.runsToRepair(r, lines); err != nil {
 			return err
 		}
+		if len(runs) == 1 { // This is the usual case, and it saves two round trips under the write lock.
+			t.prefetchChanges(runs)
+		}
 		for i, run := range runs {
 			runs[i], err = runByNumber(run.n).One(t.ctx, t)
 			if err != nil { // The run was reloaded above, because an earlier iteration may have changed it.
