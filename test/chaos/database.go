@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -196,17 +197,26 @@ func firstFrame(p *plant) {
 	p.expectYes(1)
 }
 
+// addThirteenNodes starts the nodes that sixteenNodes needs besides a, b and c. They start before the line does,
+// because each start takes about 1.5 s of processor time, and the line and 16 nodes already fill two slow cores.
+func addThirteenNodes(p *plant) {
+	for i := len(p.nodes); i < 16; i++ {
+		n := p.adopt(p.AddNode(fmt.Sprint("n", i)))
+		n.start()
+		go n.pollInterlock(time.Second, p.ledger.pickRejected)
+		p.spares = append(p.spares, n)
+	}
+}
+
 // sixteenNodes checks that 16 nodes leave some of PostgreSQL's 100 connections free for admins and backups.
 func sixteenNodes(p *plant) {
 	const maxSessions = 85
-	all := p.nodes
-	for _, size := range []int{12, 16} {
-		for len(all) < size {
-			n := p.adopt(p.AddNode(fmt.Sprint("n", len(all))))
-			n.start()
-			go n.pollInterlock(time.Second, p.ledger.pickRejected)
-			all = append(all[:len(all):len(all)], n)
+	all := slices.Concat(p.nodes, p.spares)
+	for _, size := range []int{16, 12} {
+		for _, n := range all[size:] {
+			n.ShutDown()
 		}
+		all = all[:size]
 		for _, n := range all { // Make each node open database sessions, which then stay idle.
 			p.must(n.get("/v1/results?page_size=1", waitTimeout).decode(&assayv1.ListResultsResponse{}))
 		}
@@ -214,8 +224,8 @@ func sixteenNodes(p *plant) {
 		sessions := p.count("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'assayd'")
 		p.log.Info("sessions are counted", "nodes", size, "sessions", sessions)
 		p.require(sessions <= maxSessions, "%d nodes hold %d sessions, want at most %d", size, sessions, maxSessions)
+		p.expectYes(1)
 	}
-	p.expectYes(1)
 }
 
 func addPooler(p *plant) {

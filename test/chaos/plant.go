@@ -43,6 +43,7 @@ type plant struct {
 	replica *pgserver.Server
 	db      host // db identifies the original primary database in packet filter rules.
 	nodes   []*node
+	spares  []*node // spares are further nodes, which no camera is configured to use.
 	a, b, c *node
 	line    *line
 	mes     mes

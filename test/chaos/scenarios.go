@@ -47,7 +47,7 @@ var scenarios = []scenario{
 		run:     failoverStopped,
 	},
 	{name: "db-first-frame", run: firstFrame},
-	{name: "db-sixteen-nodes", run: sixteenNodes},
+	{name: "db-sixteen-nodes", prepare: addThirteenNodes, run: sixteenNodes},
 	{name: "db-pgbouncer", prepare: addPooler, run: databaseKilled},
 	{name: "power", run: powerCut},
 	{name: "no-read-on-one", run: noReadOnOneNode},

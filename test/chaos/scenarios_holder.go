@@ -87,6 +87,10 @@ func holderKilled(p *plant) {
 	p.await("node b to know the holder", func() bool {
 		return p.b.beltHolder().GetAddress() != ""
 	})
+	// Move the PLC back between two parts, as a PLC program would for a planned change. Reconnecting takes two scans,
+	// and node b must then open its connection to the holder. During a request, that would use up much of inView.
+	armed := p.line.belt.plc.inputs()[armedRegister]
+	p.await("the next trigger", func() bool { return p.line.belt.plc.inputs()[armedRegister] > armed })
 	p.line.belt.plc.use(0)
 	p.expectYes(3)
 	p.expectNoLoss(back)
