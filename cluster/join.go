@@ -205,18 +205,22 @@ func (m *Membership) pendingJoinFailures() map[string]joinFailure {
 	return left
 }
 
-func (f joinFailure) warning(address string) string {
+func (f joinFailure) warning(address string) inspection.Problem {
 	const same = "cluster.name and the keys must be the same on all nodes"
 	if f.node == "" {
-		return fmt.Sprintf("cluster.join: no node can be joined at %s: %s: start it, or correct the address; %s",
-			address, f.reason, same)
+		return inspection.Problemf("JOIN_ADDRESS_SILENT",
+			"cluster.join: no node can be joined at %s: %s: start it, or correct the address; %s",
+			address, f.reason, same).
+			With("address", address)
 	}
-	return fmt.Sprintf("node %s cannot be joined at %s: %s: start it, open that port, or if it is gone for good "+
-		"run 'assay cluster forget %[1]s'; %[4]s", f.node, address, f.reason, same)
+	return inspection.Problemf("JOIN_NODE_SILENT",
+		"node %s cannot be joined at %s: %s: start it, open that port, or if it is gone for good "+
+			"run 'assay cluster forget %[1]s'; %[4]s", f.node, address, f.reason, same).
+		With("node", f.node).With("address", address)
 }
 
 // Warnings lists the problems that keep nodes from working together, each with its remedy.
-func (m *Membership) Warnings() []string {
+func (m *Membership) Warnings() []inspection.Problem {
 	all := m.RejectionWarnings()
 	unjoined := m.pendingJoinFailures()
 	for _, address := range slices.Sorted(maps.Keys(unjoined)) {
@@ -225,12 +229,13 @@ func (m *Membership) Warnings() []string {
 	for _, peer := range m.roster.nameConflicts(m.gossipAddr.Addr()) {
 		all = append(
 			all,
-			fmt.Sprintf(
+			inspection.Problemf(
+				"NODE_NAME_TAKEN",
 				"another node, at %s, has the same name %q: give each node its own node.name, "+
 					"and a node.data_dir that was not copied",
 				peer.GRPC,
 				peer.Name,
-			),
+			).With("node", peer.Name).With("address", peer.GRPC),
 		)
 	}
 	return all

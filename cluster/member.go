@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"fmt"
 	"net"
 	"time"
 
@@ -50,21 +49,23 @@ func (m Member) peerAddress() string {
 	return net.JoinHostPort(m.PeerHost, port)
 }
 
-// incompatibility returns "" if the two nodes can work together. Otherwise it returns a message that explains the
-// problem and how to fix it. A difference in program version alone is not a problem.
-func (m Member) incompatibility(peer Member) string {
+// incompatibility returns the zero Problem if the two nodes can work together. Otherwise it returns a warning
+// that explains the problem and how to fix it. A difference in program version alone is not a problem.
+func (m Member) incompatibility(peer Member) inspection.Problem {
 	switch {
 	case peer.Protocol != m.Protocol:
-		return fmt.Sprintf(
+		return inspection.Problemf(
+			"NODE_OTHER_PROTOCOL",
 			"node %q (version %q) has protocol %d and this one %d, so they do not work together: upgrade the older one",
 			peer.Name, peer.Version, peer.Protocol, m.Protocol,
-		)
+		).With("node", peer.Name)
 	case peer.Database != m.Database && peer.Database != "" && m.Database != "":
-		return fmt.Sprintf(
+		return inspection.Problemf(
+			"NODE_OTHER_DATABASE",
 			"node %q records in another database than this one, so they do not work together: "+
 				"give all nodes the same record.url",
 			peer.Name,
-		)
+		).With("node", peer.Name)
 	}
-	return ""
+	return inspection.Problem{}
 }

@@ -227,7 +227,7 @@ func TestWarningsNameUnreachableSeed(t *testing.T) {
 		}
 	}()
 	a := startNode(t, testConfig("a", "1", lis.Addr().String()))
-	if got := a.Warnings(); len(got) != 1 || !strings.Contains(got[0], lis.Addr().String()) {
+	if got := a.Warnings(); len(got) != 1 || !strings.Contains(got[0].Text, lis.Addr().String()) {
 		t.Errorf("got %q, want the address", got)
 	}
 }
@@ -244,7 +244,7 @@ func TestWarningsOmitSeedThatJoined(t *testing.T) {
 	slow := testConfig("a", "1", address)
 	slow.ProbeInterval = time.Minute // Prevent a second join attempt during the test.
 	a := startNode(t, slow)
-	if got := a.Warnings(); len(got) != 1 || !strings.Contains(got[0], address) {
+	if got := a.Warnings(); len(got) != 1 || !strings.Contains(got[0].Text, address) {
 		t.Fatalf("got warnings %q, want the address", got)
 	}
 	late := testConfig("b", "2", a.Addr())
@@ -343,7 +343,7 @@ func TestMembersNeedSameProtocolAndDatabase(t *testing.T) {
 	startNode(t, testConfig("d", "4", a.Addr())).updateSelf(func(m *Member) { m.Protocol = 99 })
 	waitFor(t, a, "b is a member, c and d are named", func(members []Member) bool {
 		w := a.RejectionWarnings()
-		return hasNames("b")(members) && len(w) == 2 && strings.Contains(w[0], `"c" records in another database`) &&
-			strings.Contains(w[1], `"d" (version "1.2.3") has protocol 99`)
+		return hasNames("b")(members) && len(w) == 2 && strings.Contains(w[0].Text, `"c" records in another database`) &&
+			strings.Contains(w[1].Text, `"d" (version "1.2.3") has protocol 99`)
 	})
 }

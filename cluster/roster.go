@@ -98,7 +98,7 @@ func (r *roster) publish(notify bool) {
 	}
 	list := make([]Member, 0, len(r.alive))
 	for _, m := range r.alive {
-		if m.GRPC != "" && r.self.incompatibility(m.Member) == "" && latest[[2]string{m.Name, m.Store}] == m.ID {
+		if m.GRPC != "" && r.self.incompatibility(m.Member).IsZero() && latest[[2]string{m.Name, m.Store}] == m.ID {
 			list = append(list, m.Member)
 		}
 	}

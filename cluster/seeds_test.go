@@ -4,6 +4,8 @@ import (
 	"context"
 	"strings"
 	"testing"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 func TestSetNodesAddsAndRemovesSeeds(t *testing.T) {
@@ -14,7 +16,7 @@ func TestSetNodesAddsAndRemovesSeeds(t *testing.T) {
 
 	_ = b.Close(context.Background())
 	waitFor(t, a, "a names the node that is off", func([]Member) bool {
-		return strings.Contains(strings.Join(a.Warnings(), "\n"), "assay cluster forget b")
+		return strings.Contains(strings.Join(inspection.ProblemTexts(a.Warnings()), "\n"), "assay cluster forget b")
 	})
 	a.SetNodes(map[string]string{a.Addr(): "a"})
 	if got := a.Warnings(); len(got) != 0 {

@@ -4,9 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -86,20 +84,21 @@ func (r *roster) setVerified(peer Member, rejected error) (first bool) {
 
 // RejectionWarnings returns a warning for each member that this node refuses to work with. Such a member failed to
 // prove its identity, or uses a different protocol version or database.
-func (m *Membership) RejectionWarnings() (warnings []string) {
+func (m *Membership) RejectionWarnings() (warnings []inspection.Problem) {
 	m.roster.mu.Lock()
 	defer m.roster.mu.Unlock()
 	for _, peer := range m.roster.alive {
-		if why := m.roster.self.incompatibility(peer.Member); why != "" {
+		if why := m.roster.self.incompatibility(peer.Member); !why.IsZero() {
 			warnings = append(warnings, why)
 		}
 		if peer.handshakeErr != nil {
-			warnings = append(warnings, fmt.Sprintf("member %q at %q does not prove that it is a node: %v: "+
-				"if it is yours, give it a certificate for its node.name (docs/how-to/security.md); "+
-				"if not, stop it and set a new cluster.key_file",
-				peer.Name, peer.GRPC, peer.handshakeErr))
+			warnings = append(warnings, inspection.Problemf("NODE_NOT_TRUSTED",
+				"member %q at %q does not prove that it is a node: %v: "+
+					"if it is yours, give it a certificate for its node.name (docs/how-to/security.md); "+
+					"if not, stop it and set a new cluster.key_file",
+				peer.Name, peer.GRPC, peer.handshakeErr).
+				With("node", peer.Name).With("address", peer.GRPC))
 		}
 	}
-	slices.Sort(warnings)
-	return warnings
+	return inspection.SortProblems(warnings)
 }

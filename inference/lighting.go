@@ -1,10 +1,9 @@
 package inference
 
 import (
-	"fmt"
 	"maps"
 	"math/bits"
-	"slices"
+	"regexp"
 	"sync"
 	"time"
 
@@ -67,7 +66,12 @@ func (m *lightingMonitor) observe(f *inspection.Frame, deviation string, now tim
 	m.sources[source] = h
 }
 
-func (m *lightingMonitor) warnings(now time.Time) (out []string) {
+// lightingChange matches one change in the text of models.Lighting.Deviation, such as "27 % darker".
+var lightingChange = regexp.MustCompile(`(\d+) % (darker|brighter|cooler|warmer)`)
+
+// warnings returns a warning for each camera whose lighting has changed. Each direction of change is a parameter, whose
+// value is a percentage.
+func (m *lightingMonitor) warnings(now time.Time) (out []inspection.Problem) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.sources, func(_ lightingSource, h lightingHistory) bool {
@@ -81,9 +85,14 @@ func (m *lightingMonitor) warnings(now time.Time) (out []string) {
 		if s.view != "" {
 			name += ", view " + s.view
 		}
-		out = append(out, fmt.Sprintf("lighting differs at camera %s: its images are %s, which can cause false calls: "+
-			"check lamp and exposure, or add good parts in this light with assayd learn", name, h.latest))
+		warning := inspection.Problemf("LIGHT_CHANGED",
+			"lighting differs at camera %s: its images are %s, which can cause false calls: "+
+				"check lamp and exposure, or add good parts in this light with assayd learn", name, h.latest).
+			AtCamera(s.camera).With("view", s.view)
+		for _, change := range lightingChange.FindAllStringSubmatch(h.latest, -1) {
+			warning = warning.With(change[2], change[1])
+		}
+		out = append(out, warning)
 	}
-	slices.Sort(out)
-	return out
+	return inspection.SortProblems(out)
 }

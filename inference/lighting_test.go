@@ -1,11 +1,13 @@
 package inference
 
 import (
+	"maps"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
 )
 
 func TestLightingMonitorWarnsAndRecovers(t *testing.T) {
@@ -33,9 +35,22 @@ func TestLightingMonitorWarnsAndRecovers(t *testing.T) {
 		for range step.frames {
 			m.observe(&f, step.deviation, now)
 		}
-		got := strings.Join(m.warnings(now.Add(step.after)), "\n")
+		got := strings.Join(inspection.ProblemTexts(m.warnings(now.Add(step.after))), "\n")
 		if (got != "") != step.warned || step.warned && !strings.Contains(got, "l/s/a: its images are darker") {
 			t.Errorf("%s: got %q, want a warning: %v", step.name, got, step.warned)
 		}
+	}
+}
+
+func TestLightingWarningHasThePercentagesAsParameters(t *testing.T) {
+	var m lightingMonitor
+	taught := models.Lighting{Brightness: []float64{100, 100}, RedToBlue: []float64{0.5, 0.5}}
+	f := inspection.Frame{Key: inspection.FrameKey{Line: "l", Station: "s", Camera: "a"}}
+	for range lightingWindow {
+		m.observe(&f, taught.Deviation([3]float64{73, 73, 73}), time.Now())
+	}
+	want := map[string]string{"station": "l/s", "camera": "a", "view": "", "darker": "27", "warmer": "100"}
+	if got := m.warnings(time.Now()); len(got) != 1 || !maps.Equal(got[0].Params, want) {
+		t.Errorf("got %#v, want the parameters %v", got, want)
 	}
 }

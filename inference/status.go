@@ -46,7 +46,7 @@ type Status struct {
 	// Aliasing contains a warning if images were shrunk so much that the resize filter skipped pixels. Otherwise it is
 	// empty.
 	Aliasing string
-	Lighting []string // warnings about cameras whose lighting differs from the training images
+	Lighting []inspection.Problem // warnings about cameras whose lighting differs from the training images
 }
 
 // Models returns the status of every loading, loaded or failed model, sorted by name and version.

@@ -21,9 +21,9 @@ type MissingKey struct {
 	Escape string // Escape names what can pass without the key, such as "an oval or tapered part".
 }
 
-// MissingKeyWarning returns one warning for all the recommended keys that the recipe's tools lack, or "" if they lack
-// none.
-func (r *Recipe) MissingKeyWarning() string {
+// MissingKeyWarning returns one warning for all the recommended keys that the recipe's tools lack, or the zero Problem
+// if they lack none. Its parameter "missing" lists the keys, separated by commas.
+func (r *Recipe) MissingKeyWarning() Problem {
 	var keys []MissingKey
 	toolsWithout := map[MissingKey][]string{}
 	for _, name := range slices.Sorted(maps.Keys(r.Tools)) {
@@ -39,12 +39,16 @@ func (r *Recipe) MissingKeyWarning() string {
 		}
 	}
 	if len(keys) == 0 {
-		return ""
+		return Problem{}
 	}
-	var reasons []string
+	var reasons, names, allTools []string
 	for _, key := range keys {
+		names = append(names, key.Key)
+		allTools = append(allTools, toolsWithout[key]...)
 		tools := strings.Join(toolsWithout[key], ", ")
 		reasons = append(reasons, fmt.Sprintf("without %s (tool %s), %s can pass", key.Key, tools, key.Escape))
 	}
-	return strings.Join(reasons, "; ") + ": add what is missing in the product's editor"
+	slices.Sort(allTools)
+	return Problemf("TOOL_KEYS_MISSING", "%s: add what is missing in the product's editor", strings.Join(reasons, "; ")).
+		With("missing", strings.Join(names, ",")).With("tools", strings.Join(slices.Compact(allTools), ", "))
 }

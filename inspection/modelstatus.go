@@ -19,6 +19,8 @@ type RecipeStatus struct {
 	// Loading means that the recipe's model is being loaded. If neither Ready nor Loading is set, Message says why.
 	Loading bool
 	Message string // Message explains why the recipe is not ready, or why the recipe's local file is not in use.
+	// Problems contains each line of an active recipe's Message with its code.
+	Problems []Problem
 	// Revision is the recipe's stored revision. Revision.Number is 0 if the recipe comes from a local file that has not
 	// been accepted into the database yet.
 	Revision ConfigRevision

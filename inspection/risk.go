@@ -1,28 +1,24 @@
 package inspection
 
-import (
-	"fmt"
-	"slices"
-)
+import ()
 
 // RiskReporter is a Checker that can warn when its settings could let a defective part pass. A risk blocks the release
 // of a changed recipe, and appears as a warning in the node's status. It is not a parse error, because recipes that
 // earlier versions of Assay accepted must still load.
 type RiskReporter interface {
-	// Risk returns a warning if the settings could let a defective part pass, and "" otherwise. The warning includes a
-	// remedy.
-	Risk() string
+	// Risk returns a warning if the settings could let a defective part pass, and the zero Problem otherwise. The
+	// warning includes a remedy.
+	Risk() Problem
 }
 
 // Risks returns the risks that the recipe's tools report, sorted. Each begins with the name of its tool.
-func (r *Recipe) Risks() (risks []string) {
+func (r *Recipe) Risks() (risks []Problem) {
 	for name, tool := range r.Tools {
-		if reporter, ok := tool.Checker.(RiskReporter); ok && reporter.Risk() != "" {
-			risks = append(risks, fmt.Sprintf("tool %s: %s", name, reporter.Risk()))
+		if reporter, ok := tool.Checker.(RiskReporter); ok && !reporter.Risk().IsZero() {
+			risks = append(risks, reporter.Risk().Prefixed("tool "+name+": ").With("tool", name).With("recipe", r.Name))
 		}
 	}
-	slices.Sort(risks)
-	return risks
+	return SortProblems(risks)
 }
 
 // MultiValueChecker is a Checker that measures several values, any of which can fail the region.
@@ -34,7 +30,7 @@ type MultiValueChecker interface {
 // ChallengePartWarnings warns about each bad challenge part for which the recipe does not say which measurement must
 // fail. Such a part could fail for the wrong reason, such as dust, and hide that the tool misses the real defect. Assay
 // cannot guess whether the part is meant to be, say, oversized or burred.
-func (r *Recipe) ChallengePartWarnings() (warnings []string) {
+func (r *Recipe) ChallengePartWarnings() (warnings []Problem) {
 	if r.Challenge == nil {
 		return nil
 	}
@@ -45,7 +41,9 @@ func (r *Recipe) ChallengePartWarnings() (warnings []string) {
 			tool, ok := r.Tools[g.Tool].Checker.(MultiValueChecker)
 			canProve := m.Region == g.Name || m.Region == "" && len(r.ModelTools()) == 0
 			if ok && canProve && m.Bad && m.Value == "" {
-				warnings = append(warnings, fmt.Sprintf(format, m.Serial, g.Name, tool.MainValue()))
+				warnings = append(warnings, Problemf("CHALLENGE_PART_WITHOUT_VALUE",
+					format, m.Serial, g.Name, tool.MainValue()).
+					With("serial", m.Serial))
 				break
 			}
 		}

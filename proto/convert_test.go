@@ -36,6 +36,13 @@ func fill(t *rapid.T, v reflect.Value, path string) {
 	case reflect.TypeFor[inspection.ProductID]():
 		v.Set(reflect.ValueOf(rapid.MapOfN(rapid.String(), rapid.String(), 1, 3).Draw(t, path)))
 		return
+	case reflect.TypeFor[inspection.Problem]():
+		// A problem is either zero, or has a code.
+		if code := rapid.String().Draw(t, path); code != "" {
+			p := inspection.Problemf(inspection.ProblemCode(code), "%s", rapid.String().Draw(t, path))
+			v.Set(reflect.ValueOf(p.With("region", rapid.String().Draw(t, path))))
+		}
+		return
 	case reflect.TypeFor[*inspection.Buffer]():
 		return
 	case reflect.TypeFor[inspection.Verdict](),

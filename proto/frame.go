@@ -138,6 +138,7 @@ func FromAnswer(a inspection.Answer) *assayv1.Answer {
 		Judgement: FromJudgement(a.Judgement),
 		Recorded:  a.Recorded,
 		Repeated:  a.Repeated,
+		Duplicate: a.Duplicate,
 	}
 }
 
@@ -152,6 +153,7 @@ func ToAnswer(key inspection.FrameKey, a *assayv1.Answer) inspection.Answer {
 		Judgement: ToJudgement(a.GetJudgement()),
 		Recorded:  a.GetRecorded(),
 		Repeated:  a.GetRepeated(),
+		Duplicate: a.GetDuplicate(),
 	}
 }
 

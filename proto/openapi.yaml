@@ -3981,6 +3981,7 @@ paths:
           schema:
             type: string
             enum:
+              - quarter_hour
               - hour
               - day
               - lot
@@ -3989,6 +3990,7 @@ paths:
               - recipe
               - class
               - location
+              - reason
         - name: period
           in: query
           description: 'A named period to report on, as an alternative to `from` and `to`. Default: shift.'
@@ -4320,6 +4322,78 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List line events
+  /v1/lost-parts:
+    get:
+      tags:
+        - Reports
+      description: Lists the parts that the first-pass yield lacks for one reason, newest first. GetStats counts them.
+      operationId: listLostParts
+      parameters:
+        - name: reason
+          in: query
+          description: A value of StatsGroup.reason. Required.
+          schema:
+            type: string
+        - name: line
+          in: query
+          description: Required.
+          schema:
+            type: string
+        - name: station
+          in: query
+          description: station and lot are optional filters.
+          schema:
+            type: string
+        - name: lot
+          in: query
+          schema:
+            type: string
+        - name: from
+          in: query
+          description: Optional limits for the time of a part's first frame. from is inclusive, to exclusive.
+          schema:
+            type: string
+            format: date-time
+        - name: to
+          in: query
+          schema:
+            type: string
+            format: date-time
+        - name: page_size
+          in: query
+          description: 1 to 1000; 0 means 100.
+          schema:
+            type: integer
+            format: int32
+            minimum: 0
+            maximum: 1000
+        - name: page_token
+          in: query
+          description: The previous page's next_page_token.
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListLostPartsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List lost parts
   /v1/defect-change:
     get:
       tags:
@@ -4635,6 +4709,56 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Set alarm rules
+  /v1/alarms/suggestions:
+    get:
+      tags:
+        - Alarms
+      description: Reports whether not_judged and low_yield, with their default limits, would have been raised in a period. It examines the period's last 100,000 runs, and leaves out stations at which a rule turns the kind on or off.
+      operationId: suggestAlarms
+      parameters:
+        - name: line
+          in: query
+          description: Required.
+          schema:
+            type: string
+        - name: station
+          in: query
+          description: 'Empty: all.'
+          schema:
+            type: string
+        - name: from
+          in: query
+          description: Optional limits for the time of a part's first frame. from is inclusive, to exclusive.
+          schema:
+            type: string
+            format: date-time
+        - name: to
+          in: query
+          schema:
+            type: string
+            format: date-time
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/SuggestAlarmsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Suggest alarms
   /v1/keys:
     get:
       tags:
@@ -9193,6 +9317,11 @@ components:
         warning:
           type: string
           description: Lists the running nodes that were not ready for the version. They return the fallback verdict until they are ready.
+        nodesBehind:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent.
+          nullable: true
         recipes:
           type: array
           items:
@@ -9211,6 +9340,7 @@ components:
         - reason
         - revision
         - warning
+        - nodesBehind
         - recipes
     ActivationAction:
       description: |-
@@ -9506,6 +9636,9 @@ components:
           items:
             $ref: '#/components/schemas/Verdict'
           description: The latest verdicts, the newest first.
+        serialFromName:
+          type: boolean
+          description: Whether each file's name is sent as the part's serial. Present only for a watched folder without a CSV file.
       description: One camera of an agent. Its counters are reset whenever the camera is started or changed.
       required:
         - name
@@ -9535,7 +9668,7 @@ components:
           description: A UUID that stays the same from raising to clearing.
         kind:
           type: string
-          description: consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away or value_drift. Later versions may add kinds.
+          description: consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away, value_drift, not_judged or low_yield. Later versions may add kinds.
         state:
           $ref: '#/components/schemas/AlarmState'
         line:
@@ -9625,6 +9758,10 @@ components:
           type: number
           description: The alarm is raised when the disk is expected to be full within this many days.
           format: double
+        percent:
+          type: number
+          description: The alarm is raised when the first-pass yield falls below this percentage.
+          format: double
       description: Configures one kind of alarm, or turns it off. A limit of 0 selects the default. Each kind uses only some of the limits, and setting any other is an error.
       required:
         - kind
@@ -9636,6 +9773,7 @@ components:
         - radiusPx
         - duration
         - days
+        - percent
     AlarmState:
       description: Whether an alarm is active.
       enum:
@@ -10029,6 +10167,11 @@ components:
         warning:
           type: string
           description: Lists the nodes that the change has not reached. Empty if it has reached all nodes.
+        nodesBehind:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent.
+          nullable: true
         removed:
           type: boolean
           description: True if this revision removed the calibration. The fields below are then empty.
@@ -10094,6 +10237,7 @@ components:
         - by
         - at
         - warning
+        - nodesBehind
         - removed
         - sensor
         - width
@@ -10141,6 +10285,9 @@ components:
           type: string
         region:
           $ref: '#/components/schemas/PixelRect'
+        noSerial:
+          type: boolean
+          description: 'For a watched folder, which has no other setting: whether its frames are sent without the file''s name as serial.'
       description: New settings, in the units of CameraSettings. Absent ones stay as they are.
     CameraNumber:
       type: object
@@ -10683,6 +10830,11 @@ components:
         remedy:
           type: string
           description: The command to run next if the release is blocked.
+        uncheckedProblems:
+          type: array
+          items:
+            $ref: '#/components/schemas/Problem'
+          description: The entries of `unchecked`, with their codes and parameters.
       description: The result of checking a draft. The draft can be released if both objections and pending_test_sets are empty.
       required:
         - objections
@@ -10690,6 +10842,7 @@ components:
         - reports
         - unchecked
         - remedy
+        - uncheckedProblems
     CheckInterlockResponse:
       type: object
       properties:
@@ -10724,6 +10877,10 @@ components:
         defects:
           type: integer
           format: int64
+        problem:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: A machine-readable form of `detail`, whose code is finer than `refusal`, such as PART_HELD. Absent if the part may pass.
       required:
         - allowed
         - refusal
@@ -10749,6 +10906,9 @@ components:
       properties:
         edited:
           $ref: '#/components/schemas/EditedRecipe'
+        checkCameras:
+          type: boolean
+          description: Also fill in stopped_cameras, which needs a query of the recent results.
     CheckRecipeResponse:
       type: object
       properties:
@@ -10762,10 +10922,16 @@ components:
           items:
             type: string
           description: The recipe's models that have no active version yet. They must be taught or uploaded first.
-      description: The result of validating a recipe. The recipe is usable if both lists are empty.
+        stoppedCameras:
+          type: array
+          items:
+            type: string
+          description: The cameras, as LINE/STATION/CAMERA, that would pass no part with this recipe until a known part confirms them.
+      description: The result of validating a recipe. The recipe is usable if `problems` and `missing_models` are empty.
       required:
         - problems
         - missingModels
+        - stoppedCameras
     CheckUserRequest:
       type: object
       properties:
@@ -11138,9 +11304,15 @@ components:
         warning:
           type: string
           description: Lists the nodes that the change has not reached. Empty if it has reached all nodes.
+        nodesBehind:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent.
+          nullable: true
       required:
         - bindings
         - warning
+        - nodesBehind
     ConfirmedDefect:
       type: object
       properties:
@@ -12697,6 +12869,11 @@ components:
           items:
             type: string
           description: Ways in which the node is not working as configured. Each warning says what to do.
+        codedWarnings:
+          type: array
+          items:
+            $ref: '#/components/schemas/Problem'
+          description: The entries of `warnings`, each with its code and parameters.
         notes:
           type: array
           items:
@@ -12746,6 +12923,11 @@ components:
           items:
             type: string
           description: The reasons why the node is not ready, if any.
+        codedReasons:
+          type: array
+          items:
+            $ref: '#/components/schemas/Problem'
+          description: The entries of `reasons`, each with its code and parameters.
         stations:
           type: array
           items:
@@ -12776,6 +12958,7 @@ components:
         - uptime
         - ready
         - warnings
+        - codedWarnings
         - notes
         - storage
         - frames
@@ -12787,6 +12970,7 @@ components:
         - waiting
         - libraries
         - reasons
+        - codedReasons
         - stations
         - holders
         - devices
@@ -12923,6 +13107,22 @@ components:
             - $ref: '#/components/schemas/PartFindings'
           description: The part's defects and measurements. Absent until there is a verdict.
           nullable: true
+        refusal:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: The interlock's refusal, as in CheckInterlockResponse.problem. Absent unless `detail` is the interlock's text.
+        defect:
+          allOf:
+            - $ref: '#/components/schemas/Defect'
+          description: The part's worst defect, without its mask. A failed measurement contains its value and its limits.
+        threshold:
+          type: number
+          description: The threshold that the defect's score has reached, or 0 if no threshold decided.
+          format: double
+        cause:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: Why an image of the part was not judged. The code is that of Judgement.cause, or else Judgement.reason.
       description: A PLC's request to inspect one part, with its progress and outcome.
       required:
         - runId
@@ -12938,6 +13138,7 @@ components:
         - fault
         - setup
         - findings
+        - threshold
     HandshakeSlot:
       type: object
       properties:
@@ -13633,6 +13834,10 @@ components:
           type: number
           description: The probability of this frame being picked for random review, from 0 to 1. For example, at 0.01 each picked frame represents 100 frames.
           format: double
+        cause:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: Says more exactly than `reason` why the recipe could not judge all of the image, for example TOO_DARK with the parameters "value" and "limit". It is also set if a defect fails the frame nevertheless. It is absent if the recipe did not run, and in records from before version 0.3.0. `detail` contains the text.
       description: 'The outcome of one inspection of a frame: the verdict, and the findings that led to it.'
       required:
         - role
@@ -13726,6 +13931,10 @@ components:
         fault:
           type: boolean
           description: The problem is a fault of the station, and says nothing about the part's quality. For example, a camera is gone, or the newest frame could not be judged.
+        refusal:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: The interlock's refusal, as in CheckInterlockResponse.problem. Absent unless `detail` is the interlock's text.
       required:
         - ok
         - problem
@@ -13919,7 +14128,7 @@ components:
       properties:
         kind:
           type: string
-          description: release, job_order, camera or failed_check.
+          description: release, job_order, camera (changed settings), camera_fault, light (changed lighting) or failed_check.
         time:
           type: string
           format: date-time
@@ -13931,7 +14140,7 @@ components:
           type: string
         subject:
           type: string
-          description: What the event is about. For a release it is the recipe's revision or MODEL@VERSION, and for a job_order it is the lot. For a camera event it is the camera's name, and for a failed_check it is the test part's serial.
+          description: What the event is about. For a release it is the recipe's revision or MODEL@VERSION, and for a job_order it is the lot. For a failed_check it is the test part's serial, and for the other kinds it is the camera's name.
       required:
         - kind
         - time
@@ -14260,6 +14469,20 @@ components:
           description: The events, oldest first, limited to the latest 1000 of each kind.
       required:
         - events
+    ListLostPartsResponse:
+      type: object
+      properties:
+        frames:
+          type: array
+          items:
+            $ref: '#/components/schemas/Result'
+          description: 'One frame of each part: the frame that shows the reason, or else the frame with the strictest verdict.'
+        nextPageToken:
+          type: string
+          description: Empty on the last page. An earlier page may have fewer frames than page_size.
+      required:
+        - frames
+        - nextPageToken
     ListMembersResponse:
       type: object
       properties:
@@ -14272,9 +14495,15 @@ components:
           items:
             type: string
           description: Membership problems, each with its remedy, such as an unreachable address in cluster.join or a duplicate name.
+        codedWarnings:
+          type: array
+          items:
+            $ref: '#/components/schemas/Problem'
+          description: The entries of `warnings`, each with its code and parameters.
       required:
         - members
         - warnings
+        - codedWarnings
     ListModelsResponse:
       type: object
       properties:
@@ -14296,9 +14525,15 @@ components:
           items:
             type: string
           description: Problems with cluster membership, such as an unreachable address or a duplicate name. Each warning says what to do.
+        codedWarnings:
+          type: array
+          items:
+            $ref: '#/components/schemas/Problem'
+          description: The entries of `warnings`, each with its code and parameters.
       required:
         - nodes
         - warnings
+        - codedWarnings
     ListPartsResponse:
       type: object
       properties:
@@ -14343,9 +14578,15 @@ components:
           items:
             type: string
           description: Rejected files in the recipe directory, each with reason and remedy.
+        codedProblems:
+          type: array
+          items:
+            $ref: '#/components/schemas/Problem'
+          description: The entries of `problems`, each with its code and parameters.
       required:
         - recipes
         - problems
+        - codedProblems
     ListReleasesResponse:
       type: object
       properties:
@@ -14857,6 +15098,9 @@ components:
         paced:
           type: boolean
           description: Set this for a folder of sample images. The files are then sent only as fast as the node can inspect them.
+        noSerial:
+          type: boolean
+          description: Set this for a folder whose file names are not serials, for example because a code or a PLC gives the serial.
       description: The source of a new camera.
     NewDisposition:
       type: object
@@ -14949,6 +15193,11 @@ components:
           description: The id of the test run (replay) that revealed the problem, and the name of its test set. Both are empty if the problem was found in another way.
         testSet:
           type: string
+        problem:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: The code and the parameters of `text`. The code is more specific than `cause`.
+          nullable: true
       description: One reason why a proposed change may not go into production.
       required:
         - recipe
@@ -14958,6 +15207,7 @@ components:
         - count
         - report
         - testSet
+        - problem
     ObjectionCause:
       description: |-
         - `OBJECTION_CAUSE_NO_REPORT`: The recipe requires changes to be tested on stored images, and this change has not been tested.
@@ -15633,14 +15883,24 @@ components:
       properties:
         code:
           type: string
-          description: Identifies the problem. The codes for a station are SETUP, IO_MODULE, NO_CAMERA, CAMERA_FAULT, CAMERA_ADJUSTING, CAMERA_NOT_SETTABLE, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER, BACKLOG and TAKEOVER.
+          description: Identifies the problem. The codes for a station are SETUP, IO_MODULE, NO_CAMERA, CAMERA_FAULT, CAMERA_ADJUSTING, CAMERA_NOT_SETTABLE, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER, BACKLOG and TAKEOVER. Warnings, objections, reasons and refusals have further codes, and a later version may add more.
         subject:
           type: string
-          description: The camera, view or recipe that it is about. May be empty.
+          description: For a station that is not ready, the camera, view or recipe that the problem is about. May be empty.
+        params:
+          type: object
+          additionalProperties:
+            type: string
+          description: The names and numbers that a sentence about the problem needs, such as "station" and "recipe". Times are RFC 3339.
+        text:
+          type: string
+          description: The reason and the remedy in English, for a client that does not know the code. The wording may change. It is empty if a field beside the problem contains the text.
       description: A machine-readable problem, which a client can display in its own language.
       required:
         - code
         - subject
+        - params
+        - text
     Product:
       type: object
       properties:
@@ -16029,6 +16289,11 @@ components:
         message:
           type: string
           description: Explains why the recipe is not ready, or why this node is ignoring the recipe's file.
+        problems:
+          type: array
+          items:
+            $ref: '#/components/schemas/Problem'
+          description: For the active revision, the lines of `message`, each with its code and parameters.
         revision:
           allOf:
             - $ref: '#/components/schemas/Revision'
@@ -16086,6 +16351,7 @@ components:
         - references
         - ready
         - message
+        - problems
         - revision
         - reportAt
         - loading
@@ -16370,6 +16636,10 @@ components:
           allOf:
             - $ref: '#/components/schemas/Cell'
           description: The region's row and column, if the region is part of a grid.
+        cause:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: Why this region could not be judged. Absent if the cause lies in the whole image.
       description: What a tool found in one of its regions.
       required:
         - name
@@ -16489,10 +16759,16 @@ components:
           items:
             type: string
           description: Warnings about nodes that have not received the change, or were not ready to run a new model version.
+        nodesBehind:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent.
+          nullable: true
       required:
         - recipes
         - models
         - warnings
+        - nodesBehind
     ReleaseRule:
       type: object
       properties:
@@ -17323,6 +17599,11 @@ components:
         warning:
           type: string
           description: Lists the nodes that the change has not reached. Set only in the response to a change.
+        nodesBehind:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent.
+          nullable: true
       description: An immutable state of a recipe or of a section of the plant's settings. The revision with the highest number is active on all nodes.
       required:
         - name
@@ -17333,6 +17614,7 @@ components:
         - reason
         - rollback
         - warning
+        - nodesBehind
     RevokeCertificateRequest:
       type: object
       properties:
@@ -17593,6 +17875,11 @@ components:
         warning:
           type: string
           description: Names the nodes that have not got the revision.
+        nodesBehind:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent.
+          nullable: true
         draft:
           type: string
           description: The id of the new draft, if the request named a draft.
@@ -17610,6 +17897,7 @@ components:
       required:
         - revision
         - warning
+        - nodesBehind
         - draft
         - reviewShare
         - shareParts
@@ -18170,6 +18458,11 @@ components:
         warning:
           type: string
           description: Warns that a node serving this station's cameras may not have switched to setup mode yet. It is set only if the request asked for this particular station.
+        codedWarning:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: The code and parameters of `warning`. Absent if there is no warning.
+          nullable: true
         problem:
           allOf:
             - $ref: '#/components/schemas/Problem'
@@ -18189,6 +18482,7 @@ components:
         - stopped
         - handshake
         - warning
+        - codedWarning
         - problem
     StationCamera:
       type: object
@@ -18494,6 +18788,13 @@ components:
         value:
           type: string
           description: The name of the measurement that was outside its limits. It is set only when grouping by class. The classes below_limit and above_limit then get one row per region and measurement. Defects counted by Assay 0.1.0 lack these names, and get a separate row.
+        reason:
+          type: string
+          description: Why the first-pass yield lacks these parts, such as "defect:crack", "not_judged:TOO_DARK" or "late". It is set only when grouping by reason. docs/reference/statistics.md lists the reasons, and later versions may add others.
+        lost:
+          type: integer
+          description: The number of first runs that were lost for `reason`. The rows add up to the total's first_runs minus first_pass.
+          format: int64
       description: One row of a statistics report. The fields that identify the row depend on the request's `by`, and the others are absent.
       required:
         - from
@@ -18566,6 +18867,7 @@ components:
           example: "17"
         usedBytes:
           type: string
+          description: The size of the kept images and of the SQLite database.
           pattern: ^-?[0-9]+$
           example: "17"
         imageBudgetBytes:
@@ -18596,6 +18898,11 @@ components:
         sharedDatabase:
           type: boolean
           description: The results are in PostgreSQL, and not in this directory.
+        totalBytes:
+          type: string
+          description: 'The size of everything in the data directory: used_bytes, and also models, templates, the journal and the reserve. These other files are measured at most once a minute.'
+          pattern: ^-?[0-9]+$
+          example: "17"
       description: The data directory.
       required:
         - directory
@@ -18607,6 +18914,7 @@ components:
         - results
         - full
         - sharedDatabase
+        - totalBytes
     Study:
       type: object
       properties:
@@ -18807,6 +19115,16 @@ components:
         - verdict
         - image
         - by
+    SuggestAlarmsResponse:
+      type: object
+      properties:
+        rules:
+          type: array
+          items:
+            $ref: '#/components/schemas/AlarmRule'
+          description: The rules that would have raised an alarm on the line, with their limits.
+      required:
+        - rules
     SuspectRange:
       type: object
       properties:
@@ -19577,6 +19895,9 @@ components:
           type: integer
           description: The index of the bit that represents this tool in PartFindings.failed_tools, from 0 to 31.
           format: int64
+        setsSerial:
+          type: boolean
+          description: True if the tool reads the part's serial from the image.
       description: One of a recipe's checks, such as a model or a code reader. It is applied to every region that names it.
       required:
         - modelSelector
@@ -19584,6 +19905,7 @@ components:
         - classes
         - kind
         - bit
+        - setsSerial
     ToolValue:
       type: object
       properties:

@@ -54,6 +54,7 @@ func fromRegionResult(g inspection.RegionResult) *assayv1.RegionResult {
 		Values:  MapSlice(g.Values, FromValue),
 		Edges:   MapSlice(g.Edges, fromEdge),
 		Warning: g.Warning,
+		Cause:   FromProblem(g.Cause),
 		Cell:    cellOf(g.Name),
 	}
 }
@@ -79,6 +80,7 @@ func toRegionResult(m *assayv1.RegionResult) inspection.RegionResult {
 		Values:  MapSlice(m.GetValues(), ToValue),
 		Edges:   MapSlice(m.GetEdges(), toEdge),
 		Warning: m.GetWarning(),
+		Cause:   ToProblem(m.GetCause()),
 	}
 }
 

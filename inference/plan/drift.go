@@ -216,9 +216,10 @@ func (w *DriftMonitor) Report() DriftReport {
 	}
 }
 
-// Warning returns a message that describes the drift, or "" if there is none.
+// Warning returns a message that describes the drift, or "" if nobody needs to act. A model that has become faster
+// needs no action. Nor does a model that has just recovered, although Drifted stays true for another 30 s.
 func (r DriftReport) Warning() string {
-	if !r.Drifted {
+	if !r.Drifted || r.Ratio <= 1+driftTolerance {
 		return ""
 	}
 	return fmt.Sprintf("its runs take %.2f times what was measured: %s", r.Ratio, driftRemedy)

@@ -43,10 +43,10 @@ func (w *DriftMonitor) runs(during time.Duration, wide bool, took time.Duration)
 func TestDriftMonitorWarnsOnceAfterSustainedDrift(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, log, gauge := newTestMonitor()
-		expect := func(when string, drifted bool, lines int) {
+		expect := func(when string, drifted, warns bool, lines int) {
 			t.Helper()
-			if r := w.Report(); r.Drifted != drifted || drifted == (r.Warning() == "") {
-				t.Errorf("%s: got drifted %v, warning %q; want %v", when, r.Drifted, r.Warning(), drifted)
+			if r := w.Report(); r.Drifted != drifted || warns == (r.Warning() == "") {
+				t.Errorf("%s: got drifted %v, warning %q; want %v, %v", when, r.Drifted, r.Warning(), drifted, warns)
 			}
 			if n := strings.Count(log.String(), "\n"); n != lines {
 				t.Errorf("%s: got %d log lines, want %d:\n%s", when, n, lines, log)
@@ -54,32 +54,32 @@ func TestDriftMonitorWarnsOnceAfterSustainedDrift(t *testing.T) {
 		}
 		w.runs(time.Minute, false, 11*ms)
 		w.runs(time.Minute, true, 6*ms)
-		expect("as planned", false, 0)
+		expect("as planned", false, false, 0)
 		if got := value(t, gauge); got != 1 {
 			t.Errorf("as planned: the gauge says %v, want 1", got)
 		}
 		w.runs(time.Minute, false, 14*ms)
-		expect("a sixth slower", false, 0)
+		expect("a sixth slower", false, false, 0)
 		w.runs(20*time.Second, false, 18*ms)
-		expect("half slower for 20 s", false, 0)
+		expect("half slower for 20 s", false, false, 0)
 		w.runs(10*time.Second, false, 12*ms)
 		w.runs(20*time.Second, false, 18*ms)
-		expect("and again", false, 0)
+		expect("and again", false, false, 0)
 		w.runs(15*time.Second, false, 18*ms)
-		expect("half slower for 35 s", true, 1)
+		expect("half slower for 35 s", true, true, 1)
 		if got := value(t, gauge); math.Abs(got-1.5) > 0.01 {
 			t.Errorf("half slower: the gauge says %v, want 1.5", got)
 		}
 		w.runs(time.Minute, false, 20*ms)
-		expect("slower still", true, 1)
+		expect("slower still", true, true, 1)
 		w.runs(20*time.Second, false, 12*ms)
-		expect("as planned for 20 s", true, 1)
+		expect("as planned for 20 s", true, false, 1)
 		w.runs(15*time.Second, false, 12*ms)
-		expect("as planned for 35 s", false, 2)
+		expect("as planned for 35 s", false, false, 2)
 		w.runs(40*time.Second, true, 3*ms)
-		expect("twice as fast", true, 3)
+		expect("twice as fast", true, false, 3)
 		w.SetPlan(w.plan)
-		expect("profiled again", false, 3)
+		expect("profiled again", false, false, 3)
 	})
 }
 

@@ -221,16 +221,17 @@ const expiryWarningPeriod = 60 * 24 * time.Hour
 
 // Warnings returns a message for each key that has expired or will expire soon. An expired key can stop a production
 // line.
-func (reg *Registry) Warnings() (warnings []string) {
+func (reg *Registry) Warnings() (warnings []inspection.Problem) {
 	for _, k := range reg.Keys() {
 		if !k.Revoked && !k.Expires.IsZero() && time.Until(k.Expires) < expiryWarningPeriod {
 			warnings = append(
 				warnings,
-				fmt.Sprintf(
+				inspection.Problemf(
+					"KEY_EXPIRES",
 					"the key of %s (%s) expires at %s: make a new one, or revoke it with 'assay keys revoke %s'",
 					k.Name, strings.TrimSpace(string(k.Role)+" "+strings.Join(k.Lines, ", ")),
 					k.Expires.Format(time.RFC3339), k.Name,
-				),
+				).With("name", k.Name).With("until", k.Expires),
 			)
 		}
 	}

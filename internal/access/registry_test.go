@@ -116,7 +116,7 @@ func TestKeyExpires(t *testing.T) {
 		}
 		defer reg.Close()
 		key := createKey(t, reg, topCamera, time.Now().Add(time.Hour))
-		if w := reg.Warnings(); len(w) != 1 || !strings.Contains(w[0], "top") {
+		if w := reg.Warnings(); len(w) != 1 || !strings.Contains(w[0].Text, "top") {
 			t.Errorf("got warnings %q, want one about the key that expires soon", w)
 		}
 		_, valid, err := reg.IdentifyKey(key)

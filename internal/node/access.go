@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/access/certs"
@@ -100,7 +101,7 @@ func (n *Node) startAccessTasks(ctx context.Context, work *sync.WaitGroup) {
 	}
 }
 
-func (n *Node) accessWarnings() []string {
+func (n *Node) accessWarnings() []inspection.Problem {
 	if n.certs == nil {
 		return n.access.Warnings()
 	}

@@ -15,10 +15,7 @@ func (n *Node) brokerReadiness(ctx context.Context) delivery.Readiness {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // the status must be published even if the database hangs
 	defer cancel()
 	reasons, _ := n.catalog.Readiness()
-	if n.recordingStatus().DiskFailing {
-		reasons = append(reasons, "the data disk accepts no writes")
-	}
-	r := delivery.Readiness{Ready: len(reasons) == 0}
+	r := delivery.Readiness{Ready: len(reasons) == 0 && !n.recordingStatus().DiskFailing}
 	for _, at := range n.knownStations() {
 		cameras := n.cameras.ListByStation(at.line, at.name)
 		var connected time.Time

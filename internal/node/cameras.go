@@ -45,11 +45,11 @@ func (n *Node) syncClockOffsets(ctx context.Context) {
 }
 
 // cameraWarnings returns warnings about cameras and code readers that may make results unreliable.
-func (n *Node) cameraWarnings(ctx context.Context) []string {
+func (n *Node) cameraWarnings(ctx context.Context) []inspection.Problem {
 	serials, err := n.store.SerialWarnings(ctx)
 	// Do not report an unreachable database (ErrNotReady) here, because it already has its own warning.
 	if err != nil && !errors.Is(err, inspection.ErrNotReady) {
-		serials = []string{err.Error()}
+		serials = []inspection.Problem{inspection.Problemf("STATUS_INCOMPLETE", "%v", err)}
 	}
 	return slices.Concat(n.cameras.Warnings(), n.recipeMismatchWarnings(), serials)
 }

@@ -22,9 +22,9 @@ func (n *Node) supplyFor(job inspection.Job) capacity.Supply {
 	return s
 }
 
-func capacityWarnings(stations []capacity.Station) (warnings []string) {
+func capacityWarnings(stations []capacity.Station) (warnings []inspection.Problem) {
 	for _, s := range stations {
-		if w := s.Warning(); w != "" {
+		if w := s.Warning(); !w.IsZero() {
 			warnings = append(warnings, w)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/store"
 )
@@ -40,12 +41,16 @@ func (n *Node) followChallenges(ctx context.Context) {
 
 // challengeStatus returns the node's status messages about challenges. It warns of challenges that have failed or are
 // overdue, and of suspect parts that nobody has held or freed yet. A challenge that is merely due gets a note.
-func (n *Node) challengeStatus() (warnings, notes []string) {
+func (n *Node) challengeStatus() (warnings []inspection.Problem, notes []string) {
 	for _, c := range n.store.KnownChallenges(trace.ChallengeQuery{}) {
 		station := fmt.Sprintf("station %s/%s", c.Line, c.Station)
+		warn := func(p inspection.Problem) {
+			warnings = append(warnings, p.AtStation(c.Line, c.Station).With("recipe", c.Recipe))
+		}
 		if len(c.Suspects) > 0 {
-			warnings = append(warnings, fmt.Sprintf("%s: parts before a failed challenge of recipe %q are suspect: "+
-				"hold or free them with 'assay challenges'", station, c.Recipe))
+			warn(inspection.Problemf("STATION_HAS_SUSPECTS",
+				"%s: parts before a failed challenge of recipe %q are suspect: "+
+					"hold or free them with 'assay challenges'", station, c.Recipe))
 		}
 		if c.Stopped {
 			station += " is stopped"
@@ -54,9 +59,9 @@ func (n *Node) challengeStatus() (warnings, notes []string) {
 		run := "run " + strings.Join(c.Awaited, ", ")
 		switch c.Phase {
 		case trace.PhaseFailed:
-			warnings = append(warnings, text+" has failed: see 'assay challenges'")
+			warn(inspection.Problemf("STATION_CHALLENGE_FAILED", "%s has failed: see 'assay challenges'", text))
 		case trace.PhaseOverdue:
-			warnings = append(warnings, text+" is overdue: "+run)
+			warn(inspection.Problemf("STATION_CHALLENGE_OVERDUE", "%s is overdue: %s", text, run))
 		case trace.PhaseDue:
 			notes = append(notes, text+" is due: "+run)
 		case trace.PhaseGood:

@@ -209,7 +209,7 @@ func (o clusterView) Changed() <-chan struct{} {
 	return o.n.members.Changed()
 }
 
-func (o clusterView) Warnings() []string {
+func (o clusterView) Warnings() []inspection.Problem {
 	if o.n.members == nil {
 		return nil
 	}

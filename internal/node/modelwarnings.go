@@ -13,7 +13,7 @@ import (
 
 // unvalidatedModelWarnings warns about models in use that have never detected a known defect. A model with the wrong
 // input scale or label order may detect nothing, which looks like a line without defects.
-func (n *Node) unvalidatedModelWarnings(ctx context.Context) (warnings []string) {
+func (n *Node) unvalidatedModelWarnings(ctx context.Context) (warnings []inspection.Problem) {
 	confirmed := func(m inspection.ModelRef) bool {
 		_, ok := n.confirmedModels.Load(m.Digest)
 		return ok
@@ -27,12 +27,15 @@ func (n *Node) unvalidatedModelWarnings(ctx context.Context) (warnings []string)
 		return nil
 	}
 	if err != nil {
-		return []string{err.Error()}
+		return []inspection.Problem{inspection.Problemf("STATUS_INCOMPLETE", "%v", err)}
 	}
 	for _, m := range slices.DeleteFunc(unvalidated, confirmed) {
-		warnings = append(warnings, fmt.Sprintf("model %s@%s has never called a known defect: "+
-			"send a defective part and confirm its defect on the review page, "+
-			"or put such an image into the golden set of a new version (assayd golden)", m.Name, m.Version))
+		warning := inspection.Problemf("MODEL_UNVALIDATED",
+			"model %s@%s has never called a known defect: "+
+				"send a defective part and confirm its defect on the review page, "+
+				"or put such an image into the golden set of a new version (assayd golden)", m.Name, m.Version).
+			With("model", m.Name)
+		warnings = append(warnings, n.withRecipeOf(m.Name, warning))
 	}
 	return warnings
 }
@@ -58,13 +61,52 @@ func (n *Node) readConfirmedModels(ctx context.Context) error {
 
 // goldenSetWarnings warns about each model that runs on a GPU but has no good part in its golden set. The self-test
 // then cannot show that the GPU judges good parts correctly.
-func (n *Node) goldenSetWarnings() (warnings []string) {
+func (n *Node) goldenSetWarnings() (warnings []inspection.Problem) {
 	lacking := n.catalog.WithoutGoldenGoodPart()
 	for _, m := range n.engine.Models() {
 		if m.Device != "" && m.Device != inference.CPU && slices.Contains(lacking, m.Model) {
-			warnings = append(warnings, fmt.Sprintf("model %s@%s runs on %s, but its golden set has no good part: "+
-				"record one with a good part for a new version (assayd golden)", m.Model.Name, m.Model.Version, m.Device))
+			warnings = append(warnings, inspection.Problemf("MODEL_UNCHECKED_ON_DEVICE",
+				"model %s@%s runs on %s, but its golden set has no good part: "+
+					"record one with a good part for a new version (assayd golden)", m.Model.Name, m.Model.Version, m.Device).
+				With("model", m.Model.Name).With("device", m.Device))
 		}
 	}
 	return warnings
+}
+
+// runningModelWarnings returns the warnings about how the loaded models run, and about the images that they get.
+func (n *Node) runningModelWarnings() (warnings []inspection.Problem) {
+	for _, m := range n.engine.Models() {
+		name := fmt.Sprintf("model %s@%s", m.Model.Name, m.Model.Version)
+		warn := func(p inspection.Problem) { warnings = append(warnings, p.With("model", m.Model.Name)) }
+		if m.Drift != "" {
+			warn(inspection.Problemf("MODEL_SLOWER", "%s: %s", name, m.Drift))
+		}
+		for _, why := range m.RejectedVariants {
+			warn(inspection.Problemf("MODEL_VARIANT_UNUSED", "%s: %s", name, why))
+		}
+		for _, light := range m.Lighting {
+			warn(n.withRecipeOf(m.Model.Name, light.Prefixed(name+": ")))
+		}
+		if m.Aliasing != "" {
+			warn(n.withRecipeOf(m.Model.Name, inspection.Problemf("MODEL_SKIPS_PIXELS", "%s: %s", name, m.Aliasing)))
+		}
+		for _, why := range m.Fallbacks {
+			warn(inspection.Problemf("MODEL_FALLBACK", "%s runs on %s: %s", name, m.Device, why).With("device", m.Device))
+		}
+	}
+	return warnings
+}
+
+// withRecipeOf adds the first recipe that uses a model to a warning, so that the page can show the warning on that
+// product.
+func (n *Node) withRecipeOf(model string, warning inspection.Problem) inspection.Problem {
+	for _, status := range n.catalog.Recipes() {
+		for _, used := range status.Recipe.Models() {
+			if used.Name == model {
+				return warning.With("recipe", status.Recipe.Name)
+			}
+		}
+	}
+	return warning
 }

@@ -159,7 +159,7 @@ func (n *Node) retention(ctx context.Context) (images.Retention, error) {
 
 // settingsWarnings returns warnings about the settings. In a cluster, every PLC-controlled station should be listed in
 // arming.stations, or other nodes may judge its images without a request. So it also warns about any that is missing.
-func (n *Node) settingsWarnings() []string {
+func (n *Node) settingsWarnings() []inspection.Problem {
 	warnings := n.settings.Warnings()
 	if n.journal == nil {
 		return warnings
@@ -168,8 +168,10 @@ func (n *Node) settingsWarnings() []string {
 	for _, name := range n.cfg.PLC.Stations() {
 		if !slices.Contains(listed, name) {
 			listed = append(listed, name)
-			warnings = append(warnings, fmt.Sprintf("station %s has a PLC at this node, and other nodes may judge its "+
-				"images without a request: add it to the plant's arming.stations", name))
+			warnings = append(warnings, inspection.Problemf("STATION_NOT_LISTED",
+				"station %s has a PLC at this node, and other nodes may judge its "+
+					"images without a request: add it to the plant's arming.stations", name).
+				With("station", name))
 		}
 	}
 	return warnings

@@ -91,8 +91,10 @@ func (d stationDirectory) Station(ctx context.Context, line, name string) (info 
 	}
 	// The error is ignored here, because the node's status already reports database errors.
 	if nodes, _ := d.CutOffNodes(ctx, line, name); len(nodes) > 0 {
-		info.Warning = fmt.Sprintf("node %s has a camera of this station and does not reach the database, so it may "+
-			"not know of the setup mode: do not rely on that camera's outputs", strings.Join(nodes, ", "))
+		info.Warning = inspection.Problemf("SETUP_UNKNOWN_TO_NODE",
+			"node %s has a camera of this station and does not reach the database, so it may "+
+				"not know of the setup mode: do not rely on that camera's outputs", strings.Join(nodes, ", ")).
+			With("nodes", strings.Join(nodes, ", "))
 	}
 	return info, nil
 }

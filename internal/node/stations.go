@@ -2,7 +2,6 @@ package node
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -96,19 +95,20 @@ func (n *Node) stationsInUse() (all []readiness.StationStatus) {
 //
 // It looks only at orders that inherited their recipe from the previous order (RecipeKept). Other orders enforce their
 // recipe, so a mismatch there cannot let parts pass unnoticed.
-func (n *Node) recipeMismatchWarnings() (warnings []string) {
+func (n *Node) recipeMismatchWarnings() (warnings []inspection.Problem) {
 	for _, order := range n.jobs.current() {
 		if !order.RecipeKept {
 			continue
 		}
 		for _, c := range n.cameras.ListByStation(order.Line, order.Station).All() {
 			if c.Recipe != "" && c.Recipe != order.Recipe {
-				warnings = append(warnings, fmt.Sprintf("camera %s inspects by recipe %q, and the last job order that "+
-					"named one said %q: name the right recipe in the order, or clear it with an empty order",
-					c.Key.CameraName(), c.Recipe, order.Recipe))
+				warnings = append(warnings, inspection.Problemf("CAMERA_OTHER_RECIPE",
+					"camera %s inspects by recipe %q, and the last job order that "+
+						"named one said %q: name the right recipe in the order, or clear it with an empty order",
+					c.Key.CameraName(), c.Recipe, order.Recipe).
+					AtCamera(c.Key.CameraName()).With("used", c.Recipe).With("ordered", order.Recipe))
 			}
 		}
 	}
-	slices.Sort(warnings)
-	return slices.Compact(warnings)
+	return inspection.SortProblems(warnings)
 }

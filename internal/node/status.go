@@ -35,41 +35,32 @@ func (n *Node) Status(ctx context.Context) api.NodeStatus {
 	s.Notes = append(s.Notes, n.settings.Notes()...)
 	s.Warnings = append(s.Warnings, n.models.Warnings()...)
 	s.Notes = append(s.Notes, n.models.Notes()...)
-	s.Warnings = append(s.Warnings, n.served.NotReadyReasons()...)
+	for _, why := range n.served.NotReadyReasons() {
+		s.Warnings = append(s.Warnings, inspection.Problemf("SERVED_MODEL_NOT_READY", "%s", why))
+	}
 	s.Warnings = append(s.Warnings, deviceWarnings(s.Devices)...)
 	maps.Copy(s.Libraries, imaging.Versions())
-	for _, m := range n.engine.Models() {
-		if m.Drift != "" {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("model %s@%s: %s", m.Model.Name, m.Model.Version, m.Drift))
-		}
-		for _, r := range slices.Concat(m.RejectedVariants, m.Lighting) {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("model %s@%s: %s", m.Model.Name, m.Model.Version, r))
-		}
-		if m.Aliasing != "" {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("model %s@%s: %s", m.Model.Name, m.Model.Version, m.Aliasing))
-		}
-		for _, f := range m.Fallbacks {
-			s.Warnings = append(s.Warnings,
-				fmt.Sprintf("model %s@%s runs on %s: %s", m.Model.Name, m.Model.Version, m.Device, f))
-		}
-	}
+	s.Warnings = append(s.Warnings, n.runningModelWarnings()...)
 	var err error
 	var notKept string
 	// A database outage (ErrNotReady) does not make the node unready, because the journal still accepts frames.
 	if s.Storage, notKept, err = n.storageStatus(ctx); err != nil && !errors.Is(err, inspection.ErrNotReady) {
-		s.Reasons = append(s.Reasons, err.Error())
+		s.Reasons = append(s.Reasons, inspection.Problemf("DATA_UNREADABLE", "%v", err))
 	}
 	if s.Storage.Full {
 		s.Reasons = append(
 			s.Reasons,
-			"the data disk is full: nothing can be recorded, and frames are answered by their fallback; free some space",
+			inspection.Problemf("DATA_DISK_FULL",
+				"the data disk is full: nothing can be recorded, and frames are answered by their fallback; free some space"),
 		)
 	}
 	if notKept != "" {
 		s.Warnings = append(
 			s.Warnings,
-			fmt.Sprintf("no images are kept: %s free, images.min_free is %v: %s",
-				humanize.IBytes(s.Storage.Free), n.cfg.Images.MinFree, notKept),
+			inspection.Problemf("IMAGES_NOT_KEPT",
+				"no images are kept: %s free, images.min_free is %v: %s",
+				humanize.IBytes(s.Storage.Free), n.cfg.Images.MinFree, notKept).
+				With("free", humanize.IBytes(s.Storage.Free)),
 		)
 	}
 	s.Warnings = slices.Concat(s.Warnings, n.store.RestoreWarnings(ctx), n.images.Warnings())
@@ -95,7 +86,7 @@ func (n *Node) Status(ctx context.Context) api.NodeStatus {
 		s.JudgedBy = n.router.JudgedBy()
 	}
 	if why := n.cutOff.refusal(); why != "" {
-		s.Reasons = append(s.Reasons, why)
+		s.Reasons = append(s.Reasons, inspection.Problemf("NODE_LOST_DATABASE", "%s", why))
 	}
 	s.Ready = len(s.Reasons) == 0
 	return s
@@ -103,10 +94,12 @@ func (n *Node) Status(ctx context.Context) api.NodeStatus {
 
 // deviceWarnings returns a warning for each device that is not ready. The node itself stays ready, because the CPU
 // takes over.
-func deviceWarnings(devices []inspection.DeviceStatus) (warnings []string) {
+func deviceWarnings(devices []inspection.DeviceStatus) (warnings []inspection.Problem) {
 	for _, d := range devices {
 		if d.State != inspection.DeviceReady {
-			warnings = append(warnings, fmt.Sprintf("device %s is %s: %s", d.ID, d.State, d.Message))
+			warnings = append(warnings, inspection.Problemf("DEVICE_NOT_READY",
+				"device %s is %s: %s", d.ID, d.State, d.Message).
+				With("device", d.ID))
 		}
 	}
 	return warnings
@@ -146,6 +139,7 @@ func (n *Node) storageStatus(ctx context.Context) (_ api.StorageStatus, notKept 
 		DaysLeft:    st.DaysLeft,
 		Full:        st.FreeBytes < store.DiskReserve,
 	}
+	s.Total = s.Used + uint64(n.otherFiles.Bytes(ctx, s.Directory))
 	for state, amount := range st.Images {
 		s.Images[state.String()] = uint64(amount.Count)
 	}

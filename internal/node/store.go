@@ -80,7 +80,7 @@ func (l leases) Forget(ctx context.Context, name, by string) error {
 	return err
 }
 
-func (l leases) Warnings(ctx context.Context) []string {
+func (l leases) Warnings(ctx context.Context) []inspection.Problem {
 	if l.n.journal == nil {
 		return nil
 	}

@@ -172,7 +172,7 @@ func (c *fakeCatalog) setReady(ready bool) {
 
 func (*fakeCatalog) Fresh() bool { return false }
 
-func (c *fakeCatalog) Problems() []string { return []string{"y.yaml: not taken"} }
+func (c *fakeCatalog) Problems() []inspection.Problem { return problems("y.yaml: not taken") }
 
 func (*fakeCatalog) Need(string) {}
 
@@ -444,7 +444,7 @@ func (m *fakeCluster) Changed() <-chan struct{} {
 	return m.changed
 }
 
-func (m *fakeCluster) Warnings() []string { return []string{"nobody answers"} }
+func (m *fakeCluster) Warnings() []inspection.Problem { return problems("nobody answers") }
 func (m *fakeCluster) Admission(context.Context) (api.JoinSecrets, error) {
 	return api.JoinSecrets{CA: []byte("CA"), Cluster: "assay", Gossip: "127.0.0.1:7072"}, nil
 }
@@ -468,4 +468,8 @@ func (*fakeParts) Repair(context.Context, trace.Repair, ...string) ([]trace.Run,
 
 func (*fakeCluster) Connect(string) (grpc.ClientConnInterface, error) {
 	return nil, inspection.ErrNotReady
+}
+
+func problems(text string) []inspection.Problem {
+	return []inspection.Problem{{Code: "TEST", Text: text}}
 }

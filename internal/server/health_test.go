@@ -19,8 +19,8 @@ func TestNodeStatus(t *testing.T) {
 	ts.status.NodeStatus = api.NodeStatus{
 		Version:        "v1",
 		Ready:          false,
-		Reasons:        []string{"recipe cold"},
-		Warnings:       []string{"cuda fell back"},
+		Reasons:        problems("recipe cold"),
+		Warnings:       problems("cuda fell back"),
 		DeadlineMisses: 4,
 		Frames:         map[string]uint64{"pass": 3},
 		Libraries:      map[string]string{"sqlite": "3"},

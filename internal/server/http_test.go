@@ -56,13 +56,13 @@ func TestProbes(t *testing.T) {
 	if resp, body := ts.get(t, "/healthz"); resp.StatusCode != 200 || body != "ok\n" {
 		t.Errorf("healthz: got %d %q, want 200 ok", resp.StatusCode, body)
 	}
-	ts.status.Warnings = []string{"model pcb-pair: cuda is missing, it runs on cpu"}
+	ts.status.Warnings = problems("model pcb-pair: cuda is missing, it runs on cpu")
 	resp, body := ts.get(t, "/readyz")
 	want := `{"ready":true,"reasons":[],"warnings":["model pcb-pair: cuda is missing, it runs on cpu"]}` + "\n"
 	if resp.StatusCode != 200 || body != want {
 		t.Errorf("readyz: got %d %s, want 200 %s", resp.StatusCode, body, want)
 	}
-	ts.status.NodeStatus = api.NodeStatus{Reasons: []string{"recipe cold: model is loading"}}
+	ts.status.NodeStatus = api.NodeStatus{Reasons: problems("recipe cold: model is loading")}
 	resp, body = ts.get(t, "/readyz")
 	want = `{"ready":false,"reasons":["recipe cold: model is loading"],"warnings":[]}` + "\n"
 	if resp.StatusCode != 503 || body != want {

@@ -6,13 +6,19 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/server"
 )
 
 func TestLineCredentialsAreRefusedNodeWideCalls(t *testing.T) {
 	secure := startSecureServer(t)
-	secure.status.Warnings = []string{"station L3/aoi"}
+	secure.status.Warnings = []inspection.Problem{
+		inspection.Problemf("TEST", "a serial of L3"),
+		inspection.Problemf("TEST", "station L3/aoi").AtStation("L3", "aoi"),
+		inspection.Problemf("TEST", "line L9/L3").AtStation("L9/L3", "aoi"),
+		inspection.Problemf("TEST", "own lamp").AtStation("L9", "aoi"),
+	}
 	for _, role := range []access.Role{access.Engineer, access.MES} {
 		key := secure.createKey(t, access.Principal{Name: string(role), Role: role, Lines: []string{"L9"}})
 		for call, right := range secure.Calls() {
@@ -35,7 +41,7 @@ func TestLineCredentialsAreRefusedNodeWideCalls(t *testing.T) {
 			}
 		}
 		_, body := secure.request(t, "GET", "https://"+secure.HTTPAddr()+"/readyz", key, "")
-		if strings.Contains(body, "L3") {
+		if strings.Contains(body, "L3") || role == access.Engineer && !strings.Contains(body, "own lamp") {
 			t.Errorf("%s of L9 reads %s", role, body)
 		}
 	}

@@ -93,46 +93,54 @@ func (p *clusterState) formatInstant(at inspection.Instant) string {
 // instant. One example is an unreachable node.
 //
 // station is "LINE/STATION", or "" for any station. p must contain that station's camera registrations.
-func (p *clusterState) listDoubts(began inspection.Instant, station string) (doubts []string) {
-	doubt := func(j journalRow, format string, args ...any) {
+func (p *clusterState) listDoubts(began inspection.Instant, station string) (doubts []inspection.Problem) {
+	doubt := func(j journalRow, problem inspection.Problem) {
 		remedy := fmt.Sprintf("if node %s is running and connected, wait until it has shipped its journal; "+
 			"otherwise start node %[1]s, or if it is gone for good run 'assay cluster forget %[1]s'", j.node)
 		if p.isReplaced(j) {
 			remedy = fmt.Sprintf("its journal is lost; 'assay cluster forget %s' accepts that", j.node)
 		}
-		doubts = append(doubts, fmt.Sprintf(format, args...)+": "+remedy)
+		problem.Text += ": " + remedy
+		doubts = append(doubts, problem.With("node", j.node))
 	}
 	for _, j := range p.journals {
 		switch {
 		case p.inCurrentGeneration(j):
 		case j.mayHaveLost(station) && !p.isReplaced(j):
-			doubt(j, "the database lost commits, and %s passes until node %s has shipped its journal again",
-				j.describeStopped(), j.node)
+			doubt(j, inspection.Problemf("DATABASE_AWAITS_JOURNAL",
+				"the database lost commits, and %s passes until node %s has shipped its journal again",
+				j.describeStopped(), j.node))
 		case j.mayHaveLost(station) && began <= j.dataLoss:
-			doubt(j, "the database may have lost images of node %s, so parts from before %s must be measured again",
-				j.node, p.formatInstant(j.dataLoss))
+			doubt(j, inspection.Problemf("NODE_IMAGES_MISSING",
+				"the database may have lost images of node %s, so parts from before %s must be measured again",
+				j.node, p.formatInstant(j.dataLoss)))
 		case p.isStarting() && !p.isReplaced(j):
 			doubts = append(doubts,
-				fmt.Sprintf("the database has just started, and node %s is not back yet: ask again", j.node))
+				inspection.Problemf("DATABASE_RECOVERING",
+					"the database has just started, and node %s is not back yet: ask again", j.node))
 		}
 	}
 	// A database that has lost commits may have forgotten a node entirely, so the loop above would miss that node. Give
 	// such nodes one lease TTL to reconnect.
 	if p.now < p.server.dataLoss.Add(DefaultLease) && !omitted("generation") {
-		doubts = append(doubts, "the database lost commits, and the nodes are shipping them again: ask again")
+		doubts = append(doubts, inspection.Problemf("DATABASE_RECOVERING",
+			"the database lost commits, and the nodes are shipping them again: ask again"))
 	}
 	for _, r := range p.registrations {
 		switch j, camera := p.journal(r.journal), r.conn.Key.CameraName(); {
 		case p.hasLease(j):
 		case r.moved == 0:
-			doubt(j, "node %s, which has camera %s, has not reached the database since %s",
-				j.node, camera, p.formatInstant(j.renewed))
+			doubt(j, inspection.Problemf("NODE_AWAY_WITH_CAMERA",
+				"node %s, which has camera %s, has not reached the database since %s",
+				j.node, camera, p.formatInstant(j.renewed)).
+				With("camera", camera))
 		case began <= r.moved && !omitted("marks"):
-			doubt(j, "node %s may have later images of camera %s, so parts from before %s must be measured again",
-				j.node, camera, p.formatInstant(r.moved))
+			doubt(j, inspection.Problemf("NODE_IMAGES_MISSING",
+				"node %s may have later images of camera %s, so parts from before %s must be measured again",
+				j.node, camera, p.formatInstant(r.moved)))
 		}
 	}
-	return slices.Compact(doubts)
+	return slices.CompactFunc(doubts, func(a, b inspection.Problem) bool { return a.Text == b.Text })
 }
 
 // describeStopped returns a phrase for error messages, such as "no part of L1/S1". It names the stations that are
@@ -145,12 +153,12 @@ func (j journalRow) describeStopped() string {
 }
 
 // Warnings describes the cluster problems that currently prevent parts from passing, each with its remedy.
-func (j *Journal) Warnings(ctx context.Context) (warnings []string) {
+func (j *Journal) Warnings(ctx context.Context) (warnings []inspection.Problem) {
 	ctx, cancel := context.WithTimeout(ctx, shortTimeout)
 	defer cancel()
 	s := j.store
 	var p clusterState
-	var lost []string
+	var lost []inspection.Problem
 	err := s.nodePool.Snapshot(ctx, func(q Querier) error {
 		return append(p.reads(s.w.monotonic, ""), lostRecordWarningsQuery(s.Now()).allInto(&lost)).run(ctx, q)
 	})
@@ -160,7 +168,9 @@ func (j *Journal) Warnings(ctx context.Context) (warnings []string) {
 		// Put the error on one line. The database driver's error has one line per host.
 		failure := strings.Join(strings.Fields(failure.Error()), " ")
 		warnings = append(warnings,
-			fmt.Sprintf("%v; %d records wait in this node's journal", failure, j.last-j.shipped))
+			inspection.Problemf("JOURNAL_WAITS",
+				"%v; %d records wait in this node's journal", failure, j.last-j.shipped).
+				With("count", j.last-j.shipped))
 	}
 	if err != nil {
 		return warnings

@@ -139,7 +139,7 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 		began, _ := run.Order.StartTimes()
 		f.CutOffNode = interlock.Clear()
 		if doubts := nodes.listDoubts(began, stationName(run.Line, run.Station)); len(doubts) > 0 {
-			f.CutOffNode = interlock.Refuse(doubts[0])
+			f.CutOffNode = interlock.Refuse(doubts[0].Text)
 		}
 		reads = append(
 			reads,

@@ -86,15 +86,17 @@ func (record lostRecord) fact(ctx context.Context, q Querier, run *runRow) (inte
 
 // lostRecordWarningsQuery returns a query that yields warning messages for the three most recent data losses of the
 // past week.
-func lostRecordWarningsQuery(now inspection.Instant) Query[string] {
+func lostRecordWarningsQuery(now inspection.Instant) Query[inspection.Problem] {
 	var record lostRecord
 	var total int
 	columns := []Column{{"serial", &record.serial}, {"reason", &record.reason}, {"count(*) OVER ()", &total}}
-	scan := func(rows *sql.Rows) (string, error) {
+	scan := func(rows *sql.Rows) (inspection.Problem, error) {
 		const warning = "part %q needs a repair and a new measurement: %s; " +
 			"the table 'holds' lists %d such parts of the last week"
 		err := ScanColumns(rows, columns)
-		return fmt.Sprintf(warning, record.serial, record.reason, total), err
+		return inspection.Problemf("RECORDS_LOST",
+			warning, record.serial, record.reason, total).
+			With("serial", record.serial).With("count", total), err
 	}
 
 	text := "SELECT " + selectList(columns) + " FROM holds WHERE since > $1 ORDER BY since DESC LIMIT 3"

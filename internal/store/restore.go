@@ -121,7 +121,7 @@ func (s *Store) FreeParts(ctx context.Context, r trace.RestoreWaiver) error {
 
 // RestoreWarnings returns a warning if the store was restored from a backup in the last seven days, unless FreeParts
 // has since freed all parts from before the restore.
-func (s *Store) RestoreWarnings(ctx context.Context) []string {
+func (s *Store) RestoreWarnings(ctx context.Context) []inspection.Problem {
 	var at time.Time
 	var evidence string
 	err := s.nodePool.Snapshot(ctx, func(q Querier) error {
@@ -133,10 +133,13 @@ func (s *Store) RestoreWarnings(ctx context.Context) []string {
 		err == nil && s.cfg.Now().Sub(at) > restoreWarningFor:
 		return nil
 	case err != nil:
-		return []string{fmt.Sprintf("cannot read whether the store was restored: %v", err)}
+		return []inspection.Problem{inspection.Problemf("STATUS_INCOMPLETE",
+			"cannot read whether the store was restored: %v", err)}
 	}
-	return []string{fmt.Sprintf("the store was restored at %s (%s), so the interlock refuses all earlier parts: "+
-		"measure them again, or see 'assay release --help'", at.Format(time.RFC3339), evidence)}
+	return []inspection.Problem{inspection.Problemf("STORE_RESTORED",
+		"the store was restored at %s (%s), so the interlock refuses all earlier parts: "+
+			"measure them again, or see 'assay release --help'", at.Format(time.RFC3339), evidence).
+		With("at", at)}
 }
 
 // OpenedRestored reports whether this is the first start since the data directory was restored from a backup. It is

@@ -330,7 +330,7 @@ func numberRun(run *runRow, others []*runRow) {
 
 // SerialWarnings returns warnings for up to five serial numbers that were inspected suspiciously often. It looks at the
 // last hour.
-func (s *Store) SerialWarnings(ctx context.Context) (warnings []string, err error) {
+func (s *Store) SerialWarnings(ctx context.Context) (warnings []inspection.Problem, err error) {
 	from := "(SELECT serial, line, station FROM " + s.dialect().Indexed("parts", "parts_in_doubt") + `
 			WHERE serial_in_doubt = 1 AND deadline > $1 ORDER BY deadline DESC LIMIT 100) p
 		GROUP BY serial, line, station ORDER BY serial, line, station LIMIT 5`
@@ -342,7 +342,9 @@ func (s *Store) SerialWarnings(ctx context.Context) (warnings []string, err erro
 	}
 
 	for _, p := range serials {
-		warnings = append(warnings, fmt.Sprintf("%s/%s: %s", p.line, p.station, trace.SerialDoubt(p.serial)))
+		warnings = append(warnings, inspection.Problemf("SERIAL_TOO_FREQUENT",
+			"%s/%s: %s", p.line, p.station, trace.SerialDoubt(p.serial)).
+			AtStation(p.line, p.station).With("serial", p.serial))
 	}
 	return warnings, nil
 }

@@ -418,6 +418,7 @@ test.describe('as an admin', () => {
     await page.getByLabel('With the images').uncheck()
     symlinkSync('nowhere', node.path('data/unmounted'))
     const small = await download(page, link(page, 'Download backup'), node.path('small'))
+    await card(page, 'Make a backup').getByText('Technical message').click()
     await expect(card(page, 'Make a backup')).toContainText(/damaged files.*unmounted/)
     await auditConsole(review, 'jobs-backup')
     await review.navigate('system/audit')

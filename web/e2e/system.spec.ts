@@ -180,10 +180,54 @@ test('a viewer sees the state, and no control that would be refused', async ({
     status: { ...nodes[0].status, judgedBy },
   })
   const cluster = [copy('a', { a: '750', b: '250' }), copy('b', { b: '40' }), { name: 'c' }]
-  await mockJson(page, '**/v1/nodes', { nodes: cluster, warnings: [] })
+  await mockJson(page, '**/v1/nodes', { nodes: cluster, codedWarnings: [] })
   await expect(page.getByRole('row', { name: 'a 750 (75 %) 250 (25 %)' })).toBeVisible()
   await expect(review.section('c')).toContainText('Not running')
   await auditConsole(review, 'system-nodes', { quick: true })
+})
+
+test('a warning is shown once, at its subject, and leads to its remedy', async ({
+  node,
+  page,
+  review,
+  wordingFaults,
+}) => {
+  await openAs('erik', review, node, '')
+  await review.navigate('system/nodes')
+  const failing = page.locator('li:has(> [data-problem=CONSUMER_FAILING])')
+  await expect(failing).toContainText('Sending to mes has failed since 20')
+  await failing.getByText('Technical message').click()
+  await expect(failing).toContainText('connection refused')
+
+  const listed: ListNodesResponse = await (await page.request.get(`${node.url}v1/nodes`)).json()
+  const { stations } = await (await page.request.get(`${node.url}v1/stations`)).json()
+  const station = `${stations[0].line}/${stations[0].station}`
+  const warn = (code: string, params: Record<string, string>, text: string) =>
+    listed.nodes[0].status!.codedWarnings.push({ code, params, text, subject: '' })
+  warn('LIGHT_CHANGED', { station, camera: 'top', darker: '27' }, 'one model')
+  warn('LIGHT_CHANGED', { station, camera: 'top', darker: '26' }, 'another model')
+  warn('THRESHOLDS_STALE', { recipe }, 'stale')
+  await page.route('**/v1/nodes', (route) => route.fulfill({ json: listed }))
+  const light = page.locator('[data-problem=LIGHT_CHANGED]:visible')
+  const stale = page.locator('[data-problem=THRESHOLDS_STALE]:visible')
+  await page.getByText('Warnings that are shown on a station or product').click()
+  await expect(light).toHaveCount(1)
+  await auditConsole(review, 'system-warnings')
+  await light.locator('+ a').click()
+  await expect(page.locator('.station-page').locator(light)).toContainText('27 % darker')
+  await expect(stale).toHaveCount(0)
+  await review.screenshot('station-warning')
+  await review.navigate(`products/${recipe}/revisions`)
+  await expect(stale).toHaveCount(1)
+  await expect(light).toHaveCount(0)
+  expect(wordingFaults).toEqual([])
+
+  // A newer node's code falls back to its text. This also proves that the tests notice a command.
+  warn('NEWER', {}, "run 'assay mend'")
+  await review.navigate('system/nodes')
+  await expect(page.getByText("run 'assay mend'")).toBeVisible()
+  await expect.poll(() => wordingFaults.join()).toContain('a shell command')
+  wordingFaults.length = 0
 })
 
 test('fifty alarms take one row', async ({ node, page, review }) => {

@@ -1522,6 +1522,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/lost-parts": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List lost parts
+         * @description Lists the parts that the first-pass yield lacks for one reason, newest first. GetStats counts them.
+         */
+        get: operations["listLostParts"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/defect-change": {
         parameters: {
             query?: never;
@@ -1660,6 +1680,26 @@ export interface paths {
          * @description Replaces the alarm rules in the plant's settings. Returns ABORTED if base is not the active revision.
          */
         post: operations["setAlarmRules"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/alarms/suggestions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Suggest alarms
+         * @description Reports whether not_judged and low_yield, with their default limits, would have been raised in a period. It examines the period's last 100,000 runs, and leaves out stations at which a rule turns the kind on or off.
+         */
+        get: operations["suggestAlarms"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -3622,6 +3662,8 @@ export interface components {
             revision: number;
             /** @description Lists the running nodes that were not ready for the version. They return the fallback verdict until they are ready. */
             warning: string;
+            /** @description The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent. */
+            nodesBehind: components["schemas"]["Problem"] | null;
             /** @description The recipes that were changed in the same step, for example to set the thresholds for a retrained model. */
             recipes: string[];
         };
@@ -3797,12 +3839,14 @@ export interface components {
             lost: string;
             /** @description The latest verdicts, the newest first. */
             recent: components["schemas"]["Verdict"][];
+            /** @description Whether each file's name is sent as the part's serial. Present only for a watched folder without a CSV file. */
+            serialFromName?: boolean;
         };
         /** @description An alarm, as it was when it was raised or cleared. */
         Alarm: {
             /** @description A UUID that stays the same from raising to clearing. */
             id: string;
-            /** @description consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away or value_drift. Later versions may add kinds. */
+            /** @description consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away, value_drift, not_judged or low_yield. Later versions may add kinds. */
             kind: string;
             state: components["schemas"]["AlarmState"];
             /** @description The affected line and station. Both are empty for disk_space and consumer_failing alarms, which concern all stations. */
@@ -3868,6 +3912,11 @@ export interface components {
              * @description The alarm is raised when the disk is expected to be full within this many days.
              */
             days: number;
+            /**
+             * Format: double
+             * @description The alarm is raised when the first-pass yield falls below this percentage.
+             */
+            percent: number;
         };
         /**
          * @description Whether an alarm is active.
@@ -4108,6 +4157,8 @@ export interface components {
             at: string | null;
             /** @description Lists the nodes that the change has not reached. Empty if it has reached all nodes. */
             warning: string;
+            /** @description The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent. */
+            nodesBehind: components["schemas"]["Problem"] | null;
             /** @description True if this revision removed the calibration. The fields below are then empty. */
             removed: boolean;
             /** @description The calibration applies only to frames with these sensor settings and this size in pixels. */
@@ -4179,6 +4230,8 @@ export interface components {
             rate?: number;
             trigger?: string;
             region?: components["schemas"]["PixelRect"];
+            /** @description For a watched folder, which has no other setting: whether its frames are sent without the file's name as serial. */
+            noSerial?: boolean;
         };
         /** @description A numeric feature of a camera. */
         CameraNumber: {
@@ -4476,6 +4529,8 @@ export interface components {
             unchecked: string[];
             /** @description The command to run next if the release is blocked. */
             remedy: string;
+            /** @description The entries of `unchecked`, with their codes and parameters. */
+            uncheckedProblems: components["schemas"]["Problem"][];
         };
         CheckInterlockResponse: {
             /** @description The part may pass only if this is true. */
@@ -4497,6 +4552,8 @@ export interface components {
             findings: components["schemas"]["PartFindings"] | null;
             /** Format: int64 */
             defects: number;
+            /** @description A machine-readable form of `detail`, whose code is finer than `refusal`, such as PART_HELD. Absent if the part may pass. */
+            problem?: components["schemas"]["Problem"];
         };
         CheckRecipeForm: {
             request?: components["schemas"]["CheckRecipeRequest"];
@@ -4505,13 +4562,17 @@ export interface components {
         };
         CheckRecipeRequest: {
             edited?: components["schemas"]["EditedRecipe"];
+            /** @description Also fill in stopped_cameras, which needs a query of the recent results. */
+            checkCameras?: boolean;
         };
-        /** @description The result of validating a recipe. The recipe is usable if both lists are empty. */
+        /** @description The result of validating a recipe. The recipe is usable if `problems` and `missing_models` are empty. */
         CheckRecipeResponse: {
             /** @description The problems, sorted by line number. */
             problems: components["schemas"]["RecipeProblem"][];
             /** @description The recipe's models that have no active version yet. They must be taught or uploaded first. */
             missingModels: string[];
+            /** @description The cameras, as LINE/STATION/CAMERA, that would pass no part with this recipe until a known part confirms them. */
+            stoppedCameras: string[];
         };
         CheckUserRequest: {
             /** @description The name of an account or a key. */
@@ -4727,6 +4788,8 @@ export interface components {
             bindings: components["schemas"]["Binding"][];
             /** @description Lists the nodes that the change has not reached. Empty if it has reached all nodes. */
             warning: string;
+            /** @description The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent. */
+            nodesBehind: components["schemas"]["Problem"] | null;
         };
         ConfirmedDefect: {
             /** @description The id of its result. */
@@ -5538,6 +5601,8 @@ export interface components {
             ready: boolean;
             /** @description Ways in which the node is not working as configured. Each warning says what to do. */
             warnings: string[];
+            /** @description The entries of `warnings`, each with its code and parameters. */
+            codedWarnings: components["schemas"]["Problem"][];
             /** @description Informational messages, for example that a file contains an outdated revision. */
             notes: string[];
             storage: components["schemas"]["Storage"] | null;
@@ -5565,6 +5630,8 @@ export interface components {
             };
             /** @description The reasons why the node is not ready, if any. */
             reasons: string[];
+            /** @description The entries of `reasons`, each with its code and parameters. */
+            codedReasons: components["schemas"]["Problem"][];
             /** @description The status of each station in use, sorted by line and name. A stopped station does not affect the node's `ready` field. */
             stations: components["schemas"]["StationStatus"][];
             /** @description Says which node of the cluster runs each PLC-controlled station. The list is sorted by line and station. */
@@ -5645,6 +5712,17 @@ export interface components {
             setup: boolean;
             /** @description The part's defects and measurements. Absent until there is a verdict. */
             findings: components["schemas"]["PartFindings"] | null;
+            /** @description The interlock's refusal, as in CheckInterlockResponse.problem. Absent unless `detail` is the interlock's text. */
+            refusal?: components["schemas"]["Problem"];
+            /** @description The part's worst defect, without its mask. A failed measurement contains its value and its limits. */
+            defect?: components["schemas"]["Defect"];
+            /**
+             * Format: double
+             * @description The threshold that the defect's score has reached, or 0 if no threshold decided.
+             */
+            threshold: number;
+            /** @description Why an image of the part was not judged. The code is that of Judgement.cause, or else Judgement.reason. */
+            cause?: components["schemas"]["Problem"];
         };
         /** @description One inspection request and its answer. Before letting a part pass, check that `number` and `serial` match the request, and that `ok` is true. */
         HandshakeSlot: {
@@ -6061,6 +6139,8 @@ export interface components {
              * @description The probability of this frame being picked for random review, from 0 to 1. For example, at 0.01 each picked frame represents 100 frames.
              */
             spotCheckChance: number;
+            /** @description Says more exactly than `reason` why the recipe could not judge all of the image, for example TOO_DARK with the parameters "value" and "limit". It is also set if a defect fails the frame nevertheless. It is absent if the recipe did not run, and in records from before version 0.3.0. `detail` contains the text. */
+            cause?: components["schemas"]["Problem"];
         };
         /** @description Key describes the holder and scope of an API key. */
         Key: {
@@ -6098,6 +6178,8 @@ export interface components {
             frame: components["schemas"]["Result"] | null;
             /** @description The problem is a fault of the station, and says nothing about the part's quality. For example, a camera is gone, or the newest frame could not be judged. */
             fault: boolean;
+            /** @description The interlock's refusal, as in CheckInterlockResponse.problem. Absent unless `detail` is the interlock's text. */
+            refusal?: components["schemas"]["Problem"];
         };
         LearnRequest: {
             /** @description The requester's name. With a credential, its name is recorded instead. */
@@ -6204,14 +6286,14 @@ export interface components {
             inReview: number;
         };
         LineEvent: {
-            /** @description release, job_order, camera or failed_check. */
+            /** @description release, job_order, camera (changed settings), camera_fault, light (changed lighting) or failed_check. */
             kind: string;
             /** Format: date-time */
             time: string | null;
             /** @description The affected station. It is empty for a release, which affects every station that uses the recipe. */
             station: string;
             recipe: string;
-            /** @description What the event is about. For a release it is the recipe's revision or MODEL@VERSION, and for a job_order it is the lot. For a camera event it is the camera's name, and for a failed_check it is the test part's serial. */
+            /** @description What the event is about. For a release it is the recipe's revision or MODEL@VERSION, and for a job_order it is the lot. For a failed_check it is the test part's serial, and for the other kinds it is the camera's name. */
             subject: string;
         };
         /** @description The error rates of a recipe's active revision and model, measured on recent production frames. */
@@ -6346,10 +6428,18 @@ export interface components {
             /** @description The events, oldest first, limited to the latest 1000 of each kind. */
             events: components["schemas"]["LineEvent"][];
         };
+        ListLostPartsResponse: {
+            /** @description One frame of each part: the frame that shows the reason, or else the frame with the strictest verdict. */
+            frames: components["schemas"]["Result"][];
+            /** @description Empty on the last page. An earlier page may have fewer frames than page_size. */
+            nextPageToken: string;
+        };
         ListMembersResponse: {
             members: components["schemas"]["Member"][];
             /** @description Membership problems, each with its remedy, such as an unreachable address in cluster.join or a duplicate name. */
             warnings: string[];
+            /** @description The entries of `warnings`, each with its code and parameters. */
+            codedWarnings: components["schemas"]["Problem"][];
         };
         ListModelsResponse: {
             models: components["schemas"]["Model"][];
@@ -6358,6 +6448,8 @@ export interface components {
             nodes: components["schemas"]["NodeReport"][];
             /** @description Problems with cluster membership, such as an unreachable address or a duplicate name. Each warning says what to do. */
             warnings: string[];
+            /** @description The entries of `warnings`, each with its code and parameters. */
+            codedWarnings: components["schemas"]["Problem"][];
         };
         ListPartsResponse: {
             parts: components["schemas"]["Part"][];
@@ -6375,6 +6467,8 @@ export interface components {
             recipes: components["schemas"]["Recipe"][];
             /** @description Rejected files in the recipe directory, each with reason and remedy. */
             problems: string[];
+            /** @description The entries of `problems`, each with its code and parameters. */
+            codedProblems: components["schemas"]["Problem"][];
         };
         ListReleasesResponse: {
             /** @description The latest first. */
@@ -6639,6 +6733,8 @@ export interface components {
             view?: string;
             /** @description Set this for a folder of sample images. The files are then sent only as fast as the node can inspect them. */
             paced?: boolean;
+            /** @description Set this for a folder whose file names are not serials, for example because a code or a PLC gives the serial. */
+            noSerial?: boolean;
         };
         /** @description An operator's decision that is to be recorded. */
         NewDisposition: {
@@ -6697,6 +6793,8 @@ export interface components {
             /** @description The id of the test run (replay) that revealed the problem, and the name of its test set. Both are empty if the problem was found in another way. */
             report: string;
             testSet: string;
+            /** @description The code and the parameters of `text`. The code is more specific than `cause`. */
+            problem: components["schemas"]["Problem"] | null;
         };
         /**
          * @description - `OBJECTION_CAUSE_NO_REPORT`: The recipe requires changes to be tested on stored images, and this change has not been tested.
@@ -7091,10 +7189,16 @@ export interface components {
         };
         /** @description A machine-readable problem, which a client can display in its own language. */
         Problem: {
-            /** @description Identifies the problem. The codes for a station are SETUP, IO_MODULE, NO_CAMERA, CAMERA_FAULT, CAMERA_ADJUSTING, CAMERA_NOT_SETTABLE, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER, BACKLOG and TAKEOVER. */
+            /** @description Identifies the problem. The codes for a station are SETUP, IO_MODULE, NO_CAMERA, CAMERA_FAULT, CAMERA_ADJUSTING, CAMERA_NOT_SETTABLE, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER, BACKLOG and TAKEOVER. Warnings, objections, reasons and refusals have further codes, and a later version may add more. */
             code: string;
-            /** @description The camera, view or recipe that it is about. May be empty. */
+            /** @description For a station that is not ready, the camera, view or recipe that the problem is about. May be empty. */
             subject: string;
+            /** @description The names and numbers that a sentence about the problem needs, such as "station" and "recipe". Times are RFC 3339. */
+            params: {
+                [key: string]: string;
+            };
+            /** @description The reason and the remedy in English, for a client that does not know the code. The wording may change. It is empty if a field beside the problem contains the text. */
+            text: string;
         };
         Product: {
             /** @description The active version. */
@@ -7302,6 +7406,8 @@ export interface components {
             ready: boolean;
             /** @description Explains why the recipe is not ready, or why this node is ignoring the recipe's file. */
             message: string;
+            /** @description For the active revision, the lines of `message`, each with its code and parameters. */
+            problems: components["schemas"]["Problem"][];
             /** @description Who made the revision, when and why. Absent if the recipe exists only as a local file, and has not been accepted as a revision. */
             revision: components["schemas"]["Revision"] | null;
             /**
@@ -7507,6 +7613,8 @@ export interface components {
             warning: string;
             /** @description The region's row and column, if the region is part of a grid. */
             cell?: components["schemas"]["Cell"];
+            /** @description Why this region could not be judged. Absent if the cause lies in the whole image. */
+            cause?: components["schemas"]["Problem"];
         };
         /** @description Shows the recipe's author what a tool found in one region of a test image. */
         RegionSketch: {
@@ -7562,6 +7670,8 @@ export interface components {
             models: components["schemas"]["ModelRef"][];
             /** @description Warnings about nodes that have not received the change, or were not ready to run a new model version. */
             warnings: string[];
+            /** @description The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent. */
+            nodesBehind: components["schemas"]["Problem"] | null;
         };
         /** @description The conditions that a change must meet before it goes into production. They come from the `release` section of a recipe. */
         ReleaseRule: {
@@ -8021,6 +8131,8 @@ export interface components {
             rollback: boolean;
             /** @description Lists the nodes that the change has not reached. Set only in the response to a change. */
             warning: string;
+            /** @description The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent. */
+            nodesBehind: components["schemas"]["Problem"] | null;
         };
         RevokeCertificateRequest: {
             /** @description The serial number of the certificate to revoke. Alternatively, give a name to revoke all certificates with that name. */
@@ -8185,6 +8297,8 @@ export interface components {
             revision: number;
             /** @description Names the nodes that have not got the revision. */
             warning: string;
+            /** @description The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent. */
+            nodesBehind: components["schemas"]["Problem"] | null;
             /** @description The id of the new draft, if the request named a draft. */
             draft: string;
             /**
@@ -8532,6 +8646,8 @@ export interface components {
             handshake: components["schemas"]["Handshake"] | null;
             /** @description Warns that a node serving this station's cameras may not have switched to setup mode yet. It is set only if the request asked for this particular station. */
             warning: string;
+            /** @description The code and parameters of `warning`. Absent if there is no warning. */
+            codedWarning: components["schemas"]["Problem"] | null;
             /** @description A machine-readable form of `reason`. Absent if there is no problem. */
             problem: components["schemas"]["Problem"] | null;
         };
@@ -8733,6 +8849,13 @@ export interface components {
             region?: string;
             /** @description The name of the measurement that was outside its limits. It is set only when grouping by class. The classes below_limit and above_limit then get one row per region and measurement. Defects counted by Assay 0.1.0 lack these names, and get a separate row. */
             value?: string;
+            /** @description Why the first-pass yield lacks these parts, such as "defect:crack", "not_judged:TOO_DARK" or "late". It is set only when grouping by reason. docs/reference/statistics.md lists the reasons, and later versions may add others. */
+            reason?: string;
+            /**
+             * Format: int64
+             * @description The number of first runs that were lost for `reason`. The rows add up to the total's first_runs minus first_pass.
+             */
+            lost?: number;
         };
         /** @description Production statistics for a time range. Over HTTP, times are given in the plant's time zone. */
         StatsReport: {
@@ -8761,7 +8884,10 @@ export interface components {
             directory: string;
             /** @example 17 */
             freeBytes: string;
-            /** @example 17 */
+            /**
+             * @description The size of the kept images and of the SQLite database.
+             * @example 17
+             */
             usedBytes: string;
             /**
              * @description The maximum disk space for stored images, in bytes.
@@ -8785,6 +8911,11 @@ export interface components {
             full: boolean;
             /** @description The results are in PostgreSQL, and not in this directory. */
             sharedDatabase: boolean;
+            /**
+             * @description The size of everything in the data directory: used_bytes, and also models, templates, the journal and the reserve. These other files are measured at most once a minute.
+             * @example 17
+             */
+            totalBytes: string;
         };
         Study: {
             id: string;
@@ -8892,6 +9023,10 @@ export interface components {
             verdict: components["schemas"]["Verdict"];
             image: components["schemas"]["ImageInfo"] | null;
             by: string;
+        };
+        SuggestAlarmsResponse: {
+            /** @description The rules that would have raised an alarm on the line, with their limits. */
+            rules: components["schemas"]["AlarmRule"][];
         };
         /** @description A period in which a station may have misjudged parts. It runs from a successful test with known parts to a failed one. The interlock refuses all parts from this period. To resolve that, either free them, or put them on hold with a containment that covers the station and the whole period. */
         SuspectRange: {
@@ -9348,6 +9483,8 @@ export interface components {
              * @description The index of the bit that represents this tool in PartFindings.failed_tools, from 0 to 31.
              */
             bit: number;
+            /** @description True if the tool reads the part's serial from the image. */
+            setsSerial: boolean;
         };
         /** @description A value that a tool measured or read. It is either a number with a unit and limits, or a text. A number outside its limits is also reported as a defect, with the class below_limit or above_limit. */
         ToolValue: {
@@ -9948,6 +10085,7 @@ export type ListDraftsResponse = components['schemas']['ListDraftsResponse'];
 export type ListHoldersResponse = components['schemas']['ListHoldersResponse'];
 export type ListKeysResponse = components['schemas']['ListKeysResponse'];
 export type ListLineEventsResponse = components['schemas']['ListLineEventsResponse'];
+export type ListLostPartsResponse = components['schemas']['ListLostPartsResponse'];
 export type ListMembersResponse = components['schemas']['ListMembersResponse'];
 export type ListModelsResponse = components['schemas']['ListModelsResponse'];
 export type ListNodesResponse = components['schemas']['ListNodesResponse'];
@@ -10141,6 +10279,7 @@ export type StudyPlan = components['schemas']['StudyPlan'];
 export type StudyRating = components['schemas']['StudyRating'];
 export type StudyReport = components['schemas']['StudyReport'];
 export type StudySample = components['schemas']['StudySample'];
+export type SuggestAlarmsResponse = components['schemas']['SuggestAlarmsResponse'];
 export type SuspectRange = components['schemas']['SuspectRange'];
 export type TaughtImageResponse = components['schemas']['TaughtImageResponse'];
 export type TeachCollectionRequest = components['schemas']['TeachCollectionRequest'];
@@ -13303,7 +13442,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The dimension by which to group the figures, such as station or recipe. If empty, only the total is returned. */
-                by?: "hour" | "day" | "lot" | "line" | "station" | "recipe" | "class" | "location";
+                by?: "quarter_hour" | "hour" | "day" | "lot" | "line" | "station" | "recipe" | "class" | "location" | "reason";
                 /** @description A named period to report on, as an alternative to `from` and `to`. Default: shift. */
                 period?: "shift" | "day" | "week" | "last_shift" | "last_day" | "last_week";
                 /** @description A time within the period. Default: now. */
@@ -13465,6 +13604,48 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["ListLineEventsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    listLostParts: {
+        parameters: {
+            query?: {
+                /** @description A value of StatsGroup.reason. Required. */
+                reason?: string;
+                /** @description Required. */
+                line?: string;
+                /** @description station and lot are optional filters. */
+                station?: string;
+                lot?: string;
+                /** @description Optional limits for the time of a part's first frame. from is inclusive, to exclusive. */
+                from?: string;
+                to?: string;
+                /** @description 1 to 1000; 0 means 100. */
+                page_size?: number;
+                /** @description The previous page's next_page_token. */
+                page_token?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListLostPartsResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];
@@ -13730,6 +13911,41 @@ export interface operations {
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
             507: components["responses"]["DiskFull"];
+        };
+    };
+    suggestAlarms: {
+        parameters: {
+            query?: {
+                /** @description Required. */
+                line?: string;
+                /** @description Empty: all. */
+                station?: string;
+                /** @description Optional limits for the time of a part's first frame. from is inclusive, to exclusive. */
+                from?: string;
+                to?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SuggestAlarmsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
         };
     };
     listKeys: {

@@ -180,12 +180,13 @@ func parseGrey(s recipe.Settings, bright bool) levels {
 }
 
 // Risk implements inspection.RiskReporter.
-func (c checker) Risk() string {
+func (c checker) Risk() inspection.Problem {
 	if c.threshold != 0 || c.grey != anyGrey || c.tones != nil {
-		return ""
+		return inspection.Problem{}
 	}
-	return "its automatic threshold can count an empty pocket as an object: " +
-		"add the objects' grey levels as grey: [low, high], which the product's page takes from the template"
+	return inspection.Problemf("RISK_EMPTY_POCKET",
+		"its automatic threshold can count an empty pocket as an object: "+
+			"add the objects' grey levels as grey: [low, high], which the product's page takes from the template")
 }
 
 // blob is an object, or something else that stands out from the background.
@@ -218,7 +219,7 @@ const (
 // census lists the blobs found in a region, excluding dust.
 type census struct {
 	objects, unknown []blob
-	refusal          string // refusal says why the frame cannot be judged, or is empty.
+	refusal          inspection.Problem // refusal says why the frame cannot be judged, or is empty.
 }
 
 func (checker) Load(inspection.NetworkRuntime) error { return nil }
@@ -234,7 +235,8 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 		return census{refusal: noise.Refusal}, nil
 	}
 	if frame.Channels == 1 && !c.colour.isNeutral() {
-		return census{refusal: "the frame has no colour: set the camera to a colour format, or write colour: any"}, nil
+		return census{refusal: inspection.Problemf("NO_COLOUR",
+			"the frame has no colour: set the camera to a colour format, or write colour: any")}, nil
 	}
 	var found census
 	input := &inspection.SavedCrop{Of: crop.Region(), Luma: grey, Pixels: frame, Pose: pose}
@@ -317,8 +319,8 @@ func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	if !ran {
 		return r
 	}
-	if found.refusal != "" {
-		return inspection.ToolResult{Undetermined: found.refusal}
+	if !found.refusal.IsZero() {
+		return inspection.Refused(found.refusal)
 	}
 	r.Values = []inspection.Value{{Name: "count", Number: new(float64(len(found.objects))), Min: c.min, Max: c.max}}
 	if len(found.objects) > 0 {

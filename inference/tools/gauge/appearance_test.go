@@ -49,7 +49,7 @@ func TestProposedGaugeNoticesAnotherFeatureOfTheSameSize(t *testing.T) {
 				inLight(test.good, gain).Judge(t, sceneRegion, tool).Want(t, inspection.Pass, "")
 			}
 			test.bad.Judge(t, sceneRegion, tool).Want(t, inspection.Review, test.want)
-			if warning := tooltest.Recipe(t, tool).MissingKeyWarning(); warning != "" {
+			if warning := tooltest.Recipe(t, tool).MissingKeyWarning().Text; warning != "" {
 				t.Errorf("the proposal has the warning %q", warning)
 			}
 		})
@@ -59,7 +59,7 @@ func TestProposedGaugeNoticesAnotherFeatureOfTheSameSize(t *testing.T) {
 func TestMissingKeysWarnUnlessTheyAreDeclined(t *testing.T) {
 	for measure, key := range map[string]string{width: "two_point_px", largestWidth: "thread"} {
 		for more, want := range map[string]bool{"": true, ", " + key + ": none": false} {
-			warning := tooltest.Recipe(t, inPx(measure, 9, "object: dark"+more)).MissingKeyWarning()
+			warning := tooltest.Recipe(t, inPx(measure, 9, "object: dark"+more)).MissingKeyWarning().Text
 			if strings.Contains(warning, key) != want || !strings.Contains(warning, "grey_inside") {
 				t.Errorf("%s%s: got the warning %q", measure, more, warning)
 			}

@@ -55,12 +55,13 @@ var _ inspection.RiskReporter = (*checker)(nil)
 
 // Risk implements inspection.RiskReporter. It warns if a distance or angle is measured without a direction, because the
 // part's mirror image would give the same reading and pass.
-func (c *checker) Risk() string {
+func (c *checker) Risk() inspection.Problem {
 	if !c.hasBoxes() || c.side != 0 || c.isSymmetric() || c.boxesFixSide() {
-		return ""
+		return inspection.Problem{}
 	}
-	return "the boxes do not show the good part's side, so its mirror image would pass: " +
-		"set side so that a good part has a positive value"
+	return inspection.Problemf("RISK_MIRROR_IMAGE",
+		"the boxes do not show the good part's side, so its mirror image would pass: "+
+			"set side so that a good part has a positive value")
 }
 
 // boxesFixSide reports whether the search boxes give the same side in every image. A side that depends on the slant of

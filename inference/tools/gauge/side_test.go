@@ -77,7 +77,7 @@ func TestMirrorImageIsNegative(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			risk := r.Tools["t"].Checker.(*checker).Risk()
+			risk := r.Tools["t"].Checker.(*checker).Risk().Text
 			warning := good.Regions[0].Warning
 			isUnsigned := test.good == test.mirrored
 			if (warning == WarningUnsigned) != isUnsigned {

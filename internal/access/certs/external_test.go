@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/access/certs"
 )
@@ -68,7 +69,7 @@ func TestExternalFilesAreLoadedWhenTheyMatch(t *testing.T) {
 		if string(m.CertificatePEM()) != string(want) {
 			t.Errorf("%s: another certificate is active", when)
 		}
-		if w := strings.Join(m.Warnings(), "\n"); (warned == "") != (w == "") || !strings.Contains(w, warned) {
+		if w := strings.Join(inspection.ProblemTexts(m.Warnings()), "\n"); (warned == "") != (w == "") || !strings.Contains(w, warned) {
 			t.Errorf("%s: got warnings %q, want %q", when, w, warned)
 		}
 		_, serverErr, clientErr := handshake(t, m.ServerTLSConfig(),
@@ -230,14 +231,14 @@ func TestExternalChainAndRevocationList(t *testing.T) {
 	f.write("ca.crt", append(root.pem(), intermediate.revoke(t, 8)...))
 	m.Poll()
 	m.Poll()
-	if w := strings.Join(m.Warnings(), "\n"); !strings.Contains(w, "revocation list") {
+	if w := strings.Join(inspection.ProblemTexts(m.Warnings()), "\n"); !strings.Contains(w, "revocation list") {
 		t.Errorf("got warnings %q, want one of the list that nobody signed", w)
 	}
 
 	f.write("ca.crt", intermediate.pem())
 	m.Poll()
 	m.Poll()
-	w := strings.Join(m.Warnings(), "\n")
+	w := strings.Join(inspection.ProblemTexts(m.Warnings()), "\n")
 	if !strings.Contains(w, "does not lead") || string(m.TrustAnchors()) != string(intermediate.pem()) {
 		t.Errorf("without the root: got warnings %q, want one; and callers must trust the CA below it", w)
 	}

@@ -242,7 +242,7 @@ func TestExpiringCertificateCausesWarning(t *testing.T) {
 			warn bool
 		}{{300, false}, {10, true}, {60, true}} {
 			time.Sleep(time.Duration(tc.days) * 24 * time.Hour)
-			if w := m.Warnings(); (len(w) == 1 && strings.Contains(w[0], "top")) != tc.warn {
+			if w := m.Warnings(); (len(w) == 1 && strings.Contains(w[0].Text, "top")) != tc.warn {
 				t.Errorf("%s before the end: got warnings %q, want one: %v", time.Until(pair.Leaf.NotAfter), w, tc.warn)
 			}
 		}

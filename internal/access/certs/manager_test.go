@@ -180,7 +180,7 @@ func TestReplacedCAIsTrustedDuringOverlap(t *testing.T) {
 		add()
 	}
 	check("after two new CAs", true, true, true)
-	if w := strings.Join(m.Warnings(), "\n"); w != "" {
+	if w := strings.Join(inspection.ProblemTexts(m.Warnings()), "\n"); w != "" {
 		t.Errorf("got warnings %s, want none: each has a certificate of the last CA", w)
 	}
 	if err := m.ReplaceCA(0); err != nil {
@@ -206,7 +206,7 @@ func TestCAOverlapExpires(t *testing.T) {
 			}
 			return len(pair.Certificate)
 		}
-		if w := m.Warnings(); len(w) != 1 || !strings.Contains(w[0], "top") || chain() != 2 {
+		if w := m.Warnings(); len(w) != 1 || !strings.Contains(w[0].Text, "top") || chain() != 2 {
 			t.Errorf("got warnings %q and %d certificates shown, want one of the camera, and the way from the old CA",
 				w, chain())
 		}

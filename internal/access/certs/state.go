@@ -20,7 +20,7 @@ type tlsState struct {
 	clientCAs *x509.CertPool  // clientCAs are the CAs against which clients and other nodes are verified.
 	revoked   map[string]bool // certificates listed in the CRLs, keyed by issuer and serial number
 	expiring  map[string]*x509.Certificate
-	warnings  []string // warnings describes non-fatal problems in the user-supplied TLS files.
+	warnings  []inspection.Problem // warnings describes non-fatal problems in the user-supplied TLS files.
 	server    *tls.Config
 }
 
@@ -87,15 +87,17 @@ func (active *tlsState) useExternalCert(external pemFiles, cas []*x509.Certifica
 	if !complete {
 		active.warnings = append(
 			active.warnings,
-			"tls.cert does not lead to the certificate of a CA: callers must be given a new credential whenever it "+
-				"is renewed: append the CA's certificate to it, or name it in tls.client_ca",
+			inspection.Problemf("CERTIFICATE_WITHOUT_CA",
+				"tls.cert does not lead to the certificate of a CA: callers must be given a new credential whenever it "+
+					"is renewed: append the CA's certificate to it, or name it in tls.client_ca"),
 		)
 	}
 	if len(subjectAltNames(chain[0])) == 0 {
 		active.warnings = append(
 			active.warnings,
-			"tls.cert names no host (subjectAltName): callers refuse it: "+
-				"have one made for the names and addresses of this node",
+			inspection.Problemf("CERTIFICATE_WITHOUT_HOST",
+				"tls.cert names no host (subjectAltName): callers refuse it: "+
+					"have one made for the names and addresses of this node"),
 		)
 	}
 	active.trust = encodeCertificates(anchors...)

@@ -2,11 +2,12 @@ package certs
 
 import (
 	"crypto/x509"
-	"fmt"
 	"maps"
 	"os"
 	"slices"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // expiryWarningPeriod is how far in advance Assay warns that a certificate will expire. The period is long because some
@@ -26,7 +27,7 @@ func expiresSoon(c *x509.Certificate) bool {
 }
 
 // Warnings lists expiring and expired certificates, and problems with files.
-func (m *Manager) Warnings() (warnings []string) {
+func (m *Manager) Warnings() (warnings []inspection.Problem) {
 	m.mu.Lock()
 	reloadErr := m.reloadErr
 	m.mu.Unlock()
@@ -34,21 +35,26 @@ func (m *Manager) Warnings() (warnings []string) {
 	if reloadErr != nil {
 		warnings = append(
 			warnings,
-			fmt.Sprintf("%v. The certificate that expires at %s stays active",
-				reloadErr, active.cert.Leaf.NotAfter.Format(time.RFC3339)),
+			inspection.Problemf("CERTIFICATE_NOT_LOADED",
+				"%v. The certificate that expires at %s stays active",
+				reloadErr, active.cert.Leaf.NotAfter.Format(time.RFC3339)).
+				With("until", active.cert.Leaf.NotAfter),
 		)
 	}
 	warnings = append(warnings, active.warnings...)
 	if m.cfg.AllowTLS12 {
-		warnings = append(warnings, "tls.min_version is 1.2, which sends certificates unencrypted: "+
-			"set it to 1.3 when every client supports that")
+		warnings = append(warnings, inspection.Problemf("TLS_12_ALLOWED",
+			"tls.min_version is 1.2, which sends certificates unencrypted: "+
+				"set it to 1.3 when every client supports that"))
 	}
 	for _, what := range slices.Sorted(maps.Keys(active.expiring)) {
 		if c := active.expiring[what]; expiresSoon(c) {
 			warnings = append(
 				warnings,
-				fmt.Sprintf("%s expires at %s: renew it, or check the automatic renewal",
-					what, c.NotAfter.Format(time.RFC3339)),
+				inspection.Problemf("NODE_CERTIFICATE_EXPIRES",
+					"%s expires at %s: renew it, or check the automatic renewal",
+					what, c.NotAfter.Format(time.RFC3339)).
+					With("until", c.NotAfter),
 			)
 		}
 	}
@@ -56,14 +62,15 @@ func (m *Manager) Warnings() (warnings []string) {
 		if time.Until(c.Expires) < expiryWarningPeriod {
 			warnings = append(
 				warnings,
-				fmt.Sprintf(
+				inspection.Problemf(
+					"CLIENT_CERTIFICATE_EXPIRES",
 					"the certificate of %s (%s) expires at %s: make a new one with 'assay certs issue', "+
 						"or revoke it with 'assay certs revoke %s'",
 					c.Name,
 					c.Role,
 					c.Expires.Format(time.RFC3339),
 					c.Serial,
-				),
+				).With("name", c.Name).With("until", c.Expires),
 			)
 		}
 	}
@@ -92,16 +99,17 @@ func latestPerPrincipal(issued []IssuedCertificate) (last []IssuedCertificate) {
 
 // keyModeWarnings returns a warning for each private key file that is world-readable. This is not an error, because
 // Kubernetes mounts secrets as world-readable by default.
-func (m *Manager) keyModeWarnings() (warnings []string) {
+func (m *Manager) keyModeWarnings() (warnings []inspection.Problem) {
 	for _, path := range []string{m.cfg.Key, m.cfg.CAKeyFile, m.cfg.nodeFile(), m.cfg.caFile()} {
 		if at, err := os.Stat(path); err == nil && at.Mode().Perm()&0o007 != 0 {
 			warnings = append(
 				warnings,
-				fmt.Sprintf(
+				inspection.Problemf(
+					"PRIVATE_KEY_READABLE",
 					"every user of this machine may read the private key in %s: run chmod 600 on it (in Kubernetes: "+
 						"defaultMode 0440 and fsGroup)",
 					path,
-				),
+				).With("file", path),
 			)
 		}
 	}

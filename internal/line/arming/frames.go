@@ -76,7 +76,7 @@ func (s *Station) Assign(ctx context.Context, job *inspection.Job) Delivery {
 			}
 			s.inFlight[r]++
 		} else {
-			s.warning = noRequestReason
+			s.warning = inspection.Problemf("IMAGE_WITHOUT_REQUEST", "%s", noRequestReason)
 			s.warnedAt = now
 		}
 		d = Delivery{station: s, frame: a, inDoubt: job.ArmDoubt != ""}

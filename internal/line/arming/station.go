@@ -66,7 +66,7 @@ type Station struct {
 	// twice.
 	lastFailedRunID string
 	changeovers     int // number of product changes in progress; see BeginChangeover
-	warning         string
+	warning         inspection.Problem
 	warnedAt        time.Time
 }
 
@@ -238,7 +238,9 @@ func (s *Station) step(transition func(now time.Time)) {
 			continue
 		}
 		s.pending = append(s.pending, s.gapEntry(r))
-		s.warning = fmt.Sprintf("part %q: %s", r.serial, r.fault)
+		s.warning = inspection.Problemf("REQUEST_FAULT",
+			"part %q: %s", r.serial, r.fault).
+			With("serial", r.serial)
 		s.warnedAt = r.faultAt
 		s.faults.Inc()
 		signal(s.wakeRecorder)

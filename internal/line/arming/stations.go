@@ -264,15 +264,14 @@ func (s *Stations) PendingRequests(_ context.Context, q interlock.Question) (int
 }
 
 // Warnings returns each station's latest fault, if it occurred in the last ten minutes.
-func (s *Stations) Warnings() (warnings []string) {
+func (s *Stations) Warnings() (warnings []inspection.Problem) {
 	for _, st := range s.list() {
 		st.mu.Lock()
 		if ago := time.Since(st.warnedAt); ago < 10*time.Minute {
-			warnings = append(warnings,
-				fmt.Sprintf("armed station %s, %v ago: %s", st.name, ago.Round(time.Second), st.warning))
+			prefix := fmt.Sprintf("armed station %s, %v ago: ", st.name, ago.Round(time.Second))
+			warnings = append(warnings, st.warning.Prefixed(prefix).With("station", st.name).With("at", st.warnedAt))
 		}
 		st.mu.Unlock()
 	}
-	slices.Sort(warnings)
-	return warnings
+	return inspection.SortProblems(warnings)
 }

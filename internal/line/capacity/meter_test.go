@@ -145,7 +145,7 @@ func TestEstimate(t *testing.T) {
 					got.State != c.state {
 					t.Errorf("got %+v, want %d of %.0f parts a minute in state %d", got, l.perMinute, c.most, c.state)
 				}
-				if w := got.Warning(); (w == "") != (c.warning == "") || !strings.Contains(w, c.warning) {
+				if w := got.Warning().Text; (w == "") != (c.warning == "") || !strings.Contains(w, c.warning) {
 					t.Errorf("got the warning %q, want %q", w, c.warning)
 				}
 			})
@@ -160,7 +160,7 @@ func TestFiguresFollowTheStation(t *testing.T) {
 		l.lateEvery = 2
 		l.run(m)
 		time.Sleep(pause)
-		if s := m.Stations()[0]; s.PartsPerMinute != 0 || s.Warning() != "" || s.State != Late {
+		if s := m.Stations()[0]; s.PartsPerMinute != 0 || s.Warning().Text != "" || s.State != Late {
 			t.Errorf("after a stop: got %+v, want its figures without a rate or a warning", s)
 		}
 		l.lateEvery = 0
@@ -178,6 +178,7 @@ func TestFiguresFollowTheStation(t *testing.T) {
 func TestSomeAnswersSayNothingAboutSpeed(t *testing.T) {
 	for name, change := range map[string]func(*line){
 		"a backlog":    func(l *line) { l.budget = 1 },
+		"a folder":     func(l *line) { l.budget = time.Hour - 5*ms },
 		"a redelivery": func(l *line) { l.answer.Repeated = true },
 		"a bad image":  func(l *line) { l.answer.Judgement = inspection.Judgement{Reason: inspection.ReasonImage} },
 	} {
@@ -195,7 +196,7 @@ func BenchmarkObserve(b *testing.B) {
 	l := newLine()
 	m := l.newMeter()
 	l.job.Received = time.Now()
-	l.job.Deadline = l.job.Received.Add(time.Hour)
+	l.job.Deadline = l.job.Received.Add(10 * time.Minute)
 	b.ReportAllocs()
 	for b.Loop() {
 		m.Observe(l.job, l.answer)

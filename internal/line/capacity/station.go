@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // State indicates how close a station is to its capacity limit.
@@ -57,19 +59,22 @@ func (s Station) isLate() bool {
 }
 
 // Warning returns a message for the user if a production station is near its capacity limit or gets its verdicts too
-// late. Otherwise it returns "".
-func (s Station) Warning() string {
+// late. Otherwise it returns the zero Problem.
+func (s Station) Warning() inspection.Problem {
 	isLine := !s.Simulated && s.PartsPerMinute > 0 && s.running >= warnAfter && s.Frames >= warnAfterFrames
 	if !isLine || s.State < NearLimit {
-		return ""
+		return inspection.Problem{}
 	}
-	reason := fmt.Sprintf("is near its limit: it runs %.0f parts a minute of about %.0f that can be judged in time, "+
-		"all stations use %.0f %% of the capacity, and its frames use %.0f %% of their budget",
+	const remedy = "; use a smaller model or fewer regions, give the recipe a longer budget, or add another node"
+	warning := inspection.Problemf("STATION_NEAR_LIMIT",
+		"is near its limit: it runs %.0f parts a minute of about %.0f that can be judged in time, "+
+			"all stations use %.0f %% of the capacity, and its frames use %.0f %% of their budget"+remedy,
 		s.PartsPerMinute, s.MaxPartsPerMinute, 100*s.Load, 100*s.BudgetUsed)
 	if s.State == Late {
-		reason = fmt.Sprintf("is late: %d of its last %d frames were not judged in time, at %.0f parts a minute",
-			s.LateFrames, s.Frames, s.PartsPerMinute)
+		warning = inspection.Problemf("STATION_LATE",
+			"is late: %d of its last %d frames were not judged in time, at %.0f parts a minute"+remedy,
+			s.LateFrames, s.Frames, s.PartsPerMinute).
+			With("late", s.LateFrames).With("frames", s.Frames)
 	}
-	return fmt.Sprintf("station %s/%s %s; use a smaller model or fewer regions, give the recipe a longer budget, "+
-		"or add another node", s.Line, s.Station, reason)
+	return warning.Prefixed(fmt.Sprintf("station %s/%s ", s.Line, s.Station)).AtStation(s.Line, s.Station)
 }

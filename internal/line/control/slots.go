@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/line/arming"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -34,7 +35,7 @@ type Handshakes interface {
 	// empty.
 	Describe(station *arming.Station) *assayv1.Handshake
 	// Warn shows a problem in the node's status for ten minutes, replacing any earlier warning about the same subject.
-	Warn(subject, text string)
+	Warn(subject string, problem inspection.Problem)
 }
 
 // Watch streams the state of a station's PLC handshake until ctx is done or the lease holder changes.

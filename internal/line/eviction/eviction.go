@@ -4,9 +4,10 @@ package eviction
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // State ranks a session by how disruptive closing it would be.
@@ -51,7 +52,9 @@ func Pick[S any](open []Candidate[S]) (victim Candidate[S], occupied int) {
 }
 
 // Warning returns the user-facing message for an eviction.
-func Warning(caller string, occupied int) string {
-	return fmt.Sprintf("the session limit was reached, so one of the %d sessions of %s was closed: "+
-		"make that client close or reuse its sessions", occupied, caller)
+func Warning(caller string, occupied int) inspection.Problem {
+	return inspection.Problemf("SESSION_LIMIT",
+		"the session limit was reached, so one of the %d sessions of %s was closed: "+
+			"make that client close or reuse its sessions", occupied, caller).
+		With("client", caller)
 }

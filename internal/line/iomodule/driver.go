@@ -81,7 +81,10 @@ func (d *Driver) Run(ctx context.Context) {
 	}
 }
 
-func (d *Driver) warn(text string) { d.deps.Handshakes.Warn("I/O module of "+d.name.String(), text) }
+func (d *Driver) warn(text string) {
+	problem := inspection.Problemf("IO_MODULE_FAULT", "%s", text).With("station", d.name)
+	d.deps.Handshakes.Warn("I/O module of "+d.name.String(), problem)
+}
 
 // explain adds troubleshooting advice to a network or Modbus error.
 func (d *Driver) explain(err error) error {

@@ -101,7 +101,8 @@ func (u *unit) exchange(req *assayv1.ExchangeAssembliesRequest) *assayv1.Exchang
 		}
 	}
 	if link.GetProblem() != "" && link.GetProblem() != last.link.GetProblem() {
-		u.server.warn("EtherNet/IP adapter of "+u.station.Name().String(), link.GetProblem())
+		u.server.warn("EtherNet/IP adapter of "+u.station.Name().String(),
+			inspection.Problemf("ENIP_FAULT", "%s", link.GetProblem()).With("station", u.station.Name()))
 	}
 	u.adapters.byPort[port] = adapterReport{link, time.Now(), resp.GetToken()}
 	return resp

@@ -188,6 +188,8 @@ func (s *Server) serve(key portKey, p *port, conn net.Conn) bool {
 func (s *Server) warnOfRefusal(host netip.Addr) {
 	s.warn(
 		"PLC port",
-		fmt.Sprintf("%s was refused: if it is a PLC, allow it on its station's page, or in plc.allow", host),
+		inspection.Problemf("PLC_NOT_ALLOWED",
+			"%s was refused: if it is a PLC, allow it on its station's page, or in plc.allow", host).
+			With("address", host),
 	)
 }

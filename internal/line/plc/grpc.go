@@ -173,7 +173,7 @@ func (s *Server) Write(
 // controls the station, or if the command arrived out of order.
 func (u *unit) admitCall(from origin, request uint16) error {
 	if err := u.admit(from, request, 0); err != nil {
-		u.warn(err.Error())
+		u.warn(notServed(u.station.Name(), err))
 		return fmt.Errorf("%w: %w", inspection.ErrOverloaded, err)
 	}
 	return nil

@@ -42,7 +42,7 @@ func (s *Server) respond(ctx context.Context, conn *connection, unitID uint8, pd
 	})
 	if err != nil {
 		if ctx.Err() == nil {
-			s.warn("PLC of "+name.String(), err.Error())
+			s.warn("PLC of "+name.String(), notServed(name, err))
 		}
 		return responsePDU(pdu, nil, errTargetFailed)
 	}

@@ -99,7 +99,7 @@ func (u *unit) write(from origin, address int, values []uint16) error {
 	request, requests := written(HoldingRequest, address, values)
 	selection, selects := written(HoldingSelection, address, values)
 	if err := u.admit(from, request, selection); err != nil {
-		u.warn(err.Error())
+		u.warn(notServed(u.station.Name(), err))
 		return errServerDeviceBusy
 	}
 	r := &u.registers

@@ -239,7 +239,7 @@ func (u *unit) finish(s *selection, err error) {
 	s.err = err
 	close(s.done)
 	if err != nil {
-		u.warn("a product was not selected: " + err.Error())
+		u.warn(inspection.Problemf("PLC_SELECTION_FAILED", "a product was not selected: %v", err))
 	}
 	u.changed.Notify()
 }

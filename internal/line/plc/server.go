@@ -79,7 +79,7 @@ type Server struct {
 }
 
 type warning struct {
-	text       string
+	problem    inspection.Problem
 	at, logged time.Time
 }
 
@@ -133,12 +133,12 @@ func (s *Server) catchPanic(f func() error) error {
 }
 
 // Warn implements control.Handshakes.
-func (s *Server) Warn(subject, text string) { s.warn(subject, text) }
+func (s *Server) Warn(subject string, problem inspection.Problem) { s.warn(subject, problem) }
 
 // warn records a problem for Warnings, and logs it at most once a second per subject.
-func (s *Server) warn(subject, text string) {
+func (s *Server) warn(subject string, problem inspection.Problem) {
 	s.mu.Lock()
-	w := warning{text, time.Now(), s.warnings[subject].logged}
+	w := warning{problem, time.Now(), s.warnings[subject].logged}
 	due := time.Since(w.logged) > time.Second
 	if due {
 		w.logged = w.at
@@ -146,27 +146,34 @@ func (s *Server) warn(subject, text string) {
 	s.warnings[subject] = w
 	s.mu.Unlock()
 	if due {
-		s.log.Warn("PLC problem", "subject", subject, "problem", text)
+		s.log.Warn("PLC problem", "subject", subject, "problem", problem.Text)
 	}
 }
 
 // Warnings lists the PLCs whose heartbeat has stopped, and the problems of the last ten minutes.
-func (s *Server) Warnings() (warnings []string) {
+func (s *Server) Warnings() (warnings []inspection.Problem) {
 	s.mu.Lock()
 	units := slices.Collect(maps.Values(s.units))
 	s.mu.Unlock()
 	for _, u := range units {
 		if u.term == u.station.LeaseTerm() && u.heartbeatStopped() {
-			warnings = append(warnings, u.subject()+": its heartbeat has stopped: check that it runs and is connected")
+			warnings = append(warnings, inspection.Problemf("PLC_HEARTBEAT_STOPPED",
+				"%s: its heartbeat has stopped: check that it runs and is connected", u.subject()).
+				With("station", u.station.Name()))
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for subject, w := range s.warnings {
 		if ago := time.Since(w.at); ago < 10*time.Minute {
-			warnings = append(warnings, fmt.Sprintf("%s, %v ago: %s", subject, ago.Round(time.Second), w.text))
+			prefix := fmt.Sprintf("%s, %v ago: ", subject, ago.Round(time.Second))
+			warnings = append(warnings, w.problem.Prefixed(prefix).With("at", w.at))
 		}
 	}
-	slices.Sort(warnings)
-	return warnings
+	return inspection.SortProblems(warnings)
+}
+
+// notServed is the warning for a PLC whose request the node could not answer.
+func notServed(station arming.Name, err error) inspection.Problem {
+	return inspection.Problemf("PLC_NOT_SERVED", "%v", err).With("station", station)
 }

@@ -172,7 +172,7 @@ func TestSecondPLCTakesOverOnlyFromASilentOne(t *testing.T) {
 	f.Trigger(inspection.Pass)
 	// The part gets an error, because the second PLC must not use a serial that the first PLC wrote.
 	f.await(20, 1, 0, FlagNG|FlagError)
-	got := strings.Join(f.server.Warnings(), "\n")
+	got := strings.Join(inspection.ProblemTexts(f.server.Warnings()), "\n")
 	if !strings.Contains(got, "heartbeat") || !strings.Contains(got, "no serial") {
 		t.Errorf("warnings are %q, want heartbeat and serial", got)
 	}
@@ -208,7 +208,7 @@ func (f *fixture) leak(address, request string) {
 	}
 	_, err := io.ReadAll(conns[0])
 	must(f.t, err)
-	warnings := strings.Join(f.server.Warnings(), "\n")
+	warnings := strings.Join(inspection.ProblemTexts(f.server.Warnings()), "\n")
 	if !strings.Contains(warnings, address) || !strings.Contains(warnings, "256 sessions of 127.0.0.1") {
 		f.t.Errorf("the warnings do not name port and caller: %q", warnings)
 	}

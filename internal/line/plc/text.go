@@ -262,7 +262,7 @@ func (c *session) handleAsk(ctx context.Context, serial string) {
 	answer, err := c.server.cfg.Router.Ask(ctx, c.station.Line, c.station.Station, serial)
 	if err != nil {
 		answer = &assayv1.CheckInterlockResponse{Refusal: "UNAVAILABLE"}
-		c.server.warn("PLC of "+c.station.String(), err.Error())
+		c.server.warn("PLC of "+c.station.String(), notServed(c.station, err))
 	}
 	template := c.server.cfg.Templates.NG
 	if answer.GetAllowed() {

@@ -109,7 +109,9 @@ func (s *Server) unitOf(station *arming.Station) *unit {
 
 func (u *unit) subject() string { return "PLC of " + u.station.Name().String() }
 
-func (u *unit) warn(problem string) { u.server.warn(u.subject(), problem) }
+func (u *unit) warn(problem inspection.Problem) {
+	u.server.warn(u.subject(), problem.With("station", u.station.Name()))
+}
 
 func (u *unit) heartbeat() uint16 { return uint16(time.Since(u.server.started) / heartbeatInterval) }
 
@@ -211,7 +213,9 @@ func (u *unit) start(from origin, p, previous *partRequest) {
 	p.made = time.Now()
 	u.arm(p)
 	if text := cmp.Or(p.protocolError, p.warning); text != "" {
-		u.warn(fmt.Sprintf("request %d: %s", p.number, text))
+		u.warn(inspection.Problemf("PLC_REQUEST_FAULTY",
+			"request %d: %s", p.number, text).
+			With("request", p.number))
 	}
 	u.changed.Notify()
 }

@@ -18,7 +18,7 @@ type StationInfo struct {
 	Armed         bool
 	// Stopped is true if the station is blocked because a challenge failed or is overdue.
 	Stopped bool
-	Warning string // Warning is set if some node may not know yet that the station is in setup mode.
+	Warning inspection.Problem // Warning is set if some node may not know yet that the station is in setup mode.
 }
 
 // RecordingStatus describes whether a node can record results. Cameras use it to choose a node; see Welcome in

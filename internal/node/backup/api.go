@@ -96,9 +96,13 @@ func (h *handler) write(ctx context.Context, out io.Writer, withoutImages bool) 
 
 // warnings reports a problem with the last backup download, and restored cameras that no agent runs. Keep the prefix
 // "last backup: ", because the web console's Backup page looks for it.
-func (h *handler) warnings(context.Context) (warnings []string) {
+func (h *handler) warnings(context.Context) (warnings []inspection.Problem) {
 	if err := h.lastOutcome.Load(); err != nil && *err != nil {
-		warnings = append(warnings, fmt.Sprint("last backup: ", *err))
+		warning := inspection.Problemf("BACKUP_DAMAGED", "last backup: %v", *err)
+		if errors.Is(*err, scratch.ErrNoRoom) {
+			warning = inspection.Problemf("BACKUP_WITHOUT_ROOM", "last backup: %v", *err)
+		}
+		warnings = append(warnings, warning)
 	}
 	installsLater := h.deps.AgentDir != "" && h.deps.Takeover.Pending()
 	if !installsLater && HasCameras(h.cfg.Node.DataDir) {

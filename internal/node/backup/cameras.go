@@ -3,7 +3,6 @@ package backup
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -120,12 +119,15 @@ func makeWatchedFolders(agentDir string, text []byte) error {
 }
 
 // unusedCamerasWarning explains why the restored cameras are not running. agentDir is "" if the node has no agent.
-func unusedCamerasWarning(dataDir, agentDir string) string {
+func unusedCamerasWarning(dataDir, agentDir string) inspection.Problem {
 	file := restoredCameras(dataDir)
 	if agentDir == "" {
-		return fmt.Sprintf("the backup's cameras are not running, because this node has no camera agent: "+
-			"start assayd with --cameras FOLDER, or move %s to another agent", file)
+		return inspection.Problemf("RESTORED_CAMERAS_WITHOUT_AGENT",
+			"the backup's cameras are not running, because this node has no camera agent: "+
+				"start assayd with --cameras FOLDER, or move %s to another agent", file)
 	}
-	return fmt.Sprintf("the backup's cameras were not installed, because %s has other cameras or cannot be written: "+
-		"copy the entries that you need from %s, and then delete that file", filepath.Join(agentDir, CamerasFile), file)
+	return inspection.Problemf("RESTORED_CAMERAS_NOT_INSTALLED",
+		"the backup's cameras were not installed, because %s has other cameras or cannot be written: "+
+			"copy the entries that you need from %s, and then delete that file", filepath.Join(agentDir, CamerasFile), file).
+		With("file", file)
 }

@@ -107,9 +107,9 @@ func (t *Takeover) Feature(node string) api.Feature {
 		Mount: func(host *api.Host) {
 			assayv1.RegisterTakeoverServiceServer(host.GRPC, takeoverHandlers{Host: host, takeover: t, node: node})
 		},
-		Warnings: func(context.Context) []string {
+		Warnings: func(context.Context) []inspection.Problem {
 			if t.Pending() {
-				return []string{takeoverPending}
+				return []inspection.Problem{inspection.Problemf("TAKEOVER_PENDING", takeoverPending)}
 			}
 			return nil
 		},

@@ -2,7 +2,6 @@ package binding
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -30,7 +29,7 @@ func (s *Service) Feature(rejudge Rejudge, cameras Cameras) api.Feature {
 			)
 		},
 		Run: s.run,
-		Warnings: func(ctx context.Context) []string {
+		Warnings: func(ctx context.Context) []inspection.Problem {
 			return append(s.warnings(ctx), s.autoBrightnessWarnings(cameras)...)
 		},
 	}
@@ -64,7 +63,8 @@ func (h handlers) ConfirmTools(
 	if err != nil {
 		return nil, err
 	}
-	resp := &assayv1.ConfirmToolsResponse{Warning: h.Behind.Warning(ctx)}
+	behind := h.Behind.Warning(ctx)
+	resp := &assayv1.ConfirmToolsResponse{Warning: behind.GetText(), NodesBehind: behind}
 	for _, b := range confirmed {
 		resp.Bindings = append(resp.Bindings, b.message(result.Frame.Recipe))
 	}
@@ -201,7 +201,7 @@ func comparePairs(a, b [2]string) int { return slices.Compare(a[:], b[:]) }
 //   - A tool's settings are waiting for a person to confirm them for a camera.
 //   - A binding could not be saved.
 //   - Two cameras both claimed to be a recipe's first camera.
-func (s *Service) warnings(context.Context) (warnings []string) {
+func (s *Service) warnings(context.Context) (warnings []inspection.Problem) {
 	for _, name := range s.recipesWithConstants() {
 		_, waiting := s.survey(name)
 		places := map[cause][]string{}
@@ -209,14 +209,17 @@ func (s *Service) warnings(context.Context) (warnings []string) {
 			places[t.cause] = append(places[t.cause], t.subject.toolName()+" at "+t.subject.Camera)
 		}
 		for _, c := range slices.Sorted(maps.Keys(places)) {
-			warnings = append(warnings, fmt.Sprintf("a tool of recipe %q is not confirmed (%s), because %s",
-				name, strings.Join(slices.Compact(places[c]), ", "), explanations[c]))
+			warnings = append(warnings, inspection.Problemf("TOOL_AWAITS_KNOWN_PART",
+				"a tool of recipe %q is not confirmed (%s), because %s",
+				name, strings.Join(slices.Compact(places[c]), ", "), explanations[c]).
+				With("recipe", name).With("cause", c))
 		}
 	}
 	s.lock()
 	defer s.mu.Unlock()
 	if s.saveErr != nil {
-		warnings = append(warnings, fmt.Sprintf("a binding of a recipe to a camera is not saved yet: %v", s.saveErr))
+		warnings = append(warnings, inspection.Problemf("BINDING_NOT_SAVED",
+			"a binding of a recipe to a camera is not saved yet: %v", s.saveErr))
 	}
 	return append(warnings, s.conflicts...)
 }

@@ -1,7 +1,6 @@
 package binding
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -30,11 +29,13 @@ func (s *Service) autoBrightnessCameras(recipe string, cameras Cameras) (names [
 	return slices.Compact(names)
 }
 
-func (s *Service) autoBrightnessWarnings(cameras Cameras) (warnings []string) {
+func (s *Service) autoBrightnessWarnings(cameras Cameras) (warnings []inspection.Problem) {
 	for _, recipe := range s.recipesWithConstants() {
 		for _, name := range s.autoBrightnessCameras(recipe, cameras) {
-			warnings = append(warnings, fmt.Sprintf("camera %s adjusts its exposure or gain automatically, so the "+
-				"measuring tools of recipe %q may pass a bad part: give the recipe an exposure time and a gain", name, recipe))
+			warnings = append(warnings, inspection.Problemf("CAMERA_AUTO_BRIGHTNESS",
+				"camera %s adjusts its exposure or gain automatically, so the "+
+					"measuring tools of recipe %q may pass a bad part: give the recipe an exposure time and a gain", name, recipe).
+				AtCamera(name).With("recipe", recipe))
 		}
 	}
 	return warnings

@@ -171,10 +171,12 @@ func (s *Service) settle(name string, n int, lost ledger) {
 	s.lock()
 	defer s.mu.Unlock()
 	if len(lost) > 0 && s.provisional[name] {
-		warning := fmt.Sprintf("camera %s has used recipe %q since %s without the database, but another camera was "+
-			"first: check the parts that it has passed since then",
-			lost[0].Camera, name, lost[0].At.Format(time.RFC3339))
-		s.log.Error("two cameras were each bound as a recipe's first camera", "warning", warning)
+		warning := inspection.Problemf("BINDING_CONFLICT",
+			"camera %s has used recipe %q since %s without the database, but another camera was "+
+				"first: check the parts that it has passed since then",
+			lost[0].Camera, name, lost[0].At.Format(time.RFC3339)).
+			With("camera", lost[0].Camera).With("recipe", name).With("since", lost[0].At)
+		s.log.Error("two cameras were each bound as a recipe's first camera", "warning", warning.Text)
 		s.conflicts = append(s.conflicts, warning)
 	}
 	if s.unsaved[name] = s.unsaved[name][n:]; len(s.unsaved[name]) == 0 {

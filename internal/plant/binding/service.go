@@ -48,7 +48,7 @@ type Service struct {
 	saveErr     error // the error from the last attempt to save
 	// conflicts contains warnings about bindings made during a database outage. In each case, this node bound a recipe
 	// to a camera, but another camera turned out to have been first.
-	conflicts   []string
+	conflicts   []inspection.Problem
 	period      restorePeriod
 	periodSaved bool
 }

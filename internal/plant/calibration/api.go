@@ -145,7 +145,8 @@ func (s handlers) save(ctx context.Context, b body, by, reason string) (*assayv1
 		return nil, err
 	}
 	m := b.message(revision)
-	m.Warning = s.Behind.Warning(ctx)
+	m.NodesBehind = s.Behind.Warning(ctx)
+	m.Warning = m.GetNodesBehind().GetText()
 	return m, nil
 }
 

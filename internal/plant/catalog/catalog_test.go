@@ -219,12 +219,12 @@ func (s *fixture) revision() int {
 
 func (s *fixture) unready() []string {
 	reasons, _ := s.Readiness()
-	return reasons
+	return inspection.ProblemTexts(reasons)
 }
 
 func (s *fixture) warnings() []string {
 	_, warnings := s.Readiness()
-	return warnings
+	return inspection.ProblemTexts(warnings)
 }
 
 func (s *fixture) start() (stop func()) {

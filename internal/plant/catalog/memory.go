@@ -252,10 +252,12 @@ func (r *residency) unloadExcess() {
 	}
 }
 
-func (c *Catalog) memoryWarnings() []string {
+func (c *Catalog) memoryWarnings() []inspection.Problem {
 	if !c.overLimit.Load() {
 		return nil
 	}
-	return []string{fmt.Sprintf("the node needs more than its models.memory_limit of %s for the recipes in use: "+
-		"raise the limit, add memory, or end the job orders of idle stations", humanize.IBytes(uint64(c.cfg.Memory.Limit)))}
+	return []inspection.Problem{inspection.Problemf("MEMORY_OVER_LIMIT",
+		"the node needs more than its models.memory_limit of %s for the recipes in use: "+
+			"raise the limit, add memory, or end the job orders of idle stations", humanize.IBytes(uint64(c.cfg.Memory.Limit))).
+		With("limit", humanize.IBytes(uint64(c.cfg.Memory.Limit)))}
 }

@@ -61,18 +61,19 @@ func (c *Catalog) StatusForFrames(name string) (s inspection.RecipeStatus) {
 
 // status returns the status of the recipe in `entry`. The caller must hold mu.
 func (c *Catalog) status(entry *recipeEntry, steps loadSteps) inspection.RecipeStatus {
-	var messages []string
+	var problems []inspection.Problem
 	if entry.err != nil && !entry.isUnloaded() {
-		messages = append(messages, entry.notReadyReason(steps))
+		problems = append(problems, entry.notReadyReason(steps))
 	}
-	messages = append(messages, c.warnings(entry)...)
+	problems = append(problems, c.warnings(entry)...)
 	return inspection.RecipeStatus{
 		Recipe:   entry.recipe,
 		Model:    c.modelOf(entry),
 		Ready:    entry.err == nil || entry.isUnloaded(),
 		Unloaded: entry.isUnloaded(),
 		Loading:  entry.isDue(),
-		Message:  strings.Join(messages, "\n"),
+		Message:  strings.Join(inspection.ProblemTexts(problems), "\n"),
+		Problems: problems,
 		Revision: entry.revision,
 	}
 }
@@ -91,33 +92,42 @@ func (c *Catalog) loadSteps() loadSteps {
 }
 
 // notReadyReason returns why a recipe is not ready, and what it waits for.
-func (entry *recipeEntry) notReadyReason(steps loadSteps) string {
+func (entry *recipeEntry) notReadyReason(steps loadSteps) inspection.Problem {
+	reason := inspection.Problemf("RECIPE_UNUSABLE", "%v", entry.err)
+	if entry.isDue() {
+		reason = inspection.Problemf("RECIPE_LOADING", "%v", entry.err)
+	}
 	for _, m := range entry.recipe.Models() {
 		if step := steps[m.Name]; step != "" && errors.Is(entry.err, errLoading) {
-			return fmt.Sprintf("%v: %s", entry.err, step)
+			reason.Text += ": " + step
+			break
 		}
 	}
-	return entry.err.Error()
+	return reason.With("recipe", entry.recipe.Name)
 }
 
 // warnings returns the warnings for one recipe, such as an unusable recipe file or unsafe settings. The caller must
 // hold mu.
-func (c *Catalog) warnings(entry *recipeEntry) (messages []string) {
+func (c *Catalog) warnings(entry *recipeEntry) (warnings []inspection.Problem) {
 	for _, f := range c.files {
 		// Revision 0 means that the recipe exists only as a file. In that case entry.err already reports the file's
 		// problem, so do not repeat it.
 		if f.Defines == entry.recipe.Name && f.problem != "" && entry.revision.Number != 0 {
-			messages = append(messages, f.problem)
+			warnings = append(warnings, inspection.Problemf("RECIPE_FILE_UNUSED", "%s", f.problem).With("file", f.Name))
 		}
 	}
-	slices.Sort(messages)
+	warnings = inspection.SortProblems(warnings)
 	if advice := c.sizes.missingSizeHint(entry.recipe); advice != "" {
-		messages = append(messages, advice)
+		warnings = append(warnings, inspection.Problemf("RECIPE_WITHOUT_IMAGE_SIZE", "%s", advice))
 	}
-	if warning := entry.recipe.MissingKeyWarning(); warning != "" {
-		messages = append(messages, warning)
+	if warning := entry.recipe.MissingKeyWarning(); !warning.IsZero() {
+		warnings = append(warnings, warning)
 	}
-	return slices.Concat(messages, entry.recipe.Risks(), entry.recipe.ChallengePartWarnings())
+	warnings = slices.Concat(warnings, entry.recipe.Risks(), entry.recipe.ChallengePartWarnings())
+	for i, warning := range warnings {
+		warnings[i] = warning.With("recipe", entry.recipe.Name)
+	}
+	return warnings
 }
 
 // Recipe implements server.Catalog. For a revision that is no longer active, the template images are not loaded.
@@ -184,7 +194,7 @@ func (c *Catalog) Template(ctx context.Context, name string, revision int, key s
 // Readiness returns the reasons why the node is not ready, and any warnings. After startup, a failed recipe is only a
 // warning, provided that another recipe is ready. Otherwise one bad recipe would make a load balancer stop using the
 // node for every production line.
-func (c *Catalog) Readiness() (reasons, warnings []string) {
+func (c *Catalog) Readiness() (reasons, warnings []inspection.Problem) {
 	warnings = append(c.Problems(), c.memoryWarnings()...)
 	steps := c.loadSteps()
 	c.mu.RLock()
@@ -192,16 +202,18 @@ func (c *Catalog) Readiness() (reasons, warnings []string) {
 	names := c.names()
 	switch {
 	case !c.scanned:
-		reasons = append(reasons, "recipes are being read")
+		reasons = append(reasons, inspection.Problemf("RECIPES_BEING_READ", "recipes are being read"))
 	case len(names) == 0 && c.scanErr != nil:
-		reasons = append(reasons, fmt.Sprintf("there is no recipe: recipes.dir cannot be read: %v", c.scanErr))
+		reasons = append(reasons, inspection.Problemf("RECIPE_FOLDER_UNREADABLE",
+			"there is no recipe: recipes.dir cannot be read: %v", c.scanErr))
 	case len(names) == 0:
-		reasons = append(reasons, "there is no recipe: "+howToAdd)
+		reasons = append(reasons, inspection.Problemf("NO_RECIPE_YET", "there is no recipe: %s", howToAdd))
 	}
-	var notReady []string
+	var notReady []inspection.Problem
 	var anyLoaded, anyUnloaded, anyFailed bool
 	for _, name := range names {
 		entry := c.entryOf(name)
+		prefix := fmt.Sprintf("recipe %q: ", name)
 		switch {
 		case entry.err == nil:
 			anyLoaded = true
@@ -209,10 +221,10 @@ func (c *Catalog) Readiness() (reasons, warnings []string) {
 			anyUnloaded = true
 		default:
 			anyFailed = anyFailed || !entry.isDue()
-			notReady = append(notReady, fmt.Sprintf("recipe %q: %s", name, entry.notReadyReason(steps)))
+			notReady = append(notReady, entry.notReadyReason(steps).Prefixed(prefix))
 		}
 		for _, note := range c.warnings(entry) {
-			warnings = append(warnings, fmt.Sprintf("recipe %q: %s", name, note))
+			warnings = append(warnings, note.Prefixed(prefix))
 		}
 	}
 	// A recipe that was left unloaded to save memory might fail when it is loaded. Count it as ready only if no recipe
@@ -242,17 +254,19 @@ func (c *Catalog) StartupDone() bool {
 }
 
 // Problems implements server.Catalog.
-func (c *Catalog) Problems() []string {
+func (c *Catalog) Problems() []inspection.Problem {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	var list []string
+	var list []inspection.Problem
 	if c.scanErr != nil {
 		list = append(list,
-			fmt.Sprintf("recipes.dir cannot be read, the active recipes stay as they are: %v", c.scanErr))
+			inspection.Problemf("RECIPE_FOLDER_UNREADABLE",
+				"recipes.dir cannot be read, the active recipes stay as they are: %v", c.scanErr))
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.files)) {
 		if f := c.files[name]; f.problem != "" && c.entryOf(f.Defines) == nil {
-			list = append(list, "recipe file not taken: "+f.problem)
+			list = append(list,
+				inspection.Problemf("RECIPE_FILE_UNUSED", "recipe file not taken: %s", f.problem).With("file", f.Name))
 		}
 	}
 	return list

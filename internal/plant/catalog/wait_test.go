@@ -140,9 +140,9 @@ func TestProblemsListsInvalidFile(t *testing.T) {
 	s.start()
 	s.waitFor("it is listed", func() bool {
 		p := s.Problems()
-		return len(p) == 1 && strings.Contains(p[0], "y.yaml")
+		return len(p) == 1 && strings.Contains(p[0].Text, "y.yaml")
 	})
-	if w := s.warnings(); len(w) != 1 || w[0] != s.Problems()[0] {
+	if w := s.warnings(); len(w) != 1 || w[0] != s.Problems()[0].Text {
 		t.Errorf("warns of %q, want the same as the problems", w)
 	}
 }

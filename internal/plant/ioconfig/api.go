@@ -72,8 +72,8 @@ func (s handlers) SetIoModule(ctx context.Context, r *assayv1.SetIoModuleRequest
 		return nil, err
 	}
 	m := s.describe(ctx, name)
-	if warning := s.Behind.Warning(ctx); warning != "" {
-		m.Warnings = append(m.Warnings, warning)
+	if warning := s.Behind.Warning(ctx); warning != nil {
+		m.Warnings = append(m.Warnings, warning.GetText())
 	}
 	return m, nil
 }

@@ -107,11 +107,13 @@ func (m *Modules) Problem(name arming.Name) string {
 	return cfg.WatchdogProblem()
 }
 
-func (m *Modules) warnings(context.Context) (warnings []string) {
+func (m *Modules) warnings(context.Context) (warnings []inspection.Problem) {
 	for _, r := range m.deps.Plant.AllActive(inspection.RevisionIO) {
 		if cfg := configOf(r); cfg != nil && cfg.WatchdogTestOutput == nil {
-			warnings = append(warnings, "station "+r.Name+" would not notice if its I/O module lost the watchdog in a "+
-				"power cut: enter a watchdog test output on the station's page")
+			warnings = append(warnings, inspection.Problemf("WATCHDOG_NOT_TESTED",
+				"station %s would not notice if its I/O module lost the watchdog in a "+
+					"power cut: enter a watchdog test output on the station's page", r.Name).
+				With("station", r.Name))
 		}
 	}
 	return warnings

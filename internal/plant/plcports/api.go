@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
-	"slices"
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
@@ -76,8 +75,8 @@ func (s handlers) SetPlcPorts(ctx context.Context, r *assayv1.SetPlcPortsRequest
 	}
 	s.deps.Apply(ctx)
 	m := s.describe(name)
-	if warning := s.Behind.Warning(ctx); warning != "" {
-		m.Warnings = append(m.Warnings, warning)
+	if warning := s.Behind.Warning(ctx); warning != nil {
+		m.Warnings = append(m.Warnings, warning.GetText())
 	}
 	return m, nil
 }
@@ -117,7 +116,7 @@ func (s handlers) describe(station arming.Name) *assayv1.PlcPorts {
 	m := &assayv1.PlcPorts{
 		Revision: int32(active.Number),
 		Nodes:    s.deps.Nodes(),
-		Warnings: slices.Clone((*s.problems.Load())[station]),
+		Warnings: inspection.ProblemTexts((*s.problems.Load())[station]),
 	}
 	for _, one := range portsOf(active) {
 		m.Ports = append(m.Ports, fromEndpoint(s.nodeOf(one), one.endpoint(station)))

@@ -39,7 +39,7 @@ type Deps struct {
 type Ports struct {
 	deps Deps
 	// problems lists, for each station, why its ports could not be opened.
-	problems atomic.Pointer[map[arming.Name][]string]
+	problems atomic.Pointer[map[arming.Name][]inspection.Problem]
 	adapter  atomic.Pointer[adapterPorts]
 }
 
@@ -74,7 +74,7 @@ func (p port) format() plcdata.StringFormat {
 // New returns a Ports. No port is opened until Open is called.
 func New(deps Deps) *Ports {
 	p := &Ports{deps: deps}
-	p.problems.Store(&map[arming.Name][]string{})
+	p.problems.Store(&map[arming.Name][]inspection.Problem{})
 	p.adapter.Store(&adapterPorts{})
 	return p
 }
@@ -140,11 +140,12 @@ func (p *Ports) nodeOf(one port) string {
 func (p *Ports) Open(server *plc.Server) error {
 	endpoints := p.endpoints(p.deps.Node, arming.Name{})
 	errs := server.Configure(endpoints)
-	problems := map[arming.Name][]string{}
+	problems := map[arming.Name][]inspection.Problem{}
 	adapter := adapterPorts{server: server}
 	for i, e := range endpoints {
 		if errs[i] != nil {
-			problems[e.Station] = append(problems[e.Station], errs[i].Error())
+			problems[e.Station] = append(problems[e.Station],
+				inspection.Problemf("PLC_PORT_CLOSED", "%v", errs[i]).With("station", e.Station))
 		} else if e.Protocol == plc.EtherNetIP {
 			adapter.endpoints = append(adapter.endpoints, e)
 		}
@@ -154,10 +155,9 @@ func (p *Ports) Open(server *plc.Server) error {
 	return errors.Join(errs[:len(p.deps.FromFile)]...)
 }
 
-func (p *Ports) warnings(context.Context) []string {
+func (p *Ports) warnings(context.Context) []inspection.Problem {
 	all := slices.Concat(slices.Collect(maps.Values(*p.problems.Load()))...)
-	slices.Sort(all)
-	return all
+	return inspection.SortProblems(all)
 }
 
 // check validates a station's new PLC ports. It looks for conflicts with other ports, and tries to open the ports

@@ -54,7 +54,7 @@ type Log struct {
 
 	mu       sync.RWMutex
 	history  map[subject][]inspection.ConfigRevision // oldest first; the slices are copied on write
-	warnings []string
+	warnings []inspection.Problem
 	changed  syncutil.Broadcast
 }
 
@@ -266,7 +266,8 @@ func (l *Log) sync(ctx context.Context) error {
 	}
 	l.publish(fetched)
 	if errSave != nil {
-		warnings = append(warnings, fmt.Sprintf("the node's copy of the configuration is incomplete: %v", errSave))
+		warnings = append(warnings, inspection.Problemf("CONFIGURATION_COPY_INCOMPLETE",
+			"the node's copy of the configuration is incomplete: %v", errSave))
 	}
 	more, err := l.writeBack(ctx, stored)
 	l.mu.Lock()
@@ -283,7 +284,7 @@ func (l *Log) sync(ctx context.Context) error {
 func (l *Log) fetch(
 	ctx context.Context,
 	stored map[inspection.RevisionKey]string,
-) (fetched []inspection.ConfigRevision, warnings []string, err error) {
+) (fetched []inspection.ConfigRevision, warnings []inspection.Problem, err error) {
 	for k, digest := range stored {
 		own, ok := l.lookup(k)
 		if ok && own.Digest == digest {
@@ -298,9 +299,11 @@ func (l *Log) fetch(
 			continue
 		}
 		delete(l.saved, k)
-		warning := fmt.Sprintf("the database lost %s (digest %.12s) and gave its number to another one: "+
-			"check whether the change of %s must be repeated (%s)", k, own.Digest, own.Author, own.Reason)
-		l.log.Error(warning, "kept_in", l.copy.setAside(own))
+		warning := inspection.Problemf("REVISION_REPLACED",
+			"the database lost %s (digest %.12s) and gave its number to another one: "+
+				"check whether the change of %s must be repeated (%s)", k, own.Digest, own.Author, own.Reason).
+			With("name", own.Name).With("author", own.Author)
+		l.log.Error(warning.Text, "kept_in", l.copy.setAside(own))
 		warnings = append(warnings, warning)
 	}
 	return fetched, warnings, nil
@@ -308,7 +311,7 @@ func (l *Log) fetch(
 
 // writeBack restores revisions that the database has lost, using this node's copy. The map `stored` lists the revisions
 // that the database still has. A revision whose attachments are lost cannot be restored, and yields a warning.
-func (l *Log) writeBack(ctx context.Context, stored map[inspection.RevisionKey]string) (warnings []string, _ error) {
+func (l *Log) writeBack(ctx context.Context, stored map[inspection.RevisionKey]string) (warnings []inspection.Problem, _ error) {
 	all := l.all()
 	// Write the newest first, so that other nodes never mistake an older revision for the active one.
 	slices.SortFunc(all, func(a, b inspection.ConfigRevision) int {
@@ -320,8 +323,9 @@ func (l *Log) writeBack(ctx context.Context, stored map[inspection.RevisionKey]s
 		}
 		r, err := l.WithData(ctx, r)
 		if errors.Is(err, inspection.ErrNotFound) {
-			warnings = append(warnings, fmt.Sprintf("the database lost a revision that this node cannot supply: "+
-				"%v: start the other nodes, or apply it again", err))
+			warnings = append(warnings, inspection.Problemf("REVISION_LOST",
+				"the database lost a revision that this node cannot supply: "+
+					"%v: start the other nodes, or apply it again", err))
 			continue
 		}
 		if err == nil {
@@ -386,7 +390,7 @@ func (l *Log) publish(revisions []inspection.ConfigRevision) {
 }
 
 // Warnings returns the problems that the last Sync found, each with its remedy.
-func (l *Log) Warnings() []string {
+func (l *Log) Warnings() []inspection.Problem {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return slices.Clone(l.warnings)

@@ -47,7 +47,7 @@ type nodeFile struct {
 
 // fileReport lists the parts of the node's configuration that are not in effect.
 type fileReport struct {
-	warnings []string
+	warnings []inspection.Problem
 	notes    []string // notes reports the file's sections that a newer revision in the database overrides.
 }
 
@@ -120,17 +120,19 @@ func (s *Service) submitFile(ctx context.Context) {
 	f := &s.file
 	f.settled = true
 	f.seen = s.plant.Changed()
-	var warnings []string
+	var warnings []inspection.Problem
 	if f.fault != nil {
 		warnings = append(
 			warnings,
-			fmt.Sprintf("the edit of %s changes nothing, and the node could not start with it: %v",
+			inspection.Problemf("SETTINGS_FILE_FAULTY",
+				"the edit of %s changes nothing, and the node could not start with it: %v",
 				f.name(), f.fault),
 		)
 	}
 	if len(f.restart) > 0 {
-		warnings = append(warnings, fmt.Sprintf("%s has new values of the node's own settings (%s): "+
-			"restart the node to use them", f.name(), strings.Join(f.restart, ", ")))
+		warnings = append(warnings, inspection.Problemf("SETTINGS_NEED_RESTART",
+			"%s has new values of the node's own settings (%s): "+
+				"restart the node to use them", f.name(), strings.Join(f.restart, ", ")))
 	}
 	var notes []string
 	for _, section := range config.Sections() {
@@ -139,17 +141,20 @@ func (s *Service) submitFile(ctx context.Context) {
 		case !f.cfg.Source.States(section):
 		case err != nil:
 			f.settled = false
-			warnings = append(warnings, fmt.Sprintf("the edit of %s is not in effect yet, and is tried again: %v",
-				where, err))
+			warnings = append(warnings, inspection.Problemf("SETTINGS_EDIT_WAITS",
+				"the edit of %s is not in effect yet, and is tried again: %v",
+				where, err).
+				With("section", section))
 		case status.State == revisions.FileOutdated:
 			notes = append(notes, explain(status, where))
 		case status.State != revisions.FileActive:
-			warnings = append(warnings, explain(status, where))
+			warnings = append(warnings,
+				inspection.Problemf("SETTINGS_EDIT_UNUSED", "%s", explain(status, where)).With("section", section))
 		}
 	}
 	old := f.report.Swap(&fileReport{warnings, notes})
-	for _, warning := range warnings {
-		if ctx.Err() == nil && (old == nil || !slices.Contains(old.warnings, warning)) {
+	for _, warning := range inspection.ProblemTexts(warnings) {
+		if ctx.Err() == nil && (old == nil || !slices.Contains(inspection.ProblemTexts(old.warnings), warning)) {
 			s.log.Warn("a part of the node's configuration is not in effect", "why", warning)
 		}
 	}

@@ -207,11 +207,11 @@ func (s *Service) History(section string) ([]inspection.ConfigRevision, error) {
 
 // Warnings reports settings that are not in effect, and what to do about each. It covers both the node's file and the
 // active revisions.
-func (s *Service) Warnings() (warnings []string) {
+func (s *Service) Warnings() (warnings []inspection.Problem) {
 	v := s.Current()
 	for _, section := range config.Sections() {
 		if err := v.Unreadable[section]; err != nil {
-			warnings = append(warnings, err.Error())
+			warnings = append(warnings, inspection.Problemf("SETTINGS_UNREADABLE", "%v", err).With("section", section))
 		}
 	}
 	return slices.Concat(warnings, s.zoneWarnings(v.Stats.TimeZone), s.file.report.Load().warnings)

@@ -90,7 +90,7 @@ func (n *testNode) expect(days, revision int, says string) {
 		n.t.Fatalf("got %d days in revision %d, want %d in %d",
 			v.Retention.Days, v.Revisions["retention"], days, revision)
 	}
-	lines := slices.Concat(n.Warnings(), n.Notes())
+	lines := slices.Concat(inspection.ProblemTexts(n.Warnings()), n.Notes())
 	if len(lines) != min(len(says), 1) || !strings.Contains(fmt.Sprint(lines), says) {
 		n.t.Fatalf("got the status %q, want %q", lines, says)
 	}

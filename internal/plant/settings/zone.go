@@ -3,7 +3,6 @@ package settings
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -53,14 +52,17 @@ func (s *Service) storeZone(ctx context.Context) error {
 }
 
 // zoneWarnings returns a warning if no time zone is stored, or if an upgrade recently stored one automatically.
-func (s *Service) zoneWarnings(zone string) []string {
+func (s *Service) zoneWarnings(zone string) []inspection.Problem {
 	switch active := s.plant.Active(inspection.RevisionSettings, config.SectionStats); {
 	case zone == "":
-		return []string{"the host's time zone could not be stored, so printed dates and shifts would change " +
-			"on another PC: set stats.time_zone"}
+		return []inspection.Problem{inspection.Problemf("TIME_ZONE_MISSING",
+			"the host's time zone could not be stored, so printed dates and shifts would change "+
+				"on another PC: set stats.time_zone")}
 	case active.Reason == zoneAdded && time.Since(active.At) < zoneWarningFor:
-		return []string{fmt.Sprintf("stats.time_zone was empty, and is now the host's zone %s: "+
-			"change it if the plant is in another", zone)}
+		return []inspection.Problem{inspection.Problemf("TIME_ZONE_CHOSEN",
+			"stats.time_zone was empty, and is now the host's zone %s: "+
+				"change it if the plant is in another", zone).
+			With("zone", zone)}
 	}
 	return nil
 }

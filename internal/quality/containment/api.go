@@ -18,11 +18,11 @@ func (s *Service) Feature() api.Feature {
 	return api.Feature{Mount: mount, Run: s.Run, Warnings: s.statusWarnings}
 }
 
-func (s *Service) statusWarnings(ctx context.Context) []string {
+func (s *Service) statusWarnings(ctx context.Context) []inspection.Problem {
 	warnings, err := s.Warnings(ctx)
 	// ErrNotReady means that the database is unreachable. The node's status already has a warning for that.
 	if err != nil && !errors.Is(err, inspection.ErrNotReady) {
-		return []string{err.Error()}
+		return []inspection.Problem{inspection.Problemf("STATUS_INCOMPLETE", "%v", err)}
 	}
 	return warnings
 }

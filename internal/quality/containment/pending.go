@@ -127,7 +127,7 @@ func (s *Service) relist(ctx context.Context, g PendingGroup, as func(*inspectio
 
 // Warnings describes what each applied containment is still waiting for: frames to be judged again, or unreachable
 // nodes. It does no I/O unless a containment is in progress.
-func (s *Service) Warnings(ctx context.Context) (warnings []string, _ error) {
+func (s *Service) Warnings(ctx context.Context) (warnings []inspection.Problem, _ error) {
 	if !s.store.HasOpenContainment() {
 		return nil, nil
 	}
@@ -147,12 +147,17 @@ func (s *Service) Warnings(ctx context.Context) (warnings []string, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		warnings = append(warnings, describeMissing(c, groups, away)...)
+		for _, warning := range describeMissing(c, groups, away) {
+			if len(c.Scope.Recipes) > 0 {
+				warning = warning.With("recipe", c.Scope.Recipes[0])
+			}
+			warnings = append(warnings, warning.With("containment", c.ID))
+		}
 	}
 	return warnings, nil
 }
 
-func describeMissing(c Containment, groups []PendingGroup, away map[string]time.Time) (all []string) {
+func describeMissing(c Containment, groups []PendingGroup, away map[string]time.Time) (all []inspection.Problem) {
 	// Count the pending frames of each unreachable node. The frames of all reachable nodes are counted under "".
 	frames := map[string]int{}
 	for _, g := range groups {
@@ -162,16 +167,22 @@ func describeMissing(c Containment, groups []PendingGroup, away map[string]time.
 		frames[g.Node] += g.Frames
 	}
 	if n := frames[""]; n > 0 {
-		all = append(all, fmt.Sprintf("containment %s refuses parts until it has judged their frames (%d): "+
-			"see 'assay containments %[1]s'", c.ID, n))
+		all = append(all, inspection.Problemf("CONTAINMENT_JUDGING",
+			"containment %s refuses parts until it has judged their frames (%d): "+
+				"see 'assay containments %[1]s'", c.ID, n).
+			With("count", n))
 	}
 	for _, node := range slices.Sorted(maps.Keys(away)) {
 		if n := frames[node]; n > 0 {
-			all = append(all, fmt.Sprintf("containment %s refuses parts until it gets their images (%d) from node %s: "+
-				"start that node, or hold them with 'assay containments apply %[1]s --unjudged'", c.ID, n, node))
+			all = append(all, inspection.Problemf("CONTAINMENT_AWAITS_IMAGES",
+				"containment %s refuses parts until it gets their images (%d) from node %s: "+
+					"start that node, or hold them with 'assay containments apply %[1]s --unjudged'", c.ID, n, node).
+				With("count", n).With("node", node))
 		} else if away[node].Before(c.Created.At) {
-			all = append(all, fmt.Sprintf("containment %s may lack frames of node %s, which is away: "+
-				"start that node, or if it is gone for good run 'assay cluster forget %[2]s'", c.ID, node))
+			all = append(all, inspection.Problemf("CONTAINMENT_AWAITS_NODE",
+				"containment %s may lack frames of node %s, which is away: "+
+					"start that node, or if it is gone for good run 'assay cluster forget %[2]s'", c.ID, node).
+				With("node", node))
 		}
 	}
 	return all

@@ -2,7 +2,6 @@ package replay
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -77,7 +76,7 @@ func (s *Service) unproven() (all []unprovenRecipe) {
 	return all
 }
 
-func (s *Service) unprovenWarnings(context.Context) (warnings []string) {
+func (s *Service) unprovenWarnings(context.Context) (warnings []inspection.Problem) {
 	const format = "recipe %s is not yet tested with bad parts%s, so it may miss many defects: " +
 		"put images of bad parts that a person chose into FOLDER/defect, " +
 		"then run 'assay testsets add %[1]s FOLDER' and 'assay replay %[1]s'"
@@ -86,7 +85,9 @@ func (s *Service) unprovenWarnings(context.Context) (warnings []string) {
 		if tools := u.namedTools(); tools != nil {
 			with = " for tool " + strings.Join(tools, " or ")
 		}
-		warnings = append(warnings, fmt.Sprintf(format, u.Recipe.Name, with))
+		warnings = append(warnings, inspection.Problemf("RECIPE_UNPROVEN",
+			format, u.Recipe.Name, with).
+			With("recipe", u.Recipe.Name))
 	}
 	return warnings
 }

@@ -66,7 +66,7 @@ func waitForWarning(t *testing.T, o *delivery.Outbox, text string) {
 	t.Helper()
 	var last string
 	poll.UntilTrue(t, "the warning "+text, func() bool {
-		if now := strings.Join(o.Warnings(t.Context()), "; "); now != last {
+		if now := strings.Join(inspection.ProblemTexts(o.Warnings(t.Context())), "; "); now != last {
 			last = now
 			t.Log(now)
 		}

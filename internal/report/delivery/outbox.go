@@ -152,22 +152,25 @@ const maxPartsInWarning = 3
 
 // Warnings describes the consumers that are failing or have refused a message about a part. The warnings contain part
 // IDs instead of serial numbers, which some users are not allowed to see.
-func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
+func (o *Outbox) Warnings(ctx context.Context) (warnings []inspection.Problem) {
 	for _, c := range o.consumers() {
 		if state := c.state(); !state.FailingSince.IsZero() {
 			warnings = append(
 				warnings,
-				fmt.Sprintf(
+				inspection.Problemf(
+					"CONSUMER_FAILING",
 					"%s %s has been failing since %s: %s: events wait and nothing is lost, see 'assay deliveries'",
 					c.kind, c.Name, state.FailingSince.Format(time.RFC3339), state.LastError,
-				),
+				).With("name", c.Name).With("since", state.FailingSince),
 			)
 		} else if err := c.sinkError(); err != nil {
-			warnings = append(warnings, fmt.Sprintf("%s %s: %v", c.kind, c.Name, err))
+			warnings = append(warnings, inspection.Problemf("CONSUMER_UNUSABLE",
+				"%s %s: %v", c.kind, c.Name, err).
+				With("name", c.Name))
 		}
 		switch n, latest, err := o.store.DeadLetters(ctx, c.Name); {
 		case err != nil:
-			warnings = append(warnings, fmt.Sprintf("%s %s: %v", c.kind, c.Name, err))
+			warnings = append(warnings, inspection.Problemf("STATUS_INCOMPLETE", "%s %s: %v", c.kind, c.Name, err))
 		case len(latest) > 0:
 			var ids []string
 			for _, a := range latest[:min(len(latest), maxPartsInWarning)] {
@@ -175,10 +178,11 @@ func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
 			}
 			warnings = append(
 				warnings,
-				fmt.Sprintf(
+				inspection.Problemf(
+					"CONSUMER_REFUSES_PARTS",
 					"%s %s refuses some parts: %d set aside and tried again, latest %s: %s: see 'assay deliveries'",
 					c.kind, c.Name, n, strings.Join(ids, ", "), latest[0].Error,
-				),
+				).With("name", c.Name).With("count", n),
 			)
 		}
 	}

@@ -278,7 +278,7 @@ func TestFailingReceiverIsNamedAfterARestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	w := o.Warnings(t.Context())
-	if len(w) != 2 || !strings.Contains(w[0], "webhook long") || !strings.Contains(w[0], "503") {
+	if len(w) != 2 || !strings.Contains(w[0].Text, "webhook long") || !strings.Contains(w[0].Text, "503") {
 		t.Errorf("got warnings %q, want one of each webhook that fails", w)
 	}
 	families, err := reg.Gather()

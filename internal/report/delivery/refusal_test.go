@@ -51,7 +51,7 @@ func TestPartsWaitForAReceiverThatRefusesAll(t *testing.T) {
 		return d.Refused > 0 || m.tries["B"] > 6
 	})
 	w := o.Warnings(t.Context())
-	if d.Refused != 0 || d.Behind != 2 || len(w) != 1 || !strings.Contains(w[0], "secret") {
+	if d.Refused != 0 || d.Behind != 2 || len(w) != 1 || !strings.Contains(w[0].Text, "secret") {
 		t.Fatalf("got %+v and warnings %q, want two parts that wait and a hint at the secret", d, w)
 	}
 	m.setAnswer(acceptAll)
@@ -75,7 +75,7 @@ func TestFailingPartIsDeadLetteredAndRetried(t *testing.T) {
 		m.waitForExactly("C PASS")
 		waitForAcks(t, o)
 		w := o.Warnings(t.Context())
-		if len(w) != 1 || !strings.Contains(w[0], string(bad.ID())) || !strings.Contains(w[0], fmt.Sprint(status)) {
+		if len(w) != 1 || !strings.Contains(w[0].Text, string(bad.ID())) || !strings.Contains(w[0].Text, fmt.Sprint(status)) {
 			t.Errorf("got warnings %q, want one that names the part and %d", w, status)
 		}
 		stop()

@@ -20,7 +20,7 @@ type Cluster interface {
 	// Members returns this node first, followed by the other live nodes sorted by name.
 	Members() []inspection.MemberStatus
 	// Warnings lists membership problems, each with its remedy.
-	Warnings() []string
+	Warnings() []inspection.Problem
 }
 
 // Leases tracks the nodes whose latest results may not have reached the database. The interlock waits for those results
@@ -28,7 +28,7 @@ type Cluster interface {
 type Leases interface {
 	// Warnings returns a message for each node whose latest results may be missing from the database. The message says
 	// what an admin can do.
-	Warnings(ctx context.Context) []string
+	Warnings(ctx context.Context) []inspection.Problem
 	// Forget declares a node or camera gone for good, so that the cluster stops waiting for its outstanding results. A
 	// camera is named as LINE/STATION/CAMERA.
 	Forget(ctx context.Context, name, by string) error
@@ -56,9 +56,13 @@ func (s *ClusterService) ListMembers(
 }
 
 func (s *ClusterService) listMembers(ctx context.Context) *assayv1.ListMembersResponse {
-	resp := &assayv1.ListMembersResponse{Warnings: s.Cluster.Warnings()}
+	warnings := s.Cluster.Warnings()
 	if s.Leases != nil {
-		resp.Warnings = append(resp.Warnings, s.Leases.Warnings(ctx)...)
+		warnings = append(warnings, s.Leases.Warnings(ctx)...)
+	}
+	resp := &assayv1.ListMembersResponse{
+		Warnings:      inspection.ProblemTexts(warnings),
+		CodedWarnings: proto.MapSlice(warnings, proto.FromProblem),
 	}
 	for _, m := range s.Cluster.Members() {
 		out := &assayv1.Member{

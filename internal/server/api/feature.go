@@ -19,7 +19,7 @@ type Feature struct {
 	// Run does the feature's background work until the context ends. It may be nil.
 	Run func(context.Context)
 	// Warnings returns messages to show in the node's status. It may be nil.
-	Warnings func(context.Context) []string
+	Warnings func(context.Context) []inspection.Problem
 }
 
 // Env contains the limits and dependencies that all handlers share.

@@ -140,8 +140,11 @@ func (s *StationService) ReportExpiry(
 				c.GetSubject(), c.GetThumbprint(), c.GetNotAfter().AsTime().Format(time.DateOnly)))
 		}
 		if named != nil {
-			s.Router.Handshakes().Warn("client certificates of the "+gatewayName(ctx), strings.Join(named, ", ")+
-				": renew each at its client, trust the new one, and remove the old one with 'assay-opcua distrust'")
+			s.Router.Handshakes().Warn("client certificates of the "+gatewayName(ctx), inspection.Problemf(
+				"OPCUA_CERTIFICATE_EXPIRES",
+				"%s: renew each at its client, trust the new one, and remove the old one with 'assay-opcua distrust'",
+				strings.Join(named, ", "),
+			))
 		}
 		return nil
 	})

@@ -10,9 +10,9 @@ import (
 type NodeStatus struct {
 	Memory   inspection.MemoryStatus
 	Version  string
-	Ready    bool     // Ready is true if the node can judge and record frames.
-	Reasons  []string // Reasons explains why Ready is false.
-	Warnings []string // Warnings lists what is not working as configured. Each warning says how to fix the problem.
+	Ready    bool                 // Ready is true if the node can judge and record frames.
+	Reasons  []inspection.Problem // Reasons explains why Ready is false.
+	Warnings []inspection.Problem // Warnings lists what is not working as configured. Each warning says how to fix the problem.
 	// Notes are informational messages, for example that a file contains an outdated revision.
 	Notes   []string
 	Storage StorageStatus
@@ -32,6 +32,7 @@ type StorageStatus struct {
 	Directory   string
 	Shared      bool // the results are in a shared database
 	Free, Used  uint64
+	Total       uint64 // Total is Used plus all other files of the directory.
 	ImageBudget uint64
 	ImageBytes  uint64
 	Images      map[string]uint64 // number of images in each state

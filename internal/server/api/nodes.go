@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -29,7 +30,7 @@ func (s *NodeService) ListNodes(ctx context.Context, _ *assayv1.ListNodesRequest
 	ctx, cancel := context.WithTimeout(ctx, nodeStatusTimeout)
 	defer cancel()
 	members := s.Members.listMembers(ctx)
-	resp := &assayv1.ListNodesResponse{Warnings: members.GetWarnings()}
+	resp := &assayv1.ListNodesResponse{Warnings: members.GetWarnings(), CodedWarnings: members.GetCodedWarnings()}
 	var calls sync.WaitGroup
 	for _, m := range members.GetMembers() {
 		report := &assayv1.NodeReport{Name: m.GetName(), Member: m}
@@ -45,7 +46,9 @@ func (s *NodeService) ListNodes(ctx context.Context, _ *assayv1.ListNodesRequest
 	listed, err := s.Peers.OtherNodes(ctx)
 	calls.Wait()
 	if err != nil {
-		resp.Warnings = append(resp.Warnings, "nodes that do not run are left out: "+err.Error())
+		warning := inspection.Problemf("STATUS_INCOMPLETE", "nodes that do not run are left out: %v", err)
+		resp.Warnings = append(resp.Warnings, warning.Text)
+		resp.CodedWarnings = append(resp.CodedWarnings, proto.FromProblem(warning))
 	}
 	for _, node := range listed {
 		if !slices.ContainsFunc(resp.GetNodes(), func(r *assayv1.NodeReport) bool { return r.GetName() == node.Name }) {
@@ -84,7 +87,18 @@ func (s *NodeService) askPeer(ctx context.Context, node string) (*assayv1.GetSta
 	if err != nil {
 		return nil, err
 	}
-	st.Warnings = visibleWarnings(ctx, st.GetWarnings())
+	warnings := visibleWarnings(ctx, peerProblems(st.GetCodedWarnings(), st.GetWarnings()))
+	st.Warnings = inspection.ProblemTexts(warnings)
+	st.CodedWarnings = proto.MapSlice(warnings, proto.FromProblem)
+	st.CodedReasons = proto.MapSlice(peerProblems(st.GetCodedReasons(), st.GetReasons()), proto.FromProblem)
 	st.Capacity = visibleCapacity(ctx, st.GetCapacity())
 	return st, nil
+}
+
+// peerProblems returns the problems that another node has reported. A node older than 0.3.0 sends only the texts.
+func peerProblems(coded []*assayv1.Problem, texts []string) []inspection.Problem {
+	if len(coded) == 0 {
+		coded = proto.MapSlice(texts, func(text string) *assayv1.Problem { return &assayv1.Problem{Text: text} })
+	}
+	return proto.MapSlice(coded, proto.ToProblem)
 }

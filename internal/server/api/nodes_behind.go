@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
@@ -14,21 +13,24 @@ import (
 // behind.
 type NodesBehind func(context.Context) ([]string, error)
 
-// Warning returns a message naming the nodes that have not yet seen the latest change. It returns "" if all nodes are
+// Warning returns a message naming the nodes that have not yet seen the latest change. It returns nil if all nodes are
 // up to date.
-func (b NodesBehind) Warning(ctx context.Context) string {
+func (b NodesBehind) Warning(ctx context.Context) *assayv1.Problem {
 	if b == nil {
-		return ""
+		return nil
 	}
 	nodes, err := b(ctx)
 	if err != nil {
-		return fmt.Sprintf("it is not known whether all nodes have this change (%v): see 'assay cluster'", err)
+		return proto.FromProblem(inspection.Problemf("NODES_MAYBE_BEHIND",
+			"it is not known whether all nodes have this change (%v): see 'assay cluster'", err))
 	}
 	if len(nodes) == 0 {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("this change has not reached node %s. Such a node is off or has lost the database, and its "+
-		"cameras may still get PASS under the old rules: see 'assay cluster'", strings.Join(nodes, ", node "))
+	return proto.FromProblem(inspection.Problemf("NODES_BEHIND",
+		"this change has not reached node %s. Such a node is off or has lost the database, and its "+
+			"cameras may still get PASS under the old rules: see 'assay cluster'", strings.Join(nodes, ", node ")).
+		With("nodes", strings.Join(nodes, ", ")))
 }
 
 // revision converts a new revision to its API message, and adds a warning if some nodes have not seen the revision yet.
@@ -36,7 +38,8 @@ func (b NodesBehind) Warning(ctx context.Context) string {
 func (b NodesBehind) revision(ctx context.Context, r inspection.ConfigRevision) *assayv1.Revision {
 	m := proto.FromRevision(r)
 	if r.Number != 0 {
-		m.Warning = b.Warning(ctx)
+		m.NodesBehind = b.Warning(ctx)
+		m.Warning = m.GetNodesBehind().GetText()
 	}
 	return m
 }
@@ -44,6 +47,8 @@ func (b NodesBehind) revision(ctx context.Context, r inspection.ConfigRevision) 
 // Activation converts a model activation to its API message. It adds a warning if some nodes have not seen the
 // activation yet.
 func (b NodesBehind) Activation(ctx context.Context, a inspection.Activation) *assayv1.Activation {
-	a.Warning = strings.Trim(a.Warning+"; "+b.Warning(ctx), "; ")
-	return fromActivation(a)
+	m := fromActivation(a)
+	m.NodesBehind = b.Warning(ctx)
+	m.Warning = strings.Trim(a.Warning+"; "+m.GetNodesBehind().GetText(), "; ")
+	return m
 }

@@ -2,10 +2,11 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/server/cached"
@@ -62,19 +63,30 @@ func (r *Readiness) Status(ctx context.Context) NodeStatus {
 func (r *Readiness) adjustForCaller(ctx context.Context, st NodeStatus) NodeStatus {
 	if r.drain.Draining() {
 		st.Ready = false
-		st.Reasons = append(slices.Clone(st.Reasons), "the node is shutting down")
+		st.Reasons = append(slices.Clone(st.Reasons), inspection.Problemf("NODE_STOPPING", "the node is shutting down"))
 	}
 	st.Warnings = visibleWarnings(ctx, st.Warnings)
 	return st
 }
 
 // visibleWarnings returns the warnings that the caller may read. A caller who is restricted to certain production lines
-// gets only the number of warnings, because a warning may mention stations and serial numbers of any line.
-func visibleWarnings(ctx context.Context, all []string) []string {
-	if len(access.Caller(ctx).Lines) == 0 || len(all) == 0 {
+// gets the warnings of those lines' stations. The other warnings are only counted, because they may mention stations
+// and serial numbers of any line.
+func visibleWarnings(ctx context.Context, all []inspection.Problem) []inspection.Problem {
+	lines := access.Caller(ctx).Lines
+	if len(lines) == 0 {
 		return all
 	}
-	return []string{fmt.Sprintf("warnings of this node: %d; a credential without --line can read them", len(all))}
+	visible := slices.DeleteFunc(slices.Clone(all), func(warning inspection.Problem) bool {
+		// With a further slash, it is not known where the line's name ends.
+		name := strings.Split(warning.Params["station"], "/")
+		return len(name) != 2 || !slices.Contains(lines, name[0])
+	})
+	if hidden := len(all) - len(visible); hidden > 0 {
+		visible = append(visible, inspection.Problemf("WARNINGS_HIDDEN",
+			"warnings of this node: %d; a credential without --line can read them", hidden).With("count", hidden))
+	}
+	return visible
 }
 
 // cachedStatus is like Status, but may return a cached result (see NewReadiness for the maximum age). It is for
@@ -122,8 +134,8 @@ func (r *Readiness) isFresh(st NodeStatus) bool {
 func (r *Readiness) newReadyzBody(ctx context.Context, st NodeStatus) readyzBody {
 	return readyzBody{
 		Ready:    st.Ready,
-		Reasons:  orEmpty(st.Reasons),
-		Warnings: orEmpty(st.Warnings),
+		Reasons:  orEmpty(inspection.ProblemTexts(st.Reasons)),
+		Warnings: orEmpty(inspection.ProblemTexts(st.Warnings)),
 		Fresh:    r.isFresh(st),
 		Waiting:  r.waiting.list(access.Caller(ctx)),
 		Stations: r.stoppedStations(ctx),

@@ -24,7 +24,7 @@ type RecipeCatalog interface {
 	RecipeLister
 	RecipeChanges
 	// Problems lists the rejected files in the recipe directory, each with the reason.
-	Problems() []string
+	Problems() []inspection.Problem
 	// Recipe returns a revision and its text, or ErrNotFound or ErrUnknownRecipe. Revision 0 selects the current
 	// revision.
 	Recipe(ctx context.Context, name string, revision int) (inspection.RecipeStatus, string, error)
@@ -54,7 +54,11 @@ func (s *RecipeService) ListRecipes(
 	context.Context,
 	*assayv1.ListRecipesRequest,
 ) (*assayv1.ListRecipesResponse, error) {
-	resp := &assayv1.ListRecipesResponse{Problems: s.Catalog.Problems()}
+	problems := s.Catalog.Problems()
+	resp := &assayv1.ListRecipesResponse{
+		Problems:      inspection.ProblemTexts(problems),
+		CodedProblems: proto.MapSlice(problems, proto.FromProblem),
+	}
 	for _, r := range s.Catalog.Recipes() {
 		resp.Recipes = append(resp.Recipes, FromRecipe(r))
 	}
@@ -105,6 +109,7 @@ func FromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 		Ready:         st.Ready,
 		Loading:       st.Loading,
 		Message:       st.Message,
+		Problems:      proto.MapSlice(st.Problems, proto.FromProblem),
 		PxPerMm:       r.PxPerMM,
 		Noun:          r.Noun,
 		Classes:       fromClasses(r.Classes),
@@ -139,6 +144,7 @@ func fromTools(st inspection.RecipeStatus) map[string]*assayv1.Tool {
 			Model:         proto.FromModelRef(st.Recipe.ModelOf(name, st.Model)),
 			Classes:       fromClasses(t.Classes),
 			Bit:           uint32(t.Bit),
+			SetsSerial:    t.Identity.Serial == inspection.IdentitySets,
 		}
 	}
 	return tools

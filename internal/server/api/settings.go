@@ -133,7 +133,8 @@ func (s *SettingsService) ApplySettings(
 	warning := s.Behind.Warning(ctx)
 	for i, revision := range active {
 		outcome := &assayv1.SettingsOutcome{Revision: proto.FromRevision(revision), Changed: added[i]}
-		outcome.Revision.Warning = warning
+		outcome.Revision.Warning = warning.GetText()
+		outcome.Revision.NodesBehind = warning
 		resp.Outcomes = append(resp.Outcomes, outcome)
 	}
 	return resp, nil

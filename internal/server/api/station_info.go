@@ -12,15 +12,16 @@ import (
 // FromStationInfo converts a station to its API message, leaving the Handshake field unset.
 func FromStationInfo(s readiness.StationInfo) *assayv1.Station {
 	m := &assayv1.Station{
-		Line:    s.Line,
-		Station: s.Station,
-		Mode:    assayv1.StationMode_STATION_MODE_PRODUCTION,
-		Cause:   string(s.Cause),
-		Reason:  s.Reason,
-		Problem: FromProblem(s.Problem),
-		Armed:   s.Armed,
-		Stopped: s.Stopped,
-		Warning: s.Warning,
+		Line:         s.Line,
+		Station:      s.Station,
+		Mode:         assayv1.StationMode_STATION_MODE_PRODUCTION,
+		Cause:        string(s.Cause),
+		Reason:       s.Reason,
+		Problem:      FromProblem(s.Problem),
+		Armed:        s.Armed,
+		Stopped:      s.Stopped,
+		Warning:      s.Warning.Text,
+		CodedWarning: proto.FromProblem(s.Warning),
 	}
 	if s.Mode.Mode == inspection.ModeSetup {
 		m.Mode = assayv1.StationMode_STATION_MODE_SETUP

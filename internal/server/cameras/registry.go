@@ -302,7 +302,7 @@ func (r *Registry) findConflict(v *view, own sender, session string) (conflict i
 }
 
 // Warnings reports cameras that send the same view, and cameras whose images arrive late.
-func (r *Registry) Warnings() (warnings []string) {
+func (r *Registry) Warnings() (warnings []inspection.Problem) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for key, v := range r.views {
@@ -314,7 +314,8 @@ func (r *Registry) Warnings() (warnings []string) {
 			slices.Sort(senders)
 			warnings = append(
 				warnings,
-				fmt.Sprintf(
+				inspection.Problemf(
+					"VIEW_CLAIMED_TWICE",
 					"several cameras claim view %q of %s/%s: %s. A PASS of one does not replace a FAIL of another: "+
 						"give each its own station or view, or list %[2]s/%[3]s in parts.shared_stations if they "+
 						"belong together",
@@ -322,7 +323,7 @@ func (r *Registry) Warnings() (warnings []string) {
 					key.line,
 					key.station,
 					strings.Join(slices.Compact(senders), ", "),
-				),
+				).AtStation(key.line, key.station).With("view", key.view),
 			)
 		}
 	}
@@ -330,14 +331,15 @@ func (r *Registry) Warnings() (warnings []string) {
 		if len(c.conns) > 0 && c.lastDelay > stepSpan {
 			warnings = append(
 				warnings,
-				fmt.Sprintf("the last image of camera %s is %v older than usual according to its captured_at, "+
-					"so it cannot replace a FAIL from that period: check whether the camera uploads old images, "+
-					"or its clock was set", name, c.lastDelay.Round(time.Second)),
+				inspection.Problemf("CAMERA_SENDS_OLD_IMAGES",
+					"the last image of camera %s is %v older than usual according to its captured_at, "+
+						"so it cannot replace a FAIL from that period: check whether the camera uploads old images, "+
+						"or its clock was set", name, c.lastDelay.Round(time.Second)).
+					AtCamera(name).With("seconds", int(c.lastDelay.Seconds())),
 			)
 		}
 	}
-	slices.Sort(warnings)
-	return warnings
+	return inspection.SortProblems(warnings)
 }
 
 // UnsavedOffsets returns the cameras' clock offsets that have changed since LoadOffsets and need to be saved.

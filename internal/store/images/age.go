@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 const (
@@ -93,16 +95,17 @@ const clockWarning = "the clock is in doubt (not set, stepped by more than a day
 
 // Warnings returns a message for each current problem: an unreliable clock, images deleted before their review, or a
 // failing storage bucket.
-func (im *Store) Warnings() (warnings []string) {
+func (im *Store) Warnings() (warnings []inspection.Problem) {
 	if im.clockInDoubt.Load() {
-		warnings = append(warnings, clockWarning)
+		warnings = append(warnings, inspection.Problemf("CLOCK_IN_DOUBT", clockWarning))
 	}
 	if at := im.evictedOpen.Load(); at != nil && time.Since(*at) < time.Hour {
-		warnings = append(warnings, "images that awaited review were deleted for space within the last hour: "+
-			"raise images.budget, free disk space, or lower retention.image_days")
+		warnings = append(warnings, inspection.Problemf("OPEN_IMAGES_EVICTED",
+			"images that awaited review were deleted for space within the last hour: "+
+				"raise images.budget, free disk space, or lower retention.image_days"))
 	}
 	if fault := im.bucketFault.Load(); fault != nil {
-		warnings = append(warnings, *fault)
+		warnings = append(warnings, inspection.Problemf("BUCKET_FAILING", "%s", *fault))
 	}
 	return warnings
 }

@@ -19,7 +19,7 @@ import (
 // Feature returns the service's API handlers and its background task, for registration with the server. The task warns
 // if a training image's label later turns out to be wrong.
 func (s *Service) Feature() api.Feature {
-	warnings := func(context.Context) []string { return s.Warnings() }
+	warnings := func(context.Context) []inspection.Problem { return s.Warnings() }
 	return api.Feature{Mount: s.mount, Run: s.WatchContradictions, Warnings: warnings}
 }
 

@@ -31,7 +31,7 @@ const (
 //   - A model version was trained on a "good" image whose label was later withdrawn or contradicted. The warning lists
 //     the parts that this version passed.
 //   - A recipe's thresholds were set before its current model version became active.
-func (s *Service) Warnings() []string {
+func (s *Service) Warnings() []inspection.Problem {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.warnings)
@@ -63,7 +63,15 @@ func (s *Service) checkContradictions(ctx context.Context) error {
 			return err
 		}
 		if images := newPlan(training, frames).contradicted; len(images) > 0 {
-			warnings = append(warnings, s.contradictionWarning(ctx, v, images))
+			text := s.contradictionWarning(ctx, v, images)
+			warning := inspection.Problemf("FORMER_MODEL_CONTRADICTED", "%s", text)
+			if v.inUse {
+				warning = inspection.Problemf("MODEL_CONTRADICTED", "%s", text)
+			}
+			if recipes := v.recipeNames(); len(recipes) > 0 {
+				warning = warning.With("recipe", recipes[0])
+			}
+			warnings = append(warnings, warning.With("model", v.model.Ref.Name).With("version", v.model.Ref.Version))
 		}
 	}
 	s.mu.Lock()

@@ -2,7 +2,6 @@ package learn
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -131,7 +130,7 @@ func (s *Service) Proposed(
 // staleThresholds warns about recipes whose thresholds were tuned for a different model version. This happens when a
 // model is uploaded or rolled back without its recipe. It is only a warning, because an error would prevent rolling
 // back a bad version.
-func (s *Service) staleThresholds() (warnings []string) {
+func (s *Service) staleThresholds() (warnings []inspection.Problem) {
 	statuses := s.deps.Catalog.Recipes()
 	for _, p := range s.products() {
 		history := s.deps.Versions.Activations(p.model.Ref.Name, false)
@@ -147,10 +146,12 @@ func (s *Service) staleThresholds() (warnings []string) {
 			// have been raised.
 			tuned = tuned || p.tiled() && p.lifted() > 0 && p.recipes[r.Recipe.Name] != nil
 			if tuned && last.From != "" && r.Revision.Number > 0 && r.Revision.At.Before(last.At) {
-				warnings = append(warnings, fmt.Sprintf(
+				warnings = append(warnings, inspection.Problemf(
+					"THRESHOLDS_STALE",
 					"the thresholds of recipe %[1]s were set before %[2]s@%[3]s became active, which expects 0.5: "+
 						"check them with 'assay thresholds %[1]s', and save the recipe again",
-					r.Recipe.Name, p.model.Ref.Name, p.model.Ref.Version))
+					r.Recipe.Name, p.model.Ref.Name, p.model.Ref.Version).
+					With("recipe", r.Recipe.Name))
 			}
 		}
 	}

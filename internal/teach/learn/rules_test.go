@@ -61,7 +61,7 @@ func TestActivationByHandWarnsOfOldThresholds(t *testing.T) {
 	}
 	_, _, err := p.deps.Versions.Activate(t.Context(), activateSecond)
 	p.check(err)
-	if got := p.staleThresholds(); len(got) != 1 || !strings.Contains(got[0], "set before part@2") {
+	if got := p.staleThresholds(); len(got) != 1 || !strings.Contains(got[0].Text, "set before part@2") {
 		t.Errorf("got %q, want a warning", got)
 	}
 }

@@ -110,7 +110,7 @@ type Service struct {
 	jobs         jobs
 
 	mu       sync.Mutex
-	warnings []string // warnings contains the results of the latest checkContradictions call.
+	warnings []inspection.Problem // warnings contains the results of the latest checkContradictions call.
 }
 
 // New returns a Service. It does not start any goroutines.

@@ -411,7 +411,7 @@ func TestContradictedTrainingImageRaisesWarning(t *testing.T) {
 	// A new inspection finds a real defect on part a1, which the model has learned as good.
 	p.results = append(p.results, decided("a2", "a1", inspection.RealDefect))
 	p.check(p.checkContradictions(t.Context()))
-	if got := p.Warnings(); len(got) != 1 || !strings.Contains(got[0], "part@1 learned result a1 as good") {
+	if got := p.Warnings(); len(got) != 1 || !strings.Contains(got[0].Text, "part@1 learned result a1 as good") {
 		t.Errorf("got %q, want a warning that names the learned image", got)
 	}
 }

@@ -70,7 +70,8 @@ func (s handlers) SaveThresholds(
 			MarginNotKept: saved.FlagsNone,
 		}
 		if saved.Revision != 0 {
-			resp.Warning = s.Behind.Warning(ctx)
+			resp.NodesBehind = s.Behind.Warning(ctx)
+			resp.Warning = resp.GetNodesBehind().GetText()
 		}
 		return resp, err
 	})

@@ -1095,9 +1095,11 @@ type AgentCamera struct {
 	// The number of images that were lost, for any reason.
 	Lost uint64 `protobuf:"varint,18,opt,name=lost,proto3" json:"lost,omitempty"`
 	// The latest verdicts, the newest first.
-	Recent        []Verdict `protobuf:"varint,19,rep,packed,name=recent,proto3,enum=assay.v1.Verdict" json:"recent,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Recent []Verdict `protobuf:"varint,19,rep,packed,name=recent,proto3,enum=assay.v1.Verdict" json:"recent,omitempty"`
+	// Whether each file's name is sent as the part's serial. Present only for a watched folder without a CSV file.
+	SerialFromName *bool `protobuf:"varint,20,opt,name=serial_from_name,json=serialFromName,proto3,oneof" json:"serial_from_name,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *AgentCamera) Reset() {
@@ -1261,6 +1263,13 @@ func (x *AgentCamera) GetRecent() []Verdict {
 		return x.Recent
 	}
 	return nil
+}
+
+func (x *AgentCamera) GetSerialFromName() bool {
+	if x != nil && x.SerialFromName != nil {
+		return *x.SerialFromName
+	}
+	return false
 }
 
 type ListAgentsResponse struct {
@@ -1847,9 +1856,11 @@ type CameraChange struct {
 	Exposure *float64               `protobuf:"fixed64,1,opt,name=exposure,proto3,oneof" json:"exposure,omitempty"`
 	Gain     *float64               `protobuf:"fixed64,2,opt,name=gain,proto3,oneof" json:"gain,omitempty"`
 	// The frame rate. It applies only if trigger is "free".
-	Rate          *float64   `protobuf:"fixed64,3,opt,name=rate,proto3,oneof" json:"rate,omitempty"`
-	Trigger       string     `protobuf:"bytes,4,opt,name=trigger,proto3" json:"trigger,omitempty"`
-	Region        *PixelRect `protobuf:"bytes,5,opt,name=region,proto3" json:"region,omitempty"`
+	Rate    *float64   `protobuf:"fixed64,3,opt,name=rate,proto3,oneof" json:"rate,omitempty"`
+	Trigger string     `protobuf:"bytes,4,opt,name=trigger,proto3" json:"trigger,omitempty"`
+	Region  *PixelRect `protobuf:"bytes,5,opt,name=region,proto3" json:"region,omitempty"`
+	// For a watched folder, which has no other setting: whether its frames are sent without the file's name as serial.
+	NoSerial      *bool `protobuf:"varint,6,opt,name=no_serial,json=noSerial,proto3,oneof" json:"no_serial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1917,6 +1928,13 @@ func (x *CameraChange) GetRegion() *PixelRect {
 		return x.Region
 	}
 	return nil
+}
+
+func (x *CameraChange) GetNoSerial() bool {
+	if x != nil && x.NoSerial != nil {
+		return *x.NoSerial
+	}
+	return false
 }
 
 // Temporary camera settings. They let a user take test images before putting the settings into production with a
@@ -2347,7 +2365,9 @@ type NewCamera struct {
 	// A name for the side of the part that the camera sees. It defaults to the camera's name.
 	View string `protobuf:"bytes,5,opt,name=view,proto3" json:"view,omitempty"`
 	// Set this for a folder of sample images. The files are then sent only as fast as the node can inspect them.
-	Paced         bool `protobuf:"varint,6,opt,name=paced,proto3" json:"paced,omitempty"`
+	Paced bool `protobuf:"varint,6,opt,name=paced,proto3" json:"paced,omitempty"`
+	// Set this for a folder whose file names are not serials, for example because a code or a PLC gives the serial.
+	NoSerial      bool `protobuf:"varint,7,opt,name=no_serial,json=noSerial,proto3" json:"no_serial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2420,6 +2440,13 @@ func (x *NewCamera) GetView() string {
 func (x *NewCamera) GetPaced() bool {
 	if x != nil {
 		return x.Paced
+	}
+	return false
+}
+
+func (x *NewCamera) GetNoSerial() bool {
+	if x != nil {
+		return x.NoSerial
 	}
 	return false
 }
@@ -2602,7 +2629,7 @@ const file_assay_v1_agents_proto_rawDesc = "" +
 	"\x06silent\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x06silent\x12\x18\n" +
 	"\aproblem\x18\x06 \x01(\tR\aproblem\x12\x17\n" +
 	"\acan_add\x18\a \x01(\bR\x06canAdd\x12/\n" +
-	"\acameras\x18\b \x03(\v2\x15.assay.v1.AgentCameraR\acameras\"\x81\x04\n" +
+	"\acameras\x18\b \x03(\v2\x15.assay.v1.AgentCameraR\acameras\"\xc5\x04\n" +
 	"\vAgentCamera\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
@@ -2623,7 +2650,9 @@ const file_assay_v1_agents_proto_rawDesc = "" +
 	"\x11frames_per_second\x18\x10 \x01(\x01R\x0fframesPerSecond\x12\x16\n" +
 	"\x06frames\x18\x11 \x01(\x04R\x06frames\x12\x12\n" +
 	"\x04lost\x18\x12 \x01(\x04R\x04lost\x12)\n" +
-	"\x06recent\x18\x13 \x03(\x0e2\x11.assay.v1.VerdictR\x06recent\"u\n" +
+	"\x06recent\x18\x13 \x03(\x0e2\x11.assay.v1.VerdictR\x06recent\x12-\n" +
+	"\x10serial_from_name\x18\x14 \x01(\bH\x00R\x0eserialFromName\x88\x01\x01B\x13\n" +
+	"\x11_serial_from_name\"u\n" +
 	"\x12ListAgentsResponse\x12'\n" +
 	"\x06agents\x18\x01 \x03(\v2\x0f.assay.v1.AgentR\x06agents\x12 \n" +
 	"\vunreachable\x18\x02 \x03(\tR\vunreachable\x12\x14\n" +
@@ -2672,16 +2701,19 @@ const file_assay_v1_agents_proto_rawDesc = "" +
 	"\x05notes\x18\n" +
 	" \x03(\tR\x05notes\x12\x1b\n" +
 	"\tuser_sets\x18\v \x03(\tR\buserSets\x12'\n" +
-	"\x0frecipe_settings\x18\f \x01(\tR\x0erecipeSettings\"\xc7\x01\n" +
+	"\x0frecipe_settings\x18\f \x01(\tR\x0erecipeSettings\"\xf7\x01\n" +
 	"\fCameraChange\x12\x1f\n" +
 	"\bexposure\x18\x01 \x01(\x01H\x00R\bexposure\x88\x01\x01\x12\x17\n" +
 	"\x04gain\x18\x02 \x01(\x01H\x01R\x04gain\x88\x01\x01\x12\x17\n" +
 	"\x04rate\x18\x03 \x01(\x01H\x02R\x04rate\x88\x01\x01\x12\x18\n" +
 	"\atrigger\x18\x04 \x01(\tR\atrigger\x12+\n" +
-	"\x06region\x18\x05 \x01(\v2\x13.assay.v1.PixelRectR\x06regionB\v\n" +
+	"\x06region\x18\x05 \x01(\v2\x13.assay.v1.PixelRectR\x06region\x12 \n" +
+	"\tno_serial\x18\x06 \x01(\bH\x03R\bnoSerial\x88\x01\x01B\v\n" +
 	"\t_exposureB\a\n" +
 	"\x05_gainB\a\n" +
-	"\x05_rate\"m\n" +
+	"\x05_rateB\f\n" +
+	"\n" +
+	"_no_serial\"m\n" +
 	"\vCameraTrial\x12'\n" +
 	"\x0fcamera_settings\x18\x01 \x01(\tR\x0ecameraSettings\x125\n" +
 	"\bduration\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bduration\"\xe7\x01\n" +
@@ -2709,14 +2741,15 @@ const file_assay_v1_agents_proto_rawDesc = "" +
 	"\x04busy\x18\x06 \x01(\bR\x04busy\"`\n" +
 	"\x13ListDevicesResponse\x12/\n" +
 	"\adevices\x18\x01 \x03(\v2\x15.assay.v1.FoundDeviceR\adevices\x12\x18\n" +
-	"\aproblem\x18\x02 \x01(\tR\aproblem\"\x91\x01\n" +
+	"\aproblem\x18\x02 \x01(\tR\aproblem\"\xae\x01\n" +
 	"\tNewCamera\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\tR\x06device\x12\x12\n" +
 	"\x04user\x18\x03 \x01(\tR\x04user\x12\x1a\n" +
 	"\bpassword\x18\x04 \x01(\tR\bpassword\x12\x12\n" +
 	"\x04view\x18\x05 \x01(\tR\x04view\x12\x14\n" +
-	"\x05paced\x18\x06 \x01(\bR\x05paced\"\xde\x01\n" +
+	"\x05paced\x18\x06 \x01(\bR\x05paced\x12\x1b\n" +
+	"\tno_serial\x18\a \x01(\bR\bnoSerial\"\xde\x01\n" +
 	"\x10AddCameraRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -2877,6 +2910,7 @@ func file_assay_v1_agents_proto_init() {
 		(*AgentCommand_Remove)(nil),
 		(*AgentCommand_Trial)(nil),
 	}
+	file_assay_v1_agents_proto_msgTypes[14].OneofWrappers = []any{}
 	file_assay_v1_agents_proto_msgTypes[21].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

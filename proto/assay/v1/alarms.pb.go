@@ -80,7 +80,7 @@ type Alarm struct {
 	// A UUID that stays the same from raising to clearing.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing,
-	// challenge_overdue, challenge_failed, camera_away or value_drift. Later versions may add kinds.
+	// challenge_overdue, challenge_failed, camera_away, value_drift, not_judged or low_yield. Later versions may add kinds.
 	Kind  string     `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	State AlarmState `protobuf:"varint,3,opt,name=state,proto3,enum=assay.v1.AlarmState" json:"state,omitempty"`
 	// The affected line and station. Both are empty for disk_space and consumer_failing alarms, which concern all
@@ -684,7 +684,9 @@ type AlarmRule struct {
 	// How long the problem must last before the alarm is raised. In the settings file, this key is named "for".
 	Duration *durationpb.Duration `protobuf:"bytes,8,opt,name=duration,proto3" json:"duration,omitempty"`
 	// The alarm is raised when the disk is expected to be full within this many days.
-	Days          float64 `protobuf:"fixed64,9,opt,name=days,proto3" json:"days,omitempty"`
+	Days float64 `protobuf:"fixed64,9,opt,name=days,proto3" json:"days,omitempty"`
+	// The alarm is raised when the first-pass yield falls below this percentage.
+	Percent       float64 `protobuf:"fixed64,10,opt,name=percent,proto3" json:"percent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -778,6 +780,13 @@ func (x *AlarmRule) GetDuration() *durationpb.Duration {
 func (x *AlarmRule) GetDays() float64 {
 	if x != nil {
 		return x.Days
+	}
+	return 0
+}
+
+func (x *AlarmRule) GetPercent() float64 {
+	if x != nil {
+		return x.Percent
 	}
 	return 0
 }
@@ -890,6 +899,122 @@ func (x *GetAlarmRulesResponse) GetDefaults() []*AlarmRule {
 	return nil
 }
 
+type SuggestAlarmsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required.
+	Line string `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
+	// Empty: all.
+	Station string `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
+	// Optional limits for the time of a part's first frame. from is inclusive, to exclusive.
+	From          *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`
+	To            *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=to,proto3" json:"to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SuggestAlarmsRequest) Reset() {
+	*x = SuggestAlarmsRequest{}
+	mi := &file_assay_v1_alarms_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SuggestAlarmsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SuggestAlarmsRequest) ProtoMessage() {}
+
+func (x *SuggestAlarmsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_alarms_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SuggestAlarmsRequest.ProtoReflect.Descriptor instead.
+func (*SuggestAlarmsRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_alarms_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *SuggestAlarmsRequest) GetLine() string {
+	if x != nil {
+		return x.Line
+	}
+	return ""
+}
+
+func (x *SuggestAlarmsRequest) GetStation() string {
+	if x != nil {
+		return x.Station
+	}
+	return ""
+}
+
+func (x *SuggestAlarmsRequest) GetFrom() *timestamppb.Timestamp {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *SuggestAlarmsRequest) GetTo() *timestamppb.Timestamp {
+	if x != nil {
+		return x.To
+	}
+	return nil
+}
+
+type SuggestAlarmsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The rules that would have raised an alarm on the line, with their limits.
+	Rules         []*AlarmRule `protobuf:"bytes,1,rep,name=rules,proto3" json:"rules,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SuggestAlarmsResponse) Reset() {
+	*x = SuggestAlarmsResponse{}
+	mi := &file_assay_v1_alarms_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SuggestAlarmsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SuggestAlarmsResponse) ProtoMessage() {}
+
+func (x *SuggestAlarmsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_alarms_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SuggestAlarmsResponse.ProtoReflect.Descriptor instead.
+func (*SuggestAlarmsResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_alarms_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *SuggestAlarmsResponse) GetRules() []*AlarmRule {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
+}
+
 type SetAlarmRulesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The complete list of rules, which replaces the existing list.
@@ -908,7 +1033,7 @@ type SetAlarmRulesRequest struct {
 
 func (x *SetAlarmRulesRequest) Reset() {
 	*x = SetAlarmRulesRequest{}
-	mi := &file_assay_v1_alarms_proto_msgTypes[12]
+	mi := &file_assay_v1_alarms_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -920,7 +1045,7 @@ func (x *SetAlarmRulesRequest) String() string {
 func (*SetAlarmRulesRequest) ProtoMessage() {}
 
 func (x *SetAlarmRulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_alarms_proto_msgTypes[12]
+	mi := &file_assay_v1_alarms_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -933,7 +1058,7 @@ func (x *SetAlarmRulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetAlarmRulesRequest.ProtoReflect.Descriptor instead.
 func (*SetAlarmRulesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_alarms_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_alarms_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SetAlarmRulesRequest) GetRules() []*AlarmRule {
@@ -981,7 +1106,7 @@ type SetAlarmRulesResponse struct {
 
 func (x *SetAlarmRulesResponse) Reset() {
 	*x = SetAlarmRulesResponse{}
-	mi := &file_assay_v1_alarms_proto_msgTypes[13]
+	mi := &file_assay_v1_alarms_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -993,7 +1118,7 @@ func (x *SetAlarmRulesResponse) String() string {
 func (*SetAlarmRulesResponse) ProtoMessage() {}
 
 func (x *SetAlarmRulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_alarms_proto_msgTypes[13]
+	mi := &file_assay_v1_alarms_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1006,7 +1131,7 @@ func (x *SetAlarmRulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetAlarmRulesResponse.ProtoReflect.Descriptor instead.
 func (*SetAlarmRulesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_alarms_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_alarms_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SetAlarmRulesResponse) GetRevision() int32 {
@@ -1062,7 +1187,7 @@ const file_assay_v1_alarms_proto_rawDesc = "" +
 	"\x06camera\x18\x03 \x01(\tR\x06camera\x12\x0e\n" +
 	"\x02by\x18\x04 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x16\n" +
-	"\x14ForgetCameraResponse\"\xf7\x01\n" +
+	"\x14ForgetCameraResponse\"\x91\x02\n" +
 	"\tAlarmRule\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
@@ -1072,14 +1197,23 @@ const file_assay_v1_alarms_proto_rawDesc = "" +
 	"\x02of\x18\x06 \x01(\x05R\x02of\x12\x1b\n" +
 	"\tradius_px\x18\a \x01(\x01R\bradiusPx\x125\n" +
 	"\bduration\x18\b \x01(\v2\x19.google.protobuf.DurationR\bduration\x12\x12\n" +
-	"\x04days\x18\t \x01(\x01R\x04days\"\x16\n" +
+	"\x04days\x18\t \x01(\x01R\x04days\x12\x18\n" +
+	"\apercent\x18\n" +
+	" \x01(\x01R\apercent\"\x16\n" +
 	"\x14GetAlarmRulesRequest\"\xcb\x01\n" +
 	"\x15GetAlarmRulesResponse\x12)\n" +
 	"\x05rules\x18\x01 \x03(\v2\x13.assay.v1.AlarmRuleR\x05rules\x12:\n" +
 	"\vclear_after\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"clearAfter\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x05R\brevision\x12/\n" +
-	"\bdefaults\x18\x04 \x03(\v2\x13.assay.v1.AlarmRuleR\bdefaults\"\xb9\x01\n" +
+	"\bdefaults\x18\x04 \x03(\v2\x13.assay.v1.AlarmRuleR\bdefaults\"\xa0\x01\n" +
+	"\x14SuggestAlarmsRequest\x12\x12\n" +
+	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
+	"\astation\x18\x02 \x01(\tR\astation\x12.\n" +
+	"\x04from\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
+	"\x02to\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\"B\n" +
+	"\x15SuggestAlarmsResponse\x12)\n" +
+	"\x05rules\x18\x01 \x03(\v2\x13.assay.v1.AlarmRuleR\x05rules\"\xb9\x01\n" +
 	"\x14SetAlarmRulesRequest\x12)\n" +
 	"\x05rules\x18\x01 \x03(\v2\x13.assay.v1.AlarmRuleR\x05rules\x12:\n" +
 	"\vclear_after\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\n" +
@@ -1093,7 +1227,7 @@ const file_assay_v1_alarms_proto_rawDesc = "" +
 	"AlarmState\x12\x1b\n" +
 	"\x17ALARM_STATE_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12ALARM_STATE_RAISED\x10\x01\x12\x17\n" +
-	"\x13ALARM_STATE_CLEARED\x10\x022\xdd\x05\n" +
+	"\x13ALARM_STATE_CLEARED\x10\x022\xd7\x06\n" +
 	"\fAlarmService\x12c\n" +
 	"\n" +
 	"ListAlarms\x12\x1b.assay.v1.ListAlarmsRequest\x1a\x1c.assay.v1.ListAlarmsResponse\"\x1a\x8a\xb5\x18\x04\b\x03\x10\x01\x82\xd3\xe4\x93\x02\f\x12\n" +
@@ -1101,7 +1235,8 @@ const file_assay_v1_alarms_proto_rawDesc = "" +
 	"\x0fListAlarmEvents\x12 .assay.v1.ListAlarmEventsRequest\x1a!.assay.v1.ListAlarmEventsResponse\"!\x8a\xb5\x18\x04\b\x03\x10\x01\x82\xd3\xe4\x93\x02\x13\x12\x11/v1/alarms/events\x12\x87\x01\n" +
 	"\x11AcknowledgeAlarms\x12\".assay.v1.AcknowledgeAlarmsRequest\x1a#.assay.v1.AcknowledgeAlarmsResponse\")\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02\x1b:\x01*\"\x16/v1/alarms/acknowledge\x12z\n" +
 	"\fForgetCamera\x12\x1d.assay.v1.ForgetCameraRequest\x1a\x1e.assay.v1.ForgetCameraResponse\"+\x8a\xb5\x18\x04\b\t\x10\x01\x82\xd3\xe4\x93\x02\x1d:\x01*\"\x18/v1/alarms/forget-camera\x12r\n" +
-	"\rGetAlarmRules\x12\x1e.assay.v1.GetAlarmRulesRequest\x1a\x1f.assay.v1.GetAlarmRulesResponse\" \x8a\xb5\x18\x04\b\x03\x10\x01\x82\xd3\xe4\x93\x02\x12\x12\x10/v1/alarms/rules\x12s\n" +
+	"\rGetAlarmRules\x12\x1e.assay.v1.GetAlarmRulesRequest\x1a\x1f.assay.v1.GetAlarmRulesResponse\" \x8a\xb5\x18\x04\b\x03\x10\x01\x82\xd3\xe4\x93\x02\x12\x12\x10/v1/alarms/rules\x12x\n" +
+	"\rSuggestAlarms\x12\x1e.assay.v1.SuggestAlarmsRequest\x1a\x1f.assay.v1.SuggestAlarmsResponse\"&\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x18\x12\x16/v1/alarms/suggestions\x12s\n" +
 	"\rSetAlarmRules\x12\x1e.assay.v1.SetAlarmRulesRequest\x1a\x1f.assay.v1.SetAlarmRulesResponse\"!\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x15:\x01*\"\x10/v1/alarms/rulesB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
@@ -1117,7 +1252,7 @@ func file_assay_v1_alarms_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_alarms_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_alarms_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_assay_v1_alarms_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_assay_v1_alarms_proto_goTypes = []any{
 	(AlarmState)(0),                   // 0: assay.v1.AlarmState
 	(*Alarm)(nil),                     // 1: assay.v1.Alarm
@@ -1132,42 +1267,49 @@ var file_assay_v1_alarms_proto_goTypes = []any{
 	(*AlarmRule)(nil),                 // 10: assay.v1.AlarmRule
 	(*GetAlarmRulesRequest)(nil),      // 11: assay.v1.GetAlarmRulesRequest
 	(*GetAlarmRulesResponse)(nil),     // 12: assay.v1.GetAlarmRulesResponse
-	(*SetAlarmRulesRequest)(nil),      // 13: assay.v1.SetAlarmRulesRequest
-	(*SetAlarmRulesResponse)(nil),     // 14: assay.v1.SetAlarmRulesResponse
-	(*timestamppb.Timestamp)(nil),     // 15: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),       // 16: google.protobuf.Duration
+	(*SuggestAlarmsRequest)(nil),      // 13: assay.v1.SuggestAlarmsRequest
+	(*SuggestAlarmsResponse)(nil),     // 14: assay.v1.SuggestAlarmsResponse
+	(*SetAlarmRulesRequest)(nil),      // 15: assay.v1.SetAlarmRulesRequest
+	(*SetAlarmRulesResponse)(nil),     // 16: assay.v1.SetAlarmRulesResponse
+	(*timestamppb.Timestamp)(nil),     // 17: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),       // 18: google.protobuf.Duration
 }
 var file_assay_v1_alarms_proto_depIdxs = []int32{
 	0,  // 0: assay.v1.Alarm.state:type_name -> assay.v1.AlarmState
-	15, // 1: assay.v1.Alarm.raised_at:type_name -> google.protobuf.Timestamp
-	15, // 2: assay.v1.Alarm.cleared_at:type_name -> google.protobuf.Timestamp
-	15, // 3: assay.v1.Alarm.acknowledged_at:type_name -> google.protobuf.Timestamp
+	17, // 1: assay.v1.Alarm.raised_at:type_name -> google.protobuf.Timestamp
+	17, // 2: assay.v1.Alarm.cleared_at:type_name -> google.protobuf.Timestamp
+	17, // 3: assay.v1.Alarm.acknowledged_at:type_name -> google.protobuf.Timestamp
 	1,  // 4: assay.v1.ListAlarmsResponse.alarms:type_name -> assay.v1.Alarm
 	1,  // 5: assay.v1.ListAlarmEventsResponse.events:type_name -> assay.v1.Alarm
 	1,  // 6: assay.v1.AcknowledgeAlarmsResponse.alarms:type_name -> assay.v1.Alarm
-	16, // 7: assay.v1.AlarmRule.duration:type_name -> google.protobuf.Duration
+	18, // 7: assay.v1.AlarmRule.duration:type_name -> google.protobuf.Duration
 	10, // 8: assay.v1.GetAlarmRulesResponse.rules:type_name -> assay.v1.AlarmRule
-	16, // 9: assay.v1.GetAlarmRulesResponse.clear_after:type_name -> google.protobuf.Duration
+	18, // 9: assay.v1.GetAlarmRulesResponse.clear_after:type_name -> google.protobuf.Duration
 	10, // 10: assay.v1.GetAlarmRulesResponse.defaults:type_name -> assay.v1.AlarmRule
-	10, // 11: assay.v1.SetAlarmRulesRequest.rules:type_name -> assay.v1.AlarmRule
-	16, // 12: assay.v1.SetAlarmRulesRequest.clear_after:type_name -> google.protobuf.Duration
-	2,  // 13: assay.v1.AlarmService.ListAlarms:input_type -> assay.v1.ListAlarmsRequest
-	4,  // 14: assay.v1.AlarmService.ListAlarmEvents:input_type -> assay.v1.ListAlarmEventsRequest
-	6,  // 15: assay.v1.AlarmService.AcknowledgeAlarms:input_type -> assay.v1.AcknowledgeAlarmsRequest
-	8,  // 16: assay.v1.AlarmService.ForgetCamera:input_type -> assay.v1.ForgetCameraRequest
-	11, // 17: assay.v1.AlarmService.GetAlarmRules:input_type -> assay.v1.GetAlarmRulesRequest
-	13, // 18: assay.v1.AlarmService.SetAlarmRules:input_type -> assay.v1.SetAlarmRulesRequest
-	3,  // 19: assay.v1.AlarmService.ListAlarms:output_type -> assay.v1.ListAlarmsResponse
-	5,  // 20: assay.v1.AlarmService.ListAlarmEvents:output_type -> assay.v1.ListAlarmEventsResponse
-	7,  // 21: assay.v1.AlarmService.AcknowledgeAlarms:output_type -> assay.v1.AcknowledgeAlarmsResponse
-	9,  // 22: assay.v1.AlarmService.ForgetCamera:output_type -> assay.v1.ForgetCameraResponse
-	12, // 23: assay.v1.AlarmService.GetAlarmRules:output_type -> assay.v1.GetAlarmRulesResponse
-	14, // 24: assay.v1.AlarmService.SetAlarmRules:output_type -> assay.v1.SetAlarmRulesResponse
-	19, // [19:25] is the sub-list for method output_type
-	13, // [13:19] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	17, // 11: assay.v1.SuggestAlarmsRequest.from:type_name -> google.protobuf.Timestamp
+	17, // 12: assay.v1.SuggestAlarmsRequest.to:type_name -> google.protobuf.Timestamp
+	10, // 13: assay.v1.SuggestAlarmsResponse.rules:type_name -> assay.v1.AlarmRule
+	10, // 14: assay.v1.SetAlarmRulesRequest.rules:type_name -> assay.v1.AlarmRule
+	18, // 15: assay.v1.SetAlarmRulesRequest.clear_after:type_name -> google.protobuf.Duration
+	2,  // 16: assay.v1.AlarmService.ListAlarms:input_type -> assay.v1.ListAlarmsRequest
+	4,  // 17: assay.v1.AlarmService.ListAlarmEvents:input_type -> assay.v1.ListAlarmEventsRequest
+	6,  // 18: assay.v1.AlarmService.AcknowledgeAlarms:input_type -> assay.v1.AcknowledgeAlarmsRequest
+	8,  // 19: assay.v1.AlarmService.ForgetCamera:input_type -> assay.v1.ForgetCameraRequest
+	11, // 20: assay.v1.AlarmService.GetAlarmRules:input_type -> assay.v1.GetAlarmRulesRequest
+	13, // 21: assay.v1.AlarmService.SuggestAlarms:input_type -> assay.v1.SuggestAlarmsRequest
+	15, // 22: assay.v1.AlarmService.SetAlarmRules:input_type -> assay.v1.SetAlarmRulesRequest
+	3,  // 23: assay.v1.AlarmService.ListAlarms:output_type -> assay.v1.ListAlarmsResponse
+	5,  // 24: assay.v1.AlarmService.ListAlarmEvents:output_type -> assay.v1.ListAlarmEventsResponse
+	7,  // 25: assay.v1.AlarmService.AcknowledgeAlarms:output_type -> assay.v1.AcknowledgeAlarmsResponse
+	9,  // 26: assay.v1.AlarmService.ForgetCamera:output_type -> assay.v1.ForgetCameraResponse
+	12, // 27: assay.v1.AlarmService.GetAlarmRules:output_type -> assay.v1.GetAlarmRulesResponse
+	14, // 28: assay.v1.AlarmService.SuggestAlarms:output_type -> assay.v1.SuggestAlarmsResponse
+	16, // 29: assay.v1.AlarmService.SetAlarmRules:output_type -> assay.v1.SetAlarmRulesResponse
+	23, // [23:30] is the sub-list for method output_type
+	16, // [16:23] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_alarms_proto_init() }
@@ -1182,7 +1324,7 @@ func file_assay_v1_alarms_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_alarms_proto_rawDesc), len(file_assay_v1_alarms_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   14,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -24,6 +24,7 @@ const (
 	AlarmService_AcknowledgeAlarms_FullMethodName = "/assay.v1.AlarmService/AcknowledgeAlarms"
 	AlarmService_ForgetCamera_FullMethodName      = "/assay.v1.AlarmService/ForgetCamera"
 	AlarmService_GetAlarmRules_FullMethodName     = "/assay.v1.AlarmService/GetAlarmRules"
+	AlarmService_SuggestAlarms_FullMethodName     = "/assay.v1.AlarmService/SuggestAlarms"
 	AlarmService_SetAlarmRules_FullMethodName     = "/assay.v1.AlarmService/SetAlarmRules"
 )
 
@@ -45,6 +46,9 @@ type AlarmServiceClient interface {
 	ForgetCamera(ctx context.Context, in *ForgetCameraRequest, opts ...grpc.CallOption) (*ForgetCameraResponse, error)
 	// Returns the configured alarm rules and the default rules.
 	GetAlarmRules(ctx context.Context, in *GetAlarmRulesRequest, opts ...grpc.CallOption) (*GetAlarmRulesResponse, error)
+	// Reports whether not_judged and low_yield, with their default limits, would have been raised in a period. It
+	// examines the period's last 100,000 runs, and leaves out stations at which a rule turns the kind on or off.
+	SuggestAlarms(ctx context.Context, in *SuggestAlarmsRequest, opts ...grpc.CallOption) (*SuggestAlarmsResponse, error)
 	// Replaces the alarm rules in the plant's settings. Returns ABORTED if base is not the active revision.
 	SetAlarmRules(ctx context.Context, in *SetAlarmRulesRequest, opts ...grpc.CallOption) (*SetAlarmRulesResponse, error)
 }
@@ -107,6 +111,16 @@ func (c *alarmServiceClient) GetAlarmRules(ctx context.Context, in *GetAlarmRule
 	return out, nil
 }
 
+func (c *alarmServiceClient) SuggestAlarms(ctx context.Context, in *SuggestAlarmsRequest, opts ...grpc.CallOption) (*SuggestAlarmsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SuggestAlarmsResponse)
+	err := c.cc.Invoke(ctx, AlarmService_SuggestAlarms_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *alarmServiceClient) SetAlarmRules(ctx context.Context, in *SetAlarmRulesRequest, opts ...grpc.CallOption) (*SetAlarmRulesResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SetAlarmRulesResponse)
@@ -135,6 +149,9 @@ type AlarmServiceServer interface {
 	ForgetCamera(context.Context, *ForgetCameraRequest) (*ForgetCameraResponse, error)
 	// Returns the configured alarm rules and the default rules.
 	GetAlarmRules(context.Context, *GetAlarmRulesRequest) (*GetAlarmRulesResponse, error)
+	// Reports whether not_judged and low_yield, with their default limits, would have been raised in a period. It
+	// examines the period's last 100,000 runs, and leaves out stations at which a rule turns the kind on or off.
+	SuggestAlarms(context.Context, *SuggestAlarmsRequest) (*SuggestAlarmsResponse, error)
 	// Replaces the alarm rules in the plant's settings. Returns ABORTED if base is not the active revision.
 	SetAlarmRules(context.Context, *SetAlarmRulesRequest) (*SetAlarmRulesResponse, error)
 	mustEmbedUnimplementedAlarmServiceServer()
@@ -161,6 +178,9 @@ func (UnimplementedAlarmServiceServer) ForgetCamera(context.Context, *ForgetCame
 }
 func (UnimplementedAlarmServiceServer) GetAlarmRules(context.Context, *GetAlarmRulesRequest) (*GetAlarmRulesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetAlarmRules not implemented")
+}
+func (UnimplementedAlarmServiceServer) SuggestAlarms(context.Context, *SuggestAlarmsRequest) (*SuggestAlarmsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SuggestAlarms not implemented")
 }
 func (UnimplementedAlarmServiceServer) SetAlarmRules(context.Context, *SetAlarmRulesRequest) (*SetAlarmRulesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetAlarmRules not implemented")
@@ -276,6 +296,24 @@ func _AlarmService_GetAlarmRules_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AlarmService_SuggestAlarms_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SuggestAlarmsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AlarmServiceServer).SuggestAlarms(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AlarmService_SuggestAlarms_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AlarmServiceServer).SuggestAlarms(ctx, req.(*SuggestAlarmsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AlarmService_SetAlarmRules_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SetAlarmRulesRequest)
 	if err := dec(in); err != nil {
@@ -320,6 +358,10 @@ var AlarmService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetAlarmRules",
 			Handler:    _AlarmService_GetAlarmRules_Handler,
+		},
+		{
+			MethodName: "SuggestAlarms",
+			Handler:    _AlarmService_SuggestAlarms_Handler,
 		},
 		{
 			MethodName: "SetAlarmRules",

@@ -467,7 +467,9 @@ type ConfirmToolsResponse struct {
 	// One record for each newly confirmed tool. Empty if no tool needed confirming.
 	Bindings []*Binding `protobuf:"bytes,1,rep,name=bindings,proto3" json:"bindings,omitempty"`
 	// Lists the nodes that the change has not reached. Empty if it has reached all nodes.
-	Warning       string `protobuf:"bytes,2,opt,name=warning,proto3" json:"warning,omitempty"`
+	Warning string `protobuf:"bytes,2,opt,name=warning,proto3" json:"warning,omitempty"`
+	// The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent.
+	NodesBehind   *Problem `protobuf:"bytes,3,opt,name=nodes_behind,json=nodesBehind,proto3" json:"nodes_behind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -516,11 +518,18 @@ func (x *ConfirmToolsResponse) GetWarning() string {
 	return ""
 }
 
+func (x *ConfirmToolsResponse) GetNodesBehind() *Problem {
+	if x != nil {
+		return x.NodesBehind
+	}
+	return nil
+}
+
 var File_assay_v1_bindings_proto protoreflect.FileDescriptor
 
 const file_assay_v1_bindings_proto_rawDesc = "" +
 	"\n" +
-	"\x17assay/v1/bindings.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb5\x01\n" +
+	"\x17assay/v1/bindings.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb5\x01\n" +
 	"\aBinding\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x12\n" +
@@ -556,10 +565,11 @@ const file_assay_v1_bindings_proto_rawDesc = "" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x1a=\n" +
 	"\x0fTrueValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"_\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\x95\x01\n" +
 	"\x14ConfirmToolsResponse\x12-\n" +
 	"\bbindings\x18\x01 \x03(\v2\x11.assay.v1.BindingR\bbindings\x12\x18\n" +
-	"\awarning\x18\x02 \x01(\tR\awarning2\xf7\x01\n" +
+	"\awarning\x18\x02 \x01(\tR\awarning\x124\n" +
+	"\fnodes_behind\x18\x03 \x01(\v2\x11.assay.v1.ProblemR\vnodesBehind2\xf7\x01\n" +
 	"\x0eBindingService\x12k\n" +
 	"\fListBindings\x12\x1d.assay.v1.ListBindingsRequest\x1a\x1e.assay.v1.ListBindingsResponse\"\x1c\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x0e\x12\f/v1/bindings\x12x\n" +
 	"\fConfirmTools\x12\x1d.assay.v1.ConfirmToolsRequest\x1a\x1e.assay.v1.ConfirmToolsResponse\")\x8a\xb5\x18\x06\b\t\x10\x01 \x01\x82\xd3\xe4\x93\x02\x19:\x01*\"\x14/v1/bindings/confirmB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
@@ -587,6 +597,7 @@ var file_assay_v1_bindings_proto_goTypes = []any{
 	(*ConfirmToolsResponse)(nil),  // 6: assay.v1.ConfirmToolsResponse
 	nil,                           // 7: assay.v1.ConfirmToolsRequest.TrueValuesEntry
 	(*timestamppb.Timestamp)(nil), // 8: google.protobuf.Timestamp
+	(*Problem)(nil),               // 9: assay.v1.Problem
 }
 var file_assay_v1_bindings_proto_depIdxs = []int32{
 	8, // 0: assay.v1.Binding.at:type_name -> google.protobuf.Timestamp
@@ -595,15 +606,16 @@ var file_assay_v1_bindings_proto_depIdxs = []int32{
 	1, // 3: assay.v1.ListBindingsResponse.unconfirmed:type_name -> assay.v1.UnconfirmedImage
 	7, // 4: assay.v1.ConfirmToolsRequest.true_values:type_name -> assay.v1.ConfirmToolsRequest.TrueValuesEntry
 	0, // 5: assay.v1.ConfirmToolsResponse.bindings:type_name -> assay.v1.Binding
-	3, // 6: assay.v1.BindingService.ListBindings:input_type -> assay.v1.ListBindingsRequest
-	5, // 7: assay.v1.BindingService.ConfirmTools:input_type -> assay.v1.ConfirmToolsRequest
-	4, // 8: assay.v1.BindingService.ListBindings:output_type -> assay.v1.ListBindingsResponse
-	6, // 9: assay.v1.BindingService.ConfirmTools:output_type -> assay.v1.ConfirmToolsResponse
-	8, // [8:10] is the sub-list for method output_type
-	6, // [6:8] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	9, // 6: assay.v1.ConfirmToolsResponse.nodes_behind:type_name -> assay.v1.Problem
+	3, // 7: assay.v1.BindingService.ListBindings:input_type -> assay.v1.ListBindingsRequest
+	5, // 8: assay.v1.BindingService.ConfirmTools:input_type -> assay.v1.ConfirmToolsRequest
+	4, // 9: assay.v1.BindingService.ListBindings:output_type -> assay.v1.ListBindingsResponse
+	6, // 10: assay.v1.BindingService.ConfirmTools:output_type -> assay.v1.ConfirmToolsResponse
+	9, // [9:11] is the sub-list for method output_type
+	7, // [7:9] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_bindings_proto_init() }
@@ -612,6 +624,7 @@ func file_assay_v1_bindings_proto_init() {
 		return
 	}
 	file_assay_v1_options_proto_init()
+	file_assay_v1_types_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -100,6 +100,8 @@ type Calibration struct {
 	At       *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=at,proto3" json:"at,omitempty"`
 	// Lists the nodes that the change has not reached. Empty if it has reached all nodes.
 	Warning string `protobuf:"bytes,7,opt,name=warning,proto3" json:"warning,omitempty"`
+	// The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent.
+	NodesBehind *Problem `protobuf:"bytes,24,opt,name=nodes_behind,json=nodesBehind,proto3" json:"nodes_behind,omitempty"`
 	// True if this revision removed the calibration. The fields below are then empty.
 	Removed bool `protobuf:"varint,8,opt,name=removed,proto3" json:"removed,omitempty"`
 	// The calibration applies only to frames with these sensor settings and this size in pixels.
@@ -217,6 +219,13 @@ func (x *Calibration) GetWarning() string {
 		return x.Warning
 	}
 	return ""
+}
+
+func (x *Calibration) GetNodesBehind() *Problem {
+	if x != nil {
+		return x.NodesBehind
+	}
+	return nil
 }
 
 func (x *Calibration) GetRemoved() bool {
@@ -699,7 +708,7 @@ const file_assay_v1_calibrations_proto_rawDesc = "" +
 	"\x06Optics\x12\x16\n" +
 	"\x06camera\x18\x01 \x01(\tR\x06camera\x12\x16\n" +
 	"\x06sensor\x18\x02 \x01(\tR\x06sensor\x12 \n" +
-	"\vcalibration\x18\x03 \x01(\x05R\vcalibration\"\xfe\x04\n" +
+	"\vcalibration\x18\x03 \x01(\x05R\vcalibration\"\xb4\x05\n" +
 	"\vCalibration\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x16\n" +
@@ -708,7 +717,8 @@ const file_assay_v1_calibrations_proto_rawDesc = "" +
 	"\brevision\x18\x04 \x01(\x05R\brevision\x12\x0e\n" +
 	"\x02by\x18\x05 \x01(\tR\x02by\x12*\n" +
 	"\x02at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x18\n" +
-	"\awarning\x18\a \x01(\tR\awarning\x12\x18\n" +
+	"\awarning\x18\a \x01(\tR\awarning\x124\n" +
+	"\fnodes_behind\x18\x18 \x01(\v2\x11.assay.v1.ProblemR\vnodesBehind\x12\x18\n" +
 	"\aremoved\x18\b \x01(\bR\aremoved\x12\x16\n" +
 	"\x06sensor\x18\t \x01(\tR\x06sensor\x12\x14\n" +
 	"\x05width\x18\n" +
@@ -780,26 +790,28 @@ var file_assay_v1_calibrations_proto_goTypes = []any{
 	(*ListCalibrationsRequest)(nil),  // 6: assay.v1.ListCalibrationsRequest
 	(*ListCalibrationsResponse)(nil), // 7: assay.v1.ListCalibrationsResponse
 	(*timestamppb.Timestamp)(nil),    // 8: google.protobuf.Timestamp
-	(*Point)(nil),                    // 9: assay.v1.Point
+	(*Problem)(nil),                  // 9: assay.v1.Problem
+	(*Point)(nil),                    // 10: assay.v1.Point
 }
 var file_assay_v1_calibrations_proto_depIdxs = []int32{
-	8, // 0: assay.v1.Calibration.at:type_name -> google.protobuf.Timestamp
-	9, // 1: assay.v1.Calibration.area:type_name -> assay.v1.Point
-	9, // 2: assay.v1.Calibration.outliers:type_name -> assay.v1.Point
-	1, // 3: assay.v1.ListCalibrationsResponse.calibrations:type_name -> assay.v1.Calibration
-	2, // 4: assay.v1.CameraCalibrationService.GetDotGrid:input_type -> assay.v1.GetDotGridRequest
-	4, // 5: assay.v1.CameraCalibrationService.CalibrateCamera:input_type -> assay.v1.CalibrateCameraRequest
-	5, // 6: assay.v1.CameraCalibrationService.RemoveCalibration:input_type -> assay.v1.RemoveCalibrationRequest
-	6, // 7: assay.v1.CameraCalibrationService.ListCalibrations:input_type -> assay.v1.ListCalibrationsRequest
-	3, // 8: assay.v1.CameraCalibrationService.GetDotGrid:output_type -> assay.v1.DotGrid
-	1, // 9: assay.v1.CameraCalibrationService.CalibrateCamera:output_type -> assay.v1.Calibration
-	1, // 10: assay.v1.CameraCalibrationService.RemoveCalibration:output_type -> assay.v1.Calibration
-	7, // 11: assay.v1.CameraCalibrationService.ListCalibrations:output_type -> assay.v1.ListCalibrationsResponse
-	8, // [8:12] is the sub-list for method output_type
-	4, // [4:8] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	8,  // 0: assay.v1.Calibration.at:type_name -> google.protobuf.Timestamp
+	9,  // 1: assay.v1.Calibration.nodes_behind:type_name -> assay.v1.Problem
+	10, // 2: assay.v1.Calibration.area:type_name -> assay.v1.Point
+	10, // 3: assay.v1.Calibration.outliers:type_name -> assay.v1.Point
+	1,  // 4: assay.v1.ListCalibrationsResponse.calibrations:type_name -> assay.v1.Calibration
+	2,  // 5: assay.v1.CameraCalibrationService.GetDotGrid:input_type -> assay.v1.GetDotGridRequest
+	4,  // 6: assay.v1.CameraCalibrationService.CalibrateCamera:input_type -> assay.v1.CalibrateCameraRequest
+	5,  // 7: assay.v1.CameraCalibrationService.RemoveCalibration:input_type -> assay.v1.RemoveCalibrationRequest
+	6,  // 8: assay.v1.CameraCalibrationService.ListCalibrations:input_type -> assay.v1.ListCalibrationsRequest
+	3,  // 9: assay.v1.CameraCalibrationService.GetDotGrid:output_type -> assay.v1.DotGrid
+	1,  // 10: assay.v1.CameraCalibrationService.CalibrateCamera:output_type -> assay.v1.Calibration
+	1,  // 11: assay.v1.CameraCalibrationService.RemoveCalibration:output_type -> assay.v1.Calibration
+	7,  // 12: assay.v1.CameraCalibrationService.ListCalibrations:output_type -> assay.v1.ListCalibrationsResponse
+	9,  // [9:13] is the sub-list for method output_type
+	5,  // [5:9] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_calibrations_proto_init() }

@@ -964,9 +964,11 @@ type CheckDraftResponse struct {
 	// Lists, for each recipe, the known defects that could not be tested because their images no longer exist.
 	Unchecked []string `protobuf:"bytes,4,rep,name=unchecked,proto3" json:"unchecked,omitempty"`
 	// The command to run next if the release is blocked.
-	Remedy        string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Remedy string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	// The entries of `unchecked`, with their codes and parameters.
+	UncheckedProblems []*Problem `protobuf:"bytes,6,rep,name=unchecked_problems,json=uncheckedProblems,proto3" json:"unchecked_problems,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *CheckDraftResponse) Reset() {
@@ -1034,6 +1036,13 @@ func (x *CheckDraftResponse) GetRemedy() string {
 	return ""
 }
 
+func (x *CheckDraftResponse) GetUncheckedProblems() []*Problem {
+	if x != nil {
+		return x.UncheckedProblems
+	}
+	return nil
+}
+
 // One reason why a proposed change may not go into production.
 type Objection struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -1047,8 +1056,10 @@ type Objection struct {
 	Count int32 `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
 	// The id of the test run (replay) that revealed the problem, and the name of its test set. Both are empty if the
 	// problem was found in another way.
-	Report        string `protobuf:"bytes,6,opt,name=report,proto3" json:"report,omitempty"`
-	TestSet       string `protobuf:"bytes,7,opt,name=test_set,json=testSet,proto3" json:"test_set,omitempty"`
+	Report  string `protobuf:"bytes,6,opt,name=report,proto3" json:"report,omitempty"`
+	TestSet string `protobuf:"bytes,7,opt,name=test_set,json=testSet,proto3" json:"test_set,omitempty"`
+	// The code and the parameters of `text`. The code is more specific than `cause`.
+	Problem       *Problem `protobuf:"bytes,8,opt,name=problem,proto3" json:"problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1130,6 +1141,13 @@ func (x *Objection) GetTestSet() string {
 		return x.TestSet
 	}
 	return ""
+}
+
+func (x *Objection) GetProblem() *Problem {
+	if x != nil {
+		return x.Problem
+	}
+	return nil
 }
 
 type DiscardDraftRequest struct {
@@ -1316,7 +1334,9 @@ type ReleaseDraftResponse struct {
 	// The versions that became active.
 	Models []*ModelRef `protobuf:"bytes,2,rep,name=models,proto3" json:"models,omitempty"`
 	// Warnings about nodes that have not received the change, or were not ready to run a new model version.
-	Warnings      []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Warnings []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent.
+	NodesBehind   *Problem `protobuf:"bytes,4,opt,name=nodes_behind,json=nodesBehind,proto3" json:"nodes_behind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1368,6 +1388,13 @@ func (x *ReleaseDraftResponse) GetModels() []*ModelRef {
 func (x *ReleaseDraftResponse) GetWarnings() []string {
 	if x != nil {
 		return x.Warnings
+	}
+	return nil
+}
+
+func (x *ReleaseDraftResponse) GetNodesBehind() *Problem {
+	if x != nil {
+		return x.NodesBehind
 	}
 	return nil
 }
@@ -1745,7 +1772,7 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\aeffects\x18\x02 \x03(\v2\x15.assay.v1.DraftEffectR\aeffects\x12\x18\n" +
 	"\aproblem\x18\x03 \x01(\tR\aproblem\"#\n" +
 	"\x11CheckDraftRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\xc5\x01\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\x87\x02\n" +
 	"\x12CheckDraftResponse\x123\n" +
 	"\n" +
 	"objections\x18\x01 \x03(\v2\x13.assay.v1.ObjectionR\n" +
@@ -1753,7 +1780,8 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x11pending_test_sets\x18\x02 \x03(\tR\x0fpendingTestSets\x12\x18\n" +
 	"\areports\x18\x03 \x03(\tR\areports\x12\x1c\n" +
 	"\tunchecked\x18\x04 \x03(\tR\tunchecked\x12\x16\n" +
-	"\x06remedy\x18\x05 \x01(\tR\x06remedy\"\xc9\x01\n" +
+	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12@\n" +
+	"\x12unchecked_problems\x18\x06 \x03(\v2\x11.assay.v1.ProblemR\x11uncheckedProblems\"\xf6\x01\n" +
 	"\tObjection\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12.\n" +
 	"\x05cause\x18\x02 \x01(\x0e2\x18.assay.v1.ObjectionCauseR\x05cause\x12\x12\n" +
@@ -1761,7 +1789,8 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\aby_rule\x18\x04 \x01(\bR\x06byRule\x12\x14\n" +
 	"\x05count\x18\x05 \x01(\x05R\x05count\x12\x16\n" +
 	"\x06report\x18\x06 \x01(\tR\x06report\x12\x19\n" +
-	"\btest_set\x18\a \x01(\tR\atestSet\"M\n" +
+	"\btest_set\x18\a \x01(\tR\atestSet\x12+\n" +
+	"\aproblem\x18\b \x01(\v2\x11.assay.v1.ProblemR\aproblem\"M\n" +
 	"\x13DiscardDraftRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
@@ -1772,11 +1801,12 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boverride\x18\x04 \x01(\bR\boverride\"\x8c\x01\n" +
+	"\boverride\x18\x04 \x01(\bR\boverride\"\xc2\x01\n" +
 	"\x14ReleaseDraftResponse\x12,\n" +
 	"\arecipes\x18\x01 \x03(\v2\x12.assay.v1.RevisionR\arecipes\x12*\n" +
 	"\x06models\x18\x02 \x03(\v2\x12.assay.v1.ModelRefR\x06models\x12\x1a\n" +
-	"\bwarnings\x18\x03 \x03(\tR\bwarnings\")\n" +
+	"\bwarnings\x18\x03 \x03(\tR\bwarnings\x124\n" +
+	"\fnodes_behind\x18\x04 \x01(\v2\x11.assay.v1.ProblemR\vnodesBehind\")\n" +
 	"\x13ListReleasesRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"E\n" +
 	"\x14ListReleasesResponse\x12-\n" +
@@ -1882,7 +1912,8 @@ var file_assay_v1_drafts_proto_goTypes = []any{
 	(*TemplateFile)(nil),          // 25: assay.v1.TemplateFile
 	(*RecipeRef)(nil),             // 26: assay.v1.RecipeRef
 	(*ApplyRecipeRequest)(nil),    // 27: assay.v1.ApplyRecipeRequest
-	(*Revision)(nil),              // 28: assay.v1.Revision
+	(*Problem)(nil),               // 28: assay.v1.Problem
+	(*Revision)(nil),              // 29: assay.v1.Revision
 }
 var file_assay_v1_drafts_proto_depIdxs = []int32{
 	3,  // 0: assay.v1.Draft.recipes:type_name -> assay.v1.DraftRecipe
@@ -1901,34 +1932,37 @@ var file_assay_v1_drafts_proto_depIdxs = []int32{
 	2,  // 13: assay.v1.GetDraftResponse.draft:type_name -> assay.v1.Draft
 	4,  // 14: assay.v1.GetDraftResponse.effects:type_name -> assay.v1.DraftEffect
 	14, // 15: assay.v1.CheckDraftResponse.objections:type_name -> assay.v1.Objection
-	1,  // 16: assay.v1.Objection.cause:type_name -> assay.v1.ObjectionCause
-	2,  // 17: assay.v1.DiscardDraftResponse.draft:type_name -> assay.v1.Draft
-	28, // 18: assay.v1.ReleaseDraftResponse.recipes:type_name -> assay.v1.Revision
-	23, // 19: assay.v1.ReleaseDraftResponse.models:type_name -> assay.v1.ModelRef
-	21, // 20: assay.v1.ListReleasesResponse.releases:type_name -> assay.v1.Release
-	23, // 21: assay.v1.Release.models:type_name -> assay.v1.ModelRef
-	24, // 22: assay.v1.Release.time:type_name -> google.protobuf.Timestamp
-	6,  // 23: assay.v1.DraftService.SaveDraft:input_type -> assay.v1.SaveDraftRequest
-	8,  // 24: assay.v1.DraftService.ListDrafts:input_type -> assay.v1.ListDraftsRequest
-	10, // 25: assay.v1.DraftService.GetDraft:input_type -> assay.v1.GetDraftRequest
-	12, // 26: assay.v1.DraftService.CheckDraft:input_type -> assay.v1.CheckDraftRequest
-	15, // 27: assay.v1.DraftService.DiscardDraft:input_type -> assay.v1.DiscardDraftRequest
-	17, // 28: assay.v1.DraftService.ReleaseDraft:input_type -> assay.v1.ReleaseDraftRequest
-	19, // 29: assay.v1.DraftService.ListReleases:input_type -> assay.v1.ListReleasesRequest
-	22, // 30: assay.v1.DraftService.RestoreRelease:input_type -> assay.v1.RestoreReleaseRequest
-	7,  // 31: assay.v1.DraftService.SaveDraft:output_type -> assay.v1.SaveDraftResponse
-	9,  // 32: assay.v1.DraftService.ListDrafts:output_type -> assay.v1.ListDraftsResponse
-	11, // 33: assay.v1.DraftService.GetDraft:output_type -> assay.v1.GetDraftResponse
-	13, // 34: assay.v1.DraftService.CheckDraft:output_type -> assay.v1.CheckDraftResponse
-	16, // 35: assay.v1.DraftService.DiscardDraft:output_type -> assay.v1.DiscardDraftResponse
-	18, // 36: assay.v1.DraftService.ReleaseDraft:output_type -> assay.v1.ReleaseDraftResponse
-	20, // 37: assay.v1.DraftService.ListReleases:output_type -> assay.v1.ListReleasesResponse
-	18, // 38: assay.v1.DraftService.RestoreRelease:output_type -> assay.v1.ReleaseDraftResponse
-	31, // [31:39] is the sub-list for method output_type
-	23, // [23:31] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	28, // 16: assay.v1.CheckDraftResponse.unchecked_problems:type_name -> assay.v1.Problem
+	1,  // 17: assay.v1.Objection.cause:type_name -> assay.v1.ObjectionCause
+	28, // 18: assay.v1.Objection.problem:type_name -> assay.v1.Problem
+	2,  // 19: assay.v1.DiscardDraftResponse.draft:type_name -> assay.v1.Draft
+	29, // 20: assay.v1.ReleaseDraftResponse.recipes:type_name -> assay.v1.Revision
+	23, // 21: assay.v1.ReleaseDraftResponse.models:type_name -> assay.v1.ModelRef
+	28, // 22: assay.v1.ReleaseDraftResponse.nodes_behind:type_name -> assay.v1.Problem
+	21, // 23: assay.v1.ListReleasesResponse.releases:type_name -> assay.v1.Release
+	23, // 24: assay.v1.Release.models:type_name -> assay.v1.ModelRef
+	24, // 25: assay.v1.Release.time:type_name -> google.protobuf.Timestamp
+	6,  // 26: assay.v1.DraftService.SaveDraft:input_type -> assay.v1.SaveDraftRequest
+	8,  // 27: assay.v1.DraftService.ListDrafts:input_type -> assay.v1.ListDraftsRequest
+	10, // 28: assay.v1.DraftService.GetDraft:input_type -> assay.v1.GetDraftRequest
+	12, // 29: assay.v1.DraftService.CheckDraft:input_type -> assay.v1.CheckDraftRequest
+	15, // 30: assay.v1.DraftService.DiscardDraft:input_type -> assay.v1.DiscardDraftRequest
+	17, // 31: assay.v1.DraftService.ReleaseDraft:input_type -> assay.v1.ReleaseDraftRequest
+	19, // 32: assay.v1.DraftService.ListReleases:input_type -> assay.v1.ListReleasesRequest
+	22, // 33: assay.v1.DraftService.RestoreRelease:input_type -> assay.v1.RestoreReleaseRequest
+	7,  // 34: assay.v1.DraftService.SaveDraft:output_type -> assay.v1.SaveDraftResponse
+	9,  // 35: assay.v1.DraftService.ListDrafts:output_type -> assay.v1.ListDraftsResponse
+	11, // 36: assay.v1.DraftService.GetDraft:output_type -> assay.v1.GetDraftResponse
+	13, // 37: assay.v1.DraftService.CheckDraft:output_type -> assay.v1.CheckDraftResponse
+	16, // 38: assay.v1.DraftService.DiscardDraft:output_type -> assay.v1.DiscardDraftResponse
+	18, // 39: assay.v1.DraftService.ReleaseDraft:output_type -> assay.v1.ReleaseDraftResponse
+	20, // 40: assay.v1.DraftService.ListReleases:output_type -> assay.v1.ListReleasesResponse
+	18, // 41: assay.v1.DraftService.RestoreRelease:output_type -> assay.v1.ReleaseDraftResponse
+	34, // [34:42] is the sub-list for method output_type
+	26, // [26:34] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_drafts_proto_init() }

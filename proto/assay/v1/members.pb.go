@@ -153,7 +153,9 @@ type ListMembersResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Members []*Member              `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
 	// Membership problems, each with its remedy, such as an unreachable address in cluster.join or a duplicate name.
-	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Warnings []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The entries of `warnings`, each with its code and parameters.
+	CodedWarnings []*Problem `protobuf:"bytes,3,rep,name=coded_warnings,json=codedWarnings,proto3" json:"coded_warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -198,6 +200,13 @@ func (x *ListMembersResponse) GetMembers() []*Member {
 func (x *ListMembersResponse) GetWarnings() []string {
 	if x != nil {
 		return x.Warnings
+	}
+	return nil
+}
+
+func (x *ListMembersResponse) GetCodedWarnings() []*Problem {
+	if x != nil {
+		return x.CodedWarnings
 	}
 	return nil
 }
@@ -523,15 +532,16 @@ var File_assay_v1_members_proto protoreflect.FileDescriptor
 
 const file_assay_v1_members_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/members.proto\x12\bassay.v1\x1a\x16assay/v1/devices.proto\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\";\n" +
+	"\x16assay/v1/members.proto\x12\bassay.v1\x1a\x16assay/v1/devices.proto\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\";\n" +
 	"\rForgetRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x10\n" +
 	"\x0eForgetResponse\"\x14\n" +
-	"\x12ListMembersRequest\"]\n" +
+	"\x12ListMembersRequest\"\x97\x01\n" +
 	"\x13ListMembersResponse\x12*\n" +
 	"\amembers\x18\x01 \x03(\v2\x10.assay.v1.MemberR\amembers\x12\x1a\n" +
-	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"\x96\x02\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings\x128\n" +
+	"\x0ecoded_warnings\x18\x03 \x03(\v2\x11.assay.v1.ProblemR\rcodedWarnings\"\x96\x02\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04grpc\x18\x02 \x01(\tR\x04grpc\x12\x12\n" +
@@ -584,24 +594,26 @@ var file_assay_v1_members_proto_goTypes = []any{
 	(*Member)(nil),              // 4: assay.v1.Member
 	(*Load)(nil),                // 5: assay.v1.Load
 	(*MemberMeta)(nil),          // 6: assay.v1.MemberMeta
-	(*durationpb.Duration)(nil), // 7: google.protobuf.Duration
-	(*Device)(nil),              // 8: assay.v1.Device
+	(*Problem)(nil),             // 7: assay.v1.Problem
+	(*durationpb.Duration)(nil), // 8: google.protobuf.Duration
+	(*Device)(nil),              // 9: assay.v1.Device
 }
 var file_assay_v1_members_proto_depIdxs = []int32{
 	4, // 0: assay.v1.ListMembersResponse.members:type_name -> assay.v1.Member
-	5, // 1: assay.v1.Member.load:type_name -> assay.v1.Load
-	7, // 2: assay.v1.Member.load_age:type_name -> google.protobuf.Duration
-	8, // 3: assay.v1.Member.devices:type_name -> assay.v1.Device
-	7, // 4: assay.v1.Load.wait:type_name -> google.protobuf.Duration
-	2, // 5: assay.v1.ClusterService.ListMembers:input_type -> assay.v1.ListMembersRequest
-	0, // 6: assay.v1.ClusterService.Forget:input_type -> assay.v1.ForgetRequest
-	3, // 7: assay.v1.ClusterService.ListMembers:output_type -> assay.v1.ListMembersResponse
-	1, // 8: assay.v1.ClusterService.Forget:output_type -> assay.v1.ForgetResponse
-	7, // [7:9] is the sub-list for method output_type
-	5, // [5:7] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	7, // 1: assay.v1.ListMembersResponse.coded_warnings:type_name -> assay.v1.Problem
+	5, // 2: assay.v1.Member.load:type_name -> assay.v1.Load
+	8, // 3: assay.v1.Member.load_age:type_name -> google.protobuf.Duration
+	9, // 4: assay.v1.Member.devices:type_name -> assay.v1.Device
+	8, // 5: assay.v1.Load.wait:type_name -> google.protobuf.Duration
+	2, // 6: assay.v1.ClusterService.ListMembers:input_type -> assay.v1.ListMembersRequest
+	0, // 7: assay.v1.ClusterService.Forget:input_type -> assay.v1.ForgetRequest
+	3, // 8: assay.v1.ClusterService.ListMembers:output_type -> assay.v1.ListMembersResponse
+	1, // 9: assay.v1.ClusterService.Forget:output_type -> assay.v1.ForgetResponse
+	8, // [8:10] is the sub-list for method output_type
+	6, // [6:8] is the sub-list for method input_type
+	6, // [6:6] is the sub-list for extension type_name
+	6, // [6:6] is the sub-list for extension extendee
+	0, // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_members_proto_init() }
@@ -611,6 +623,7 @@ func file_assay_v1_members_proto_init() {
 	}
 	file_assay_v1_devices_proto_init()
 	file_assay_v1_options_proto_init()
+	file_assay_v1_types_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

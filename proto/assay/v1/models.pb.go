@@ -1868,6 +1868,8 @@ type Activation struct {
 	Revision int32 `protobuf:"varint,10,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Lists the running nodes that were not ready for the version. They return the fallback verdict until they are ready.
 	Warning string `protobuf:"bytes,11,opt,name=warning,proto3" json:"warning,omitempty"`
+	// The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent.
+	NodesBehind *Problem `protobuf:"bytes,13,opt,name=nodes_behind,json=nodesBehind,proto3" json:"nodes_behind,omitempty"`
 	// The recipes that were changed in the same step, for example to set the thresholds for a retrained model.
 	Recipes       []string `protobuf:"bytes,12,rep,name=recipes,proto3" json:"recipes,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1979,6 +1981,13 @@ func (x *Activation) GetWarning() string {
 		return x.Warning
 	}
 	return ""
+}
+
+func (x *Activation) GetNodesBehind() *Problem {
+	if x != nil {
+		return x.NodesBehind
+	}
+	return nil
 }
 
 func (x *Activation) GetRecipes() []string {
@@ -2124,7 +2133,7 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\rwith_versions\x18\x04 \x01(\bR\fwithVersions\"y\n" +
 	"\x17ListActivationsResponse\x126\n" +
 	"\vactivations\x18\x01 \x03(\v2\x14.assay.v1.ActivationR\vactivations\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xcc\x02\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x82\x03\n" +
 	"\n" +
 	"Activation\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x122\n" +
@@ -2138,7 +2147,8 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\x06reason\x18\t \x01(\tR\x06reason\x12\x1a\n" +
 	"\brevision\x18\n" +
 	" \x01(\x05R\brevision\x12\x18\n" +
-	"\awarning\x18\v \x01(\tR\awarning\x12\x18\n" +
+	"\awarning\x18\v \x01(\tR\awarning\x124\n" +
+	"\fnodes_behind\x18\r \x01(\v2\x11.assay.v1.ProblemR\vnodesBehind\x12\x18\n" +
 	"\arecipes\x18\f \x03(\tR\arecipes*\x8b\x01\n" +
 	"\n" +
 	"ModelState\x12\x1b\n" +
@@ -2210,6 +2220,7 @@ var file_assay_v1_models_proto_goTypes = []any{
 	(*ModelRef)(nil),                // 26: assay.v1.ModelRef
 	(*timestamppb.Timestamp)(nil),   // 27: google.protobuf.Timestamp
 	(*durationpb.Duration)(nil),     // 28: google.protobuf.Duration
+	(*Problem)(nil),                 // 29: assay.v1.Problem
 }
 var file_assay_v1_models_proto_depIdxs = []int32{
 	26, // 0: assay.v1.Model.ref:type_name -> assay.v1.ModelRef
@@ -2237,27 +2248,28 @@ var file_assay_v1_models_proto_depIdxs = []int32{
 	25, // 22: assay.v1.ListActivationsResponse.activations:type_name -> assay.v1.Activation
 	1,  // 23: assay.v1.Activation.action:type_name -> assay.v1.ActivationAction
 	27, // 24: assay.v1.Activation.time:type_name -> google.protobuf.Timestamp
-	4,  // 25: assay.v1.ModelService.ListModels:input_type -> assay.v1.ListModelsRequest
-	6,  // 26: assay.v1.ModelService.GetModel:input_type -> assay.v1.GetModelRequest
-	8,  // 27: assay.v1.ModelService.ProfileModel:input_type -> assay.v1.ProfileModelRequest
-	12, // 28: assay.v1.ModelService.PushModel:input_type -> assay.v1.PushModelRequest
-	17, // 29: assay.v1.ModelService.ActivateModel:input_type -> assay.v1.ActivateModelRequest
-	19, // 30: assay.v1.ModelService.RollbackModel:input_type -> assay.v1.RollbackModelRequest
-	21, // 31: assay.v1.ModelService.RemoveModel:input_type -> assay.v1.RemoveModelRequest
-	23, // 32: assay.v1.ModelService.ListActivations:input_type -> assay.v1.ListActivationsRequest
-	5,  // 33: assay.v1.ModelService.ListModels:output_type -> assay.v1.ListModelsResponse
-	7,  // 34: assay.v1.ModelService.GetModel:output_type -> assay.v1.GetModelResponse
-	9,  // 35: assay.v1.ModelService.ProfileModel:output_type -> assay.v1.ProfileModelResponse
-	15, // 36: assay.v1.ModelService.PushModel:output_type -> assay.v1.PushModelResponse
-	18, // 37: assay.v1.ModelService.ActivateModel:output_type -> assay.v1.ActivateModelResponse
-	20, // 38: assay.v1.ModelService.RollbackModel:output_type -> assay.v1.RollbackModelResponse
-	22, // 39: assay.v1.ModelService.RemoveModel:output_type -> assay.v1.RemoveModelResponse
-	24, // 40: assay.v1.ModelService.ListActivations:output_type -> assay.v1.ListActivationsResponse
-	33, // [33:41] is the sub-list for method output_type
-	25, // [25:33] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	29, // 25: assay.v1.Activation.nodes_behind:type_name -> assay.v1.Problem
+	4,  // 26: assay.v1.ModelService.ListModels:input_type -> assay.v1.ListModelsRequest
+	6,  // 27: assay.v1.ModelService.GetModel:input_type -> assay.v1.GetModelRequest
+	8,  // 28: assay.v1.ModelService.ProfileModel:input_type -> assay.v1.ProfileModelRequest
+	12, // 29: assay.v1.ModelService.PushModel:input_type -> assay.v1.PushModelRequest
+	17, // 30: assay.v1.ModelService.ActivateModel:input_type -> assay.v1.ActivateModelRequest
+	19, // 31: assay.v1.ModelService.RollbackModel:input_type -> assay.v1.RollbackModelRequest
+	21, // 32: assay.v1.ModelService.RemoveModel:input_type -> assay.v1.RemoveModelRequest
+	23, // 33: assay.v1.ModelService.ListActivations:input_type -> assay.v1.ListActivationsRequest
+	5,  // 34: assay.v1.ModelService.ListModels:output_type -> assay.v1.ListModelsResponse
+	7,  // 35: assay.v1.ModelService.GetModel:output_type -> assay.v1.GetModelResponse
+	9,  // 36: assay.v1.ModelService.ProfileModel:output_type -> assay.v1.ProfileModelResponse
+	15, // 37: assay.v1.ModelService.PushModel:output_type -> assay.v1.PushModelResponse
+	18, // 38: assay.v1.ModelService.ActivateModel:output_type -> assay.v1.ActivateModelResponse
+	20, // 39: assay.v1.ModelService.RollbackModel:output_type -> assay.v1.RollbackModelResponse
+	22, // 40: assay.v1.ModelService.RemoveModel:output_type -> assay.v1.RemoveModelResponse
+	24, // 41: assay.v1.ModelService.ListActivations:output_type -> assay.v1.ListActivationsResponse
+	34, // [34:42] is the sub-list for method output_type
+	26, // [26:34] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_models_proto_init() }

@@ -122,7 +122,9 @@ type ListNodesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Nodes []*NodeReport          `protobuf:"bytes,1,rep,name=nodes,proto3" json:"nodes,omitempty"`
 	// Problems with cluster membership, such as an unreachable address or a duplicate name. Each warning says what to do.
-	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Warnings []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The entries of `warnings`, each with its code and parameters.
+	CodedWarnings []*Problem `protobuf:"bytes,3,rep,name=coded_warnings,json=codedWarnings,proto3" json:"coded_warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -167,6 +169,13 @@ func (x *ListNodesResponse) GetNodes() []*NodeReport {
 func (x *ListNodesResponse) GetWarnings() []string {
 	if x != nil {
 		return x.Warnings
+	}
+	return nil
+}
+
+func (x *ListNodesResponse) GetCodedWarnings() []*Problem {
+	if x != nil {
+		return x.CodedWarnings
 	}
 	return nil
 }
@@ -289,6 +298,8 @@ type GetStatusResponse struct {
 	Ready bool `protobuf:"varint,4,opt,name=ready,proto3" json:"ready,omitempty"`
 	// Ways in which the node is not working as configured. Each warning says what to do.
 	Warnings []string `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The entries of `warnings`, each with its code and parameters.
+	CodedWarnings []*Problem `protobuf:"bytes,41,rep,name=coded_warnings,json=codedWarnings,proto3" json:"coded_warnings,omitempty"`
 	// Informational messages, for example that a file contains an outdated revision.
 	Notes   []string `protobuf:"bytes,14,rep,name=notes,proto3" json:"notes,omitempty"`
 	Storage *Storage `protobuf:"bytes,6,opt,name=storage,proto3" json:"storage,omitempty"`
@@ -308,6 +319,8 @@ type GetStatusResponse struct {
 	Libraries map[string]string `protobuf:"bytes,11,rep,name=libraries,proto3" json:"libraries,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The reasons why the node is not ready, if any.
 	Reasons []string `protobuf:"bytes,12,rep,name=reasons,proto3" json:"reasons,omitempty"`
+	// The entries of `reasons`, each with its code and parameters.
+	CodedReasons []*Problem `protobuf:"bytes,42,rep,name=coded_reasons,json=codedReasons,proto3" json:"coded_reasons,omitempty"`
 	// The status of each station in use, sorted by line and name. A stopped station does not affect the node's `ready`
 	// field.
 	Stations []*StationStatus `protobuf:"bytes,30,rep,name=stations,proto3" json:"stations,omitempty"`
@@ -388,6 +401,13 @@ func (x *GetStatusResponse) GetWarnings() []string {
 	return nil
 }
 
+func (x *GetStatusResponse) GetCodedWarnings() []*Problem {
+	if x != nil {
+		return x.CodedWarnings
+	}
+	return nil
+}
+
 func (x *GetStatusResponse) GetNotes() []string {
 	if x != nil {
 		return x.Notes
@@ -461,6 +481,13 @@ func (x *GetStatusResponse) GetLibraries() map[string]string {
 func (x *GetStatusResponse) GetReasons() []string {
 	if x != nil {
 		return x.Reasons
+	}
+	return nil
+}
+
+func (x *GetStatusResponse) GetCodedReasons() []*Problem {
+	if x != nil {
+		return x.CodedReasons
 	}
 	return nil
 }
@@ -868,7 +895,8 @@ type Storage struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Directory string                 `protobuf:"bytes,1,opt,name=directory,proto3" json:"directory,omitempty"`
 	FreeBytes uint64                 `protobuf:"varint,2,opt,name=free_bytes,json=freeBytes,proto3" json:"free_bytes,omitempty"`
-	UsedBytes uint64                 `protobuf:"varint,3,opt,name=used_bytes,json=usedBytes,proto3" json:"used_bytes,omitempty"`
+	// The size of the kept images and of the SQLite database.
+	UsedBytes uint64 `protobuf:"varint,3,opt,name=used_bytes,json=usedBytes,proto3" json:"used_bytes,omitempty"`
 	// The maximum disk space for stored images, in bytes.
 	ImageBudgetBytes uint64 `protobuf:"varint,4,opt,name=image_budget_bytes,json=imageBudgetBytes,proto3" json:"image_budget_bytes,omitempty"`
 	ImageBytes       uint64 `protobuf:"varint,5,opt,name=image_bytes,json=imageBytes,proto3" json:"image_bytes,omitempty"`
@@ -882,8 +910,11 @@ type Storage struct {
 	Full bool `protobuf:"varint,9,opt,name=full,proto3" json:"full,omitempty"`
 	// The results are in PostgreSQL, and not in this directory.
 	SharedDatabase bool `protobuf:"varint,10,opt,name=shared_database,json=sharedDatabase,proto3" json:"shared_database,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The size of everything in the data directory: used_bytes, and also models, templates, the journal and the reserve.
+	// These other files are measured at most once a minute.
+	TotalBytes    uint64 `protobuf:"varint,11,opt,name=total_bytes,json=totalBytes,proto3" json:"total_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Storage) Reset() {
@@ -986,28 +1017,37 @@ func (x *Storage) GetSharedDatabase() bool {
 	return false
 }
 
+func (x *Storage) GetTotalBytes() uint64 {
+	if x != nil {
+		return x.TotalBytes
+	}
+	return 0
+}
+
 var File_assay_v1_node_proto protoreflect.FileDescriptor
 
 const file_assay_v1_node_proto_rawDesc = "" +
 	"\n" +
 	"\x13assay/v1/node.proto\x12\bassay.v1\x1a\x15assay/v1/alarms.proto\x1a\x17assay/v1/conveyor.proto\x1a\x16assay/v1/devices.proto\x1a\x16assay/v1/members.proto\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\x12\n" +
-	"\x10ListNodesRequest\"[\n" +
+	"\x10ListNodesRequest\"\x95\x01\n" +
 	"\x11ListNodesResponse\x12*\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x14.assay.v1.NodeReportR\x05nodes\x12\x1a\n" +
-	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"\x95\x01\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings\x128\n" +
+	"\x0ecoded_warnings\x18\x03 \x03(\v2\x11.assay.v1.ProblemR\rcodedWarnings\"\x95\x01\n" +
 	"\n" +
 	"NodeReport\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12(\n" +
 	"\x06member\x18\x02 \x01(\v2\x10.assay.v1.MemberR\x06member\x123\n" +
 	"\x06status\x18\x03 \x01(\v2\x1b.assay.v1.GetStatusResponseR\x06status\x12\x14\n" +
 	"\x05error\x18\x04 \x01(\tR\x05error\"\x12\n" +
-	"\x10GetStatusRequest\"\xbc\b\n" +
+	"\x10GetStatusRequest\"\xae\t\n" +
 	"\x11GetStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x121\n" +
 	"\x06uptime\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06uptime\x12\x14\n" +
 	"\x05ready\x18\x04 \x01(\bR\x05ready\x12\x1a\n" +
-	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x12\x14\n" +
+	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x128\n" +
+	"\x0ecoded_warnings\x18) \x03(\v2\x11.assay.v1.ProblemR\rcodedWarnings\x12\x14\n" +
 	"\x05notes\x18\x0e \x03(\tR\x05notes\x12+\n" +
 	"\astorage\x18\x06 \x01(\v2\x11.assay.v1.StorageR\astorage\x12?\n" +
 	"\x06frames\x18\a \x03(\v2'.assay.v1.GetStatusResponse.FramesEntryR\x06frames\x12'\n" +
@@ -1019,7 +1059,8 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\x06alarms\x18\x15 \x03(\v2\x0f.assay.v1.AlarmR\x06alarms\x120\n" +
 	"\awaiting\x18\x14 \x03(\v2\x16.assay.v1.WaitingBoardR\awaiting\x12H\n" +
 	"\tlibraries\x18\v \x03(\v2*.assay.v1.GetStatusResponse.LibrariesEntryR\tlibraries\x12\x18\n" +
-	"\areasons\x18\f \x03(\tR\areasons\x123\n" +
+	"\areasons\x18\f \x03(\tR\areasons\x126\n" +
+	"\rcoded_reasons\x18* \x03(\v2\x11.assay.v1.ProblemR\fcodedReasons\x123\n" +
 	"\bstations\x18\x1e \x03(\v2\x17.assay.v1.StationStatusR\bstations\x121\n" +
 	"\aholders\x18\x1f \x03(\v2\x17.assay.v1.StationHolderR\aholders\x12*\n" +
 	"\adevices\x18\r \x03(\v2\x10.assay.v1.DeviceR\adevices\x12(\n" +
@@ -1069,7 +1110,7 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\x05ready\x18\x03 \x01(\bR\x05ready\x12\x14\n" +
 	"\x05cause\x18\x04 \x01(\tR\x05cause\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12+\n" +
-	"\aproblem\x18\x06 \x01(\v2\x11.assay.v1.ProblemR\aproblem\"\xad\x03\n" +
+	"\aproblem\x18\x06 \x01(\v2\x11.assay.v1.ProblemR\aproblem\"\xce\x03\n" +
 	"\aStorage\x12\x1c\n" +
 	"\tdirectory\x18\x01 \x01(\tR\tdirectory\x12\x1d\n" +
 	"\n" +
@@ -1084,7 +1125,9 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\tdays_left\x18\b \x01(\x01H\x00R\bdaysLeft\x88\x01\x01\x12\x12\n" +
 	"\x04full\x18\t \x01(\bR\x04full\x12'\n" +
 	"\x0fshared_database\x18\n" +
-	" \x01(\bR\x0esharedDatabase\x1a9\n" +
+	" \x01(\bR\x0esharedDatabase\x12\x1f\n" +
+	"\vtotal_bytes\x18\v \x01(\x04R\n" +
+	"totalBytes\x1a9\n" +
 	"\vImagesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01B\f\n" +
@@ -1132,45 +1175,48 @@ var file_assay_v1_node_proto_goTypes = []any{
 	nil,                         // 13: assay.v1.GetStatusResponse.LibrariesEntry
 	nil,                         // 14: assay.v1.Memory.LoadedEntry
 	nil,                         // 15: assay.v1.Storage.ImagesEntry
-	(*Member)(nil),              // 16: assay.v1.Member
-	(*durationpb.Duration)(nil), // 17: google.protobuf.Duration
-	(*Alarm)(nil),               // 18: assay.v1.Alarm
-	(*WaitingBoard)(nil),        // 19: assay.v1.WaitingBoard
-	(*StationHolder)(nil),       // 20: assay.v1.StationHolder
-	(*Device)(nil),              // 21: assay.v1.Device
-	(*Problem)(nil),             // 22: assay.v1.Problem
+	(*Problem)(nil),             // 16: assay.v1.Problem
+	(*Member)(nil),              // 17: assay.v1.Member
+	(*durationpb.Duration)(nil), // 18: google.protobuf.Duration
+	(*Alarm)(nil),               // 19: assay.v1.Alarm
+	(*WaitingBoard)(nil),        // 20: assay.v1.WaitingBoard
+	(*StationHolder)(nil),       // 21: assay.v1.StationHolder
+	(*Device)(nil),              // 22: assay.v1.Device
 }
 var file_assay_v1_node_proto_depIdxs = []int32{
 	3,  // 0: assay.v1.ListNodesResponse.nodes:type_name -> assay.v1.NodeReport
-	16, // 1: assay.v1.NodeReport.member:type_name -> assay.v1.Member
-	5,  // 2: assay.v1.NodeReport.status:type_name -> assay.v1.GetStatusResponse
-	17, // 3: assay.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
-	10, // 4: assay.v1.GetStatusResponse.storage:type_name -> assay.v1.Storage
-	11, // 5: assay.v1.GetStatusResponse.frames:type_name -> assay.v1.GetStatusResponse.FramesEntry
-	12, // 6: assay.v1.GetStatusResponse.judged_by:type_name -> assay.v1.GetStatusResponse.JudgedByEntry
-	18, // 7: assay.v1.GetStatusResponse.alarms:type_name -> assay.v1.Alarm
-	19, // 8: assay.v1.GetStatusResponse.waiting:type_name -> assay.v1.WaitingBoard
-	13, // 9: assay.v1.GetStatusResponse.libraries:type_name -> assay.v1.GetStatusResponse.LibrariesEntry
-	9,  // 10: assay.v1.GetStatusResponse.stations:type_name -> assay.v1.StationStatus
-	20, // 11: assay.v1.GetStatusResponse.holders:type_name -> assay.v1.StationHolder
-	21, // 12: assay.v1.GetStatusResponse.devices:type_name -> assay.v1.Device
-	7,  // 13: assay.v1.GetStatusResponse.memory:type_name -> assay.v1.Memory
-	6,  // 14: assay.v1.GetStatusResponse.capacity:type_name -> assay.v1.StationCapacity
-	0,  // 15: assay.v1.StationCapacity.state:type_name -> assay.v1.CapacityState
-	17, // 16: assay.v1.StationCapacity.budget:type_name -> google.protobuf.Duration
-	14, // 17: assay.v1.Memory.loaded:type_name -> assay.v1.Memory.LoadedEntry
-	22, // 18: assay.v1.StationStatus.problem:type_name -> assay.v1.Problem
-	15, // 19: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
-	8,  // 20: assay.v1.Memory.LoadedEntry.value:type_name -> assay.v1.MemoryCost
-	4,  // 21: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
-	1,  // 22: assay.v1.NodeService.ListNodes:input_type -> assay.v1.ListNodesRequest
-	5,  // 23: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
-	2,  // 24: assay.v1.NodeService.ListNodes:output_type -> assay.v1.ListNodesResponse
-	23, // [23:25] is the sub-list for method output_type
-	21, // [21:23] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	16, // 1: assay.v1.ListNodesResponse.coded_warnings:type_name -> assay.v1.Problem
+	17, // 2: assay.v1.NodeReport.member:type_name -> assay.v1.Member
+	5,  // 3: assay.v1.NodeReport.status:type_name -> assay.v1.GetStatusResponse
+	18, // 4: assay.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
+	16, // 5: assay.v1.GetStatusResponse.coded_warnings:type_name -> assay.v1.Problem
+	10, // 6: assay.v1.GetStatusResponse.storage:type_name -> assay.v1.Storage
+	11, // 7: assay.v1.GetStatusResponse.frames:type_name -> assay.v1.GetStatusResponse.FramesEntry
+	12, // 8: assay.v1.GetStatusResponse.judged_by:type_name -> assay.v1.GetStatusResponse.JudgedByEntry
+	19, // 9: assay.v1.GetStatusResponse.alarms:type_name -> assay.v1.Alarm
+	20, // 10: assay.v1.GetStatusResponse.waiting:type_name -> assay.v1.WaitingBoard
+	13, // 11: assay.v1.GetStatusResponse.libraries:type_name -> assay.v1.GetStatusResponse.LibrariesEntry
+	16, // 12: assay.v1.GetStatusResponse.coded_reasons:type_name -> assay.v1.Problem
+	9,  // 13: assay.v1.GetStatusResponse.stations:type_name -> assay.v1.StationStatus
+	21, // 14: assay.v1.GetStatusResponse.holders:type_name -> assay.v1.StationHolder
+	22, // 15: assay.v1.GetStatusResponse.devices:type_name -> assay.v1.Device
+	7,  // 16: assay.v1.GetStatusResponse.memory:type_name -> assay.v1.Memory
+	6,  // 17: assay.v1.GetStatusResponse.capacity:type_name -> assay.v1.StationCapacity
+	0,  // 18: assay.v1.StationCapacity.state:type_name -> assay.v1.CapacityState
+	18, // 19: assay.v1.StationCapacity.budget:type_name -> google.protobuf.Duration
+	14, // 20: assay.v1.Memory.loaded:type_name -> assay.v1.Memory.LoadedEntry
+	16, // 21: assay.v1.StationStatus.problem:type_name -> assay.v1.Problem
+	15, // 22: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
+	8,  // 23: assay.v1.Memory.LoadedEntry.value:type_name -> assay.v1.MemoryCost
+	4,  // 24: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
+	1,  // 25: assay.v1.NodeService.ListNodes:input_type -> assay.v1.ListNodesRequest
+	5,  // 26: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
+	2,  // 27: assay.v1.NodeService.ListNodes:output_type -> assay.v1.ListNodesResponse
+	26, // [26:28] is the sub-list for method output_type
+	24, // [24:26] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_node_proto_init() }

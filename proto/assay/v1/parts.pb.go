@@ -2184,8 +2184,11 @@ type CheckInterlockResponse struct {
 	Units []*UnitResult `protobuf:"bytes,20,rep,name=units,proto3" json:"units,omitempty"`
 	// A summary of what was found on the part, and the number of defects. Both are set only if the request asks for
 	// `findings` and the part exists.
-	Findings      *PartFindings `protobuf:"bytes,21,opt,name=findings,proto3" json:"findings,omitempty"`
-	Defects       uint32        `protobuf:"varint,22,opt,name=defects,proto3" json:"defects,omitempty"`
+	Findings *PartFindings `protobuf:"bytes,21,opt,name=findings,proto3" json:"findings,omitempty"`
+	Defects  uint32        `protobuf:"varint,22,opt,name=defects,proto3" json:"defects,omitempty"`
+	// A machine-readable form of `detail`, whose code is finer than `refusal`, such as PART_HELD. Absent if the part may
+	// pass.
+	Problem       *Problem `protobuf:"bytes,23,opt,name=problem,proto3,oneof" json:"problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2274,6 +2277,13 @@ func (x *CheckInterlockResponse) GetDefects() uint32 {
 		return x.Defects
 	}
 	return 0
+}
+
+func (x *CheckInterlockResponse) GetProblem() *Problem {
+	if x != nil {
+		return x.Problem
+	}
+	return nil
 }
 
 // A summary of a part's defects and measurements, in a form that suits a PLC.
@@ -2783,7 +2793,7 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x06recipe\x18\x04 \x01(\tR\x06recipe\x120\n" +
 	"\x05since\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x14\n" +
 	"\x05units\x18\x14 \x01(\bR\x05units\x12\x1a\n" +
-	"\bfindings\x18\x15 \x01(\bR\bfindings\"\xbd\x02\n" +
+	"\bfindings\x18\x15 \x01(\bR\bfindings\"\xfb\x02\n" +
 	"\x16CheckInterlockResponse\x12\x18\n" +
 	"\aallowed\x18\x01 \x01(\bR\aallowed\x12\x18\n" +
 	"\arefusal\x18\x02 \x01(\tR\arefusal\x12\x16\n" +
@@ -2793,7 +2803,10 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"checked_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tcheckedAt\x12*\n" +
 	"\x05units\x18\x14 \x03(\v2\x14.assay.v1.UnitResultR\x05units\x122\n" +
 	"\bfindings\x18\x15 \x01(\v2\x16.assay.v1.PartFindingsR\bfindings\x12\x18\n" +
-	"\adefects\x18\x16 \x01(\rR\adefects\"\x9b\x02\n" +
+	"\adefects\x18\x16 \x01(\rR\adefects\x120\n" +
+	"\aproblem\x18\x17 \x01(\v2\x11.assay.v1.ProblemH\x00R\aproblem\x88\x01\x01B\n" +
+	"\n" +
+	"\b_problem\"\x9b\x02\n" +
 	"\fPartFindings\x12!\n" +
 	"\fdefect_class\x18\x01 \x01(\tR\vdefectClass\x12\x1f\n" +
 	"\vdefect_code\x18\x02 \x01(\tR\n" +
@@ -2893,6 +2906,7 @@ var file_assay_v1_parts_proto_goTypes = []any{
 	(*EffectiveVerdict)(nil),               // 36: assay.v1.EffectiveVerdict
 	(*durationpb.Duration)(nil),            // 37: google.protobuf.Duration
 	(*NewDisposition)(nil),                 // 38: assay.v1.NewDisposition
+	(*Problem)(nil),                        // 39: assay.v1.Problem
 }
 var file_assay_v1_parts_proto_depIdxs = []int32{
 	31, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
@@ -2935,31 +2949,32 @@ var file_assay_v1_parts_proto_depIdxs = []int32{
 	32, // 37: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
 	28, // 38: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
 	26, // 39: assay.v1.CheckInterlockResponse.findings:type_name -> assay.v1.PartFindings
-	5,  // 40: assay.v1.PartFindings.values:type_name -> assay.v1.PartValue
-	27, // 41: assay.v1.PartFindings.plc_values:type_name -> assay.v1.PlcValue
-	13, // 42: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
-	15, // 43: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
-	17, // 44: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
-	18, // 45: assay.v1.PartService.ListPartChanges:input_type -> assay.v1.ListPartChangesRequest
-	24, // 46: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
-	20, // 47: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
-	22, // 48: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
-	9,  // 49: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
-	29, // 50: assay.v1.PartService.FreeParts:input_type -> assay.v1.FreePartsRequest
-	14, // 51: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
-	16, // 52: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
-	19, // 53: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
-	19, // 54: assay.v1.PartService.ListPartChanges:output_type -> assay.v1.WatchPartsResponse
-	25, // 55: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
-	21, // 56: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
-	23, // 57: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
-	10, // 58: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
-	30, // 59: assay.v1.PartService.FreeParts:output_type -> assay.v1.FreePartsResponse
-	51, // [51:60] is the sub-list for method output_type
-	42, // [42:51] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	39, // 40: assay.v1.CheckInterlockResponse.problem:type_name -> assay.v1.Problem
+	5,  // 41: assay.v1.PartFindings.values:type_name -> assay.v1.PartValue
+	27, // 42: assay.v1.PartFindings.plc_values:type_name -> assay.v1.PlcValue
+	13, // 43: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
+	15, // 44: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
+	17, // 45: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
+	18, // 46: assay.v1.PartService.ListPartChanges:input_type -> assay.v1.ListPartChangesRequest
+	24, // 47: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
+	20, // 48: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
+	22, // 49: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
+	9,  // 50: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
+	29, // 51: assay.v1.PartService.FreeParts:input_type -> assay.v1.FreePartsRequest
+	14, // 52: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
+	16, // 53: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
+	19, // 54: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
+	19, // 55: assay.v1.PartService.ListPartChanges:output_type -> assay.v1.WatchPartsResponse
+	25, // 56: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
+	21, // 57: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
+	23, // 58: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
+	10, // 59: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
+	30, // 60: assay.v1.PartService.FreeParts:output_type -> assay.v1.FreePartsResponse
+	52, // [52:61] is the sub-list for method output_type
+	43, // [43:52] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_parts_proto_init() }
@@ -2971,6 +2986,7 @@ func file_assay_v1_parts_proto_init() {
 	file_assay_v1_results_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_parts_proto_msgTypes[2].OneofWrappers = []any{}
+	file_assay_v1_parts_proto_msgTypes[24].OneofWrappers = []any{}
 	file_assay_v1_parts_proto_msgTypes[26].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

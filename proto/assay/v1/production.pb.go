@@ -92,7 +92,9 @@ type LastPart struct {
 	Frame *Result `protobuf:"bytes,5,opt,name=frame,proto3" json:"frame,omitempty"`
 	// The problem is a fault of the station, and says nothing about the part's quality. For example, a camera is gone,
 	// or the newest frame could not be judged.
-	Fault         bool `protobuf:"varint,6,opt,name=fault,proto3" json:"fault,omitempty"`
+	Fault bool `protobuf:"varint,6,opt,name=fault,proto3" json:"fault,omitempty"`
+	// The interlock's refusal, as in CheckInterlockResponse.problem. Absent unless `detail` is the interlock's text.
+	Refusal       *Problem `protobuf:"bytes,7,opt,name=refusal,proto3,oneof" json:"refusal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -167,6 +169,13 @@ func (x *LastPart) GetFault() bool {
 		return x.Fault
 	}
 	return false
+}
+
+func (x *LastPart) GetRefusal() *Problem {
+	if x != nil {
+		return x.Refusal
+	}
+	return nil
 }
 
 type ListLineEventsRequest struct {
@@ -287,14 +296,14 @@ func (x *ListLineEventsResponse) GetEvents() []*LineEvent {
 
 type LineEvent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// release, job_order, camera or failed_check.
+	// release, job_order, camera (changed settings), camera_fault, light (changed lighting) or failed_check.
 	Kind string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Time *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
 	// The affected station. It is empty for a release, which affects every station that uses the recipe.
 	Station string `protobuf:"bytes,3,opt,name=station,proto3" json:"station,omitempty"`
 	Recipe  string `protobuf:"bytes,4,opt,name=recipe,proto3" json:"recipe,omitempty"`
 	// What the event is about. For a release it is the recipe's revision or MODEL@VERSION, and for a job_order it is the
-	// lot. For a camera event it is the camera's name, and for a failed_check it is the test part's serial.
+	// lot. For a failed_check it is the test part's serial, and for the other kinds it is the camera's name.
 	Subject       string `protobuf:"bytes,5,opt,name=subject,proto3" json:"subject,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -365,6 +374,166 @@ func (x *LineEvent) GetSubject() string {
 	return ""
 }
 
+type ListLostPartsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A value of StatsGroup.reason. Required.
+	Reason string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Required.
+	Line string `protobuf:"bytes,2,opt,name=line,proto3" json:"line,omitempty"`
+	// station and lot are optional filters.
+	Station string `protobuf:"bytes,3,opt,name=station,proto3" json:"station,omitempty"`
+	Lot     string `protobuf:"bytes,4,opt,name=lot,proto3" json:"lot,omitempty"`
+	// Optional limits for the time of a part's first frame. from is inclusive, to exclusive.
+	From *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`
+	To   *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=to,proto3" json:"to,omitempty"`
+	// 1 to 1000; 0 means 100.
+	PageSize int32 `protobuf:"varint,7,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// The previous page's next_page_token.
+	PageToken     string `protobuf:"bytes,8,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListLostPartsRequest) Reset() {
+	*x = ListLostPartsRequest{}
+	mi := &file_assay_v1_production_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListLostPartsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListLostPartsRequest) ProtoMessage() {}
+
+func (x *ListLostPartsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_production_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListLostPartsRequest.ProtoReflect.Descriptor instead.
+func (*ListLostPartsRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_production_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ListLostPartsRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ListLostPartsRequest) GetLine() string {
+	if x != nil {
+		return x.Line
+	}
+	return ""
+}
+
+func (x *ListLostPartsRequest) GetStation() string {
+	if x != nil {
+		return x.Station
+	}
+	return ""
+}
+
+func (x *ListLostPartsRequest) GetLot() string {
+	if x != nil {
+		return x.Lot
+	}
+	return ""
+}
+
+func (x *ListLostPartsRequest) GetFrom() *timestamppb.Timestamp {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *ListLostPartsRequest) GetTo() *timestamppb.Timestamp {
+	if x != nil {
+		return x.To
+	}
+	return nil
+}
+
+func (x *ListLostPartsRequest) GetPageSize() int32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListLostPartsRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+type ListLostPartsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One frame of each part: the frame that shows the reason, or else the frame with the strictest verdict.
+	Frames []*Result `protobuf:"bytes,1,rep,name=frames,proto3" json:"frames,omitempty"`
+	// Empty on the last page. An earlier page may have fewer frames than page_size.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListLostPartsResponse) Reset() {
+	*x = ListLostPartsResponse{}
+	mi := &file_assay_v1_production_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListLostPartsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListLostPartsResponse) ProtoMessage() {}
+
+func (x *ListLostPartsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_production_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListLostPartsResponse.ProtoReflect.Descriptor instead.
+func (*ListLostPartsResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_production_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ListLostPartsResponse) GetFrames() []*Result {
+	if x != nil {
+		return x.Frames
+	}
+	return nil
+}
+
+func (x *ListLostPartsResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
 type GetDefectChangeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// line, station and recipe are optional filters.
@@ -379,7 +548,7 @@ type GetDefectChangeRequest struct {
 
 func (x *GetDefectChangeRequest) Reset() {
 	*x = GetDefectChangeRequest{}
-	mi := &file_assay_v1_production_proto_msgTypes[5]
+	mi := &file_assay_v1_production_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -391,7 +560,7 @@ func (x *GetDefectChangeRequest) String() string {
 func (*GetDefectChangeRequest) ProtoMessage() {}
 
 func (x *GetDefectChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_production_proto_msgTypes[5]
+	mi := &file_assay_v1_production_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -404,7 +573,7 @@ func (x *GetDefectChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetDefectChangeRequest.ProtoReflect.Descriptor instead.
 func (*GetDefectChangeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_production_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_production_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetDefectChangeRequest) GetLine() string {
@@ -445,7 +614,7 @@ type DefectChange struct {
 
 func (x *DefectChange) Reset() {
 	*x = DefectChange{}
-	mi := &file_assay_v1_production_proto_msgTypes[6]
+	mi := &file_assay_v1_production_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -457,7 +626,7 @@ func (x *DefectChange) String() string {
 func (*DefectChange) ProtoMessage() {}
 
 func (x *DefectChange) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_production_proto_msgTypes[6]
+	mi := &file_assay_v1_production_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -470,7 +639,7 @@ func (x *DefectChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DefectChange.ProtoReflect.Descriptor instead.
 func (*DefectChange) Descriptor() ([]byte, []int) {
-	return file_assay_v1_production_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_production_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *DefectChange) GetBefore() *DefectSample {
@@ -504,7 +673,7 @@ type DefectSample struct {
 
 func (x *DefectSample) Reset() {
 	*x = DefectSample{}
-	mi := &file_assay_v1_production_proto_msgTypes[7]
+	mi := &file_assay_v1_production_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -516,7 +685,7 @@ func (x *DefectSample) String() string {
 func (*DefectSample) ProtoMessage() {}
 
 func (x *DefectSample) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_production_proto_msgTypes[7]
+	mi := &file_assay_v1_production_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -529,7 +698,7 @@ func (x *DefectSample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DefectSample.ProtoReflect.Descriptor instead.
 func (*DefectSample) Descriptor() ([]byte, []int) {
-	return file_assay_v1_production_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_production_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *DefectSample) GetFrames() uint32 {
@@ -570,7 +739,7 @@ type GetLotRequest struct {
 
 func (x *GetLotRequest) Reset() {
 	*x = GetLotRequest{}
-	mi := &file_assay_v1_production_proto_msgTypes[8]
+	mi := &file_assay_v1_production_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -582,7 +751,7 @@ func (x *GetLotRequest) String() string {
 func (*GetLotRequest) ProtoMessage() {}
 
 func (x *GetLotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_production_proto_msgTypes[8]
+	mi := &file_assay_v1_production_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -595,7 +764,7 @@ func (x *GetLotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLotRequest.ProtoReflect.Descriptor instead.
 func (*GetLotRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_production_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_production_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GetLotRequest) GetLine() string {
@@ -625,7 +794,7 @@ type Lot struct {
 
 func (x *Lot) Reset() {
 	*x = Lot{}
-	mi := &file_assay_v1_production_proto_msgTypes[9]
+	mi := &file_assay_v1_production_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -637,7 +806,7 @@ func (x *Lot) String() string {
 func (*Lot) ProtoMessage() {}
 
 func (x *Lot) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_production_proto_msgTypes[9]
+	mi := &file_assay_v1_production_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -650,7 +819,7 @@ func (x *Lot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lot.ProtoReflect.Descriptor instead.
 func (*Lot) Descriptor() ([]byte, []int) {
-	return file_assay_v1_production_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_production_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Lot) GetRevisions() []*LotRevision {
@@ -684,7 +853,7 @@ type LotRevision struct {
 
 func (x *LotRevision) Reset() {
 	*x = LotRevision{}
-	mi := &file_assay_v1_production_proto_msgTypes[10]
+	mi := &file_assay_v1_production_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -696,7 +865,7 @@ func (x *LotRevision) String() string {
 func (*LotRevision) ProtoMessage() {}
 
 func (x *LotRevision) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_production_proto_msgTypes[10]
+	mi := &file_assay_v1_production_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -709,7 +878,7 @@ func (x *LotRevision) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LotRevision.ProtoReflect.Descriptor instead.
 func (*LotRevision) Descriptor() ([]byte, []int) {
-	return file_assay_v1_production_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_production_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *LotRevision) GetStation() string {
@@ -761,14 +930,17 @@ const file_assay_v1_production_proto_rawDesc = "" +
 	"\x19assay/v1/production.proto\x12\bassay.v1\x1a\x19assay/v1/challenges.proto\x1a\x16assay/v1/options.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"B\n" +
 	"\x12GetLastPartRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
-	"\astation\x18\x02 \x01(\tR\astation\"\xb5\x01\n" +
+	"\astation\x18\x02 \x01(\tR\astation\"\xf3\x01\n" +
 	"\bLastPart\x12\x0e\n" +
 	"\x02ok\x18\x01 \x01(\bR\x02ok\x12+\n" +
 	"\aproblem\x18\x02 \x01(\v2\x11.assay.v1.ProblemR\aproblem\x12\x16\n" +
 	"\x06detail\x18\x03 \x01(\tR\x06detail\x12\x16\n" +
 	"\x06serial\x18\x04 \x01(\tR\x06serial\x12&\n" +
 	"\x05frame\x18\x05 \x01(\v2\x10.assay.v1.ResultR\x05frame\x12\x14\n" +
-	"\x05fault\x18\x06 \x01(\bR\x05fault\"\xa1\x01\n" +
+	"\x05fault\x18\x06 \x01(\bR\x05fault\x120\n" +
+	"\arefusal\x18\a \x01(\v2\x11.assay.v1.ProblemH\x00R\arefusal\x88\x01\x01B\n" +
+	"\n" +
+	"\b_refusal\"\xa1\x01\n" +
 	"\x15ListLineEventsRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12.\n" +
@@ -781,7 +953,20 @@ const file_assay_v1_production_proto_rawDesc = "" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x18\n" +
 	"\astation\x18\x03 \x01(\tR\astation\x12\x16\n" +
 	"\x06recipe\x18\x04 \x01(\tR\x06recipe\x12\x18\n" +
-	"\asubject\x18\x05 \x01(\tR\asubject\"\x8a\x01\n" +
+	"\asubject\x18\x05 \x01(\tR\asubject\"\x86\x02\n" +
+	"\x14ListLostPartsRequest\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x12\n" +
+	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
+	"\astation\x18\x03 \x01(\tR\astation\x12\x10\n" +
+	"\x03lot\x18\x04 \x01(\tR\x03lot\x12.\n" +
+	"\x04from\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
+	"\x02to\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12\x1b\n" +
+	"\tpage_size\x18\a \x01(\x05R\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\b \x01(\tR\tpageToken\"i\n" +
+	"\x15ListLostPartsResponse\x12(\n" +
+	"\x06frames\x18\x01 \x03(\v2\x10.assay.v1.ResultR\x06frames\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x8a\x01\n" +
 	"\x16GetDefectChangeRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x16\n" +
@@ -814,10 +999,11 @@ const file_assay_v1_production_proto_rawDesc = "" +
 	"\x05model\x18\x03 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x16\n" +
 	"\x06frames\x18\x04 \x01(\rR\x06frames\x120\n" +
 	"\x05first\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05first\x12.\n" +
-	"\x04last\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x04last2\xad\x03\n" +
+	"\x04last\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x04last2\x9f\x04\n" +
 	"\x11ProductionService\x12g\n" +
 	"\vGetLastPart\x12\x1c.assay.v1.GetLastPartRequest\x1a\x12.assay.v1.LastPart\"&\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x18\x12\x16/v1/stations/last-part\x12t\n" +
-	"\x0eListLineEvents\x12\x1f.assay.v1.ListLineEventsRequest\x1a .assay.v1.ListLineEventsResponse\"\x1f\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x11\x12\x0f/v1/line-events\x12n\n" +
+	"\x0eListLineEvents\x12\x1f.assay.v1.ListLineEventsRequest\x1a .assay.v1.ListLineEventsResponse\"\x1f\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x11\x12\x0f/v1/line-events\x12p\n" +
+	"\rListLostParts\x12\x1e.assay.v1.ListLostPartsRequest\x1a\x1f.assay.v1.ListLostPartsResponse\"\x1e\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x10\x12\x0e/v1/lost-parts\x12n\n" +
 	"\x0fGetDefectChange\x12 .assay.v1.GetDefectChangeRequest\x1a\x16.assay.v1.DefectChange\"!\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x13\x12\x11/v1/defect-change\x12I\n" +
 	"\x06GetLot\x12\x17.assay.v1.GetLotRequest\x1a\r.assay.v1.Lot\"\x17\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\t\x12\a/v1/lotB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
@@ -833,59 +1019,67 @@ func file_assay_v1_production_proto_rawDescGZIP() []byte {
 	return file_assay_v1_production_proto_rawDescData
 }
 
-var file_assay_v1_production_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_assay_v1_production_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_assay_v1_production_proto_goTypes = []any{
 	(*GetLastPartRequest)(nil),     // 0: assay.v1.GetLastPartRequest
 	(*LastPart)(nil),               // 1: assay.v1.LastPart
 	(*ListLineEventsRequest)(nil),  // 2: assay.v1.ListLineEventsRequest
 	(*ListLineEventsResponse)(nil), // 3: assay.v1.ListLineEventsResponse
 	(*LineEvent)(nil),              // 4: assay.v1.LineEvent
-	(*GetDefectChangeRequest)(nil), // 5: assay.v1.GetDefectChangeRequest
-	(*DefectChange)(nil),           // 6: assay.v1.DefectChange
-	(*DefectSample)(nil),           // 7: assay.v1.DefectSample
-	(*GetLotRequest)(nil),          // 8: assay.v1.GetLotRequest
-	(*Lot)(nil),                    // 9: assay.v1.Lot
-	(*LotRevision)(nil),            // 10: assay.v1.LotRevision
-	nil,                            // 11: assay.v1.DefectSample.ClassesEntry
-	nil,                            // 12: assay.v1.DefectSample.KindsEntry
-	(*Problem)(nil),                // 13: assay.v1.Problem
-	(*Result)(nil),                 // 14: assay.v1.Result
-	(*timestamppb.Timestamp)(nil),  // 15: google.protobuf.Timestamp
-	(*ChallengeEvent)(nil),         // 16: assay.v1.ChallengeEvent
-	(*RecipeRef)(nil),              // 17: assay.v1.RecipeRef
-	(*ModelRef)(nil),               // 18: assay.v1.ModelRef
+	(*ListLostPartsRequest)(nil),   // 5: assay.v1.ListLostPartsRequest
+	(*ListLostPartsResponse)(nil),  // 6: assay.v1.ListLostPartsResponse
+	(*GetDefectChangeRequest)(nil), // 7: assay.v1.GetDefectChangeRequest
+	(*DefectChange)(nil),           // 8: assay.v1.DefectChange
+	(*DefectSample)(nil),           // 9: assay.v1.DefectSample
+	(*GetLotRequest)(nil),          // 10: assay.v1.GetLotRequest
+	(*Lot)(nil),                    // 11: assay.v1.Lot
+	(*LotRevision)(nil),            // 12: assay.v1.LotRevision
+	nil,                            // 13: assay.v1.DefectSample.ClassesEntry
+	nil,                            // 14: assay.v1.DefectSample.KindsEntry
+	(*Problem)(nil),                // 15: assay.v1.Problem
+	(*Result)(nil),                 // 16: assay.v1.Result
+	(*timestamppb.Timestamp)(nil),  // 17: google.protobuf.Timestamp
+	(*ChallengeEvent)(nil),         // 18: assay.v1.ChallengeEvent
+	(*RecipeRef)(nil),              // 19: assay.v1.RecipeRef
+	(*ModelRef)(nil),               // 20: assay.v1.ModelRef
 }
 var file_assay_v1_production_proto_depIdxs = []int32{
-	13, // 0: assay.v1.LastPart.problem:type_name -> assay.v1.Problem
-	14, // 1: assay.v1.LastPart.frame:type_name -> assay.v1.Result
-	15, // 2: assay.v1.ListLineEventsRequest.from:type_name -> google.protobuf.Timestamp
-	15, // 3: assay.v1.ListLineEventsRequest.to:type_name -> google.protobuf.Timestamp
-	4,  // 4: assay.v1.ListLineEventsResponse.events:type_name -> assay.v1.LineEvent
-	15, // 5: assay.v1.LineEvent.time:type_name -> google.protobuf.Timestamp
-	15, // 6: assay.v1.GetDefectChangeRequest.at:type_name -> google.protobuf.Timestamp
-	7,  // 7: assay.v1.DefectChange.before:type_name -> assay.v1.DefectSample
-	7,  // 8: assay.v1.DefectChange.after:type_name -> assay.v1.DefectSample
-	11, // 9: assay.v1.DefectSample.classes:type_name -> assay.v1.DefectSample.ClassesEntry
-	12, // 10: assay.v1.DefectSample.kinds:type_name -> assay.v1.DefectSample.KindsEntry
-	10, // 11: assay.v1.Lot.revisions:type_name -> assay.v1.LotRevision
-	16, // 12: assay.v1.Lot.checks:type_name -> assay.v1.ChallengeEvent
-	17, // 13: assay.v1.LotRevision.recipe:type_name -> assay.v1.RecipeRef
-	18, // 14: assay.v1.LotRevision.model:type_name -> assay.v1.ModelRef
-	15, // 15: assay.v1.LotRevision.first:type_name -> google.protobuf.Timestamp
-	15, // 16: assay.v1.LotRevision.last:type_name -> google.protobuf.Timestamp
-	0,  // 17: assay.v1.ProductionService.GetLastPart:input_type -> assay.v1.GetLastPartRequest
-	2,  // 18: assay.v1.ProductionService.ListLineEvents:input_type -> assay.v1.ListLineEventsRequest
-	5,  // 19: assay.v1.ProductionService.GetDefectChange:input_type -> assay.v1.GetDefectChangeRequest
-	8,  // 20: assay.v1.ProductionService.GetLot:input_type -> assay.v1.GetLotRequest
-	1,  // 21: assay.v1.ProductionService.GetLastPart:output_type -> assay.v1.LastPart
-	3,  // 22: assay.v1.ProductionService.ListLineEvents:output_type -> assay.v1.ListLineEventsResponse
-	6,  // 23: assay.v1.ProductionService.GetDefectChange:output_type -> assay.v1.DefectChange
-	9,  // 24: assay.v1.ProductionService.GetLot:output_type -> assay.v1.Lot
-	21, // [21:25] is the sub-list for method output_type
-	17, // [17:21] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	15, // 0: assay.v1.LastPart.problem:type_name -> assay.v1.Problem
+	16, // 1: assay.v1.LastPart.frame:type_name -> assay.v1.Result
+	15, // 2: assay.v1.LastPart.refusal:type_name -> assay.v1.Problem
+	17, // 3: assay.v1.ListLineEventsRequest.from:type_name -> google.protobuf.Timestamp
+	17, // 4: assay.v1.ListLineEventsRequest.to:type_name -> google.protobuf.Timestamp
+	4,  // 5: assay.v1.ListLineEventsResponse.events:type_name -> assay.v1.LineEvent
+	17, // 6: assay.v1.LineEvent.time:type_name -> google.protobuf.Timestamp
+	17, // 7: assay.v1.ListLostPartsRequest.from:type_name -> google.protobuf.Timestamp
+	17, // 8: assay.v1.ListLostPartsRequest.to:type_name -> google.protobuf.Timestamp
+	16, // 9: assay.v1.ListLostPartsResponse.frames:type_name -> assay.v1.Result
+	17, // 10: assay.v1.GetDefectChangeRequest.at:type_name -> google.protobuf.Timestamp
+	9,  // 11: assay.v1.DefectChange.before:type_name -> assay.v1.DefectSample
+	9,  // 12: assay.v1.DefectChange.after:type_name -> assay.v1.DefectSample
+	13, // 13: assay.v1.DefectSample.classes:type_name -> assay.v1.DefectSample.ClassesEntry
+	14, // 14: assay.v1.DefectSample.kinds:type_name -> assay.v1.DefectSample.KindsEntry
+	12, // 15: assay.v1.Lot.revisions:type_name -> assay.v1.LotRevision
+	18, // 16: assay.v1.Lot.checks:type_name -> assay.v1.ChallengeEvent
+	19, // 17: assay.v1.LotRevision.recipe:type_name -> assay.v1.RecipeRef
+	20, // 18: assay.v1.LotRevision.model:type_name -> assay.v1.ModelRef
+	17, // 19: assay.v1.LotRevision.first:type_name -> google.protobuf.Timestamp
+	17, // 20: assay.v1.LotRevision.last:type_name -> google.protobuf.Timestamp
+	0,  // 21: assay.v1.ProductionService.GetLastPart:input_type -> assay.v1.GetLastPartRequest
+	2,  // 22: assay.v1.ProductionService.ListLineEvents:input_type -> assay.v1.ListLineEventsRequest
+	5,  // 23: assay.v1.ProductionService.ListLostParts:input_type -> assay.v1.ListLostPartsRequest
+	7,  // 24: assay.v1.ProductionService.GetDefectChange:input_type -> assay.v1.GetDefectChangeRequest
+	10, // 25: assay.v1.ProductionService.GetLot:input_type -> assay.v1.GetLotRequest
+	1,  // 26: assay.v1.ProductionService.GetLastPart:output_type -> assay.v1.LastPart
+	3,  // 27: assay.v1.ProductionService.ListLineEvents:output_type -> assay.v1.ListLineEventsResponse
+	6,  // 28: assay.v1.ProductionService.ListLostParts:output_type -> assay.v1.ListLostPartsResponse
+	8,  // 29: assay.v1.ProductionService.GetDefectChange:output_type -> assay.v1.DefectChange
+	11, // 30: assay.v1.ProductionService.GetLot:output_type -> assay.v1.Lot
+	26, // [26:31] is the sub-list for method output_type
+	21, // [21:26] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_production_proto_init() }
@@ -897,13 +1091,14 @@ func file_assay_v1_production_proto_init() {
 	file_assay_v1_options_proto_init()
 	file_assay_v1_results_proto_init()
 	file_assay_v1_types_proto_init()
+	file_assay_v1_production_proto_msgTypes[1].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_production_proto_rawDesc), len(file_assay_v1_production_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -21,6 +21,7 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	ProductionService_GetLastPart_FullMethodName     = "/assay.v1.ProductionService/GetLastPart"
 	ProductionService_ListLineEvents_FullMethodName  = "/assay.v1.ProductionService/ListLineEvents"
+	ProductionService_ListLostParts_FullMethodName   = "/assay.v1.ProductionService/ListLostParts"
 	ProductionService_GetDefectChange_FullMethodName = "/assay.v1.ProductionService/GetDefectChange"
 	ProductionService_GetLot_FullMethodName          = "/assay.v1.ProductionService/GetLot"
 )
@@ -37,6 +38,8 @@ type ProductionServiceClient interface {
 	GetLastPart(ctx context.Context, in *GetLastPartRequest, opts ...grpc.CallOption) (*LastPart, error)
 	// Lists the changes that may explain a line's yield.
 	ListLineEvents(ctx context.Context, in *ListLineEventsRequest, opts ...grpc.CallOption) (*ListLineEventsResponse, error)
+	// Lists the parts that the first-pass yield lacks for one reason, newest first. GetStats counts them.
+	ListLostParts(ctx context.Context, in *ListLostPartsRequest, opts ...grpc.CallOption) (*ListLostPartsResponse, error)
 	// Compares the defects in the 500 frames before a given time with those in the 500 frames after it. Known parts used
 	// to test a station are excluded.
 	GetDefectChange(ctx context.Context, in *GetDefectChangeRequest, opts ...grpc.CallOption) (*DefectChange, error)
@@ -67,6 +70,16 @@ func (c *productionServiceClient) ListLineEvents(ctx context.Context, in *ListLi
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListLineEventsResponse)
 	err := c.cc.Invoke(ctx, ProductionService_ListLineEvents_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *productionServiceClient) ListLostParts(ctx context.Context, in *ListLostPartsRequest, opts ...grpc.CallOption) (*ListLostPartsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListLostPartsResponse)
+	err := c.cc.Invoke(ctx, ProductionService_ListLostParts_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -105,6 +118,8 @@ type ProductionServiceServer interface {
 	GetLastPart(context.Context, *GetLastPartRequest) (*LastPart, error)
 	// Lists the changes that may explain a line's yield.
 	ListLineEvents(context.Context, *ListLineEventsRequest) (*ListLineEventsResponse, error)
+	// Lists the parts that the first-pass yield lacks for one reason, newest first. GetStats counts them.
+	ListLostParts(context.Context, *ListLostPartsRequest) (*ListLostPartsResponse, error)
 	// Compares the defects in the 500 frames before a given time with those in the 500 frames after it. Known parts used
 	// to test a station are excluded.
 	GetDefectChange(context.Context, *GetDefectChangeRequest) (*DefectChange, error)
@@ -126,6 +141,9 @@ func (UnimplementedProductionServiceServer) GetLastPart(context.Context, *GetLas
 }
 func (UnimplementedProductionServiceServer) ListLineEvents(context.Context, *ListLineEventsRequest) (*ListLineEventsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListLineEvents not implemented")
+}
+func (UnimplementedProductionServiceServer) ListLostParts(context.Context, *ListLostPartsRequest) (*ListLostPartsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListLostParts not implemented")
 }
 func (UnimplementedProductionServiceServer) GetDefectChange(context.Context, *GetDefectChangeRequest) (*DefectChange, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetDefectChange not implemented")
@@ -190,6 +208,24 @@ func _ProductionService_ListLineEvents_Handler(srv interface{}, ctx context.Cont
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ProductionService_ListLostParts_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListLostPartsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ProductionServiceServer).ListLostParts(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ProductionService_ListLostParts_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ProductionServiceServer).ListLostParts(ctx, req.(*ListLostPartsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _ProductionService_GetDefectChange_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(GetDefectChangeRequest)
 	if err := dec(in); err != nil {
@@ -240,6 +276,10 @@ var ProductionService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListLineEvents",
 			Handler:    _ProductionService_ListLineEvents_Handler,
+		},
+		{
+			MethodName: "ListLostParts",
+			Handler:    _ProductionService_ListLostParts_Handler,
 		},
 		{
 			MethodName: "GetDefectChange",

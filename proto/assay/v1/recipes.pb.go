@@ -42,6 +42,8 @@ type Recipe struct {
 	Ready bool `protobuf:"varint,8,opt,name=ready,proto3" json:"ready,omitempty"`
 	// Explains why the recipe is not ready, or why this node is ignoring the recipe's file.
 	Message string `protobuf:"bytes,9,opt,name=message,proto3" json:"message,omitempty"`
+	// For the active revision, the lines of `message`, each with its code and parameters.
+	Problems []*Problem `protobuf:"bytes,26,rep,name=problems,proto3" json:"problems,omitempty"`
 	// Who made the revision, when and why. Absent if the recipe exists only as a local file, and has not been accepted as
 	// a revision.
 	Revision *Revision `protobuf:"bytes,10,opt,name=revision,proto3" json:"revision,omitempty"`
@@ -161,6 +163,13 @@ func (x *Recipe) GetMessage() string {
 	return ""
 }
 
+func (x *Recipe) GetProblems() []*Problem {
+	if x != nil {
+		return x.Problems
+	}
+	return nil
+}
+
 func (x *Recipe) GetRevision() *Revision {
 	if x != nil {
 		return x.Revision
@@ -244,7 +253,9 @@ type Tool struct {
 	// The type of tool, such as "model" or "code".
 	Kind string `protobuf:"bytes,4,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The index of the bit that represents this tool in PartFindings.failed_tools, from 0 to 31.
-	Bit           uint32 `protobuf:"varint,5,opt,name=bit,proto3" json:"bit,omitempty"`
+	Bit uint32 `protobuf:"varint,5,opt,name=bit,proto3" json:"bit,omitempty"`
+	// True if the tool reads the part's serial from the image.
+	SetsSerial    bool `protobuf:"varint,6,opt,name=sets_serial,json=setsSerial,proto3" json:"sets_serial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -312,6 +323,13 @@ func (x *Tool) GetBit() uint32 {
 		return x.Bit
 	}
 	return 0
+}
+
+func (x *Tool) GetSetsSerial() bool {
+	if x != nil {
+		return x.SetsSerial
+	}
+	return false
 }
 
 // Thresholds and severity for one class of a model.
@@ -581,7 +599,9 @@ type ListRecipesResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Recipes []*Recipe              `protobuf:"bytes,1,rep,name=recipes,proto3" json:"recipes,omitempty"`
 	// Rejected files in the recipe directory, each with reason and remedy.
-	Problems      []string `protobuf:"bytes,2,rep,name=problems,proto3" json:"problems,omitempty"`
+	Problems []string `protobuf:"bytes,2,rep,name=problems,proto3" json:"problems,omitempty"`
+	// The entries of `problems`, each with its code and parameters.
+	CodedProblems []*Problem `protobuf:"bytes,3,rep,name=coded_problems,json=codedProblems,proto3" json:"coded_problems,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -626,6 +646,13 @@ func (x *ListRecipesResponse) GetRecipes() []*Recipe {
 func (x *ListRecipesResponse) GetProblems() []string {
 	if x != nil {
 		return x.Problems
+	}
+	return nil
+}
+
+func (x *ListRecipesResponse) GetCodedProblems() []*Problem {
+	if x != nil {
+		return x.CodedProblems
 	}
 	return nil
 }
@@ -1477,7 +1504,7 @@ var File_assay_v1_recipes_proto protoreflect.FileDescriptor
 
 const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\xf9\a\n" +
+	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\xa8\b\n" +
 	"\x06Recipe\x12%\n" +
 	"\x03ref\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x03ref\x12%\n" +
 	"\x0emodel_selector\x18\x02 \x01(\tR\rmodelSelector\x12(\n" +
@@ -1489,7 +1516,8 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"references\x18\a \x03(\tR\n" +
 	"references\x12\x14\n" +
 	"\x05ready\x18\b \x01(\bR\x05ready\x12\x18\n" +
-	"\amessage\x18\t \x01(\tR\amessage\x12.\n" +
+	"\amessage\x18\t \x01(\tR\amessage\x12-\n" +
+	"\bproblems\x18\x1a \x03(\v2\x11.assay.v1.ProblemR\bproblems\x12.\n" +
 	"\brevision\x18\n" +
 	" \x01(\v2\x12.assay.v1.RevisionR\brevision\x12\x1b\n" +
 	"\treport_at\x18\v \x01(\x01R\breportAt\x12\x18\n" +
@@ -1514,13 +1542,15 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\v2\x0e.assay.v1.ToolR\x05value:\x028\x01\x1a7\n" +
 	"\tNounEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x85\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa6\x02\n" +
 	"\x04Tool\x12%\n" +
 	"\x0emodel_selector\x18\x01 \x01(\tR\rmodelSelector\x12(\n" +
 	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x125\n" +
 	"\aclasses\x18\x03 \x03(\v2\x1b.assay.v1.Tool.ClassesEntryR\aclasses\x12\x12\n" +
 	"\x04kind\x18\x04 \x01(\tR\x04kind\x12\x10\n" +
-	"\x03bit\x18\x05 \x01(\rR\x03bit\x1aO\n" +
+	"\x03bit\x18\x05 \x01(\rR\x03bit\x12\x1f\n" +
+	"\vsets_serial\x18\x06 \x01(\bR\n" +
+	"setsSerial\x1aO\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
 	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.ClassRuleR\x05value:\x028\x01\"\xab\x03\n" +
@@ -1548,10 +1578,11 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x04unit\x18\x04 \x01(\tR\x04unit\x12)\n" +
 	"\apolygon\x18\x05 \x03(\v2\x0f.assay.v1.PointR\apolygon\x12\x12\n" +
 	"\x04tool\x18\x06 \x01(\tR\x04tool\"\x14\n" +
-	"\x12ListRecipesRequest\"]\n" +
+	"\x12ListRecipesRequest\"\x97\x01\n" +
 	"\x13ListRecipesResponse\x12*\n" +
 	"\arecipes\x18\x01 \x03(\v2\x10.assay.v1.RecipeR\arecipes\x12\x1a\n" +
-	"\bproblems\x18\x02 \x03(\tR\bproblems\"B\n" +
+	"\bproblems\x18\x02 \x03(\tR\bproblems\x128\n" +
+	"\x0ecoded_problems\x18\x03 \x03(\v2\x11.assay.v1.ProblemR\rcodedProblems\"B\n" +
 	"\x10GetRecipeRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x05R\brevision\"\x87\x01\n" +
@@ -1658,60 +1689,63 @@ var file_assay_v1_recipes_proto_goTypes = []any{
 	(*ModelRef)(nil),                      // 27: assay.v1.ModelRef
 	(Verdict)(0),                          // 28: assay.v1.Verdict
 	(*durationpb.Duration)(nil),           // 29: google.protobuf.Duration
-	(*Revision)(nil),                      // 30: assay.v1.Revision
-	(*CountRange)(nil),                    // 31: assay.v1.CountRange
-	(*Point)(nil),                         // 32: assay.v1.Point
+	(*Problem)(nil),                       // 30: assay.v1.Problem
+	(*Revision)(nil),                      // 31: assay.v1.Revision
+	(*CountRange)(nil),                    // 32: assay.v1.CountRange
+	(*Point)(nil),                         // 33: assay.v1.Point
 }
 var file_assay_v1_recipes_proto_depIdxs = []int32{
 	26, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
 	27, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
 	28, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
 	29, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
-	30, // 4: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
-	20, // 5: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
-	21, // 6: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
-	3,  // 7: assay.v1.Recipe.regions:type_name -> assay.v1.Region
-	22, // 8: assay.v1.Recipe.tools:type_name -> assay.v1.Recipe.ToolsEntry
-	23, // 9: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
-	27, // 10: assay.v1.Tool.model:type_name -> assay.v1.ModelRef
-	24, // 11: assay.v1.Tool.classes:type_name -> assay.v1.Tool.ClassesEntry
-	25, // 12: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
-	31, // 13: assay.v1.ClassRule.expect:type_name -> assay.v1.CountRange
-	32, // 14: assay.v1.Region.polygon:type_name -> assay.v1.Point
-	0,  // 15: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
-	0,  // 16: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
-	8,  // 17: assay.v1.GetRecipeResponse.templates:type_name -> assay.v1.TemplateFile
-	30, // 18: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
-	30, // 19: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
-	8,  // 20: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
-	8,  // 21: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
-	30, // 22: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
-	30, // 23: assay.v1.RollbackRecipeResponse.revision:type_name -> assay.v1.Revision
-	30, // 24: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
-	2,  // 25: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	1,  // 26: assay.v1.Recipe.ToolsEntry.value:type_name -> assay.v1.Tool
-	2,  // 27: assay.v1.Tool.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	4,  // 28: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
-	6,  // 29: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
-	9,  // 30: assay.v1.RecipeService.ListRecipeRevisions:input_type -> assay.v1.ListRecipeRevisionsRequest
-	10, // 31: assay.v1.RecipeService.ListAllRecipeRevisions:input_type -> assay.v1.ListAllRecipeRevisionsRequest
-	12, // 32: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
-	14, // 33: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
-	16, // 34: assay.v1.RecipeService.RollbackRecipe:input_type -> assay.v1.RollbackRecipeRequest
-	18, // 35: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
-	5,  // 36: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
-	7,  // 37: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
-	11, // 38: assay.v1.RecipeService.ListRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
-	11, // 39: assay.v1.RecipeService.ListAllRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
-	13, // 40: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
-	15, // 41: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
-	17, // 42: assay.v1.RecipeService.RollbackRecipe:output_type -> assay.v1.RollbackRecipeResponse
-	19, // 43: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
-	36, // [36:44] is the sub-list for method output_type
-	28, // [28:36] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	30, // 4: assay.v1.Recipe.problems:type_name -> assay.v1.Problem
+	31, // 5: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
+	20, // 6: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
+	21, // 7: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
+	3,  // 8: assay.v1.Recipe.regions:type_name -> assay.v1.Region
+	22, // 9: assay.v1.Recipe.tools:type_name -> assay.v1.Recipe.ToolsEntry
+	23, // 10: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
+	27, // 11: assay.v1.Tool.model:type_name -> assay.v1.ModelRef
+	24, // 12: assay.v1.Tool.classes:type_name -> assay.v1.Tool.ClassesEntry
+	25, // 13: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
+	32, // 14: assay.v1.ClassRule.expect:type_name -> assay.v1.CountRange
+	33, // 15: assay.v1.Region.polygon:type_name -> assay.v1.Point
+	0,  // 16: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
+	30, // 17: assay.v1.ListRecipesResponse.coded_problems:type_name -> assay.v1.Problem
+	0,  // 18: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
+	8,  // 19: assay.v1.GetRecipeResponse.templates:type_name -> assay.v1.TemplateFile
+	31, // 20: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
+	31, // 21: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
+	8,  // 22: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
+	8,  // 23: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
+	31, // 24: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
+	31, // 25: assay.v1.RollbackRecipeResponse.revision:type_name -> assay.v1.Revision
+	31, // 26: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
+	2,  // 27: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	1,  // 28: assay.v1.Recipe.ToolsEntry.value:type_name -> assay.v1.Tool
+	2,  // 29: assay.v1.Tool.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	4,  // 30: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
+	6,  // 31: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
+	9,  // 32: assay.v1.RecipeService.ListRecipeRevisions:input_type -> assay.v1.ListRecipeRevisionsRequest
+	10, // 33: assay.v1.RecipeService.ListAllRecipeRevisions:input_type -> assay.v1.ListAllRecipeRevisionsRequest
+	12, // 34: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
+	14, // 35: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
+	16, // 36: assay.v1.RecipeService.RollbackRecipe:input_type -> assay.v1.RollbackRecipeRequest
+	18, // 37: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
+	5,  // 38: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
+	7,  // 39: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
+	11, // 40: assay.v1.RecipeService.ListRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
+	11, // 41: assay.v1.RecipeService.ListAllRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
+	13, // 42: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
+	15, // 43: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
+	17, // 44: assay.v1.RecipeService.RollbackRecipe:output_type -> assay.v1.RollbackRecipeResponse
+	19, // 45: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
+	38, // [38:46] is the sub-list for method output_type
+	30, // [30:38] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_recipes_proto_init() }

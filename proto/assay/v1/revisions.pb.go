@@ -39,7 +39,9 @@ type Revision struct {
 	// restore.
 	Rollback bool `protobuf:"varint,7,opt,name=rollback,proto3" json:"rollback,omitempty"`
 	// Lists the nodes that the change has not reached. Set only in the response to a change.
-	Warning       string `protobuf:"bytes,8,opt,name=warning,proto3" json:"warning,omitempty"`
+	Warning string `protobuf:"bytes,8,opt,name=warning,proto3" json:"warning,omitempty"`
+	// The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent.
+	NodesBehind   *Problem `protobuf:"bytes,9,opt,name=nodes_behind,json=nodesBehind,proto3" json:"nodes_behind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -130,11 +132,18 @@ func (x *Revision) GetWarning() string {
 	return ""
 }
 
+func (x *Revision) GetNodesBehind() *Problem {
+	if x != nil {
+		return x.NodesBehind
+	}
+	return nil
+}
+
 var File_assay_v1_revisions_proto protoreflect.FileDescriptor
 
 const file_assay_v1_revisions_proto_rawDesc = "" +
 	"\n" +
-	"\x18assay/v1/revisions.proto\x12\bassay.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe4\x01\n" +
+	"\x18assay/v1/revisions.proto\x12\bassay.v1\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9a\x02\n" +
 	"\bRevision\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x05R\x06number\x12\x16\n" +
@@ -143,7 +152,8 @@ const file_assay_v1_revisions_proto_rawDesc = "" +
 	"\x04time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x16\n" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12\x1a\n" +
 	"\brollback\x18\a \x01(\bR\brollback\x12\x18\n" +
-	"\awarning\x18\b \x01(\tR\awarningB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\awarning\x18\b \x01(\tR\awarning\x124\n" +
+	"\fnodes_behind\x18\t \x01(\v2\x11.assay.v1.ProblemR\vnodesBehindB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_revisions_proto_rawDescOnce sync.Once
@@ -161,14 +171,16 @@ var file_assay_v1_revisions_proto_msgTypes = make([]protoimpl.MessageInfo, 1)
 var file_assay_v1_revisions_proto_goTypes = []any{
 	(*Revision)(nil),              // 0: assay.v1.Revision
 	(*timestamppb.Timestamp)(nil), // 1: google.protobuf.Timestamp
+	(*Problem)(nil),               // 2: assay.v1.Problem
 }
 var file_assay_v1_revisions_proto_depIdxs = []int32{
 	1, // 0: assay.v1.Revision.time:type_name -> google.protobuf.Timestamp
-	1, // [1:1] is the sub-list for method output_type
-	1, // [1:1] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	2, // 1: assay.v1.Revision.nodes_behind:type_name -> assay.v1.Problem
+	2, // [2:2] is the sub-list for method output_type
+	2, // [2:2] is the sub-list for method input_type
+	2, // [2:2] is the sub-list for extension type_name
+	2, // [2:2] is the sub-list for extension extendee
+	0, // [0:2] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_revisions_proto_init() }
@@ -176,6 +188,7 @@ func file_assay_v1_revisions_proto_init() {
 	if File_assay_v1_revisions_proto != nil {
 		return
 	}
+	file_assay_v1_types_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

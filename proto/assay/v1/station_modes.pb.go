@@ -102,6 +102,8 @@ type Station struct {
 	// Warns that a node serving this station's cameras may not have switched to setup mode yet. It is set only if the
 	// request asked for this particular station.
 	Warning string `protobuf:"bytes,12,opt,name=warning,proto3" json:"warning,omitempty"`
+	// The code and parameters of `warning`. Absent if there is no warning.
+	CodedWarning *Problem `protobuf:"bytes,14,opt,name=coded_warning,json=codedWarning,proto3" json:"coded_warning,omitempty"`
 	// A machine-readable form of `reason`. Absent if there is no problem.
 	Problem       *Problem `protobuf:"bytes,13,opt,name=problem,proto3" json:"problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -220,6 +222,13 @@ func (x *Station) GetWarning() string {
 		return x.Warning
 	}
 	return ""
+}
+
+func (x *Station) GetCodedWarning() *Problem {
+	if x != nil {
+		return x.CodedWarning
+	}
+	return nil
 }
 
 func (x *Station) GetProblem() *Problem {
@@ -562,7 +571,15 @@ type HandshakeRequest struct {
 	// True if the request was made in setup mode. Such requests are not recorded.
 	Setup bool `protobuf:"varint,12,opt,name=setup,proto3" json:"setup,omitempty"`
 	// The part's defects and measurements. Absent until there is a verdict.
-	Findings      *PartFindings `protobuf:"bytes,13,opt,name=findings,proto3" json:"findings,omitempty"`
+	Findings *PartFindings `protobuf:"bytes,13,opt,name=findings,proto3" json:"findings,omitempty"`
+	// The interlock's refusal, as in CheckInterlockResponse.problem. Absent unless `detail` is the interlock's text.
+	Refusal *Problem `protobuf:"bytes,14,opt,name=refusal,proto3,oneof" json:"refusal,omitempty"`
+	// The part's worst defect, without its mask. A failed measurement contains its value and its limits.
+	Defect *Defect `protobuf:"bytes,15,opt,name=defect,proto3,oneof" json:"defect,omitempty"`
+	// The threshold that the defect's score has reached, or 0 if no threshold decided.
+	Threshold float64 `protobuf:"fixed64,16,opt,name=threshold,proto3" json:"threshold,omitempty"`
+	// Why an image of the part was not judged. The code is that of Judgement.cause, or else Judgement.reason.
+	Cause         *Problem `protobuf:"bytes,17,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -684,6 +701,34 @@ func (x *HandshakeRequest) GetSetup() bool {
 func (x *HandshakeRequest) GetFindings() *PartFindings {
 	if x != nil {
 		return x.Findings
+	}
+	return nil
+}
+
+func (x *HandshakeRequest) GetRefusal() *Problem {
+	if x != nil {
+		return x.Refusal
+	}
+	return nil
+}
+
+func (x *HandshakeRequest) GetDefect() *Defect {
+	if x != nil {
+		return x.Defect
+	}
+	return nil
+}
+
+func (x *HandshakeRequest) GetThreshold() float64 {
+	if x != nil {
+		return x.Threshold
+	}
+	return 0
+}
+
+func (x *HandshakeRequest) GetCause() *Problem {
+	if x != nil {
+		return x.Cause
 	}
 	return nil
 }
@@ -1242,7 +1287,7 @@ var File_assay_v1_station_modes_proto protoreflect.FileDescriptor
 
 const file_assay_v1_station_modes_proto_rawDesc = "" +
 	"\n" +
-	"\x1cassay/v1/station_modes.proto\x12\bassay.v1\x1a\x16assay/v1/adapter.proto\x1a\x18assay/v1/handshake.proto\x1a\x13assay/v1/jobs.proto\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/parts.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xca\x03\n" +
+	"\x1cassay/v1/station_modes.proto\x12\bassay.v1\x1a\x16assay/v1/adapter.proto\x1a\x18assay/v1/handshake.proto\x1a\x13assay/v1/jobs.proto\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/parts.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x82\x04\n" +
 	"\aStation\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12)\n" +
@@ -1257,7 +1302,8 @@ const file_assay_v1_station_modes_proto_rawDesc = "" +
 	"\astopped\x18\n" +
 	" \x01(\bR\astopped\x121\n" +
 	"\thandshake\x18\v \x01(\v2\x13.assay.v1.HandshakeR\thandshake\x12\x18\n" +
-	"\awarning\x18\f \x01(\tR\awarning\x12+\n" +
+	"\awarning\x18\f \x01(\tR\awarning\x126\n" +
+	"\rcoded_warning\x18\x0e \x01(\v2\x11.assay.v1.ProblemR\fcodedWarning\x12+\n" +
 	"\aproblem\x18\r \x01(\v2\x11.assay.v1.ProblemR\aproblem\"d\n" +
 	"\n" +
 	"ModeChange\x12.\n" +
@@ -1284,7 +1330,7 @@ const file_assay_v1_station_modes_proto_rawDesc = "" +
 	"\n" +
 	"silent_for\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\tsilentFor\x12+\n" +
 	"\x11heartbeat_stopped\x18\x03 \x01(\bR\x10heartbeatStopped\x12\x14\n" +
-	"\x05ready\x18\x04 \x01(\bR\x05ready\"\xd0\x03\n" +
+	"\x05ready\x18\x04 \x01(\bR\x05ready\"\x9e\x05\n" +
 	"\x10HandshakeRequest\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\tR\x06serial\x12\x16\n" +
@@ -1301,7 +1347,15 @@ const file_assay_v1_station_modes_proto_rawDesc = "" +
 	" \x01(\tR\x06detail\x12\x14\n" +
 	"\x05fault\x18\v \x01(\bR\x05fault\x12\x14\n" +
 	"\x05setup\x18\f \x01(\bR\x05setup\x122\n" +
-	"\bfindings\x18\r \x01(\v2\x16.assay.v1.PartFindingsR\bfindings\"C\n" +
+	"\bfindings\x18\r \x01(\v2\x16.assay.v1.PartFindingsR\bfindings\x120\n" +
+	"\arefusal\x18\x0e \x01(\v2\x11.assay.v1.ProblemH\x00R\arefusal\x88\x01\x01\x12-\n" +
+	"\x06defect\x18\x0f \x01(\v2\x10.assay.v1.DefectH\x01R\x06defect\x88\x01\x01\x12\x1c\n" +
+	"\tthreshold\x18\x10 \x01(\x01R\tthreshold\x12,\n" +
+	"\x05cause\x18\x11 \x01(\v2\x11.assay.v1.ProblemH\x02R\x05cause\x88\x01\x01B\n" +
+	"\n" +
+	"\b_refusalB\t\n" +
+	"\a_defectB\b\n" +
+	"\x06_cause\"C\n" +
 	"\x13ListStationsRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\"E\n" +
@@ -1386,7 +1440,8 @@ var file_assay_v1_station_modes_proto_goTypes = []any{
 	(*durationpb.Duration)(nil),     // 22: google.protobuf.Duration
 	(Verdict)(0),                    // 23: assay.v1.Verdict
 	(*PartFindings)(nil),            // 24: assay.v1.PartFindings
-	(*Result)(nil),                  // 25: assay.v1.Result
+	(*Defect)(nil),                  // 25: assay.v1.Defect
+	(*Result)(nil),                  // 26: assay.v1.Result
 }
 var file_assay_v1_station_modes_proto_depIdxs = []int32{
 	0,  // 0: assay.v1.Station.mode:type_name -> assay.v1.StationMode
@@ -1394,39 +1449,43 @@ var file_assay_v1_station_modes_proto_depIdxs = []int32{
 	17, // 2: assay.v1.Station.job:type_name -> assay.v1.JobOrder
 	3,  // 3: assay.v1.Station.cameras:type_name -> assay.v1.StationCamera
 	4,  // 4: assay.v1.Station.handshake:type_name -> assay.v1.Handshake
-	18, // 5: assay.v1.Station.problem:type_name -> assay.v1.Problem
-	19, // 6: assay.v1.ModeChange.time:type_name -> google.protobuf.Timestamp
-	5,  // 7: assay.v1.Handshake.modbus:type_name -> assay.v1.ModbusLink
-	6,  // 8: assay.v1.Handshake.requests:type_name -> assay.v1.HandshakeRequest
-	20, // 9: assay.v1.Handshake.selection:type_name -> assay.v1.ProductSelection
-	21, // 10: assay.v1.Handshake.adapters:type_name -> assay.v1.AdapterLink
-	22, // 11: assay.v1.ModbusLink.silent_for:type_name -> google.protobuf.Duration
-	19, // 12: assay.v1.HandshakeRequest.time:type_name -> google.protobuf.Timestamp
-	22, // 13: assay.v1.HandshakeRequest.armed_after:type_name -> google.protobuf.Duration
-	22, // 14: assay.v1.HandshakeRequest.image_after:type_name -> google.protobuf.Duration
-	23, // 15: assay.v1.HandshakeRequest.verdict:type_name -> assay.v1.Verdict
-	24, // 16: assay.v1.HandshakeRequest.findings:type_name -> assay.v1.PartFindings
-	1,  // 17: assay.v1.ListStationsResponse.stations:type_name -> assay.v1.Station
-	1,  // 18: assay.v1.CreateStationResponse.station:type_name -> assay.v1.Station
-	0,  // 19: assay.v1.SetStationModeRequest.mode:type_name -> assay.v1.StationMode
-	1,  // 20: assay.v1.SetStationModeResponse.station:type_name -> assay.v1.Station
-	25, // 21: assay.v1.ListSetupFramesResponse.frames:type_name -> assay.v1.Result
-	22, // 22: assay.v1.ListSetupFramesResponse.kept_for:type_name -> google.protobuf.Duration
-	7,  // 23: assay.v1.SetupService.ListStations:input_type -> assay.v1.ListStationsRequest
-	9,  // 24: assay.v1.SetupService.CreateStation:input_type -> assay.v1.CreateStationRequest
-	11, // 25: assay.v1.SetupService.SetStationMode:input_type -> assay.v1.SetStationModeRequest
-	13, // 26: assay.v1.SetupService.RemoveStation:input_type -> assay.v1.RemoveStationRequest
-	15, // 27: assay.v1.SetupService.ListSetupFrames:input_type -> assay.v1.ListSetupFramesRequest
-	8,  // 28: assay.v1.SetupService.ListStations:output_type -> assay.v1.ListStationsResponse
-	10, // 29: assay.v1.SetupService.CreateStation:output_type -> assay.v1.CreateStationResponse
-	12, // 30: assay.v1.SetupService.SetStationMode:output_type -> assay.v1.SetStationModeResponse
-	14, // 31: assay.v1.SetupService.RemoveStation:output_type -> assay.v1.RemoveStationResponse
-	16, // 32: assay.v1.SetupService.ListSetupFrames:output_type -> assay.v1.ListSetupFramesResponse
-	28, // [28:33] is the sub-list for method output_type
-	23, // [23:28] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	18, // 5: assay.v1.Station.coded_warning:type_name -> assay.v1.Problem
+	18, // 6: assay.v1.Station.problem:type_name -> assay.v1.Problem
+	19, // 7: assay.v1.ModeChange.time:type_name -> google.protobuf.Timestamp
+	5,  // 8: assay.v1.Handshake.modbus:type_name -> assay.v1.ModbusLink
+	6,  // 9: assay.v1.Handshake.requests:type_name -> assay.v1.HandshakeRequest
+	20, // 10: assay.v1.Handshake.selection:type_name -> assay.v1.ProductSelection
+	21, // 11: assay.v1.Handshake.adapters:type_name -> assay.v1.AdapterLink
+	22, // 12: assay.v1.ModbusLink.silent_for:type_name -> google.protobuf.Duration
+	19, // 13: assay.v1.HandshakeRequest.time:type_name -> google.protobuf.Timestamp
+	22, // 14: assay.v1.HandshakeRequest.armed_after:type_name -> google.protobuf.Duration
+	22, // 15: assay.v1.HandshakeRequest.image_after:type_name -> google.protobuf.Duration
+	23, // 16: assay.v1.HandshakeRequest.verdict:type_name -> assay.v1.Verdict
+	24, // 17: assay.v1.HandshakeRequest.findings:type_name -> assay.v1.PartFindings
+	18, // 18: assay.v1.HandshakeRequest.refusal:type_name -> assay.v1.Problem
+	25, // 19: assay.v1.HandshakeRequest.defect:type_name -> assay.v1.Defect
+	18, // 20: assay.v1.HandshakeRequest.cause:type_name -> assay.v1.Problem
+	1,  // 21: assay.v1.ListStationsResponse.stations:type_name -> assay.v1.Station
+	1,  // 22: assay.v1.CreateStationResponse.station:type_name -> assay.v1.Station
+	0,  // 23: assay.v1.SetStationModeRequest.mode:type_name -> assay.v1.StationMode
+	1,  // 24: assay.v1.SetStationModeResponse.station:type_name -> assay.v1.Station
+	26, // 25: assay.v1.ListSetupFramesResponse.frames:type_name -> assay.v1.Result
+	22, // 26: assay.v1.ListSetupFramesResponse.kept_for:type_name -> google.protobuf.Duration
+	7,  // 27: assay.v1.SetupService.ListStations:input_type -> assay.v1.ListStationsRequest
+	9,  // 28: assay.v1.SetupService.CreateStation:input_type -> assay.v1.CreateStationRequest
+	11, // 29: assay.v1.SetupService.SetStationMode:input_type -> assay.v1.SetStationModeRequest
+	13, // 30: assay.v1.SetupService.RemoveStation:input_type -> assay.v1.RemoveStationRequest
+	15, // 31: assay.v1.SetupService.ListSetupFrames:input_type -> assay.v1.ListSetupFramesRequest
+	8,  // 32: assay.v1.SetupService.ListStations:output_type -> assay.v1.ListStationsResponse
+	10, // 33: assay.v1.SetupService.CreateStation:output_type -> assay.v1.CreateStationResponse
+	12, // 34: assay.v1.SetupService.SetStationMode:output_type -> assay.v1.SetStationModeResponse
+	14, // 35: assay.v1.SetupService.RemoveStation:output_type -> assay.v1.RemoveStationResponse
+	16, // 36: assay.v1.SetupService.ListSetupFrames:output_type -> assay.v1.ListSetupFramesResponse
+	32, // [32:37] is the sub-list for method output_type
+	27, // [27:32] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_station_modes_proto_init() }
@@ -1441,6 +1500,7 @@ func file_assay_v1_station_modes_proto_init() {
 	file_assay_v1_parts_proto_init()
 	file_assay_v1_results_proto_init()
 	file_assay_v1_types_proto_init()
+	file_assay_v1_station_modes_proto_msgTypes[5].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

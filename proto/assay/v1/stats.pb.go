@@ -359,7 +359,12 @@ type StatsGroup struct {
 	// The name of the measurement that was outside its limits. It is set only when grouping by class. The classes
 	// below_limit and above_limit then get one row per region and measurement. Defects counted by Assay 0.1.0 lack these
 	// names, and get a separate row.
-	Value         *string `protobuf:"bytes,22,opt,name=value,proto3,oneof" json:"value,omitempty"`
+	Value *string `protobuf:"bytes,22,opt,name=value,proto3,oneof" json:"value,omitempty"`
+	// Why the first-pass yield lacks these parts, such as "defect:crack", "not_judged:TOO_DARK" or "late". It is set only
+	// when grouping by reason. docs/reference/statistics.md lists the reasons, and later versions may add others.
+	Reason *string `protobuf:"bytes,23,opt,name=reason,proto3,oneof" json:"reason,omitempty"`
+	// The number of first runs that were lost for `reason`. The rows add up to the total's first_runs minus first_pass.
+	Lost          *uint32 `protobuf:"varint,24,opt,name=lost,proto3,oneof" json:"lost,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -546,6 +551,20 @@ func (x *StatsGroup) GetValue() string {
 		return *x.Value
 	}
 	return ""
+}
+
+func (x *StatsGroup) GetReason() string {
+	if x != nil && x.Reason != nil {
+		return *x.Reason
+	}
+	return ""
+}
+
+func (x *StatsGroup) GetLost() uint32 {
+	if x != nil && x.Lost != nil {
+		return *x.Lost
+	}
+	return 0
 }
 
 // Counts the inspections of parts. An inspection is counted once it is complete or has timed out.
@@ -905,7 +924,7 @@ const file_assay_v1_stats_proto_rawDesc = "" +
 	"\x10false_call_share\x18\a \x01(\v2\x1c.google.protobuf.DoubleValueR\x0efalseCallShare\x124\n" +
 	"\aanswers\x18\b \x01(\v2\x15.assay.v1.AnswerTimesH\x00R\aanswers\x88\x01\x01B\n" +
 	"\n" +
-	"\b_answers\"\xaa\b\n" +
+	"\b_answers\"\xf4\b\n" +
 	"\n" +
 	"StatsGroup\x12\x17\n" +
 	"\x04line\x18\x01 \x01(\tH\x00R\x04line\x88\x01\x01\x12\x1d\n" +
@@ -931,7 +950,9 @@ const file_assay_v1_stats_proto_rawDesc = "" +
 	"\x06limits\x18\x14 \x01(\v2\x17.assay.v1.ControlLimitsH\n" +
 	"R\x06limits\x88\x01\x01\x12\x1b\n" +
 	"\x06region\x18\x15 \x01(\tH\vR\x06region\x88\x01\x01\x12\x19\n" +
-	"\x05value\x18\x16 \x01(\tH\fR\x05value\x88\x01\x01B\a\n" +
+	"\x05value\x18\x16 \x01(\tH\fR\x05value\x88\x01\x01\x12\x1b\n" +
+	"\x06reason\x18\x17 \x01(\tH\rR\x06reason\x88\x01\x01\x12\x17\n" +
+	"\x04lost\x18\x18 \x01(\rH\x0eR\x04lost\x88\x01\x01B\a\n" +
 	"\x05_lineB\n" +
 	"\n" +
 	"\b_stationB\t\n" +
@@ -947,7 +968,9 @@ const file_assay_v1_stats_proto_rawDesc = "" +
 	"\b_answersB\t\n" +
 	"\a_limitsB\t\n" +
 	"\a_regionB\b\n" +
-	"\x06_value\"\x83\x02\n" +
+	"\x06_valueB\t\n" +
+	"\a_reasonB\a\n" +
+	"\x05_lost\"\x83\x02\n" +
 	"\n" +
 	"PartCounts\x12\x12\n" +
 	"\x04pass\x18\x01 \x01(\rR\x04pass\x12\x16\n" +

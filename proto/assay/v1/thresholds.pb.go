@@ -887,6 +887,8 @@ type SaveThresholdsResponse struct {
 	Revision int32 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Names the nodes that have not got the revision.
 	Warning string `protobuf:"bytes,2,opt,name=warning,proto3" json:"warning,omitempty"`
+	// The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent.
+	NodesBehind *Problem `protobuf:"bytes,7,opt,name=nodes_behind,json=nodesBehind,proto3" json:"nodes_behind,omitempty"`
 	// The id of the new draft, if the request named a draft.
 	Draft string `protobuf:"bytes,3,opt,name=draft,proto3" json:"draft,omitempty"`
 	// The review_share, from 0 to 1, that is written with the threshold of a taught model so that learning keeps the
@@ -942,6 +944,13 @@ func (x *SaveThresholdsResponse) GetWarning() string {
 		return x.Warning
 	}
 	return ""
+}
+
+func (x *SaveThresholdsResponse) GetNodesBehind() *Problem {
+	if x != nil {
+		return x.NodesBehind
+	}
+	return nil
 }
 
 func (x *SaveThresholdsResponse) GetDraft() string {
@@ -1048,10 +1057,11 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\adry_run\x18\b \x01(\bR\x06dryRun\x12\x1a\n" +
 	"\boverride\x18\t \x01(\bR\boverride\x12\x14\n" +
 	"\x05draft\x18\n" +
-	" \x01(\tR\x05draft\"\xd0\x01\n" +
+	" \x01(\tR\x05draft\"\x86\x02\n" +
 	"\x16SaveThresholdsResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x05R\brevision\x12\x18\n" +
-	"\awarning\x18\x02 \x01(\tR\awarning\x12\x14\n" +
+	"\awarning\x18\x02 \x01(\tR\awarning\x124\n" +
+	"\fnodes_behind\x18\a \x01(\v2\x11.assay.v1.ProblemR\vnodesBehind\x12\x14\n" +
 	"\x05draft\x18\x03 \x01(\tR\x05draft\x12!\n" +
 	"\freview_share\x18\x04 \x01(\x01R\vreviewShare\x12\x1f\n" +
 	"\vshare_parts\x18\x05 \x01(\x05R\n" +
@@ -1105,6 +1115,7 @@ var file_assay_v1_thresholds_proto_goTypes = []any{
 	(*ModelRef)(nil),               // 12: assay.v1.ModelRef
 	(Verdict)(0),                   // 13: assay.v1.Verdict
 	(*Rate)(nil),                   // 14: assay.v1.Rate
+	(*Problem)(nil),                // 15: assay.v1.Problem
 }
 var file_assay_v1_thresholds_proto_depIdxs = []int32{
 	11, // 0: assay.v1.GetScoresResponse.recipe:type_name -> assay.v1.RecipeRef
@@ -1120,15 +1131,16 @@ var file_assay_v1_thresholds_proto_depIdxs = []int32{
 	2,  // 10: assay.v1.ThresholdOutcome.thresholds:type_name -> assay.v1.Thresholds
 	14, // 11: assay.v1.ThresholdOutcome.escapes:type_name -> assay.v1.Rate
 	2,  // 12: assay.v1.SaveThresholdsRequest.thresholds:type_name -> assay.v1.Thresholds
-	3,  // 13: assay.v1.ThresholdService.GetScores:input_type -> assay.v1.GetScoresRequest
-	9,  // 14: assay.v1.ThresholdService.SaveThresholds:input_type -> assay.v1.SaveThresholdsRequest
-	4,  // 15: assay.v1.ThresholdService.GetScores:output_type -> assay.v1.GetScoresResponse
-	10, // 16: assay.v1.ThresholdService.SaveThresholds:output_type -> assay.v1.SaveThresholdsResponse
-	15, // [15:17] is the sub-list for method output_type
-	13, // [13:15] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	15, // 13: assay.v1.SaveThresholdsResponse.nodes_behind:type_name -> assay.v1.Problem
+	3,  // 14: assay.v1.ThresholdService.GetScores:input_type -> assay.v1.GetScoresRequest
+	9,  // 15: assay.v1.ThresholdService.SaveThresholds:input_type -> assay.v1.SaveThresholdsRequest
+	4,  // 16: assay.v1.ThresholdService.GetScores:output_type -> assay.v1.GetScoresResponse
+	10, // 17: assay.v1.ThresholdService.SaveThresholds:output_type -> assay.v1.SaveThresholdsResponse
+	16, // [16:18] is the sub-list for method output_type
+	14, // [14:16] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_thresholds_proto_init() }

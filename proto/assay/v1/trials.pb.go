@@ -87,8 +87,10 @@ func (x *EditedRecipe) GetModels() []string {
 }
 
 type CheckRecipeRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Edited        *EditedRecipe          `protobuf:"bytes,1,opt,name=edited,proto3" json:"edited,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Edited *EditedRecipe          `protobuf:"bytes,1,opt,name=edited,proto3" json:"edited,omitempty"`
+	// Also fill in stopped_cameras, which needs a query of the recent results.
+	CheckCameras  bool `protobuf:"varint,2,opt,name=check_cameras,json=checkCameras,proto3" json:"check_cameras,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -130,15 +132,24 @@ func (x *CheckRecipeRequest) GetEdited() *EditedRecipe {
 	return nil
 }
 
-// The result of validating a recipe. The recipe is usable if both lists are empty.
+func (x *CheckRecipeRequest) GetCheckCameras() bool {
+	if x != nil {
+		return x.CheckCameras
+	}
+	return false
+}
+
+// The result of validating a recipe. The recipe is usable if `problems` and `missing_models` are empty.
 type CheckRecipeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The problems, sorted by line number.
 	Problems []*RecipeProblem `protobuf:"bytes,1,rep,name=problems,proto3" json:"problems,omitempty"`
 	// The recipe's models that have no active version yet. They must be taught or uploaded first.
 	MissingModels []string `protobuf:"bytes,2,rep,name=missing_models,json=missingModels,proto3" json:"missing_models,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// The cameras, as LINE/STATION/CAMERA, that would pass no part with this recipe until a known part confirms them.
+	StoppedCameras []string `protobuf:"bytes,3,rep,name=stopped_cameras,json=stoppedCameras,proto3" json:"stopped_cameras,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *CheckRecipeResponse) Reset() {
@@ -181,6 +192,13 @@ func (x *CheckRecipeResponse) GetProblems() []*RecipeProblem {
 func (x *CheckRecipeResponse) GetMissingModels() []string {
 	if x != nil {
 		return x.MissingModels
+	}
+	return nil
+}
+
+func (x *CheckRecipeResponse) GetStoppedCameras() []string {
+	if x != nil {
+		return x.StoppedCameras
 	}
 	return nil
 }
@@ -1024,12 +1042,14 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\fEditedRecipe\x12\x12\n" +
 	"\x04yaml\x18\x01 \x01(\tR\x04yaml\x124\n" +
 	"\ttemplates\x18\x02 \x03(\v2\x16.assay.v1.TemplateFileR\ttemplates\x12\x16\n" +
-	"\x06models\x18\x03 \x03(\tR\x06models\"D\n" +
+	"\x06models\x18\x03 \x03(\tR\x06models\"i\n" +
 	"\x12CheckRecipeRequest\x12.\n" +
-	"\x06edited\x18\x01 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\"q\n" +
+	"\x06edited\x18\x01 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12#\n" +
+	"\rcheck_cameras\x18\x02 \x01(\bR\fcheckCameras\"\x9a\x01\n" +
 	"\x13CheckRecipeResponse\x123\n" +
 	"\bproblems\x18\x01 \x03(\v2\x17.assay.v1.RecipeProblemR\bproblems\x12%\n" +
-	"\x0emissing_models\x18\x02 \x03(\tR\rmissingModels\"\x83\x01\n" +
+	"\x0emissing_models\x18\x02 \x03(\tR\rmissingModels\x12'\n" +
+	"\x0fstopped_cameras\x18\x03 \x03(\tR\x0estoppedCameras\"\x83\x01\n" +
 	"\rRecipeProblem\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\x05R\x04line\x12\x16\n" +
 	"\x06column\x18\x02 \x01(\x05R\x06column\x12\x14\n" +

@@ -859,7 +859,9 @@ type RegionResult struct {
 	// verdict.
 	Warning string `protobuf:"bytes,10,opt,name=warning,proto3" json:"warning,omitempty"`
 	// The region's row and column, if the region is part of a grid.
-	Cell          *Cell `protobuf:"bytes,11,opt,name=cell,proto3,oneof" json:"cell,omitempty"`
+	Cell *Cell `protobuf:"bytes,11,opt,name=cell,proto3,oneof" json:"cell,omitempty"`
+	// Why this region could not be judged. Absent if the cause lies in the whole image.
+	Cause         *Problem `protobuf:"bytes,22,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -967,6 +969,13 @@ func (x *RegionResult) GetWarning() string {
 func (x *RegionResult) GetCell() *Cell {
 	if x != nil {
 		return x.Cell
+	}
+	return nil
+}
+
+func (x *RegionResult) GetCause() *Problem {
+	if x != nil {
+		return x.Cause
 	}
 	return nil
 }
@@ -1894,8 +1903,12 @@ type Judgement struct {
 	// The probability of this frame being picked for random review, from 0 to 1. For example, at 0.01 each picked frame
 	// represents 100 frames.
 	SpotCheckChance float64 `protobuf:"fixed64,16,opt,name=spot_check_chance,json=spotCheckChance,proto3" json:"spot_check_chance,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Says more exactly than `reason` why the recipe could not judge all of the image, for example TOO_DARK with the
+	// parameters "value" and "limit". It is also set if a defect fails the frame nevertheless. It is absent if the recipe
+	// did not run, and in records from before version 0.3.0. `detail` contains the text.
+	Cause         *Problem `protobuf:"bytes,22,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Judgement) Reset() {
@@ -2052,6 +2065,13 @@ func (x *Judgement) GetSpotCheckChance() float64 {
 		return x.SpotCheckChance
 	}
 	return 0
+}
+
+func (x *Judgement) GetCause() *Problem {
+	if x != nil {
+		return x.Cause
+	}
+	return nil
 }
 
 // The verdict that currently applies to a frame, after any operator decisions, with its source and reason.
@@ -2291,9 +2311,15 @@ type Problem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Identifies the problem. The codes for a station are SETUP, IO_MODULE, NO_CAMERA, CAMERA_FAULT, CAMERA_ADJUSTING,
 	// CAMERA_NOT_SETTABLE, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER, BACKLOG and TAKEOVER.
+	// Warnings, objections, reasons and refusals have further codes, and a later version may add more.
 	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
-	// The camera, view or recipe that it is about. May be empty.
-	Subject       string `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`
+	// For a station that is not ready, the camera, view or recipe that the problem is about. May be empty.
+	Subject string `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`
+	// The names and numbers that a sentence about the problem needs, such as "station" and "recipe". Times are RFC 3339.
+	Params map[string]string `protobuf:"bytes,3,rep,name=params,proto3" json:"params,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The reason and the remedy in English, for a client that does not know the code. The wording may change. It is empty
+	// if a field beside the problem contains the text.
+	Text          string `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2338,6 +2364,20 @@ func (x *Problem) GetCode() string {
 func (x *Problem) GetSubject() string {
 	if x != nil {
 		return x.Subject
+	}
+	return ""
+}
+
+func (x *Problem) GetParams() map[string]string {
+	if x != nil {
+		return x.Params
+	}
+	return nil
+}
+
+func (x *Problem) GetText() string {
+	if x != nil {
+		return x.Text
 	}
 	return ""
 }
@@ -2391,7 +2431,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"WrongCount\x12\x14\n" +
 	"\x05class\x18\x01 \x01(\tR\x05class\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x120\n" +
-	"\bexpected\x18\x03 \x01(\v2\x14.assay.v1.CountRangeR\bexpected\"\x86\x03\n" +
+	"\bexpected\x18\x03 \x01(\v2\x14.assay.v1.CountRangeR\bexpected\"\xbe\x03\n" +
 	"\fRegionResult\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12(\n" +
@@ -2404,8 +2444,10 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x05edges\x18\t \x03(\v2\x0e.assay.v1.EdgeR\x05edges\x12\x18\n" +
 	"\awarning\x18\n" +
 	" \x01(\tR\awarning\x12'\n" +
-	"\x04cell\x18\v \x01(\v2\x0e.assay.v1.CellH\x00R\x04cell\x88\x01\x01B\a\n" +
-	"\x05_cell\"d\n" +
+	"\x04cell\x18\v \x01(\v2\x0e.assay.v1.CellH\x00R\x04cell\x88\x01\x01\x12,\n" +
+	"\x05cause\x18\x16 \x01(\v2\x11.assay.v1.ProblemH\x01R\x05cause\x88\x01\x01B\a\n" +
+	"\x05_cellB\b\n" +
+	"\x06_cause\"d\n" +
 	"\x04Edge\x12#\n" +
 	"\x04from\x18\x01 \x01(\v2\x0f.assay.v1.PointR\x04from\x12\x1f\n" +
 	"\x02to\x18\x02 \x01(\v2\x0f.assay.v1.PointR\x02to\x12\x16\n" +
@@ -2482,7 +2524,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\tRecipeRef\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x05R\brevision\x12\x16\n" +
-	"\x06digest\x18\x03 \x01(\tR\x06digest\"\xcc\x05\n" +
+	"\x06digest\x18\x03 \x01(\tR\x06digest\"\x84\x06\n" +
 	"\tJudgement\x12\"\n" +
 	"\x04role\x18\x01 \x01(\x0e2\x0e.assay.v1.RoleR\x04role\x12+\n" +
 	"\averdict\x18\x02 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
@@ -2504,7 +2546,9 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x05codes\x18\x15 \x03(\v2\x15.assay.v1.CodeReadingR\x05codes\x12\x1d\n" +
 	"\n" +
 	"spot_check\x18\x0f \x01(\bR\tspotCheck\x12*\n" +
-	"\x11spot_check_chance\x18\x10 \x01(\x01R\x0fspotCheckChance\"\x81\x01\n" +
+	"\x11spot_check_chance\x18\x10 \x01(\x01R\x0fspotCheckChance\x12,\n" +
+	"\x05cause\x18\x16 \x01(\v2\x11.assay.v1.ProblemH\x00R\x05cause\x88\x01\x01B\b\n" +
+	"\x06_cause\"\x81\x01\n" +
 	"\x10EffectiveVerdict\x12+\n" +
 	"\averdict\x18\x01 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
 	"\x06source\x18\x02 \x01(\x0e2\x10.assay.v1.SourceR\x06source\x12\x16\n" +
@@ -2521,10 +2565,15 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x03low\x18\x02 \x01(\x01R\x03low\x12\x12\n" +
 	"\x04high\x18\x03 \x01(\x01R\x04high\x12\x14\n" +
 	"\x05count\x18\x04 \x01(\x05R\x05count\x12\x0e\n" +
-	"\x02of\x18\x05 \x01(\x05R\x02of\"7\n" +
+	"\x02of\x18\x05 \x01(\x05R\x02of\"\xbd\x01\n" +
 	"\aProblem\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
-	"\asubject\x18\x02 \x01(\tR\asubject*[\n" +
+	"\asubject\x18\x02 \x01(\tR\asubject\x125\n" +
+	"\x06params\x18\x03 \x03(\v2\x1d.assay.v1.Problem.ParamsEntryR\x06params\x12\x12\n" +
+	"\x04text\x18\x04 \x01(\tR\x04text\x1a9\n" +
+	"\vParamsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*[\n" +
 	"\aVerdict\x12\x18\n" +
 	"\x14VERDICT_UNDETERMINED\x10\x00\x12\x10\n" +
 	"\fVERDICT_PASS\x10\x01\x12\x12\n" +
@@ -2567,7 +2616,7 @@ func file_assay_v1_types_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_types_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_assay_v1_types_proto_goTypes = []any{
 	(Verdict)(0),                  // 0: assay.v1.Verdict
 	(Source)(0),                   // 1: assay.v1.Source
@@ -2598,8 +2647,9 @@ var file_assay_v1_types_proto_goTypes = []any{
 	(*Rate)(nil),                  // 26: assay.v1.Rate
 	(*Problem)(nil),               // 27: assay.v1.Problem
 	nil,                           // 28: assay.v1.CodeReading.ProductEntry
-	(*durationpb.Duration)(nil),   // 29: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 30: google.protobuf.Timestamp
+	nil,                           // 29: assay.v1.Problem.ParamsEntry
+	(*durationpb.Duration)(nil),   // 30: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 31: google.protobuf.Timestamp
 }
 var file_assay_v1_types_proto_depIdxs = []int32{
 	6,  // 0: assay.v1.Defect.box:type_name -> assay.v1.Box
@@ -2619,38 +2669,41 @@ var file_assay_v1_types_proto_depIdxs = []int32{
 	14, // 14: assay.v1.RegionResult.values:type_name -> assay.v1.ToolValue
 	12, // 15: assay.v1.RegionResult.edges:type_name -> assay.v1.Edge
 	8,  // 16: assay.v1.RegionResult.cell:type_name -> assay.v1.Cell
-	13, // 17: assay.v1.Edge.from:type_name -> assay.v1.Point
-	13, // 18: assay.v1.Edge.to:type_name -> assay.v1.Point
-	28, // 19: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
-	6,  // 20: assay.v1.Heatmap.area:type_name -> assay.v1.Box
-	16, // 21: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
-	29, // 22: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
-	29, // 23: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
-	29, // 24: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
-	29, // 25: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
-	29, // 26: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
-	29, // 27: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
-	29, // 28: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
-	29, // 29: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
-	2,  // 30: assay.v1.Judgement.role:type_name -> assay.v1.Role
-	0,  // 31: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
-	1,  // 32: assay.v1.Judgement.source:type_name -> assay.v1.Source
-	7,  // 33: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
-	19, // 34: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
-	21, // 35: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
-	22, // 36: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
-	20, // 37: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
-	30, // 38: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
-	18, // 39: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
-	11, // 40: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
-	15, // 41: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
-	0,  // 42: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
-	1,  // 43: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
-	44, // [44:44] is the sub-list for method output_type
-	44, // [44:44] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	27, // 17: assay.v1.RegionResult.cause:type_name -> assay.v1.Problem
+	13, // 18: assay.v1.Edge.from:type_name -> assay.v1.Point
+	13, // 19: assay.v1.Edge.to:type_name -> assay.v1.Point
+	28, // 20: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
+	6,  // 21: assay.v1.Heatmap.area:type_name -> assay.v1.Box
+	16, // 22: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
+	30, // 23: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
+	30, // 24: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
+	30, // 25: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
+	30, // 26: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
+	30, // 27: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
+	30, // 28: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
+	30, // 29: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
+	30, // 30: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
+	2,  // 31: assay.v1.Judgement.role:type_name -> assay.v1.Role
+	0,  // 32: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
+	1,  // 33: assay.v1.Judgement.source:type_name -> assay.v1.Source
+	7,  // 34: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
+	19, // 35: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
+	21, // 36: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
+	22, // 37: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
+	20, // 38: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
+	31, // 39: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
+	18, // 40: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
+	11, // 41: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
+	15, // 42: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
+	27, // 43: assay.v1.Judgement.cause:type_name -> assay.v1.Problem
+	0,  // 44: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
+	1,  // 45: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
+	29, // 46: assay.v1.Problem.params:type_name -> assay.v1.Problem.ParamsEntry
+	47, // [47:47] is the sub-list for method output_type
+	47, // [47:47] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_types_proto_init() }
@@ -2661,13 +2714,14 @@ func file_assay_v1_types_proto_init() {
 	file_assay_v1_types_proto_msgTypes[2].OneofWrappers = []any{}
 	file_assay_v1_types_proto_msgTypes[6].OneofWrappers = []any{}
 	file_assay_v1_types_proto_msgTypes[9].OneofWrappers = []any{}
+	file_assay_v1_types_proto_msgTypes[18].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_types_proto_rawDesc), len(file_assay_v1_types_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   24,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -4,6 +4,7 @@ import { eightBoards } from './boards.ts'
 import { maxJitter, waitTimeout } from './environment.ts'
 import { NodePool, type AssayNode, type NodeSetup } from './node.ts'
 import { ReviewPage } from './review-page.ts'
+import { watchWording } from './wording.ts'
 
 interface TestFixtures {
   /** Option: what the node has when the test begins. */
@@ -12,6 +13,8 @@ interface TestFixtures {
   shareNode: boolean
   /** Option: the name that the browser remembers. With '', the page asks for one. */
   operator: string
+  /** The messages with a command, a recipe key or the wrong language. Any of them fails the test. */
+  wordingFaults: string[]
   node: AssayNode
   review: ReviewPage
   /** Opens a page in a further browser profile. */
@@ -71,18 +74,27 @@ export const test = base.extend<TestFixtures, { nodePool: NodePool }>({
     { timeout: 3 * waitTimeout },
   ],
 
-  review: async ({ page, operator, shareNode }, provide) => {
+  // oxlint-disable-next-line no-empty-pattern -- Playwright reads the dependencies from the pattern.
+  wordingFaults: async ({}, provide) => {
+    const faults: string[] = []
+    await provide(faults)
+    expect(faults, 'messages that are not written for a person').toEqual([])
+  },
+
+  review: async ({ page, operator, shareNode, wordingFaults }, provide) => {
+    await watchWording(page.context(), wordingFaults)
     // A claim outlasts its test by a minute. The next test's operator would be shown another part.
     if (shareNode) await page.context().route('**/claim?*', (route) => route.abort())
     await prepareContext(page.context(), operator)
     await provide(new ReviewPage(page))
   },
 
-  newReviewPage: async ({ browser }, provide) => {
+  newReviewPage: async ({ browser, wordingFaults }, provide) => {
     const contexts: BrowserContext[] = []
     await provide(async (operator) => {
       const context = await browser.newContext()
       contexts.push(context)
+      await watchWording(context, wordingFaults)
       await prepareContext(context, operator)
       return new ReviewPage(await context.newPage())
     })

@@ -278,7 +278,7 @@ class Dropped(_message.Message):
     def __init__(self, first_seq: _Optional[int] = ..., last_seq: _Optional[int] = ..., reason: _Optional[str] = ..., simulated: bool = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., serial: _Optional[str] = ..., recipe: _Optional[str] = ..., detail: _Optional[str] = ..., run_id: _Optional[str] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ...) -> None: ...
 
 class Answer(_message.Message):
-    __slots__ = ("seq", "result_id", "verdict", "effective", "judgement", "recorded", "repeated")
+    __slots__ = ("seq", "result_id", "verdict", "effective", "judgement", "recorded", "repeated", "duplicate")
     SEQ_FIELD_NUMBER: _ClassVar[int]
     RESULT_ID_FIELD_NUMBER: _ClassVar[int]
     VERDICT_FIELD_NUMBER: _ClassVar[int]
@@ -286,6 +286,7 @@ class Answer(_message.Message):
     JUDGEMENT_FIELD_NUMBER: _ClassVar[int]
     RECORDED_FIELD_NUMBER: _ClassVar[int]
     REPEATED_FIELD_NUMBER: _ClassVar[int]
+    DUPLICATE_FIELD_NUMBER: _ClassVar[int]
     seq: int
     result_id: str
     verdict: _types_pb2.Verdict
@@ -293,7 +294,8 @@ class Answer(_message.Message):
     judgement: _types_pb2.Judgement
     recorded: bool
     repeated: bool
-    def __init__(self, seq: _Optional[int] = ..., result_id: _Optional[str] = ..., verdict: _Optional[_Union[_types_pb2.Verdict, str]] = ..., effective: _Optional[_Union[_types_pb2.EffectiveVerdict, _Mapping]] = ..., judgement: _Optional[_Union[_types_pb2.Judgement, _Mapping]] = ..., recorded: bool = ..., repeated: bool = ...) -> None: ...
+    duplicate: bool
+    def __init__(self, seq: _Optional[int] = ..., result_id: _Optional[str] = ..., verdict: _Optional[_Union[_types_pb2.Verdict, str]] = ..., effective: _Optional[_Union[_types_pb2.EffectiveVerdict, _Mapping]] = ..., judgement: _Optional[_Union[_types_pb2.Judgement, _Mapping]] = ..., recorded: bool = ..., repeated: bool = ..., duplicate: bool = ...) -> None: ...
 
 class RecipeAssignment(_message.Message):
     __slots__ = ("recipe",)

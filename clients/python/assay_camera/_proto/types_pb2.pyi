@@ -158,7 +158,7 @@ class WrongCount(_message.Message):
     def __init__(self, found: _Optional[int] = ..., expected: _Optional[_Union[CountRange, _Mapping]] = ..., **kwargs) -> None: ...
 
 class RegionResult(_message.Message):
-    __slots__ = ("name", "tool", "model", "box", "crop", "verdict", "score", "values", "edges", "warning", "cell")
+    __slots__ = ("name", "tool", "model", "box", "crop", "verdict", "score", "values", "edges", "warning", "cell", "cause")
     NAME_FIELD_NUMBER: _ClassVar[int]
     TOOL_FIELD_NUMBER: _ClassVar[int]
     MODEL_FIELD_NUMBER: _ClassVar[int]
@@ -170,6 +170,7 @@ class RegionResult(_message.Message):
     EDGES_FIELD_NUMBER: _ClassVar[int]
     WARNING_FIELD_NUMBER: _ClassVar[int]
     CELL_FIELD_NUMBER: _ClassVar[int]
+    CAUSE_FIELD_NUMBER: _ClassVar[int]
     name: str
     tool: str
     model: ModelRef
@@ -181,7 +182,8 @@ class RegionResult(_message.Message):
     edges: _containers.RepeatedCompositeFieldContainer[Edge]
     warning: str
     cell: Cell
-    def __init__(self, name: _Optional[str] = ..., tool: _Optional[str] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., crop: _Optional[_Union[Box, _Mapping]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., score: _Optional[float] = ..., values: _Optional[_Iterable[_Union[ToolValue, _Mapping]]] = ..., edges: _Optional[_Iterable[_Union[Edge, _Mapping]]] = ..., warning: _Optional[str] = ..., cell: _Optional[_Union[Cell, _Mapping]] = ...) -> None: ...
+    cause: Problem
+    def __init__(self, name: _Optional[str] = ..., tool: _Optional[str] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., crop: _Optional[_Union[Box, _Mapping]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., score: _Optional[float] = ..., values: _Optional[_Iterable[_Union[ToolValue, _Mapping]]] = ..., edges: _Optional[_Iterable[_Union[Edge, _Mapping]]] = ..., warning: _Optional[str] = ..., cell: _Optional[_Union[Cell, _Mapping]] = ..., cause: _Optional[_Union[Problem, _Mapping]] = ...) -> None: ...
 
 class Edge(_message.Message):
     __slots__ = ("to", "radius")
@@ -346,7 +348,7 @@ class RecipeRef(_message.Message):
     def __init__(self, name: _Optional[str] = ..., revision: _Optional[int] = ..., digest: _Optional[str] = ...) -> None: ...
 
 class Judgement(_message.Message):
-    __slots__ = ("role", "verdict", "source", "reason", "detail", "defects", "image_stats", "model", "recipe", "node", "timings", "at", "heatmap", "device", "regions", "codes", "spot_check", "spot_check_chance")
+    __slots__ = ("role", "verdict", "source", "reason", "detail", "defects", "image_stats", "model", "recipe", "node", "timings", "at", "heatmap", "device", "regions", "codes", "spot_check", "spot_check_chance", "cause")
     ROLE_FIELD_NUMBER: _ClassVar[int]
     VERDICT_FIELD_NUMBER: _ClassVar[int]
     SOURCE_FIELD_NUMBER: _ClassVar[int]
@@ -365,6 +367,7 @@ class Judgement(_message.Message):
     CODES_FIELD_NUMBER: _ClassVar[int]
     SPOT_CHECK_FIELD_NUMBER: _ClassVar[int]
     SPOT_CHECK_CHANCE_FIELD_NUMBER: _ClassVar[int]
+    CAUSE_FIELD_NUMBER: _ClassVar[int]
     role: Role
     verdict: Verdict
     source: Source
@@ -383,7 +386,8 @@ class Judgement(_message.Message):
     codes: _containers.RepeatedCompositeFieldContainer[CodeReading]
     spot_check: bool
     spot_check_chance: float
-    def __init__(self, role: _Optional[_Union[Role, str]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., source: _Optional[_Union[Source, str]] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., defects: _Optional[_Iterable[_Union[Defect, _Mapping]]] = ..., image_stats: _Optional[_Union[ImageStats, _Mapping]] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., recipe: _Optional[_Union[RecipeRef, _Mapping]] = ..., node: _Optional[str] = ..., timings: _Optional[_Union[Timings, _Mapping]] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., heatmap: _Optional[_Union[Heatmap, _Mapping]] = ..., device: _Optional[str] = ..., regions: _Optional[_Iterable[_Union[RegionResult, _Mapping]]] = ..., codes: _Optional[_Iterable[_Union[CodeReading, _Mapping]]] = ..., spot_check: bool = ..., spot_check_chance: _Optional[float] = ...) -> None: ...
+    cause: Problem
+    def __init__(self, role: _Optional[_Union[Role, str]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., source: _Optional[_Union[Source, str]] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., defects: _Optional[_Iterable[_Union[Defect, _Mapping]]] = ..., image_stats: _Optional[_Union[ImageStats, _Mapping]] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., recipe: _Optional[_Union[RecipeRef, _Mapping]] = ..., node: _Optional[str] = ..., timings: _Optional[_Union[Timings, _Mapping]] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., heatmap: _Optional[_Union[Heatmap, _Mapping]] = ..., device: _Optional[str] = ..., regions: _Optional[_Iterable[_Union[RegionResult, _Mapping]]] = ..., codes: _Optional[_Iterable[_Union[CodeReading, _Mapping]]] = ..., spot_check: bool = ..., spot_check_chance: _Optional[float] = ..., cause: _Optional[_Union[Problem, _Mapping]] = ...) -> None: ...
 
 class EffectiveVerdict(_message.Message):
     __slots__ = ("verdict", "source", "reason")
@@ -426,9 +430,20 @@ class Rate(_message.Message):
     def __init__(self, value: _Optional[float] = ..., low: _Optional[float] = ..., high: _Optional[float] = ..., count: _Optional[int] = ..., of: _Optional[int] = ...) -> None: ...
 
 class Problem(_message.Message):
-    __slots__ = ("code", "subject")
+    __slots__ = ("code", "subject", "params", "text")
+    class ParamsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     CODE_FIELD_NUMBER: _ClassVar[int]
     SUBJECT_FIELD_NUMBER: _ClassVar[int]
+    PARAMS_FIELD_NUMBER: _ClassVar[int]
+    TEXT_FIELD_NUMBER: _ClassVar[int]
     code: str
     subject: str
-    def __init__(self, code: _Optional[str] = ..., subject: _Optional[str] = ...) -> None: ...
+    params: _containers.ScalarMap[str, str]
+    text: str
+    def __init__(self, code: _Optional[str] = ..., subject: _Optional[str] = ..., params: _Optional[_Mapping[str, str]] = ..., text: _Optional[str] = ...) -> None: ...

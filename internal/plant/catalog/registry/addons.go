@@ -102,11 +102,13 @@ func (r *Registry) Addon(id string) (fs.FS, error) {
 }
 
 // addonWarnings returns a warning for each add-on that this node has failed to fetch. mu must be held.
-func (r *Registry) addonWarnings() (warnings []string) {
+func (r *Registry) addonWarnings() (warnings []inspection.Problem) {
 	for _, v := range r.addons() {
 		if fault := r.local[v.ref()].fault; fault != nil {
 			warnings = append(warnings,
-				fmt.Sprintf("add-on %s is not on this node, which keeps trying: %v", v.Name, fault))
+				inspection.Problemf("ADDON_NOT_FETCHED",
+					"add-on %s is not on this node, which keeps trying: %v", v.Name, fault).
+					With("name", v.Name))
 		}
 	}
 	return warnings

@@ -228,7 +228,7 @@ func wantError(t *testing.T, err, want error, says ...string) {
 // the node must have no warnings.
 func (n *node) wantWarning(says ...string) {
 	n.t.Helper()
-	got := n.Warnings()
+	got := inspection.ProblemTexts(n.Warnings())
 	if len(got) != min(len(says), 1) || !containsAll(strings.Join(got, ""), says) {
 		n.t.Errorf("node %s warns of %q, want %q", n.name, got, says)
 	}

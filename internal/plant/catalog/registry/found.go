@@ -191,10 +191,11 @@ func (r *Registry) Notes() (notes []string) {
 
 // foundWarnings warns about folders in models.dir that are ignored because they differ from the registered model
 // version of the same number. Users cannot fix bundled models, so those appear in Notes instead.
-func (r *Registry) foundWarnings() (warnings []string) {
+func (r *Registry) foundWarnings() (warnings []inspection.Problem) {
 	for _, e := range r.found {
 		if v, known := r.find(e.Name, e.Version); known && v.Digest != e.Digest && !isBundled(e) {
-			warnings = append(warnings, r.unusedFolder(e))
+			warnings = append(warnings,
+				inspection.Problemf("MODEL_FOLDER_UNUSED", "%s", r.unusedFolder(e)).With("folder", folderOf(e)))
 		}
 	}
 	return warnings

@@ -2,7 +2,6 @@ package registry
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -177,7 +176,7 @@ func (r *Registry) entry(ref inspection.ModelRef) models.Entry {
 
 // Warnings describes problems with model files, and how to fix them. It covers versions that are missing from this node
 // or from the S3 bucket, and unused folders in models.dir.
-func (r *Registry) Warnings() (warnings []string) {
+func (r *Registry) Warnings() (warnings []inspection.Problem) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, e := range r.entries {
@@ -185,21 +184,27 @@ func (r *Registry) Warnings() (warnings []string) {
 		case local.broken != nil:
 			warnings = append(
 				warnings,
-				fmt.Sprintf("model %s@%s cannot be read by this version of Assay, so upgrade the node: %v",
-					e.Name, e.Version, local.broken),
+				inspection.Problemf("MODEL_TOO_NEW",
+					"model %s@%s cannot be read by this version of Assay, so upgrade the node: %v",
+					e.Name, e.Version, local.broken).
+					With("model", e.Name),
 			)
 		case local.fault != nil && local.model == nil:
-			warnings = append(warnings, fmt.Sprintf("model %s@%s is not on this node, which keeps trying: %v",
-				e.Name, e.Version, local.fault))
+			warnings = append(warnings, inspection.Problemf("MODEL_NOT_FETCHED",
+				"model %s@%s is not on this node, which keeps trying: %v",
+				e.Name, e.Version, local.fault).
+				With("model", e.Name))
 		case local.fault != nil:
-			warnings = append(warnings, fmt.Sprintf(
+			warnings = append(warnings, inspection.Problemf(
+				"MODEL_COPY_DAMAGED",
 				"model %s@%s has no intact copy in this node's data directory, and the node keeps trying: %v",
-				e.Name, e.Version, local.fault))
+				e.Name, e.Version, local.fault).
+				With("model", e.Name))
 		}
 	}
 	for _, fault := range []error{r.submitFault, r.bucketFault} {
 		if fault != nil {
-			warnings = append(warnings, fault.Error())
+			warnings = append(warnings, inspection.Problemf("MODELS_NOT_SHARED", "%v", fault))
 		}
 	}
 	return slices.Concat(warnings, r.addonWarnings(), r.foundWarnings())

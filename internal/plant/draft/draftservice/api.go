@@ -312,8 +312,9 @@ func (s handlers) release(
 		return nil, err
 	}
 	resp := &assayv1.ReleaseDraftResponse{}
-	if warning := s.Behind.Warning(ctx); warning != "" {
-		resp.Warnings = append(resp.Warnings, warning)
+	if warning := s.Behind.Warning(ctx); warning != nil {
+		resp.NodesBehind = warning
+		resp.Warnings = append(resp.Warnings, warning.GetText())
 	}
 	for _, rev := range added {
 		if rev.Kind == inspection.RevisionRecipe {
@@ -381,10 +382,11 @@ func fromDraftEffect(e draft.Effect) *assayv1.DraftEffect {
 
 func fromGateResult(a draft.GateResult) *assayv1.CheckDraftResponse {
 	m := &assayv1.CheckDraftResponse{
-		PendingTestSets: a.Pending,
-		Reports:         a.Reports,
-		Unchecked:       a.Unchecked,
-		Remedy:          a.Remedy,
+		PendingTestSets:   a.Pending,
+		Reports:           a.Reports,
+		Unchecked:         inspection.ProblemTexts(a.Unchecked),
+		UncheckedProblems: proto.MapSlice(a.Unchecked, proto.FromProblem),
+		Remedy:            a.Remedy,
 	}
 	for _, o := range a.Objections {
 		m.Objections = append(m.Objections, &assayv1.Objection{
@@ -395,6 +397,7 @@ func fromGateResult(a draft.GateResult) *assayv1.CheckDraftResponse {
 			Count:   int32(o.Count),
 			Report:  o.Report,
 			TestSet: o.TestSet,
+			Problem: proto.FromProblem(o.Problem),
 		})
 	}
 	return m

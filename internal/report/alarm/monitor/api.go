@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/server/api"
@@ -36,7 +37,7 @@ func (m *Monitor) Feature(st *store.Store, rules RuleStore, known *cameras.Regis
 		assayv1.RegisterAlarmServiceServer(host.GRPC, h)
 		host.Node.Alarms = func(ctx context.Context) []*assayv1.Alarm { return h.active(ctx, "", "") }
 	}
-	return api.Feature{Mount: mount, Run: m.Run, Warnings: func(context.Context) []string { return m.Warnings() }}
+	return api.Feature{Mount: mount, Run: m.Run, Warnings: func(context.Context) []inspection.Problem { return m.Warnings() }}
 }
 
 type handlers struct {
@@ -197,6 +198,34 @@ func (s handlers) GetAlarmRules(
 	}, nil
 }
 
+// maxExaminedRuns limits the runs that SuggestAlarms reads.
+const maxExaminedRuns = 100_000
+
+func (s handlers) SuggestAlarms(
+	ctx context.Context,
+	r *assayv1.SuggestAlarmsRequest,
+) (*assayv1.SuggestAlarmsResponse, error) {
+	q := trace.RunQuery{
+		Line:    r.GetLine(),
+		Station: r.GetStation(),
+		From:    proto.ToTime(r.GetFrom()),
+		To:      proto.ToTime(r.GetTo()),
+		Limit:   maxExaminedRuns,
+	}
+	q.CleanNames()
+	if q.Line == "" {
+		return nil, fmt.Errorf("%w: line is empty: name one", inspection.ErrInvalid)
+	}
+	_, forbidden := api.AllowedLines(ctx, []string{q.Line})
+	now, err := s.rules.Rules()
+	err = cmp.Or(forbidden, err, proto.ValidTime("from", r.GetFrom()), proto.ValidTime("to", r.GetTo()))
+	if err != nil {
+		return nil, err
+	}
+	rules, err := s.store.suggestRules(ctx, q, alarm.Rules(now.Rules).WithDefaults())
+	return &assayv1.SuggestAlarmsResponse{Rules: fromAlarmRules(rules)}, err
+}
+
 func (s handlers) SetAlarmRules(
 	ctx context.Context,
 	r *assayv1.SetAlarmRulesRequest,
@@ -248,6 +277,7 @@ func fromAlarmRules(rules []alarm.Rule) []*assayv1.AlarmRule {
 			RadiusPx: r.Radius,
 			Duration: proto.FromDuration(r.For),
 			Days:     r.Days,
+			Percent:  r.Percent,
 		}
 	})
 }
@@ -265,6 +295,7 @@ func toAlarmRules(rules []*assayv1.AlarmRule) []alarm.Rule {
 			Radius:   r.GetRadiusPx(),
 			For:      proto.ToDuration(r.GetDuration()),
 			Days:     r.GetDays(),
+			Percent:  r.GetPercent(),
 		}
 	})
 }

@@ -3,7 +3,6 @@ package monitor
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -41,6 +40,7 @@ type Store interface {
 	RecordAlarms(ctx context.Context, events ...alarm.Alarm) error
 	LastRevision(ctx context.Context) (uint64, error)
 	ActivityAfter(ctx context.Context, cursor uint64) (store.Activity, error)
+	ChangedOutcomes(ctx context.Context, after, upTo uint64) ([]store.RunOutcome, error)
 	LotIsComplete(ctx context.Context, o inspection.JobOrder) (bool, error)
 	KnownNodes(ctx context.Context) ([]string, error)
 	WallClock() time.Time
@@ -75,7 +75,7 @@ type Monitor struct {
 // snapshot is the outcome of one evaluation of the rules. It is never modified.
 type snapshot struct {
 	active   []alarm.Alarm
-	warnings []string
+	warnings []inspection.Problem
 	failing  bool
 }
 
@@ -195,7 +195,8 @@ func (m *Monitor) step(ctx context.Context, elapsed time.Duration) {
 	// Warn that alarms are delayed, but only if there are alarm rules or active alarms. The database failure itself is
 	// already reported by the store.
 	if v.failing = err != nil && len(m.cfg.Rules)+len(m.recorded) > 0; v.failing {
-		v.warnings = append(v.warnings, fmt.Sprintf("alarms are delayed until this is resolved: %v", err))
+		v.warnings = append(v.warnings, inspection.Problemf("ALARMS_DELAYED",
+			"alarms are delayed until this is resolved: %v", err))
 		if !m.snapshot.Load().failing {
 			m.log.Error("alarms are delayed; retrying", "error", err, "stack", inspection.PanicStack(err))
 		}
@@ -261,6 +262,6 @@ func (m *Monitor) Bits(line, station string) (bits uint16) {
 }
 
 // Warnings says why alarms may be late.
-func (m *Monitor) Warnings() []string {
+func (m *Monitor) Warnings() []inspection.Problem {
 	return slices.Clone(m.snapshot.Load().warnings)
 }

@@ -4,6 +4,7 @@ import { previewURL } from '../../api/images.ts'
 import { apiURL, call, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { formatDateTime } from '../../i18n/index.ts'
+import { ChangeWarnings } from '../../problems/Warnings.tsx'
 import { Dialog } from '../../ui/Dialog.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import type { Calibration, Station } from '../../wire.gen.ts'
@@ -29,13 +30,13 @@ export function Calibrations({ station }: { station: Station }) {
   const list = useResource(apiURL('/v1/calibrations', { query: nameOf(station) }), 15_000)
   const [calibrating, setCalibrating] = useState(false)
   const [removing, setRemoving] = useState<Calibration>()
-  const [warning, setWarning] = useState('')
+  const [lastChange, setLastChange] = useState<Calibration>()
   const rows = list.value?.calibrations ?? []
   const canChange = isEngineer && inSetup(station)
   if (rows.length === 0 && !canChange && !calibrating) return null
 
   const changed = (to: Calibration) => {
-    setWarning(to.warning)
+    setLastChange(to)
     list.reload()
   }
   const isActive = (c: Calibration) => !c.removed && c === rows.find((it) => isSame(it, c))
@@ -56,7 +57,8 @@ export function Calibrations({ station }: { station: Station }) {
   )
   return (
     <Card title={text.title} actions={calibrate}>
-      <ErrorText error={list.error ?? warning} />
+      <ErrorText error={list.error} />
+      <ChangeWarnings of={lastChange} />
       <Table
         label={text.title}
         rows={rows}

@@ -3,6 +3,7 @@ import { previewURL } from '../../api/images.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { valueName } from '../../i18n/index.ts'
+import { ChangeWarnings } from '../../problems/Warnings.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import type { ConfirmToolsResponse, Station, UnconfirmedImage } from '../../wire.gen.ts'
 import { nameOf } from '../stations/api.ts'
@@ -36,7 +37,7 @@ export function KnownPart({ station }: { station: Station }) {
         </Note>
       ))}
       {done && waiting.length === 0 && <Note tone="good">{text.confirmed}</Note>}
-      {done?.warning && <ErrorText error={done.warning} />}
+      <ChangeWarnings of={done} />
       {waiting.length > 0 && (
         <Card title={text.title}>
           {waiting.map((image) => (

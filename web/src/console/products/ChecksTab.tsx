@@ -72,10 +72,10 @@ export function ChecksTab({ recipe, user, params, beginning, reload, ...props }:
       props.onSaved()
       go(linkTo(name, 'revisions', { draft: id, refused: refused ? '1' : '' }))
     },
-    onReleased(warnings) {
+    onReleased(released) {
       props.onSaved()
       current.reload()
-      reload({ revision: { warning: warnings.join(' ') } })
+      reload({ revision: released })
       go(recipe.active ? linkTo(name) : linkTo(name, 'run', beginning?.station))
     },
   }

@@ -1,6 +1,7 @@
 import { Activity, useEffect, useState, type ReactNode } from 'react'
 import type { Params } from '../../app/route.ts'
-import type { ListProductsResponse } from '../../wire.gen.ts'
+import { WarningList, Warnings } from '../../problems/Warnings.tsx'
+import type { ListProductsResponse, Recipe } from '../../wire.gen.ts'
 import { RunTab } from '../start/RunTab.tsx'
 import { apiURL } from '../../api/routes.ts'
 import { useLatest } from '../../ui/hooks.ts'
@@ -23,6 +24,15 @@ import { texts } from './i18n/index.ts'
 import { ProductQuality, ProductState, useSummary } from './ProductState.tsx'
 
 const sectionNames = Object.keys(sections) as Section[]
+
+/** The codes of the product's warnings that need no note of their own above a tab. */
+const shownElsewhere = (active: Recipe, tab: string) => [
+  ...active.problems.map(({ code }) => code),
+  'RECIPE_LOADING', // the header
+  'RECIPE_UNPROVEN', // the header, and the tab Run
+  ...(tab === 'run' ? ['TOOL_AWAITS_KNOWN_PART'] : []), // the card that confirms the part
+  ...(tab === 'models' ? [] : ['MODEL_UNVALIDATED']),
+]
 
 interface Props extends TabProps {
   /** As the URL names it. */
@@ -81,10 +91,11 @@ export function ProductPage(props: Props) {
       {isRetirement(recipe.revisions[0]) && (
         <Note tone="neutral">{versionText.summary.retired}</Note>
       )}
-      {active?.message && !active.loading && (
-        <Note tone={active.ready ? 'warning' : 'bad'}>
-          <span lang="en">{active.message}</span>
-        </Note>
+      {active && !active.loading && (
+        <WarningList warnings={active.problems} isBad={!active.ready} />
+      )}
+      {active && (
+        <Warnings key={active.ref.revision} recipe={name} except={shownElsewhere(active, tab)} />
       )}
     </>
   )

@@ -5,9 +5,10 @@ import { useApp } from '../../app/context.ts'
 import type { Params } from '../../app/route.ts'
 import type { ViewProps } from '../../app/views.ts'
 import { canChangeRecipes } from '../../auth/api.ts'
+import { ChangeWarnings, WarningList, type Changed } from '../../problems/Warnings.tsx'
 import { useLatest } from '../../ui/hooks.ts'
 import { NewProduct } from '../start/NewProduct.tsx'
-import { ErrorText, Note, Page } from '../ui/layout.tsx'
+import { ErrorText, Page } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import {
@@ -38,7 +39,7 @@ function useProducts(canChange: boolean) {
   const revisions = useResource(apiURL('/v1/recipes/revisions'))
   const drafts = useResource(apiURL('/v1/drafts', { query: { all: true, page_size: 1000 } }))
   const taught = useResource(canChange ? apiURL('/v1/products') : undefined, slowly)
-  const [warning, setWarning] = useState<string>()
+  const [changed, setChanged] = useState<Changed | null>()
   const lists = [recipes, revisions, drafts]
   const loaded = lists.every((it) => it.value ?? it.error) ? recipes.value : undefined
   return {
@@ -47,9 +48,10 @@ function useProducts(canChange: boolean) {
       historiesOf(loaded.recipes, revisions.value?.revisions ?? [], drafts.value?.drafts ?? []),
     taught,
     error: lists.find((it) => it.error)?.error,
-    warnings: [...(warning ? [warning] : []), ...(recipes.value?.problems ?? [])],
+    changed,
+    warnings: recipes.value?.codedProblems ?? [],
     reload(change?: Change) {
-      setWarning((change?.revision ?? change?.activation)?.warning)
+      setChanged(change?.revision ?? change?.activation)
       for (const it of [...lists, taught]) it.reload()
     },
   }
@@ -62,7 +64,7 @@ export default function ProductsPage({ route, identity, operator }: ViewProps) {
   const versionText = useTexts(versionTexts)
   const canChange = canChangeRecipes(identity)
   const user: User = { identity, by: operator, canChange, seesReports: !identity.lines?.length }
-  const { products, taught, error, warnings, reload } = useProducts(canChange)
+  const { products, taught, error, changed, warnings, reload } = useProducts(canChange)
   const [beginnings, setBeginnings] = useState<Beginning[]>([])
 
   // A product that is not saved yet exists only in this browser tab.
@@ -97,11 +99,8 @@ export default function ProductsPage({ route, identity, operator }: ViewProps) {
   const notes = (
     <>
       <ErrorText error={error} />
-      {warnings.map((it) => (
-        <Note key={it} tone="warning">
-          <span lang="en">{it}</span>
-        </Note>
-      ))}
+      <ChangeWarnings of={changed} />
+      <WarningList warnings={warnings} />
     </>
   )
   const actions = (

@@ -2,6 +2,7 @@
 import { useState } from 'react'
 import { apiURL, call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { Warnings } from '../../problems/Warnings.tsx'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Card, Field, Loaded, Note } from '../ui/layout.tsx'
 import { NeedsAdmin } from '../ui/NeedsAdmin.tsx'
@@ -58,11 +59,9 @@ export function PlcPorts(props: { station: Station; isAdmin: boolean; onChanged(
       <Loaded from={ports}>
         {(seen) => (
           <>
-            {seen.warnings.map((warning) => (
-              <Note key={warning} tone="bad">
-                <span lang="en">{warning}</span>
-              </Note>
-            ))}
+            {seen.ports.length + seen.fromFile.length > 0 && (
+              <Warnings key={seen.revision} {...nameOf(station)} codes={['PLC_PORT_CLOSED']} />
+            )}
             {seen.fromFile.map((port, i) => (
               <div key={i} className="station-port">
                 {describe(port)}

@@ -5,6 +5,7 @@ import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { path } from '../../app/route.ts'
 import { formatDateTime, formatProblem } from '../../i18n/index.ts'
+import { WarningList, Warnings } from '../../problems/Warnings.tsx'
 import { RunScreen } from '../../run/RunScreen.tsx'
 import { EngineerDetails } from '../../ui/EngineerDetails.tsx'
 import type { Station, StationCapacity } from '../../wire.gen.ts'
@@ -28,6 +29,17 @@ import { Job } from './Job.tsx'
 import { PlcPorts } from './PlcPorts.tsx'
 import { SetupFrames } from './SetupFrames.tsx'
 import { StationState } from './StationState.tsx'
+
+/** The warnings that another part of this page shows, together with their remedy. */
+const shownByCards = [
+  'STATION_NEAR_LIMIT',
+  'STATION_LATE',
+  'STATION_HAS_SUSPECTS',
+  'STATION_CHALLENGE_FAILED',
+  'STATION_CHALLENGE_OVERDUE',
+  'CAMERA_AUTO_BRIGHTNESS',
+]
+const shownToEngineers = [...shownByCards, 'WATCHDOG_NOT_TESTED', 'PLC_PORT_CLOSED', 'ENIP_FAULT']
 
 interface Props {
   name: StationName
@@ -89,6 +101,7 @@ export function StationPage({ name, capacity, side, canTeach, isAdmin, onChanged
             {capacity && <CapacityWarning capacity={capacity} />}
             <KnownPart station={station} />
             {!inSetup(station) && <RunScreen {...nameOf(station)} />}
+            <Warnings {...nameOf(station)} except={isEngineer ? shownToEngineers : shownByCards} />
             <Unproven recipes={recipesOf(station)} />
             <Checks station={station} onChanged={changed} />
             <Job station={station} onChanged={changed} />
@@ -145,13 +158,7 @@ function Notes({ station }: { station: Station }) {
   const text = useTexts(texts)
   // The bar above each view explains setup mode. In it, a camera or recipe that is missing is no fault.
   if (inSetup(station)) {
-    return (
-      station.warning && (
-        <Note tone="bad">
-          <span lang="en">{station.warning}</span>
-        </Note>
-      )
-    )
+    return station.codedWarning && <WarningList isBad warnings={[station.codedWarning]} />
   }
   if (station.cameras.length === 0) return <Note tone="warning">{text.noCamera}</Note>
   if (hasBacklog(station)) return <Note tone="neutral">{formatProblem(station.problem, t)}</Note>

@@ -2,14 +2,12 @@ import { Download } from 'lucide-react'
 import { useState } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import type { ViewProps } from '../../app/views.ts'
+import { WarningList } from '../../problems/Warnings.tsx'
 import { Card, Loaded, Note } from '../ui/layout.tsx'
 import { NeedsAdmin } from '../ui/NeedsAdmin.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
-
-/** The node's status reports a damaged or broken backup in a warning that begins like this. */
-const warningPrefix = 'last backup: '
 
 /** The browser's own download shows the progress, and can be cancelled. */
 export function Backup({ identity }: ViewProps) {
@@ -19,7 +17,7 @@ export function Backup({ identity }: ViewProps) {
   if (identity.role !== 'admin') return <NeedsAdmin />
   return (
     <Loaded from={status}>
-      {({ storage, warnings }) =>
+      {({ storage, codedWarnings }) =>
         storage?.sharedDatabase ? (
           <Note tone="neutral">{text.cluster}</Note>
         ) : (
@@ -46,13 +44,10 @@ export function Backup({ identity }: ViewProps) {
                   {text.download}
                 </a>
               </div>
-              {warnings
-                .filter((warning) => warning.startsWith(warningPrefix))
-                .map((warning) => (
-                  <Note key={warning} tone="bad">
-                    {text.problem} {warning.slice(warningPrefix.length)}
-                  </Note>
-                ))}
+              <WarningList
+                isBad
+                warnings={codedWarnings.filter(({ code }) => code.startsWith('BACKUP_'))}
+              />
             </Card>
             <Card title={text.restore}>
               <p>{text.restoreHint}</p>

@@ -2,8 +2,11 @@ import type { ReactNode } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { formatAge } from '../../i18n/index.ts'
-import type { GetStatusResponse, ListNodesResponse, NodeReport } from '../../wire.gen.ts'
-import { Card, Loaded, Note, Status, type Tone } from '../ui/layout.tsx'
+import { WarningList } from '../../problems/Warnings.tsx'
+import { texts as problemTexts } from '../../problems/i18n/index.ts'
+import { concernsNode, onePerCause } from '../../problems/subjects.ts'
+import type { GetStatusResponse, ListNodesResponse, NodeReport, Problem } from '../../wire.gen.ts'
+import { Card, Loaded, Note, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -17,35 +20,31 @@ export function Nodes() {
   return <Loaded from={cluster}>{(value) => <Cluster {...value} />}</Loaded>
 }
 
-function Cluster({ nodes, warnings }: ListNodesResponse) {
+function Cluster({ nodes, codedWarnings }: ListNodesResponse) {
   const text = useTexts(texts).nodes
+  const problemText = useTexts(problemTexts)
+  const byNode = nodes.flatMap(({ status }) => (status ? [status.codedWarnings] : []))
   // What all nodes of a cluster say concerns none of them in particular.
-  const [first, ...others] = nodes.flatMap(({ status }) => (status ? [status.warnings] : []))
-  const common = others.length ? first.filter((w) => others.every((own) => own.includes(w))) : []
-  const shown = [...warnings, ...common]
+  const [first, ...others] = byNode
+  const isCommon = (w: Problem) => others.every((own) => own.some((it) => it.text === w.text))
+  const common = others.length ? first.filter(concernsNode).filter(isCommon) : []
+  const shown = [...codedWarnings, ...common]
+  const elsewhere = onePerCause(byNode.flat().filter((warning) => !concernsNode(warning)))
   return (
     <>
-      <Messages tone="warning" messages={shown} />
+      <WarningList warnings={shown} />
       {nodes.length > 1 && <JudgedBy nodes={nodes} />}
       {nodes.map((node) => (
         <NodeCard key={node.name} node={node} shown={shown} />
       ))}
+      {elsewhere.length > 0 && (
+        <details className="problems-elsewhere">
+          <summary>{problemText.elsewhere(elsewhere.length)}</summary>
+          <WarningList warnings={elsewhere} namesStation />
+        </details>
+      )}
       {nodes.length === 1 && <p className="muted">{text.alone}</p>}
     </>
-  )
-}
-
-/** The node's own messages, which are English. */
-function Messages({ tone, messages }: { tone: Tone; messages: string[] }) {
-  if (messages.length === 0) return null
-  return (
-    <Note tone={tone}>
-      <ul className="system-messages" lang="en">
-        {[...new Set(messages)].map((message) => (
-          <li key={message}>{message}</li>
-        ))}
-      </ul>
-    </Note>
   )
 }
 
@@ -57,14 +56,15 @@ function stateOf({ member, status }: NodeReport) {
 }
 
 /** `shown` are the warnings that stand above all nodes. */
-function NodeCard({ node, shown }: { node: NodeReport; shown: string[] }) {
+function NodeCard({ node, shown }: { node: NodeReport; shown: Problem[] }) {
   const { t } = useApp()
   const text = useTexts(texts).nodes
   const { name, member, status, error } = node
   const [state, tone] = stateOf(node)
   const uptime = status && text.uptime(formatAge(1000 * secondsOf(status.uptime), t))
   const about = [member?.http, member && text.version(member.version), uptime].filter(Boolean)
-  const warnings = status?.warnings.filter((warning) => !shown.includes(warning)) ?? []
+  const isOwn = (w: Problem) => concernsNode(w) && !shown.some((it) => it.text === w.text)
+  const warnings = status ? [...status.codedReasons, ...status.codedWarnings.filter(isOwn)] : []
   return (
     <Card
       title={name}
@@ -86,8 +86,12 @@ function NodeCard({ node, shown }: { node: NodeReport; shown: string[] }) {
           {text.downHint} <code>assay cluster forget {name}</code>
         </p>
       )}
-      <Messages tone="bad" messages={error ? [error] : []} />
-      <Messages tone="warning" messages={[...(status?.reasons ?? []), ...warnings]} />
+      {error && (
+        <Note tone="bad">
+          <span lang="en">{error}</span>
+        </Note>
+      )}
+      <WarningList warnings={warnings} />
     </Card>
   )
 }
@@ -150,12 +154,12 @@ function Disk({ status: { storage } }: { status: GetStatusResponse }) {
   const text = useTexts(texts).nodes
   const { count } = useFormats()
   if (!storage) return null
-  const { freeBytes, usedBytes, imageBytes, imageBudgetBytes, daysLeft, full } = storage
+  const { freeBytes, usedBytes, totalBytes, imageBytes, imageBudgetBytes, daysLeft, full } = storage
   const images = formatBytes(imageBytes)
   const hasBudget = Number(imageBudgetBytes) > 0
   const facts: [string, ReactNode][] = [
     [text.free, full ? <Status tone="bad">{text.full}</Status> : formatBytes(freeBytes)],
-    [text.used, formatBytes(usedBytes)],
+    [text.used, formatBytes(Number(totalBytes) ? totalBytes : usedBytes)], // an older node states no total
     [text.images, hasBudget ? text.ofBudget(images, formatBytes(imageBudgetBytes)) : images],
   ]
   if (daysLeft !== undefined) facts.push([text.budgetLasts, text.days(count(Math.floor(daysLeft)))])

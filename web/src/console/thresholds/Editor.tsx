@@ -1,4 +1,5 @@
 import { useMemo, useState, type FormEvent } from 'react'
+import type { Changed } from '../../problems/Warnings.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import { Refusal, useReleaseTexts } from '../products/Refusal.tsx'
 import { longCall } from '../../api/routes.ts'
@@ -29,7 +30,7 @@ interface Props {
   operator: string
   canSave: boolean
   onDraft(id: string): void
-  onReleased(warning: string): void
+  onReleased(changed: Changed): void
 }
 
 /** The node is asked when a line has rested for so long. Milliseconds. */
@@ -141,16 +142,16 @@ export function Editor({
     run(async () => {
       if (!report.draft) {
         const acceptMissed = (missesConfirmed || gateObjects) && accepted === draft
-        return onReleased((await releaseThresholds(report, change, acceptMissed)).warning)
+        return onReleased(await releaseThresholds(report, change, acceptMissed))
       }
       // A draft changes more than this chart shows, so only the draft's own page can override the gate.
       const id = isMoved ? (await saveThresholds(report, change)).draft : report.draft
       onDraft(id)
-      const { warnings } = await longCall('POST /v1/drafts/{id}/release', {
+      const changed = await longCall('POST /v1/drafts/{id}/release', {
         path: { id },
         body: { by: operator, reason },
       })
-      onReleased(warnings.join(' '))
+      onReleased(changed)
     })
   }
   return (

@@ -2,6 +2,7 @@ import { useEffect, useState } from 'react'
 import { useApp } from '../../app/context.ts'
 import type { Params } from '../../app/route.ts'
 import { languageTag } from '../../i18n/index.ts'
+import { ChangeWarnings, type Changed } from '../../problems/Warnings.tsx'
 import type { Recipe } from '../../wire.gen.ts'
 import { ErrorText, Note } from '../ui/layout.tsx'
 import { modelLabels } from '../versions/api.ts'
@@ -59,7 +60,7 @@ export function ThresholdsView({
   const text = useTexts(texts)
   const last = params.last ?? '1000'
   const { report, error, reload } = useScores(recipe.ref.name, last, draft, evidence)
-  const [released, setReleased] = useState({ count: 0, warning: '' })
+  const [released, setReleased] = useState<{ count: number; changed?: Changed }>({ count: 0 })
   const [firstClass, setFirstClass] = useState<string>() // somebody else's new class must not take its place
   if (!report?.classes.length) return <ErrorText error={error} />
   const scores =
@@ -92,8 +93,8 @@ export function ThresholdsView({
   const leftOut = (['otherModel', 'otherSettings', 'notJudged'] as const).flatMap((reason) =>
     report[reason] ? [text[reason](report[reason])] : [],
   )
-  const onReleased = (warning: string) => {
-    setReleased({ count: released.count + 1, warning })
+  const onReleased = (changed: Changed) => {
+    setReleased({ count: released.count + 1, changed })
     reload()
     onSaved()
   }
@@ -124,11 +125,10 @@ export function ThresholdsView({
       <ErrorText error={error} />
       {released.count > 0 && !draft && (
         <Note tone="good">
-          <p role="status">
-            {text.saved} <b lang="en">{released.warning}</b>
-          </p>
+          <p role="status">{text.saved}</p>
         </Note>
       )}
+      <ChangeWarnings of={released.changed} />
       {/* A threshold that was dragged for one model means nothing for another. */}
       <Editor
         key={`${scores.class} ${report.model.digest} ${released.count}`}

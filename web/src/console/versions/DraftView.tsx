@@ -3,6 +3,7 @@ import { useEffect, useState } from 'react'
 import { apiURL, longCall } from '../../api/routes.ts'
 import { path } from '../../app/route.ts'
 import { formatDateTime } from '../../i18n/index.ts'
+import { ChangeWarnings, type Changed } from '../../problems/Warnings.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import type { Draft, GetDraftResponse } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
@@ -46,7 +47,7 @@ function DraftDetails({ details, ...props }: Props) {
   const { draft, problem } = details
   const text = useTexts(texts)
   const [dialog, setDialog] = useState<'discard' | 'replay'>()
-  const [warnings, setWarnings] = useState<string[]>([])
+  const [changed, setChanged] = useState<Changed>()
   const saving = useRequest()
   const query = { draft: draft.id, recipe: recipe.name }
   const list = useResource(user.seesReports ? apiURL('/v1/replays', { query }) : undefined, 2000)
@@ -99,11 +100,7 @@ function DraftDetails({ details, ...props }: Props) {
         {draft.state === 'DRAFT_STATE_RELEASED' && (
           <Note tone="good">{text.drafts.released(draft.closedBy, when(draft.closeTime))}</Note>
         )}
-        {warnings.length > 0 && (
-          <Note tone="warning">
-            <p lang="en">{warnings.join(' ')}</p>
-          </Note>
-        )}
+        <ChangeWarnings of={changed} />
         {draft.state === 'DRAFT_STATE_DISCARDED' && (
           <p>{text.drafts.discarded(draft.closedBy, when(draft.closeTime))}</p>
         )}
@@ -124,7 +121,7 @@ function DraftDetails({ details, ...props }: Props) {
             replayLink={replayLink}
             onReplay={() => setDialog('replay')}
             onSign={save}
-            onReleased={setWarnings}
+            onReleased={setChanged}
           />
         )}
       </Card>

@@ -4,6 +4,7 @@ import { shortName } from '../../api/enums.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { href } from '../../app/route.ts'
+import { ChangeWarnings } from '../../problems/Warnings.tsx'
 import { Dialog } from '../../ui/Dialog.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import type { Activation, ListModelsResponse, Model, ModelRef } from '../../wire.gen.ts'
@@ -190,11 +191,7 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
     <Card title={name} actions={user.canChange && !recipe && previous && ask('rollback', previous)}>
       <p className="muted">{facts.filter(Boolean).join(' · ')}</p>
       {recipe && !follower && <p>{text.pinned}</p>}
-      {activation?.warning && (
-        <Note tone="warning">
-          <p lang="en">{activation.warning}</p>
-        </Note>
-      )}
+      <ChangeWarnings of={activation} />
       <Table
         label={name}
         rows={versions}

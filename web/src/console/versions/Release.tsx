@@ -1,8 +1,9 @@
 // What the gate says of an open draft, and the release.
 import { useEffect, useState } from 'react'
-import { shortName } from '../../api/enums.ts'
 import { gateErrorOf } from '../../api/http.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
+import { ProblemText } from '../../problems/ProblemText.tsx'
+import type { Changed } from '../../problems/Warnings.tsx'
 import type {
   CheckDraftResponse,
   DraftEffect,
@@ -17,24 +18,23 @@ import { linkTo, type TabProps } from './api.ts'
 import { texts } from './i18n/index.ts'
 import { Button } from './parts.tsx'
 
-type Text = (typeof texts)['en']['release']
+interface ExplanationProps {
+  objection: Objection
+  details: GetDraftResponse
+  withoutLink?: boolean
+}
 
-function explain(objection: Objection, details: GetDraftResponse, text: Text): string {
-  const { draft, effects } = details
-  const cause = shortName(objection.cause, 'OBJECTION_CAUSE_')
-  let sentence: string
-  if (cause === 'no_second_person') {
-    sentence = draft.authenticated ? text.isAuthor(draft.author) : text.noAuthor
-  } else if (cause === 'not_judged' && objection.count === 0) {
-    sentence = text.replayFailed
-  } else if (cause === 'unsafe_tool') {
-    sentence = text.unsafeTool(objection.text)
-  } else if (cause === 'camera_not_settable') {
-    sentence = text.notSettable(objection.text.split('cannot be set: ').at(-1)!)
-  } else {
-    sentence = text.causes[cause]?.(objection.count, objection.testSet) ?? objection.text
-  }
-  return effects.length > 1 ? `${objection.recipe}: ${sentence}` : sentence
+function Explanation({ objection, details, withoutLink }: ExplanationProps) {
+  return (
+    <span>
+      {details.effects.length > 1 && `${objection.recipe}: `}
+      <ProblemText
+        problem={objection.problem ?? objection}
+        params={{ draft: details.draft.id }}
+        withoutLink={withoutLink}
+      />
+    </span>
+  )
 }
 
 function Rule({ effect: { recipe, rule } }: { effect: DraftEffect }) {
@@ -56,7 +56,7 @@ interface Props extends TabProps {
   replayLink(id: string): string
   onReplay(): void
   onSign(): void
-  onReleased(warnings: string[]): void
+  onReleased(released: Changed): void
 }
 
 function ReleaseDialog(
@@ -73,7 +73,7 @@ function ReleaseDialog(
     setWaiting(true)
     try {
       const path = { id: details.draft.id }
-      props.onReleased((await longCall('POST /v1/drafts/{id}/release', { path, body })).warnings)
+      props.onReleased(await longCall('POST /v1/drafts/{id}/release', { path, body }))
     } catch (error) {
       if (!gateErrorOf(error)) throw error
       props.onClose(true)
@@ -100,7 +100,9 @@ function ReleaseDialog(
         <>
           <Note tone="bad">
             {objections.map((it, i) => (
-              <p key={i}>{explain(it, details, text)}</p>
+              <p key={i}>
+                <Explanation objection={it} details={details} withoutLink />
+              </p>
             ))}
             {unreplayed && <p>{text.overridesUnseen}</p>}
           </Note>
@@ -118,13 +120,13 @@ function ReleaseDialog(
 function Answer({ check, ...props }: Props & { check: CheckDraftResponse }) {
   const { details, recipe, replayLink } = props
   const text = useTexts(texts).release
-  const { objections, pendingTestSets, reports, unchecked } = check
+  const { objections, pendingTestSets, reports, uncheckedProblems } = check
   const pending = pendingTestSets.length > 0 && <p>{text.pending(pendingTestSets.join(', '))}</p>
-  const gaps = unchecked.length > 0 && (
-    <p>
-      {text.unchecked} <span lang="en">{unchecked.join('; ')}</span>
+  const gaps = uncheckedProblems.map((problem, i) => (
+    <p key={i}>
+      <ProblemText problem={problem} />
     </p>
-  )
+  ))
   if (objections.length === 0) {
     const hasRule = details.effects.some((it) => it.rule)
     let why = hasRule ? text.meetsRule : text.losesNothing
@@ -149,7 +151,7 @@ function Answer({ check, ...props }: Props & { check: CheckDraftResponse }) {
       <ul className="versions-objections">
         {objections.map((it, i) => (
           <li key={i}>
-            <span>{explain(it, details, text)}</span>
+            <Explanation objection={it} details={details} />
             {it.report && it.report !== props.shownReplay && (
               <a className="versions-link" href={linkOf(it)}>
                 {text.seeReport}

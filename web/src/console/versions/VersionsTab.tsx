@@ -48,7 +48,7 @@ function RollbackDialog({ recipe, user, to, reload, onClose }: DialogProps & { t
       body,
     })
     const done = await throughGate(change, recipe.name)
-    reload(done && { revision: { warning: done.warnings.join(' ') } })
+    reload(done && { revision: done })
   }
   const { retired } = base
   return (

@@ -1,6 +1,7 @@
 // What the tabs of a product's page share: the recipe, its links, and requests that change it.
 import { longCall } from '../../api/routes.ts'
 import { href, type Params } from '../../app/route.ts'
+import type { Changed } from '../../problems/Warnings.tsx'
 import type {
   Draft,
   Identity,
@@ -44,7 +45,7 @@ export interface TabProps {
 }
 
 /** The response to a change. Its warning names the nodes that have not got it. */
-export type Change = Partial<Record<'revision' | 'activation', { warning: string } | null>>
+export type Change = Partial<Record<'revision' | 'activation', Changed | null>>
 
 /** The four tabs of a product's page. A link opens a tab by its first name, and a card within the tab by a further name. */
 export const sections = {

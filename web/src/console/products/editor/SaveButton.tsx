@@ -1,7 +1,9 @@
-import { createContext, useContext, useState } from 'react'
+import { createContext, useContext, useMemo, useState } from 'react'
 import { gateErrorOf } from '../../../api/http.ts'
 import { longCall } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
+import { ProblemText } from '../../../problems/ProblemText.tsx'
+import type { Changed } from '../../../problems/Warnings.tsx'
 import type { Work } from '../../../ui/hooks.ts'
 import { FormDialog } from '../../ui/FormDialog.tsx'
 import { Note } from '../../ui/layout.tsx'
@@ -10,6 +12,7 @@ import { ChangeList } from '../../versions/ChangeList.tsx'
 import type { Version } from '../../versions/words.ts'
 import { texts } from '../i18n/index.ts'
 import { toEdited, toForm } from '../try/api.ts'
+import { useAnswer } from '../try/useAnswer.ts'
 import { useEditing } from './context.ts'
 import { forget } from './edits.ts'
 
@@ -23,7 +26,7 @@ export interface Saving {
   reason?: string
   /** The change stays a draft, because the engineer chose that or because the gate refused it. */
   onKept(draft: string, refused: boolean): void
-  onReleased(warnings: string[]): void
+  onReleased(released: Changed): void
 }
 
 export const SavingContext = createContext<Saving | null>(null)
@@ -49,6 +52,14 @@ function SaveDialog({ editKey, onClose }: { editKey: string; onClose(): void }) 
   const saving = useContext(SavingContext)!
   const { isNew, active, activeModels } = saving
   const [waiting, setWaiting] = useState(false)
+  const checkCameras = (signal: AbortSignal) =>
+    longCall('POST /v1/recipes/check', {
+      body: toForm({ edited: toEdited(edit), checkCameras: true }, edit.templates),
+      signal,
+    })
+  // If this request fails, the gate still names the cameras before anything is released.
+  const check = useAnswer(useMemo(() => (isNew ? undefined : checkCameras), [edit, isNew]))
+  const stopped = check.value?.stoppedCameras ?? []
 
   const save = async (reason: string, { signal }: Work) => {
     const { models, ...change } = toEdited(edit)
@@ -67,12 +78,12 @@ function SaveDialog({ editKey, onClose }: { editKey: string; onClose(): void }) 
     const id = await save(reason, work)
     setWaiting(true)
     try {
-      const { warnings } = await longCall('POST /v1/drafts/{id}/release', {
+      const released = await longCall('POST /v1/drafts/{id}/release', {
         path: { id },
         body: { by, reason },
         signal: work.signal,
       })
-      saving.onReleased(warnings)
+      saving.onReleased(released)
     } catch (error) {
       if (!gateErrorOf(error)) throw error
       saving.onKept(id, true)
@@ -100,6 +111,13 @@ function SaveDialog({ editKey, onClose }: { editKey: string; onClose(): void }) 
         after={{ ...edit, models: models.join(', ') }}
       />
       {outdated.length > 0 && <Note tone="warning">{text.outdated(outdated.join(', '))}</Note>}
+      {stopped.length > 0 && (
+        <Note tone="warning">
+          <ProblemText
+            problem={{ code: 'GATE_NEEDS_KNOWN_PART', params: { cameras: stopped.join(', ') } }}
+          />
+        </Note>
+      )}
       <p className="muted" role="status">
         {waiting ? text.waiting : text[isNew ? 'createHint' : 'releaseHint']}
       </p>

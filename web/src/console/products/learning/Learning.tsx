@@ -2,9 +2,11 @@ import { useState } from 'react'
 import { shortName } from '../../../api/enums.ts'
 import { previewURL } from '../../../api/images.ts'
 import { href } from '../../../app/route.ts'
+import { ChangeWarnings, type Changed } from '../../../problems/Warnings.tsx'
 import type { Verdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
 import { useRequest } from '../../../ui/hooks.ts'
+import { QueuedImage } from '../../../ui/QueuedImage.tsx'
 import type {
   ImageLabel,
   LearningReport,
@@ -12,7 +14,6 @@ import type {
   Thresholds,
   VersionScore,
 } from '../../../wire.gen.ts'
-import { Note } from '../../ui/layout.tsx'
 import { Steps } from '../../ui/Steps.tsx'
 import { Refusal, useReleaseTexts } from '../Refusal.tsx'
 import { api } from './api.ts'
@@ -37,7 +38,7 @@ export function Learning({
   const [activated, setActivated] = useState('')
   const [reason, setReason] = useState('')
   const report = ownReport?.base === version ? ownReport : product.proposal
-  const [warning, setWarning] = useState('')
+  const [changed, setChanged] = useState<Changed>()
   const [learning, setLearning] = useState(false)
   const learn = () =>
     request.run(async ({ signal }) => {
@@ -49,7 +50,7 @@ export function Learning({
   const activate = (candidate: string, override?: string) =>
     request.run(async () => {
       const { activation } = await api.activate(name, candidate, operator, override)
-      setWarning(activation.warning)
+      setChanged(activation)
       setActivated(candidate)
       onChanged()
     })
@@ -57,11 +58,7 @@ export function Learning({
     <section className="card learning">
       <h2>{text.learning}</h2>
       <p className="muted">{text.model(`${name}@${version}`, product.images)}</p>
-      {warning && (
-        <Note tone="warning">
-          <p lang="en">{warning}</p>
-        </Note>
-      )}
+      <ChangeWarnings of={changed} />
       <div className="choices">
         <p>{text.decisions(product.newDecisions.good, product.newDecisions.defective)}</p>
         <button
@@ -278,7 +275,7 @@ function Frames({ labels, alt }: { labels: ImageLabel[]; alt: string }) {
         <li key={i}>
           {result ? (
             <a href={href('results', { id: result })}>
-              <img src={previewURL(result, 320)} alt={alt} title={result} loading="lazy" />
+              <QueuedImage lazy src={previewURL(result, 320)} alt={alt} title={result} />
             </a>
           ) : (
             <span className="file-name">{name}</span>

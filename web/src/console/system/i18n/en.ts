@@ -92,6 +92,7 @@ export const en = {
       radiusPx: 'Radius, px',
       seconds: 'Time, s',
       days: 'Days',
+      percent: 'Lowest yield, %',
     },
     kinds: {
       camera_away: {
@@ -123,6 +124,15 @@ export const en = {
       no_frames: {
         name: 'No images',
         when: (l: Limits) => `A station with a job order gets no image for ${duration(l.seconds)}.`,
+      },
+      not_judged: {
+        name: 'Parts not judged',
+        when: (l: Limits) => `${l.count} parts in a row are not judged.`,
+      },
+      low_yield: {
+        name: 'Low yield',
+        when: (l: Limits) =>
+          `The first-pass yield of the last ${l.of} parts is below ${l.percent} %.`,
       },
       value_drift: {
         name: 'Drifting value',
@@ -266,7 +276,6 @@ export const en = {
     secret:
       'It also has keys and certificates, so keep it secret. The audit log records the download.',
     download: 'Download backup',
-    problem: 'The last download needs your attention:',
     restore: 'Restore',
     restoreHint:
       'Install Assay on the new machine. Run this as the node’s user, while its data directory is empty.',

@@ -90,6 +90,7 @@ export const zh: typeof en = {
       radiusPx: '半径（像素）',
       seconds: '时间（秒）',
       days: '天数',
+      percent: '最低直通率（%）',
     },
     kinds: {
       camera_away: {
@@ -116,6 +117,11 @@ export const zh: typeof en = {
       no_frames: {
         name: '没有图像',
         when: (l) => `有作业的工位 ${duration(l.seconds)}内没有收到图像。`,
+      },
+      not_judged: { name: '连续未判定', when: (l) => `连续 ${l.count} 个工件未判定。` },
+      low_yield: {
+        name: '直通率过低',
+        when: (l) => `最近 ${l.of} 个工件的直通率低于 ${l.percent} %。`,
       },
       value_drift: {
         name: '测量值漂移',
@@ -251,7 +257,6 @@ export const zh: typeof en = {
     withImages: (mb) => `包含结果的图像（${mb} MB）`,
     secret: '其中还有密钥和证书，请妥善保密。审计日志会记录此次下载。',
     download: '下载备份',
-    problem: '上次下载的备份有问题，请处理：',
     restore: '恢复',
     restoreHint: '请在新计算机上安装 Assay。在数据目录为空时，以节点的用户身份运行以下命令。',
     takeover: '管理员确认接管之前，恢复的节点不会连接任何设备，因此可以在产线运行时演练恢复。',

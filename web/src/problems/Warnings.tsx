@@ -1,0 +1,75 @@
+import { useState } from 'react'
+import { call } from '../api/routes.ts'
+import { useApp } from '../app/context.ts'
+import { usePolled } from '../ui/hooks.ts'
+import { texts } from './i18n/index.ts'
+import { ProblemText } from './ProblemText.tsx'
+import { sentenceOf, type Problem } from './sentence.ts'
+import { concerns, onePerCause, type Subject } from './subjects.ts'
+
+/** Every node computes its status for each request. Milliseconds. */
+const pollInterval = 10_000
+
+export const lightCodes = ['LIGHT_CHANGED']
+
+/** The warnings of all nodes about a line, station or product. The banner reports a node that does not answer. */
+export function Warnings(subject: Subject) {
+  const { operator } = useApp()
+  const nodes = usePolled(() => call('GET /v1/nodes', {}), pollInterval, operator).value?.nodes
+  const all = onePerCause(nodes?.flatMap(({ status }) => status?.codedWarnings ?? []) ?? [])
+  const warnings = all.filter((warning) => concerns(warning, subject))
+  return <WarningList warnings={warnings} namesStation={!subject.station} />
+}
+
+interface ListProps {
+  warnings: Problem[]
+  isBad?: boolean
+  /** Begins each warning with its station, if it has one. */
+  namesStation?: boolean
+}
+
+export function WarningList({ warnings, isBad, namesStation }: ListProps) {
+  if (warnings.length === 0) return null
+  return (
+    <ul className={isBad ? 'problem-list bad' : 'problem-list'}>
+      {onePerCause(warnings).map((warning, i) => (
+        <li key={`${warning.code} ${i}`}>
+          {namesStation && warning.params?.station && (
+            <b>{warning.params.station.replace('/', ' / ')} · </b>
+          )}
+          <ProblemText problem={warning} />
+          <OriginalText warning={warning} />
+        </li>
+      ))}
+    </ul>
+  )
+}
+
+/** The node's own text, on request. It may quote an error of a driver or a file, which no sentence can foresee. */
+function OriginalText({ warning }: { warning: Problem }) {
+  const { language, isEngineer } = useApp()
+  const [isOpen, setOpen] = useState(false)
+  if (!isEngineer || !warning.text || !sentenceOf(warning, language)) return null
+  return (
+    <details onToggle={(event) => setOpen(event.currentTarget.open)}>
+      <summary>{texts[language].original}</summary>
+      {isOpen && <p lang="en">{warning.text}</p>}
+    </details>
+  )
+}
+
+/** What the response to a change warns of. */
+export interface Changed {
+  warning?: string
+  warnings?: string[]
+  nodesBehind?: Problem | null
+}
+
+/** The warnings of a change. Its text repeats that of `nodesBehind`, and may add a note that has no code. */
+export function ChangeWarnings({ of }: { of?: Changed | null }) {
+  const { warning = '', warnings = [warning], nodesBehind } = of ?? {}
+  const others = warnings
+    .map((text) => ({ text: text.replace(nodesBehind?.text ?? '', '').replace(/; $/, '') }))
+    .filter(({ text }) => text)
+  return <WarningList warnings={nodesBehind ? [nodesBehind, ...others] : others} />
+}

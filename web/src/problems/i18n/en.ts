@@ -1,0 +1,31 @@
+import { objections } from './objections.en.ts'
+import { reasons } from './reasons.en.ts'
+import { refusals } from './refusals.en.ts'
+import { warnings } from './warnings.en.ts'
+
+export const en = {
+  sentences: { warnings, objections, reasons, refusals },
+  original: 'Technical message',
+  elsewhere: (n: number) => `Warnings that are shown on a station or product: ${n}`,
+  /** The labels of the links in remedies.ts. */
+  links: {
+    part: 'Open the part',
+    checks: 'Edit the recipe',
+    images: 'Add parts to test',
+    thresholds: 'See the scores',
+    learning: 'See what was learned',
+    run: 'See where it is used',
+    versions: 'See the history',
+    containment: 'Find the affected parts',
+    products: 'Choose a product',
+    models: 'See the models',
+    stations: 'Choose a station',
+    review: 'Decide on parts',
+    nodes: 'See the cluster',
+    deliveries: 'See what waits',
+    access: 'Manage the keys',
+    addons: 'See what is installed',
+    backup: 'Back up again',
+    station: 'Open the station',
+  },
+}

@@ -1,0 +1,43 @@
+// Why the gate blocks a draft. The sentences stand below a heading that names the draft.
+import { count } from '../../i18n/helpers.ts'
+import type { Params, Sentences } from './sentences.ts'
+
+export const objections = {
+  GATE_NO_REPORT: 'The release rule needs a replay of this draft on a test set.',
+  GATE_NEEDS_PERSON: 'The product has a release rule, so a person must release this draft.',
+  GATE_ESCAPES: (p: Params) =>
+    `It does not find ${count(p.count, 'defective image')} of test set ${p.test_set}. The release rule allows fewer.`,
+  GATE_FALSE_CALLS: (p: Params) =>
+    `It wrongly flags ${count(p.count, 'good image')} of test set ${p.test_set}. The release rule allows fewer.`,
+  GATE_NO_DEFECTS:
+    'The release rule needs a test set with a defective image. Add one under Images.',
+  GATE_NO_GOOD_IMAGES:
+    'The release rule needs good images that the model was not taught from. Add some under Images.',
+  GATE_NOT_JUDGED: (p: Params) =>
+    `The replay could not judge ${count(p.count, 'image')} of test set ${p.test_set}. Run it again.`,
+  GATE_REPLAY_FAILED: 'A replay that the gate needs has failed. Run it again.',
+  GATE_PASSES_DEFECTS: (p: Params) =>
+    `It would pass ${count(p.count, 'image')} with a confirmed defect that the active version finds.`,
+  GATE_CALLS_ELSEWHERE: (p: Params) =>
+    `In ${count(p.count, 'image')} it misses the confirmed defect, although it flags another.`,
+  GATE_REFUSES_IMAGES: (p: Params) =>
+    `It refuses ${count(p.count, 'image')} with a confirmed defect, for example because of the size.`,
+  GATE_IMAGES_GONE: (p: Params) =>
+    `Some confirmed defects are not checked, because their images are gone (${p.count}): ${p.parts}`,
+  GATE_TOO_SLOW: (p: Params) =>
+    `It takes ${p.median_ms} ms, but the budget is ${p.budget_ms} ms, so good parts would not pass. Make it faster, or raise the budget.`,
+  GATE_UNTRIED_SETTINGS:
+    'No image with the new camera settings has passed yet. Try a good part in the editor’s tab Camera.',
+  GATE_CAMERA_NOT_SETTABLE: (p: Params) =>
+    `No part would pass at these cameras, because Assay cannot set their exposure or gain: ${p.cameras}`,
+  GATE_NEEDS_KNOWN_PART: (p: Params) =>
+    `After this change, no part passes at ${p.cameras} until you confirm the checks there with a known part. Have a good part ready before you release it.`,
+  GATE_DROPS_TEST_SETS: (p: Params) =>
+    `It would no longer replace ${p.recipes}, and so would lose the test sets that it inherits. Undo that edit.`,
+  GATE_NO_IDENTITY:
+    'The release rule needs two people, each with their own account. You are not logged in.',
+  GATE_IS_AUTHOR: (p: Params) =>
+    `A second person must release it, because you (${p.author}) saved it. Send them the link to the draft.`,
+  GATE_NO_AUTHOR:
+    'The release rule needs two people, and nobody with an account has saved this draft. One signs as its author, and another releases it.',
+} satisfies Sentences

@@ -1,0 +1,32 @@
+import type { objections as en } from './objections.en.ts'
+
+export const objections: typeof en = {
+  GATE_NO_REPORT: '发布规则要求先在测试集上回放此草稿。',
+  GATE_NEEDS_PERSON: '该产品设有发布规则，此草稿必须由人员发布。',
+  GATE_ESCAPES: (p) =>
+    `测试集 ${p.test_set} 中有 ${p.count} 张缺陷图像未被检出，超出发布规则的限制。`,
+  GATE_FALSE_CALLS: (p) =>
+    `测试集 ${p.test_set} 中有 ${p.count} 张良品图像被误报，超出发布规则的限制。`,
+  GATE_NO_DEFECTS: '发布规则要求测试集中有缺陷图像。请在“图像”中添加。',
+  GATE_NO_GOOD_IMAGES: '发布规则要求有未用于示教的良品图像。请在“图像”中添加。',
+  GATE_NOT_JUDGED: (p) => `回放未能判定测试集 ${p.test_set} 中的 ${p.count} 张图像。请重新运行。`,
+  GATE_REPLAY_FAILED: '发布所需的回放失败。请重新运行。',
+  GATE_PASSES_DEFECTS: (p) => `它会放过 ${p.count} 张有已确认缺陷的图像，而当前版本能检出。`,
+  GATE_CALLS_ELSEWHERE: (p) => `在 ${p.count} 张图像中，它虽报出其他缺陷，却漏掉了已确认的缺陷。`,
+  GATE_REFUSES_IMAGES: (p) => `它拒绝判定 ${p.count} 张有已确认缺陷的图像，例如因为尺寸不符。`,
+  GATE_IMAGES_GONE: (p) => `有 ${p.count} 个已确认缺陷的图像已丢失，未作检查：${p.parts}`,
+  GATE_TOO_SLOW: (p) =>
+    `耗时 ${p.median_ms} 毫秒，而时限为 ${p.budget_ms} 毫秒，良品将无法通过。请缩短耗时，或放宽时限。`,
+  GATE_UNTRIED_SETTINGS:
+    '尚无使用新相机设置的图像通过试检。请在编辑器的“相机”选项卡中试检一个良品。',
+  GATE_CAMERA_NOT_SETTABLE: (p) =>
+    `Assay 无法设置以下相机的曝光或增益，其工位将没有工件能通过：${p.cameras}`,
+  GATE_NEEDS_KNOWN_PART: (p) =>
+    `此更改生效后，须先在 ${p.cameras} 用已知工件确认检查项，否则没有工件能通过。发布前请备好一个良品。`,
+  GATE_DROPS_TEST_SETS: (p) => `它将不再替代 ${p.recipes}，因而失去继承的测试集。请撤销该项修改。`,
+  GATE_NO_IDENTITY: '发布规则要求两人各用自己的账户操作。您尚未登录。',
+  GATE_IS_AUTHOR: (p) =>
+    `此草稿由您（${p.author}）保存，必须由第二人发布。请把草稿的链接发给对方。`,
+  GATE_NO_AUTHOR:
+    '发布规则要求两人操作，而此草稿还没有登录用户作为作者。须由一人署名，另一人发布。',
+}

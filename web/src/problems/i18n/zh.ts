@@ -1,0 +1,31 @@
+import type { en } from './en.ts'
+import { objections } from './objections.zh.ts'
+import { reasons } from './reasons.zh.ts'
+import { refusals } from './refusals.zh.ts'
+import { warnings } from './warnings.zh.ts'
+
+export const zh: typeof en = {
+  sentences: { warnings, objections, reasons, refusals },
+  original: '技术信息（英文）',
+  elsewhere: (n) => `显示在工位或产品上的警告：${n}`,
+  links: {
+    part: '打开工件',
+    checks: '编辑配方',
+    images: '添加测试图像',
+    thresholds: '查看得分',
+    learning: '查看学习情况',
+    run: '查看使用它的工位',
+    versions: '查看历史',
+    containment: '查找受影响的工件',
+    products: '选择产品',
+    models: '查看模型',
+    stations: '选择工位',
+    review: '去判定工件',
+    nodes: '查看集群',
+    deliveries: '查看待发送的结果',
+    access: '管理密钥',
+    addons: '查看已安装的内容',
+    backup: '重新备份',
+    station: '打开工位',
+  },
+}

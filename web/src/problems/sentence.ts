@@ -1,0 +1,34 @@
+// Writes the page's own sentence for a problem that the node reports. See ADR 0143.
+import { formatDateTime, type Language } from '../i18n/index.ts'
+import { texts } from './i18n/index.ts'
+import type { Params, Sentences } from './i18n/sentences.ts'
+
+/** The fields of the API's Problem that the page needs. An older node gives only the text. */
+export interface Problem {
+  code?: string
+  params?: Params
+  text?: string
+}
+
+const timeParams = ['at', 'since', 'until']
+
+/**
+ * The sentence for a problem. It is undefined if the page does not know the code, or if the node did
+ * not send a parameter that the sentence reads. A sentence tests for an optional one with `in`.
+ */
+export function sentenceOf({ code = '', params = {} }: Problem, language: Language) {
+  const groups: Sentences[] = Object.values(texts[language].sentences)
+  const sentence = groups.find((group) => Object.hasOwn(group, code))?.[code]
+  if (typeof sentence !== 'function') return sentence
+  let isComplete = true
+  const get = (_: Params, name: string) => {
+    isComplete &&= name in params
+    return timeParams.includes(name) ? formatDateTime(params[name]) : (params[name] ?? '')
+  }
+  const written = sentence(new Proxy({ ...params }, { get }))
+  return isComplete ? written : undefined
+}
+
+/** The sentence for a problem, or else the node's text. */
+export const describeProblem = (problem: Problem, language: Language) =>
+  sentenceOf(problem, language) ?? (problem.text || problem.code || '')
