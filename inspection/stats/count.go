@@ -32,6 +32,9 @@ type Parts struct {
 	Retested int64 `json:"retested"`
 }
 
+// Lost returns the number of first runs that the first-pass yield lacks.
+func (p Parts) Lost() int64 { return p.FirstRuns - p.FirstPass }
+
 // Counters returns pointers to the fields, in the order of their database columns.
 func (p *Parts) Counters() []*int64 {
 	return []*int64{
@@ -52,16 +55,11 @@ func CountPart(run *trace.Run, overruled int64) Parts {
 	if run.IsChallengePart || len(run.Views) == 0 || !run.Complete && !run.Closed {
 		return Parts{}
 	}
-	// Count the frames that would not be PASS if dispositions were ignored.
-	stopped := int64(run.Frames()) + overruled
-	for _, v := range run.Views {
-		stopped -= int64(v.Frames[inspection.Pass])
-	}
 	// Ignore defects carried over from the part's other runs, because those defects were already counted.
 	own := run.OwnVerdict()
 	is := func(v inspection.Verdict) int64 { return oneIf(own == v) }
 	first := oneIf(run.Ordinal == 1)
-	modelPassed := oneIf(run.Complete && stopped == 0)
+	modelPassed := oneIf(run.Complete && StoppedFrames(run, overruled) == 0)
 	return Parts{
 		Verdicts: Verdicts{
 			is(inspection.Pass),
@@ -75,6 +73,16 @@ func CountPart(run *trace.Run, overruled int64) Parts {
 		Escaped:   is(inspection.Fail) * modelPassed,
 		Retested:  oneIf(run.Retested()),
 	}
+}
+
+// StoppedFrames counts the run's frames that would not be PASS if dispositions were ignored. The argument `overruled`
+// is as in [CountPart].
+func StoppedFrames(run *trace.Run, overruled int64) int64 {
+	stopped := int64(run.Frames()) + overruled
+	for _, v := range run.Views {
+		stopped -= int64(v.Frames[inspection.Pass])
+	}
+	return stopped
 }
 
 func oneIf(b bool) int64 {

@@ -12,17 +12,26 @@ import (
 // Dimension is what a report is grouped by. The zero value gives only the total.
 type Dimension string
 
-// The dimensions. ByClass and ByLocation count only defects.
+// The dimensions. ByClass and ByLocation count only defects, and ByReason counts only lost parts.
 const (
-	ByHour     Dimension = "hour"
-	ByDay      Dimension = "day"
-	ByLot      Dimension = "lot"
-	ByLine     Dimension = "line"
-	ByStation  Dimension = "station"
-	ByRecipe   Dimension = "recipe"
-	ByClass    Dimension = "class"
-	ByLocation Dimension = "location"
+	ByQuarterHour Dimension = "quarter_hour"
+	ByHour        Dimension = "hour"
+	ByDay         Dimension = "day"
+	ByLot         Dimension = "lot"
+	ByLine        Dimension = "line"
+	ByStation     Dimension = "station"
+	ByRecipe      Dimension = "recipe"
+	ByClass       Dimension = "class"
+	ByLocation    Dimension = "location"
+	ByReason      Dimension = "reason"
 )
+
+var dimensions = []Dimension{
+	"", ByQuarterHour, ByHour, ByDay, ByLot, ByLine, ByStation, ByRecipe, ByClass, ByLocation, ByReason,
+}
+
+// IsTime reports whether the dimension's groups are periods of time.
+func (by Dimension) IsTime() bool { return by == ByQuarterHour || by == ByHour || by == ByDay }
 
 // Query selects the production statistics for a report. Empty filters match everything.
 type Query struct {
@@ -38,8 +47,8 @@ type Query struct {
 // Validate returns an error that wraps inspection.ErrInvalid, or nil.
 func (q Query) Validate() error {
 	switch {
-	case !slices.Contains([]Dimension{"", ByHour, ByDay, ByLot, ByLine, ByStation, ByRecipe, ByClass, ByLocation}, q.By):
-		return fmt.Errorf("%w: by %q: use hour, day, lot, line, station, recipe, class or location",
+	case !slices.Contains(dimensions, q.By):
+		return fmt.Errorf("%w: by %q: use hour, quarter_hour, day, lot, line, station, recipe, class, location or reason",
 			inspection.ErrInvalid, q.By)
 	case !q.From.Before(q.To):
 		return fmt.Errorf("%w: the time range is empty: give from before to", inspection.ErrInvalid)
@@ -67,6 +76,7 @@ type Key struct {
 	Value     string `json:"value,omitempty"`  // Value is the name of the measurement that was outside its limits.
 	View      string `json:"view,omitempty"`
 	Reference string `json:"reference,omitempty"`
+	Reason    Loss   `json:"reason,omitempty"`
 	Cell      int    `json:"-"` // Cell is the defects' position in a grid over the image, as row*Grid + column.
 }
 
@@ -80,6 +90,7 @@ type Sum struct {
 	Parts       Parts
 	Defects     Outcomes
 	Answers     AnswerBin
+	Lost        int64 // Lost counts the first runs that were lost for Reason.
 }
 
 // Sums are a store's answer to a Query.
@@ -144,6 +155,8 @@ type Group struct {
 	Area *inspection.Box `json:"area,omitempty"`
 	Figures
 	Limits *Limits `json:"limits,omitempty"` // the control limits for FailedShare; nil if there are no parts
+	// Lost counts the first runs that were lost for Reason. It is set only when grouping ByReason.
+	Lost int64 `json:"lost,omitempty"`
 }
 
 // Report is the answer of GET /v1/stats. Its times are in the plant's zone.
@@ -155,8 +168,8 @@ type Report struct {
 	Groups []*Group  `json:"groups"`
 }
 
-// Report builds the report for q from the store's sums. Hours, days and lots are sorted by time. Classes and locations
-// are sorted by defect count, highest first. Other groups are sorted by name.
+// Report builds the report for q from the store's sums. Periods and lots are sorted by time. Classes, locations and
+// reasons are sorted by their count, highest first. Other groups are sorted by name.
 func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
 	from, to := q.Range()
 	r := Report{
@@ -182,10 +195,10 @@ func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
 		id := identity{Key: s.Key}
 		first := s.First
 		end := s.Last.Add(Step)
-		if q.By == ByHour || q.By == ByDay {
+		if q.By.IsTime() {
 			if q.By == ByHour {
 				first, end = c.hour(s.First)
-			} else {
+			} else if q.By == ByDay {
 				// Recompute the day's bounds only when the day changes, because c.span is slow.
 				if s.First.Before(day[0]) || !s.First.Before(day[1]) {
 					day[0], day[1] = c.span(s.First, nil)
@@ -205,6 +218,10 @@ func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
 		g.From = c.local(earlier(g.From, first))
 		g.To = c.local(later(g.To, end))
 		g.add(s)
+		g.Lost += s.Lost
+	}
+	if q.By == ByReason {
+		r.balanceLosses()
 	}
 	r.Total.derive()
 	for _, g := range r.Groups {
@@ -231,10 +248,12 @@ func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
 func (by Dimension) compare(a, b *Group) int {
 	order := 0
 	switch by {
-	case ByHour, ByDay, ByLot:
+	case ByQuarterHour, ByHour, ByDay, ByLot:
 		order = a.From.Compare(b.From)
 	case ByClass, ByLocation:
 		order = cmp.Compare(b.Called+b.Defects.Missed, a.Called+a.Defects.Missed)
+	case ByReason:
+		order = cmp.Or(cmp.Compare(b.Lost, a.Lost), cmp.Compare(a.Reason, b.Reason))
 	case ByLine, ByStation, ByRecipe:
 	}
 	names := func(k Key) []string {

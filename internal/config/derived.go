@@ -64,6 +64,7 @@ func (c Alarms) ParseRules() (rules alarm.Rules, err error) {
 			Of:       r.Of,
 			Radius:   r.Radius,
 			Days:     r.Days,
+			Percent:  r.Percent,
 		}
 		if r.For != "" {
 			if rule.For, err = time.ParseDuration(r.For); err != nil {
@@ -91,6 +92,7 @@ func NewAlarms(s alarm.Settings) Alarms {
 			Of:       r.Of,
 			Radius:   r.Radius,
 			Days:     r.Days,
+			Percent:  r.Percent,
 		}
 		if r.For != 0 {
 			rule.For = r.For.String()

@@ -67,6 +67,7 @@ func (t *Tx) recordFrame(it *preparedEntry, now time.Time) error {
 	// If the frame is being resent, its first delivery may have left a veto (a reason to override PASS) in the cache.
 	// Discard it.
 	t.w.vetoes.take(it.Key)
+	t.w.duplicates.take(it.Key)
 	f, err := t.withBoundSerial(t.describeFrame(it, it.Frame, now))
 	if err != nil {
 		return err
@@ -201,6 +202,9 @@ func (t *Tx) insertResult(
 		return 0, err
 	}
 
+	if duplicate {
+		t.w.duplicates.put(it.Key, struct{}{})
+	}
 	t.addToCounts(countScope{t.imageNode, originOf(f.Simulated)}, e.Verdict, imageState(im), +1, im.Size)
 	if !challengePart {
 		t.stats.countNewFrame(it, m.received, duplicate)
@@ -214,7 +218,7 @@ func (t *Tx) insertResult(
 	if it.Judgement != nil {
 		result.Judgements = []inspection.Judgement{*it.Judgement}
 	}
-	err = t.addToRun(to, m, n, revision, result.State())
+	err = t.addToRun(to, m, n, revision, &result)
 	if err == nil && e.Verdict == inspection.Pass && !to.run.Replaced {
 		t.w.vetoes.put(it.Key, interlock.CameraVeto(interlock.Facts{Run: &to.run.Run}))
 	}
@@ -349,6 +353,7 @@ func (t *Tx) insertJudgement(result int64, index int, received int64, j *judgeme
 		{"source", j.Source.String()},
 		{"reason", j.Reason},
 		{"detail", j.Detail},
+		{"cause", j.cause},
 		{"defects", j.defects},
 		{"regions", j.regions},
 		{"codes", j.codes},

@@ -265,6 +265,9 @@ func TestChallengePartsAreNoProducts(t *testing.T) {
 			t.Errorf("%s: got %d (%v), want %d", what, got, err, tc.want)
 		}
 	}
+	if outcomes, err := c.s.ChangedOutcomes(t.Context(), 0, 1<<62); err != nil || len(outcomes) != 1 {
+		t.Errorf("got the outcomes %+v, %v; want only that of the production part", outcomes, err)
+	}
 	if a, err := c.s.ActivityAfter(t.Context(), 0); err != nil || len(a.Parts) != 1 {
 		t.Errorf("the defect alarms see %d parts (%v), want 1", len(a.Parts), err)
 	}

@@ -16,6 +16,7 @@ var hotTables = []string{
 	"revision_counter",
 	"stats_defects",
 	"stats_locations",
+	"stats_losses",
 	"stats_parts",
 }
 

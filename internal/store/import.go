@@ -42,6 +42,8 @@ var nodeColumns = map[string]string{
 	"stats_parts":       "node",
 	"stats_defects":     "node",
 	"stats_locations":   "node",
+	"stats_losses":      "node",
+	"stats_lighting":    "node",
 	"stats_answers":     "node",
 }
 

@@ -110,6 +110,7 @@ func fillEveryTable(t *testing.T) string {
 	noError(t, consumers.AddDeadLetter(ctx, delivery.RefusedPart{Consumer: "mes", Part: fail.Key.ID()}))
 	noError(t, s.SaveClockOffsets(ctx, map[inspection.CameraName]time.Duration{fail.Key.CameraName(): time.Second}))
 	s.ObserveAnswer(inspection.Job{Frame: *fail.Frame, Received: time.Now()}, inspection.Answer{})
+	observeLight(s, 11, darkerLight)
 	noError(t, s.FlushAnswerTimes(ctx))
 	noError(t, s.ExecForTest(ctx,
 		"INSERT INTO challenge_states VALUES ('L9', 'S1', 'board', '{}')",

@@ -100,12 +100,22 @@ func (run *runRow) addResultID(view string, id inspection.ResultID) {
 }
 
 // ListRuns returns one page of runs, newest first. Pagination works as in List.
-func (s *Store) ListRuns(ctx context.Context, q trace.RunQuery) (page trace.RunPage, err error) {
-	limit, err := PageSize(q.Limit)
-	if err != nil {
-		return page, err
-	}
+func (s *Store) ListRuns(ctx context.Context, q trace.RunQuery) (trace.RunPage, error) {
 	sel, err := newRunFilter(s.dialect(), q)
+	if err != nil {
+		return trace.RunPage{}, err
+	}
+	return s.listRuns(ctx, q, sel, func(*runRow) bool { return true })
+}
+
+// listRuns reads the page of sel that q asks for, and returns those of its runs that `keep` accepts.
+func (s *Store) listRuns(
+	ctx context.Context,
+	q trace.RunQuery,
+	sel *filterSQL,
+	keep func(*runRow) bool,
+) (page trace.RunPage, err error) {
+	limit, err := PageSize(q.Limit)
 	if err != nil {
 		return page, err
 	}
@@ -132,7 +142,9 @@ func (s *Store) ListRuns(ctx context.Context, q trace.RunQuery) (page trace.RunP
 		return page, fmt.Errorf("store: list parts: %w", err)
 	}
 	for _, run := range runs[:min(len(runs), limit)] {
-		page.Runs = append(page.Runs, run.toRun())
+		if keep(run) {
+			page.Runs = append(page.Runs, run.toRun())
+		}
 	}
 	if len(runs) > limit {
 		last := runs[limit-1]

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/inspection/trace"
 )
 
@@ -22,6 +23,10 @@ type runRow struct {
 	supersededBy int64
 	// overruled is the net number of frames that dispositions have turned into PASS. Only flushStats writes it.
 	overruled int64
+	// frameLoss is the stats.FirstLoss of the run's frames. It is kept in the row, so that a commit reads no other frame.
+	frameLoss stats.Loss
+	// loss is the reason under which the statistics count the run, or "". Only trackRun sets it.
+	loss stats.Loss
 	// stored is what this row contributed to the statistics at the time it was read.
 	stored partCount
 	// hadLeftQueue is true if the part's frames were already out of the review queue when this row was read. See
@@ -73,6 +78,8 @@ func (p *storedRun) columns() []Column {
 		{"p.superseded_by", &p.supersededBy},
 		{"p.serial_in_doubt", &p.SerialInDoubt},
 		{"p.overruled", &p.overruled},
+		{"p.frame_loss", &p.frameLoss},
+		{"p.loss", &p.loss},
 		{"p.carrier", &p.Carrier},
 		{"p.master", &p.IsChallengePart},
 		{"p.rework", &p.history},
@@ -180,6 +187,8 @@ func (run *runRow) changingColumns() ([]Column, error) {
 		{"run_order", string(order)},
 		{"superseded_by", run.supersededBy},
 		{"serial_in_doubt", run.SerialInDoubt},
+		{"frame_loss", string(run.frameLoss)},
+		{"loss", string(run.loss)},
 		{"rework", history},
 		{"standing", run.HasUnresolvedFindings()},
 	}, nil

@@ -11,7 +11,8 @@ import (
 
 // addToRun adds frame m, which is row n of the results table, to a run (`to.run`). It then saves the run under the
 // given revision.
-func (t *Tx) addToRun(to placement, m frameInfo, n int64, revision uint64, state inspection.FrameState) error {
+func (t *Tx) addToRun(to placement, m frameInfo, n int64, revision uint64, result *inspection.Result) error {
+	state := result.State()
 	run := to.run
 	f := m.frame
 	at := time.UnixMicro(m.received).UTC()
@@ -54,6 +55,7 @@ func (t *Tx) addToRun(to placement, m frameInfo, n int64, revision uint64, state
 	run.extendTimeRange(at)
 	run.Add(m.spec, f.View, state.Verdict)
 	run.NoteCodes(m.judged)
+	run.noteLoss(result)
 	run.CountFindings(f, inspection.FrameState{}, state, m.at.Received)
 	if to.replaces == nil { // a resent image keeps its original capture time
 		run.observe(m, state.Verdict)
@@ -108,6 +110,7 @@ func (t *Tx) updateRunOfFrame(r *resultRow, was inspection.FrameState, revision 
 		}
 		return t.changeRun(r.run, revision, func(run *runRow) {
 			run.noteCodesOf(r)
+			run.noteLoss(&r.Result)
 			run.extendTimeRange(r.Received)
 			run.Add(inspection.PartSpec{}, view, is.Verdict)
 			run.CountFindings(&r.Frame, inspection.FrameState{}, is, t.w.monotonic.now())
@@ -119,6 +122,7 @@ func (t *Tx) updateRunOfFrame(r *resultRow, was inspection.FrameState, revision 
 	}
 	return t.changeRun(r.run, revision, func(run *runRow) {
 		run.noteCodesOf(r)
+		run.noteLoss(&r.Result)
 		run.Change(view, was.Verdict, view, is.Verdict)
 		run.CountFindings(&r.Frame, was, is, t.w.monotonic.now())
 	})
@@ -165,7 +169,7 @@ func (t *Tx) assignRun(r *resultRow, m frameInfo) error {
 	r.duplicate = to.copyOf != 0
 	r.IsChallengePart = t.isChallengePart(m.frame, to)
 	if to.run != nil {
-		if err := t.addToRun(to, m, r.n, revision, state); err != nil {
+		if err := t.addToRun(to, m, r.n, revision, &r.Result); err != nil {
 			return err
 		}
 		r.run = to.run.n

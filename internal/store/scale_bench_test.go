@@ -82,6 +82,10 @@ func openScale(b *testing.B, cfg store.Config, days int) scaleStore {
 	b.Cleanup(func() { _ = s.Close() })
 	have, err := s.NumberForTest(b.Context(), "SELECT revision FROM revision_counter")
 	check(b, err)
+	reasons, err := s.NumberForTest(b.Context(), "SELECT count(*) FROM stats_losses")
+	if check(b, err); have > 0 && reasons == 0 {
+		b.Fatalf("the kept store is from a version that counted no reasons: delete %s", cfg.Dir)
+	}
 	for i := int(have); i < dayResults; {
 		var group []inspection.Entry
 		for ; len(group) < 250; i++ {
@@ -123,6 +127,7 @@ func copyFirstDay(b *testing.B, s *store.Store, day int, only ...string) {
 		{"stats_parts", steps},
 		{"stats_defects", steps},
 		{"stats_locations", steps},
+		{"stats_losses", steps},
 	} {
 		if len(only) > 0 && !slices.Contains(only, t[0]) {
 			continue
@@ -166,6 +171,12 @@ var scaleQueries = []struct {
 		sums, err := s.ReadStatistics(ctx, q)
 		r := stats.Calendar{}.Report(q, sums, time.Now())
 		return len(r.Groups) == 24 && r.Total.Parts.Total() == dayResults/2, err
+	}},
+	{"reasons for a day", func(ctx context.Context, s scaleStore, day, _ int) (bool, error) {
+		q := stats.Query{By: stats.ByReason, From: scaleDay(day), To: scaleDay(day + 1)}
+		sums, err := s.ReadStatistics(ctx, q)
+		groups := stats.Calendar{}.Report(q, sums, time.Now()).Groups
+		return len(groups) == 1 && groups[0].Reason == "defect:short" && groups[0].Lost == dayResults/50, err
 	}},
 }
 

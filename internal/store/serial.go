@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/inspection/trace"
 )
 
@@ -170,6 +171,7 @@ func (t *Tx) joinRun(run, into *runRow, runs serialRuns) error {
 	}
 	was, before := into.Run, run.Run
 	into.Merge(run.Run)
+	into.frameLoss = stats.FirstLoss(into.frameLoss, run.frameLoss)
 	t.stats.recheck = append(t.stats.recheck, into.n)
 	for _, s := range [...]struct {
 		of    *string

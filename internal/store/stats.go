@@ -31,6 +31,11 @@ var (
 	defectStats   = newStatsTable("stats_defects", []string{"class", "code"}, outcomeCounters)
 	locationStats = newStatsTable("stats_locations", []string{"class", "view", "reference", "cell"}, outcomeCounters)
 	answerStats   = newStatsTable("stats_answers", []string{"time_bin", "budget_bin"}, answerCounters)
+	lossStats     = newStatsTable("stats_losses", []string{"reason"}, func(s *stats.Sum) []Column {
+		return []Column{{"lost", &s.Lost}}
+	})
+	// lightingStats is read as a list of events, and is in no report.
+	lightingStats = &statsTable{name: "stats_lighting", keys: []string{"camera", "at"}, counterNames: []string{"changes"}}
 )
 
 func partCounters(p *stats.Parts) []Column {

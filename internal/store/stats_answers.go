@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -18,20 +17,14 @@ const (
 	answerBatch = 100
 )
 
-// lateReasons lists the reasons that mean "the real verdict was not ready in time". An answer with such a reason counts
-// as late, even though its fallback verdict may have been sent on time.
-var lateReasons = []inspection.Reason{
-	inspection.ReasonDeadline,
-	inspection.ReasonOverloaded,
-	inspection.ReasonNotRecorded,
-}
-
 // answerTimes buffers frames' response times until they are saved. A response time cannot be saved with its frame,
 // because it is known only after the frame has been committed.
 type answerTimes struct {
 	mu      sync.Mutex
 	unsaved statsDeltas
 	dropped int
+	// lights has an entry for each camera and view whose light has recently differed.
+	lights map[cameraView]lightHistory
 }
 
 // ObserveAnswer adds an answer that is being sent now to the response-time statistics. It only updates memory, and
@@ -45,13 +38,14 @@ func (s *Store) ObserveAnswer(job inspection.Job, a inspection.Answer) {
 	late := int64(0)
 	if !job.Deadline.IsZero() {
 		budget = job.Deadline.Sub(job.Received)
-		if took > budget || slices.Contains(lateReasons, a.Effective.Reason) {
+		if took > budget || stats.IsLate(a.Effective.Reason) {
 			late = 1
 		}
 	}
+	received := s.WallClock().Add(-took)
 	k := statsKey{
 		answerStats,
-		frameScope(&job.Frame, s.WallClock().Add(-took)),
+		frameScope(&job.Frame, received),
 		[4]any{stats.TimeBin(took), stats.TimeBin(budget)},
 	}
 	s.answers.mu.Lock()
@@ -60,6 +54,7 @@ func (s *Store) ObserveAnswer(job inspection.Job, a inspection.Answer) {
 		s.answers.dropped++
 		return
 	}
+	s.answers.observeLight(&job.Frame, &a.Judgement, received)
 	s.answers.unsaved.add(k, 1, statsDelta{
 		answerCount:  1,
 		answerLate:   late,

@@ -95,6 +95,7 @@ func wantRecount(ctx context.Context, t failer, s *store.Store, line string) {
 			}
 		}
 	}
+	wantListedLosses(ctx, t, s, line)
 	results := map[inspection.ResultID]inspection.Result{}
 	for q, more := (inspection.Query{Line: line}), true; more; {
 		page, err := s.List(ctx, q)
@@ -122,6 +123,23 @@ func wantRecount(ctx context.Context, t failer, s *store.Store, line string) {
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Fatalf("the sums differ from a recount (-recount +sums):\n%s", diff)
+	}
+}
+
+// wantListedLosses checks that every lost part has a recorded reason, and is listed under that reason.
+func wantListedLosses(ctx context.Context, t failer, s *store.Store, line string) {
+	r := report(ctx, t, s, stats.Query{By: stats.ByReason, Line: line})
+	for _, g := range r.Groups {
+		page, err := s.ListLostParts(ctx, trace.RunQuery{Line: line, Limit: 1000}, g.Reason)
+		if check(t, err); g.Reason == stats.LossNotRecorded || int64(len(page.Results)) != min(g.Lost, 1000) {
+			t.Fatalf("%s: %d parts are counted, and %d are listed", g.Reason, g.Lost, len(page.Results))
+		}
+	}
+	// Look at the table too, because a report would hide an excess.
+	sum, err := s.NumberForTest(ctx,
+		"SELECT CAST(coalesce(sum(lost), 0) AS BIGINT) FROM stats_losses WHERE '"+line+"' IN ('', line)")
+	if check(t, err); sum != r.Total.Parts.Lost() {
+		t.Fatalf("the reasons add up to %d, but %d parts are lost", sum, r.Total.Parts.Lost())
 	}
 }
 

@@ -25,13 +25,13 @@ func (table *statsTable) groupColumns(by stats.Dimension) []string {
 	switch {
 	case table == locationStats:
 		return append([]string{"line", "station", "recipe"}, table.keys...)
-	case by == stats.ByClass && table == defectStats:
+	case by == stats.ByClass && table == defectStats, table == lossStats:
 		return table.keys
 	case by == stats.ByLine, by == stats.ByRecipe, by == stats.ByLot && table != answerStats:
 		return []string{string(by)}
 	case by == stats.ByStation:
 		return []string{"line", "station"}
-	case (by == stats.ByHour || by == stats.ByDay) && table != answerStats:
+	case by.IsTime() && table != answerStats:
 		return []string{"step"}
 	}
 	return nil
@@ -46,6 +46,9 @@ func (s *Store) ReadStatistics(ctx context.Context, q stats.Query) (sums stats.S
 	tables := []*statsTable{partStats, defectStats, answerStats}
 	if q.By == stats.ByLocation {
 		tables = append(tables, locationStats)
+	}
+	if q.By == stats.ByReason {
+		tables = append(tables, lossStats)
 	}
 	var reads readBatch
 	tooMany := false
@@ -72,7 +75,7 @@ func (s *Store) ReadStatistics(ctx context.Context, q stats.Query) (sums stats.S
 // query selects the table's sums for a report.
 func (table *statsTable) query(q stats.Query) Query[stats.Sum] {
 	groups := table.groupColumns(q.By)
-	blank := stats.Sum{OnlyTotal: groups == nil, OnlyGroup: table == locationStats}
+	blank := stats.Sum{OnlyTotal: groups == nil, OnlyGroup: table == locationStats || table == lossStats}
 	if table == answerStats {
 		groups = append(groups, table.keys...)
 	}
@@ -136,6 +139,7 @@ func (table *statsTable) columns(s *stats.Sum, groups []string) (columns []Colum
 		"code":       &s.Code,
 		"view":       &s.View,
 		"reference":  &s.Reference,
+		"reason":     &s.Reason,
 		"cell":       &s.Cell,
 		"time_bin":   &s.Answers.Time,
 		"budget_bin": &s.Answers.Budget,

@@ -26,6 +26,7 @@ type statsTracker struct {
 type partCount struct {
 	statsScope
 	stats.Parts
+	loss stats.Loss
 }
 
 type partChange struct{ before, after partCount }
@@ -34,11 +35,12 @@ func (run *runRow) count() partCount {
 	return partCount{
 		statsScope{stepOf(run.First), run.Line, run.Station, run.Recipe, run.Lot},
 		stats.CountPart(&run.Run, run.overruled),
+		run.loss,
 	}
 }
 
 func (ds *statsDeltas) addPart(c partCount, sign int64) {
-	if c.Total() == 0 {
+	if c.Total() == 0 && c.loss == "" {
 		return
 	}
 	var d statsDelta
@@ -46,6 +48,9 @@ func (ds *statsDeltas) addPart(c partCount, sign int64) {
 		d[i] = *counter.Value.(*int64)
 	}
 	ds.add(statsKey{table: partStats, statsScope: c.statsScope}, sign, d)
+	if c.loss != "" {
+		ds.add(statsKey{lossStats, c.statsScope, [4]any{string(c.loss)}}, sign, statsDelta{1})
+	}
 }
 
 // countNewFrame adds the defects of a newly inserted result to the statistics. It is cheaper than trackResult, because
@@ -78,7 +83,7 @@ func (s *statsTracker) trackResult(r *resultRow) {
 	s.results[r.n] = before
 }
 
-// trackRun updates a run's contribution to the statistics. Call it every time the run is written.
+// trackRun updates a run's contribution to the statistics, and sets run.loss. Call it before every write of the run.
 func (s *statsTracker) trackRun(run *runRow) {
 	if s.parts == nil {
 		s.parts = map[int64]partChange{}
@@ -86,6 +91,15 @@ func (s *statsTracker) trackRun(run *runRow) {
 	c, known := s.parts[run.n]
 	if !known {
 		c.before = run.stored
+	}
+	// All frames pass, for example because a late image was sent again. If an operator has passed them in this
+	// transaction, updateOverruled notes their loss again.
+	if run.overruled == 0 && stats.StoppedFrames(&run.Run, 0) == 0 {
+		run.frameLoss = ""
+	}
+	// A run that an older version has counted as lost never gets a reason, because nothing is recounted.
+	if c.before.Lost() == 0 || c.before.loss != "" {
+		run.loss = storableLoss(stats.RunLoss(&run.Run, run.overruled, run.frameLoss))
 	}
 	c.after = run.count()
 	s.parts[run.n] = c
@@ -150,15 +164,18 @@ func (t *Tx) updateOverruled(n int64) error {
 		return err
 	}
 	var overruled int64
+	frameLoss := run.frameLoss
 	for _, r := range rs {
 		overruled += stats.Overruled(&r.Result)
+		run.noteLoss(&r.Result)
 	}
-	if overruled == run.overruled {
+	if overruled == run.overruled && frameLoss == run.frameLoss {
 		return nil
 	}
 	run.overruled = overruled
 	t.stats.trackRun(run)
-	_, err = t.Exec("UPDATE parts SET overruled = $2 WHERE n = $1", n, overruled)
+	_, err = t.Exec("UPDATE parts SET overruled = $2, frame_loss = $3, loss = $4 WHERE n = $1",
+		n, overruled, string(run.frameLoss), string(run.loss))
 	return err
 }
 

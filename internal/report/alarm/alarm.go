@@ -23,6 +23,8 @@ const (
 	ChallengeFailed    Kind = "challenge_failed"    // Subject is the recipe's name.
 	CameraAway         Kind = "camera_away"         // Subject is the camera's name.
 	ValueDrift         Kind = "value_drift"         // Subject is RECIPE/CAMERA/VIEW/REGION/NAME.
+	NotJudged          Kind = "not_judged"          // Subject is empty.
+	LowYield           Kind = "low_yield"           // Subject is empty.
 )
 
 // Kinds returns all kinds in the order of their bits in the PLC alarm register. Only append to the list, because PLC
@@ -31,7 +33,7 @@ func Kinds() []Kind {
 	return []Kind{
 		ConsecutiveDefects, RepeatedLocation, LateAnswers, NoFrames, FrozenCamera,
 		DiskSpace, ConsumerFailing, ChallengeOverdue, ChallengeFailed, CameraAway,
-		ValueDrift,
+		ValueDrift, NotJudged, LowYield,
 	}
 }
 

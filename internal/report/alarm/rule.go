@@ -29,6 +29,8 @@ type Rule struct {
 	Radius float64       // the maximum distance in px between defects at the same location
 	For    time.Duration // how long the condition must last
 	Days   float64       // raise the alarm if the disk will be full within this many days
+	// Percent is the lowest first-pass yield that raises no alarm, from 0 to 100.
+	Percent float64
 }
 
 // Settings is one revision of the "alarms" section of the plant's settings.
@@ -49,6 +51,8 @@ var defaults = map[Kind]Rule{
 	ConsumerFailing:    {For: 5 * time.Minute},
 	CameraAway:         {For: 30 * time.Second},
 	ValueDrift:         {Count: 15, Of: 50},
+	NotJudged:          {Count: 5},
+	LowYield:           {Of: 100, Percent: 80},
 }
 
 // onByDefault lists the kinds of alarm that are enabled without a rule, because their default limits suit every plant.
@@ -76,6 +80,7 @@ func (r Rule) WithDefaults() Rule {
 	r.Radius = cmp.Or(r.Radius, d.Radius)
 	r.For = cmp.Or(r.For, d.For)
 	r.Days = cmp.Or(r.Days, d.Days)
+	r.Percent = cmp.Or(r.Percent, d.Percent)
 	return r
 }
 
@@ -107,6 +112,7 @@ func (r Rule) validate() error {
 		{"radius_px", r.Radius, d.Radius},
 		{"for", r.For.Seconds(), d.For.Seconds()},
 		{"days", r.Days, d.Days},
+		{"percent", r.Percent, d.Percent},
 	} {
 		switch positive := limit.value > 0; { // NaN does not count as positive.
 		case limit.defaultValue == 0 && limit.value != 0:
@@ -118,6 +124,8 @@ func (r Rule) validate() error {
 	switch {
 	case max(r.Count, r.Of) > MaxWindow:
 		return fmt.Errorf("it counts %d: give at most %d", max(r.Count, r.Of), MaxWindow)
+	case r.Percent > 100:
+		return fmt.Errorf("percent is %v: give at most 100", r.Percent)
 	case r.Of != 0 && r.Count > r.Of:
 		return fmt.Errorf("%d of %d can never be reached: lower 'count', or raise 'of'", r.Count, r.Of)
 	case !r.isPerStation() && r.Line+r.Station != "":

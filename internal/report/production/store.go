@@ -16,6 +16,9 @@ import (
 var eventQueries = map[string]string{
 	"job_order":    "SELECT at, station, recipe, lot FROM job_orders WHERE line = $1",
 	"failed_check": "SELECT at, station, recipe, serial FROM challenge_events WHERE line = $1 AND kind = 'wrong'",
+	"light":        "SELECT at, station, recipe, camera FROM stats_lighting WHERE line = $1",
+	"camera_fault": `SELECT at, station, '', subject FROM (SELECT raised_at AS at, line, station, subject FROM alarms
+		WHERE kind IN ('camera_away', 'frozen_camera')) a WHERE line = $1`,
 	// The subject of these audit entries is LINE/STATION/CAMERA.
 	"camera": `SELECT at, '', '', subject FROM audit_log
 		WHERE action IN ('camera.add', 'camera.change', 'camera.remove', 'calibration.change')

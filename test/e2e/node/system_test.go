@@ -46,6 +46,16 @@ func TestIntegrationEveryNodeShowsTheWholeCluster(t *testing.T) {
 		})
 	}
 	waitAlarms(a, "top/")
+	testutil.Eventually(t, "the yield chart marks the camera's fault", func() error {
+		var marks assayv1.ListLineEventsResponse
+		a.MustCall("GET", "/v1/line-events?line=line-1&from=2020-01-01T00:00:00Z&to=2100-01-01T00:00:00Z", "", &marks)
+		if !slices.ContainsFunc(marks.GetEvents(), func(e *assayv1.LineEvent) bool {
+			return e.GetKind() == "camera_fault" && e.GetSubject() == "top"
+		}) {
+			return fmt.Errorf("got %v", &marks)
+		}
+		return nil
+	})
 	ack := fmt.Sprintf(`{"by": "li", "ids": [%q]}`, active.GetAlarms()[0].GetId())
 	a.MustCall("POST", "/v1/alarms/acknowledge", ack, &assayv1.AcknowledgeAlarmsResponse{})
 	waitAlarms(b, "top/li")

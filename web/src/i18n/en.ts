@@ -1,5 +1,6 @@
 // The English texts of the operator's views.
 import type { StandingFinding } from '../wire.gen.ts'
+import { causes } from './causes.en.ts'
 import { byValue, count } from './helpers.ts'
 
 /** part is the recipe's noun. Plurals say "parts", because a list may mix products. */
@@ -58,7 +59,6 @@ export const en = (part: string) => ({
     ]
       .filter(Boolean)
       .join(' '),
-  notJudgedInTime: 'No model judged it in time.',
   rejectAt: (at: string) => `fails from ${at}`,
   reviewAt: (at: string) => `reviewed from ${at}`,
   neverFails: 'never fails automatically',
@@ -76,8 +76,6 @@ export const en = (part: string) => ({
   overexposed: 'The edges are overexposed, so they move with the light.',
   product: 'Product',
   valueIn: (value: string, region: string) => `${value} (${region})`,
-  valuesOutside: (names: string) => `Outside the limits: ${names}.`,
-  toolsFound: (names: string) => `Found: ${names}.`,
   valueLimits: {
     min: (min: number) => `(minimum ${min})`,
     max: (max: number) => `(maximum ${max})`,
@@ -430,7 +428,6 @@ export const en = (part: string) => ({
     `${name} holds this part (containment ${id}): “${reason}”.`,
   containedDefects: 'Its image was inspected again. Decide on what was found.',
   containedUnjudged: 'Its image was not inspected again. Check the part itself.',
-  containedCause: 'The part had passed. A containment holds it until you decide.',
   bulkHint:
     'This sets the verdict of each part, and one Undo reverts it all. No model learns from it.',
   record: 'Record',
@@ -460,18 +457,14 @@ export const en = (part: string) => ({
     `The light differs from when this product was taught, in ${n} of the last ${total} images. ` +
     'Check the lamp and the lens, or notify an engineer.',
   checkPart: `Check the ${part} yourself. If this repeats, notify an engineer.`,
-  causes: {
-    none: 'Every check passed.',
-    quality: 'The image does not have the expected brightness, sharpness or size.',
-    unconfirmed: 'An engineer must confirm this camera with a known part, on the station’s page.',
-    cameraSettings: 'The camera did not have this product’s exposure or gain yet.',
-    frozen: 'The camera sent the same image twice.',
-    position: `The ${part} was not in its usual position.`,
-    wrongLength: `The ${part} has a wrong length or shape, or something sticks out from it.`,
-    image: 'No usable image arrived.',
-    setup: 'The station was not set up for this product.',
-    other: 'The inspection could not be completed.',
-  },
+  causes,
+  allPassed: 'Every check passed.',
+  judgedBad: `No check found a defect, but an operator judged the ${part} bad.`,
+  inCheck: (check: string, text: string) => `${check}: ${text}`,
+  withLimit: (reading: string, limit: number) => `${reading}, limit ${limit}`,
+  withScore: (defect: string, score: string) => `${defect}, score ${score}`,
+  withThreshold: (scored: string, threshold: string) => `${scored}, threshold ${threshold}`,
+  partReport: 'Part report',
 
   characteristics: {
     title: 'Measured values',
@@ -547,6 +540,7 @@ export const en = (part: string) => ({
     late: 'Late verdicts',
     ofFrames: (n: string) => `of ${n} images`,
     by: {
+      quarter_hour: 'By 15 min',
       hour: 'By hour',
       day: 'By day',
       lot: 'By lot',
@@ -628,6 +622,14 @@ export const en = (part: string) => ({
     since: (time: string) => `Since ${time}`,
     notRecorded: 'It can be acknowledged once the node has saved it.',
     kinds: {
+      not_judged: {
+        title: () => 'Several parts in a row were not judged.',
+        hint: 'The tab Line names the reason.',
+      },
+      low_yield: {
+        title: () => 'The first-pass yield is low.',
+        hint: 'The tab Line names the reasons.',
+      },
       value_drift: {
         title: (value: string) => `${value} drifts towards its limit.`,
         hint: 'Check the process before this station, and measure a master.',
@@ -768,6 +770,8 @@ export const en = (part: string) => ({
     kinds: byValue({
       job_order: 'Job order',
       camera: 'Camera settings',
+      camera_fault: 'Camera fault',
+      light: 'Light changed',
       failed_check: 'Failed check',
     }),
     hint: 'Click a mark to see which defects rose.',
@@ -780,6 +784,34 @@ export const en = (part: string) => ({
     before: 'Before',
     after: 'After',
     change: 'Change',
+  },
+  losses: {
+    title: 'Why parts were lost',
+    total: (lost: string, all: string) => `${lost} of ${all} first runs lost`,
+    notJudged: (cause: string) => `Not judged: ${cause}`,
+    missingView: (view: string) => `No image of the view ${view}`,
+    kinds: byValue({
+      late: 'Not judged in time',
+      mixed_parts: 'Images of different parts or products',
+      judged_bad: 'Passed, but judged bad',
+      held: 'Passed, but put on hold',
+      not_recorded: 'Reason not recorded',
+    }),
+    notRecordedHint:
+      'An earlier version of Assay counted these parts. Open a part to see what was found.',
+    gone: 'No part has this reason now. Older results may have been deleted.',
+    back: 'Back',
+    older: 'Older parts',
+    offer: {
+      notJudged: (n: number) => `At least ${n} parts in a row were not judged.`,
+      lowYield: (percent: number, of: number) =>
+        `The first-pass yield of ${of} parts fell below ${percent} %.`,
+      off: 'The alarms for unjudged parts and for low yield can tell you at once.',
+      turnOn: 'Turn the alarms on',
+      askEngineer: 'An engineer can turn them on.',
+      reason: 'Parts were lost without an alarm',
+      done: 'The alarms are on for this line’s next parts. Their limits are under System > Alarms.',
+    },
   },
   lotReport: {
     title: 'Lot report',

@@ -1,3 +1,4 @@
+import { causes } from './causes.zh.ts'
 import type { Texts } from './en.ts'
 
 export const zh = (part: string): Texts => ({
@@ -50,7 +51,6 @@ export const zh = (part: string): Texts => ({
   verdictReason: (v) => `为何判为“${v}”`,
   calledDefects: (fail, review) =>
     (fail ? `${fail} 处缺陷超过不合格阈值。` : '') + (review ? `${review} 处缺陷需要复判。` : ''),
-  notJudgedInTime: '模型未及时判定。',
   rejectAt: (at) => `≥ ${at} 判不合格`,
   reviewAt: (at) => `≥ ${at} 需复判`,
   neverFails: '不会自动判为不合格',
@@ -68,8 +68,6 @@ export const zh = (part: string): Texts => ({
   overexposed: '边缘过曝，其位置会随光照变化。',
   product: '产品',
   valueIn: (value, region) => `${value}（${region}）`,
-  valuesOutside: (names) => `超出限值：${names}。`,
-  toolsFound: (names) => `发现：${names}。`,
   valueLimits: {
     min: (min) => `（下限 ${min}）`,
     max: (max) => `（上限 ${max}）`,
@@ -402,7 +400,6 @@ export const zh = (part: string): Texts => ({
   containedBy: (id, name, reason) => `${name} 扣留了此工件（围堵 ${id}）：“${reason}”。`,
   containedDefects: '其图像已重新检测，请判定新发现的缺陷。',
   containedUnjudged: '其图像未重新检测，请检查工件实物。',
-  containedCause: '此工件原已合格，现因围堵被扣留，等待您的判定。',
   bulkHint: '此操作决定每件的结论，可一次全部撤销。模型不会从中学习。',
   record: '记录',
   cancel: '取消',
@@ -427,18 +424,14 @@ export const zh = (part: string): Texts => ({
   lightingDiffers: (n, total) =>
     `最近 ${total} 幅图像中有 ${n} 幅的光照与示教时不同。请检查光源和镜头，或通知工程师。`,
   checkPart: `请人工检查此${part}。若反复出现，请通知工程师。`,
-  causes: {
-    none: '所有检查均已通过。',
-    quality: '图像的亮度、清晰度或尺寸不符合要求。',
-    unconfirmed: '工程师需在工位页面上用已知样件确认此相机。',
-    cameraSettings: '相机尚未切换到此产品的曝光或增益。',
-    frozen: '相机重复发送了同一幅图像。',
-    position: `${part}不在正常位置。`,
-    wrongLength: `${part}的长度或形状不对，或有多余部分伸出。`,
-    image: '没有收到可用的图像。',
-    setup: '工位尚未针对此产品设置。',
-    other: '检测未能完成。',
-  },
+  causes,
+  allPassed: '所有检查均已通过。',
+  judgedBad: `各项检查均未发现缺陷，但此${part}被人工判为不良。`,
+  inCheck: (check, text) => `${check}：${text}`,
+  withLimit: (reading, limit) => `${reading}，限值 ${limit}`,
+  withScore: (defect, score) => `${defect}，得分 ${score}`,
+  withThreshold: (scored, threshold) => `${scored}，阈值 ${threshold}`,
+  partReport: '工件报告',
 
   characteristics: {
     title: '测量值',
@@ -513,6 +506,7 @@ export const zh = (part: string): Texts => ({
     late: '超时判定',
     ofFrames: (n) => `共 ${n} 幅图像`,
     by: {
+      quarter_hour: '按 15 分钟',
       hour: '按小时',
       day: '按日',
       lot: '按批次',
@@ -590,6 +584,8 @@ export const zh = (part: string): Texts => ({
     since: (time) => `始于 ${time}`,
     notRecorded: '节点保存此报警后才能确认。',
     kinds: {
+      not_judged: { title: () => '连续多个工件未判定。', hint: '请在“产线”页查看原因。' },
+      low_yield: { title: () => '直通率过低。', hint: '请在“产线”页查看原因。' },
       value_drift: {
         title: (value) => `${value} 正向限值漂移。`,
         hint: '请检查前道工序，并测量标准件。',
@@ -719,7 +715,13 @@ export const zh = (part: string): Texts => ({
     title: '变更',
     release: (recipe, revision) => `发布：${recipe}，${revision}`,
     revision: (number) => `修订版 ${number}`,
-    kinds: { job_order: '作业', camera: '相机设置', failed_check: '点检未通过' },
+    kinds: {
+      job_order: '作业',
+      camera: '相机设置',
+      camera_fault: '相机故障',
+      light: '光照变化',
+      failed_check: '点检未通过',
+    },
     hint: '点击标记可查看哪些缺陷增多。',
     compared: (before, after) => `在变更前 ${before} 帧和变更后 ${after} 帧中的占比。`,
     nothingRose: '没有缺陷增多。',
@@ -729,6 +731,32 @@ export const zh = (part: string): Texts => ({
     before: '变更前',
     after: '变更后',
     change: '变化',
+  },
+  losses: {
+    title: '工件损失原因',
+    total: (lost, all) => `首次检测 ${all} 件，损失 ${lost} 件`,
+    notJudged: (cause) => `未判定：${cause}`,
+    missingView: (view) => `缺少视图 ${view} 的图像`,
+    kinds: {
+      late: '未能及时判定',
+      mixed_parts: '图像来自不同的工件或产品',
+      judged_bad: '检测合格，但被判为不良',
+      held: '检测合格，但被扣留',
+      not_recorded: '未记录原因',
+    },
+    notRecordedHint: '这些工件由旧版 Assay 统计。请打开工件查看检测结果。',
+    gone: '目前没有属于此原因的工件。较早的结果可能已被删除。',
+    back: '返回',
+    older: '更早的工件',
+    offer: {
+      notJudged: (n) => `至少连续 ${n} 个工件未判定。`,
+      lowYield: (percent, of) => `${of} 个工件的直通率曾低于 ${percent} %。`,
+      off: '开启“连续未判定”和“直通率过低”报警后，您可立即得知。',
+      turnOn: '开启报警',
+      askEngineer: '工程师可以开启这些报警。',
+      reason: '工件损失时没有报警',
+      done: '已为本产线的后续工件开启报警。可在“系统 > 报警”中修改限值。',
+    },
   },
   lotReport: {
     title: '批次报告',

@@ -1,5 +1,13 @@
 // The marks on the yield chart, and the defects that rose after each.
-import { Camera, ClipboardList, Flag, GitCommitHorizontal, TriangleAlert } from 'lucide-react'
+import {
+  Camera,
+  CameraOff,
+  ClipboardList,
+  Flag,
+  GitCommitHorizontal,
+  Lightbulb,
+  TriangleAlert,
+} from 'lucide-react'
 import { Fragment, useState } from 'react'
 import { call, nonEmpty } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
@@ -17,6 +25,8 @@ const icons: Record<string, typeof Flag | undefined> = {
   release: GitCommitHorizontal,
   job_order: ClipboardList,
   camera: Camera,
+  camera_fault: CameraOff,
+  light: Lightbulb,
   failed_check: TriangleAlert,
 }
 /** A mark is a finger wide. Share of the chart. */

@@ -124,7 +124,7 @@ export function YieldChart({ data }: { data: LineData }) {
       </div>
       <Plot
         {...{ data, samples, scale, centre }}
-        maxLabels={data.by === 'hour' ? 4 : 6}
+        maxLabels={data.by.endsWith('hour') ? 4 : 6}
         describe={describe}
         draw={(group) => (
           <i

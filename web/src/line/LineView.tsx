@@ -3,12 +3,16 @@ import { useState } from 'react'
 import { useApp } from '../app/context.ts'
 import { href, navigate, parseRoute, type Params } from '../app/route.ts'
 import type { ViewProps } from '../app/views.ts'
+import { lightCodes, Warnings } from '../problems/Warnings.tsx'
 import { usePolled } from '../ui/hooks.ts'
-import { groupings, loadLine, moveRange, periods, type LineData } from './api.ts'
+import { AlarmOffer } from './AlarmOffer.tsx'
+import { loadLine, moveRange, periods, type LineData } from './api.ts'
 import { Characteristics } from './Characteristics.tsx'
 import { ControlChart, YieldChart } from './Charts.tsx'
 import { DefectMap, Pareto } from './Defects.tsx'
 import { formatDateAndClock, isOver } from './format.ts'
+import { Losses } from './Losses.tsx'
+import { LostParts } from './LostParts.tsx'
 import { LotDialog, LotReport } from './LotReport.tsx'
 import { RangeDialog } from './RangeDialog.tsx'
 import { Stations } from './Stations.tsx'
@@ -21,9 +25,14 @@ const pollInterval = ({ period, from }: Params) => {
   return period === 'day' ? 15_000 : 5000
 }
 
-/** The shift leader's tab. Its parameters are line, station, by, and either period and at, or from and to. With lot, it is that lot's report. */
+/**
+ * The shift leader's tab. Its parameters are line, station, by, and either period and at, or from and to. With lot, it
+ * is that lot's report. With reason, it lists the parts that were lost for that reason.
+ */
 export function LineView(props: ViewProps) {
-  const { line, lot } = props.route.params
+  const { params } = props.route
+  const { line, lot } = params
+  if (params.reason) return <LostParts key={href('', params)} params={params} />
   return line && lot ? (
     <LotReport key={href('', { line, lot })} {...{ line, lot }} />
   ) : (
@@ -31,7 +40,7 @@ export function LineView(props: ViewProps) {
   )
 }
 
-function Figures({ route: { params }, operator }: ViewProps) {
+function Figures({ route: { params }, operator, identity }: ViewProps) {
   const { t } = useApp()
   const { value: data, error } = usePolled(
     () => loadLine(params),
@@ -51,6 +60,12 @@ function Figures({ route: { params }, operator }: ViewProps) {
         // Until the chosen figures have arrived, a link would lead to those before.
         <div className="line-figures" inert={href('', data.params) !== href('', params)}>
           <Totals data={data} />
+          <Losses data={data}>
+            {!isOver(data.samples) && (
+              <Warnings line={data.filter.line} station={data.filter.station} codes={lightCodes} />
+            )}
+            <AlarmOffer key={href('', data.filter)} data={data} identity={identity} />
+          </Losses>
           <Stations data={data} />
           <div className="line-cards">
             <YieldChart data={data} />
@@ -124,7 +139,7 @@ function Heading({ data, params }: { data: LineData; params: Params }) {
         )}
       </select>
       <span className="line-choice">
-        {groupings.map((by) => (
+        {data.groupings.map((by) => (
           <button
             key={by}
             className="tool-button"

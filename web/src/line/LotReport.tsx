@@ -20,6 +20,7 @@ import {
   partCount,
   undecided,
 } from './format.ts'
+import { Losses } from './Losses.tsx'
 import { PlainTable } from './PlainTable.tsx'
 
 /** Milliseconds. */
@@ -58,8 +59,9 @@ async function loadLot(filter: LotName) {
   }
   const query = { ...filter, page_size: listedFrames }
   const products = [...new Set(lot.revisions.flatMap(({ recipe }) => recipe?.name || []))]
-  const [counts, classes, { recipes }, held, waiting, measured] = await Promise.all([
+  const [counts, losses, classes, { recipes }, held, waiting, measured] = await Promise.all([
     stats({ ...all, by: 'station' }),
+    stats({ ...all, by: 'reason' }),
     stats({ ...all, by: 'class' }),
     call('GET /v1/recipes'),
     call('GET /v1/results', { query: { ...query, held: true } }),
@@ -70,6 +72,7 @@ async function loadLot(filter: LotName) {
     ...lot,
     filter: { ...filter },
     counts,
+    losses,
     classes: classes.groups,
     recipes,
     held,
@@ -170,6 +173,7 @@ function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
           ])}
         />
       </Section>
+      <Losses data={lot} />
       <Capabilities {...lot.measured} />
       <Pareto data={lot} />
       <Section title={text.revisions}>

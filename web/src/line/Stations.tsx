@@ -2,8 +2,10 @@ import { previewURL } from '../api/images.ts'
 import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
 import { formatAge, formatDuration, type Texts } from '../i18n/index.ts'
+import { isRealBudget } from '../state/budget.ts'
 import { parseVerdict } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
+import { QueuedImage } from '../ui/QueuedImage.tsx'
 import type { LineData, StationState } from './api.ts'
 import { formatPercent, imagesLink, isOver, partsPerMinute } from './format.ts'
 import type { StatsFigures } from '../wire.gen.ts'
@@ -29,7 +31,9 @@ function meterClass(answers: StatsFigures['answers'], budgetShare: number): stri
 
 function formatAnswerTime(answers: NonNullable<StatsFigures['answers']>, t: Texts): string {
   const p99 = formatDuration(answers.p99Ms, t)
-  return answers.budgetMs ? t.withBudget(p99, formatDuration(answers.budgetMs, t)) : p99
+  return isRealBudget(answers.budgetMs)
+    ? t.withBudget(p99, formatDuration(answers.budgetMs, t))
+    : p99
 }
 
 function StationCard({
@@ -47,7 +51,8 @@ function StationCard({
   const kept = frames.find((frame) => frame.image?.state === 'IMAGE_STATE_KEPT')
   const shown = kept ?? last
   const answers = figures?.answers
-  const budgetShare = answers?.budgetMs ? answers.p99Ms / answers.budgetMs : 0
+  const hasBudget = answers && isRealBudget(answers.budgetMs)
+  const budgetShare = hasBudget ? answers.p99Ms / answers.budgetMs : 0
 
   const perMinute = partsPerMinute(parts, isOver(data.samples) ? to : now)
   const rate = t.statistics.rate(perMinute.toFixed(perMinute < 10 ? 1 : 0))
@@ -63,7 +68,7 @@ function StationCard({
         href={href('results', { line: data.filter.line, station: name, id: shown?.id })}
       >
         {kept ? (
-          <img alt={`${name}: ${t.statistics.lastFrame}`} src={previewURL(kept.id, 256)} />
+          <QueuedImage alt={`${name}: ${t.statistics.lastFrame}`} src={previewURL(kept.id, 256)} />
         ) : (
           <span className="muted">{t.statistics.noImage}</span>
         )}
@@ -76,12 +81,14 @@ function StationCard({
           <span>{lastFrameAge && t.statistics.ago(lastFrameAge)}</span>
         </div>
         <p className="grow">{summary}</p>
-        <div className="line-meter">
-          <i
-            className={meterClass(answers, budgetShare)}
-            style={{ width: `${Math.min(100, 100 * budgetShare)}%` }}
-          />
-        </div>
+        {hasBudget && (
+          <div className="line-meter">
+            <i
+              className={meterClass(answers, budgetShare)}
+              style={{ width: `${Math.min(100, 100 * budgetShare)}%` }}
+            />
+          </div>
+        )}
         <div className="line-row">
           <span>{answers ? t.statistics.p99(formatAnswerTime(answers, t)) : '–'}</span>
         </div>

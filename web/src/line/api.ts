@@ -21,7 +21,10 @@ export interface StationState {
 
 export const periods = ['shift', 'day', 'week'] as const
 
-export const groupings = ['hour', 'day', 'lot'] as const
+const groupings = ['quarter_hour', 'hour', 'day', 'lot'] as const
+
+/** A range of up to the longest usual shift is shown by quarter hour, as every shift is. Milliseconds. */
+const maxQuarterHourRange = 12 * 3600_000
 
 /** A longer time is shown by day, because a chart holds a week's hours. Milliseconds. */
 const maxHourlyRange = 169 * 3600_000
@@ -32,6 +35,8 @@ export interface LineData {
   /** range: the URL has from, and perhaps to. */
   period: (typeof periods)[number] | 'range'
   by: (typeof groupings)[number]
+  /** The values of `by` that suit the period. */
+  groupings: LineData['by'][]
   lines: string[]
   /** Selects the results that the figures count. */
   filter: Params
@@ -39,6 +44,8 @@ export interface LineData {
   waiting: number[]
   samples: StatsReport
   previous: StatsReport
+  /** The lost parts by their reason. */
+  losses: StatsReport
   classes: StatsGroup[]
   locations: StatsGroup[]
   stations: StationState[]
@@ -77,19 +84,26 @@ async function loadStation(
   }
 }
 
-/** Hours or days, unless the URL says otherwise, or there are too few for a chart and lots give more. */
+/** Steps of time, unless the URL says otherwise, or there are too few for a chart and lots give at least as many. */
 async function loadSamples(
   filter: StatsQuery,
+  period: LineData['period'],
   by?: string,
-): Promise<Pick<LineData, 'by' | 'samples'>> {
-  const load = async (by: LineData['by']) => ({ by, samples: await stats({ ...filter, by }) })
+): Promise<Pick<LineData, 'by' | 'groupings' | 'samples'>> {
+  const length = Date.parse(filter.to!) - Date.parse(filter.from!)
+  const isShort = period === 'shift' || length <= maxQuarterHourRange
+  const offered = groupings.filter((it) => it !== (isShort ? 'day' : 'quarter_hour'))
+  const load = async (by: LineData['by']) => ({
+    by,
+    groupings: offered,
+    samples: await stats({ ...filter, by }),
+  })
   const chosen = groupings.find((grouping) => grouping === by)
   if (chosen) return load(chosen)
-  const isLong = Date.parse(filter.to!) - Date.parse(filter.from!) > maxHourlyRange
-  const hours = await load(isLong ? 'day' : 'hour')
-  const n = hours.samples.groups.length
+  const steps = await load(length > maxHourlyRange ? 'day' : offered[0])
+  const n = steps.samples.groups.length
   const lots = n < 3 && (await load('lot'))
-  return lots && lots.samples.groups.length > n ? lots : hours
+  return lots && lots.samples.groups.length > 1 ? lots : steps
 }
 
 /** Of the releases, only those of recipes that have run here. */
@@ -126,10 +140,11 @@ export async function loadLine(params: Params): Promise<LineData> {
   const line = params.line || known[0]?.line
   const where = { line, station: params.station }
   const filter = { ...where, from, to }
-  const [samples, previous, classes, locations, { recipes }, events, stations, ...open] =
+  const [samples, previous, losses, classes, locations, { recipes }, events, stations, ...open] =
     await Promise.all([
-      loadSamples(filter, params.by),
+      loadSamples(filter, period, params.by),
       stats({ ...where, ...before }),
+      stats({ ...filter, by: 'reason' }),
       stats({ ...filter, by: 'class' }),
       stats({ ...filter, by: 'location' }),
       call('GET /v1/recipes'),
@@ -153,6 +168,7 @@ export async function loadLine(params: Params): Promise<LineData> {
     waiting,
     ...samples,
     previous,
+    losses,
     classes: classes.groups,
     locations: locations.groups,
     stations,

@@ -16,6 +16,9 @@ export const undecided = (figures: StatsFigures) =>
 export const partCount = (figures: StatsFigures) =>
   figures.parts.pass + figures.parts.fail + undecided(figures)
 
+/** The first runs that the first-pass yield lacks. */
+export const lostCount = ({ parts }: StatsFigures) => parts.firstRuns - parts.firstPass
+
 /** Whether a sample lies above the upper control limit. Below the lower one it is unusual too, but no bad news. */
 export const failsTooOften = ({
   limits,

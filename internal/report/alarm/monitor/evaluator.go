@@ -26,6 +26,8 @@ type state struct {
 	Started bool `json:"Started"`
 	// Start is the store's sequence number at the time when the alarm rules were enabled. Earlier results are ignored.
 	Start int64 `json:"Start"`
+	// LossStart is like Start, for the rules about lost parts. They may be enabled later than the other rules.
+	LossStart int64 `json:"LossStart,omitempty"`
 	// Cursor is the sequence number of the last change in the store that has been evaluated.
 	Cursor   uint64                 `json:"Cursor"`
 	Stations map[string]*station    `json:"Stations"`

@@ -47,6 +47,18 @@ func TestCountingAlarms(t *testing.T) {
 			"l...l..ll...l....",
 			"       +        -",
 		},
+		"not judged": {
+			alarm.Rule{Kind: alarm.NotJudged, Count: 3},
+			"",
+			"ll.llslll..l.s.",
+			"        +     -",
+		},
+		"low yield": {
+			alarm.Rule{Kind: alarm.LowYield, Of: 5, Percent: 60},
+			"",
+			"sl...so.l...",
+			"        +  -",
+		},
 		"frozen": {
 			alarm.Rule{Kind: alarm.FrozenCamera},
 			"C1",

@@ -45,6 +45,9 @@ func (m *Monitor) readActivity(ctx context.Context, e *evaluator) (caughtUp bool
 		if err != nil {
 			return false, err
 		}
+		if err := m.checkLosses(ctx, e, a.Next); err != nil {
+			return false, err
+		}
 		for _, r := range a.Results {
 			if r.Number > s.Start {
 				s.station(r.Frame.Key.Line, r.Frame.Key.Station).observeResult(&e.tracker, r)

@@ -26,6 +26,9 @@ type station struct {
 	// Late is the subset of Answers (the recent result numbers) whose verdict came too late.
 	Late []int64 `json:"Late,omitempty"`
 
+	// Losses contains the last runs for each of the lossKinds that is enabled.
+	Losses map[alarm.Kind]runWindow `json:"Losses,omitempty"`
+
 	// Trends tracks the drift of each measured value. The key is RECIPE/CAMERA/VIEW/REGION/NAME.
 	Trends map[string]*trend `json:"Trends,omitempty"`
 

@@ -2,7 +2,7 @@
 import type { AlarmRule, GetAlarmRulesResponse } from '../../wire.gen.ts'
 import { secondsOf } from './format.ts'
 
-export const limitNames = ['count', 'of', 'radiusPx', 'seconds', 'days'] as const
+export const limitNames = ['count', 'of', 'radiusPx', 'seconds', 'days', 'percent'] as const
 /** 0: the kind has no such limit. */
 export type Limits = Record<(typeof limitNames)[number], number>
 
@@ -20,6 +20,7 @@ export function limitsOf(rule: AlarmRule, defaults: AlarmRule[]): Limits {
     radiusPx: rule.radiusPx || standard.radiusPx,
     seconds: secondsOf(rule.duration) || secondsOf(standard.duration),
     days: rule.days || standard.days,
+    percent: rule.percent || standard.percent,
   }
 }
 

@@ -1,0 +1,143 @@
+package stats
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
+)
+
+// Loss is the reason why the first-pass yield lacks a part. It is a kind, such as "late", or a kind with a name, such
+// as "defect:crack". The empty Loss means that no reason is known. The values are part of the API and the database, so
+// never rename one. See ADR 0142.
+type Loss string
+
+// The kinds of Loss.
+const (
+	LossValue       Loss = "value"        // A value is out of its limits. The name is the inspection.Defect.Kind.
+	LossDefect      Loss = "defect"       // The name is the class of the called defect.
+	LossLate        Loss = "late"         // A frame got no verdict in time.
+	LossNotJudged   Loss = "not_judged"   // The name is the inspection.Judgement.CauseCode.
+	LossMissingView Loss = "missing_view" // The name is the first required view that has no frame.
+	LossMixedParts  Loss = "mixed_parts"  // The frames may show different parts or products.
+	LossJudgedBad   Loss = "judged_bad"   // The part passed, but an operator judged it bad.
+	LossHeld        Loss = "held"         // The part passed, but an operator or a containment holds it.
+	// LossNotRecorded stands for the parts that a version before 0.3.0 has counted. It is never stored.
+	LossNotRecorded Loss = "not_recorded"
+)
+
+// frameLossOrder ranks the kinds that a frame can have. The part's own faults come first, because such a part would
+// also have been lost at a healthy station.
+var frameLossOrder = []Loss{LossValue, LossDefect, LossLate, LossNotJudged, ""}
+
+// imageFaults lists the causes that spoil a whole image. A defect that is called in such an image is more likely an
+// effect of the cause than a fault of the part.
+var imageFaults = []string{
+	string(inspection.CauseImageSize),
+	string(inspection.CauseTooDark),
+	string(inspection.CauseTooBright),
+	string(inspection.CauseLowContrast),
+	string(inspection.CauseBlurred),
+	string(inspection.CauseShifted),
+	string(inspection.ReasonRepeatedImage),
+	string(inspection.ReasonReference),
+}
+
+// IsLate reports whether a reason means that the real verdict was not ready in time. The fallback verdict may still
+// have been sent on time.
+func IsLate(r inspection.Reason) bool {
+	return r == inspection.ReasonDeadline || r == inspection.ReasonOverloaded || r == inspection.ReasonNotRecorded
+}
+
+// Kind returns l without its name.
+func (l Loss) Kind() Loss {
+	kind, _, _ := strings.Cut(string(l), ":")
+	return Loss(kind)
+}
+
+func (l Loss) named(name string) Loss { return l + ":" + Loss(name) }
+
+// FirstLoss chooses between the losses of two frames, either of which may be empty. Losses of one kind are ordered by
+// name, so that the order in which the frames arrive does not matter.
+func FirstLoss(a, b Loss) Loss {
+	byKind := slices.Index(frameLossOrder, a.Kind()) - slices.Index(frameLossOrder, b.Kind())
+	if cmp.Or(byKind, cmp.Compare(a, b)) <= 0 {
+		return a
+	}
+	return b
+}
+
+// FrameLoss returns why a frame did not pass without an operator, or "" if it did.
+func FrameLoss(r *inspection.Result) (loss Loss) {
+	unreviewed := r.Effective
+	if len(r.Dispositions) > 0 {
+		unreviewed = inspection.Effective(r.Judgements, r.Announced, nil)
+	}
+	if unreviewed.Verdict == inspection.Pass {
+		return ""
+	}
+	for _, j := range r.Judgements {
+		if j.Kind.Counts() && j.Verdict != inspection.Pass {
+			loss = FirstLoss(loss, judgementLoss(j))
+		}
+	}
+	switch {
+	case loss != "":
+		return loss
+	case IsLate(unreviewed.Reason): // Only an announcement has stopped the frame, such as a camera's timeout.
+		return LossLate
+	}
+	return LossNotJudged.named(string(cmp.Or(unreviewed.Reason, inspection.ReasonSourceGap)))
+}
+
+func judgementLoss(j inspection.Judgement) Loss {
+	called := j.WithValues().Called() // The worst defect comes first.
+	switch {
+	case IsLate(j.Reason):
+		return LossLate
+	case len(called) == 0, j.Verdict == inspection.Undetermined, slices.Contains(imageFaults, j.CauseCode()):
+		return LossNotJudged.named(j.CauseCode())
+	case called[0].Value != nil:
+		return LossValue.named(called[0].Kind())
+	}
+	return LossDefect.named(called[0].Class)
+}
+
+// RunLoss returns the reason under which a run counts. `overruled` is as in [CountPart], and ofFrames is the
+// [FirstLoss] of the run's frames. The result is empty if the run is not lost, or if a frame has stopped it and
+// ofFrames is empty.
+func RunLoss(run *trace.Run, overruled int64, ofFrames Loss) Loss {
+	if CountPart(run, overruled).Lost() == 0 {
+		return ""
+	}
+	missing := run.Missing()
+	// A request that times out records a gap for its missing images. The view's name says more than that gap.
+	onlyGap := len(missing) > 0 && ofFrames == LossNotJudged.named(string(inspection.ReasonSourceGap))
+	switch own := run.OwnVerdict(); {
+	case StoppedFrames(run, overruled) > 0 && !onlyGap:
+		return ofFrames
+	case len(missing) > 0:
+		return LossMissingView.named(missing[0])
+	case own == inspection.Fail:
+		return LossJudgedBad
+	case own == inspection.Undetermined:
+		return LossMixedParts
+	}
+	return LossHeld
+}
+
+// balanceLosses makes the groups of a report by reason add up to the lost parts. Nodes before 0.3.0 count parts but no
+// reasons, so the remainder becomes LossNotRecorded. During a rolling upgrade, such a node can also take a part out of
+// the lost parts and leave its reason counted. That excess is taken from the most frequent reasons.
+func (r *Report) balanceLosses() {
+	rest := r.Total.Parts.Lost()
+	slices.SortFunc(r.Groups, ByReason.compare)
+	for _, g := range slices.Backward(r.Groups) {
+		g.Lost = max(0, min(g.Lost, rest))
+		rest -= g.Lost
+	}
+	r.Groups = append(r.Groups, &Group{Key: Key{Reason: LossNotRecorded}, From: r.From, To: r.To, Lost: rest})
+	r.Groups = slices.DeleteFunc(r.Groups, func(g *Group) bool { return g.Lost <= 0 })
+}

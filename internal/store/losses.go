@@ -1,0 +1,162 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"fmt"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/inspection/trace"
+)
+
+// countedRun is the SQL condition for the runs that the statistics count. See stats.CountPart.
+const countedRun = "p.master = 0 AND (p.complete = 1 OR p.closed = 1)"
+
+func storableLoss(l stats.Loss) stats.Loss { return stats.Loss(keyText(string(l))) }
+
+// noteLoss updates run.frameLoss with one of the run's frames, which is new or has changed.
+func (run *runRow) noteLoss(r *inspection.Result) {
+	run.frameLoss = stats.FirstLoss(run.frameLoss, storableLoss(stats.FrameLoss(r)))
+}
+
+// ListLostParts returns one page of the runs that match q and that the statistics count under a reason, newest first.
+// Each run is represented by the frame that shows the reason, or else by its strictest frame. A page may be shorter
+// than q.Limit although another page follows. The cost depends on the number of runs that match q.
+func (s *Store) ListLostParts(ctx context.Context, q trace.RunQuery, reason stats.Loss) (inspection.Page, error) {
+	sel, err := newRunFilter(s.dialect(), q)
+	if err != nil {
+		return inspection.Page{}, err
+	}
+	if reason == stats.LossNotRecorded {
+		// This also selects runs that only inherit their verdict. They are not lost, and are left out below.
+		sel.terms = append(sel.terms,
+			rowByRow(countedRun, "p.loss = '' AND p.run = 1 AND (p.verdict <> 'PASS' OR p.overruled <> 0)"))
+	} else {
+		sel.addTerm("p.loss = %s", keyText(string(reason)))
+	}
+	runs, err := s.listRuns(ctx, q, sel, func(run *runRow) bool { return run.stored.Lost() > 0 })
+	if err != nil {
+		return inspection.Page{}, err
+	}
+	page := inspection.Page{Next: runs.Next}
+	for rest := runs.Runs; len(rest) > 0; {
+		batch, err := s.readFrameBatch(ctx, rest)
+		if err != nil {
+			return inspection.Page{}, fmt.Errorf("store: read the frames of lost parts: %w", err)
+		}
+		for _, frames := range batch {
+			if len(frames) > 0 { // Retention may have deleted the run in the meantime.
+				page.Results = append(page.Results, frameShowing(reason, frames))
+			}
+		}
+		rest = rest[len(batch):]
+	}
+	return page, nil
+}
+
+func frameShowing(reason stats.Loss, frames []inspection.Result) inspection.Result {
+	for _, r := range frames {
+		if storableLoss(stats.FrameLoss(&r)) == reason {
+			return r
+		}
+	}
+	return slices.MaxFunc(frames, func(a, b inspection.Result) int {
+		return a.Effective.Verdict.CompareStrictness(b.Effective.Verdict)
+	})
+}
+
+// RunOutcome is what the alarms about lost parts need to know of a run that is complete or has timed out. Challenge
+// parts and setup frames have no outcome.
+type RunOutcome struct {
+	Number        int64
+	Line, Station string
+	FirstRun      bool
+	Lost          bool // Lost is true if the statistics count the run under a recorded stats.Loss.
+	// NotJudged is true if a frame was late, refused or missing, and no other frame shows a defect.
+	NotJudged bool
+}
+
+// outcomeColumns returns the columns that runRow.outcome needs. None of them is JSON, so they are cheap to read.
+func (run *runRow) outcomeColumns() []Column {
+	return []Column{
+		{"p.n", &run.n},
+		{"p.began", TimeColumn{&run.First}},
+		{"p.line", &run.Line},
+		{"p.station", &run.Station},
+		{"p.run", &run.Ordinal},
+		{"p.closed", &run.Closed},
+		{"p.frame_loss", &run.frameLoss},
+		{"p.loss", &run.loss},
+	}
+}
+
+func (run *runRow) outcome() RunOutcome {
+	kind := run.frameLoss.Kind()
+	return RunOutcome{
+		Number:    run.n,
+		Line:      run.Line,
+		Station:   run.Station,
+		FirstRun:  run.Ordinal == 1,
+		Lost:      run.loss != "",
+		NotJudged: kind == stats.LossLate || kind == stats.LossNotJudged || kind == "" && run.Closed,
+	}
+}
+
+// ChangedOutcomes returns the outcomes of the runs whose last change has a revision in (after, upTo], oldest run first.
+func (s *Store) ChangedOutcomes(ctx context.Context, after, upTo uint64) (outcomes []RunOutcome, err error) {
+	sel, err := newRunFilter(s.dialect(), trace.RunQuery{})
+	if err != nil {
+		return nil, err
+	}
+	sel.terms = append(sel.terms, countedRun)
+	for more := true; more && after < upTo; {
+		runs, err := ReadAll(ctx, s.queryPool, sel.runChangesQuery("revision", after, watchPage))
+		if err != nil {
+			return nil, fmt.Errorf("store: read changed parts: %w", err)
+		}
+		for _, run := range runs {
+			if after = run.Revision; after <= upTo {
+				outcomes = append(outcomes, run.outcome())
+			}
+		}
+		more = len(runs) == watchPage
+	}
+	slices.SortStableFunc(outcomes, compareOutcomes)
+	return outcomes, nil
+}
+
+// LastOutcomes returns the outcomes of the last q.Limit runs that match q, oldest run first. The limit may exceed the
+// size of a page.
+func (s *Store) LastOutcomes(ctx context.Context, q trace.RunQuery) (outcomes []RunOutcome, err error) {
+	sel, err := newRunFilter(s.dialect(), q)
+	if err != nil {
+		return nil, err
+	}
+	var run runRow
+	columns := run.outcomeColumns()
+	sel.columns = selectList(columns)
+	sel.terms = append(sel.terms, rowByRow(countedRun))
+	scan := func(rows *sql.Rows) (RunOutcome, error) {
+		err := ScanColumns(rows, columns)
+		return run.outcome(), err
+	}
+	err = s.DB().Search(ctx, func(ctx context.Context, qr Querier) error {
+		sel, err := sel.withSkipScan(ctx, qr)
+		if err != nil {
+			return err
+		}
+		query := Query[RunOutcome]{sel.pageStatement(nil, false, q.Limit), scan}
+		outcomes, err = query.Cancellable(sel.dialect).All(ctx, qr)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("store: read the last parts: %w", err)
+	}
+	slices.SortFunc(outcomes, compareOutcomes)
+	return outcomes, nil
+}
+
+func compareOutcomes(a, b RunOutcome) int { return cmp.Compare(a.Number, b.Number) }

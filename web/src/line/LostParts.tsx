@@ -1,0 +1,95 @@
+// The parts that were lost for one reason.
+import { ChevronLeft } from 'lucide-react'
+import { call, nonEmpty } from '../api/routes.ts'
+import { useApp } from '../app/context.ts'
+import { href, navigate, type Params } from '../app/route.ts'
+import { toReviewItem } from '../state/item.ts'
+import { VerdictBadge } from '../ui/badges.tsx'
+import { usePolled } from '../ui/hooks.ts'
+import { Thumbnail } from '../ui/Thumbnail.tsx'
+import type { Result } from '../wire.gen.ts'
+import { stats } from './api.ts'
+import { inZoneOf } from './format.ts'
+import { useLossLabel } from './Losses.tsx'
+
+/** Milliseconds. */
+const pollInterval = 60_000
+const pageSize = 48
+
+async function loadLostParts({ reason, line, station, lot, from, to, page }: Params) {
+  const query = { reason, line, station, lot, from, to, page_size: pageSize, page_token: page }
+  const [parts, { recipes }, period] = await Promise.all([
+    call('GET /v1/lost-parts', { query: nonEmpty(query) }),
+    call('GET /v1/recipes'),
+    // Only the statistics tell the plant's time zone.
+    stats({ line, at: from }),
+  ])
+  return { ...parts, recipes, plantTime: period.to }
+}
+
+export function LostParts({ params }: { params: Params }) {
+  const { t } = useApp()
+  const { reason = '', line, station, lot, from, to } = params
+  const { value, error } = usePolled(() => loadLostParts(params), pollInterval, '')
+  const label = useLossLabel(value?.recipes ?? [])
+  const when = (time?: string | null) => (value && time ? inZoneOf(value.plantTime, time) : '')
+  const period = [from, to].map(when).filter(Boolean).join(' – ')
+  return (
+    <main className="line-view">
+      <div className="line-head">
+        <div className="grow">
+          <h1>{label(reason)}</h1>
+          <p className="muted">{[line, station, lot, period].filter(Boolean).join(' · ')}</p>
+        </div>
+        <button className="tool-button" onClick={() => history.back()}>
+          <ChevronLeft size={17} />
+          <span>{t.losses.back}</span>
+        </button>
+        {value?.nextPageToken && (
+          <button
+            className="button-secondary"
+            onClick={() => navigate('line', { ...params, page: value.nextPageToken })}
+          >
+            {t.losses.older}
+          </button>
+        )}
+      </div>
+      {error && (
+        <p className="line-note" role="alert">
+          {error}
+        </p>
+      )}
+      {!value && !error && <p role="status">{t.loading}</p>}
+      {reason === 'not_recorded' && <p className="muted">{t.losses.notRecordedHint}</p>}
+      {value?.frames.length === 0 && !value.nextPageToken && (
+        <p className="muted">{t.losses.gone}</p>
+      )}
+      <ul className="line-lost-parts">
+        {value?.frames.map((result) => (
+          <LostPart key={result.id} result={result} time={when(result.received)} />
+        ))}
+      </ul>
+    </main>
+  )
+}
+
+function LostPart({ result, time }: { result: Result; time: string }) {
+  const { t } = useApp()
+  const item = toReviewItem(result)
+  const { line, station } = result.key
+  const serial = result.frame?.serial
+  return (
+    <li className="line-card">
+      <a href={href('results', { line, station, serial, id: result.id })} title={t.openPart}>
+        {result.image?.state === 'IMAGE_STATE_KEPT' ? (
+          <Thumbnail item={item} width={256} />
+        ) : (
+          <span className="line-no-image muted">{t.statistics.noImage}</span>
+        )}
+        <b>{serial || t.noSerial}</b>
+        <VerdictBadge verdict={item.verdict} />
+        <small className="muted">{`${station} · ${time}`}</small>
+      </a>
+    </li>
+  )
+}
