@@ -247,4 +247,7 @@ type Answer struct {
 	Recorded bool
 	// Repeated is true if the frame was already recorded, so that the stored verdict was returned.
 	Repeated bool
+	// Duplicate is true if the node knows that an earlier frame had the same image and serial, so that this frame makes
+	// no new part.
+	Duplicate bool
 }

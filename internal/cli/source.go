@@ -229,7 +229,3 @@ func (s OverrideSource) Len() int {
 	}
 	return -1
 }
-
-// MaxBudget is the longest allowed time budget for a frame. Commands give it to frames that are not urgent, so that
-// those frames do not time out under the recipe's shorter budget.
-const MaxBudget = time.Hour

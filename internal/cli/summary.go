@@ -25,6 +25,7 @@ type Summary struct {
 	Dropped         int            `json:"dropped"`
 	Gaps            int            `json:"dropped_and_recorded"`
 	Repeated        int            `json:"answered_from_record"`
+	Duplicates      int            `json:"duplicates"`
 	LightingDiffers int            `json:"lighting_differs"`
 	Seconds         float64        `json:"seconds"`
 	P50             float64        `json:"p50_ms"`
@@ -79,6 +80,9 @@ func (s *Summary) Add(o camera.Outcome) {
 	}
 	if o.Answer != nil && o.Answer.Repeated {
 		s.Repeated++
+	}
+	if o.Answer != nil && o.Answer.Duplicate {
+		s.Duplicates++
 	}
 	if o.Dropped {
 		s.Dropped++
@@ -146,6 +150,7 @@ func (s *Summary) String() string {
 	}
 	addCount(s.FellBack, "decided by the camera's own fallback")
 	addCount(s.Repeated, "answered from the record")
+	addCount(s.Duplicates, "made no new part, because the same image and serial were recorded before")
 	addCount(s.Dropped-s.Gaps, "dropped")
 	addCount(s.Gaps, "dropped, recorded as gaps")
 	addCount(s.Unrecorded, "NOT RECORDED")

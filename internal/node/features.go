@@ -78,6 +78,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		Store:       n.store,
 		Images:      images,
 		Calibration: n.bindings.CalibrationOfResult,
+		WouldStop:   n.bindings.WouldStop,
 	})
 	n.onClose(func(context.Context) error {
 		trials.Close()

@@ -23,6 +23,7 @@ import (
 	"github.com/assay-vision/assay/internal/access/certs"
 	"github.com/assay-vision/assay/internal/addressfile"
 	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/datadir"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/capacity"
 	"github.com/assay-vision/assay/internal/line/plc"
@@ -93,6 +94,7 @@ type Node struct {
 	testSetKeeper testset.Keeper
 	liveFrames    replay.Tap
 	cutOff        cutOff
+	otherFiles    datadir.OtherFiles
 	memoryLimit   int64 // bytes
 
 	stations *arming.Stations
@@ -285,6 +287,7 @@ func (n *Node) openPipeline(context.Context) error {
 	cfg.Recorded = n.liveFrames.Recorded
 	n.capacity = n.newCapacityMeter()
 	cfg.Answered = n.capacity.Observe
+	cfg.IsDuplicate = n.store.TakeDuplicate
 	cfg.Challenges = n.store
 	cfg.InSetup = n.store.InSetup
 	cfg.Collects = n.testSetKeeper.Collects

@@ -191,6 +191,7 @@ func (c *Coordinator) complete(f *inFlightFrame, rec inspection.Result, repeated
 		Judgement: judgement,
 		Recorded:  recorded,
 		Repeated:  repeated,
+		Duplicate: c.cfg.IsDuplicate != nil && c.cfg.IsDuplicate(key),
 	}
 	c.finish(f)
 }

@@ -18,6 +18,8 @@ type Config struct {
 	Recorded func(job *inspection.Job, r inspection.Result, image *inspection.Buffer)
 	// Answered, if set, is called just before each answer is returned. It must not block, or keep the image.
 	Answered func(inspection.Job, inspection.Answer)
+	// IsDuplicate, if set, reports whether a frame that has just been committed is a duplicate. It must not block.
+	IsDuplicate func(inspection.FrameKey) bool
 	// Challenges provides the state of each station's challenges. It may be nil.
 	Challenges Challenges
 	// Collects, if set, reports whether a production frame's whole image must be kept for its recipe's collection. It is

@@ -154,3 +154,10 @@ func (t *Tx) copyCounts(r *resultRow) (bool, error) {
 	known, err := SelectValues[int64](query, r.Frame.Serial, k.Line, k.Station, r.Image.XXH128, r.n).All(t.ctx, t)
 	return len(known) == 0, err
 }
+
+// TakeDuplicate reports whether the commit that has just ended recorded a frame as a duplicate, and then forgets that
+// frame. It does not read the database, so it returns false for a frame that is only in the journal, or was relayed.
+func (s *Store) TakeDuplicate(key inspection.FrameKey) bool {
+	_, found := s.w.duplicates.take(key)
+	return found
+}

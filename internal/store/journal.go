@@ -190,6 +190,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 	j.writer.seenRevision = s.w.seenRevision
 	j.writer.modes = s.w.modes
 	j.writer.vetoes = s.w.vetoes
+	j.writer.duplicates = s.w.duplicates
 	j.writer.metrics = s.w.metrics
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	j.stop = stop

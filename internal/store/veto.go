@@ -5,39 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/interlock"
 )
-
-// maxCachedVetoes keeps vetoCache from growing forever. An entry is removed when its frame is answered, and frames
-// shipped from the journal never are.
-const maxCachedVetoes = 4096
-
-// vetoCache contains the vetoes of newly committed frames. A veto is a reason not to answer PASS. It is computed during
-// the commit, which saves a query when the camera is answered.
-type vetoCache struct {
-	mu      sync.Mutex
-	byFrame map[inspection.FrameKey]interlock.Veto
-}
-
-func (c *vetoCache) put(key inspection.FrameKey, v interlock.Veto) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.byFrame == nil || len(c.byFrame) >= maxCachedVetoes {
-		c.byFrame = map[inspection.FrameKey]interlock.Veto{}
-	}
-	c.byFrame[key] = v
-}
-
-func (c *vetoCache) take(key inspection.FrameKey) (interlock.Veto, bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	v, ok := c.byFrame[key]
-	delete(c.byFrame, key)
-	return v, ok
-}
 
 // Veto returns the reason, if any, why a recorded frame must not be answered with PASS. An example is an earlier defect
 // on the same part. A frame that belongs to no part is never vetoed.

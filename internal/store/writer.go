@@ -31,6 +31,7 @@ type writer struct {
 	challenges   *challengeCache
 	modes        *modeCache
 	vetoes       *vetoCache
+	duplicates   *frameCache[struct{}]
 	wall         func() time.Time
 	monotonic    *monotonicClock
 	deadlines    *deadlineFloor
@@ -72,6 +73,7 @@ func newWriter(db *sql.DB, cfg Config) *writer {
 		challenges:   newChallengeCache(),
 		modes:        newModeCache(),
 		vetoes:       &vetoCache{},
+		duplicates:   &frameCache[struct{}]{},
 		deadlines:    &deadlineFloor{},
 		lockQueue:    newLockQueue(),
 		stmts:        map[string]*sql.Stmt{},

@@ -97,6 +97,12 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
     await expectVerdict(page, 'PASS')
     await field(page, 'True size').fill('16')
     await expect(review.button('Use this size'), 'a file confirms no camera').toBeDisabled()
+    await field(page, 'Scale').fill('10')
+    await page.keyboard.press('Enter')
+    await expect(page.getByText('the calibration of L1/gauge/top is not used')).toBeVisible()
+    await review.screenshot('gauging-typed-scale')
+    await review.button('Use the calibration').click()
+    await expect(page.getByText('Files use the calibration of L1/gauge/top')).toBeVisible()
     await review.button('Discard edits').click()
 
     await card(page, 'Filmstrip')
@@ -201,7 +207,7 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
     const [{ id }] = await node.results('verdict=FAIL')
     await review.navigate(`results?id=${id}`)
     await expect(review.imagePane.getByTestId('edge')).toBeVisible()
-    await expect(review.imagePane.getByText(/^16\.2\d* mm$/)).toBeVisible()
+    await expect(review.imagePane.getByText(/^Diameter 16\.2\d* mm$/)).toBeVisible()
     await review.screenshot('gauging-review')
   })
 
@@ -233,6 +239,22 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
     await expect(page.getByText('the camera is confirmed')).toBeVisible()
     await take([await part(16)], 0, 'L2')
     expect(await node.results('line=L2&verdict=PASS')).toHaveLength(1)
+  })
+
+  await test.step('renaming a check of two cameras needs a known part', async () => {
+    await review.navigate('products/washer')
+    await page.getByText('Advanced settings').click()
+    await page.getByLabel('Name of the check').fill('outside')
+    await review.button('Save').click()
+    await expect(review.dialog).toContainText('Renames “rim” to “outside”')
+    await expect(review.dialog).toContainText('no part passes at L2/gauge/top until')
+    await review.screenshot('gauging-rename')
+    await review.dialog.getByLabel('Reason').fill('a better name')
+    await review.button('Save and release').click()
+    await expect(page.locator('.versions-objections')).toContainText(
+      'no part passes at L2/gauge/top until',
+    )
+    await auditConsole(review, 'gauging-objection', { quick: true })
   })
 
   await test.step('a check from a camera’s template needs a known part elsewhere', async () => {

@@ -85,6 +85,27 @@ test.describe('moving through the queue', () => {
     await expect(boardImages.last()).toHaveAttribute('src', new RegExp(current.id))
   })
 
+  test('slow thumbnails take two connections, and a loading image shows it', async ({
+    node,
+    page,
+    review,
+  }) => {
+    let answer!: () => void
+    const answered = new Promise<void>((resolve) => (answer = resolve))
+    await page.route(/\/(image|view)(\?|$)/, (route) => answered.then(() => route.continue()))
+    await review.open(node)
+    const pending = page.locator('img.thumbnail[aria-busy=true]')
+    await expect.poll(() => pending.count()).toBeGreaterThan(4)
+    await expect(review.imagePane.getByText('Loading')).toBeVisible()
+    await expect(page.locator('img[src*="/view?"]')).toHaveCount(2)
+
+    answer()
+    await review.expectImageDrawn()
+    await expect(review.imagePane.getByText('Loading')).toBeHidden()
+    await expect(review.queueItems.nth(3).locator('img')).not.toHaveJSProperty('naturalWidth', 0)
+    await expect(review.defects.first().locator('img')).toHaveAttribute('aria-busy', 'false')
+  })
+
   test('the next image is fetched before the key that shows it', async ({ node, page, review }) => {
     const fetched = new Set<string>()
     page.on('requestfinished', (request) => fetched.add(new URL(request.url()).pathname))

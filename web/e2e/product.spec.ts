@@ -104,7 +104,7 @@ test('a product gets a template and a taught tool, is tried after each edit, and
     await page.getByLabel('Name of the check').fill('bore')
     await unfold(page)
     await review.button(/^Teach it from/).click()
-    await expect(page.getByText('Still to teach: item')).toBeVisible()
+    await expect(page.getByText('Still to teach: bore')).toBeVisible()
     await expect(save).toBeDisabled()
 
     await review.button('Teach').click()
@@ -271,7 +271,7 @@ test('each kind of check passes the template at once, and shows why a bad part f
     await page.getByLabel('Tone curve').selectOption('linear')
     await expectVerdict(page, 'PASS')
     await reject({ colour: 'darkgray' })
-    await expect(bar(page, 'Result of colour')).toContainText('Not judged. The frame has no colour')
+    await expect(bar(page, 'Result of colour')).toContainText('Not judged. The image has no colour')
     await reject({ colour: 'firebrick' })
     await expect(marks(page, 'taught_colour')).toBeVisible()
     await review.screenshot('product-colour')
@@ -431,4 +431,40 @@ test('a viewer reads every tab, and is offered nothing that would be refused', a
   await expect(page.getByRole('button', { name: /Teach|Collect|Learn|^Add/ })).toHaveCount(0)
   await expect(page.getByRole('main').getByRole('alert')).toHaveCount(0)
   expect(refused).toEqual([])
+})
+
+test('the Back button leaves no dialog that blocks the page', async ({ node, page, review }) => {
+  const modals = page.locator('dialog:modal')
+  const goBackAndForward = async (open: number) => {
+    await expect(modals).toHaveCount(open)
+    await page.goBack()
+    await review.button('New station').click()
+    await review.button('Cancel').click()
+    await expect(modals).toHaveCount(0)
+    await page.goForward()
+    await expect(modals).toHaveCount(open)
+    await modals.last().getByRole('button', { name: 'Cancel' }).click()
+    await expect(modals).toHaveCount(open - 1)
+  }
+  await open(review, node, 'eva', 'products/cover')
+  await review.navigate('stations')
+  await expect(review.button('New station')).toBeVisible()
+  await review.navigate('products/cover')
+  await replaceTemplate(review, goodCovers(node)[0])
+
+  await test.step('a form', async () => {
+    await review.button('Save').click()
+    await goBackAndForward(1)
+  })
+  await test.step('a plain dialog', async () => {
+    await addCheck(review, /^Presence/, size, [176, 176, 304, 304])
+    await review.button(/^Teach it from/).click()
+    await review.button('Teach').click()
+    await goBackAndForward(1)
+  })
+  await test.step('a dialog within a dialog', async () => {
+    await review.button('Teach').click()
+    await review.dialog.getByRole('button', { name: 'From a camera' }).last().click()
+    await goBackAndForward(2)
+  })
 })

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { auditEditor, expectVerdict, marks, panel, tryFiles } from './support/editor.ts'
 import { expect, test } from './support/fixtures.ts'
-import { beginProduct, Journey } from './support/journey.ts'
+import { beginProduct, Journey, runFolder, saveAndRelease } from './support/journey.ts'
 
 test.use({
   operator: '',
@@ -57,7 +57,9 @@ test('a count asks what a tablet is, and shrinks to the part', async ({ node, pa
   await tryFiles(page, await blister('yellow.png', { last: '#f5eb50' }))
   await expect(marks(page, 'rejected')).toHaveText('Another colour')
 
-  await panel(page).getByRole('button', { name: 'Template', exact: true }).click()
+  await review.button('Add a check').click()
+  await review.screenshot('editor-add')
+  await review.button('Locate a part that moves or turns').click()
   await review.button(/^Parts of an exact shape/).click()
   await expect(panel(page)).toContainText('shrunk to the part')
   await tryFiles(page, await blister('moved.png', { shift: 30 }))
@@ -94,4 +96,36 @@ test('a GS1 code gives the serial that was freed', async ({ node, page, review }
   await expect(page.getByLabel('Regular expression')).toHaveValue('21(?P<serial>\\d{2})')
   await expect(page.getByLabel('Use the code as')).toHaveValue('serial')
   await expectVerdict(page, 'PASS')
+
+  await test.step('a folder takes the serial from the code', async () => {
+    await saveAndRelease(page)
+    await runFolder(page, [fileURLToPath(new URL(code, import.meta.url))])
+    expect(await node.results()).toMatchObject([
+      { frame: { serial: '77' }, effective: { verdict: 'VERDICT_PASS' } },
+    ])
+  })
+
+  await test.step('a folder that sends file names offers to stop that', async () => {
+    const confirm = async () => {
+      await review.dialog.getByLabel('Reason').fill('serials')
+      await review.dialog.getByLabel('Reason').press('Enter')
+      await expect(review.dialog).toBeHidden()
+    }
+    await review.navigate('stations/samples/carton')
+    const source = page.getByRole('combobox', { name: 'The serial comes from' })
+    await source.selectOption('The file’s name')
+    await confirm()
+    await review.button('Ignore the file names').scrollIntoViewIfNeeded()
+    await review.screenshot('folder-serial')
+    await review.button('Ignore the file names').click()
+    await confirm()
+    await expect(source).toHaveValue('true')
+  })
+
+  await test.step('a folder has no budget', async () => {
+    await review.navigate('line?line=samples')
+    const station = page.locator('.line-stations')
+    await expect(station).toContainText(/99.*\d m?s/)
+    await expect(station).not.toContainText('budget')
+  })
 })

@@ -43,7 +43,7 @@ test.describe('on a node with a product', () => {
     // Each image is sent once. The node may take a repeated one for a frozen camera.
     const boards = readBoards(node)
     const samples = boards.splice(0, 3)
-    await inspectBoards(node, samples)
+    await inspectBoards(node, samples, { budget: '5m' }) // files without a budget have no capacity
     await expect(card(page, 'Setup frames').locator('img')).toHaveCount(samples.length)
     expect(await node.results()).toEqual([])
     await expect(card(page, 'Capacity')).toContainText('Needs 30 images')
@@ -116,7 +116,9 @@ test.describe('at a station that a challenge part has stopped', () => {
       }
       await measure(product)
       await measure(board)
-      await expect(handshake.getByRole('row', { name: board.serial })).toContainText('NG')
+      await expect(handshake.getByRole('row', { name: board.serial })).toContainText(
+        /NG.*score \d\.\d\d, threshold 0\.\d\d.*This is a challenge part/,
+      )
       const stop = 'A check with challenge parts has stopped this station.'
       await expect(card(page, 'Checks with challenge parts')).toContainText(stop)
       await expect(page.getByRole('main').getByRole('button')).toHaveCount(0)

@@ -8,6 +8,8 @@ import count from '../src/console/products/editor/tools/count.tsx'
 import gauge from '../src/console/products/editor/tools/gauge.tsx'
 import { taughtPresence } from '../src/console/products/editor/tools/model.tsx'
 import { parse, removeValue, setValue, valueAt } from '../src/console/products/editor/yamlEdit.ts'
+import { words } from '../src/console/versions/i18n/words.en.ts'
+import { describeChanges } from '../src/console/versions/words.ts'
 
 const taught = `# The recipe of a taught product.
 name: lid
@@ -183,7 +185,44 @@ test('values for the PLC follow their regions, and keep their positions', () => 
   let yaml = 'name: tray\nregions:\n  - {name: bore}\n  - {name: bore-2}\n'
   yaml = recipes.setPlcValue(yaml, 0, { region: 'bore', value: 'diameter' })
   yaml = recipes.setPlcValue(yaml, 1, { region: 'bore-2-r1c2', value: 'count' })
-  yaml = recipes.renameRegion(removeFirst(yaml), ['regions', 0], 'pocket')
+  yaml = recipes.renameCheck(removeFirst(yaml), ['regions', 0], 'pocket')
   expect(sent(yaml)).toEqual(['none', { region: 'pocket-r1c2', value: 'count' }])
   expect(sent(removeFirst(yaml))).toBeUndefined()
+})
+
+const checks = `name: lid
+regions:
+  - {name: dimension, tool: dimension, box: [0, 0, 9, 9]}
+  - {name: left, tool: surface, box: [0, 0, 20, 20], repeat: {columns: 2, overlap_px: 4}}
+  - {name: right, tool: surface, box: [20, 0, 40, 20]}
+tools:
+  dimension: {gauge: {nominal: 5}}
+  surface: {model: lid}
+challenge:
+  parts:
+    BIG: {verdict: FAIL, region: dimension}
+    1234: {verdict: FAIL, region: dimension}
+`
+const renamed = (index: number, to: string) => recipes.renameCheck(checks, ['regions', index], to)
+
+test('a check has one name, unless regions share its tool', () => {
+  expect(renamed(0, 'bore')).toBe(checks.replaceAll('dimension', 'bore'))
+  expect(renamed(2, 'bore')).toBe(checks.replace('right', 'bore'))
+  expect(renamed(0, 'surface')).toContain('{name: surface, tool: surface-2,')
+})
+
+test('only a divided region must be taught again under a new name', () => {
+  const crops = (yaml: string) => recipes.cropsOf({ yaml, templates: [] }).lid
+  expect(crops(renamed(1, 'top'))).not.toBe(crops(checks))
+  expect(crops(renamed(2, 'top'))).toBe(crops(checks))
+})
+
+test('a renamed check is neither removed nor added', () => {
+  const changes = (yaml: string) =>
+    describeChanges({ yaml: checks, templates: [] }, { yaml, templates: [] }, words)
+      .map((it) => it.text)
+      .join('\n')
+  const edited = renamed(0, 'bore').replace('nominal: 5', 'nominal: 6')
+  expect(changes(edited)).toMatch(/^Renames “dimension” to “bore”.*\nbore: nominal.* 5 → 6/s)
+  expect(changes(edited.replace('gauge', 'count'))).toMatch(/^Removes.*\nAdds/)
 })

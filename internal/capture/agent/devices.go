@@ -92,6 +92,9 @@ func (a *Agent) newSource(c *assayv1.NewCamera) (*yaml.Node, error) {
 		if c.GetPaced() {
 			set(source, "paced", plain("true"))
 		}
+		if c.GetNoSerial() {
+			set(source, "no_serial", plain("true"))
+		}
 	case "rtsp":
 		u, err := url.Parse(c.GetDevice())
 		switch {

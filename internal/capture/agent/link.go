@@ -281,6 +281,9 @@ func (l *link) announcement() *assayv1.Agent {
 			Frames:          s.Whole,
 			Lost:            s.Lost,
 		}
+		if w := r.cam.Watch; w != nil && w.CSV == "" {
+			c.SerialFromName = new(!w.NoSerial)
+		}
 		for _, v := range s.Recent {
 			c.Recent = append(c.Recent, proto.FromVerdict(v.Verdict))
 		}

@@ -115,6 +115,7 @@ func TestConsoleAddsChangesAndRemovesACameraWithoutAFile(t *testing.T) {
 
 	session := s.camera("top").Session
 	expect(change(&assayv1.CameraChange{Gain: new(25.0)}), "use 0 to 24 dB")
+	expect(change(&assayv1.CameraChange{NoSerial: new(true)}), "not a watched folder")
 	if s.camera("top").Session != session {
 		t.Error("a value out of range restarted the camera")
 	}
@@ -137,6 +138,9 @@ func TestConsoleAddsChangesAndRemovesACameraWithoutAFile(t *testing.T) {
 
 	expect(&assayv1.AgentCommand{Action: &assayv1.AgentCommand_Remove{Remove: true}}, "", "cameras: {}")
 	expect(getSettings, "not found")
+
+	expect(add(&assayv1.NewCamera{Kind: "watch", Device: "new", NoSerial: true}), "", "no_serial: true")
+	expect(change(&assayv1.CameraChange{NoSerial: new(false)}), "", "no_serial: false")
 }
 
 func TestConsoleLeavesAHandEditAndAReadOnlyFileAlone(t *testing.T) {

@@ -88,11 +88,29 @@ func (g *GenICam) trigger() string {
 // changeCamera writes new settings to the configuration file. It validates them first, so that a mistake does not
 // restart the camera.
 func (a *Agent) changeCamera(r *runner, change *assayv1.CameraChange, reply *assayv1.AgentReply) error {
+	if change.NoSerial != nil {
+		if r.cam.Watch == nil {
+			return fmt.Errorf("%w: the camera is not a watched folder: leave no_serial out", inspection.ErrInvalid)
+		}
+		return a.edit(r.cam.Name, reply, withNoSerial(r.cam, change.GetNoSerial()))
+	}
 	c, err := r.controls()
 	if err != nil {
 		return err
 	}
 	return a.edit(r.cam.Name, reply, withSettings(r.cam, c, change))
+}
+
+// withNoSerial returns a function that sets the key no_serial in a watched folder's YAML entry.
+func withNoSerial(cam Camera, noSerial bool) func(cameras *yaml.Node) error {
+	return func(cameras *yaml.Node) error {
+		source := valueOf(valueOf(cameras, cam.Name), "watch")
+		if source == nil || isShared(source) {
+			return errShared
+		}
+		set(source, "no_serial", plain(strconv.FormatBool(noSerial)))
+		return nil
+	}
 }
 
 // withSettings returns a function that writes the changed settings into a GenICam camera's YAML entry.

@@ -242,7 +242,7 @@ func (v *Video) open(c Camera, _ *slog.Logger) (*input, error) {
 	case v.Rate > 0:
 		err = in.replace(camera.NewPaced(src, v.Rate))
 	case c.Budget == 0:
-		err = in.label(camera.Labels{Budget: time.Hour}) // no real part is waiting, so allow plenty of time
+		err = in.label(camera.Labels{Budget: inspection.UnlimitedBudget})
 	}
 	return in, err
 }
@@ -322,7 +322,7 @@ func (w *Watch) open(c Camera, log *slog.Logger) (*input, error) {
 	}
 	in := &input{Source: src, stats: src.LiveStats}
 	if w.Paced && c.Budget == 0 {
-		err = in.label(camera.Labels{Budget: time.Hour}) // no real part is waiting, so allow plenty of time
+		err = in.label(camera.Labels{Budget: inspection.UnlimitedBudget})
 	}
 	return in, err
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/usage"
@@ -158,7 +159,7 @@ func runBench(
 	duration time.Duration,
 ) error {
 	if rate == 0 && cam.Budget == 0 {
-		cam.Budget = cli.MaxBudget
+		cam.Budget = inspection.UnlimitedBudget
 	}
 	sum := cli.NewSummary()
 	var devices deviceTally

@@ -224,7 +224,7 @@ func measureCapacity(
 	o loadgen.Options,
 ) (rate float64, warning string, err error) {
 	// Frames queue up at full load, so give them the longest possible time limit.
-	o.Budget = cli.MaxBudget
+	o.Budget = inspection.UnlimitedBudget
 	// Let the node finish all queued frames before the next measurement starts.
 	o.DrainTimeout = 2 * time.Minute
 	if _, err := c.RunClosedLoop(ctx, duration/4, o); err != nil { // warm-up

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/agent"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/usage"
@@ -32,7 +33,7 @@ func (c *command) checkCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if wait <= 0 || wait > cli.MaxBudget {
+			if wait <= 0 || wait > inspection.UnlimitedBudget {
 				return fmt.Errorf("%w: --wait is %v: give a positive time of up to 1h", usage.Err, wait)
 			}
 			for _, name := range names {

@@ -168,8 +168,9 @@ func printStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
 			fmt.Fprintf(w, "data\t%s: no figures now, see below\n", st.GetDirectory())
 			return
 		}
+		used := max(st.GetTotalBytes(), st.GetUsedBytes()) // An older node states no total.
 		fmt.Fprintf(w, "data\t%s: %s used, %s free\n",
-			st.GetDirectory(), humanize.IBytes(st.GetUsedBytes()), humanize.IBytes(st.GetFreeBytes()))
+			st.GetDirectory(), humanize.IBytes(used), humanize.IBytes(st.GetFreeBytes()))
 		fmt.Fprintf(w, "results\t%d\n", st.GetResults())
 		fmt.Fprintf(w, "images\t%s of %s; %s\n", humanize.IBytes(st.GetImageBytes()),
 			humanize.IBytes(st.GetImageBudgetBytes()), cli.FormatCounts(st.GetImages()))

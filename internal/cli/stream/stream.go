@@ -12,6 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/usage"
@@ -33,7 +34,7 @@ func Command(a *cli.App) *cobra.Command {
 			"  assay stream --recipe my-product --json my-images/ | jq -r .detail",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !src.Live() && src.Rate == 0 {
-				src.Labels.Budget = cli.MaxBudget
+				src.Labels.Budget = inspection.UnlimitedBudget
 			}
 			source, err := src.Open(args, cam.Log(slog.LevelWarn))
 			if err != nil {
@@ -228,11 +229,15 @@ func printOutcome(a *cli.App, rows *cli.Grid, acquisition camera.Acquisition, o 
 	if serial == "" && o.Err != nil {
 		serial = acquisition.Name
 	}
+	summary := cli.VerdictSummary(cli.JudgedByModel(o), called, string(o.Reason), cli.OutcomeDetail(o))
+	if o.Answer != nil && o.Answer.Duplicate {
+		summary = "(duplicate) " + summary
+	}
 	return rows.PrintRow(
 		cli.OrDash(serial),
 		o.Verdict.String(),
 		cli.FormatMillis(o.Latency),
-		cli.VerdictSummary(cli.JudgedByModel(o), called, string(o.Reason), cli.OutcomeDetail(o)),
+		summary,
 	)
 }
 
@@ -253,6 +258,7 @@ func printOutcomeJSON(a *cli.App, acquisition camera.Acquisition, o camera.Outco
 	}
 	if o.Answer != nil {
 		line["result_id"] = o.Answer.ID
+		line["duplicate"] = o.Answer.Duplicate
 		line["defects"] = o.Answer.Judgement.Called()
 		line["effective"] = o.Answer.Effective.Verdict
 	}

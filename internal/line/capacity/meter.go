@@ -133,10 +133,12 @@ func (m *Meter) Observe(job inspection.Job, a inspection.Answer) {
 }
 
 // frameOf extracts a frame's timings from its answer. The result `counts` is false if the frame says nothing about the
-// node's speed. Examples are an unusable image, and a frame that arrived after its deadline.
+// node's speed. Examples are an unusable image, a frame that arrived after its deadline, and a stored image, which has
+// no deadline to meet.
 func frameOf(job *inspection.Job, a *inspection.Answer, now time.Time) (_ frame, counts bool) {
 	budget := job.Deadline.Sub(job.Received)
-	if a.Repeated || job.Recipe == nil || job.Deadline.IsZero() || budget < time.Microsecond {
+	hasDeadline := !job.Deadline.IsZero() && !inspection.IsUnlimited(budget)
+	if a.Repeated || job.Recipe == nil || !hasDeadline || budget < time.Microsecond {
 		return frame{}, false
 	}
 	j := &a.Judgement

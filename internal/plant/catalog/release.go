@@ -425,7 +425,7 @@ func (c *Catalog) commit(
 		return nil, nil
 	}
 	for _, gap := range result.Unchecked {
-		c.log.Warn("a change is not checked on all confirmed defects", "draft", r.draft.ID, "reason", gap)
+		c.log.Warn("a change is not checked on all confirmed defects", "draft", r.draft.ID, "reason", gap.Text)
 	}
 	for i := range changes {
 		changes[i].Draft = r.draft.ID

@@ -54,7 +54,7 @@ func (g *fakeGate) Check(
 			Remedy:     "ask",
 		}
 	}
-	return draft.GateResult{Objections: []draft.Objection{{Text: "no"}}}, ctx.Err()
+	return draft.GateResult{Objections: []draft.Objection{{Problem: inspection.Problem{Text: "no"}}}}, ctx.Err()
 }
 
 func (g *fakeGate) DryRun(context.Context, draft.Draft, []draft.Effect) (draft.GateResult, error) {

@@ -138,7 +138,7 @@ type Effect struct {
 	Replaces, Drops []string
 	// Risks lists unsafe settings that block the draft's release; see inspection.Recipe.Risks. It is set only when a
 	// draft is being checked for release.
-	Risks []string
+	Risks []inspection.Problem
 	// Edited is true if the draft changes the recipe itself, other than by a rollback. The field is set only when the
 	// draft is checked for release.
 	Edited bool
@@ -180,9 +180,11 @@ const (
 
 // Objection is one reason why a draft may not become active.
 type Objection struct {
+	// Problem explains the objection. Its Text may contain the serial numbers of parts.
+	inspection.Problem
+
 	Recipe string
 	Cause  ObjectionCause
-	Text   string // Text explains the objection. It may contain the serial numbers of parts.
 	// ByRule is true if the draft violates a recipe's ReleaseRule. Only an admin can override such an objection.
 	ByRule bool
 	Count  int // the number of images concerned
@@ -198,7 +200,7 @@ type GateResult struct {
 	Reports    []string // Reports lists the IDs of the replays on which the result is based.
 	// Unchecked describes, for each recipe, the confirmed defects that could not be tested because their images are no
 	// longer stored.
-	Unchecked []string
+	Unchecked []inspection.Problem
 	// Pending lists the sets of test images on which the draft has not been tested yet. Only a dry run sets it.
 	Pending []string
 	Remedy  string // the command to run next; empty if there are no objections
@@ -215,7 +217,7 @@ func (r GateResult) AuditDetail() string {
 		parts = append(parts, "overridden: "+objection.Text)
 	}
 	for _, gap := range r.Unchecked {
-		parts = append(parts, "not checked: "+gap)
+		parts = append(parts, "not checked: "+gap.Text)
 	}
 	return strings.Join(parts, "; ")
 }

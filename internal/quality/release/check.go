@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -33,7 +34,7 @@ type check struct {
 	objections []objection
 	reports    []string // reports lists the IDs of the test reports that this check has used.
 	// unchecked describes the confirmed defects that could not be tested because their images are gone.
-	unchecked []string
+	unchecked []inspection.Problem
 	pending   []string // pending lists the test sets that a dry run skipped because they have no up-to-date report.
 	stopping  []string // stopping names the edited recipes with which some camera could no longer pass any part.
 	lost      int
@@ -57,12 +58,16 @@ type evidence struct {
 }
 
 // object records a reason to block the draft, and returns the new entry.
-func (c *check) object(k kind, cause draft.ObjectionCause, e evidence, format string, args ...any) *objection {
-	o := objection{kind: k, summary: c.about(format, args...)}
+func (c *check) object(k kind, cause draft.ObjectionCause, e evidence, p inspection.Problem) *objection {
+	p = c.about(p)
+	if e.count > 0 {
+		p = p.With("count", e.count).With("test_set", e.report.TestSet)
+	}
+	o := objection{kind: k, summary: p.Text}
 	o.Objection = draft.Objection{
 		Recipe:  c.request.Recipe(),
 		Cause:   cause,
-		Text:    o.summary,
+		Problem: p,
 		ByRule:  k != passesDefects,
 		Count:   e.count,
 		Report:  e.report.ID,
@@ -72,8 +77,9 @@ func (c *check) object(k kind, cause draft.ObjectionCause, e evidence, format st
 	return &c.objections[len(c.objections)-1]
 }
 
-func (c *check) about(format string, args ...any) string {
-	return fmt.Sprintf("recipe %s ", c.request.Recipe()) + fmt.Sprintf(format, args...)
+// about makes the recipe that is being checked the subject of p.
+func (c *check) about(p inspection.Problem) inspection.Problem {
+	return p.Prefixed("recipe "+c.request.Recipe()+" ").With("recipe", c.request.Recipe())
 }
 
 func (c *check) run(ctx context.Context, effects []draft.Effect) error {
@@ -104,15 +110,18 @@ func (c *check) effect(ctx context.Context, e draft.Effect) (err error) {
 		if e.Rule != nil {
 			k = failsRule
 		}
-		c.object(k, draft.ObjectionDropsTestSets, evidence{},
-			"would no longer replace %s, and so lose the inherited test sets", strings.Join(e.Drops, ", "))
+		p := inspection.Problemf("GATE_DROPS_TEST_SETS",
+			"would no longer replace %s, and so lose the inherited test sets", strings.Join(e.Drops, ", ")).
+			With("recipes", strings.Join(e.Drops, ", "))
+		c.object(k, draft.ObjectionDropsTestSets, evidence{}, p)
 	}
 	for _, risk := range e.Risks {
-		c.object(passesDefects, draft.ObjectionUnsafeTool, evidence{}, "has the unsafe %s", risk)
+		c.object(passesDefects, draft.ObjectionUnsafeTool, evidence{}, risk.Prefixed("has the unsafe "))
 	}
 	if e.Rule != nil && c.release.Unattended {
-		c.object(needsReport, draft.ObjectionNoReport, evidence{},
+		p := inspection.Problemf("GATE_NEEDS_PERSON",
 			"has a release rule, so a person must release the change")
+		c.object(needsReport, draft.ObjectionNoReport, evidence{}, p)
 		return nil
 	}
 	c.done = nil
@@ -137,8 +146,9 @@ func (c *check) effect(ctx context.Context, e draft.Effect) (err error) {
 			return err
 		}
 		if len(sets) == 0 {
-			c.object(needsReport, draft.ObjectionNoReport, evidence{},
+			p := inspection.Problemf("GATE_NO_REPORT",
 				"has the rule %s, and the change has no report on a test set", e.Rule)
+			c.object(needsReport, draft.ObjectionNoReport, evidence{}, p)
 			// The draft is now blocked, so skip the remaining checks. A forced release still runs them, to record which
 			// defects the draft would miss.
 			if !c.release.Override {
@@ -157,9 +167,12 @@ func (c *check) stoppedCameras(ctx context.Context, e draft.Effect) error {
 	cameras, err := c.wouldStop(ctx, e)
 	if len(cameras) > 0 {
 		c.stopping = append(c.stopping, e.Draft.Recipe.Name)
-		c.object(passesDefects, draft.ObjectionUnsafeTool, evidence{},
+		p := inspection.Problemf("GATE_NEEDS_KNOWN_PART",
 			"would pass no part at %s until a known part confirms its new scale, calibration, camera settings, "+
-				"colour or grey levels there, so have such a part ready", strings.Join(cameras, ", "))
+				"colour or grey levels there, so have such a part ready", strings.Join(cameras, ", ")).
+			With("cameras", strings.Join(cameras, ", ")).
+			With("station", path.Dir(cameras[0]))
+		c.object(passesDefects, draft.ObjectionUnsafeTool, evidence{}, p)
 	}
 	return err
 }
@@ -167,13 +180,18 @@ func (c *check) stoppedCameras(ctx context.Context, e draft.Effect) error {
 // approver enforces that a second person approves the change. The author and the caller must be different users, and
 // both must be authenticated. A self-declared name is not enough.
 func (c *check) approver(ctx context.Context) {
+	const needsAnother = "needs another approver than the draft's author, %s"
 	switch name, ok := access.Caller(ctx).Identity(); {
 	case !ok:
-		c.object(needsApprover, draft.ObjectionNoIdentity, evidence{},
+		p := inspection.Problemf("GATE_NO_IDENTITY",
 			"needs two persons with a key or an account, and you have used none")
-	case !c.draft.Authenticated || strings.EqualFold(name, c.draft.Author):
-		c.object(needsApprover, draft.ObjectionNoSecondPerson, evidence{},
-			"needs another approver than the draft's author, %s", c.draft.Author)
+		c.object(needsApprover, draft.ObjectionNoIdentity, evidence{}, p)
+	case !c.draft.Authenticated:
+		p := inspection.Problemf("GATE_NO_AUTHOR", needsAnother, c.draft.Author)
+		c.object(needsApprover, draft.ObjectionNoSecondPerson, evidence{}, p)
+	case strings.EqualFold(name, c.draft.Author):
+		p := inspection.Problemf("GATE_IS_AUTHOR", needsAnother, c.draft.Author).With("author", c.draft.Author)
+		c.object(needsApprover, draft.ObjectionNoSecondPerson, evidence{}, p)
 	}
 }
 
@@ -258,21 +276,24 @@ func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []t
 			if unproven > 0 {
 				note = fmt.Sprintf(" (%d of them have no image that it can judge)", unproven)
 			}
-			c.object(failsRule, draft.ObjectionEscapes, evidence{r, missed},
+			p := inspection.Problemf("GATE_ESCAPES",
 				"allows %d escapes, and report %s has %d among the %d defects of test set %s%s",
 				rule.MaxEscapes, r.ID, missed, set.Defective(), set.Name, note)
+			c.object(failsRule, draft.ObjectionEscapes, evidence{r, missed}, p)
 		}
 		// Count false calls only on images that the model was not trained on. Even a poor model passes its own training
 		// images.
 		calls := r.Report.Unseen.Draft.FalseCalls
 		if calls.Of > 0 && float64(calls.Count)/float64(calls.Of) > rule.MaxFalseCalls+1e-12 {
-			c.object(failsRule, draft.ObjectionFalseCalls, evidence{r, calls.Count},
+			p := inspection.Problemf("GATE_FALSE_CALLS",
 				"allows %.4g%% false calls, and report %s has %d among the %d good images of test set %s",
 				100*rule.MaxFalseCalls, r.ID, calls.Count, calls.Of, set.Name)
+			c.object(failsRule, draft.ObjectionFalseCalls, evidence{r, calls.Count}, p)
 		}
 		if r.Report.Unjudged > 0 {
-			c.object(failsRule, draft.ObjectionNotJudged, evidence{r, r.Report.Unjudged},
+			p := inspection.Problemf("GATE_NOT_JUDGED",
 				"needs a complete report, and %s could not judge %d images", r.ID, r.Report.Unjudged)
+			c.object(failsRule, draft.ObjectionNotJudged, evidence{r, r.Report.Unjudged}, p)
 		}
 		defective += all.Defective - all.Draft.Refused
 		good += calls.Of
@@ -287,12 +308,14 @@ func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []t
 // is required. If the rule limits false calls, a good image is required too.
 func (c *check) requireImages(rule *inspection.ReleaseRule, defective, good int) {
 	if defective == 0 {
-		c.object(failsRule, draft.ObjectionNoDefects, evidence{},
+		p := inspection.Problemf("GATE_NO_DEFECTS",
 			"needs a report with defects, and no replayed test set has one")
+		c.object(failsRule, draft.ObjectionNoDefects, evidence{}, p)
 	}
 	if good == 0 && rule.MaxFalseCalls < 1 {
-		c.object(failsRule, draft.ObjectionNoGoodImages, evidence{},
+		p := inspection.Problemf("GATE_NO_GOOD_IMAGES",
 			"limits false calls, and no replayed test set has a good image that is new to the model")
+		c.object(failsRule, draft.ObjectionNoGoodImages, evidence{}, p)
 	}
 }
 
@@ -351,8 +374,9 @@ func (c *check) report(
 		req.Only = only
 		r, err = c.replays.Run(ctx, req)
 		if errors.Is(err, inspection.ErrRefused) {
-			c.object(k, draft.ObjectionNotJudged, evidence{report: r},
+			p := inspection.Problemf("GATE_REPLAY_FAILED",
 				"could not be checked: replay %s %s: %s", r.ID, r.State, r.Detail)
+			c.object(k, draft.ObjectionNotJudged, evidence{report: r}, p)
 			return replay.Replay{}, nil
 		}
 		if err != nil {
@@ -374,8 +398,11 @@ func (c *check) requireSpeed(r replay.Replay) {
 	active := r.Report.BaselineLatency.P50
 	busy := active > c.budget && float64(proposed) <= maxSlowdown*float64(active)
 	if proposed > c.budget && !busy {
-		c.object(tooSlow, draft.ObjectionTooSlow, evidence{r, r.Report.DraftLatency.Images},
+		p := inspection.Problemf("GATE_TOO_SLOW",
 			"has a budget of %v, and its median time in report %s is %v",
-			c.budget, r.ID, proposed.Round(100*time.Microsecond))
+			c.budget, r.ID, proposed.Round(100*time.Microsecond)).
+			With("budget_ms", c.budget.Milliseconds()).
+			With("median_ms", (proposed + time.Millisecond - 1).Milliseconds())
+		c.object(tooSlow, draft.ObjectionTooSlow, evidence{r, r.Report.DraftLatency.Images}, p)
 	}
 }

@@ -122,26 +122,34 @@ func (c *check) confirmedDefects(
 		}
 	}
 	c.lost += len(l.passed) + len(l.dropped)
-	object := func(k kind, cause draft.ObjectionCause, verb string, names []string, note string) {
-		const format = "%s %s%s, see 'assay replay show %s'"
+	// The text of p is the verb of the sentence, and the defects are its object.
+	object := func(k kind, cause draft.ObjectionCause, p inspection.Problem, names []string, note string) {
 		if len(names) > 0 {
-			o := c.object(k, cause, evidence{r, len(names)}, format, verb, countDefects(len(names)), note, r.ID)
-			o.Text = c.about(format, verb, nameDefects(names), note, r.ID)
+			end := fmt.Sprintf("%s, see 'assay replay show %s'", note, r.ID)
+			o := c.object(k, cause, evidence{r, len(names)}, p)
+			o.summary += " " + countDefects(len(names)) + end
+			o.Text += " " + nameDefects(names) + end
 		}
 	}
+	passes := inspection.Problemf("GATE_PASSES_DEFECTS", "would pass")
 	if rule != nil && len(l.passed) > rule.MaxEscapes {
-		verb := fmt.Sprintf("allows %d escapes, and would pass", rule.MaxEscapes)
-		object(failsRule, draft.ObjectionPassesDefects, verb, l.passed, "")
+		passes = passes.Prefixed(fmt.Sprintf("allows %d escapes, and ", rule.MaxEscapes))
+		object(failsRule, draft.ObjectionPassesDefects, passes, l.passed, "")
 	} else {
-		object(passesDefects, draft.ObjectionPassesDefects, "would pass", l.passed, "")
+		object(passesDefects, draft.ObjectionPassesDefects, passes, l.passed, "")
 	}
-	object(passesDefects, draft.ObjectionCallsElsewhere, "would pass", l.dropped,
+	drops := inspection.Problemf("GATE_CALLS_ELSEWHERE", "would pass")
+	object(passesDefects, draft.ObjectionCallsElsewhere, drops, l.dropped,
 		" on a part without the image's other defects")
-	object(passesDefects, draft.ObjectionRefusesImages, "would no longer find", l.refused,
-		", because it refuses the image")
-	object(passesDefects, draft.ObjectionNotJudged, "could not judge", l.unjudged, "")
+	refused := inspection.Problemf("GATE_REFUSES_IMAGES", "would no longer find")
+	object(passesDefects, draft.ObjectionRefusesImages, refused, l.refused, ", because it refuses the image")
+	unjudged := inspection.Problemf("GATE_NOT_JUDGED", "could not judge")
+	object(passesDefects, draft.ObjectionNotJudged, unjudged, l.unjudged, "")
 	if len(l.missing) > 0 {
-		c.unchecked = append(c.unchecked, c.about("has no image of %s", nameDefects(l.missing)))
+		gone := inspection.Problemf("GATE_IMAGES_GONE", "has no image of %s", nameDefects(l.missing)).
+			With("count", len(l.missing)).
+			With("parts", firstNames(l.missing))
+		c.unchecked = append(c.unchecked, c.about(gone))
 	}
 	return nil
 }
@@ -155,9 +163,12 @@ func countDefects(n int) string {
 
 // nameDefects returns a text such as "2 confirmed defects (S-1, S-2)".
 func nameDefects(names []string) string {
-	count := countDefects(len(names))
+	return fmt.Sprintf("%s (%s)", countDefects(len(names)), firstNames(names))
+}
+
+func firstNames(names []string) string {
 	if len(names) > maxNamed {
 		names = append(names[:maxNamed:maxNamed], "...")
 	}
-	return fmt.Sprintf("%s (%s)", count, strings.Join(names, ", "))
+	return strings.Join(names, ", ")
 }

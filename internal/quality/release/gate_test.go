@@ -342,6 +342,11 @@ func TestDryRunAnswersAsTheGateDoes(t *testing.T) {
 		var causes []any
 		for _, o := range a.Objections {
 			causes = append(causes, o.Cause, o.Count)
+			code := "GATE_" + strings.ToUpper(strings.Replace(string(o.Cause), "no_second_person", "is_author", 1))
+			hasCount := o.Count == 0 || o.Params["count"] == fmt.Sprint(o.Count) && o.Params["test_set"] == o.TestSet
+			if string(o.Code) != code || o.Params["recipe"] != "cups" || !hasCount {
+				t.Errorf("%s: got %s with %v, want %s with its recipe and figures", name, o.Code, o.Params, code)
+			}
 		}
 		if got := fmt.Sprint(causes, a.Pending); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)

@@ -51,9 +51,12 @@ func (c *check) unsettableCameras(e draft.Effect) {
 		}
 	}
 	if len(names) > 0 {
-		c.object(passesDefects, draft.ObjectionCameraNotSettable, evidence{},
+		cameras := strings.Join(slices.Compact(names), ", ")
+		p := inspection.Problemf("GATE_CAMERA_NOT_SETTABLE",
 			"states camera settings, so no part would pass at these cameras, which cannot be set: %s",
-			strings.Join(slices.Compact(names), ", "))
+			cameras).
+			With("cameras", cameras)
+		c.object(passesDefects, draft.ObjectionCameraNotSettable, evidence{}, p)
 	}
 }
 
@@ -72,9 +75,10 @@ func (c *check) untriedSettings(ctx context.Context, e draft.Effect) error {
 		if view != "" {
 			camera = "the camera of view " + view
 		}
-		o := c.object(needsTrial, draft.ObjectionUntriedSettings, evidence{},
+		p := inspection.Problemf("GATE_UNTRIED_SETTINGS",
 			"changes %s to %s, and no image that was taken with these settings has passed a trial",
 			camera, e.Draft.Recipe.SettingsFor(view).Describe())
+		o := c.object(needsTrial, draft.ObjectionUntriedSettings, evidence{}, p)
 		o.ByRule = e.Rule != nil
 	}
 	return nil

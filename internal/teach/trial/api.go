@@ -63,6 +63,9 @@ func (s handlers) check(
 	return api.AbortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (*assayv1.CheckRecipeResponse, error) {
 		faults, missing, err := s.trials.Check(ctx, edited)
 		resp := &assayv1.CheckRecipeResponse{MissingModels: missing}
+		if m.GetCheckCameras() && err == nil && len(faults)+len(missing) == 0 {
+			resp.StoppedCameras, err = s.trials.StoppedCameras(ctx, edited)
+		}
 		for _, f := range faults {
 			resp.Problems = append(resp.Problems, &assayv1.RecipeProblem{
 				Line:    int32(f.Line),

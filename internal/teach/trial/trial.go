@@ -44,6 +44,8 @@ type Deps struct {
 	// Calibration returns the number of the camera calibration to use when the stored frame f is inspected again with
 	// recipe r. See Frame.Calibration.
 	Calibration func(r *inspection.Recipe, f *inspection.Frame, received time.Time) int
+	// WouldStop returns the cameras that would need a known part if recipe r became active.
+	WouldStop func(ctx context.Context, r *inspection.Recipe) ([]string, error)
 }
 
 // Service lets the recipe editor test unsaved recipes. It is safe for concurrent use.
@@ -116,6 +118,15 @@ func (s *Service) Check(ctx context.Context, edited draft.Request) (recipe.Error
 		return recipe.Errors{{Problem: err.Error()}}, nil, nil
 	}
 	return nil, missing, err
+}
+
+// StoppedCameras returns the cameras that would pass no part with the edited recipe until a known part confirms them.
+func (s *Service) StoppedCameras(ctx context.Context, edited draft.Request) ([]string, error) {
+	resolved, _, err := s.deps.Catalog.Unsaved(ctx, edited)
+	if err != nil {
+		return nil, err
+	}
+	return s.deps.WouldStop(ctx, resolved.Recipe)
 }
 
 // Try inspects one image as production would, but at low priority and with no deadline. An unusable image gets the

@@ -73,6 +73,27 @@ func TestStreamReportsEveryFileOfAFolder(t *testing.T) {
 	}
 }
 
+func TestStreamNamesDuplicates(t *testing.T) {
+	t.Parallel()
+	n := testutil.SharedDemoNode(t)
+	dir := boardFolder(t, 3)
+	flags := []string{
+		"stream", "-r", "demo-board", "--line", n.Line, "--view", "top",
+		"--reference", testutil.RenderBoard(t, n.Series, 0).Reference,
+	}
+	n.Assay(append(flags, filepath.Join(dir, "B-1.jpg"))...)
+	out, _, _ := n.Assay(append(flags, dir)...)
+	testutil.WantText(t, out, "3 frames", "; 1 made no new part")
+	for row := range strings.Lines(out) {
+		if strings.Contains(row, "(duplicate)") != strings.HasPrefix(row, "B-1") {
+			t.Errorf("only B-1 is a duplicate, but a row reads %q", row)
+		}
+	}
+	if capacity, _, _ := n.Assay("status"); strings.Contains(capacity, "CAPACITY of "+n.Line+"/") {
+		t.Errorf("files have no budget, but the status estimates a capacity:\n%s", capacity)
+	}
+}
+
 // Without a recipe, the commands must fail before sending anything. Otherwise the database would permanently contain
 // frames that were never inspected.
 func TestStreamWithoutARecipeWritesNothing(t *testing.T) {

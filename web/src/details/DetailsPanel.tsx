@@ -1,7 +1,8 @@
-import { Link } from 'lucide-react'
+import { FileText, Link } from 'lucide-react'
 import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
 import { formatDateTime, formatDuration, regionLabel, type Texts } from '../i18n/index.ts'
+import { isRealBudget } from '../state/budget.ts'
 import {
   activeDispositions,
   foundByContainment,
@@ -15,19 +16,22 @@ import { kindOf } from '../state/kind.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
 import { EngineerDetails } from '../ui/EngineerDetails.tsx'
 import { locatedPose } from '../viewer/pose.ts'
-import type { ClassRule, ModelRef, Result, WrongCount } from '../wire.gen.ts'
+import type { ClassRule, ModelRef, Result } from '../wire.gen.ts'
 import { Comparisons } from './Comparisons.tsx'
 import { DispositionList } from './DispositionList.tsx'
-import { explainVerdict } from './explanation.ts'
+import { causeOf, explainClean, explainVerdict } from './explanation.ts'
 import { withoutLightingNote } from './lighting.ts'
 import { LightingWarning } from './LightingWarning.tsx'
+import { CauseText } from './Reasons.tsx'
 import { RegionList, ValueBars } from './RegionList.tsx'
 import { Repairs } from './Repairs.tsx'
+import { formatExpected } from './values.ts'
 
 /** The selected defect against the recipe, the part, the announced verdict, and the dispositions so far. */
 export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIndex: number }) {
   const { t, store } = useApp()
   const defect = item.defects.at(defectIndex)
+  const cause = causeOf(item.result)
   const claimant = store.claimantOf(item)
   const { open, defects, whole, holds } = store.decisionsOf(item)
   const needsWholeDecision =
@@ -48,6 +52,11 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
       {holds.map((hold) => (
         <StatusHint key={hold.id}>{describeHold(item, hold, t)}</StatusHint>
       ))}
+      {defect && cause && (
+        <p className="hint">
+          <CauseText cause={cause} />
+        </p>
+      )}
       {defect ? <DefectSummary item={item} defect={defect} /> : <ResultSummary item={item} />}
       {item.frozen && <p className="hint">{t.frozen}</p>}
       {item.mismatched && <p className="hint">{t.mismatched}</p>}
@@ -77,13 +86,14 @@ function StatusHint({ children }: { children: string }) {
 
 function ResultSummary({ item }: { item: ReviewItem }) {
   const { t } = useApp()
+  const cause = causeOf(item.result)
   return (
     <div>
       <VerdictBadge verdict={item.verdict}>
         {item.verdict === 'PASS' ? t.goodImage : undefined}
       </VerdictBadge>
       <h1>{item.result.frame?.serial || t.noSerial}</h1>
-      <p>{t.noDefects}</p>
+      <p>{cause ? <CauseText cause={cause} /> : <span>{explainClean(item, t)}</span>}</p>
     </div>
   )
 }
@@ -152,10 +162,16 @@ function PartSection({ result: { id, frame, key, received } }: { result: Result 
           [t.time, received && formatDateTime(received)],
         ]}
       />
-      <a className="tool-button" href={href('results', { serial: frame?.serial, id })}>
-        <Link size={15} />
-        <span>{t.link}</span>
-      </a>
+      <div className="part-links">
+        <a className="tool-button" href={href('results', { serial: frame?.serial, id })}>
+          <Link size={15} />
+          <span>{t.link}</span>
+        </a>
+        <a className="tool-button" href={href('part', { id })}>
+          <FileText size={15} />
+          <span>{t.partReport}</span>
+        </a>
+      </div>
     </section>
   )
 }
@@ -206,17 +222,8 @@ function DefinitionList({ rows }: { rows: [string, string | null | undefined][] 
   )
 }
 
-/** Mirrors inspection.NoMaximum. */
-const noMaximum = 2 ** 31 - 1
-
-function formatExpected({ expected }: WrongCount): string {
-  const { min = 0, max = 0 } = expected ?? {}
-  if (min === max) return `${min}`
-  return max === noMaximum ? `≥ ${min}` : `${min}–${max}`
-}
-
 /** The models of several tools come joined by "+". Mirrors inspection.ModelRef.Members. */
-function formatModels({ name, version }: ModelRef): string {
+export function formatModels({ name, version }: ModelRef): string {
   const versions = version.split('+')
   return name
     .split('+')
@@ -230,9 +237,8 @@ function formatSize({ box: inFrame, templateBox, boxMm }: CalledDefect): string 
   return `${Math.round(box.x2 - box.x1)} × ${Math.round(box.y2 - box.y1)} px`
 }
 
-/** A folder of samples allows each file an hour in place of the recipe's budget, because no part waits for the verdict. That hour is not shown. */
 const formatBudget = (milliseconds: number, t: Texts) =>
-  milliseconds > 59 * 60_000 ? undefined : formatDuration(milliseconds, t)
+  isRealBudget(milliseconds) ? formatDuration(milliseconds, t) : undefined
 
 /** The time from the frame's arrival to its verdict. */
 function formatLatency({ received }: Result, verdictAt: string | null | undefined, t: Texts) {

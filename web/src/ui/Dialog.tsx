@@ -15,6 +15,11 @@ export function Dialog({ title, className, persistent, children, onClose }: Prop
   useEffect(() => {
     const dialog = ref.current!
     dialog.showModal()
+    // When the user returns to a page, an inner dialog opens first, and would lie beneath this one.
+    for (const inner of dialog.querySelectorAll<HTMLDialogElement>('dialog:modal')) {
+      inner.close()
+      inner.showModal()
+    }
     // The console hides a page that the user leaves. A modal dialog within that page would block every click.
     return () => {
       if (dialog.isConnected) dialog.close()

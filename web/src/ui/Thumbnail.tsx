@@ -3,6 +3,7 @@ import type { ReviewItem } from '../state/item.ts'
 import { squareAround } from '../viewer/geometry.ts'
 import { useImageFailure } from '../viewer/useImage.ts'
 import type { Box } from '../wire.gen.ts'
+import { QueuedImage } from './QueuedImage.tsx'
 
 interface Props {
   item: ReviewItem
@@ -21,12 +22,11 @@ export function Thumbnail({ item, box, width = 112, onLoad }: Props) {
   const fits =
     box && Math.max(box.x2 - box.x1, box.y2 - box.y1) < Math.min(image.width, image.height)
   const url = previewURL(item.id, width, fits ? squareAround(box, image) : undefined)
-  // A browser has few connections, and the main image goes first.
   return (
-    <img
+    <QueuedImage
+      key={url}
       className="thumbnail"
       alt=""
-      fetchPriority="low"
       src={url}
       onLoad={onLoad}
       onError={() => setFailed(true)}

@@ -1,7 +1,9 @@
 import OpenSeadragon from 'openseadragon'
-import { useEffect, useRef, type SyntheticEvent } from 'react'
+import { useEffect, useRef, useState, type SyntheticEvent } from 'react'
 import type { ImageSource } from '../api/images.ts'
+import { useApp } from '../app/context.ts'
 import { useLatest } from '../ui/hooks.ts'
+import '../ui/loading.css'
 import type { Size } from './geometry.ts'
 import { identity, type Pose } from './pose.ts'
 import type { Viewport } from './useViewport.ts'
@@ -28,7 +30,23 @@ interface Props {
 
 /** An image of any size. The viewport positions it, so that all images and overlays move together. */
 export function ImageLayer(props: Props) {
-  return props.source.tileURL ? <TiledImage {...props} /> : <PlainImage {...props} />
+  const [drawnURL, setDrawnURL] = useState('')
+  const { url, tileURL } = props.source
+  const Layer = tileURL ? TiledImage : PlainImage
+  const onDrawn = (drawn: boolean) => {
+    if (drawn) setDrawnURL(url)
+    props.onDrawn?.(drawn)
+  }
+  return (
+    <>
+      <Layer {...props} onDrawn={onDrawn} />
+      {drawnURL !== url && !props.hidden && <ImageLoading />}
+    </>
+  )
+}
+
+export function ImageLoading() {
+  return <span className="image-loading">{useApp().t.loading}</span>
 }
 
 /** Above 1:1, an image pixel is drawn as a square. */

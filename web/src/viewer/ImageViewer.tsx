@@ -4,9 +4,10 @@ import { useApp } from '../app/context.ts'
 import type { Texts } from '../i18n/index.ts'
 import type { ImageStatus } from '../state/display.ts'
 import type { ReviewItem } from '../state/item.ts'
+import { QueuedImage } from '../ui/QueuedImage.tsx'
 import type { Box } from '../wire.gen.ts'
 import { Heatmap } from './Heatmap.tsx'
-import { ImageLayer } from './ImageLayer.tsx'
+import { ImageLayer, ImageLoading } from './ImageLayer.tsx'
 import { toCSSFilter, type Layers } from './layers.ts'
 import { isZoomed, Minimap } from './Minimap.tsx'
 import { DefectOverlay, MissedDefectOverlay, ScaleBar } from './overlays.tsx'
@@ -42,7 +43,7 @@ export function ImageViewer({ isDrawing, onBoxDrawn, ...pane }: Props) {
       {reference && (
         <ReferencePane {...pane} reference={reference}>
           {reference.source && isZoomed(viewport) && (
-            <img
+            <QueuedImage
               key={reference.source.url}
               className="minimap whole"
               alt=""
@@ -106,8 +107,10 @@ function ReferencePane(props: PaneProps & { reference: Reference; children: Reac
   return (
     <div className="pane" role="figure" aria-label={title}>
       <div className="adjusted" style={{ filter: toCSSFilter(layers.adjustments) }}>
-        {source && (
+        {source ? (
           <ReferenceImage key={source.url} source={source} viewport={viewport} pose={pose} />
+        ) : (
+          <ImageLoading />
         )}
       </div>
       <DefectOverlay item={item} defectIndex={defectIndex} viewport={viewport} showAll={false} />

@@ -2,6 +2,7 @@ import type { MouseEvent } from 'react'
 import { imageOf } from '../api/images.ts'
 import { useApp } from '../app/context.ts'
 import type { ReviewItem } from '../state/item.ts'
+import { QueuedImage } from '../ui/QueuedImage.tsx'
 import { centerOf, fitImage } from './geometry.ts'
 import { useImageFailure } from './useImage.ts'
 import type { Viewport } from './useViewport.ts'
@@ -42,7 +43,7 @@ export function Minimap({ item, defectIndex, viewport }: Props) {
       style={{ width: imageSize.width * scale, height: imageSize.height * scale }}
     >
       {!failed && (
-        <img
+        <QueuedImage
           key={item.id}
           alt=""
           draggable={false}

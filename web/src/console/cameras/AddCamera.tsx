@@ -9,6 +9,7 @@ import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { useCameras, type StationProps } from './api.ts'
 import { texts } from './i18n/index.ts'
+import { SerialChoice, useOtherSerialSource } from './SerialSource.tsx'
 import { useChange } from './useChange.tsx'
 
 interface Props extends StationProps {
@@ -105,6 +106,8 @@ function CameraForm(props: Props & { agent: Agent; setup: boolean; freeName: str
   const change = useChange(props.setup)
   const [picked, setPicked] = useState<string>()
   const [paced, setPaced] = useState(true)
+  const otherSerialSource = useOtherSerialSource(props)
+  const [noSerial = Boolean(otherSerialSource), setNoSerial] = useState<boolean>()
   const [typed, setTyped] = useState({
     name: props.freeName,
     view: '',
@@ -125,7 +128,7 @@ function CameraForm(props: Props & { agent: Agent; setup: boolean; freeName: str
   const device = devices.find((candidate) => candidate.device === choice)
   let source: NewCamera | undefined = device && { kind: device.kind, device: device.device }
   if (choice === byAddress) source = { kind: 'genicam', device: typed.address.trim() }
-  if (choice === folder) source = { kind: 'watch', device: typed.dir.trim(), paced }
+  if (choice === folder) source = { kind: 'watch', device: typed.dir.trim(), paced, noSerial }
   if (choice === rtsp) {
     source = { kind: 'rtsp', device: typed.url.trim(), user: typed.user, password: typed.password }
   }
@@ -197,6 +200,7 @@ function CameraForm(props: Props & { agent: Agent; setup: boolean; freeName: str
                   <option value="false">{text.production}</option>
                 </select>
               </Field>
+              <SerialChoice noSerial={noSerial} onChosen={setNoSerial} />
             </>
           )}
           {choice === rtsp && (

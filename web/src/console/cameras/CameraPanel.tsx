@@ -12,6 +12,7 @@ import { AddCamera } from './AddCamera.tsx'
 import { useCameras, type Camera, type StationProps } from './api.ts'
 import { texts } from './i18n/index.ts'
 import { LiveView } from './LiveView.tsx'
+import { SerialSource } from './SerialSource.tsx'
 import { Settings } from './Settings.tsx'
 import { useChange } from './useChange.tsx'
 
@@ -127,6 +128,7 @@ function CameraDetails(props: { camera: Camera; setup: boolean; onChanged(): voi
           <span lang="en">{problem}</span>
         </Note>
       ))}
+      {camera.serialFromName !== undefined && <SerialSource camera={camera} setup={setup} />}
       <LiveView
         camera={camera}
         box={box}

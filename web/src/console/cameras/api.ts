@@ -1,5 +1,5 @@
 import { apiURL, nonEmpty } from '../../api/routes.ts'
-import type { Agent, AgentCamera } from '../../wire.gen.ts'
+import type { Agent, AgentCamera, Recipe } from '../../wire.gen.ts'
 import { useResource } from '../ui/useResource.ts'
 
 export interface StationProps {
@@ -19,6 +19,9 @@ export interface Camera extends AgentCamera {
 const maxSilenceSeconds = 5
 /** A change may start the camera twice. Milliseconds. */
 export const changeTimeout = 120_000
+
+/** Whether a product reads each part's serial from the image. */
+export const readsSerial = ({ tools }: Recipe) => Object.values(tools).some((it) => it.setsSerial)
 
 const silence = (agent: Agent) => parseFloat(agent.silent ?? '0')
 

@@ -1,5 +1,6 @@
 import { useState, type ReactNode } from 'react'
 import { shortName } from '../../api/enums.ts'
+import { QueuedImage } from '../../ui/QueuedImage.tsx'
 import { Status } from '../ui/layout.tsx'
 import { Button } from '../versions/parts.tsx'
 import { useTexts } from '../ui/useTexts.ts'
@@ -26,11 +27,7 @@ function Tile({ entry, onOpen }: { entry: Entry; onOpen(): void }) {
   const use = isForTeaching(item) ? text.uses.teaching : text.uses.testing
   return (
     <button className="collection-tile" onClick={onOpen}>
-      {hasImage(item) ? (
-        <img loading="lazy" fetchPriority="low" alt="" src={itemURL(name, item, 240)} />
-      ) : (
-        <i />
-      )}
+      {hasImage(item) ? <QueuedImage lazy alt="" src={itemURL(name, item, 240)} /> : <i />}
       <span className="caption">
         <span title={nameOf(item)}>{nameOf(item)}</span> <b>{scoreOf(entry)}</b>
       </span>

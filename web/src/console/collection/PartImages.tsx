@@ -1,5 +1,6 @@
 import { href } from '../../app/route.ts'
 import { previewURL } from '../../api/images.ts'
+import { QueuedImage } from '../../ui/QueuedImage.tsx'
 import type { ScoredPart } from '../../wire.gen.ts'
 import { plottedScore } from '../thresholds/outcome.ts'
 import { Button } from '../versions/parts.tsx'
@@ -17,7 +18,7 @@ function LinePart({ part }: { part: ScoredPart }) {
   const { id, serial } = part
   return (
     <a className="collection-tile" href={href('results', { serial, id })} target="_blank">
-      <img loading="lazy" alt="" src={previewURL(id, 240)} />
+      <QueuedImage lazy alt="" src={previewURL(id, 240)} />
       <span className="caption">
         <span>{serial || id.slice(0, 8)}</span> <b>{scoreOf({ score: plottedScore(part) })}</b>
       </span>

@@ -2,6 +2,7 @@ import { ImageOff } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { previewURL, templatePreviewURL } from '../../api/images.ts'
 import { apiURL } from '../../api/routes.ts'
+import { QueuedImage } from '../../ui/QueuedImage.tsx'
 import type { Product, Recipe, Station } from '../../wire.gen.ts'
 import { itemURL } from '../collection/context.ts'
 import { recipesOf, titleOf } from '../stations/api.ts'
@@ -31,7 +32,7 @@ function Picture({ recipe, item }: { recipe?: Recipe; item?: string }) {
     (latest && previewURL(latest.id, pictureWidth))
   return (
     <div className="product-picture">
-      {url ? <img loading="lazy" alt="" src={url} /> : <ImageOff aria-hidden />}
+      {url ? <QueuedImage lazy alt="" src={url} /> : <ImageOff aria-hidden />}
     </div>
   )
 }

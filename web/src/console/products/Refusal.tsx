@@ -1,11 +1,15 @@
 import type { GateError } from '../../api/http.ts'
+import { apiURL } from '../../api/routes.ts'
 import { href, path } from '../../app/route.ts'
+import { ProblemText } from '../../problems/ProblemText.tsx'
+import { EngineerDetails } from '../../ui/EngineerDetails.tsx'
+import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 
 export const useReleaseTexts = () => useTexts(texts).release
 
-/** Says why the gate has kept a change as a draft. `message` is the node's own text. */
+/** Says why the gate has kept a change as a draft. `message` is the node's own text, for a user who may not read the draft's check. */
 export function Refusal({
   recipe,
   gateError,
@@ -16,15 +20,25 @@ export function Refusal({
   message: string
 }) {
   const text = useReleaseTexts()
+  const check = useResource(
+    apiURL('/v1/drafts/{id}/check', { path: { id: gateError.draft } }),
+    15_000,
+  )
+  const objections = check.value?.objections ?? []
   const why = gateError.byRule ? text.byRule : text.passesDefects(gateError.lost)
   return (
     <div role="alert">
       <p className="error">
         {why} {text.kept}
       </p>
-      <p className="muted" lang="en">
-        {message}
-      </p>
+      {objections.map((it, i) => (
+        <p key={i} className="muted">
+          <ProblemText problem={it.problem ?? it} withoutLink />
+        </p>
+      ))}
+      {objections.length === 0 && (check.value || check.error) && (
+        <EngineerDetails messages={[message]} />
+      )}
       <a
         className="button-secondary"
         href={href(path`products/${recipe}/revisions`, { draft: gateError.draft })}

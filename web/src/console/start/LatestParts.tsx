@@ -8,6 +8,7 @@ import { builtInLabel, formatTime, regionLabel } from '../../i18n/index.ts'
 import { parseVerdict } from '../../state/item.ts'
 import { kindOf } from '../../state/kind.ts'
 import { VerdictBadge } from '../../ui/badges.tsx'
+import { QueuedImage } from '../../ui/QueuedImage.tsx'
 import { ValueBar } from '../../ui/ValueBar.tsx'
 import type { Judgement, Recipe, Result } from '../../wire.gen.ts'
 import { Card, ErrorText } from '../ui/layout.tsx'
@@ -101,7 +102,7 @@ export function LatestParts({ recipe, withSetup, canChange, onChanged }: Props) 
               title={nameOf(it)}
               onClick={() => setChosen(it.id === chosen?.id ? undefined : it)}
             >
-              {hasImage(it) ? <img src={previewURL(it.id, 160)} alt="" /> : <i />}
+              {hasImage(it) ? <QueuedImage src={previewURL(it.id, 160)} alt="" /> : <i />}
               <VerdictBadge verdict={verdictOf(it)} />
               <span className="muted">{nameOf(it)}</span>
             </button>

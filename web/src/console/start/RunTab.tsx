@@ -1,11 +1,11 @@
 import { Camera, FolderOpen, Plus } from 'lucide-react'
-import { Activity, useState } from 'react'
+import { Activity, Fragment, useState } from 'react'
 import { apiURL, call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { path } from '../../app/route.ts'
 import { useRequest } from '../../ui/hooks.ts'
 import type { Recipe, Station } from '../../wire.gen.ts'
-import { useCameras } from '../cameras/index.ts'
+import { SerialSource, useCameras } from '../cameras/index.ts'
 import { KnownPart } from '../gauging/KnownPart.tsx'
 import { inSetup, linkTo as linkToStation, recipesOf, titleOf } from '../stations/api.ts'
 import { StationState } from '../stations/StationState.tsx'
@@ -218,12 +218,17 @@ function FolderPath({ station }: { station: Station }) {
   const text = useTexts(texts).run
   return useCameras(station.line, station.station)
     .cameras.filter(({ address }) => address)
-    .map(({ name, agent, address }) => (
-      <p key={name}>
-        {text.copyInto(agent.host)}{' '}
-        <code className="start-folder" data-testid="folder">
-          {address}
-        </code>
-      </p>
+    .map((camera) => (
+      <Fragment key={camera.name}>
+        <p>
+          {text.copyInto(camera.agent.host)}{' '}
+          <code className="start-folder" data-testid="folder">
+            {camera.address}
+          </code>
+        </p>
+        {camera.serialFromName && (
+          <SerialSource camera={camera} setup={inSetup(station)} onlyWarning />
+        )}
+      </Fragment>
     ))
 }

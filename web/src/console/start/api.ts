@@ -1,7 +1,7 @@
 // The calls that take a product to a station. Each can be repeated after a failure halfway.
 import { call } from '../../api/routes.ts'
 import type { Agent, Recipe, Station } from '../../wire.gen.ts'
-import { changeTimeout } from '../cameras/api.ts'
+import { changeTimeout, readsSerial } from '../cameras/api.ts'
 import { inSetup, nameOf, setJob, stationQuery, type StationName } from '../stations/api.ts'
 
 /** The line of the stations that inspect a folder. Their parts thus stay out of the figures of a real line. */
@@ -53,6 +53,7 @@ export async function watchFolder(
       kind: 'watch',
       device: name,
       paced: true,
+      noSerial: readsSerial(recipe),
       view: recipe.views[0] ?? recipe.references[0],
     }
     await call('POST /v1/agents/{id}/cameras', {

@@ -5,10 +5,13 @@ import { previewURL } from '../../api/images.ts'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { href } from '../../app/route.ts'
+import { causeIn, distinct } from '../../details/explanation.ts'
+import { CauseText, useDefectText } from '../../details/Reasons.tsx'
 import { formatTime } from '../../i18n/index.ts'
-import { parseVerdict } from '../../state/item.ts'
+import { parseVerdict, toReviewItem } from '../../state/item.ts'
 import { VerdictBadge } from '../../ui/badges.tsx'
 import { Dialog } from '../../ui/Dialog.tsx'
+import { QueuedImage } from '../../ui/QueuedImage.tsx'
 import type { Result, Station } from '../../wire.gen.ts'
 import { Card, Loaded } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -57,7 +60,7 @@ export function SetupFrames({ station, canTeach }: { station: Station; canTeach:
                   onFocus={(e) => e.target.matches(':focus-visible') && setHeld(held ?? frames)}
                   onBlur={() => setHeld(undefined)}
                 >
-                  <img src={previewURL(frame.id, widths.thumbnail)} alt="" />
+                  <QueuedImage src={previewURL(frame.id, widths.thumbnail)} alt="" />
                   <span>{labelOf(frame)}</span>
                   {isJudged(frame) && <WouldBe frame={frame} />}
                 </button>
@@ -75,9 +78,7 @@ export function SetupFrames({ station, canTeach }: { station: Station; canTeach:
           <img src={previewURL(opened.id, widths.large)} alt={text.image} />
           <div className="button-row">
             {isJudged(opened) && <WouldBe frame={opened} />}
-            <span className="grow" lang="en">
-              {isJudged(opened) && opened.judgements[0].detail}
-            </span>
+            <span className="grow">{isJudged(opened) && <Why frame={opened} />}</span>
             <button className="button-secondary" onClick={() => setOpened(undefined)}>
               {t.close}
             </button>
@@ -94,3 +95,12 @@ const isJudged = ({ judgements }: Result) => judgements[0].reason !== 'UNKNOWN_R
 const WouldBe = ({ frame }: { frame: Result }) => (
   <VerdictBadge verdict={parseVerdict(frame.judgements[0].verdict)} />
 )
+
+/** Why the recipe would not pass a frame. */
+function Why({ frame }: { frame: Result }) {
+  const defectText = useDefectText()
+  const cause = causeIn(frame.judgements[0])
+  if (cause) return <CauseText cause={cause} withoutLink />
+  const item = toReviewItem(frame)
+  return distinct(item.defects.map((defect) => defectText(item, defect)))
+}

@@ -3,12 +3,16 @@ import { useState } from 'react'
 import { shortName } from '../../api/enums.ts'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { causeIn } from '../../details/explanation.ts'
+import { CauseText } from '../../details/Reasons.tsx'
 import { formatValues } from '../../details/values.ts'
 import { builtInLabel, pickLabel } from '../../i18n/index.ts'
 import { hasScore, parseVerdict } from '../../state/item.ts'
 import { kindOf } from '../../state/kind.ts'
 import { rulesOf } from '../../state/rules.ts'
 import { VerdictBadge } from '../../ui/badges.tsx'
+import { EngineerDetails } from '../../ui/EngineerDetails.tsx'
+import { QueuedImage } from '../../ui/QueuedImage.tsx'
 import { squareAround } from '../../viewer/geometry.ts'
 import type {
   Box,
@@ -55,6 +59,7 @@ function BeforeAndAfter({ image, replay, recipe }: Props & { image: ReplayImage 
   const size = [image.draft, image.baseline].find((it) => it?.imageStats?.width)?.imageStats
   const side = (title: string, judgement: Judgement | null) => {
     const called = judgement?.defects.filter((it) => it.called) ?? []
+    const cause = judgement && causeIn(judgement)
     const measured = judgement?.regions.filter((it) => it.values.length > 0) ?? []
     const classOf = (verdict: string) => parseVerdict(verdict).toLowerCase()
     return (
@@ -84,7 +89,12 @@ function BeforeAndAfter({ image, replay, recipe }: Props & { image: ReplayImage 
         {measured.map(({ name, values }) => (
           <p key={name} className="muted">{`${name}: ${formatValues(values, t)}`}</p>
         ))}
-        {called.length === 0 && judgement?.detail && <p lang="en">{judgement.detail}</p>}
+        {cause && (
+          <p>
+            <CauseText cause={cause} withoutLink />
+          </p>
+        )}
+        {!cause && called.length === 0 && <EngineerDetails messages={[judgement?.detail]} />}
       </figure>
     )
   }
@@ -123,7 +133,7 @@ function Gallery({ images, ...props }: Props & { images: ReplayImage[] }) {
             aria-current={it === shown}
             onClick={() => setChosen(it.imagePath)}
           >
-            <img loading="lazy" alt="" src={`${viewURL(it.imagePath)}?width=240`} />
+            <QueuedImage lazy alt="" src={`${viewURL(it.imagePath)}?width=240`} />
             <span className="name">{it.serial || baseName(it.name)}</span>
             <span className="verdicts">
               {it.baseline && <Verdict of={it.baseline} />}

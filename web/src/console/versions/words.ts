@@ -1,6 +1,6 @@
 // Says in words what differs between two versions of a recipe. It compares every key, so that a key for which the
 // page has no word yet is still shown, under its own name.
-import { listAt, parseRecipe, type Recipe } from '../products/editor/recipe.ts'
+import { keysAt, listAt, parseRecipe, textAt, type Recipe } from '../products/editor/recipe.ts'
 import { valueAt } from '../products/editor/yamlEdit.ts'
 import type { texts } from './i18n/index.ts'
 
@@ -141,13 +141,49 @@ function describeEdits(before: Recipe, after: Recipe, words: Words): string[] {
     .map((path) => describeEdit(before, after, path, words))
 }
 
+/**
+ * Gives the renamed checks of `old` their new names, and describes each renaming. A check counts as renamed if a new
+ * region has its place and its kind of tool.
+ */
+function followRenames(old: Recipe, now: Recipe, words: Words): string[] {
+  const toolOf = (recipe: Recipe, region: string) => textAt(recipe, ['regions', region, 'tool'])
+  const identity = (recipe: Recipe, region: string) => {
+    const keys = keysAt(recipe, ['tools', toolOf(recipe, region)])
+    const { box, polygon, view } = mappingOf(valueAt(recipe, ['regions', region]))
+    return JSON.stringify([
+      box,
+      polygon,
+      view,
+      keys.find((it) => it === 'gauge' || words.kinds[it]),
+    ])
+  }
+  const move = (group: string, from: string, to: string) => {
+    if (valueAt(now, [group, from]) || !valueAt(old, [group, from]) || valueAt(old, [group, to])) {
+      return false
+    }
+    const { [from]: entry, ...rest } = mappingOf(old[group])
+    old[group] = { ...rest, [to]: entry }
+    return true
+  }
+  return keysAt(old, ['regions']).flatMap((from) => {
+    const to = keysAt(now, ['regions']).find(
+      (it) => !valueAt(old, ['regions', it]) && identity(now, it) === identity(old, from),
+    )
+    if (!to || !move('regions', from, to)) return []
+    const region = mappingOf(valueAt(old, ['regions', to]))
+    region.name = to
+    if (move('tools', toolOf(old, to), toolOf(now, to))) region.tool = toolOf(now, to)
+    return words.renames(from, to)
+  })
+}
+
 /** What is removed comes first. Of a new product, only the checks are listed. */
 export function describeChanges(before: Version, after: Version, words: Words): Change[] {
   const old = normalise(before.yaml)
   const now = normalise(after.yaml)
+  const edits = followRenames(old, now, words)
   const removed = onlyIn(old, now, words)
   const added = onlyIn(now, old, words)
-  const edits: string[] = []
   if (before.yaml) {
     edits.push(...describeEdits(old, now, words))
     for (const name of new Set([...before.templates, ...after.templates].map((it) => it.name))) {

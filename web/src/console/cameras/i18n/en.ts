@@ -132,5 +132,15 @@ export const en = {
   samples: 'Samples',
   samplesHint: 'Files are sent as fast as they can be judged, so none of them is late.',
   production: 'A running line’s images',
+  serialSource: {
+    label: 'The serial comes from',
+    fileName: 'The file’s name',
+    other: 'A code or the PLC',
+    conflict: {
+      code: 'This product reads the serial from the image, but each file’s name is sent as the serial too. A part fails if the two differ.',
+      plc: 'Each file’s name is sent as the serial. If the PLC sends another serial, the part gets NG.',
+    },
+    ignoreNames: 'Ignore the file names',
+  },
   productionHint: 'Each file is sent at once, and must be judged within the product’s budget.',
 }

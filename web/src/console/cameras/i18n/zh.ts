@@ -125,5 +125,15 @@ export const zh: typeof en = {
   samples: '样本',
   samplesHint: '文件按判定速度依次发送，因此不会超时。',
   production: '运行中产线的图像',
+  serialSource: {
+    label: '序列号来源',
+    fileName: '文件名',
+    other: '条码或 PLC',
+    conflict: {
+      code: '此产品从图像中读取序列号，但文件名也被当作序列号发送。两者不一致时，工件将判为不合格。',
+      plc: '文件名被当作序列号发送。如果 PLC 发送的序列号与之不同，工件将判为 NG。',
+    },
+    ignoreNames: '忽略文件名',
+  },
   productionHint: '每个文件立即发送，且必须在产品的时限内判定。',
 }

@@ -6,7 +6,7 @@ import { Reason } from '../try/TryResult.tsx'
 import { CheckCards } from './CheckCards.tsx'
 import { useEditing } from './context.ts'
 import { texts } from './i18n/index.ts'
-import { modelOf, toolsOf } from './recipe.ts'
+import { isLocator, modelOf, textAt, toolsOf } from './recipe.ts'
 import type { Bench } from './useBench.ts'
 
 /** Asks what a new check is for, and then where it looks. */
@@ -21,6 +21,11 @@ export function AddPanel({ bench }: { bench: Bench }) {
       <>
         <h2>{text.question}</h2>
         <CheckCards onChosen={begin} />
+        {!isLocator(textAt(recipe, ['reference', 'align'])) && (
+          <button className="button-secondary" onClick={() => bench.open('template')}>
+            {text.offerLocating}
+          </button>
+        )}
         {toolsOf(recipe).some((tool) => modelOf(recipe, tool)) && (
           <button className="button-secondary" onClick={() => bench.setMode('region')}>
             {text.draw.region}

@@ -2,10 +2,18 @@
 import { Trash2, WandSparkles } from 'lucide-react'
 import { useEffect, useRef } from 'react'
 import { useApp } from '../../../app/context.ts'
-import { failingFirst, formatReading, isMainValue } from '../../../details/values.ts'
+import {
+  failingFirst,
+  formatFailure,
+  formatReading,
+  isMainValue,
+  isOutside,
+} from '../../../details/values.ts'
 import { regionLabel } from '../../../i18n/index.ts'
+import { describeProblem } from '../../../problems/sentence.ts'
 import { parseVerdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
+import type { ToolValue } from '../../../wire.gen.ts'
 import { Note, Status } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { IconButton } from '../try/IconButton.tsx'
@@ -16,7 +24,7 @@ import type { ShownShape } from './Drawing.tsx'
 import { texts } from './i18n/index.ts'
 import { LimitBar } from './LimitBar.tsx'
 import { Questions } from './Questions.tsx'
-import { keysAt, modelOf, renameTool, textAt, toolPath, type Recipe } from './recipe.ts'
+import { keysAt, modelOf, ownToolOf, renameTool, textAt, toolPath, type Recipe } from './recipe.ts'
 import { Repeat } from './Repeat.tsx'
 import { ShapeSettings } from './ShapeSettings.tsx'
 import { kindOf, type ToolFormProps } from './toolKinds.ts'
@@ -41,6 +49,7 @@ export function ChecksPanel({ bench }: { bench: Bench }) {
 
 /** Without a shape, it stands for the model of a recipe without tools. */
 function Row({ bench, shape }: { bench: Bench; shape?: ShownShape }) {
+  const { t, language } = useApp()
   const text = useTexts(texts)
   const { recipe, readOnly, tried, response, missing, outdated } = useEditing()
   const of = (key: string) => (shape ? textAt(recipe, [...shape.path, key]) : '')
@@ -63,13 +72,17 @@ function Row({ bench, shape }: { bench: Bench; shape?: ShownShape }) {
     observer.observe(list)
     return () => observer.disconnect()
   }, [isCurrent])
-  const reason = verdict === 'UNDETERMINED' ? refusalOf(response!, result!.name) : undefined
+  const describe = (it: ToolValue) => (isOutside(it) ? formatFailure(it, t) : formatReading(it))
+  const reason =
+    verdict === 'UNDETERMINED'
+      ? describeProblem(refusalOf(response!, result!.name), language)
+      : undefined
   return (
     <li ref={row}>
       <button aria-current={isCurrent} title={reason} onClick={() => bench.select(shape?.id)}>
         <b>{shape?.label ?? text.wholeImage}</b>{' '}
         <span className="muted">
-          {reason ?? (value ? formatReading(value) : text.kindShort[of('kind')])}
+          {reason ?? (value ? describe(value) : text.kindShort[of('kind')])}
         </span>{' '}
         {missing.includes(model) && <Status tone="warning">{text.notTaught}</Status>}
         {outdated.includes(model) && <Status tone="warning">{text.teachAgain}</Status>}
@@ -150,7 +163,7 @@ function Check({ bench }: { bench: Bench }) {
             {!isModel && <Repeat bench={bench} shape={selected} />}
             {kind?.Advanced && <kind.Advanced {...form} />}
             <ShapeSettings bench={bench} shape={selected} />
-            {tool && settings && (
+            {tool && settings && !ownToolOf(recipe, selected.path) && (
               <NameSetting
                 label={text.toolName}
                 name={tool}

@@ -1,7 +1,7 @@
 // How a gauge turns pixels into millimetres: the scale, and the parts of known size.
 import { Trash2 } from 'lucide-react'
 import { useState, type FormEvent } from 'react'
-import { Field } from '../../ui/layout.tsx'
+import { Field, Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { IconButton } from '../try/IconButton.tsx'
 import { useEditing } from './context.ts'
@@ -143,6 +143,17 @@ export function Scale({ path, result }: ToolFormProps) {
           </>
         )}
       </form>
+      {template.overruledCamera && !optics?.calibration && (
+        <Note tone="warning">
+          <p>{text.ignoresCalibration(template.overruledCamera)}</p>
+          <button
+            className="button-secondary"
+            onClick={() => changeText((yaml) => setValue(yaml, ['calibration'], 'default'))}
+          >
+            {text.useCalibration}
+          </button>
+        </Note>
+      )}
       <p className="muted">
         {template.optics && `${text.calibrated(template.optics.camera)} `}
         {takesMasters && needsCamera && text.notFromFile}

@@ -9,7 +9,7 @@ import { moved, type ShownShape } from './Drawing.tsx'
 import { texts } from './i18n/index.ts'
 import { LocatorChoice } from './LocatorChoice.tsx'
 import { boundsOf, boxOutline, isLocator, keysAt, listAt } from './recipe.ts'
-import { regionTexts, renameRegion, setAlign, setPurpose, textAt, type Recipe } from './recipe.ts'
+import { regionTexts, renameCheck, setAlign, setPurpose, textAt, type Recipe } from './recipe.ts'
 import type { Bench } from './useBench.ts'
 import { valueAt, type Path } from './yamlEdit.ts'
 
@@ -35,7 +35,7 @@ export function ShapeSettings({ bench, shape }: { bench: Bench; shape: ShownShap
             label={text.regionName}
             name={textAt(recipe, [...path, 'name'])}
             taken={regionTexts(recipe, 'name')}
-            onRenamed={(name) => changeText((yaml) => renameRegion(yaml, path, name), `${id}.name`)}
+            onRenamed={(name) => changeText((yaml) => renameCheck(yaml, path, name), `${id}.name`)}
           />
           <Purpose region={path} />
           {views.length > 0 && (

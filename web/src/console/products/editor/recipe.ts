@@ -163,26 +163,49 @@ export function setPlcValue(yaml: string, position: number, entry?: Recipe): str
   return text
 }
 
-/** Finds the values for the PLC that are measured in a region. cell is the end of a cell's name, such as -r2c3. */
-function plcValuesIn(yaml: string, region: Path) {
+/** Finds the entries of a list or mapping that name a region. cell is the end of a cell's name, such as -r2c3. */
+function entriesNaming<Key extends string | number>(
+  yaml: string,
+  region: Path,
+  group: Path,
+  keysOf: (recipe: Recipe, group: Path) => Key[],
+) {
   const recipe = parseRecipe(yaml)!
   const name = textAt(recipe, [...region, 'name'])
-  return listAt(recipe, ['plc_values']).flatMap((_, position) => {
-    const named = textAt(recipe, ['plc_values', position, 'region'])
+  return keysOf(recipe, group).flatMap((key) => {
+    const path = [...group, key, 'region']
+    const named = textAt(recipe, path)
     const matches = name && (named === name || parseCell(named)?.region === name)
-    return matches ? [{ position, cell: named.slice(name.length) }] : []
+    return matches ? [{ key, path, cell: named.slice(name.length) }] : []
   })
 }
 
-export const renameRegion = (yaml: string, region: Path, to: string) =>
-  plcValuesIn(yaml, region).reduce(
-    (text, { position, cell }) => setValue(text, ['plc_values', position, 'region'], to + cell),
+const plcValuesIn = (yaml: string, region: Path) =>
+  entriesNaming(yaml, region, ['plc_values'], (recipe, group) => [...listAt(recipe, group).keys()])
+
+/** A region's tool, if no other region uses that tool. The page shows the two as one check with one name. */
+export function ownToolOf(recipe: Recipe, region: Path): string | undefined {
+  const tool = textAt(recipe, [...region, 'tool'])
+  const users = regionTexts(recipe, 'tool').filter((it) => it === tool)
+  return users.length === 1 && keysAt(recipe, ['tools']).includes(tool) ? tool : undefined
+}
+
+/** Renames a region and its own tool. The values for the PLC and the challenge parts follow the region. */
+export function renameCheck(yaml: string, region: Path, to: string): string {
+  const recipe = parseRecipe(yaml)!
+  const challengeParts = entriesNaming(yaml, region, ['challenge', 'parts'], keysAt)
+  const renamed = [...plcValuesIn(yaml, region), ...challengeParts].reduce(
+    (text, { path, cell }) => setValue(text, path, to + cell),
     setValue(yaml, [...region, 'name'], to),
   )
+  const tool = ownToolOf(recipe, region)
+  const otherTools = keysAt(recipe, ['tools']).filter((it) => it !== tool)
+  return tool ? renameTool(renamed, tool, freeName(to, otherTools)) : renamed
+}
 
 export function removeShape(yaml: string, { kind, path }: Shape): string {
   const tool = textAt(parseRecipe(yaml)!, [...path, 'tool'])
-  const unsent = plcValuesIn(yaml, path).reduce((text, it) => setPlcValue(text, it.position), yaml)
+  const unsent = plcValuesIn(yaml, path).reduce((text, it) => setPlcValue(text, it.key), yaml)
   const rest = dropIfUnused(removeValue(unsent, path), tool)
   const lastOfMask = kind === 'mask' && listAt(parseRecipe(rest)!, shapeLists.mask).length === 0
   return lastOfMask ? removeValue(rest, ['reference', 'mask_margin_px']) : rest
@@ -303,7 +326,12 @@ export function cropsOf({ yaml, templates }: Pick<Unsaved, 'yaml' | 'templates'>
       const name = textAt(recipe, [...path, 'tool'])
       return name && modelOf(recipe, name) === model
     })
-    const places = own.map((shape) => JSON.stringify([boundsOf(shape), shape.repeat]))
+    const places = own.map((shape) => {
+      // The model of a divided region knows each cell by a name that begins with the region's name.
+      const isDivided = isMapping(shape.repeat) && !('pitch_px' in shape.repeat)
+      const name = isDivided ? [textAt(recipe, [...shape.path, 'name'])] : []
+      return JSON.stringify([boundsOf(shape), shape.repeat, ...name])
+    })
     return [model, JSON.stringify([located, places.sort()])]
   })
   return Object.fromEntries(entries) as Record<string, string | undefined>

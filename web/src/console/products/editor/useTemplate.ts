@@ -29,6 +29,13 @@ function calibrationFor(recipe: Recipe, all: Calibration[], size: Size, takenBy?
     .find((it) => !takenBy || cameraOf(it) === takenBy)
 }
 
+/** A calibrated camera that could take the template, if the recipe's own scale takes precedence over its calibration. */
+function overruledCamera(recipe: Recipe, all: Calibration[], size: Size, origin: string) {
+  if (!recipe.px_per_mm || recipe.calibration) return undefined
+  const lens = calibrationFor({}, all, size, origin.includes('/') ? origin : undefined)
+  return lens && cameraOf(lens)
+}
+
 /** The template that the editor shows, with its pixels and its scale. */
 export function useTemplate(recipe: Recipe, templates: Template[]) {
   const views = listAt(recipe, ['views']).map(String)
@@ -50,9 +57,10 @@ export function useTemplate(recipe: Recipe, templates: Template[]) {
   const { image, bitmap } = (!answer.pending && answer.value) || {}
 
   const list = useResource(apiURL('/v1/calibrations'), 15_000)
+  const calibrations = list.value?.calibrations ?? []
+  const origin = textAt(recipe, ['reference', 'origins', key])
   const takenWith = template?.optics
-  const lens =
-    bitmap && calibrationFor(recipe, list.value?.calibrations ?? [], bitmap, takenWith?.camera)
+  const lens = bitmap && calibrationFor(recipe, calibrations, bitmap, takenWith?.camera)
   const scalePath = keysAt(recipe, ['px_per_mm']).length
     ? ['px_per_mm', textAt(recipe, ['px_per_mm', key]) ? key : '*']
     : ['px_per_mm']
@@ -68,7 +76,8 @@ export function useTemplate(recipe: Recipe, templates: Template[]) {
     /** Known only for a template that has just come from a camera. */
     takenWith,
     /** Where the template was taken. See origin.ts. */
-    origin: textAt(recipe, ['reference', 'origins', key]),
+    origin,
+    overruledCamera: bitmap && overruledCamera(recipe, calibrations, bitmap, origin),
     /** With which files are measured. */
     optics: lens && { camera: cameraOf(lens), sensor: lens.sensor, calibration: lens.revision },
     scalePath,

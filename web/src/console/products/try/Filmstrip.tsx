@@ -6,6 +6,7 @@ import { previewURL } from '../../../api/images.ts'
 import { useApp } from '../../../app/context.ts'
 import { parseVerdict, type Verdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
+import { QueuedImage } from '../../../ui/QueuedImage.tsx'
 import type { TryImageResponse } from '../../../wire.gen.ts'
 import { ErrorText } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
@@ -202,7 +203,7 @@ export function Sample({ image, name, verdict, current, onShow }: SampleProps) {
       {'file' in image ? (
         <FileThumbnail file={image.file} />
       ) : (
-        <img src={previewURL(image.result, thumbnailWidth)} alt="" />
+        <QueuedImage src={previewURL(image.result, thumbnailWidth)} alt="" />
       )}
       {verdict ? <VerdictBadge verdict={verdict}>{caption}</VerdictBadge> : <span>{caption}</span>}
     </button>

@@ -7,6 +7,7 @@ import { formatTime } from '../../../i18n/index.ts'
 import { parseVerdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
 import { Dialog } from '../../../ui/Dialog.tsx'
+import { QueuedImage } from '../../../ui/QueuedImage.tsx'
 import type { Result } from '../../../wire.gen.ts'
 import { Field, Loaded } from '../../ui/layout.tsx'
 import { useResource } from '../../ui/useResource.ts'
@@ -172,7 +173,7 @@ function FramePicker(props: Omit<Props, 'label' | 'prompt'> & { onClose(): void 
             aria-pressed={multiple ? isChosen(result) : undefined}
             onClick={() => press(result)}
           >
-            <img src={previewURL(result.id, 240)} alt="" loading="lazy" />
+            <QueuedImage lazy src={previewURL(result.id, 240)} alt="" />
             <span>{nameOf(result)}</span>
             {!result.simulated && (
               <VerdictBadge verdict={parseVerdict(result.effective?.verdict ?? '')} />

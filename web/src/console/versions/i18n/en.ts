@@ -1,5 +1,5 @@
 // The English texts of a product's versions, tests and models.
-import { byValue, count } from '../../../i18n/helpers.ts'
+import { count } from '../../../i18n/helpers.ts'
 import { words } from './words.en.ts'
 
 export const en = {
@@ -128,47 +128,9 @@ export const en = {
     notChecked: 'Not checked yet',
     pending: (sets: string) =>
       `There is no current replay on test set ${sets}. Run one now, or the release runs it first.`,
-    unchecked: 'Some confirmed defects are not checked, because their images are gone:',
     blocked: 'This draft cannot be released as it is',
     needsSecondPerson: 'This draft passed its checks, and needs a second person',
     seeReport: 'See the replay',
-    causes: byValue<(n: number, testSet: string) => string>({
-      no_report: () => 'The release rule needs a replay of this draft on a test set.',
-      escapes: (n, set) =>
-        `It does not find ${count(n, 'defective image')} of test set ${set}. The release rule allows fewer.`,
-      false_calls: (n, set) =>
-        `It wrongly flags ${count(n, 'good image')} of test set ${set}. The release rule allows fewer.`,
-      no_defects: () =>
-        'The release rule needs a test set with a defective image. Add one under Images.',
-      no_good_images: () =>
-        'The release rule needs good images that the model was not taught from. Add some under Images.',
-      not_judged: (n, set) =>
-        `The replay could not judge ${count(n, 'image')} of test set ${set}. Run it again.`,
-      passes_defects: (n) =>
-        `It would pass ${count(n, 'image')} with a confirmed defect that the active version finds.`,
-      calls_elsewhere: (n) =>
-        `In ${count(n, 'image')} it misses the confirmed defect, although it flags another.`,
-      refuses_images: (n) =>
-        `It refuses ${count(n, 'image')} with a confirmed defect, for example because of the size.`,
-      too_slow: () =>
-        'It takes longer than the budget allows, so good parts would not pass. Make it faster, or raise the budget.',
-      untried_settings: () =>
-        'No image with the new camera settings has passed yet. Try a good part in the editor’s tab Camera.',
-      drops_test_sets: () =>
-        'It would lose the test sets of the product that it replaces. Keep the line “replaces”.',
-      no_identity: () =>
-        'The release rule needs two people, each with their own account. You are not logged in.',
-    }),
-    notSettable: (cameras: string) =>
-      `No part would pass at these cameras, because Assay cannot set their exposure or gain: ${cameras}`,
-    unsafeTool: (detail: string) =>
-      `A tool’s settings could let a defective part pass. Open the tool on the product’s page (${detail}).`,
-    replayFailed: 'The replay of the confirmed defects failed.',
-    isAuthor: (name: string) =>
-      `A second person must release it, because you (${name}) saved it. Send them the link to this page.`,
-    noAuthor:
-      'The release rule needs two people, and nobody with an account has saved this draft. ' +
-      'One signs as its author, and another releases it.',
     sign: 'Sign as author',
     onlyAdmin: 'Only an admin can override the release rule.',
     override: 'Override…',

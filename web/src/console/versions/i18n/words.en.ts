@@ -6,6 +6,8 @@ export const words = {
   adds: (what: string) => `Adds ${what}`,
   removes: (what: string) => `Removes ${what}`,
   replaces: (what: string) => `Replaces ${what}`,
+  renames: (from: string, to: string) =>
+    `Renames “${from}” to “${to}”. Recorded results keep the old name.`,
   check: (name: string, summary: string) => `the check “${name}” (${summary})`,
   wholeImage: (model: string) => `the check of the whole image by the model “${model}”`,
   region: (name: string) => `the region “${name}”`,

@@ -5,6 +5,7 @@ export const words: typeof en = {
   adds: (what) => `添加${what}`,
   removes: (what) => `移除${what}`,
   replaces: (what) => `替换${what}`,
+  renames: (from, to) => `将“${from}”改名为“${to}”。已记录的结果保留原名称。`,
   check: (name, summary) => `检查项“${name}”（${summary}）`,
   wholeImage: (model) => `模型“${model}”对整幅图像的检查`,
   region: (name) => `区域“${name}”`,

@@ -19,6 +19,7 @@ export const en = {
     mask: 'Drag a box around the whole part, or press Enter. Nothing outside it is inspected.',
   },
   wholeImage: 'Whole image',
+  offerLocating: 'Locate a part that moves or turns',
   locator: 'Locating the part',
   align: 'Position of the part',
   aligns: {
@@ -154,6 +155,9 @@ export const en = {
     scale: 'Scale, px/mm',
     scaleHint:
       'To measure in millimetres, type the scale, or the true size of the part that is shown.',
+    ignoresCalibration: (camera: string) =>
+      `The typed scale takes precedence, so the calibration of ${camera} is not used.`,
+    useCalibration: 'Use the calibration',
     calibrated: (camera: string) => `Files use the calibration of ${camera}.`,
   },
   count: {

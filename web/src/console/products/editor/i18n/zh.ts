@@ -14,6 +14,7 @@ export const zh: typeof en = {
     mask: '在整个工件周围拖出方框，或按 Enter。轮廓以外不作检测。',
   },
   wholeImage: '整幅图像',
+  offerLocating: '定位会移动或转动的工件',
   locator: '工件定位',
   align: '工件的位置',
   aligns: {
@@ -141,6 +142,8 @@ export const zh: typeof en = {
     bore: '内径',
     scale: '比例（px/mm）',
     scaleHint: '如需以毫米测量，请输入比例，或当前所示工件的实际尺寸。',
+    ignoresCalibration: (camera) => `手动输入的比例优先，因此不会使用 ${camera} 的标定。`,
+    useCalibration: '使用标定',
     calibrated: (camera) => `文件使用 ${camera} 的标定。`,
   },
   count: {
