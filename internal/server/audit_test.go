@@ -253,7 +253,7 @@ var unauditedRoutes = map[string][]string{
 		"POST /v1/recipes/check", "POST /v1/try", "PreviewReplay", "PreviewProductExport", "TryCollectionImage",
 		"POST /v1/models/{name}/import",
 		"ForwardWatch",
-		"FindUnrecorded", "FindTaughtImage",
+		"FindUnrecorded", "FindTaughtImage", "SuggestAlarms",
 		"Judge", "FetchModelFile", "WarmModel", "ProfileModel", "VerifyAudit", "ServerReflectionInfo",
 	},
 }

@@ -1,4 +1,14 @@
 // The rules for a message to a person. The browser tests apply them too.
+import { readFileSync } from 'node:fs'
+
+/** The keys that are no ordinary words, such as reject_at. A user's own name may have an underscore too. */
+const reference = readFileSync(`${import.meta.dirname}/../../docs/reference/recipe.md`, 'utf8')
+const recipeKeys = new Set(
+  reference
+    .match(/^\| `.*?`/gm)!
+    .join()
+    .match(/\w+_\w+/g),
+)
 
 /** A message as the page showed it. */
 export interface Shown {
@@ -15,7 +25,9 @@ export function wordingFaults({ code, text, language, isFallback }: Shown): stri
   const faults = {
     'a code without a sentence, or without its parameters': code !== '' && isFallback,
     'a shell command': /\bassay(d|-\w+)? [a-z-]|\s--[a-z]/.test(text),
-    'a recipe key': /\b[a-z]+_[a-z]+|\b(image|recipes|models|parts)\.[a-z]/.test(text),
+    'a recipe key':
+      text.split(/\W/).some((word) => recipeKeys.has(word)) ||
+      /\b(image|recipes|models|parts)\.[a-z]/.test(text),
     'English on the Chinese page':
       language === 'zh' && (isFallback || /([a-z]+[,:]? ){3}[a-z]+/i.test(text)),
   }

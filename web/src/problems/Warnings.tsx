@@ -21,6 +21,10 @@ export function Warnings(subject: Subject) {
   return <WarningList warnings={warnings} namesStation={!subject.station} />
 }
 
+/** Stays the same when a warning with another code comes or goes, so that an unfolded message stays open. */
+const keyOf = (all: Problem[], i: number) =>
+  `${all[i].code} ${all.slice(0, i).filter(({ code }) => code === all[i].code).length}`
+
 interface ListProps {
   warnings: Problem[]
   isBad?: boolean
@@ -32,8 +36,8 @@ export function WarningList({ warnings, isBad, namesStation }: ListProps) {
   if (warnings.length === 0) return null
   return (
     <ul className={isBad ? 'problem-list bad' : 'problem-list'}>
-      {onePerCause(warnings).map((warning, i) => (
-        <li key={`${warning.code} ${i}`}>
+      {onePerCause(warnings).map((warning, i, all) => (
+        <li key={keyOf(all, i)}>
           {namesStation && warning.params?.station && (
             <b>{warning.params.station.replace('/', ' / ')} · </b>
           )}
