@@ -123,6 +123,8 @@ type ToolResult struct {
 	Reading *CodeReading
 	// Undetermined, if not empty, explains why the region cannot be judged and what to do about it.
 	Undetermined string
+	// Cause is the code for Undetermined, from which the page writes its own sentence. Refuse sets both fields.
+	Cause ProblemCode
 	// Edges and Warning are for display only and do not affect the verdict. See RegionResult.
 	Edges   []Edge
 	Warning string

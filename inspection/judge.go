@@ -87,7 +87,7 @@ func (r *Recipe) Judge(o Observation) Ruling {
 	c.geometryValid = true
 	c.checkImageFacts(o.Facts, o.NotLocated)
 	if o.Misshapen != "" {
-		c.refuse(ReasonAlignment, "%s", o.Misshapen)
+		c.refuseFor(ReasonAlignment, Problemf(CauseWrongShape, "%s", o.Misshapen))
 	}
 	c.checkInput(o.InputMismatch)
 	if !c.checkSize(o) {
@@ -136,24 +136,6 @@ type evaluation struct {
 	warning string
 }
 
-// refusal is a reason why the frame cannot be judged reliably, and so must not pass.
-type refusal struct {
-	reason Reason
-	detail string
-}
-
-// refuse records a reason why the frame cannot pass. Only the first few reasons get a message, because a broken model
-// output can cause thousands.
-func (c *evaluation) refuse(reason Reason, format string, args ...any) {
-	r := refusal{reason: reason}
-	if len(c.refusals) < maxRefusalDetails {
-		r.detail = fmt.Sprintf(format, args...)
-	}
-	c.refusals = append(c.refusals, r)
-}
-
-const maxRefusalDetails = 5
-
 // checkImageFacts checks the image against the recipe's limits. The comparisons are negated so that a NaN limit fails
 // the check.
 func (c *evaluation) checkImageFacts(f *ImageFacts, notLocated string) {
@@ -172,14 +154,15 @@ func (c *evaluation) checkImageFacts(f *ImageFacts, notLocated string) {
 		limit := c.recipe.Reference.MaxShiftPx
 		switch {
 		case !f.Aligned:
-			c.refuse(ReasonAlignment, "the shift against the reference could not be measured")
+			c.refuseFor(ReasonAlignment,
+				Problemf(CauseNotLocated, "the shift against the reference could not be measured"))
 		case !(shift <= limit):
-			c.refuse(ReasonAlignment, "the image is shifted by %.2f px against the reference, max_shift_px is %g",
-				shift, limit)
+			const format = "the image is shifted by %.2f px against the reference, max_shift_px is %g"
+			c.refuseFor(ReasonAlignment, beyondLimit(CauseShifted, format, shift, limit))
 		}
 	}
 	if p := f.Pose; c.recipe.Reference.Align.Locates() && (p == nil || !finite(p.X, p.Y, p.Angle)) {
-		c.refuse(ReasonAlignment, "%s", cmp.Or(notLocated, "the part was not located"))
+		c.refuseFor(ReasonAlignment, Problemf(CauseNotLocated, "%s", cmp.Or(notLocated, "the part was not located")))
 		c.invalidateGeometry()
 	}
 	l := c.recipe.Image
@@ -187,17 +170,18 @@ func (c *evaluation) checkImageFacts(f *ImageFacts, notLocated string) {
 		c.refuse(ReasonRepeatedImage,
 			"the image equals the camera's previous frame: check whether the camera is frozen")
 	}
-	c.checkMinimum("mean", f.Mean, l.MinMean)
+	c.checkMinimum(CauseTooDark, "mean", f.Mean, l.MinMean)
 	if l.MaxMean != nil && !(f.Mean <= *l.MaxMean) {
-		c.refuse(ReasonImageLimits, "mean %.2f is above max_mean %g", f.Mean, *l.MaxMean)
+		c.refuseFor(ReasonImageLimits,
+			beyondLimit(CauseTooBright, "mean %.2f is above max_mean %g", f.Mean, *l.MaxMean))
 	}
-	c.checkMinimum("contrast", f.Contrast, l.MinContrast)
-	c.checkMinimum("sharpness", f.Sharpness, l.MinSharpness)
+	c.checkMinimum(CauseLowContrast, "contrast", f.Contrast, l.MinContrast)
+	c.checkMinimum(CauseBlurred, "sharpness", f.Sharpness, l.MinSharpness)
 }
 
-func (c *evaluation) checkMinimum(name string, value float64, limit *float64) {
+func (c *evaluation) checkMinimum(code ProblemCode, name string, value float64, limit *float64) {
 	if limit != nil && !(value >= *limit) {
-		c.refuse(ReasonImageLimits, "%s %.2f is below min_%s %g", name, value, name, *limit)
+		c.refuseFor(ReasonImageLimits, beyondLimit(code, name+" %.2f is below min_"+name+" %g", value, *limit))
 	}
 }
 
@@ -397,6 +381,7 @@ func (c *evaluation) ruling() Ruling {
 	if len(c.refusals) > 0 {
 		verdicts = append(verdicts, Undetermined)
 		out.Source = SourceRule
+		out.Cause = c.cause()
 		details = append(details, refusalDetails(c.refusals)...)
 	}
 	if c.lighting != "" {
@@ -427,34 +412,6 @@ func (c *evaluation) reason(v Verdict) Reason {
 	case Review:
 	}
 	return ReasonDefect
-}
-
-// refusalOrder ranks the reasons for an UNDETERMINED verdict. If several apply, the first in this list is reported.
-// Malfunctions come before failed checks.
-var refusalOrder = []Reason{
-	ReasonModelOutput,
-	ReasonRepeatedImage,
-	ReasonImageLimits,
-	ReasonAlignment,
-	ReasonReference,
-	ReasonUnknownClass,
-}
-
-func firstRefusal(rs []refusal) refusal {
-	return slices.MinFunc(rs, func(a, b refusal) int {
-		return cmp.Compare(slices.Index(refusalOrder, a.reason), slices.Index(refusalOrder, b.reason))
-	})
-}
-
-func refusalDetails(rs []refusal) []string {
-	var out []string
-	for _, r := range rs[:min(len(rs), maxRefusalDetails)] {
-		out = append(out, r.detail)
-	}
-	if more := len(rs) - maxRefusalDetails; more > 0 {
-		out = append(out, fmt.Sprintf("and %d more refusals", more))
-	}
-	return out
 }
 
 // compareDefects sorts FAIL defects first, then REVIEW defects, and then the detections that do not count. Within each

@@ -11,10 +11,13 @@ import (
 func (c *evaluation) evaluateTools(o Observation) {
 	regions := c.recipe.ToolRegions(c.view)
 	if len(regions) == 0 {
-		c.refuse(ReasonReference, "no tool checks view %q: correct the frame's view, or give it a region", c.view)
+		p := Problemf(CauseUnknownView,
+			"no tool checks view %q: correct the frame's view, or give it a region", c.view)
+		c.refuseFor(ReasonReference, p.With("view", c.view))
 	} else if !c.recipe.knowsView(c.view) {
-		c.refuse(ReasonReference, "the tools differ by view, and the recipe does not name view %q: "+
+		p := Problemf(CauseUnknownView, "the tools differ by view, and the recipe does not name view %q: "+
 			"correct the frame's view, or add it to views", c.view)
+		c.refuseFor(ReasonReference, p.With("view", c.view))
 	}
 	if c.recipe.Reference.Align.Locates() && (c.facts == nil || c.facts.Pose == nil) {
 		// The part was not located, so its regions cannot be placed. checkImageFacts has already recorded the problem.
@@ -47,7 +50,7 @@ func (c *evaluation) evaluateTools(o Observation) {
 			continue
 		case !part.checkInFrame(*g):
 		case output.NotLocated != "":
-			part.refuse(ReasonAlignment, "%s", output.NotLocated)
+			part.refuseFor(ReasonAlignment, Problemf(CauseNotLocated, "%s", output.NotLocated))
 		case !output.Completed:
 			part.refuse(ReasonModelOutput, "tool %s did not finish", g.Tool)
 		default:
@@ -84,10 +87,12 @@ func (c *evaluation) merge(part *evaluation) {
 		if c.refused == nil {
 			c.refused = map[string]string{}
 		}
-		c.refused[name] = part.refusals[0].detail
+		c.refused[name] = part.refusals[0].problem.Text
 	}
 	for _, r := range part.refusals {
-		c.refuse(r.reason, "region %s: %s", name, r.detail)
+		r.region = name
+		r.problem = r.problem.Prefixed("region " + name + ": ")
+		c.refusals = append(c.refusals, r)
 	}
 	for _, note := range part.notes {
 		c.notes = append(c.notes, fmt.Sprintf("region %s: %s", name, note))
@@ -124,6 +129,7 @@ func (c *evaluation) regionResult() RegionResult {
 		Values:  c.values,
 		Edges:   c.edges,
 		Warning: c.warning,
+		Cause:   c.cause(),
 	}
 	if len(c.refusals) > 0 || !c.geometryValid {
 		out.Verdict = Undetermined
@@ -172,10 +178,11 @@ func (c *evaluation) checkInFrame(g Region) bool {
 	case c.recipe.Reference.Align == AlignSilhouette && c.recipe.Tools[g.Tool].Model.Name != "":
 		return true
 	case c.recipe.Reference.Align == AlignNone:
-		c.refuse(ReasonImageLimits, "it reaches beyond the image of %v: draw it inside",
-			Size{c.facts.Width, c.facts.Height})
+		c.refuseFor(ReasonImageLimits, Problemf(CauseRegionOutside, "it reaches beyond the image of %v: draw it inside",
+			Size{c.facts.Width, c.facts.Height}))
 	default:
-		c.refuse(ReasonAlignment, "it reaches beyond the image: place the part so that the camera sees all of it")
+		c.refuseFor(ReasonAlignment, Problemf(CauseRegionOutside,
+			"it reaches beyond the image: place the part so that the camera sees all of it"))
 	}
 	return false
 }
@@ -185,7 +192,7 @@ func (c *evaluation) checkInFrame(g Region) bool {
 func (c *evaluation) evaluateResult(result ToolResult, stated Identity) {
 	switch {
 	case result.Undetermined != "":
-		c.refuse(ReasonImageLimits, "%s", result.Undetermined)
+		c.refuseFor(ReasonImageLimits, Problemf(cmp.Or(result.Cause, CauseCheckRefused), "%s", result.Undetermined))
 	case result.isEmpty() || !c.tool.Identity.isAnsweredBy(result.Reading):
 		c.refuse(ReasonModelOutput, "tool %s gave no result", c.region.Tool)
 	}

@@ -296,6 +296,8 @@ type Ruling struct {
 	Reason Reason
 	// Detail explains the verdict to a person. For PASS, it is empty or contains only a note on the lighting.
 	Detail string
+	// Cause has the same meaning as in [Judgement].
+	Cause Problem
 	// Defects starts with the defects that count against the part. Up to max_candidates other detections follow.
 	Defects []Defect
 	Heatmap *Heatmap // copied from the Observation
@@ -341,6 +343,9 @@ type Judgement struct {
 	Detail  string        `json:"detail,omitempty"`
 	Defects []Defect      `json:"defects,omitempty"`
 	Heatmap *Heatmap      `json:"heatmap,omitempty"`
+	// Cause says why the recipe could not judge all of the image, such as TOO_DARK. It is also set if a defect fails
+	// the frame nevertheless. Its parameter "region" is set if the cause lies in a region. Detail has the text.
+	Cause Problem `json:"cause,omitzero"`
 	// Regions contains the result for each region that a tool inspects, in the recipe's order.
 	Regions []RegionResult `json:"regions,omitempty"`
 	Facts   *ImageFacts    `json:"facts,omitempty"`

@@ -42,8 +42,13 @@ type PartSummary struct {
 	// PLCValues contains the measurements that the recipe lists for the PLC. See Recipe.PLCValuesOf.
 	PLCValues [MaxPLCValues]PLCValue
 
-	severity int
-	score    float64
+	// Worst is the defect that Class and Code describe, without its mask. It is nil if there is no defect.
+	Worst *Defect
+	// Threshold is the score from which Worst gets its verdict. It is 0 if no score decided, as for a measurement.
+	Threshold float64
+	// Cause says why a frame of the part was not judged. It is nil if all frames were judged.
+	Cause *Problem
+
 	disagree bool
 }
 
@@ -59,6 +64,7 @@ func SummarizePart(frames []Result, recipe *Recipe, recipeOf func(RecipeRef) *Re
 			summary.addSerial(&j)
 			if frame.Effective.Verdict != Pass && j.Kind.Counts() {
 				summary.addDefects(&j, recipeOf(j.Recipe))
+				summary.addCause(&j)
 				called = max(called, len(j.Called()))
 			}
 		}
@@ -113,11 +119,12 @@ func (s *PartSummary) addValues(r *Result) {
 func (s *PartSummary) addDefects(j *Judgement, r *Recipe) {
 	for _, d := range j.Called() {
 		s.FailedTools |= r.toolMask(d.Tool)
-		if s.Class == "" || cmp.Or(cmp.Compare(d.Severity, s.severity), cmp.Compare(d.Score, s.score)) > 0 {
+		if w := s.Worst; w == nil || cmp.Or(cmp.Compare(d.Severity, w.Severity), cmp.Compare(d.Score, w.Score)) > 0 {
 			s.Class = d.Class
 			s.Code = d.Code
-			s.severity = d.Severity
-			s.score = d.Score
+			s.Worst = new(d)
+			s.Worst.Mask = nil
+			s.Threshold = r.thresholdOf(d)
 		}
 	}
 	for _, g := range j.Regions {
@@ -125,6 +132,27 @@ func (s *PartSummary) addDefects(j *Judgement, r *Recipe) {
 			s.FailedTools |= r.toolMask(g.Tool)
 		}
 	}
+}
+
+// addCause records why j's frame was not judged, unless s already has a cause.
+func (s *PartSummary) addCause(j *Judgement) {
+	if s.Cause == nil && j.Source != SourceModel && j.CauseCode() != "" {
+		s.Cause = &Problem{Code: ProblemCode(j.CauseCode()), Params: j.Cause.Params, Text: j.Detail}
+	}
+}
+
+// thresholdOf returns the threshold that a called defect has reached, or 0 if no threshold decided. r may be nil.
+func (r *Recipe) thresholdOf(d Defect) float64 {
+	if r == nil || d.Value != nil || d.Count != nil {
+		return 0
+	}
+	switch rule, _ := r.Tool(d.Tool).Rule(d.Class); {
+	case d.Verdict == Fail:
+		return rule.RejectAt
+	case reaches(d.Score, rule.ReviewAt):
+		return rule.ReviewAt
+	}
+	return 0
 }
 
 // toolMask returns a tool's bit in PartSummary.FailedTools. r may be nil.

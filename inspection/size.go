@@ -128,23 +128,25 @@ func (c *evaluation) checkSize(o Observation) bool {
 	}
 	line[o.View] = actual
 	if stated {
-		c.refuse(
-			ReasonImageLimits,
+		p := Problemf(
+			CauseImageSize,
 			"the image is %v, the recipe is for %v: set the camera back to that size (binning, region); "+
 				"or update the recipe's pixel values, and %s",
 			actual,
 			want,
 			c.recipe.SizeHint(line),
 		)
+		c.refuseFor(ReasonImageLimits, p.With("size", actual).With("expected", want))
 		return false
 	}
-	c.refuse(
-		ReasonImageLimits,
+	p := Problemf(
+		CauseSizeNotStated,
 		"the image is %v, and the recipe does not say which image size its %s are for: "+
 			"if they were measured on such images, %s",
 		actual,
 		strings.Join(settings, ", "),
 		c.recipe.SizeHint(line),
 	)
+	c.refuseFor(ReasonImageLimits, p.With("size", actual))
 	return true
 }

@@ -124,6 +124,8 @@ type RegionResult struct {
 	Edges  []Edge  `json:"edges,omitempty"`
 	// Warning is a code, such as "overexposed", for a condition that makes the values less reliable.
 	Warning string `json:"warning,omitempty"`
+	// Cause says why this region could not be judged. It is zero if the cause lies in the whole image.
+	Cause Problem `json:"cause,omitzero"`
 }
 
 // Box returns the smallest box around the region.

@@ -2,6 +2,7 @@ package interlock
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
@@ -44,6 +45,7 @@ const (
 type Decision struct {
 	allowed bool
 	refusal Refusal
+	problem inspection.ProblemCode
 	why     string
 	run     *trace.Run
 	// separable is true if a refused part's units, such as the boards of a panel, may still pass individually. This is
@@ -67,6 +69,38 @@ func (d Decision) Why() string {
 	return cmp.Or(d.why, "the interlock could not check everything that may stop the part: ask again")
 }
 
+// problemUnchecked means that a fact was unknown, so a rule could not be checked.
+const problemUnchecked inspection.ProblemCode = "PART_UNCHECKED"
+
+// Problem returns the refusal as a code with parameters, from which the page writes its own sentence. The problem has
+// no text, because Why returns that. It is zero if the part may pass.
+func (d Decision) Problem() inspection.Problem {
+	if d.allowed {
+		return inspection.Problem{}
+	}
+	return ProblemOf(cmp.Or(d.problem, problemUnchecked), d.run)
+}
+
+// ProblemOf returns the problem with which the interlock has refused a run, given the problem's code. The parameters
+// are station, recipe, serial, id (the run's first result) and, if views are missing, views. A nil run gives no
+// parameters, and an empty code gives the zero Problem.
+func ProblemOf(code inspection.ProblemCode, run *trace.Run) inspection.Problem {
+	p := inspection.Problem{Code: code}
+	if code == "" || run == nil {
+		return p
+	}
+	p.Params = map[string]string{
+		"station": run.Line + "/" + run.Station,
+		"recipe":  run.Recipe,
+		"serial":  run.Serial,
+		"id":      string(run.ID),
+	}
+	if missing := run.Missing(); len(missing) > 0 {
+		p.Params["views"] = strings.Join(missing, ", ")
+	}
+	return p
+}
+
 // Run returns the run on which the decision is based, or nil if the part was not inspected. The caller must not modify
 // the result.
 func (d Decision) Run() *trace.Run { return d.run }
@@ -84,6 +118,7 @@ func decide(e evidence) Decision {
 		d.separable = d.separable && r.perUnit
 		if fact.Refuses() && d.refusal == "" {
 			d.refusal = r.code
+			d.problem = cmp.Or(fact.problem, r.problem)
 			d.why = fact.why
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 )
 
@@ -12,6 +13,8 @@ import (
 type Fact struct {
 	state factState
 	why   string
+	// problem replaces the rule's code, if the rule has several remedies.
+	problem inspection.ProblemCode
 }
 
 type factState uint8

@@ -8,7 +8,8 @@ import (
 )
 
 var badVerdict = rule{
-	code: RefusalVerdict,
+	code:    RefusalVerdict,
+	problem: "PART_NOT_JUDGED",
 	when: "A frame of the run is not PASS, although the part has no finding. For example, the frame was lost, " +
 		"late or blurred, showed [a neighbour](../how-to/recipes.md#neighbours), or had another code than " +
 		"the announced one.",

@@ -6,7 +6,8 @@ import (
 )
 
 var contained = rule{
-	code: RefusalInDoubt,
+	code:    RefusalInDoubt,
+	problem: "PART_IN_CONTAINMENT",
 	when: "A [containment](../how-to/containment.md) covers one of the part's frames, at any station, and has " +
 		"not finished with that frame.",
 	remedy: "Ask again. The containment either finds the frame clean, or puts the part on hold.",

@@ -11,7 +11,8 @@ import (
 )
 
 var findings = rule{
-	code: RefusalVerdict,
+	code:    RefusalVerdict,
+	problem: "PART_DEFECTIVE",
 	when: "The part has a [finding](../explanation/interlock.md#findings) in this run or an earlier one: a " +
 		"called defect, an operator's decision that the part is bad, or a hold.",
 	remedy: "Decide the finding on the review page. If the defect is real, record its repair, and then inspect " +
@@ -30,7 +31,9 @@ var findings = rule{
 			reasons = append(reasons, describeFinding(next, e.Run.Serial))
 		}
 		remedy := findingRemedy(next, e.Run.Missing())
-		return refusef("the part is %s: %s: %s", e.Run.Verdict, strings.Join(reasons, ", "), remedy)
+		fact := refusef("the part is %s: %s: %s", e.Run.Verdict, strings.Join(reasons, ", "), remedy.Text)
+		fact.problem = remedy.Code
+		return fact
 	}),
 	perUnit: true,
 	veto: func(run *trace.Run, why string) Veto {
@@ -81,21 +84,25 @@ func describeFinding(f trace.UnresolvedFinding, serial string) string {
 	}
 }
 
-func findingRemedy(f trace.UnresolvedFinding, missing []string) string {
+func findingRemedy(f trace.UnresolvedFinding, missing []string) inspection.Problem {
 	const ifGone = ", or with the station's present recipe if that is gone"
 	switch {
 	case f.Kind.IsHold():
-		return "decide it on the review page"
+		return inspection.Problemf("PART_HELD", "decide it on the review page")
 	case f.AwaitsViews && len(missing) > 0:
-		return "the part is being inspected again, so send the missing view " + strings.Join(missing, ", ")
+		return inspection.Problemf("PART_INCOMPLETE",
+			"the part is being inspected again, so send the missing view %s", strings.Join(missing, ", "))
 	case f.Repaired && f.View != "":
-		return fmt.Sprintf("a repair is recorded, so take a new image of view %s with recipe %q",
-			f.View, f.Recipe) + ifGone
+		return inspection.Problemf("PART_REPAIRED",
+			"a repair is recorded, so take a new image of view %s with recipe %q"+ifGone, f.View, f.Recipe)
 	case f.Repaired:
-		return fmt.Sprintf("a repair is recorded, so take a new image with recipe %q", f.Recipe) + ifGone
+		return inspection.Problemf("PART_REPAIRED",
+			"a repair is recorded, so take a new image with recipe %q"+ifGone, f.Recipe)
 	case f.Kind == inspection.FindingBad:
-		return "record its repair with 'assay parts repair', then measure it again"
+		return inspection.Problemf("PART_JUDGED_BAD",
+			"record its repair with 'assay parts repair', then measure it again")
 	default:
-		return "decide it on the review page, or record its repair with 'assay parts repair' and then measure it again"
+		return inspection.Problemf("PART_DEFECTIVE",
+			"decide it on the review page, or record its repair with 'assay parts repair' and then measure it again")
 	}
 }

@@ -3,9 +3,10 @@ package interlock
 import "strings"
 
 var incomplete = rule{
-	code:   RefusalIncomplete,
-	when:   "A view that the recipe requires has not arrived.",
-	remedy: "Wait for the missing view, or inspect the part again.",
+	code:    RefusalIncomplete,
+	problem: "PART_INCOMPLETE",
+	when:    "A view that the recipe requires has not arrived.",
+	remedy:  "Wait for the missing view, or inspect the part again.",
 	check: withRun(func(e evidence) Fact {
 		if e.Run.Complete {
 			return Clear()

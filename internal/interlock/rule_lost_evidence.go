@@ -1,7 +1,8 @@
 package interlock
 
 var lostEvidence = rule{
-	code: RefusalInDoubt,
+	code:    RefusalInDoubt,
+	problem: "PART_RECORD_LOST",
 	when: "The shared database has lost or refused a record about the serial, for example an operator's " +
 		"decision, made after the last backup, that the part is bad.",
 	remedy: "Check the part, record that as a repair, and inspect the part again.",

@@ -1,9 +1,10 @@
 package interlock
 
 var mixedParts = rule{
-	code:   RefusalSerial,
-	when:   "Two serials were read under one run id, so the run may have images of two parts.",
-	remedy: "Give each part a run id of its own, and inspect the part again.",
+	code:    RefusalSerial,
+	problem: "PART_MIXED",
+	when:    "Two serials were read under one run id, so the run may have images of two parts.",
+	remedy:  "Give each part a run id of its own, and inspect the part again.",
 	check: withRun(func(e evidence) Fact {
 		if !e.Run.MixesParts() {
 			return Clear()

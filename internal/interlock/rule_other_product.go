@@ -6,8 +6,9 @@ import (
 )
 
 var otherProduct = rule{
-	code: RefusalSerial,
-	when: "The serial already belongs to a part with another GTIN or part number.",
+	code:    RefusalSerial,
+	problem: "PART_OTHER_PRODUCT",
+	when:    "The serial already belongs to a part with another GTIN or part number.",
 	remedy: "Give the part a serial of its own. If each product counts its own serials, set " +
 		"`parts.serials_per_product`.",
 	check: withRun(func(e evidence) Fact {

@@ -1,7 +1,8 @@
 package interlock
 
 var outdated = rule{
-	code: RefusalInDoubt,
+	code:    RefusalInDoubt,
+	problem: "PART_OUTDATED",
 	when: "A node judged the run by a recipe revision, model version or calibration that had already been " +
 		"replaced. This happens while a node is cut off from the database.",
 	remedy: "Inspect the part again.",

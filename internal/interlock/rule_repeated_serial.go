@@ -3,7 +3,8 @@ package interlock
 import "github.com/assay-vision/assay/inspection/trace"
 
 var repeatedSerial = rule{
-	code: RefusalSerial,
+	code:    RefusalSerial,
+	problem: "PART_SERIAL_REPEATED",
 	when: "More than `parts.max_runs` runs had this serial within ten minutes, so it is probably a " +
 		"placeholder.",
 	remedy: "If the reader sends this text for an unread code, list it in `parts.no_read`. If one part really " +

@@ -1,9 +1,10 @@
 package interlock
 
 var restored = rule{
-	code:   RefusalRestored,
-	when:   "The record was restored from a backup after the run, so a later FAIL may have been lost.",
-	remedy: "Inspect the part again, or ask an admin to run `assay release`.",
+	code:    RefusalRestored,
+	problem: "PART_BEFORE_RESTORE",
+	when:    "The record was restored from a backup after the run, so a later FAIL may have been lost.",
+	remedy:  "Inspect the part again, or ask an admin to run `assay release`.",
 	check: func(e evidence) Fact {
 		return e.Restored.because(
 			"the store was restored from a backup after the part was measured, and a later FAIL may be lost: " +

@@ -6,9 +6,10 @@ import (
 )
 
 var setupMode = rule{
-	code:   RefusalSetup,
-	when:   "The station is in setup mode.",
-	remedy: "Let the station go live, and inspect the part again.",
+	code:    RefusalSetup,
+	problem: "PART_IN_SETUP",
+	when:    "The station is in setup mode.",
+	remedy:  "Let the station go live, and inspect the part again.",
 	check: func(e evidence) Fact {
 		return e.Setup.because(inspection.SetupRefusal)
 	},

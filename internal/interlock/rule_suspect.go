@@ -3,7 +3,8 @@ package interlock
 import "github.com/assay-vision/assay/inspection"
 
 var suspect = rule{
-	code: RefusalSuspect,
+	code:    RefusalSuspect,
+	problem: "PART_SUSPECT",
 	when: "The part was inspected between a passed challenge and a failed challenge, so the station " +
 		"may already have been faulty.",
 	remedy: "An engineer [holds or frees the suspect parts](../how-to/challenge-parts.md#suspect-parts). A new " +

@@ -3,9 +3,10 @@ package interlock
 import "time"
 
 var tooOld = rule{
-	code:   RefusalOld,
-	when:   "The caller gave `since`, and the run began, or may have begun, before that time.",
-	remedy: "Inspect the part again.",
+	code:    RefusalOld,
+	problem: "PART_TOO_OLD",
+	when:    "The caller gave `since`, and the run began, or may have begun, before that time.",
+	remedy:  "Inspect the part again.",
 	check: withRun(func(e evidence) Fact {
 		since := e.question.Since
 		began := e.Run.First

@@ -1,9 +1,10 @@
 package interlock
 
 var wrongRecipe = rule{
-	code:   RefusalRecipe,
-	when:   "The caller gave `recipe`, and another recipe judged the run or one of its frames.",
-	remedy: "Select the right recipe, and inspect the part again.",
+	code:    RefusalRecipe,
+	problem: "PART_WRONG_RECIPE",
+	when:    "The caller gave `recipe`, and another recipe judged the run or one of its frames.",
+	remedy:  "Select the right recipe, and inspect the part again.",
 	check: withRun(func(e evidence) Fact {
 		const remedy = "select the right recipe, and measure the part again"
 		switch want := e.question.Recipe; {

@@ -1,5 +1,7 @@
 package interlock
 
+import "github.com/assay-vision/assay/inspection"
+
 // rules lists every reason to refuse a part. If several rules refuse a part, the first in this list is reported. `make
 // generate` writes docs/reference/interlock.md from this list.
 var rules = []*rule{
@@ -40,6 +42,9 @@ var rules = []*rule{
 // rule is one reason to refuse a part.
 type rule struct {
 	code Refusal
+	// problem is the code from which the page writes its sentence. Each rule has its own, and a check may return a
+	// finer code in its Fact.
+	problem inspection.ProblemCode
 	// when describes the rule's condition, and remedy tells the user what to do. Both are Markdown sentences for the
 	// reference documentation.
 	when, remedy string
@@ -64,6 +69,8 @@ func withRun(check func(evidence) Fact) func(evidence) Fact {
 // Description explains one rule to a person.
 type Description struct {
 	Code Refusal
+	// Problem is the code of Decision.Problem.
+	Problem inspection.ProblemCode
 	// When describes the rule's condition, and Remedy tells the user what to do. Both are Markdown, with links relative
 	// to docs/reference.
 	When, Remedy string
@@ -75,7 +82,7 @@ type Description struct {
 func Describe() []Description {
 	all := make([]Description, len(rules))
 	for i, r := range rules {
-		all[i] = Description{Code: r.code, When: r.when, Remedy: r.remedy, Camera: r.veto != nil}
+		all[i] = Description{Code: r.code, Problem: r.problem, When: r.when, Remedy: r.remedy, Camera: r.veto != nil}
 	}
 	return all
 }

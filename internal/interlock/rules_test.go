@@ -80,6 +80,9 @@ func testRule(t *testing.T, code Refusal, cases []ruleCase) {
 			if c.want != "" && (d.Allowed() || d.Refusal() != code || !strings.Contains(d.Why(), c.want)) {
 				t.Errorf("got %q (%s), want %s with %q", d.Refusal(), d.Why(), code, c.want)
 			}
+			if p := d.Problem(); p.IsZero() != d.Allowed() || p.Code == problemUnchecked {
+				t.Errorf("got the problem %q for %q, want the rule's own code exactly for a refusal", p.Code, d.Why())
+			}
 			if got := CameraVeto(e.Facts); got.Verdict != c.veto.Verdict || got.Reason != c.veto.Reason {
 				t.Errorf("the camera got the veto %+v, want %+v", got, c.veto)
 			}
@@ -99,5 +102,23 @@ func TestCameraVetoOfAGoodPartAllocatesNothing(t *testing.T) {
 	facts := Facts{Run: goodPart().Run}
 	if n := testing.AllocsPerRun(10, func() { CameraVeto(facts) }); n > 0 {
 		t.Errorf("got %v allocations in the path of every frame, want none", n)
+	}
+}
+
+func TestEachRemedyHasItsOwnProblem(t *testing.T) {
+	for want, change := range map[inspection.ProblemCode]func(*evidence){
+		"PART_DEFECTIVE":  func(e *evidence) { inherit(e, inspection.FindingCalled) },
+		"PART_JUDGED_BAD": func(e *evidence) { inherit(e, inspection.FindingBad) },
+		"PART_HELD":       func(e *evidence) { inherit(e, inspection.FindingHeld) },
+		"PART_REPAIRED":   func(e *evidence) { inherit(e, inspection.FindingBad).Repaired = true },
+		"PART_INCOMPLETE": func(e *evidence) { e.Run = runOf(inspection.Pass) },
+		"PART_UNCHECKED":  func(e *evidence) { e.Suspect = Fact{} },
+	} {
+		e := goodPart()
+		change(&e)
+		got := decide(e).Problem()
+		if got.Code != want || got.Params["serial"] != "SN-1" || (got.Params["views"] == "bottom") == e.Run.Complete {
+			t.Errorf("got %#v, want %s with the serial and the missing views", got, want)
+		}
 	}
 }

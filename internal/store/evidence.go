@@ -105,6 +105,7 @@ func judgementsQuery(d Dialect, results string, detail heatmapDetail) Query[stor
 			{"j.source", TextColumn{&j.Source}},
 			{"j.reason", &j.Reason},
 			{"j.detail", &j.Detail},
+			{"j.cause", JSONColumn{&j.Cause}},
 			{"j.defects", JSONColumn{&j.Defects}},
 			{"j.regions", JSONColumn{&j.Regions}},
 			{"j.codes", JSONColumn{&j.Codes}},
@@ -186,7 +187,7 @@ func dispositionsQuery(d Dialect, results string) Query[storedDisposition] {
 type judgementRow struct {
 	inspection.Judgement
 	// Each of these fields is a JSON string, or nil for NULL. The heatmap's JSON does not include the PNG.
-	defects, regions, codes, facts, timings, heatmap any
+	defects, regions, codes, facts, timings, heatmap, cause any
 }
 
 // heatmapPNG is the heatmap's PNG, or nil.
@@ -219,6 +220,7 @@ func encodeJudgement(j inspection.Judgement) (*judgementRow, error) {
 		value any
 		into  *any
 	}{
+		{"cause", j.Cause.IsZero(), &r.Cause, &r.cause},
 		{"defects", len(j.Defects) == 0, j.Defects, &r.defects},
 		{"regions", len(j.Regions) == 0, j.Regions, &r.regions},
 		{"codes", len(j.Codes) == 0, j.Codes, &r.codes},

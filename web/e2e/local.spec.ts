@@ -41,6 +41,7 @@ test('the values of a folder appear wherever its verdicts do', async ({ node, pa
   const setJob = async (job: object) =>
     expect(await page.request.put(`${node.url}v1/job`, { data: { ...place, ...job } })).toBeOK()
   const burr = /^Edge deviation 0\.\d+ mm/
+  const named = /rim: Edge deviation 0\.\d+ mm, limit 0\.2/
 
   await test.step('a folder is inspected', async () => {
     mkdirSync(node.path('templates'))
@@ -77,14 +78,15 @@ test('the values of a folder appear wherever its verdicts do', async ({ node, pa
     const screen = page.getByRole('region', { name: 'Run screen' })
     await expect(screen.getByRole('group')).toHaveText([burr, /^Diameter/])
     await expect(screen).toContainText('ProductwasherLotW-1')
-    await expect(screen.getByRole('link')).toHaveText(burr)
+    await expect(screen.getByRole('link')).toHaveText(named)
+    await expect(screen.locator('.run-answer')).toContainText(named)
     await auditConsole(review, 'local-run', { quick: true })
     await screen.getByRole('link').click()
   })
 
   await test.step('Review', async () => {
     await expect(review.details.getByRole('group').first()).toHaveText(burr)
-    await expect(review.details).toContainText('Outside the limits: Edge deviation (rim).')
+    await expect(review.details).toContainText(named)
     await expect(review.details).not.toContainText(/threshold|1 h/)
     await expect(page.getByRole('figure').nth(1)).toContainText('Template')
     await auditConsole(review, 'local-review', { quick: true })

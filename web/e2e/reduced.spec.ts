@@ -30,6 +30,8 @@ test('a reduced image is marked, and a replay says what it lacks', async ({ node
   await review.open(node, { hash: `results?id=${id}` })
   await expect(review.imagePane).toContainText('Reduced image')
   await review.screenshot('reduced-review')
+  await review.navigate(`part?id=${id}`)
+  await expect(review.page.getByText('This image is reduced')).toBeVisible()
 
   const recipes = [{ yaml: recipe.replace('220, 180', '260, 180'), base: 1 }]
   await node.post('v1/drafts', { recipes, by: 'Li', reason: 'a wider lamp' })

@@ -29,7 +29,9 @@ test('several values have their names', () => {
 function failing(...names: string[]) {
   const where = { class: 'above_limit', tool: 'across', region: 'rim' }
   const judgements = names.map((name) =>
-    judgement([defect(1, { ...where, value: value({ name }) })]),
+    judgement([
+      defect(1, { ...where, value: value({ name, number: 0.29, unit: 'mm', max: 0.08 }) }),
+    ]),
   )
   return toReviewItem(result('a', 0, 1, { judgements }))
 }
@@ -50,7 +52,7 @@ test('a bar of the Pareto chart lists only its own value', () => {
 })
 
 test('a failed value is explained by its name, and by no threshold', () => {
-  expect(explainVerdict(failing('deviation'), t)).toBe('Outside the limits: Edge deviation (rim).')
+  expect(explainVerdict(failing('deviation'), t)).toBe('rim: Edge deviation 0.29 mm, limit 0.08')
 })
 
 test('a mark is outside the passing range exactly if its value is, and stays on the bar', () => {

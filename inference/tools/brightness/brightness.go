@@ -40,7 +40,7 @@ type checker struct{ min, max *float64 }
 type total struct {
 	sum, pixels int64
 	// refusal explains why the frame is unusable, for example because it is all black. It is empty for a usable frame.
-	refusal string
+	refusal inspection.Problem
 }
 
 func (checker) Load(inspection.NetworkRuntime) error { return nil }
@@ -70,17 +70,19 @@ const black, white = 4, 251
 
 // checkFrame returns an explanation if the frame is blank or only noise. Without this check, a failed lamp would pass a
 // recipe that has only an upper limit. The argument `mean` is the region's mean grey value.
-func (c checker) checkFrame(crop inspection.Crop, mean int64) (refusal string) {
+func (c checker) checkFrame(crop inspection.Crop, mean int64) (refusal inspection.Problem) {
 	frame, _ := crop.Frame()
 	switch {
 	case c.min == nil && mean <= black && isBlank(crop, 0):
-		return "the whole frame is black: check the light, or state min: 0 if a good part looks like that"
+		return inspection.Problemf("ALL_BLACK",
+			"the whole frame is black: check the light, or state min: 0 if a good part looks like that")
 	case c.max == nil && mean >= white && isBlank(crop, math.MaxUint8):
-		return "the whole frame is white: shorten the exposure, or state max: 255 if a good part looks like that"
+		return inspection.Problemf("ALL_WHITE",
+			"the whole frame is white: shorten the exposure, or state max: 255 if a good part looks like that")
 	case noise.Fills(frame):
 		return noise.Refusal
 	}
-	return ""
+	return inspection.Problem{}
 }
 
 // isBlank reports whether every pixel of the frame equals the given grey value, to within sensor noise.
@@ -104,12 +106,14 @@ func (checker) NumberNames() []string { return []string{"brightness"} }
 func (c checker) Judge(o inspection.Observation) inspection.ToolResult {
 	t, _ := o.Output.(total)
 	if t.pixels == 0 {
-		return inspection.ToolResult{Undetermined: "it is too thin to contain a pixel: draw it larger"}
+		return inspection.Refused(
+			inspection.Problemf("REGION_TOO_SMALL", "it is too thin to contain a pixel: draw it larger"),
+		)
 	}
 	mean := inspection.Rounded(float64(t.sum)/float64(t.pixels), 1)
 	value := inspection.Value{Name: "brightness", Number: mean, Min: c.min, Max: c.max}
-	if t.refusal != "" && value.Fault() == "" {
-		return inspection.ToolResult{Undetermined: t.refusal}
+	if !t.refusal.IsZero() && value.Fault() == "" {
+		return inspection.Refused(t.refusal)
 	}
 	return inspection.ToolResult{Values: []inspection.Value{value}}
 }

@@ -58,7 +58,7 @@ func (s *Spec) judgeDates(c Symbol, m inspection.Marking, result *inspection.Too
 	switch right := s.dates.At(m.Time); {
 	case m.Time.IsZero() && m.AnyIfUnknown:
 	case m.Time.IsZero():
-		result.Undetermined = printed.UnknownDay
+		result.Refuse(printed.UnknownDay)
 	case !slices.Contains(right, got):
 		join := func(dates [2]string) string { return strings.TrimSpace(dates[0] + " " + dates[1]) }
 		detail := fmt.Sprintf("the code has the date %.64q, expected %q", join(got), join(right[0]))

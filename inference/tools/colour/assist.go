@@ -16,7 +16,7 @@ const proposedDeltaE = 3
 // Sketch shows the region's mean colour beside the recipe's target colour.
 func (c checker) Sketch(_ *inspection.SavedCrop, output any) []inspection.Mark {
 	m, ran := output.(measurement)
-	if !ran || m.refusal != "" {
+	if !ran || !m.refusal.IsZero() {
 		return nil
 	}
 	return []inspection.Mark{
@@ -33,8 +33,8 @@ func (c checker) Propose(_ context.Context, good inspection.GoodPart) (inspectio
 		return nil, err
 	}
 	m, _ := output.(measurement)
-	if m.refusal != "" {
-		return nil, errors.New(m.refusal)
+	if !m.refusal.IsZero() {
+		return nil, errors.New(m.refusal.Text)
 	}
 	for i, component := range m.mean {
 		m.mean[i] = *inspection.Rounded(component, 2)

@@ -101,7 +101,7 @@ type checker struct {
 
 type measurement struct {
 	mean    lab
-	refusal string
+	refusal inspection.Problem
 }
 
 const (
@@ -123,11 +123,14 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 	var m measurement
 	switch {
 	case math.IsNaN(clipped):
-		m.refusal = "it is too thin to contain a pixel: draw it larger"
+		m.refusal = inspection.Problemf("REGION_TOO_SMALL",
+			"it is too thin to contain a pixel: draw it larger")
 	case clipped > maxClippedOfRegion:
-		m.refusal = "it is overexposed, which changes its colour: shorten the exposure"
+		m.refusal = inspection.Problemf("OVEREXPOSED",
+			"it is overexposed, which changes its colour: shorten the exposure")
 	case isGrey(crop, &frame):
-		m.refusal = "the frame has no colour: set the camera to a colour or Bayer pixel format"
+		m.refusal = inspection.Problemf("NO_COLOUR",
+			"the frame has no colour: set the camera to a colour or Bayer pixel format")
 	case noise.Fills(frame):
 		m.refusal = noise.Refusal
 	case c.white != inspection.Box{}:
@@ -141,20 +144,23 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 
 // balance white-balances rgb, dividing it by the colour of the white reference patch in the frame. If that patch is
 // unusable, it returns the reason.
-func (c checker) balance(frame *inspection.Pixels, rgb *[3]float64) (refusal string) {
+func (c checker) balance(frame *inspection.Pixels, rgb *[3]float64) (refusal inspection.Problem) {
 	white, clipped := c.curve.average(frame, inspection.BoxArea(c.white))
 	switch {
 	case math.IsNaN(clipped), c.white.X2 > float64(frame.Width), c.white.Y2 > float64(frame.Height):
-		return "the frame does not show the white patch: correct its box"
+		return inspection.Problemf("WHITE_PATCH",
+			"the frame does not show the white patch: correct its box")
 	case clipped > maxClippedOfWhite:
-		return "the white patch is overexposed: shorten the exposure"
+		return inspection.Problemf("OVEREXPOSED",
+			"the white patch is overexposed: shorten the exposure")
 	case slices.Min(white[:]) < minWhite:
-		return "the white patch is dark: uncover it, or add light"
+		return inspection.Problemf("WHITE_PATCH",
+			"the white patch is dark: uncover it, or add light")
 	}
 	for i := range rgb {
 		rgb[i] /= white[i]
 	}
-	return ""
+	return inspection.Problem{}
 }
 
 // average returns the mean linear RGB of an area, and the fraction of the area's pixels that are overexposed in any
@@ -201,8 +207,8 @@ func (checker) NumberNames() []string { return []string{"delta_e", "L", "a", "b"
 // Judge reports the measured colour as the values L, a and b, and its difference from the target colour as delta_e.
 func (c checker) Judge(o inspection.Observation) inspection.ToolResult {
 	m, ran := o.Output.(measurement)
-	if !ran || m.refusal != "" {
-		return inspection.ToolResult{Undetermined: m.refusal}
+	if !ran || !m.refusal.IsZero() {
+		return inspection.Refused(m.refusal)
 	}
 	return inspection.ToolResult{Values: []inspection.Value{
 		{Name: "delta_e", Number: inspection.Rounded(c.taught.deltaE(m.mean), 2), Max: &c.limit},

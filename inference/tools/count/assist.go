@@ -27,7 +27,7 @@ var faultCodes = map[string]string{
 // wrong with it.
 func (c checker) Sketch(crop *inspection.SavedCrop, output any) (marks []inspection.Mark) {
 	const maxMarks = 2000 // Limit the number of outlines, to keep the web page responsive.
-	if found, _ := output.(census); found.refusal != "" {
+	if found, _ := output.(census); !found.refusal.IsZero() {
 		return nil
 	}
 	number := 0

@@ -1,7 +1,6 @@
 package gauge
 
 import (
-	"errors"
 	"math"
 	"slices"
 )
@@ -11,7 +10,8 @@ import (
 // on.
 func (f feature) contours(c *caliper, lines []line) ([]edge, error) {
 	if len(lines) < coarseScans/2 {
-		return nil, errors.New("too few scan lines cross the whole region: draw it longer, and along the part")
+		return nil, refusef(causeRegionTooSmall,
+			"too few scan lines cross the whole region: draw it longer, and along the part")
 	}
 	counts := make([]float64, len(lines))
 	withEdge := 0

@@ -1,7 +1,6 @@
 package gauge
 
 import (
-	"errors"
 	"math"
 	"math/cmplx"
 	"slices"
@@ -78,7 +77,8 @@ func (f feature) polarity() float64 {
 func (f feature) find(c *caliper, region inspection.Region) ([]edge, error) {
 	area := f.area(region)
 	if !(inspection.Region{Polygon: area.Polygon}).Rect().In(region.Rect()) {
-		return nil, errors.New("the box of from or to reaches beyond the region: move it inside")
+		return nil, refusef(causeFeatureOutside,
+			"the box of from or to reaches beyond the region: move it inside")
 	}
 	c.polarity = f.polarity()
 	from, to := project(area, f.direction*1i)
@@ -95,7 +95,8 @@ func (f feature) find(c *caliper, region inspection.Region) ([]edge, error) {
 	edges := make([]edge, len(courses))
 	for i, along := range courses {
 		if !area.Contains(pointOf(along.centre)) {
-			return nil, errors.New(
+			return nil, refusef(
+				causeFeatureOutside,
 				"the middle of the edge or circle lies outside the region: draw the region around it",
 			)
 		}

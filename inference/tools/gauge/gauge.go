@@ -7,8 +7,6 @@ package gauge
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"math"
 	"math/cmplx"
 	"slices"
@@ -144,7 +142,8 @@ func (c *checker) between(edges [][]edge, tool *caliper, m measurement) measurem
 	// Allow the reverse order if both sides have several edges, as on a tube. When measuring a tube's bore, each scan
 	// correctly finds the far wall.
 	if c.isWidth() && a.depth(b.centre) <= 0 && min(len(edges[0]), len(edges[1])) == 1 {
-		m.refusal = errors.New("the object lies outside its two edges: swap dark and bright, or move the region")
+		m.refusal = refusef(causeWrongPolarity,
+			"the object lies outside its two edges: swap dark and bright, or move the region")
 		return m
 	}
 	c.read(a, b, tool, &m)
@@ -254,24 +253,29 @@ func (c *checker) conversion(of *measurement, typed float64) (scale, offset floa
 	case pxPerMM > 0:
 		scale = 1 / pxPerMM
 	case of.optics.Camera == "":
-		return 0, 0, errors.New(
+		return 0, 0, refusef(
+			causeScaleMissing,
 			"millimetres need a scale, and a file has none: add a master from the camera, or state px_per_mm",
 		)
 	default:
-		return 0, 0, errors.New("millimetres need a scale: calibrate the camera, or state px_per_mm")
+		return 0, 0, refusef(causeScaleMissing,
+			"millimetres need a scale: calibrate the camera, or state px_per_mm")
 	}
 	offset = mean.Size - scale*mean.Reading
 	for _, m := range masters {
 		if !(math.Abs(scale*m.Reading+offset-m.Size) <= maxDisagreementPx*scale) {
-			return 0, 0, errors.New("the masters contradict each other: check their sizes, and measure them again")
+			return 0, 0, refusef(causeMastersImplausible,
+				"the masters contradict each other: check their sizes, and measure them again")
 		}
 	}
 	if c.unit == "mm" && pxPerMM > 0 && math.Abs(scale*pxPerMM-1) > maxScaleError {
-		return 0, 0, fmt.Errorf("the masters give %.4g px per mm: check their sizes and the scale", 1/scale)
+		return 0, 0, refusef(causeMastersImplausible,
+			"the masters give %.4g px per mm: check their sizes and the scale", 1/scale)
 	}
 	hasDatum := c.measure == centreX || c.measure == centreY
 	if px := math.Abs(offset / scale); !hasDatum && px > maxOffsetPx+maxScaleError*mean.Reading {
-		return 0, 0, fmt.Errorf("the masters imply an offset of %.0f px: check their sizes and the scale", px)
+		return 0, 0, refusef(causeMastersImplausible,
+			"the masters imply an offset of %.0f px: check their sizes and the scale", px)
 	}
 	return scale, offset, nil
 }

@@ -2,7 +2,6 @@ package gauge
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -72,7 +71,8 @@ func (c *checker) masterSetOf(crop inspection.Crop, o inspection.Optics) masterS
 		return set
 	}
 	if lens, err := crop.Calibration(masters[0].optics()); err != nil {
-		set.err = fmt.Errorf("no master was measured with these optics (%v): measure a master again, and add it", o)
+		set.err = refusef(causeMasterMissing,
+			"no master was measured with these optics (%v): measure a master again, and add it", o)
 	} else if lens != nil {
 		set.pxPerMM = lens.PxPerMM
 	}
@@ -171,7 +171,8 @@ func checkLens(lens *inspection.Calibration, o inspection.Optics, size inspectio
 	if lens == nil || lens.Sensor == o.Sensor && lens.Size == size {
 		return nil
 	}
-	return fmt.Errorf("the camera's region or binning has changed from %v %s to %v %s: set it back, or calibrate again",
+	return refusef(causeSensorChanged,
+		"the camera's region or binning has changed from %v %s to %v %s: set it back, or calibrate again",
 		lens.Size, lens.Sensor, size, o.Sensor)
 }
 
@@ -217,7 +218,8 @@ func (c *caliper) crossing(along *course, s scan) float64 {
 func (c *caliper) checkCalibrated(points []point) error {
 	isOutside := func(p point) bool { return !c.lens.Dots.Contains(pointOf(c.toFrame(p))) }
 	if c.lens != nil && slices.ContainsFunc(points, isOutside) {
-		return errors.New(
+		return refusef(
+			causeOutsideCalibration,
 			"an edge lies outside the calibrated area: move the part, or let the dot grid fill the image",
 		)
 	}

@@ -33,7 +33,7 @@ func (c *checker) Judge(o inspection.Observation) inspection.ToolResult {
 		return inspection.ToolResult{}
 	}
 	if m.refusal != nil {
-		return inspection.ToolResult{Undetermined: m.refusal.Error()}
+		return inspection.Refused(problemOf(m.refusal))
 	}
 	r := report{measurement: &m, unit: c.unit}
 	r.Edges = m.edges
@@ -43,7 +43,7 @@ func (c *checker) Judge(o inspection.Observation) inspection.ToolResult {
 	}
 	var err error
 	if r.scale, r.offset, err = c.conversion(&m, o.PxPerMM); err != nil {
-		r.Undetermined = err.Error()
+		r.Refuse(problemOf(err))
 	} else {
 		c.addDimension(&r)
 		r.addForm(c.maxDeviation)
@@ -124,7 +124,7 @@ func (c *checker) addLocalSizes(r *report) {
 		return
 	}
 	if r.twoPointRefusal != nil {
-		r.Undetermined = r.twoPointRefusal.Error()
+		r.Refuse(problemOf(r.twoPointRefusal))
 		return
 	}
 	r.addSmallest(smallestTwoPoint, r.twoPoint, c.limits.min)

@@ -2,8 +2,6 @@ package gauge
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"math"
 	"slices"
 )
@@ -27,12 +25,14 @@ type sighting struct {
 	step step
 }
 
-var errSeveralEdges = errors.New("several edges run along the feature, as at a chamfer or a tube: " +
-	"set edge to inner or outer, or draw the region around one edge only")
+var errSeveralEdges = refusef(causeSeveralEdges,
+	"several edges run along the feature, as at a chamfer or a tube: "+
+		"set edge to inner or outer, or draw the region around one edge only")
 
 func errFewEdges(fitting, scans int) error {
-	return fmt.Errorf("only %d %% of the scan lines have one clear edge that fits: "+
-		"check the region, the light, and whether the object is dark or bright", 100*fitting/max(scans, 1))
+	return refusef(causeNoClearEdge,
+		"only %d %% of the scan lines have one clear edge that fits: "+
+			"check the region, the light, and whether the object is dark or bright", 100*fitting/max(scans, 1))
 }
 
 func isMost(count, total int) bool { return count > 0 && float64(count) >= minFitting*float64(total) }
@@ -172,7 +172,8 @@ func (f feature) checkRest(lines []line, rest [][]step, edges int) error {
 		}
 	}
 	if isMost(fringed, len(lines)) {
-		return errors.New("a second, ragged edge runs along the feature: look for flash, or draw the region tighter")
+		return refusef(causeRaggedEdge,
+			"a second, ragged edge runs along the feature: look for flash, or draw the region tighter")
 	}
 	if !isMost(unambiguous, len(lines)) {
 		return errFewEdges(unambiguous, len(lines))

@@ -130,7 +130,8 @@ func (r *report) addThread(want *threadKeys, major limits) {
 	nominalPx := want.Pitch / r.scale
 	crests, roots := localEnvelopes(profiles(r.first, r.second, true), jawPitches*nominalPx)
 	if len(crests.spots) == 0 {
-		r.Undetermined = "the region does not show one whole pitch: check thread.pitch, or draw the region longer"
+		r.Refuse(inspection.Problemf("NO_WHOLE_PITCH",
+			"the region does not show one whole pitch: check thread.pitch, or draw the region longer"))
 		return
 	}
 	r.addSmallest(lowestCrest, crests, major.min)

@@ -1,7 +1,6 @@
 package gauge
 
 import (
-	"fmt"
 	"math"
 	"math/cmplx"
 	"slices"
@@ -96,8 +95,9 @@ func (t track) extent() float64 {
 // so long that the median would hide an oval or a taper.
 func (t track) medianFiltered(windowPx float64) (track, error) {
 	if 2*windowPx > t.extent() {
-		return track{}, fmt.Errorf("only %.0f px of the edge have opposite points, which is less than twice "+
-			"two_point_px: check the part, and then measure more of the edge or lower two_point_px", t.extent())
+		return track{}, refusef(causeEdgeTooShort,
+			"only %.0f px of the edge have opposite points, which is less than twice "+
+				"two_point_px: check the part, and then measure more of the edge or lower two_point_px", t.extent())
 	}
 	half := int(windowPx / t.extent() * float64(len(t.spots)-1) / 2)
 	spots := t.spots

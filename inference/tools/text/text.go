@@ -215,15 +215,16 @@ func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	r.Values = []inspection.Value{{Name: "text", Text: seen.best}}
 	right, missing := c.lines(o.Marking)
 	if missing != "" && !o.Marking.AnyIfUnknown {
-		r.Undetermined = fmt.Sprintf("the frame has no %s to verify: send it with the frame or the job order", missing)
+		r.Refuse(inspection.Problemf("NOTHING_TO_VERIFY",
+			"the frame has no %s to verify: send it with the frame or the job order", missing))
 		if strings.HasPrefix(missing, "date") {
-			r.Undetermined = printed.UnknownDay
+			r.Refuse(printed.UnknownDay)
 		}
 		return r
 	}
 	if unknown := seen.alphabet.lacks(right[0].text); unknown != "" {
-		r.Undetermined = fmt.Sprintf("the text model cannot read %q in %q: "+
-			"correct the lot or serial, or choose a text model for this script", unknown, right[0].text)
+		r.Refuse(inspection.Problemf("UNKNOWN_CHARACTER", "the text model cannot read %q in %q: "+
+			"correct the lot or serial, or choose a text model for this script", unknown, right[0].text))
 		return r
 	}
 	expected := right[0].text

@@ -182,6 +182,9 @@ func (s *Station) decidedState(
 	}
 	if !answer.Allowed() {
 		state.Why = cmp.Or(p.fault, answer.Why())
+		if p.fault == "" {
+			state.Refusal = answer.Problem().Code
+		}
 		if state.Verdict == inspection.Pass {
 			state.Verdict = inspection.Undetermined
 		}

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -61,7 +62,7 @@ func (r *Router) HandshakeHere(ctx context.Context, line, name string) (*assayv1
 			}
 			return durationpb.New(at.Sub(e.Made))
 		}
-		h.Requests = append(h.Requests, &assayv1.HandshakeRequest{
+		request := &assayv1.HandshakeRequest{
 			RunId:      e.RunID,
 			Serial:     e.Serial,
 			Number:     uint32(e.Number),
@@ -75,7 +76,16 @@ func (r *Router) HandshakeHere(ctx context.Context, line, name string) (*assayv1
 			Fault:      e.Fault,
 			Setup:      e.Setup,
 			Findings:   proto.FromPartSummary(e.ArmState),
-		})
+			Refusal:    proto.FromProblem(interlock.ProblemOf(e.Refusal, e.Run)),
+			Threshold:  e.Summary.Threshold,
+		}
+		if worst := e.Summary.Worst; worst != nil {
+			request.Defect = proto.FromDefect(*worst)
+		}
+		if cause := e.Summary.Cause; cause != nil {
+			request.Cause = proto.FromProblem(*cause)
+		}
+		h.Requests = append(h.Requests, request)
 	}
 	return h, nil
 }

@@ -108,6 +108,11 @@ func fault(code interlock.Refusal, detail string) *assayv1.LastPart {
 	return m
 }
 
+func withRefusal(m *assayv1.LastPart, d interlock.Decision) *assayv1.LastPart {
+	m.Refusal = proto.FromProblem(d.Problem())
+	return m
+}
+
 // stationFault returns the fault to display if the station itself is not working, and nil otherwise. Without this
 // check, the screen would keep showing an old OK while parts move past a broken camera. The argument h may be nil.
 func stationFault(station readiness.StationInfo, h *assayv1.Handshake) *assayv1.LastPart {
@@ -142,9 +147,9 @@ func answer(station readiness.StationInfo, last lastPart, h *assayv1.Handshake) 
 		const text = "the newest image could not be judged (%s): inspect the part again"
 		return fault(codeNotJudged, fmt.Sprintf(text, last.newest.Effective.Reason))
 	case lacksOnlyAJudgement(d):
-		return fault(codeNotJudged, d.Why())
+		return withRefusal(fault(codeNotJudged, d.Why()), d)
 	case !d.Allowed():
-		return notGood(d.Refusal(), d.Why())
+		return withRefusal(notGood(d.Refusal(), d.Why()), d)
 	// A repeated image does not count towards the part's verdict. So the interlock can allow a part whose newest image
 	// is not PASS.
 	case last.newest.Effective.Verdict != inspection.Pass:

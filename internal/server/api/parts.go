@@ -267,6 +267,7 @@ func (s *PartService) CheckInterlock(
 		Allowed:   d.Allowed(),
 		Refusal:   string(d.Refusal()),
 		Detail:    d.Why(),
+		Problem:   proto.FromProblem(d.Problem()),
 		CheckedAt: timestamppb.Now(),
 	}
 	if d.Run() == nil {

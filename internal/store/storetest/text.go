@@ -16,6 +16,7 @@ func anyText(t *testing.T, s Store) {
 		e := Entry(uint64(i+1), inspection.Fail)
 		e.Frame.Serial = text
 		e.Judgement.Detail = text
+		e.Judgement.Cause = inspection.Problem{Code: inspection.CauseUnknownView}.With("view", text)
 		entries = append(entries, e)
 	}
 	commit(t, s, entries...)
@@ -23,7 +24,10 @@ func anyText(t *testing.T, s Store) {
 	for _, text := range texts {
 		rs := all(t, s, inspection.Query{Serial: text})
 		if len(rs) != 1 || len(rs[0].Judgements) != 1 || rs[0].Judgements[0].Detail != text {
-			t.Errorf("%q: got %+v, want one result with one judgement that has this text", text, rs)
+			t.Fatalf("%q: got %+v, want one result with one judgement that has this text", text, rs)
+		}
+		if cause := rs[0].Judgements[0].Cause; cause.Code != inspection.CauseUnknownView || cause.Params["view"] == "" {
+			t.Errorf("%q: got the cause %#v, want an unknown view with its name", text, cause)
 		}
 		run, err := interlocktest.DecidingRun(t.Context(), s, "L1", "S1", text)
 		if err != nil || run.Serial != text || run.Frames() != 1 {

@@ -15,6 +15,7 @@ import { EntryDialog } from '../auth/FirstAdminDialog.tsx'
 import { PasswordDialog } from '../auth/PasswordDialog.tsx'
 import { useIdentity } from '../auth/useIdentity.ts'
 import { builtInLabel, pickLabel, textsFor } from '../i18n/index.ts'
+import { PartReport } from '../report/PartReport.tsx'
 import { ConflictDialogs } from '../review/ConflictDialogs.tsx'
 import { ReviewView } from '../review/ReviewView.tsx'
 import { RunPage } from '../run/RunScreen.tsx'
@@ -60,7 +61,9 @@ export function App({ store }: { store: ReviewStore }) {
   if (showsConsole && !consoleOpened) setConsoleOpened(true)
   const showsList = listNames.some((name) => name === route.view)
   const showsRun = route.view === 'run'
-  const showsReview = showsList || (identity !== undefined && !showsRun && !showsConsole && !view)
+  const showsReport = route.view === 'part'
+  const showsReview =
+    showsList || (identity !== undefined && !showsRun && !showsConsole && !showsReport && !view)
   const activeTab = showsConsole ? route.view : (view?.name ?? 'queue')
 
   // A plant that has never had a product opens on New product, unless a link names another view.
@@ -147,6 +150,7 @@ export function App({ store }: { store: ReviewStore }) {
             </Suspense>
           </Activity>
         )}
+        {showsReport && identity && <PartReport key={route.params.id} id={route.params.id ?? ''} />}
         {view && identity && (
           <view.Component route={route} identity={identity} operator={operator} />
         )}

@@ -1,65 +1,102 @@
 // Explains a verdict to an operator.
-import { builtInLabel, type Texts } from '../i18n/index.ts'
+import { builtInLabel, regionLabel, type Language, type Texts } from '../i18n/index.ts'
+import { describeProblem, type Problem } from '../problems/sentence.ts'
 import { counts, isSpotCheck, type CalledDefect, type ReviewItem } from '../state/item.ts'
-import { characteristicName } from './values.ts'
+import type { Judgement, Result, ToolValue, WrongCount } from '../wire.gen.ts'
+import { formatExpected, formatFailure } from './values.ts'
 
-/** By inspection.Reason. */
-const causes: Record<string, keyof Texts['causes'] | 'late'> = {
-  IMAGE_LIMITS: 'quality',
-  REPEATED_IMAGE: 'frozen',
-  ALIGNMENT: 'position',
-  IMAGE: 'image',
-  IMAGE_TOO_LARGE: 'image',
-  SOURCE_GAP: 'image',
-  REFERENCE: 'setup',
-  UNKNOWN_CLASS: 'setup',
-  UNKNOWN_RECIPE: 'setup',
-  CHANGEOVER: 'setup',
-  MODEL_NOT_READY: 'setup',
-  UNCONFIRMED: 'unconfirmed',
-  CAMERA_SETTINGS: 'cameraSettings',
-  DEADLINE: 'late',
-  OVERLOADED: 'late',
-}
-
-/** As inspection.WrongLength. No box shows this fault, so it is explained even if defects were called. */
+/** As inspection.WrongLength. A record from before version 0.3.0 has only this text, and no code. */
 const wrongLength = 'the part has a wrong length'
 
-const distinct = (names: string[]) => [...new Set(names)].join(', ')
+/** A judgement, or a verdict that was announced to the line. */
+type Evidence = Pick<Judgement, 'verdict' | 'reason'> & Partial<Judgement>
+
+/** What keeps one judgement from passing, apart from its defects. */
+export function causeIn({ verdict, reason, cause, detail = '' }: Evidence): Problem | undefined {
+  if (cause) return { ...cause, text: detail }
+  if (detail.includes(wrongLength)) return { code: 'WRONG_SHAPE' }
+  if (verdict === 'VERDICT_PASS' || reason === 'DEFECT') return
+  return { code: reason || 'INTERNAL', text: detail }
+}
+
+/** What keeps a frame from passing, apart from its defects and the operators' decisions. */
+export function causeOf({
+  effective,
+  judgements,
+  announced,
+  key,
+  frame,
+}: Result): Problem | undefined {
+  if (effective?.reason === 'CONTAINED') return { code: 'CONTAINED' }
+  const causes = [...judgements.filter(counts), ...announced].flatMap((it) => causeIn(it) ?? [])
+  const cause = causes.find(({ code }) => code === 'STATION_STOPPED') ?? causes.at(0)
+  const subjects = { station: key ? `${key.line}/${key.station}` : '', recipe: frame?.recipe ?? '' }
+  return cause && { ...cause, params: { ...subjects, ...cause.params } }
+}
+
+/** A few words for the code of a cause or a reason, such as "Image too dark". An unknown code stays as it is. */
+export const causeLabel = (code: string, t: Texts) =>
+  Object.hasOwn(t.causes, code) ? t.causes[code as keyof Texts['causes']] : code
+
+/** Puts the name of a check's region before a text, if there is a region. */
+export const inRegion = (region: string | undefined, text: string, t: Texts) =>
+  region ? t.inCheck(regionLabel(t, region), text) : text
+
+/** The sentence for a cause, with its remedy. */
+export const describeCause = (cause: Problem, t: Texts, language: Language) =>
+  inRegion(cause.params?.region, describeProblem(cause, language), t)
+
+interface DescribedDefect {
+  class: string
+  region: string
+  score: number
+  value?: ToolValue | null
+  count?: WrongCount | null
+}
+
+/**
+ * A defect with its check, value and limit, such as "bore: Edge deviation 0.29 mm, limit 0.08".
+ * The score is shown only with the threshold that it has reached.
+ */
+export function describeDefect(
+  defect: DescribedDefect,
+  t: Texts,
+  labelOf: (className: string) => string,
+  threshold?: number,
+): string {
+  const { region, value, count, score } = defect
+  let text = labelOf(defect.class)
+  if (value) {
+    text = formatFailure(value, t)
+  } else if (count) {
+    text = `${labelOf(count.class)} (${t.counted(count.found, formatExpected(count))})`
+  } else if (threshold) {
+    text = t.withThreshold(t.withScore(text, score.toFixed(2)), threshold.toFixed(2))
+  }
+  return inRegion(region, text, t)
+}
+
+export const distinct = (texts: string[]) => [...new Set(texts)].join('; ')
 
 /** Only a defect with a score has a threshold. A value has limits, and a wrong print or code has neither. */
 function explainDefects(defects: CalledDefect[], t: Texts): string {
-  const values = distinct(
-    defects.flatMap(({ region, value }) =>
-      value ? characteristicName(region, value.name, t) : [],
-    ),
-  )
-  const others = defects.filter(({ value }) => !value)
-  const found = distinct(others.filter((it) => !it.hasScore).map((it) => builtInLabel(it.class, t)))
-  const scored = others.filter((it) => it.hasScore)
+  const scored = defects.filter((it) => it.hasScore && !it.value)
   const failing = scored.filter(({ verdict }) => verdict === 'FAIL').length
-  return [
-    values && t.valuesOutside(values),
-    found && t.toolsFound(found),
-    t.calledDefects(failing, scored.length - failing),
-  ]
-    .filter(Boolean)
-    .join(' ')
+  const others = defects
+    .filter((it) => !scored.includes(it))
+    .map((it) => describeDefect(it, t, (name) => builtInLabel(name, t)))
+  return distinct([...others, t.calledDefects(failing, scored.length - failing)].filter(Boolean))
 }
 
+/** A summary of what the checks found. The sentence for a cause is shown apart from it. */
 export function explainVerdict(item: ReviewItem, t: Texts): string {
-  const { defects, result } = item
-  if (result.effective?.reason === 'CONTAINED') return t.containedCause
-  if (item.stopped) return t.stopped
-  if (result.judgements.some((j) => counts(j) && j.detail.includes(wrongLength))) {
-    return `${t.causes.wrongLength} ${t.checkPart}`
-  }
-  if (defects.length > 0) return explainDefects(defects, t)
-
-  const evidence = [...result.judgements.filter(counts), ...result.announced]
-  const objection = evidence.find(({ verdict }) => verdict !== 'VERDICT_PASS')
-  if (evidence.length > 0 && !objection) return isSpotCheck(item) ? t.spotCheckHint : t.causes.none
-
-  const cause = causes[objection?.reason ?? ''] ?? 'other'
-  return `${cause === 'late' ? t.notJudgedInTime : t.causes[cause]} ${t.checkPart}`
+  if (item.defects.length > 0) return explainDefects(item.defects, t)
+  const cause = causeOf(item.result)
+  if (cause) return t.inCheck(causeLabel(cause.code ?? '', t), t.checkPart)
+  if (!item.result.judgements.some(({ verdict }) => verdict === 'VERDICT_PASS')) return t.checkPart
+  return isSpotCheck(item) ? t.spotCheckHint : t.allPassed
 }
+
+/** What to say about a frame that has neither a defect nor a cause. */
+export const explainClean = (item: ReviewItem, t: Texts) =>
+  item.decidedByOperator && item.verdict === 'FAIL' ? t.judgedBad : t.noDefects

@@ -1,6 +1,6 @@
 // The values of any kind of tool, as people read them.
 import { regionLabel, valueName, type Texts } from '../i18n/index.ts'
-import type { ToolValue } from '../wire.gen.ts'
+import type { ToolValue, WrongCount } from '../wire.gen.ts'
 
 export { valueName }
 
@@ -31,6 +31,23 @@ export const formatReading = ({ number, unit, text }: ToolValue) =>
 /** "4.02 mm (limits 3.9 to 4.1)", or the text. */
 export const formatValue = (value: ToolValue, t: Texts) =>
   `${formatReading(value)} ${formatLimits(value, t)}`.trim()
+
+/** "Edge deviation 0.29 mm, limit 0.08", with the limit that a failed value has crossed. */
+export function formatFailure(value: ToolValue, t: Texts): string {
+  const { number = 0, min, max } = value
+  const limit = min !== undefined && number < min ? min : max
+  const reading = `${valueName(value.name, t)} ${formatReading(value)}`
+  return limit === undefined ? reading : t.withLimit(reading, limit)
+}
+
+/** Mirrors inspection.NoMaximum. */
+const noMaximum = 2 ** 31 - 1
+
+export function formatExpected({ expected }: WrongCount): string {
+  const { min = 0, max = 0 } = expected ?? {}
+  if (min === max) return `${min}`
+  return max === noMaximum ? `≥ ${min}` : `${min}–${max}`
+}
 
 /** The values of one region. A single one needs no name. */
 export const formatValues = (values: ToolValue[], t: Texts, separator = ', ') =>

@@ -1,4 +1,5 @@
 import { useApp } from '../app/context.ts'
+import { causeLabel, causeOf } from '../details/explanation.ts'
 import type { CalledDefect, ReviewItem } from '../state/item.ts'
 import { kindOf } from '../state/kind.ts'
 import { DispositionBadge } from '../ui/badges.tsx'
@@ -8,9 +9,10 @@ import { Thumbnail } from '../ui/Thumbnail.tsx'
 export function DefectStrip({ item, defectIndex }: { item: ReviewItem; defectIndex: number }) {
   const { t } = useApp()
   if (item.defects.length === 0) {
+    const cause = causeOf(item.result)
     return (
       <div className="defect-strip">
-        <p className="muted">{t.noDefects}</p>
+        <p className="muted">{cause?.code ? causeLabel(cause.code, t) : t.noDefects}</p>
       </div>
     )
   }

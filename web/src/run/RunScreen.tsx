@@ -4,13 +4,18 @@ import { previewURL } from '../api/images.ts'
 import { call } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
 import { href, path, type Route } from '../app/route.ts'
-import { explainVerdict } from '../details/explanation.ts'
-import { formatReading, valueName } from '../details/values.ts'
+import {
+  causeLabel,
+  causeOf,
+  describeCause,
+  distinct,
+  explainClean,
+} from '../details/explanation.ts'
+import { useDefectText } from '../details/Reasons.tsx'
 import { formatDateTime, formatProblem, formatTime } from '../i18n/index.ts'
 import { formatCount, partCount } from '../line/format.ts'
-import { useClassLabel } from '../line/useClassLabel.ts'
+import { describeProblem } from '../problems/sentence.ts'
 import { parseVerdict, regionResults, toReviewItem } from '../state/item.ts'
-import { kindOf } from '../state/kind.ts'
 import { useElapsed, usePolled } from '../ui/hooks.ts'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 import { identity, poseOf, toFrame } from '../viewer/pose.ts'
@@ -26,6 +31,9 @@ const maxAnswerAge = 4000
 const imageWait = 500
 const imageWidth = 1280
 const shownRejects = 5
+const shownDefects = 3
+/** A reason with more characters gets a smaller font. */
+const longReason = 45
 
 interface Place {
   line: string
@@ -106,7 +114,7 @@ export function RunPage({ route }: { route: Route }) {
 
 /** It fills its parent. Give it a new key for another station. */
 export function RunScreen(place: Place) {
-  const { t } = useApp()
+  const { t, language } = useApp()
   const last = usePolled(() => loadLastPart(place), intervals.part, '')
   const shift = usePolled(() => loadShift(place), intervals.shift, '')
   const age = useElapsed(last.value?.asked ?? 0)
@@ -117,21 +125,31 @@ export function RunScreen(place: Place) {
   const ref = last.value?.part.frame?.judgements[0]?.recipe
   const recipes =
     usePolled(() => call('GET /v1/recipes'), intervals.recipes, ref?.digest).value?.recipes ?? []
-  const classLabel = useClassLabel(recipes)
+  const defectText = useDefectText()
 
-  const explain = (result: Result) => {
+  /** A brief explanation has only the first defect, and no remedy. */
+  const explain = (result: Result, isBrief = false) => {
     const item = toReviewItem(result)
-    const classes = new Set(item.defects.map((defect) => classLabel(kindOf(defect))))
-    return [...classes].join(', ') || explainVerdict(item, t)
+    const cause = causeOf(result)
+    const defects = item.defects.slice(0, isBrief ? 1 : shownDefects)
+    if (defects.length > 0 && !(cause && item.verdict === 'UNDETERMINED')) {
+      return distinct(defects.map((defect) => defectText(item, defect)))
+    }
+    if (!cause) return item.verdict === 'REVIEW' ? t.lists.held : explainClean(item, t)
+    return isBrief ? causeLabel(cause.code ?? '', t) : describeCause(cause, t, language)
   }
-  const reason = () => {
+  const explainAnswer = () => {
     if (!part) return last.value ? t.run.noNode : (last.error ?? t.loading)
     if (part.ok) return ''
     if (part.problem?.code === 'SETUP') return t.run.setup
     const showsWhy = frame && frame.effective?.verdict !== 'VERDICT_PASS'
     const isAboutFrame = ['VERDICT', 'NOT_JUDGED'].includes(part.problem?.code ?? '')
-    return isAboutFrame && showsWhy ? explain(frame) : formatProblem(part.problem, t)
+    if (isAboutFrame && showsWhy) return explain(frame)
+    return part.refusal
+      ? describeProblem({ ...part.refusal, text: part.detail }, language)
+      : formatProblem(part.problem, t)
   }
+  const reason = explainAnswer()
   const { total, rejects } = (!shift.error && shift.value) || {}
   const counts = [
     [t.run.total, total && partCount(total)],
@@ -159,11 +177,11 @@ export function RunScreen(place: Place) {
         )}
       </div>
       {values.length > 0 && <RunValues values={values} />}
-      <div className={`run-answer run-${state}`} title={part?.detail ?? last.error}>
+      <div className={`run-answer run-${state}`} title={last.error ?? reason}>
         <b data-testid="answer" translate="no">
           {t.run[state]}
         </b>
-        <p>{reason()}</p>
+        <p className={reason.length > longReason ? 'long' : undefined}>{reason}</p>
         <small>
           {frame && [part.serial, formatDateTime(frame.received!)].filter(Boolean).join(' · ')}
         </small>
@@ -173,7 +191,7 @@ export function RunScreen(place: Place) {
         {rejects?.length === 0 && <p>{t.run.noRejects}</p>}
         <ul>
           {rejects?.map((result) => (
-            <Reject key={result.id} result={result} reason={explain(result)} />
+            <Reject key={result.id} result={result} reason={explain(result, true)} />
           ))}
         </ul>
       </div>
@@ -193,14 +211,13 @@ export function RunScreen(place: Place) {
 }
 
 function Reject({ result, reason }: { result: Result; reason: string }) {
-  const { t, language } = useApp()
+  const { language } = useApp()
   const item = toReviewItem(result)
-  const value = item.defects.at(0)?.value
   return (
     <li>
       <a href={href('results', { id: result.id })} title={reason}>
         <Thumbnail item={item} box={item.defects[0]?.box} width={256} />
-        <b>{value ? `${valueName(value.name, t)} ${formatReading(value)}` : reason}</b>
+        <b>{reason}</b>
         <span>{formatTime(result.received!, language)}</span>
       </a>
     </li>

@@ -1,10 +1,12 @@
-import { failingFirst, formatReading, hasLimits } from '../details/values.ts'
+import { useApp } from '../app/context.ts'
+import { failingFirst, formatReading, hasLimits, isOutside, valueName } from '../details/values.ts'
 import type { RegionResult } from '../wire.gen.ts'
 import { imageToPane, type Point } from './geometry.ts'
 import type { Viewport } from './useViewport.ts'
 
 /** What tools have measured from, and each region's failing or first value. It belongs in an svg.overlay. */
 export function FoundEdges({ regions, viewport }: { regions: RegionResult[]; viewport: Viewport }) {
+  const { t } = useApp()
   const { transform, paneSize } = viewport
   const toPane = ({ x, y }: Point) =>
     imageToPane(transform, { x1: x, y1: y, x2: x, y2: y }, paneSize)
@@ -27,7 +29,9 @@ export function FoundEdges({ regions, viewport }: { regions: RegionResult[]; vie
         {outline && <path d={outline} className="edge" data-testid="edge" />}
         {value && below && (
           <text x={below.x} y={below.y - 6}>
-            {formatReading(value)}
+            {isOutside(value)
+              ? `${valueName(value.name, t)} ${formatReading(value)}`
+              : formatReading(value)}
           </text>
         )}
       </g>

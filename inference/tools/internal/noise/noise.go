@@ -9,8 +9,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Refusal is the message for inspection.ToolResult.Undetermined when a frame shows only noise.
-const Refusal = "the frame shows only noise: check the camera, its gain and its cable"
+// Refusal is what a tool reports when a frame shows only noise.
+var Refusal = inspection.Problemf("ONLY_NOISE", "the frame shows only noise: check the camera, its gain and its cable")
 
 const (
 	samples = 1024

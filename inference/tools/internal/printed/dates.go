@@ -18,7 +18,8 @@ import (
 var DateNames = [2]string{"date", "date2"}
 
 // UnknownDay is the reason why a date cannot be verified in a frame without a time of capture.
-const UnknownDay = "the day of capture is in doubt: check the camera's clock, and inspect the part again"
+var UnknownDay = inspection.Problemf("DAY_UNKNOWN",
+	"the day of capture is in doubt: check the camera's clock, and inspect the part again")
 
 // Date describes one date on a part, such as its expiry. The zero value means that there is no such date.
 type Date struct {

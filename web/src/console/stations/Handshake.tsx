@@ -1,6 +1,13 @@
 // What a station's PLC has asked, and what it was told.
+import { call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { describeDefect } from '../../details/explanation.ts'
+import { CauseText } from '../../details/Reasons.tsx'
 import { formatAge, formatTime } from '../../i18n/index.ts'
+import { useClassLabel } from '../../line/useClassLabel.ts'
+import { ProblemText } from '../../problems/ProblemText.tsx'
+import { EngineerDetails } from '../../ui/EngineerDetails.tsx'
+import { usePolled } from '../../ui/hooks.ts'
 import type { HandshakeRequest, Station } from '../../wire.gen.ts'
 import { Card, Note, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
@@ -8,11 +15,17 @@ import { useTexts } from '../ui/useTexts.ts'
 import { inSetup } from './api.ts'
 import { texts } from './i18n/index.ts'
 
+/** Milliseconds. */
+const recipesInterval = 60_000
+
 const milliseconds = (duration: string) => 1000 * parseFloat(duration)
 
 export function Handshake({ station }: { station: Station }) {
   const { t, language } = useApp()
   const text = useTexts(texts).plc
+  const hasDefects = station.handshake?.requests.some(({ defect }) => defect)
+  const loadRecipes = async () => (hasDefects ? (await call('GET /v1/recipes')).recipes : [])
+  const classLabel = useClassLabel(usePolled(loadRecipes, recipesInterval, hasDefects).value ?? [])
   if (!station.handshake) {
     return (
       <Card title={text.title}>
@@ -76,7 +89,7 @@ export function Handshake({ station }: { station: Station }) {
               title: text.answer,
               cell: (request) => (
                 <>
-                  <Answer request={request} />
+                  <Answer request={request} classLabel={classLabel} />
                   <Findings request={request} />
                 </>
               ),
@@ -92,11 +105,10 @@ function Findings({ request: { findings } }: { request: HandshakeRequest }) {
   const text = useTexts(texts).plc
   if (!findings) return null
   const { defectClass, defectCode, defectNumber, failedTools, readSerial } = findings
-  const bits = [...Array(32).keys()].filter((bit) => (failedTools >>> bit) & 1)
   return (
     <div className="muted">
       {defectClass && <div>{text.defect(defectCode || defectClass, defectNumber)}</div>}
-      {bits.length > 0 && <div>{text.tools(bits.join(', '))}</div>}
+      {failedTools > 0 && <div>{text.tools(failedTools)}</div>}
       {readSerial && <div>{text.readSerial(readSerial)}</div>}
       {findings.plcValues.map(({ name, number, unit }, position) => {
         const reading = number === undefined ? text.invalid : `${number} ${unit}`
@@ -106,7 +118,40 @@ function Findings({ request: { findings } }: { request: HandshakeRequest }) {
   )
 }
 
-function Answer({ request }: { request: HandshakeRequest }) {
+interface AnswerProps {
+  request: HandshakeRequest
+  classLabel(name: string): string
+}
+
+/** The part's worst defect comes first, then why an image was not judged, and then the interlock's refusal. */
+function WhyNotGood({ request, classLabel }: AnswerProps) {
+  const { t } = useApp()
+  const { defect, threshold, refusal, fault, detail } = request
+  const cause = fault ? { code: 'ARMING' } : request.cause
+  return (
+    <div>
+      {defect && (
+        <p>
+          <b>{describeDefect(defect, t, classLabel, threshold)}</b>
+        </p>
+      )}
+      {cause && (
+        <p>
+          <CauseText cause={cause} withoutLink />
+        </p>
+      )}
+      {fault ? (
+        <EngineerDetails messages={[detail]} />
+      ) : (
+        <p>
+          <ProblemText problem={{ ...refusal, text: detail }} />
+        </p>
+      )}
+    </div>
+  )
+}
+
+function Answer({ request, classLabel }: AnswerProps) {
   const text = useTexts(texts).plc
   if (request.ok) return <Status tone="good">OK</Status>
   if (!request.decided) {
@@ -117,7 +162,7 @@ function Answer({ request }: { request: HandshakeRequest }) {
   return (
     <div className="station-answer">
       <Status tone={worked ? 'warning' : 'bad'}>NG</Status>
-      {worked ? text.workedInSetup : <span lang="en">{request.detail}</span>}
+      {worked ? text.workedInSetup : <WhyNotGood request={request} classLabel={classLabel} />}
     </div>
   )
 }

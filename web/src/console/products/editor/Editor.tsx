@@ -4,6 +4,7 @@ import { Undo2 } from 'lucide-react'
 import { useMemo, type ReactNode } from 'react'
 import { apiURL, longCall } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
+import { CauseText } from '../../../details/Reasons.tsx'
 import { parseVerdict } from '../../../state/item.ts'
 import type { GetRecipeResponse, RecipeProblem } from '../../../wire.gen.ts'
 import { ErrorText, Note } from '../../ui/layout.tsx'
@@ -12,7 +13,7 @@ import { useTexts } from '../../ui/useTexts.ts'
 import { toEdited, toForm, type Unsaved } from '../try/api.ts'
 import { IconButton } from '../try/IconButton.tsx'
 import { useResponse, useTrial } from '../try/TryPanel.tsx'
-import { Reason, regionResults } from '../try/TryResult.tsx'
+import { refusalOf, regionResults } from '../try/TryResult.tsx'
 import { useAnswer, type Answer } from '../try/useAnswer.ts'
 import type { CheckKind } from './CheckCards.tsx'
 import { describeProblem, EditingContext, useEditing, type Editing } from './context.ts'
@@ -211,7 +212,7 @@ function Obstacles({ request }: { request: Omit<Answer<unknown>, 'value'> }) {
       {outdated.length > 0 && <p>{text.toTeachAgain(toolsWith(outdated))}</p>}
       {isRefused && (
         <p>
-          {text.imageRefused} <Reason>{response.judgement.detail}</Reason>
+          {text.imageRefused} <CauseText cause={refusalOf(response, '')} withoutLink />
         </p>
       )}
       <ErrorText error={request.error} />

@@ -1,10 +1,14 @@
 import type { ReactNode } from 'react'
 import { previewURL } from '../../../api/images.ts'
 import { useApp } from '../../../app/context.ts'
+import { causeIn } from '../../../details/explanation.ts'
 import { isMainValue } from '../../../details/values.ts'
 import { builtInLabel } from '../../../i18n/index.ts'
+import { ProblemText } from '../../../problems/ProblemText.tsx'
+import type { Problem } from '../../../problems/sentence.ts'
 import { parseVerdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
+import { EngineerDetails } from '../../../ui/EngineerDetails.tsx'
 import { ValueBar } from '../../../ui/ValueBar.tsx'
 import type { Size } from '../../../viewer/geometry.ts'
 import { toFrame } from '../../../viewer/pose.ts'
@@ -148,8 +152,11 @@ export const Reason = ({ children }: { children: string }) => (
 )
 
 /** Why a region was not judged. Its tool may have a reason, also in an image that another region fails. */
-export const refusalOf = ({ sketches, judgement }: TryImageResponse, region: string) =>
-  sketches.find(({ name }) => name === region)?.refusal || judgement.detail
+export function refusalOf({ sketches, judgement }: TryImageResponse, region: string): Problem {
+  const cause = judgement.regions.find(({ name }) => name === region)?.cause ?? causeIn(judgement)
+  const text = sketches.find(({ name }) => name === region)?.refusal || judgement.detail
+  return { ...cause, text }
+}
 
 /** A region's defects and warnings, or why it was not judged. The children show its values. */
 export function Findings(props: {
@@ -163,6 +170,8 @@ export function Findings(props: {
   const defects = props.response.judgement.defects.filter(
     (defect) => defect.called && !defect.value && (!name || defect.region === name),
   )
+  const refusal =
+    parseVerdict(verdict) === 'UNDETERMINED' ? refusalOf(props.response, name) : undefined
   const labelled = new Map(
     defects
       .toReversed() // the worst defect of a class is its first
@@ -176,11 +185,12 @@ export function Findings(props: {
           {label}
         </VerdictBadge>
       ))}
-      {parseVerdict(verdict) === 'UNDETERMINED' && (
+      {refusal && (
         <Note tone="warning">
-          <b>{text.notJudged}</b> <Reason>{refusalOf(props.response, name)}</Reason>
+          <b>{text.notJudged}</b> <ProblemText problem={refusal} withoutLink />
         </Note>
       )}
+      <EngineerDetails messages={[refusal?.text]} />
       {warning === 'overexposed' && <p className="muted">{t.overexposed}</p>}
       {warning === 'unsigned' && <Note tone="warning">{t.unsigned}</Note>}
     </div>

@@ -226,7 +226,7 @@ export const en = {
     selection: 'Selected by the PLC',
     selectionReady: 'Ready',
     defect: (code: string, value: number) => `Worst defect: ${code} (register value ${value})`,
-    tools: (bits: string) => `Failed tools: bit no. ${bits}`,
+    tools: (mask: number) => `Register of the failed checks: ${mask}`,
     readSerial: (serial: string) => `Read from the image: ${serial}`,
     value: (position: number, name: string, reading: string) =>
       `Value ${position} (${name}): ${reading}`,

@@ -201,7 +201,7 @@ export const zh: typeof en = {
     selection: 'PLC 选择的产品',
     selectionReady: '已就绪',
     defect: (code, value) => `最严重的缺陷：${code}（寄存器值 ${value}）`,
-    tools: (bits) => `未通过的工具：第 ${bits} 位`,
+    tools: (mask) => `未通过检查项的寄存器值：${mask}`,
     readSerial: (serial) => `从图像读取：${serial}`,
     value: (position, name, reading) => `测量值 ${position}（${name}）：${reading}`,
     invalid: '无效',

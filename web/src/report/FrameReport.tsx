@@ -1,0 +1,165 @@
+// One frame of a part's report: its image with the marks, its values, and the decisions on it.
+import { Download } from 'lucide-react'
+import { useState } from 'react'
+import { isReduced, previewURL } from '../api/images.ts'
+import { apiURL } from '../api/routes.ts'
+import { useApp } from '../app/context.ts'
+import { formatModels } from '../details/DetailsPanel.tsx'
+import { causeOf, explainClean } from '../details/explanation.ts'
+import { CauseText, useDefectText } from '../details/Reasons.tsx'
+import { formatValue, isMainValue, isOutside, valueName } from '../details/values.ts'
+import { formatDateTime, regionLabel } from '../i18n/index.ts'
+import { PlainTable } from '../line/PlainTable.tsx'
+import {
+  activeDispositions,
+  appliesToDefect,
+  indexOfDefect,
+  parseVerdict,
+  regionResults,
+  type ReviewItem,
+} from '../state/item.ts'
+import { DispositionBadge, VerdictBadge } from '../ui/badges.tsx'
+import { texts } from './i18n/index.ts'
+
+/** Pixels. */
+const imageWidth = 1280
+
+interface Props {
+  item: ReviewItem
+}
+
+export function FrameReport({ item }: Props) {
+  const { t } = useApp()
+  const defectText = useDefectText()
+  const { frame, key, judgements } = item.result
+  const { recipe, model } = judgements.find((j) => j.recipe?.name) ?? {}
+  const cause = causeOf(item.result)
+  const facts = [
+    recipe && `${t.product} ${t.recipeRevision(recipe.name, recipe.revision)}`,
+    model?.name && `${t.model} ${formatModels(model)}`,
+    frame?.calibration && `${t.calibration} ${frame.calibration}`,
+  ]
+  return (
+    <article>
+      <MarkedImage item={item} />
+      <div>
+        <header>
+          <h3>{frame?.view || key?.camera}</h3>
+          <VerdictBadge verdict={item.verdict} />
+          <span className="muted">{facts.filter(Boolean).join(' · ')}</span>
+        </header>
+        {cause && (
+          <p>
+            <CauseText cause={cause} withoutLink />
+          </p>
+        )}
+        {!cause && item.defects.length === 0 && <p>{explainClean(item, t)}</p>}
+        {item.defects.length > 0 && (
+          <ol>
+            {item.defects.map((defect, i) => (
+              <li key={i}>{defectText(item, defect)}</li>
+            ))}
+          </ol>
+        )}
+        <Values item={item} />
+        <Decisions item={item} />
+      </div>
+    </article>
+  )
+}
+
+function MarkedImage({ item }: Props) {
+  const { t, language } = useApp()
+  const text = texts[language]
+  const [failed, setFailed] = useState(false)
+  const { id, image } = item.result
+  if (!image?.xxh128 && !image?.width) return <p className="report-no-image">{text.neverArrived}</p>
+  if (image.state !== 'IMAGE_STATE_KEPT') {
+    return <p className="report-no-image">{text.imageStates[image.state]}</p>
+  }
+  // No program opens a camera's raw pixels, so these come as a lossless PNG.
+  const file = image.format === 'IMAGE_FORMAT_RAW' ? 'png' : 'image'
+  return (
+    <figure>
+      {failed ? (
+        <p className="report-no-image">{t.imageUnreadable}</p>
+      ) : (
+        <div className="report-image">
+          <img src={previewURL(id, imageWidth)} alt={text.image} onError={() => setFailed(true)} />
+          <Marks item={item} width={image.width} height={image.height} />
+        </div>
+      )}
+      <figcaption>
+        {isReduced(item.result) && <p>{text.reduced}</p>}
+        <a
+          className="tool-button"
+          href={apiURL(`/v1/results/{id}/${file}`, { path: { id } })}
+          download
+        >
+          <Download size={15} />
+          <span>{text.download}</span>
+        </a>
+      </figcaption>
+    </figure>
+  )
+}
+
+/** The defects carry their numbers in the list. A defect that an operator drew says so. */
+function Marks({ item, width, height }: Props & { width: number; height: number }) {
+  const { t } = useApp()
+  const drawn = activeDispositions(item.dispositions).flatMap(({ kind, box }) =>
+    kind === 'escape' && box ? { box, label: t.decisionKinds.escape } : [],
+  )
+  const marks = [...item.defects.map(({ box }, i) => ({ box, label: `${i + 1}` })), ...drawn]
+  const fontSize = Math.max(width, height) / 24
+  return (
+    <svg viewBox={`0 0 ${width} ${height}`} fontSize={fontSize} aria-hidden="true">
+      {marks.map(({ box: { x1, y1, x2, y2 }, label }, i) => (
+        <g key={i}>
+          <rect x={x1} y={y1} width={x2 - x1} height={y2 - y1} />
+          <text x={Math.min(x1, width - fontSize)} y={Math.max(fontSize, y1 - fontSize / 4)}>
+            {label}
+          </text>
+        </g>
+      ))}
+    </svg>
+  )
+}
+
+function Values({ item }: Props) {
+  const { t, language } = useApp()
+  const text = texts[language]
+  const rows = regionResults(item.result).map(({ name, verdict, values }) => [
+    regionLabel(t, name),
+    values.filter(isMainValue).map((value) => (
+      <p key={value.name} className={isOutside(value) ? 'report-outside' : undefined}>
+        {`${valueName(value.name, t)} ${formatValue(value, t)}`}
+      </p>
+    )),
+    <VerdictBadge key={name} verdict={parseVerdict(verdict)} />,
+  ])
+  return <PlainTable titles={[text.check, text.values, t.verdict]} rows={rows} />
+}
+
+/** A decision that was undone stays in the list, and is marked. */
+function Decisions({ item }: Props) {
+  const { t, language, classLabel } = useApp()
+  const active = activeDispositions(item.dispositions)
+  const rows = item.dispositions.flatMap((decision, i) => {
+    if (decision.kind === 'withdrawn') return []
+    const { at, operator } = item.result.dispositions[i]
+    const number = appliesToDefect(decision.kind) && indexOfDefect(item, decision) + 1
+    const notes = [
+      number && t.defect(number),
+      decision.class && classLabel(item, decision.class),
+      decision.comment,
+    ]
+    const what = active.includes(decision) ? (
+      <DispositionBadge kind={decision.kind} />
+    ) : (
+      t.inCheck(t.decisionKinds.withdrawn, t.decisionKinds[decision.kind])
+    )
+    return [[what, notes.filter(Boolean).join(' · '), operator, at && formatDateTime(at)]]
+  })
+  return <PlainTable titles={[t.decision, t.note, texts[language].by, t.time]} rows={rows} />
+}
