@@ -94,7 +94,7 @@ test.describe('moving through the queue', () => {
     const answered = new Promise<void>((resolve) => (answer = resolve))
     await page.route(/\/(image|view)(\?|$)/, (route) => answered.then(() => route.continue()))
     await review.open(node)
-    const pending = page.locator('img.thumbnail[aria-busy=true]')
+    const pending = page.locator('img.thumbnail[data-busy=true]')
     await expect.poll(() => pending.count()).toBeGreaterThan(4)
     await expect(review.imagePane.getByText('Loading')).toBeVisible()
     await expect(page.locator('img[src*="/view?"]')).toHaveCount(2)
@@ -103,7 +103,7 @@ test.describe('moving through the queue', () => {
     await review.expectImageDrawn()
     await expect(review.imagePane.getByText('Loading')).toBeHidden()
     await expect(review.queueItems.nth(3).locator('img')).not.toHaveJSProperty('naturalWidth', 0)
-    await expect(review.defects.first().locator('img')).toHaveAttribute('aria-busy', 'false')
+    await expect(review.defects.first().locator('img')).toHaveAttribute('data-busy', 'false')
   })
 
   test('the next image is fetched before the key that shows it', async ({ node, page, review }) => {

@@ -66,5 +66,5 @@ export function QueuedImage({ src, alt, lazy = false, ...rest }: Props) {
   const ref = useRef<HTMLImageElement>(null)
   const [hasEnded, setHasEnded] = useState(false)
   useEffect(() => load(ref.current!, src, lazy, () => setHasEnded(true)), [src, lazy])
-  return <img {...rest} ref={ref} alt={alt} fetchPriority="low" aria-busy={!hasEnded} />
+  return <img {...rest} ref={ref} alt={alt} fetchPriority="low" data-busy={!hasEnded} />
 }
