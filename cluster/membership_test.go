@@ -343,7 +343,8 @@ func TestMembersNeedSameProtocolAndDatabase(t *testing.T) {
 	startNode(t, testConfig("d", "4", a.Addr())).updateSelf(func(m *Member) { m.Protocol = 99 })
 	waitFor(t, a, "b is a member, c and d are named", func(members []Member) bool {
 		w := a.RejectionWarnings()
-		return hasNames("b")(members) && len(w) == 2 && strings.Contains(w[0].Text, `"c" records in another database`) &&
+		return hasNames("b")(members) && len(w) == 2 &&
+			strings.Contains(w[0].Text, `"c" records in another database`) &&
 			strings.Contains(w[1].Text, `"d" (version "1.2.3") has protocol 99`)
 	})
 }

@@ -49,6 +49,11 @@ func (r *Recipe) MissingKeyWarning() Problem {
 		reasons = append(reasons, fmt.Sprintf("without %s (tool %s), %s can pass", key.Key, tools, key.Escape))
 	}
 	slices.Sort(allTools)
-	return Problemf("TOOL_KEYS_MISSING", "%s: add what is missing in the product's editor", strings.Join(reasons, "; ")).
-		With("missing", strings.Join(names, ",")).With("tools", strings.Join(slices.Compact(allTools), ", "))
+	return Problemf(
+		"TOOL_KEYS_MISSING",
+		"%s: add what is missing in the product's editor",
+		strings.Join(reasons, "; "),
+	).
+		With("missing", strings.Join(names, ",")).
+		With("tools", strings.Join(slices.Compact(allTools), ", "))
 }

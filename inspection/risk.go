@@ -1,7 +1,5 @@
 package inspection
 
-import ()
-
 // RiskReporter is a Checker that can warn when its settings could let a defective part pass. A risk blocks the release
 // of a changed recipe, and appears as a warning in the node's status. It is not a parse error, because recipes that
 // earlier versions of Assay accepted must still load.

@@ -92,7 +92,10 @@ func (n *Node) runningModelWarnings() (warnings []inspection.Problem) {
 			warn(n.withRecipeOf(m.Model.Name, inspection.Problemf("MODEL_SKIPS_PIXELS", "%s: %s", name, m.Aliasing)))
 		}
 		for _, why := range m.Fallbacks {
-			warn(inspection.Problemf("MODEL_FALLBACK", "%s runs on %s: %s", name, m.Device, why).With("device", m.Device))
+			warn(
+				inspection.Problemf("MODEL_FALLBACK", "%s runs on %s: %s", name, m.Device, why).
+					With("device", m.Device),
+			)
 		}
 	}
 	return warnings

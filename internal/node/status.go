@@ -50,8 +50,10 @@ func (n *Node) Status(ctx context.Context) api.NodeStatus {
 	if s.Storage.Full {
 		s.Reasons = append(
 			s.Reasons,
-			inspection.Problemf("DATA_DISK_FULL",
-				"the data disk is full: nothing can be recorded, and frames are answered by their fallback; free some space"),
+			inspection.Problemf(
+				"DATA_DISK_FULL",
+				"the data disk is full: nothing can be recorded, and frames are answered by their fallback; free some space",
+			),
 		)
 	}
 	if notKept != "" {

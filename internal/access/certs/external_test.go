@@ -69,7 +69,11 @@ func TestExternalFilesAreLoadedWhenTheyMatch(t *testing.T) {
 		if string(m.CertificatePEM()) != string(want) {
 			t.Errorf("%s: another certificate is active", when)
 		}
-		if w := strings.Join(inspection.ProblemTexts(m.Warnings()), "\n"); (warned == "") != (w == "") || !strings.Contains(w, warned) {
+		if w := strings.Join(
+			inspection.ProblemTexts(m.Warnings()),
+			"\n",
+		); (warned == "") != (w == "") ||
+			!strings.Contains(w, warned) {
 			t.Errorf("%s: got warnings %q, want %q", when, w, warned)
 		}
 		_, serverErr, clientErr := handshake(t, m.ServerTLSConfig(),

@@ -87,9 +87,11 @@ func (active *tlsState) useExternalCert(external pemFiles, cas []*x509.Certifica
 	if !complete {
 		active.warnings = append(
 			active.warnings,
-			inspection.Problemf("CERTIFICATE_WITHOUT_CA",
+			inspection.Problemf(
+				"CERTIFICATE_WITHOUT_CA",
 				"tls.cert does not lead to the certificate of a CA: callers must be given a new credential whenever it "+
-					"is renewed: append the CA's certificate to it, or name it in tls.client_ca"),
+					"is renewed: append the CA's certificate to it, or name it in tls.client_ca",
+			),
 		)
 	}
 	if len(subjectAltNames(chain[0])) == 0 {

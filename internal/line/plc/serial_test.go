@@ -134,7 +134,13 @@ func TestWrongStringFormatIsNamed(t *testing.T) {
 func TestSwappedSerialsReachTheWarnings(t *testing.T) {
 	f := start(t, "127.0.0.1", DefaultTemplates())
 	must(t, f.modbus.WriteRegisters(0, lowFirst("SN00123", 1)))
-	if got := strings.Join(inspection.ProblemTexts(f.server.Warnings()), "\n"); !strings.Contains(got, `"NS0021" looks byte-swapped`) {
+	if got := strings.Join(
+		inspection.ProblemTexts(f.server.Warnings()),
+		"\n",
+	); !strings.Contains(
+		got,
+		`"NS0021" looks byte-swapped`,
+	) {
 		t.Errorf("warnings are %q, want the swapped serial", got)
 	}
 }

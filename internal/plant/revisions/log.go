@@ -311,7 +311,10 @@ func (l *Log) fetch(
 
 // writeBack restores revisions that the database has lost, using this node's copy. The map `stored` lists the revisions
 // that the database still has. A revision whose attachments are lost cannot be restored, and yields a warning.
-func (l *Log) writeBack(ctx context.Context, stored map[inspection.RevisionKey]string) (warnings []inspection.Problem, _ error) {
+func (l *Log) writeBack(
+	ctx context.Context,
+	stored map[inspection.RevisionKey]string,
+) (warnings []inspection.Problem, _ error) {
 	all := l.all()
 	// Write the newest first, so that other nodes never mistake an older revision for the active one.
 	slices.SortFunc(all, func(a, b inspection.ConfigRevision) int {

@@ -75,7 +75,8 @@ func TestFailingPartIsDeadLetteredAndRetried(t *testing.T) {
 		m.waitForExactly("C PASS")
 		waitForAcks(t, o)
 		w := o.Warnings(t.Context())
-		if len(w) != 1 || !strings.Contains(w[0].Text, string(bad.ID())) || !strings.Contains(w[0].Text, fmt.Sprint(status)) {
+		if len(w) != 1 || !strings.Contains(w[0].Text, string(bad.ID())) ||
+			!strings.Contains(w[0].Text, fmt.Sprint(status)) {
 			t.Errorf("got warnings %q, want one that names the part and %d", w, status)
 		}
 		stop()

@@ -37,7 +37,11 @@ func (m *Monitor) Feature(st *store.Store, rules RuleStore, known *cameras.Regis
 		assayv1.RegisterAlarmServiceServer(host.GRPC, h)
 		host.Node.Alarms = func(ctx context.Context) []*assayv1.Alarm { return h.active(ctx, "", "") }
 	}
-	return api.Feature{Mount: mount, Run: m.Run, Warnings: func(context.Context) []inspection.Problem { return m.Warnings() }}
+	return api.Feature{
+		Mount:    mount,
+		Run:      m.Run,
+		Warnings: func(context.Context) []inspection.Problem { return m.Warnings() },
+	}
 }
 
 type handlers struct {
