@@ -48,8 +48,11 @@ type Query struct {
 func (q Query) Validate() error {
 	switch {
 	case !slices.Contains(dimensions, q.By):
-		return fmt.Errorf("%w: by %q: use hour, quarter_hour, day, lot, line, station, recipe, class, location or reason",
-			inspection.ErrInvalid, q.By)
+		return fmt.Errorf(
+			"%w: by %q: use hour, quarter_hour, day, lot, line, station, recipe, class, location or reason",
+			inspection.ErrInvalid,
+			q.By,
+		)
 	case !q.From.Before(q.To):
 		return fmt.Errorf("%w: the time range is empty: give from before to", inspection.ErrInvalid)
 	case q.From.Unix() < 0 || q.To.Year() > 9000:

@@ -86,7 +86,10 @@ func observeLight(s *store.Store, n int, detail string) {
 	e := storetest.Entry(1, inspection.Pass)
 	e.Judgement.Detail = detail
 	for range n {
-		s.ObserveAnswer(inspection.Job{Frame: *e.Frame, Received: time.Now()}, inspection.Answer{Judgement: *e.Judgement})
+		s.ObserveAnswer(
+			inspection.Job{Frame: *e.Frame, Received: time.Now()},
+			inspection.Answer{Judgement: *e.Judgement},
+		)
 	}
 }
 

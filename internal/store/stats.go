@@ -35,7 +35,11 @@ var (
 		return []Column{{"lost", &s.Lost}}
 	})
 	// lightingStats is read as a list of events, and is in no report.
-	lightingStats = &statsTable{name: "stats_lighting", keys: []string{"camera", "at"}, counterNames: []string{"changes"}}
+	lightingStats = &statsTable{
+		name:         "stats_lighting",
+		keys:         []string{"camera", "at"},
+		counterNames: []string{"changes"},
+	}
 )
 
 func partCounters(p *stats.Parts) []Column {

@@ -31,7 +31,10 @@ func (s handlers) ListLostParts(
 		return nil, err
 	}
 	if r.GetReason() == "" {
-		return nil, fmt.Errorf("%w: reason is empty: give one that the statistics by reason list", inspection.ErrInvalid)
+		return nil, fmt.Errorf(
+			"%w: reason is empty: give one that the statistics by reason list",
+			inspection.ErrInvalid,
+		)
 	}
 	page, err := s.store.ListLostParts(ctx, q, stats.Loss(r.GetReason()))
 	if err != nil {
