@@ -1,5 +1,4 @@
 // One washer is inspected three times: too dark, too large, and good after its repair.
-import { createHash } from 'node:crypto'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { auditConsole, axeViolations } from './support/audit.ts'
 import { drawCircles } from './support/circles.ts'
@@ -65,8 +64,11 @@ test('a part says why it did not pass, and its report has every run', async ({
   await expect(run(2).locator('.report-image rect')).toHaveCount(1)
   const link = run(2).getByRole('link', { name: 'Download the image' })
   const [download] = await Promise.all([page.waitForEvent('download'), link.click()])
-  const saved = createHash('sha256').update(readFileSync(await download.path()))
-  expect(saved.digest('hex')).toBe((await node.result('W1')).image.sha256)
+  // The frame was sent as raw pixels, so it is saved as a PNG. The header has the width and height.
+  const saved = readFileSync(await download.path())
+  const header = [saved.toString('latin1', 1, 4), saved.readUInt32BE(16), saved.readUInt32BE(20)]
+  expect(header).toEqual(['PNG', 320, 240])
+  expect(download.url()).toContain(id)
 
   await node.post('v1/repairs', { serial: 'W1', by: 'Li', code: 'TURNED' })
   await inspect('good', [[16, 12, 16]])
