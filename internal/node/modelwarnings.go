@@ -67,7 +67,8 @@ func (n *Node) goldenSetWarnings() (warnings []inspection.Problem) {
 		if m.Device != "" && m.Device != inference.CPU && slices.Contains(lacking, m.Model) {
 			warnings = append(warnings, inspection.Problemf("MODEL_UNCHECKED_ON_DEVICE",
 				"model %s@%s runs on %s, but its golden set has no good part: "+
-					"record one with a good part for a new version (assayd golden)", m.Model.Name, m.Model.Version, m.Device).
+					"record one with a good part for a new version (assayd golden)",
+				m.Model.Name, m.Model.Version, m.Device).
 				With("model", m.Model.Name).With("device", m.Device))
 		}
 	}

@@ -52,7 +52,8 @@ func (n *Node) Status(ctx context.Context) api.NodeStatus {
 			s.Reasons,
 			inspection.Problemf(
 				"DATA_DISK_FULL",
-				"the data disk is full: nothing can be recorded, and frames are answered by their fallback; free some space",
+				"the data disk is full: nothing can be recorded, "+
+					"and frames are answered by their fallback; free some space",
 			),
 		)
 	}

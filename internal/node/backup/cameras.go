@@ -128,6 +128,7 @@ func unusedCamerasWarning(dataDir, agentDir string) inspection.Problem {
 	}
 	return inspection.Problemf("RESTORED_CAMERAS_NOT_INSTALLED",
 		"the backup's cameras were not installed, because %s has other cameras or cannot be written: "+
-			"copy the entries that you need from %s, and then delete that file", filepath.Join(agentDir, CamerasFile), file).
+			"copy the entries that you need from %s, and then delete that file",
+		filepath.Join(agentDir, CamerasFile), file).
 		With("file", file)
 }

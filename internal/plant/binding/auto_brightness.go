@@ -34,7 +34,8 @@ func (s *Service) autoBrightnessWarnings(cameras Cameras) (warnings []inspection
 		for _, name := range s.autoBrightnessCameras(recipe, cameras) {
 			warnings = append(warnings, inspection.Problemf("CAMERA_AUTO_BRIGHTNESS",
 				"camera %s adjusts its exposure or gain automatically, so the "+
-					"measuring tools of recipe %q may pass a bad part: give the recipe an exposure time and a gain", name, recipe).
+					"measuring tools of recipe %q may pass a bad part: give the recipe an exposure time and a gain",
+				name, recipe).
 				AtCamera(name).With("recipe", recipe))
 		}
 	}

@@ -258,6 +258,7 @@ func (c *Catalog) memoryWarnings() []inspection.Problem {
 	}
 	return []inspection.Problem{inspection.Problemf("MEMORY_OVER_LIMIT",
 		"the node needs more than its models.memory_limit of %s for the recipes in use: "+
-			"raise the limit, add memory, or end the job orders of idle stations", humanize.IBytes(uint64(c.cfg.Memory.Limit))).
+			"raise the limit, add memory, or end the job orders of idle stations",
+		humanize.IBytes(uint64(c.cfg.Memory.Limit))).
 		With("limit", humanize.IBytes(uint64(c.cfg.Memory.Limit)))}
 }

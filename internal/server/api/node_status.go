@@ -8,11 +8,12 @@ import (
 // NodeStatus is the node's current state. NodeService.GetStatus reports it, together with the node's name, uptime and
 // camera load.
 type NodeStatus struct {
-	Memory   inspection.MemoryStatus
-	Version  string
-	Ready    bool                 // Ready is true if the node can judge and record frames.
-	Reasons  []inspection.Problem // Reasons explains why Ready is false.
-	Warnings []inspection.Problem // Warnings lists what is not working as configured. Each warning says how to fix the problem.
+	Memory  inspection.MemoryStatus
+	Version string
+	Ready   bool                 // Ready is true if the node can judge and record frames.
+	Reasons []inspection.Problem // Reasons explains why Ready is false.
+	// Warnings lists what is not working as configured. Each warning says how to fix the problem.
+	Warnings []inspection.Problem
 	// Notes are informational messages, for example that a file contains an outdated revision.
 	Notes   []string
 	Storage StorageStatus

@@ -136,7 +136,7 @@ func (w *routeWalker) besideLine(what string, calls func()) {
 	for running := true; running; {
 		o := w.Judge(w.line, testutil.WithImage(w.frame, testutil.ImageBytes(w.frame)))
 		if o.Verdict != inspection.Pass {
-			w.T.Errorf("beside %s a good board got %s, reason %s", what, o.Verdict, o.Reason)
+			w.T.Errorf("beside %s a good board got %s, reason %s: %+v", what, o.Verdict, o.Reason, o.Answer)
 		}
 		slowest = max(slowest, o.Latency)
 		select {
