@@ -3,7 +3,7 @@ import { useTexts } from '../../../ui/useTexts.ts'
 import { useEditing } from '../context.ts'
 import { NumberSetting } from '../controls.tsx'
 import { texts } from '../i18n/index.ts'
-import { addTool } from '../recipe.ts'
+import { addTool, parseRecipe, renameCheck, textAt } from '../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
 import { setValue } from '../yamlEdit.ts'
 import { taughtPresence } from './model.tsx'
@@ -13,6 +13,10 @@ function BrightnessSettings({ path, region }: ToolFormProps) {
   const { models, readOnly, changeText } = useEditing()
   const at = (key: string) => ({ path: [...path, 'brightness', key], keep: path.length + 1 })
   const names = models.map(({ ref }) => ref.name)
+  const withTaughtTool = (yaml: string) => {
+    const name = textAt(parseRecipe(yaml)!, [...region!.path, 'name'])
+    return renameCheck(addTool(yaml, region!.path, taughtPresence, names), region!.path, name)
+  }
   return (
     <>
       <div className="pair">
@@ -21,10 +25,7 @@ function BrightnessSettings({ path, region }: ToolFormProps) {
       </div>
       <p className="muted">{text.presenceHint}</p>
       {!readOnly && (
-        <button
-          className="button-secondary"
-          onClick={() => changeText((yaml) => addTool(yaml, region!.path, taughtPresence, names))}
-        >
+        <button className="button-secondary" onClick={() => changeText(withTaughtTool)}>
           {text.teachPresence}
         </button>
       )}
