@@ -129,8 +129,11 @@ test('a release rule keeps new thresholds as a draft, also with consent', async 
   await page.getByLabel('Fail automatically').uncheck()
   await reviewSlider(page).press('End')
   await page.getByLabel('Reason for the change').fill('trial')
-  await page.getByLabel(/^I accept: /).check()
-  await review.button(save).click()
+  // The collection is being tested with the new revision, and new figures withdraw the consent.
+  await expect(async () => {
+    await page.getByLabel(/^I accept: /).check()
+    await review.button(save).click({ timeout: 10_000 })
+  }).toPass()
   await expect(page.getByText(/has a release rule.* kept as a draft/)).toBeVisible()
   expect(await node.cli(['drafts'])).toContain('blocked')
   expect(await node.cli(['recipes', 'history', recipe])).not.toContain('trial')

@@ -82,7 +82,7 @@ function Counts({ scores: { parts, current }, at }: { scores: ClassScores; at: T
   )
 }
 
-/** The thresholds of one class. A newer report keeps what was typed, but asks again for consent to its risks. */
+/** The thresholds of one class. A newer report keeps what was typed, but new risks need a new consent. */
 export function Editor({
   report,
   scores,
@@ -101,11 +101,6 @@ export function Editor({
   const [reason, setReason] = useState('')
   const [accepted, setAccepted] = useState<Thresholds>()
   const [sent, setSent] = useState<Thresholds>()
-  const [weighed, setWeighed] = useState(report)
-  if (weighed !== report) {
-    setWeighed(report)
-    setAccepted(undefined)
-  }
   const { busy, error, gateError, run } = useRequest()
   const before = useMemo(() => simulate(parts, current, current), [parts, current])
   const after = useMemo(() => simulate(parts, current, draft), [parts, current, draft])
@@ -120,6 +115,13 @@ export function Editor({
   const missesConfirmed = !!weakestConfirmed && !reaches(weakestConfirmed.score, draft.reviewAt)
   if (missesConfirmed) {
     regressions.push(text.confirmedPasses(weakestConfirmed.score.toFixed(2)))
+  }
+  // The report also reloads in the background, which must not withdraw a consent to the same risks.
+  const terms = JSON.stringify([report.recipe, report.draft, regressions])
+  const [weighed, setWeighed] = useState(terms)
+  if (weighed !== terms) {
+    setWeighed(terms)
+    setAccepted(undefined)
   }
   // The gate replays the images, so it may object where the recorded scores show nothing.
   const gateObjects = !report.draft && gateError?.byRule === false && sent === draft
