@@ -101,6 +101,10 @@ test('missing defects needs consent, and a change by somebody else is not overwr
   await expect(review.button(save)).toBeDisabled()
   await page.getByLabel(/^I accept: Defect.* missed/).check()
 
+  // The page would soon load the new revision by itself, so hold the scores back until the save has been refused.
+  let releaseScores!: () => void
+  const held = new Promise<void>((resolve) => (releaseScores = resolve))
+  await page.route(/\/scores\b/, (route) => held.then(() => route.continue()))
   appendFileSync(recipeFile(node), '# by hand\n')
   await expect.poll(() => node.cli(['recipes', recipe])).toContain('# by hand')
   await review.button(save).click()
@@ -112,6 +116,7 @@ test('missing defects needs consent, and a change by somebody else is not overwr
 
   // The other person's revision arrives. What was typed stays, but the consent was given to other figures.
   await review.button('Reload').click()
+  releaseScores()
   await expect(page.getByLabel(/^I accept: Defect.* missed/)).not.toBeChecked()
   await expect(page.getByLabel('Reason for the change')).toHaveValue('trial')
   await expect(page.getByLabel('Fail automatically')).not.toBeChecked()
