@@ -32,7 +32,7 @@ type routeCall struct {
 // onlyReads matches the read-only routes. The test sends them anyRequest, unless largestCalls has a request for the
 // route.
 var onlyReads = regexp.MustCompile(
-	`^GET |^/grpc\.|/(Get|List|Watch|Server)\w*$|/Model(Ready|Metadata|Config)$|/Check(Interlock|Draft)$|/FindTaughtImage$`,
+	`^GET |^/grpc\.|/(Get|List|Suggest|Watch|Server)\w*$|/Model(Ready|Metadata|Config)$|/Check(Interlock|Draft)$|/FindTaughtImage$`,
 )
 
 // anyRequest is a generic request that suits any gRPC method, because fields unknown to the method are discarded. It
