@@ -9760,7 +9760,7 @@ components:
           format: double
         percent:
           type: number
-          description: The alarm is raised when the first-pass yield falls below this percentage.
+          description: The alarm is raised when the first-pass yield falls below this percentage. A client that does not know this field may leave it out, which means the same as 0.
           format: double
       description: Configures one kind of alarm, or turns it off. A limit of 0 selects the default. Each kind uses only some of the limits, and setting any other is an error.
       required:
@@ -9773,7 +9773,6 @@ components:
         - radiusPx
         - duration
         - days
-        - percent
     AlarmState:
       description: Whether an alarm is active.
       enum:

@@ -3914,9 +3914,9 @@ export interface components {
             days: number;
             /**
              * Format: double
-             * @description The alarm is raised when the first-pass yield falls below this percentage.
+             * @description The alarm is raised when the first-pass yield falls below this percentage. A client that does not know this field may leave it out, which means the same as 0.
              */
-            percent: number;
+            percent?: number;
         };
         /**
          * @description Whether an alarm is active.

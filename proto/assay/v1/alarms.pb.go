@@ -685,8 +685,9 @@ type AlarmRule struct {
 	Duration *durationpb.Duration `protobuf:"bytes,8,opt,name=duration,proto3" json:"duration,omitempty"`
 	// The alarm is raised when the disk is expected to be full within this many days.
 	Days float64 `protobuf:"fixed64,9,opt,name=days,proto3" json:"days,omitempty"`
-	// The alarm is raised when the first-pass yield falls below this percentage.
-	Percent       float64 `protobuf:"fixed64,10,opt,name=percent,proto3" json:"percent,omitempty"`
+	// The alarm is raised when the first-pass yield falls below this percentage. A client that does not know this
+	// field may leave it out, which means the same as 0.
+	Percent       *float64 `protobuf:"fixed64,10,opt,name=percent,proto3,oneof" json:"percent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -785,8 +786,8 @@ func (x *AlarmRule) GetDays() float64 {
 }
 
 func (x *AlarmRule) GetPercent() float64 {
-	if x != nil {
-		return x.Percent
+	if x != nil && x.Percent != nil {
+		return *x.Percent
 	}
 	return 0
 }
@@ -1187,7 +1188,7 @@ const file_assay_v1_alarms_proto_rawDesc = "" +
 	"\x06camera\x18\x03 \x01(\tR\x06camera\x12\x0e\n" +
 	"\x02by\x18\x04 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x16\n" +
-	"\x14ForgetCameraResponse\"\x91\x02\n" +
+	"\x14ForgetCameraResponse\"\xa2\x02\n" +
 	"\tAlarmRule\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
@@ -1197,9 +1198,11 @@ const file_assay_v1_alarms_proto_rawDesc = "" +
 	"\x02of\x18\x06 \x01(\x05R\x02of\x12\x1b\n" +
 	"\tradius_px\x18\a \x01(\x01R\bradiusPx\x125\n" +
 	"\bduration\x18\b \x01(\v2\x19.google.protobuf.DurationR\bduration\x12\x12\n" +
-	"\x04days\x18\t \x01(\x01R\x04days\x12\x18\n" +
+	"\x04days\x18\t \x01(\x01R\x04days\x12\x1d\n" +
 	"\apercent\x18\n" +
-	" \x01(\x01R\apercent\"\x16\n" +
+	" \x01(\x01H\x00R\apercent\x88\x01\x01B\n" +
+	"\n" +
+	"\b_percent\"\x16\n" +
 	"\x14GetAlarmRulesRequest\"\xcb\x01\n" +
 	"\x15GetAlarmRulesResponse\x12)\n" +
 	"\x05rules\x18\x01 \x03(\v2\x13.assay.v1.AlarmRuleR\x05rules\x12:\n" +
@@ -1318,6 +1321,7 @@ func file_assay_v1_alarms_proto_init() {
 		return
 	}
 	file_assay_v1_options_proto_init()
+	file_assay_v1_alarms_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

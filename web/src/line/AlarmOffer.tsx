@@ -53,7 +53,7 @@ export function AlarmOffer({ data, identity }: { data: LineData; identity: Ident
     )
   }
   if (!rules.length) return null
-  const findings = rules.map(({ kind, count, of, percent }) =>
+  const findings = rules.map(({ kind, count, of, percent = 0 }) =>
     kind === 'not_judged' ? text.notJudged(count) : text.lowYield(percent, of),
   )
   return (

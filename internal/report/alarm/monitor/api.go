@@ -281,7 +281,7 @@ func fromAlarmRules(rules []alarm.Rule) []*assayv1.AlarmRule {
 			RadiusPx: r.Radius,
 			Duration: proto.FromDuration(r.For),
 			Days:     r.Days,
-			Percent:  r.Percent,
+			Percent:  &r.Percent,
 		}
 	})
 }

@@ -20,7 +20,7 @@ export function limitsOf(rule: AlarmRule, defaults: AlarmRule[]): Limits {
     radiusPx: rule.radiusPx || standard.radiusPx,
     seconds: secondsOf(rule.duration) || secondsOf(standard.duration),
     days: rule.days || standard.days,
-    percent: rule.percent || standard.percent,
+    percent: (rule.percent ?? 0) || (standard.percent ?? 0),
   }
 }
 
