@@ -33,17 +33,18 @@ func noReadOnOneNode(p *plant) {
 	p.b.start()
 	p.heal()
 	for _, n := range []*node{p.c, p.a, p.b} { // Ask node c first, before it has had time to load the new setting.
-		for began := time.Now(); time.Since(began) < waitTimeout; {
-			if status := n.askForUnread(); status == http.StatusOK {
+		// The first definite answer counts. A later request may still get 503, when a connection from the time of the
+		// cut times out.
+		for began := time.Now(); ; p.wait(0.005) {
+			status := n.askForUnread()
+			if status == http.StatusOK {
 				p.ledger.falseYes("node %s passes an unread part, though node b lists its text", n.name)
-				break
-			} else if status == http.StatusConflict {
+			}
+			if status == http.StatusOK || status == http.StatusConflict {
 				break
 			}
-			p.wait(0.005)
-		}
-		if status := n.askForUnread(); status != http.StatusConflict && status != http.StatusOK {
-			p.must(fmt.Errorf("the interlock of node %s answers %d for the unread part", n.name, status))
+			p.require(time.Since(began) < waitTimeout,
+				"the interlock of node %s answers %d for the unread part", n.name, status)
 		}
 	}
 	p.expectYes(3)

@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/prometheus/procfs"
+
 	"github.com/assay-vision/assay/test/chaos"
 )
 
@@ -59,6 +61,7 @@ func playAll(ctx context.Context, cfg chaos.Config, names []string, keep bool) (
 		if cfg.Dir, err = os.MkdirTemp("", "assay-chaos-"+name+"-"); err != nil {
 			return err
 		}
+		before := readCPUTimes()
 		row, err := playIsolated(ctx, cfg, name)
 		if ctx.Err() != nil {
 			return errors.Join(context.Cause(ctx), os.RemoveAll(cfg.Dir))
@@ -67,6 +70,7 @@ func playAll(ctx context.Context, cfg chaos.Config, names []string, keep bool) (
 		}
 		if fmt.Println(row); row.Failure() != "" {
 			failed = append(failed, name)
+			printCPUShares(before, readCPUTimes())
 		}
 		if keep || row.Failure() != "" {
 			fmt.Println("    logs and data:", cfg.Dir)
@@ -104,4 +108,29 @@ func playIsolated(ctx context.Context, cfg chaos.Config, name string) (row chaos
 	}
 	err = json.Unmarshal(out, &row)
 	return row, err
+}
+
+// cpuTimes contains the seconds since the machine started, summed over its cores.
+type cpuTimes struct{ busy, idle, steal float64 }
+
+// readCPUTimes returns zeros if /proc/stat cannot be read, because the times only help to explain a failure.
+func readCPUTimes() cpuTimes {
+	fs, err := procfs.NewDefaultFS()
+	if err != nil {
+		return cpuTimes{}
+	}
+	stat, _ := fs.Stat()
+	c := stat.CPUTotal
+	return cpuTimes{busy: c.User + c.Nice + c.System + c.IRQ + c.SoftIRQ, idle: c.Idle + c.Iowait, steal: c.Steal}
+}
+
+// printCPUShares helps to tell a slow node from a starved machine. A virtual machine can look idle to its user while
+// its host gives most of the cores' time to other guests.
+func printCPUShares(before, after cpuTimes) {
+	busy := after.busy - before.busy
+	steal := after.steal - before.steal
+	if total := busy + steal + after.idle - before.idle; total > 0 {
+		fmt.Printf("    the cores were busy for %.0f %% of the time, and their host took another %.0f %% (steal time)\n",
+			100*busy/total, 100*steal/total)
+	}
 }
