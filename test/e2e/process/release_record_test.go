@@ -283,12 +283,18 @@ func (f fixture) recordAnswers() {
 		f.wantRefusal(p.station, p.serial, p.refusal)
 		record(0, interlockRequest(p.station, p.serial))
 	}
+	// The period is absolute, because a later version asks the same question on another day.
+	now := time.Now().UTC()
+	period := "from=" + now.Add(-time.Hour).Format(time.RFC3339) + "&to=" + now.Format(time.RFC3339)
 	paths := []string{
 		"/v1/results",
 		"/v1/job?line=line-1&station=aoi",
 		"/v1/recipes/plate/revisions",
 		"/v1/containments",
 		"/v1/testsets",
+		"/v1/testsets/cover",
+		"/v1/recipes/cover/releases",
+		"/v1/stats?by=reason&" + period,
 	}
 	formats := map[inspection.ImageFormat]bool{}
 	for _, r := range f.ListResults(inspection.Query{}) {

@@ -48,7 +48,7 @@ type exchange struct {
 
 // volatileTexts lists the JSON fields that may change in an upgrade, because they contain messages for people or depend
 // on timing. These fields are ignored only where their value is a string.
-var volatileTexts = []string{"detail", "message", "checkedAt", "recorded", "revision", "number"}
+var volatileTexts = []string{"detail", "message", "checkedAt", "now", "recorded", "revision", "number"}
 
 func TestTheDataOfEveryReleaseOpens(t *testing.T) {
 	t.Parallel()

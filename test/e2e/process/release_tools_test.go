@@ -59,8 +59,23 @@ func (f fixture) setUpTools() {
 	for _, recipe := range []string{"cover", "washer"} {
 		f.asEve("job", "--line", "line-1", "--station", recipe, "--recipe", recipe, "--lot", "LOT-1")
 	}
+	f.fillCollection(filepath.Join(dir, "cover"))
 	for _, s := range toolSamples {
 		testutil.NoError(f.t, os.Rename(filepath.Join(dir, s.recipe, s.file), f.path(filepath.Base(s.file))))
+	}
+}
+
+// fillCollection gives the product "cover" a good image for teaching and a bad image for testing, from the rendered
+// covers in dir. An upgrade must keep each image's use, or else a model could learn the images that test it.
+func (f fixture) fillCollection(dir string) {
+	for _, image := range []struct{ file, label, use string }{
+		{"good/cover-001.jpg", "good", "teaching"},
+		{"defective/cover-302.jpg", "defect", "testing"},
+	} {
+		folder := f.t.TempDir()
+		content := testutil.ReadFile(f.t, filepath.Join(dir, image.file))
+		testutil.WriteFile(f.t, filepath.Join(folder, image.label, filepath.Base(image.file)), content)
+		f.asEve("testsets", "add", "cover", folder, "--use", image.use)
 	}
 }
 
