@@ -206,6 +206,10 @@ func differences(path string, got, want any) (found []string) {
 	case map[string]any:
 		if got, ok := got.(map[string]any); ok {
 			for name, value := range want {
+				// Answer times are saved only every few seconds, so the fixture's backup may lack the last ones.
+				if path == ".total" && name == "answers" {
+					continue
+				}
 				if _, isText := value.(string); !isText || !slices.Contains(volatileTexts, name) {
 					found = append(found, differences(path+"."+name, got[name], value)...)
 				}
