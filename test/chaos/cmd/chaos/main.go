@@ -130,7 +130,7 @@ func printCPUShares(before, after cpuTimes) {
 	busy := after.busy - before.busy
 	steal := after.steal - before.steal
 	if total := busy + steal + after.idle - before.idle; total > 0 {
-		fmt.Printf("    the cores were busy for %.0f %% of the time, and their host took another %.0f %% (steal time)\n",
+		fmt.Printf("    the cores were %.0f %% busy, and their host took another %.0f %% (steal time)\n",
 			100*busy/total, 100*steal/total)
 	}
 }
