@@ -31,6 +31,13 @@ func TestWebhookMissesNoPartWhenNodeAndReceiverAreKilled(t *testing.T) {
 	webhook := fmt.Sprintf("delivery.webhooks=[{name: mes, url: %q, secret_file: %q}]", "http://"+addr, secret)
 	n := testutil.NewChildNode(t, webhook).UseTinyModel(testutil.Boards).Start()
 
+	// A webhook that lags behind gets only each part's latest state. So that at least one part arrives in two states,
+	// let part 3 arrive alone, before the first batch reports it again and changes its verdict.
+	n.RecordDroppedParts(2, 1)
+	testutil.WaitFor(t, "the first state of part 3 has arrived", func() bool {
+		return strings.Contains(printed.String(), " SN-3 ")
+	})
+
 	for first := 0; first < parts; first += batch {
 		switch first / batch % killEvery {
 		case 2:
