@@ -111,7 +111,7 @@ func (t *Tx) readHistory(serial string, known []*runRow, cleared []trace.Clearan
 	hidden := t.rules.Findings.SerialsPerProduct && len(known) > 1
 	reachesFurther := func(r *runRow) bool { return len(r.Inherited) > 0 || r.Serial != serial }
 	if hidden || slices.ContainsFunc(known, reachesFurther) {
-		if err := t.readUnresolved(h); err != nil {
+		if err := t.unresolvedReads(h).run(t.ctx, t); err != nil {
 			return nil, err
 		}
 	}
@@ -129,7 +129,8 @@ func (t *Tx) readHistory(serial string, known []*runRow, cleared []trace.Clearan
 	return h, nil
 }
 
-func (t *Tx) readUnresolved(h *runHistory) error {
+// unresolvedReads returns the reads that add the runs with unresolved findings to h.
+func (t *Tx) unresolvedReads(h *runHistory) readBatch {
 	limit := trace.MaxUnresolvedFindings
 	if t.rules.Findings.SerialsPerProduct {
 		limit = maxUnresolvedPerProduct
@@ -145,7 +146,7 @@ func (t *Tx) readUnresolved(h *runHistory) error {
 			h.add(runs[:min(len(runs), limit)]...)
 		}))
 	}
-	return reads.run(t.ctx, t)
+	return reads
 }
 
 func (h *runHistory) has(n int64) bool {

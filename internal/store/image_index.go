@@ -172,7 +172,13 @@ const expired = `image_state = 'kept' AND ` + evictionRank + ` = $1 AND received
 	ORDER BY n LIMIT $4`
 
 func (s imageIndex) Image(ctx context.Context, id inspection.ResultID) (inspection.ImageInfo, error) {
-	return s.readImageInfo(ctx, s.queryPool, id)
+	info, err := s.readImageInfo(ctx, s.queryPool, id)
+	// This node may have saved the image already, with its new state still in the journal.
+	isOwnPending := err == nil && info.State == inspection.ImagePending && info.Node == s.cfg.imageNode()
+	if j := s.w.journal.Load(); isOwnPending && j != nil && j.flush(ctx) == nil {
+		return s.readImageInfo(ctx, s.queryPool, id)
+	}
+	return info, err
 }
 
 func (s imageIndex) readImageInfo(

@@ -34,6 +34,9 @@ type JournalConfig struct {
 	// Size limits the journal's size in bytes. Zero means DefaultJournalSize. While there is room, the journal keeps
 	// records even after they reach the database, so that it can ship them again after a database restore.
 	Size int64
+	// Linger is how long the states of saved images wait for a frame whose transaction they can share. Zero means a
+	// twentieth of Lease. It must be well below half of Lease, because a node that lags by that much loses its lease.
+	Linger time.Duration
 	// Cameras provides the node's camera connections. If it is nil, no frame is acknowledged while the database is
 	// unreachable.
 	Cameras Cameras
@@ -87,6 +90,9 @@ type Journal struct {
 	changed syncutil.Broadcast
 	last    int64 // position of the last record in the file
 	shipped int64 // shipped is the position up to which the database has all records.
+	// urgent is the position up to which records must be shipped at once. Later records only have image states, which
+	// may wait for the next frame. See linger.
+	urgent int64
 	// confirmed is the position up to which records may have been acknowledged to callers.
 	confirmed int64
 	// caughtUp measures the backlog: every record written before this time has reached the database.
@@ -163,6 +169,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 		return nil, fmt.Errorf("%w: a journal needs a shared database: set record.url", inspection.ErrInvalid)
 	}
 	cfg.Lease = cmp.Or(cfg.Lease, DefaultLease)
+	cfg.Linger = cmp.Or(cfg.Linger, cfg.Lease/20)
 	cfg.Size = cmp.Or(cfg.Size, DefaultJournalSize)
 	j := &Journal{
 		cfg:       cfg,
@@ -175,6 +182,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 		return nil, fmt.Errorf("store: open the journal: %w", err)
 	}
 	j.confirmed = j.last
+	j.urgent = j.last
 	j.stations = newStationLog(j.last)
 	j.holders.init(j)
 	j.challengeLog.recent = map[challengeStation][]inspection.Entry{}
@@ -363,6 +371,9 @@ func (j *Journal) append(ctx context.Context, r journalRecord) (position int64, 
 	}
 	j.stations.add(position, r, time.Now())
 	j.last = position
+	if len(r.Marks) == 0 {
+		j.urgent = position
+	}
 	isCommitted := r.Receipt != nil || len(r.Orders)+len(r.Modes)+len(r.LeaseChanges)+len(r.Challenges.Audit) > 0
 	if isCommitted || len(r.Challenges.Failed) > 0 {
 		j.confirmed = position
@@ -380,6 +391,18 @@ func (j *Journal) appendImageStates(ctx context.Context, marks []images.StateCha
 	}
 	_, err := j.append(ctx, r)
 	return err
+}
+
+// flush ships the records that are in the journal now, and waits for that until the node's lease expires.
+func (j *Journal) flush(ctx context.Context) error {
+	j.mu.Lock()
+	last := j.last
+	j.urgent = last
+	j.mu.Unlock()
+	signal(j.ship)
+	leased, cancel := j.whileLeased(ctx)
+	defer cancel()
+	return j.await(leased, func() bool { return j.shipped >= last })
 }
 
 func signal(c chan struct{}) {

@@ -104,6 +104,7 @@ func (j *Journal) shipLoop(ctx context.Context) {
 			}
 			continue
 		}
+		j.linger(ctx)
 		err := j.shipNext(ctx)
 		j.mu.Lock()
 		first := err != nil && j.failure == nil
@@ -116,6 +117,29 @@ func (j *Journal) shipLoop(ctx context.Context) {
 		}
 		if err != nil {
 			syncutil.Sleep(ctx, heartbeatEvery)
+		}
+	}
+}
+
+// linger waits until the journal has an urgent record, but no longer than JournalConfig.Linger.
+//
+// The next group of frames reaches the journal just after the previous group has been shipped. If the image states that
+// have gathered meanwhile were shipped at once, they would take the node's turn at the write lock, and on a busy
+// database every frame would wait twice as long.
+func (j *Journal) linger(ctx context.Context) {
+	for timeout := time.After(j.cfg.Linger); ; {
+		j.mu.Lock()
+		mayWait := j.attached && j.shipped >= j.urgent
+		j.mu.Unlock()
+		if !mayWait {
+			return
+		}
+		select {
+		case <-j.ship:
+		case <-timeout:
+			return
+		case <-ctx.Done():
+			return
 		}
 	}
 }

@@ -232,6 +232,7 @@ func (t *Tx) invalidateRun(run *runRow) {
 		delete(t.group.runs, run.Serial)
 		for _, serial := range run.OtherSerials {
 			delete(t.group.runs, serial)
+			t.pipeline().invalidate(runScope(serial))
 		}
 		t.pipeline().invalidate(runScope(cmp.Or(run.Serial, run.RunID)))
 	}

@@ -117,10 +117,22 @@ func (t *Tx) prefetchChanges(runs []*runRow) {
 		t.prefetch(scope, runByNumber(run.n).Statement)
 		if run.Serial != "" {
 			serials = append(serials, run.Serial)
+			t.prefetchHistory(run)
 			t.prefetch(scope, supersededRunsQuery(t.Dialect(), stationSerialOf(&run.Run), run.n).Statement)
 		}
 	}
 	t.prefetchSerials(serials)
+}
+
+// prefetchHistory queues the queries that readHistory needs because of `run`. There are none unless the part has had a
+// defect.
+func (t *Tx) prefetchHistory(run *runRow) {
+	if len(run.Inherited) == 0 {
+		return
+	}
+	for _, read := range t.unresolvedReads(&runHistory{serial: run.Serial}) {
+		t.prefetch(runScope(run.Serial), read.Statement)
+	}
 }
 
 func (t *Tx) prefetchSerials(serials []string) {
@@ -222,6 +234,11 @@ func (t *Tx) prefetchKnownSerial(m frameInfo, runs []*runRow) {
 
 	if f.RunID != "" {
 		t.prefetch(scope, namedRunQuery(t.Dialect(), of, f.RunID).Statement)
+	}
+	for _, known := range runs {
+		if known.Serial == f.Serial {
+			t.prefetchHistory(known)
+		}
 	}
 	isOwn := func(r *runRow) bool { return stationSerialOf(&r.Run) == of && r.RunID == f.RunID }
 	if i := slices.IndexFunc(runs, isOwn); i >= 0 {

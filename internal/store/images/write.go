@@ -1,6 +1,7 @@
 package images
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/atomicfile"
 	"github.com/assay-vision/assay/internal/datadir"
@@ -19,6 +22,8 @@ import (
 const (
 	// groupFiles is the maximum number of files that are synced in one batch.
 	groupFiles = 64
+	// concurrentSyncs is how many files are synced at once while the writer is behind.
+	concurrentSyncs = 8
 	// maxPendingChanges is how many changes to image states may be queued for the database. Further changes are
 	// dropped, which leaves those states wrong until the node restarts.
 	maxPendingChanges = 100_000
@@ -178,7 +183,7 @@ func (im *Store) writeFile(p Pending) (_ unsyncedFile, err error) {
 		}
 	}()
 	file := p.Data.Bytes()
-	if im.cfg.Compress && !im.isBehind(p) {
+	if im.cfg.Compress && !im.isBehind(p.Info.Size) {
 		file = compress(p.Info, file)
 	}
 	if err := writeImage(w.file, file); err != nil {
@@ -200,12 +205,13 @@ func (im *Store) writeFile(p Pending) (_ unsyncedFile, err error) {
 	return w, nil
 }
 
-// isBehind reports whether the write queue is so long that p should be written uncompressed to catch up. Deliberately
-// postponed images cannot cause this on their own, because Config.DeferBytes is below the limit used here.
-func (im *Store) isBehind(p Pending) bool {
+// isBehind reports whether the write queue is so long that the writer must catch up. The argument `writing` is the size
+// of the image that is being written, which does not count. Deliberately postponed images cannot cause this on their
+// own, because Config.DeferBytes is below the limit used here.
+func (im *Store) isBehind(writing int64) bool {
 	im.mu.Lock()
 	defer im.mu.Unlock()
-	return im.queue.bytes-p.Info.Size > im.cfg.QueueBytes/3
+	return im.queue.bytes-writing > im.cfg.QueueBytes/3
 }
 
 // writeImage writes data into a new file.
@@ -221,13 +227,18 @@ func writeImage(f *os.File, data []byte) error {
 func (g *writeGroup) finish() {
 	defer g.notifyReaders()
 	dirs := map[string][]StateChange{}
-	for _, w := range g.files {
+	syncErrors := g.syncFiles()
+	for i, w := range g.files {
 		ref := Path(w.image.ID, w.image.Received, w.image.Info.Format)
 		saved := w.image.Info.Size - w.size
 		if saved > 0 {
 			ref += compressedSuffix
 		}
-		if err := g.im.syncAndRename(w, ref); err != nil {
+		err := syncErrors[i]
+		if err == nil {
+			err = g.im.rename(w, ref)
+		}
+		if err != nil {
 			_ = g.im.root.Remove(w.tmp)
 			g.handleError(w.image, err)
 			continue
@@ -295,16 +306,34 @@ func (g *writeGroup) notifyReaders() {
 	g.taken = g.taken[:0]
 }
 
-// syncAndRename syncs a temporary file and renames it to ref. It closes the file even on error.
-func (im *Store) syncAndRename(w unsyncedFile, ref string) error {
-	err := w.file.Sync()
-	if cerr := w.file.Close(); err == nil {
-		err = cerr
+// syncFiles syncs and closes the group's files, and returns one error or nil for each file.
+//
+// A sync mostly waits: for the disk, and on a busy node for a processor after each of the disk's answers. A writer that
+// has fallen behind therefore syncs several files at once. Otherwise it syncs them in turn, because each blocked call
+// briefly occupies one of the Go scheduler's processors, which the frames need.
+func (g *writeGroup) syncFiles() []error {
+	errs := make([]error, len(g.files))
+	var syncs errgroup.Group
+	syncs.SetLimit(concurrentSyncs)
+	isBehind := g.im.isBehind(0)
+	for i, w := range g.files {
+		syncFile := func() error {
+			errs[i] = cmp.Or(w.file.Sync(), w.file.Close())
+			return nil
+		}
+		if isBehind {
+			syncs.Go(syncFile)
+		} else {
+			_ = syncFile()
+		}
 	}
-	if err != nil {
-		return err
-	}
-	err = im.root.Rename(w.tmp, ref)
+	_ = syncs.Wait() // The errors are in errs.
+	return errs
+}
+
+// rename gives a temporary file its final name, ref.
+func (im *Store) rename(w unsyncedFile, ref string) error {
+	err := im.root.Rename(w.tmp, ref)
 	if errors.Is(err, fs.ErrNotExist) {
 		if err := im.makeDayDir(path.Dir(ref)); err != nil {
 			return err
