@@ -23,6 +23,7 @@ import (
 // The defaults of JournalConfig.
 const (
 	DefaultLease       = 2 * time.Second
+	DefaultLinger      = 100 * time.Millisecond
 	DefaultJournalSize = 4 << 30
 )
 
@@ -34,8 +35,8 @@ type JournalConfig struct {
 	// Size limits the journal's size in bytes. Zero means DefaultJournalSize. While there is room, the journal keeps
 	// records even after they reach the database, so that it can ship them again after a database restore.
 	Size int64
-	// Linger is how long the states of saved images wait for a frame whose transaction they can share. Zero means a
-	// twentieth of Lease. It must be well below half of Lease, because a node that lags by that much loses its lease.
+	// Linger is how long the states of saved images wait for a frame whose transaction they can share. Zero means
+	// DefaultLinger. It must be well below half of Lease, because a node that lags by that much loses its lease.
 	Linger time.Duration
 	// Cameras provides the node's camera connections. If it is nil, no frame is acknowledged while the database is
 	// unreachable.
@@ -169,7 +170,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 		return nil, fmt.Errorf("%w: a journal needs a shared database: set record.url", inspection.ErrInvalid)
 	}
 	cfg.Lease = cmp.Or(cfg.Lease, DefaultLease)
-	cfg.Linger = cmp.Or(cfg.Linger, cfg.Lease/20)
+	cfg.Linger = cmp.Or(cfg.Linger, DefaultLinger)
 	cfg.Size = cmp.Or(cfg.Size, DefaultJournalSize)
 	j := &Journal{
 		cfg:       cfg,

@@ -388,3 +388,66 @@ func TestIntegrationSharedOrdersAndRecords(t *testing.T) {
 		t.Errorf("records, job orders: got %s, want 2 1", got)
 	}
 }
+
+// A retest of a part that inherited a defect needs the part's whole history.
+func TestIntegrationSharedRoundTripsOfRetests(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	retests := func(first int, verdict inspection.Verdict) []inspection.Entry {
+		entries := newParts(first, 20)
+		for i, e := range entries {
+			e.Frame.Serial = fmt.Sprint("part-", i)
+			e.Judgement.Verdict = verdict
+		}
+		return entries
+	}
+	noError(t, s.Commit(t.Context(), retests(1, inspection.Fail)))
+	noError(t, s.Commit(t.Context(), retests(61, inspection.Pass)))
+	items, err := prepare(retests(121, inspection.Pass))
+	noError(t, err)
+	before := roundTrips(pipeline{s.w.conn})
+	noError(t, s.w.transactFirst(t.Context(), func(t *Tx) { t.prefetchShipment(shipment{}, items) },
+		func(t *Tx) error { return t.applyShipment(shipment{}, items) }))
+	if got := roundTrips(pipeline{s.w.conn}) - before; got != 3 {
+		t.Errorf("got %d round trips, want 3: prefetch what is read for each retest, as prefetchHistory does", got)
+	}
+}
+
+func TestIntegrationImageStatesWaitForAFrameOrAReader(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	ctx := t.Context()
+	j, err := OpenJournal(ctx, JournalConfig{Lease: time.Hour, Linger: 10 * time.Minute}, s, prometheus.NewRegistry())
+	noError(t, err)
+	defer func() { noError(t, j.Close(ctx)) }()
+	frames := newParts(1, 2)
+	noError(t, j.Commit(ctx, frames))
+	stateOf := func(e inspection.Entry) inspection.ImageState {
+		r, err := s.Get(ctx, e.Key.ID())
+		noError(t, err)
+		return r.Image.State
+	}
+	evict := func(e inspection.Entry) {
+		position, err := j.append(
+			ctx,
+			journalRecord{Marks: []journalImageState{{ID: e.Key.ID(), To: inspection.ImageEvicted}}},
+		)
+		noError(t, err)
+		renewed := j.RenewedForTest() // A heartbeat gives the shipper time to act.
+		noError(t, j.await(ctx, func() bool { return j.renewed > renewed }))
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		// On a very slow machine, the periodic record of an idle journal may have followed, and taken the state along.
+		if j.shipped == position && j.last == position {
+			t.Error("the image's state took a transaction of its own")
+		}
+	}
+
+	evict(frames[0])
+	noError(t, j.Commit(ctx, newParts(3, 1)))
+	if got := stateOf(frames[0]); got != inspection.ImageEvicted {
+		t.Errorf("after the next frame: got %v, want evicted", got)
+	}
+	evict(frames[1])
+	if got, err := s.ImageIndex().Image(ctx, frames[1].Key.ID()); err != nil || got.State != inspection.ImageEvicted {
+		t.Errorf("for a reader of the image: got %v, %v, want evicted", got.State, err)
+	}
+}

@@ -202,6 +202,9 @@ func firstFrame(p *plant) {
 func addThirteenNodes(p *plant) {
 	for i := len(p.nodes); i < 16; i++ {
 		n := p.adopt(p.AddNode(fmt.Sprint("n", i)))
+		// A quarter of an idle node's processor time goes to Go's scheduler and garbage collector. That does not matter
+		// on a PC of its own, but here thirteen such nodes share the cores with the line.
+		n.Env = append(n.Env, "GOMAXPROCS=1", "GOGC=400")
 		n.start()
 		go n.pollInterlock(time.Second, p.ledger.pickRejected)
 		p.spares = append(p.spares, n)

@@ -17,6 +17,8 @@ const (
 	remeasureAfter = time.Second
 	// pollInterval is the minimum time between two interlock queries about a part that is waiting to pass.
 	pollInterval = 100 * time.Millisecond
+	// slowPollInterval replaces pollInterval while the part awaits a verdict or a retest.
+	slowPollInterval = 2 * time.Second
 	// lateBy is how far the capture time of a deliberately delayed image is set back.
 	lateBy = 2 * time.Second
 	// maxInRepair limits how many parts may be waiting for their repair to be recorded.
@@ -69,6 +71,11 @@ type run struct {
 	mayFail bool
 }
 
+// isInFlight reports whether a camera is still waiting for a node to acknowledge one of the run's frames.
+func (r *run) isInFlight() bool {
+	return slices.ContainsFunc(r.frames, func(f *frame) bool { return f.settled.IsZero() })
+}
+
 type frame struct {
 	run       *run
 	camera    int // index of the camera within its station
@@ -111,11 +118,7 @@ func (l *ledger) newPart(s *station) *part {
 
 func (l *ledger) newRun(p *part, good bool, taken time.Time) *run {
 	r := &run{part: p, id: len(p.runs) + 1, good: good, taken: taken}
-	for _, earlier := range p.runs {
-		r.mayFail = r.mayFail || slices.ContainsFunc(earlier.frames, func(f *frame) bool {
-			return f.settled.IsZero()
-		})
-	}
+	r.mayFail = slices.ContainsFunc(p.runs, (*run).isInFlight)
 	defect := rand.N(len(p.station.homes))
 	for i := range p.station.homes {
 		r.frames = append(r.frames, &frame{run: r, camera: i, defective: !good && i == defect})
@@ -249,10 +252,7 @@ func (l *ledger) nextRepair(now time.Time) *repair {
 	defer l.mu.Unlock()
 	var next *part
 	for _, p := range l.inRepair {
-		inFlight := slices.ContainsFunc(p.last().frames, func(f *frame) bool {
-			return f.settled.IsZero()
-		})
-		isDue := !inFlight && now.Sub(p.repairTried) >= time.Second
+		isDue := !p.last().isInFlight() && now.Sub(p.repairTried) >= time.Second
 		if isDue && (next == nil || next.since.IsZero() && !p.since.IsZero()) {
 			next = p
 		}

@@ -36,22 +36,35 @@ func (l *ledger) pickRejected() *interlockQuery {
 	return l.rejected[n-1-rand.N(min(reach, n))].query()
 }
 
-// pickWaiting picks the waiting part that was polled least recently, and returns an interlock query for it. It returns
-// nil if every part was polled within the last pollInterval.
+// pickWaiting returns an interlock query for the waiting part whose next poll is most overdue, or nil if none is due.
 func (l *ledger) pickWaiting() *interlockQuery {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.waiting) == 0 {
+	var next *part
+	earliest := time.Now()
+	for _, p := range l.waiting {
+		if due := p.nextPoll(); due.Before(earliest) {
+			next, earliest = p, due
+		}
+	}
+	if next == nil {
 		return nil
 	}
-	p := slices.MinFunc(l.waiting, func(a, b *part) int {
-		return a.asked.Compare(b.asked)
-	})
-	if time.Since(p.asked) < pollInterval {
-		return nil
+	next.asked = time.Now()
+	return next.query()
+}
+
+// nextPoll returns when to ask the interlock about a waiting part again. No yes is to be expected while the part awaits
+// a verdict or a retest, so such a part is polled less often. Otherwise, hundreds of these parts would keep the others
+// from being polled, and the test would measure the length of its own queue.
+func (p *part) nextPoll() time.Time {
+	if !p.needsRetest && !p.last().isInFlight() {
+		return p.asked.Add(pollInterval)
 	}
-	p.asked = time.Now()
-	return p.query()
+	if taken := p.last().taken; taken.After(p.asked) {
+		return taken.Add(slowPollInterval)
+	}
+	return p.asked.Add(slowPollInterval)
 }
 
 // answered checks the interlock's answer to query q. If the answer lets the part pass, both of these must be true:
