@@ -27,7 +27,9 @@ func lastingOverload(ctx context.Context, s *suite) error {
 	if err != nil {
 		return err
 	}
-	full, err := a.fullRate(ctx, s.Turn/2)
+	// The whole run depends on this one measurement, so it lasts longer than in the other cases. On a shared host,
+	// measurements of one second have ranged from 109 to 173 frames/s.
+	full, err := a.fullRate(ctx, longRunTurns*s.Turn/4)
 	if err != nil {
 		return err
 	}

@@ -17,16 +17,30 @@ const (
 	maxBufferLog2 = 26
 )
 
+// classesPerDoubling is the number of buffer sizes from one power of two to the next. With powers of two alone, images
+// could occupy twice the memory that the node counts for them. With four sizes, the excess is at most a quarter.
+const classesPerDoubling = 4
+
 // bufferPool is a mem.BufferPool that does not zero its buffers, because gRPC fills each buffer before it is read.
 type bufferPool struct {
-	// classes has one pool for each buffer size. Pool i contains *[]byte of capacity 1 << (minBufferLog2 + i).
-	classes [maxBufferLog2 - minBufferLog2 + 1]sync.Pool
+	// classes has one pool for each buffer size. Pool i contains *[]byte of capacity classSize(i).
+	classes [(maxBufferLog2-minBufferLog2)*classesPerDoubling + 1]sync.Pool
 }
 
 // sizeClass returns the index in bufferPool.classes of the smallest buffers that fit n bytes. The index is out of range
 // if n is too large to pool.
 func sizeClass(n int) int {
-	return max(bits.Len(uint(max(n, 1)-1)), minBufferLog2) - minBufferLog2
+	class := max(bits.Len(uint(n))-1-minBufferLog2, 0) * classesPerDoubling
+	for classSize(class) < n {
+		class++
+	}
+	return class
+}
+
+// classSize returns the capacity in bytes of the buffers in a size class: 256, 320, 384, 448, 512, 640, and so on.
+func classSize(class int) int {
+	power := 1 << (minBufferLog2 + class/classesPerDoubling)
+	return power + power/classesPerDoubling*(class%classesPerDoubling)
 }
 
 // Get implements mem.BufferPool.
@@ -40,14 +54,14 @@ func (p *bufferPool) Get(n int) *[]byte {
 		*b = (*b)[:n]
 		return b
 	}
-	b := make([]byte, n, 1<<(minBufferLog2+t))
+	b := make([]byte, n, classSize(t))
 	return &b
 }
 
 // Put implements mem.BufferPool. It discards a buffer whose capacity is not one of the pooled sizes.
 func (p *bufferPool) Put(b *[]byte) {
 	c := cap(*b)
-	if t := sizeClass(c); t < len(p.classes) && c == 1<<(minBufferLog2+t) {
+	if t := sizeClass(c); t < len(p.classes) && c == classSize(t) {
 		p.classes[t].Put(b)
 	}
 }

@@ -34,8 +34,17 @@ func TestBufferPoolDropsForeignBuffers(t *testing.T) {
 		p.Put(&b)
 	}
 	for _, n := range []int{1, 300, 512, 1 << 14, 1 << 15, 1<<14 + 1} {
-		if b := p.Get(n); len(*b) != n || cap(*b) != 1<<(minBufferLog2+sizeClass(n)) {
+		if b := p.Get(n); len(*b) != n || cap(*b) != classSize(sizeClass(n)) {
 			t.Errorf("asked for %d bytes, got %d with room for %d", n, len(*b), cap(*b))
+		}
+	}
+}
+
+func TestBufferPoolWastesAtMostAQuarter(t *testing.T) {
+	var p bufferPool
+	for _, n := range []int{256, 257, 321, 511, 256 * 256 * 3, 1<<20 + 1, 2448 * 2048} {
+		if got := cap(*p.Get(n)); got > n+n/4 {
+			t.Errorf("asked for %d bytes, got room for %d", n, got)
 		}
 	}
 }

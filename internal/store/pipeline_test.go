@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/postgres"
@@ -392,7 +394,7 @@ func TestIntegrationSharedOrdersAndRecords(t *testing.T) {
 // A retest of a part that inherited a defect needs the part's whole history.
 func TestIntegrationSharedRoundTripsOfRetests(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
-	retests := func(first int, verdict inspection.Verdict) []inspection.Entry {
+	retests := func(first uint64, verdict inspection.Verdict) []inspection.Entry {
 		entries := newParts(first, 20)
 		for i, e := range entries {
 			e.Frame.Serial = fmt.Sprint("part-", i)

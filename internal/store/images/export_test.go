@@ -68,3 +68,13 @@ func (im *Store) OpenKeptForTest(
 	_, info, err := im.openKept(ctx, id, info)
 	return info, err
 }
+
+// KeepAndReleaseForTest is like Keep, but releases the caller's reference to p.Data before a writer can take the image.
+func (im *Store) KeepAndReleaseForTest(p Pending) {
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	im.unmarked[p.ID] = make(chan struct{})
+	im.queue.add(p, time.Now())
+	p.Data.Release()
+	wake(im.work)
+}

@@ -50,7 +50,7 @@ type queue struct {
 
 	ready    [numPriorities][]Pending
 	deferred []deferredImage // deferred lists the images whose write is postponed, oldest first.
-	// bytes is the total size of all queued images, including the one that is being written.
+	// bytes is the total size of all queued images, including those that are being written.
 	bytes   int64
 	evicted []Pending // evicted lists the images that were dropped because the queue was full. Their Data is nil.
 }
@@ -91,6 +91,10 @@ func (q *queue) add(p Pending, now time.Time) (wake bool) {
 	q.deferred = append(q.deferred, deferredImage{p, now.Add(maxDeferral)})
 	return len(q.deferred) == 1 || q.bytes > q.deferLimit
 }
+
+// needsExtraWriter reports whether the queue has gone on growing although the writer has stopped compressing, which it
+// does at a third of the capacity.
+func (q *queue) needsExtraWriter() bool { return q.bytes > q.limit*3/8 }
 
 func (q *queue) drop(p Pending) {
 	q.bytes -= int64(p.Data.Len())

@@ -154,7 +154,10 @@ type Store struct {
 	closed   bool
 
 	work      chan struct{} // signals that the queue has work
+	extraWork chan struct{} // extraWork wakes the extra writer. See runWriter.
 	retainNow chan struct{} // retainNow asks the background goroutine to delete old images at once.
+
+	renaming sync.Mutex // renaming is locked while a file is moved into its folder.
 
 	retaining chan struct{} // retaining is a semaphore that allows one Retain call at a time.
 	clock     ageClock      // clock measures the age of images. It is guarded by the `retaining` semaphore.
@@ -208,6 +211,7 @@ func New(
 		dir:       filepath.Join(owner.DataDir, datadir.ImagesDir),
 		unmarked:  map[inspection.ResultID]chan struct{}{},
 		work:      make(chan struct{}, 1),
+		extraWork: make(chan struct{}, 1),
 		retainNow: make(chan struct{}, 1),
 		retaining: make(chan struct{}, 1),
 		done:      make(chan struct{}),
@@ -234,7 +238,8 @@ func New(
 	im.m = newMetrics(reg, im)
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	im.stop = stop
-	im.wg.Go(im.runWriter)
+	im.wg.Go(func() { im.runWriter(false) })
+	im.wg.Go(func() { im.runWriter(true) })
 	im.wg.Go(func() { im.runRetention(background) })
 	im.wg.Go(func() { im.CheckFiles(background, started) })
 	if owner.Shared {
@@ -261,13 +266,16 @@ func (im *Store) Keep(p Pending) {
 	}
 	im.unmarked[p.ID] = make(chan struct{})
 	if im.queue.add(p, time.Now()) {
-		im.wakeWriter()
+		wake(im.work)
+	}
+	if im.queue.needsExtraWriter() {
+		wake(im.extraWork)
 	}
 }
 
-func (im *Store) wakeWriter() {
+func wake(c chan<- struct{}) {
 	select {
-	case im.work <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }
@@ -315,7 +323,7 @@ func (im *Store) awaitWrite(ctx context.Context, id inspection.ResultID) {
 	im.mu.Lock()
 	marked := im.unmarked[id]
 	if marked != nil && im.queue.hurry(id) {
-		im.wakeWriter()
+		wake(im.work)
 	}
 	im.mu.Unlock()
 	if marked == nil {

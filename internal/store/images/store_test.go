@@ -254,3 +254,24 @@ func TestIntegrationSharedImagesBelongToTheirNode(t *testing.T) {
 	_, imagesA = start(db, "renamed", dir, images.Config{})
 	holds(imagesA, 1, 1)
 }
+
+func TestExtraWriterShortensALongQueue(t *testing.T) {
+	s := storetest.Open(t, t.TempDir())
+	im := storetest.OpenImages(t, s, images.Config{QueueBytes: 1000})
+	// Hold up the first writer at the moment when it releases an image.
+	held, resume := make(chan struct{}), make(chan struct{})
+	defer close(resume)
+	first := storetest.CommitWithImage(t, s, 1, inspection.Fail, 100, nil)
+	first.Data = inspection.NewBuffer(func() { close(held); <-resume }, first.Data.Bytes())
+	im.KeepAndReleaseForTest(first)
+	<-held
+
+	for seq := uint64(2); seq <= 9; seq++ {
+		im.Keep(storetest.CommitWithImage(t, s, seq, inspection.Fail, 100, nil))
+	}
+	storetest.WaitUntil(t, "the extra writer to save image 7",
+		func() bool { return storetest.ImageState(t, s, 7) == inspection.ImageKept })
+	if got := storetest.ImageState(t, s, 9); got != inspection.ImagePending {
+		t.Errorf("the last image is %s, want it left to the first writer, because the queue is short again", got)
+	}
+}

@@ -1,7 +1,6 @@
 package images
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,8 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/atomicfile"
 	"github.com/assay-vision/assay/internal/datadir"
@@ -22,8 +19,6 @@ import (
 const (
 	// groupFiles is the maximum number of files that are synced in one batch.
 	groupFiles = 64
-	// concurrentSyncs is how many files are synced at once while the writer is behind.
-	concurrentSyncs = 8
 	// maxPendingChanges is how many changes to image states may be queued for the database. Further changes are
 	// dropped, which leaves those states wrong until the node restarts.
 	maxPendingChanges = 100_000
@@ -54,13 +49,20 @@ type unsyncedFile struct {
 
 // runWriter writes queued images to files until the Store is closed. It syncs the files and records them in the
 // database in batches.
-func (im *Store) runWriter() {
-	g := writeGroup{im: im}
+//
+// A Store runs two writers. The extra writer takes images only while the queue is long. It is needed because hashing
+// and writing take processor time, of which a single goroutine gets too small a share on an overloaded node.
+func (im *Store) runWriter(isExtra bool) {
+	g := writeGroup{im: im, isExtra: isExtra}
+	work := im.work
+	if isExtra {
+		work = im.extraWork
+	}
 	timer := time.NewTimer(time.Hour)
 	timer.Stop()
 	for {
 		select {
-		case <-im.work:
+		case <-work:
 		case <-timer.C:
 			g.finish()
 		case <-im.done:
@@ -91,6 +93,7 @@ func (im *Store) runWriter() {
 // writeGroup is a batch of images that are synced together and recorded in one transaction.
 type writeGroup struct {
 	im         *Store
+	isExtra    bool // isExtra is true if the group belongs to the extra writer.
 	files      []unsyncedFile
 	began      time.Time     // began is when the batch's first file was written.
 	newChanges []StateChange // the state changes of the current batch
@@ -105,9 +108,13 @@ type writeGroup struct {
 func (g *writeGroup) writeNext() bool {
 	im := g.im
 	im.mu.Lock()
+	if g.isExtra && !im.queue.needsExtraWriter() {
+		im.mu.Unlock()
+		return false
+	}
 	busy := len(im.queue.deferred) > 0 && !im.closed && im.cfg.Busy()
 	p, ok, evicted := im.queue.take(busy, time.Now())
-	g.deferring = len(im.queue.deferred) > 0
+	g.deferring = !g.isExtra && len(im.queue.deferred) > 0
 	im.mu.Unlock()
 	if len(g.files) == 0 && len(g.newChanges) == 0 {
 		g.began = time.Now()
@@ -183,7 +190,7 @@ func (im *Store) writeFile(p Pending) (_ unsyncedFile, err error) {
 		}
 	}()
 	file := p.Data.Bytes()
-	if im.cfg.Compress && !im.isBehind(p.Info.Size) {
+	if im.cfg.Compress && !im.isBehind(p) {
 		file = compress(p.Info, file)
 	}
 	if err := writeImage(w.file, file); err != nil {
@@ -205,13 +212,12 @@ func (im *Store) writeFile(p Pending) (_ unsyncedFile, err error) {
 	return w, nil
 }
 
-// isBehind reports whether the write queue is so long that the writer must catch up. The argument `writing` is the size
-// of the image that is being written, which does not count. Deliberately postponed images cannot cause this on their
-// own, because Config.DeferBytes is below the limit used here.
-func (im *Store) isBehind(writing int64) bool {
+// isBehind reports whether the write queue is so long that p should be written uncompressed to catch up. Deliberately
+// postponed images cannot cause this on their own, because Config.DeferBytes is below the limit used here.
+func (im *Store) isBehind(p Pending) bool {
 	im.mu.Lock()
 	defer im.mu.Unlock()
-	return im.queue.bytes-writing > im.cfg.QueueBytes/3
+	return im.queue.bytes-p.Info.Size > im.cfg.QueueBytes/3
 }
 
 // writeImage writes data into a new file.
@@ -227,18 +233,13 @@ func writeImage(f *os.File, data []byte) error {
 func (g *writeGroup) finish() {
 	defer g.notifyReaders()
 	dirs := map[string][]StateChange{}
-	syncErrors := g.syncFiles()
-	for i, w := range g.files {
+	for _, w := range g.files {
 		ref := Path(w.image.ID, w.image.Received, w.image.Info.Format)
 		saved := w.image.Info.Size - w.size
 		if saved > 0 {
 			ref += compressedSuffix
 		}
-		err := syncErrors[i]
-		if err == nil {
-			err = g.im.rename(w, ref)
-		}
-		if err != nil {
+		if err := g.im.syncAndRename(w, ref); err != nil {
 			_ = g.im.root.Remove(w.tmp)
 			g.handleError(w.image, err)
 			continue
@@ -306,34 +307,19 @@ func (g *writeGroup) notifyReaders() {
 	g.taken = g.taken[:0]
 }
 
-// syncFiles syncs and closes the group's files, and returns one error or nil for each file.
-//
-// A sync mostly waits: for the disk, and on a busy node for a processor after each of the disk's answers. A writer that
-// has fallen behind therefore syncs several files at once. Otherwise it syncs them in turn, because each blocked call
-// briefly occupies one of the Go scheduler's processors, which the frames need.
-func (g *writeGroup) syncFiles() []error {
-	errs := make([]error, len(g.files))
-	var syncs errgroup.Group
-	syncs.SetLimit(concurrentSyncs)
-	isBehind := g.im.isBehind(0)
-	for i, w := range g.files {
-		syncFile := func() error {
-			errs[i] = cmp.Or(w.file.Sync(), w.file.Close())
-			return nil
-		}
-		if isBehind {
-			syncs.Go(syncFile)
-		} else {
-			_ = syncFile()
-		}
+// syncAndRename syncs a temporary file and renames it to ref. It closes the file even on error.
+func (im *Store) syncAndRename(w unsyncedFile, ref string) error {
+	err := w.file.Sync()
+	if cerr := w.file.Close(); err == nil {
+		err = cerr
 	}
-	_ = syncs.Wait() // The errors are in errs.
-	return errs
-}
-
-// rename gives a temporary file its final name, ref.
-func (im *Store) rename(w unsyncedFile, ref string) error {
-	err := im.root.Rename(w.tmp, ref)
+	if err != nil {
+		return err
+	}
+	// No other writer may use a new day's folder before its ancestors are synced.
+	im.renaming.Lock()
+	defer im.renaming.Unlock()
+	err = im.root.Rename(w.tmp, ref)
 	if errors.Is(err, fs.ErrNotExist) {
 		if err := im.makeDayDir(path.Dir(ref)); err != nil {
 			return err
@@ -359,12 +345,7 @@ func (im *Store) makeDayDir(day string) error {
 }
 
 // triggerRetention asks the background goroutine to delete old images now. It does not block.
-func (im *Store) triggerRetention() {
-	select {
-	case im.retainNow <- struct{}{}:
-	default:
-	}
-}
+func (im *Store) triggerRetention() { wake(im.retainNow) }
 
 // recordWritten records whether each new image was stored, discarded or lost. It writes to the node's journal if there
 // is one, and otherwise to the database.
