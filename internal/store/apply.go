@@ -175,6 +175,8 @@ func (t *Tx) insertResult(
 	// This is inspection.NeedsReview, simplified for a new result, which has no dispositions yet.
 	needsReview := e.Verdict != inspection.Pass || it.Judgement != nil && it.Judgement.SpotCheck
 	challengePart := t.isChallengePart(f, to)
+	im.Ref, im.Saved = imageRef(it, now), 0
+	im, isSaved := t.withSavedState(it.id, im)
 
 	inserted, err := t.insertResultOnce(it.id, slices.Concat([]Column{
 		{"n", n},
@@ -196,16 +198,20 @@ func (t *Tx) insertResult(
 		{"duplicate", duplicate},
 		{"master", challengePart},
 		{"open", needsReview && !duplicate && !challengePart},
-	}, t.frameColumns(f, im, imageRef(it, now))))
+		{"image_saved", im.Saved},
+	}, t.frameColumns(f, im, im.Ref)))
 	if err != nil || !inserted {
 		t.revision-- // give back the unused revision
 		return 0, err
 	}
 
+	if isSaved {
+		delete(t.group.saved, it.id)
+	}
 	if duplicate {
 		t.w.duplicates.put(it.Key, struct{}{})
 	}
-	t.addToCounts(countScope{t.imageNode, originOf(f.Simulated)}, e.Verdict, imageState(im), +1, im.Size)
+	t.addToCounts(countScope{t.imageNode, originOf(f.Simulated)}, e.Verdict, imageState(im), +1, im.FileSize())
 	if !challengePart {
 		t.stats.countNewFrame(it, m.received, duplicate)
 	} else if duplicate {
@@ -223,6 +229,20 @@ func (t *Tx) insertResult(
 		t.w.vetoes.put(it.Key, interlock.CameraVeto(interlock.Facts{Run: &to.run.Run}))
 	}
 	return n, err
+}
+
+// withSavedState returns a pending image in its final state, if the current shipment already says whether the image was
+// saved. That is usual after an outage, and it spares a read and an update of each result under the write lock.
+func (t *Tx) withSavedState(id inspection.ResultID, im inspection.ImageInfo) (_ inspection.ImageInfo, ok bool) {
+	m := t.group.saved[id]
+	if m == nil || imageState(im) != inspection.ImagePending.String() {
+		return im, false
+	}
+	im.State, im.Ref = m.To, m.Ref
+	if m.SHA256 != "" {
+		im.SHA256, im.Saved = m.SHA256, m.Saved
+	}
+	return im, true
 }
 
 // insertResultOnce adds a row to the results table, unless a row with this ID already exists.

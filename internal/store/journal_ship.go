@@ -403,6 +403,9 @@ func (t *Tx) prefetchShipment(b shipment, items []preparedEntry) {
 		}
 	}
 	for _, r := range b.records {
+		if r.Receipt != nil {
+			t.prefetch(transactionScope{}, receiptQuery(r.Receipt).Statement)
+		}
 		for _, m := range r.Marks {
 			// Do not prefetch a result that this same batch writes, because the prefetched row would be stale.
 			if !frames[m.ID] {
@@ -429,19 +432,39 @@ func (t *Tx) applyShipment(b shipment, items []preparedEntry) error {
 	if err := t.prefetchKnownSerials(items); err != nil {
 		return err
 	}
+	t.group.saved = b.savedImages()
 	if err := t.applyAll(items, now); err != nil {
 		return err
 	}
-	errs := []error{t.checkOrders(items), t.insertLostRecords(b.refused...)}
+	errs := []error{t.checkOrders(items), t.insertLostRecords(b.refused...), t.shipImageStates(b)}
 	for _, r := range b.records {
-		for _, m := range r.Marks {
-			// Now that the frames are written, prefetch the image states that prefetchShipment had to skip.
-			t.prefetch(m.ID, imageStateQuery(m.ID).Statement)
+		errs = append(errs, t.insertJobOrders(r.Orders...), t.insertModes(r.Modes...), t.checkReceipt(r.Receipt))
+		errs = append(errs, t.shipChallenges(r.Challenges))
+	}
+	return cmp.Or(errs...)
+}
+
+// savedImages returns the first state that the shipment has for each image. Only the first can take effect, because it
+// ends the state "pending".
+func (b shipment) savedImages() map[inspection.ResultID]*journalImageState {
+	saved := map[inspection.ResultID]*journalImageState{}
+	for _, r := range b.records {
+		for i, m := range r.Marks {
+			saved[m.ID] = cmp.Or(saved[m.ID], &r.Marks[i])
 		}
 	}
+	return saved
+}
+
+// shipImageStates writes the shipment's image states, except those that insertResult has written with their results.
+func (t *Tx) shipImageStates(b shipment) error {
+	var changes []images.StateChange
 	for _, r := range b.records {
 		for _, m := range r.Marks {
-			errs = append(errs, t.changeImageState(images.StateChange{
+			if t.group.saved[m.ID] == nil {
+				continue
+			}
+			changes = append(changes, images.StateChange{
 				ID:     m.ID,
 				From:   inspection.ImagePending,
 				To:     m.To,
@@ -449,12 +472,12 @@ func (t *Tx) applyShipment(b shipment, items []preparedEntry) error {
 				SHA256: m.SHA256,
 				XXH128: m.XXH128,
 				Saved:  m.Saved,
-			}))
+			})
 		}
-		errs = append(errs, t.insertJobOrders(r.Orders...), t.insertModes(r.Modes...), t.checkReceipt(r.Receipt))
-		errs = append(errs, t.shipChallenges(r.Challenges))
 	}
-	return cmp.Or(errs...)
+	// Now that the frames are written, prefetch the image states that prefetchShipment had to skip.
+	t.prefetchImageStates(changes)
+	return t.changeImageStates(changes)
 }
 
 func (j *Journal) maintain(ctx context.Context) {

@@ -174,13 +174,22 @@ func (j *Journal) appendUnwritten(ctx context.Context) error {
 	return nil
 }
 
+func receiptQuery(r *receipt) Query[string] {
+	return SelectValues[string]("SELECT token FROM receipts WHERE token = $1", r.Token)
+}
+
 // checkReceipt checks that the write for which receipt r was issued is still in the database. If it is gone,
 // checkReceipt adds a lostRecord for each of r.Serials, so that those parts cannot pass. A nil r is ignored.
 func (t *Tx) checkReceipt(r *receipt) error {
 	if r == nil {
 		return nil
 	}
-	if n, err := t.ExecCounting("DELETE FROM receipts WHERE token = $1", r.Token); err != nil || n > 0 {
+	found, err := receiptQuery(r).All(t.ctx, t)
+	if err != nil {
+		return err
+	}
+	if len(found) > 0 {
+		_, err := t.Exec("DELETE FROM receipts WHERE token = $1", r.Token)
 		return err
 	}
 	for _, serial := range r.Serials {

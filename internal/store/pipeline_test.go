@@ -122,8 +122,8 @@ func TestIntegrationSharedRoundTripsOfABacklog(t *testing.T) {
 		s.w.transactFirst(ctx, func(t *Tx) { t.prefetchShipment(b, items) },
 			func(t *Tx) error { return t.applyShipment(b, items) }),
 	)
-	if got := roundTrips(pipeline{s.w.conn}) - before; got != 4 {
-		t.Errorf("got %d round trips, want 4: prefetch what is read for each frame, as prefetchKnownSerials does", got)
+	if got := roundTrips(pipeline{s.w.conn}) - before; got != 3 {
+		t.Errorf("got %d round trips, want 3: prefetch what is read for each frame, as prefetchKnownSerials does", got)
 	}
 }
 
@@ -451,5 +451,44 @@ func TestIntegrationImageStatesWaitForAFrameOrAReader(t *testing.T) {
 	evict(frames[1])
 	if got, err := s.ImageIndex().Image(ctx, frames[1].Key.ID()); err != nil || got.State != inspection.ImageEvicted {
 		t.Errorf("for a reader of the image: got %v, %v, want evicted", got.State, err)
+	}
+}
+
+// An image's state may reach the database with its frame or after it, and the record must be the same.
+func TestIntegrationImageStatesThatComeWithTheirFrames(t *testing.T) {
+	record := func(together bool) (state []any) {
+		s := openOn(t, pgtest.Database(t))
+		entries := newParts(1, 3)
+		entries[0].Image.Size = 100
+		b := shipment{records: []journalRecord{{Marks: []journalImageState{
+			{
+				ID:     entries[0].Key.ID(),
+				To:     inspection.ImageKept,
+				Ref:    "a.zst",
+				SHA256: fmt.Sprintf("%064x", 1),
+				Saved:  30,
+			},
+			{ID: entries[1].Key.ID(), To: inspection.ImageEvicted},
+			{ID: entries[1].Key.ID(), To: inspection.ImageLost},
+		}}}}
+		items, err := prepare(entries)
+		noError(t, err)
+		if !together {
+			noError(t, s.Commit(t.Context(), entries))
+			items = nil
+		}
+		noError(t, s.w.transactFirst(t.Context(), func(t *Tx) { t.prefetchShipment(b, items) },
+			func(t *Tx) error { return t.applyShipment(b, items) }))
+		for _, e := range entries {
+			r, err := s.Get(t.Context(), e.Key.ID())
+			noError(t, err)
+			state = append(state, r.Image)
+		}
+		bytes, err := s.queryInt(t.Context(), "SELECT max(bytes) FROM result_counts WHERE image_state = 'kept'")
+		noError(t, err)
+		return append(state, bytes)
+	}
+	if got, want := fmt.Sprint(record(true)), fmt.Sprint(record(false)); got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

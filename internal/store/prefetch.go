@@ -19,6 +19,8 @@ type groupReads struct {
 	// announced has the results for the current series of announcements, and nil for a frame that has no result yet.
 	// See prefetchAnnounced.
 	announced map[inspection.ResultID]*resultRow
+	// saved has the image states of a shipment that are still to be written. See withSavedState.
+	saved map[inspection.ResultID]*journalImageState
 }
 
 // listRead looks up many keys with one query, and caches the rows after the first read.

@@ -36,8 +36,10 @@ func (s *Store) Repair(ctx context.Context, r trace.Repair, lines ...string) ([]
 		if runs, err = t.runsToRepair(r, lines); err != nil {
 			return err
 		}
-		if len(runs) == 1 { // This is the usual case, and it saves two round trips under the write lock.
+		if len(runs) == 1 &&
+			t.w.shared { // This is the usual case, and it saves three round trips under the write lock.
 			t.prefetchChanges(runs)
+			t.prefetch(transactionScope{}, auditHeadQuery.Statement)
 		}
 		for i, run := range runs {
 			runs[i], err = runByNumber(run.n).One(t.ctx, t)

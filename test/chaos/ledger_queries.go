@@ -154,9 +154,10 @@ func (l *ledger) shareRefusal(p *part) {
 	if p.since.IsZero() || !awaitsRecords.MatchString(p.refusal) {
 		return
 	}
+	p.asked = time.Now().Add(pollInterval)
 	for _, other := range l.waiting {
 		if other.station == p.station && other.since.After(p.since) {
-			other.asked = time.Now()
+			other.asked = p.asked.Add(2 * pollInterval) // By then, the next answer about p has arrived.
 		}
 	}
 }
