@@ -21,6 +21,8 @@ const (
 	shipBytes = 256 << 10
 	// If a transaction takes longer than shipTime, the batch size is halved, at most maxHalvings times.
 	shipTime, maxHalvings = 400 * time.Millisecond, 5
+	// maxYield is the longest that a write waits in yieldToBacklog.
+	maxYield = 2 * time.Second
 	// maintainEvery is how often old records are deleted from the journal.
 	//
 	// It is also how often an idle journal gets an empty record. This keeps the journal's position advancing, so that
@@ -176,6 +178,10 @@ func (j *Journal) shipNext(ctx context.Context) error {
 		err = j.shipOneByOne(ctx, b)
 	}
 	j.batch.adapt(time.Since(began))
+	// If the heartbeat fails too, the shipment's size was not the cause, and the backlog should not start in tiny steps.
+	if err != nil && j.store.w.unreachable.Load() {
+		j.batch.halvings = min(j.batch.halvings, 1)
+	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.shipped >= last && began.After(j.caughtUp) {
@@ -497,4 +503,14 @@ func (j *Journal) maintain(ctx context.Context) {
 		}
 		j.countStationsInDoubt(ctx)
 	}
+}
+
+// yieldToBacklog waits while this node ships the backlog of an outage, but no longer than maxYield. The node's
+// stations pass no part until then, so a write that can wait should not take turns at the write lock from the backlog.
+// A write that stops a part must not call yieldToBacklog.
+func (j *Journal) yieldToBacklog(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, maxYield)
+	defer cancel()
+	// After the timeout, the caller goes ahead.
+	_ = j.await(ctx, func() bool { return j.store.w.unreachable.Load() || !j.isBehind() })
 }

@@ -31,6 +31,9 @@ func (s *Store) Repair(ctx context.Context, r trace.Repair, lines ...string) ([]
 	}
 	r.At = s.cfg.Now().UTC().Truncate(time.Microsecond)
 	r.Instant = s.CaptureTime(inspection.Capture{Received: time.Now()}).Latest
+	if j := s.w.journal.Load(); j != nil {
+		j.yieldToBacklog(ctx)
+	}
 	var runs []*runRow
 	err := s.w.transact(ctx, func(t *Tx) (err error) {
 		if runs, err = t.runsToRepair(r, lines); err != nil {
