@@ -112,6 +112,11 @@ func TestLedgerTimesAPartFromItsFirstGoodRun(t *testing.T) {
 	for l.timeStations(everyStation); len(l.waiting) == 0; {
 		l.next(stations[0], began)
 	}
+	waiting := l.waiting[0]
+	if got, want := waiting.nextPoll(), began.Add(slowPollInterval); !got.Equal(want) {
+		t.Errorf("a part whose frame is in flight is polled at %v, want %v", got, want)
+	}
+	l.settled(waiting.last().frames[0], true, false, began)
 	q := l.pickWaiting()
 	l.answered(q, &assayv1.CheckInterlockResponse{Refusal: "IN_DOUBT", Detail: "must be measured again"}, began)
 	again := l.next(stations[0], began.Add(maxTimeToPass))
