@@ -173,7 +173,7 @@ func (t *Tx) insertResult(
 	}
 	duplicate := to.copyOf != 0
 	// This is inspection.NeedsReview, simplified for a new result, which has no dispositions yet.
-	needsReview := e.Verdict != inspection.Pass || it.Judgement != nil && it.Judgement.SpotCheck
+	needsReview := e.Verdict != inspection.Pass || it.isSpotCheck()
 	challengePart := t.isChallengePart(f, to)
 	im.Ref, im.Saved = imageRef(it, now), 0
 	im, isSaved := t.withSavedState(it.id, im)
@@ -230,6 +230,8 @@ func (t *Tx) insertResult(
 	}
 	return n, err
 }
+
+func (it *preparedEntry) isSpotCheck() bool { return it.Judgement != nil && it.Judgement.SpotCheck }
 
 // withSavedState returns a pending image in its final state, if the current shipment already says whether the image was
 // saved. That is usual after an outage, and it spares a read and an update of each result under the write lock.

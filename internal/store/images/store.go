@@ -238,8 +238,8 @@ func New(
 	im.m = newMetrics(reg, im)
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	im.stop = stop
-	im.wg.Go(func() { im.runWriter(false) })
-	im.wg.Go(func() { im.runWriter(true) })
+	im.wg.Go((&writeGroup{im: im}).runWriter)
+	im.wg.Go((&writeGroup{im: im, isExtra: true}).runWriter)
 	im.wg.Go(func() { im.runRetention(background) })
 	im.wg.Go(func() { im.CheckFiles(background, started) })
 	if owner.Shared {

@@ -52,10 +52,10 @@ type unsyncedFile struct {
 //
 // A Store runs two writers. The extra writer takes images only while the queue is long. It is needed because hashing
 // and writing take processor time, of which a single goroutine gets too small a share on an overloaded node.
-func (im *Store) runWriter(isExtra bool) {
-	g := writeGroup{im: im, isExtra: isExtra}
+func (g *writeGroup) runWriter() {
+	im := g.im
 	work := im.work
-	if isExtra {
+	if g.isExtra {
 		work = im.extraWork
 	}
 	timer := time.NewTimer(time.Hour)
