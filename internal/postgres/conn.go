@@ -29,10 +29,11 @@ type request struct {
 	query  string
 	args   []any
 	insert *Insert // set if query is a single-row INSERT that can be merged
-	// rowUpdate marks a single-row UPDATE. Later INSERTs may be moved ahead of it, so that they can be merged.
-	rowUpdate bool
-	once      bool // never retry the statement, because it may commit
-	scope     any  // scope labels a prefetched result. Calling Invalidate with the same label drops the result.
+	update *Update // set if query is a single-row UPDATE that can be merged
+	// updatedTable is set if query is an UPDATE that other writes may overtake. See QueueIndependentUpdate.
+	updatedTable string
+	once         bool // never retry the statement, because it may commit
+	scope        any  // scope labels a prefetched result. Calling Invalidate with the same label drops the result.
 
 	done     bool
 	rows     rows
@@ -81,12 +82,24 @@ func (c *Conn) QueueInsert(insert *Insert, values ...any) error {
 	return err
 }
 
-// QueueRowUpdate is like Queue, but lets INSERTs that are queued later run before this statement. For that to be safe,
-// it must be an UPDATE that reads and writes a single existing row, and changes no key.
-func (c *Conn) QueueRowUpdate(query string, args ...any) error {
+// QueueIndependentUpdate is like Queue, but does not keep the writes around it from being merged. Later inserts may run
+// before this statement, and updates of other tables may run before or after it. For that to be safe, it must be an
+// UPDATE that reads and writes only rows that `table` has by now, and changes no key.
+func (c *Conn) QueueIndependentUpdate(table, query string, args ...any) error {
 	r, err := c.enqueue(query, args)
 	if err == nil {
-		r.rowUpdate = true
+		r.updatedTable = table
+	}
+	return err
+}
+
+// QueueUpdate is like QueueIndependentUpdate, but updates one existing row. Queued rows that use the same Update may be
+// merged into a single statement.
+func (c *Conn) QueueUpdate(update *Update, key int64, values ...any) error {
+	r, err := c.enqueue(update.oneRow, append(slices.Clip(values), key))
+	if err == nil {
+		r.update = update
+		r.updatedTable = update.table
 	}
 	return err
 }
@@ -191,7 +204,7 @@ func (c *Conn) flush(ctx context.Context) error {
 	if c.failed != nil {
 		return c.failed
 	}
-	requests := mergeInserts(c.queue)
+	requests := mergeWrites(c.queue)
 	c.queue = nil
 	limited, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()

@@ -233,20 +233,6 @@ func (t *Tx) insertResult(
 
 func (it *preparedEntry) isSpotCheck() bool { return it.Judgement != nil && it.Judgement.SpotCheck }
 
-// withSavedState returns a pending image in its final state, if the current shipment already says whether the image was
-// saved. That is usual after an outage, and it spares a read and an update of each result under the write lock.
-func (t *Tx) withSavedState(id inspection.ResultID, im inspection.ImageInfo) (_ inspection.ImageInfo, ok bool) {
-	m := t.group.saved[id]
-	if m == nil || imageState(im) != inspection.ImagePending.String() {
-		return im, false
-	}
-	im.State, im.Ref = m.To, m.Ref
-	if m.SHA256 != "" {
-		im.SHA256, im.Saved = m.SHA256, m.Saved
-	}
-	return im, true
-}
-
 // insertResultOnce adds a row to the results table, unless a row with this ID already exists.
 func (t *Tx) insertResultOnce(id inspection.ResultID, columns []Column) (inserted bool, err error) {
 	if !t.w.shared {

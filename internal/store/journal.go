@@ -17,7 +17,6 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/postgres"
-	"github.com/assay-vision/assay/internal/store/images"
 )
 
 // The defaults of JournalConfig.
@@ -150,16 +149,6 @@ type journalRecord struct {
 	Challenges     challengeRecord          `json:"checks,omitzero"`
 	LeaseChanges   []inspection.LeaseChange `json:"terms,omitempty"`
 	Receipt        *receipt                 `json:"receipt,omitempty"`
-}
-
-// journalImageState records the outcome of saving an image to disk.
-type journalImageState struct {
-	ID     inspection.ResultID   `json:"ID"`
-	To     inspection.ImageState `json:"To"`
-	Ref    string                `json:"Ref"`
-	SHA256 string                `json:"SHA256"`
-	XXH128 string                `json:"XXH128"`
-	Saved  int64                 `json:"Saved,omitzero"`
 }
 
 // OpenJournal opens the journal in the store's data directory. The store must use a shared database. OpenJournal blocks
@@ -381,17 +370,6 @@ func (j *Journal) append(ctx context.Context, r journalRecord) (position int64, 
 	}
 	signal(j.ship)
 	return position, nil
-}
-
-// appendImageStates records whether images were saved to disk. The changes go through the journal, because the images'
-// results may not have reached the database yet.
-func (j *Journal) appendImageStates(ctx context.Context, marks []images.StateChange) error {
-	var r journalRecord
-	for _, m := range marks {
-		r.Marks = append(r.Marks, journalImageState{m.ID, m.To, m.Ref, m.SHA256, m.XXH128, m.Saved})
-	}
-	_, err := j.append(ctx, r)
-	return err
 }
 
 // flush ships the records that are in the journal now, and waits for that until the node's lease expires.

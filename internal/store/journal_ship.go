@@ -12,7 +12,6 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/datadir"
 	"github.com/assay-vision/assay/internal/postgres"
-	"github.com/assay-vision/assay/internal/store/images"
 )
 
 const (
@@ -448,42 +447,6 @@ func (t *Tx) applyShipment(b shipment, items []preparedEntry) error {
 		errs = append(errs, t.shipChallenges(r.Challenges))
 	}
 	return cmp.Or(errs...)
-}
-
-// savedImages returns the first state that the shipment has for each image. Only the first can take effect, because it
-// ends the state "pending".
-func (b shipment) savedImages() map[inspection.ResultID]*journalImageState {
-	saved := map[inspection.ResultID]*journalImageState{}
-	for _, r := range b.records {
-		for i, m := range r.Marks {
-			saved[m.ID] = cmp.Or(saved[m.ID], &r.Marks[i])
-		}
-	}
-	return saved
-}
-
-// shipImageStates writes the shipment's image states, except those that insertResult has written with their results.
-func (t *Tx) shipImageStates(b shipment) error {
-	var changes []images.StateChange
-	for _, r := range b.records {
-		for _, m := range r.Marks {
-			if t.group.saved[m.ID] == nil {
-				continue
-			}
-			changes = append(changes, images.StateChange{
-				ID:     m.ID,
-				From:   inspection.ImagePending,
-				To:     m.To,
-				Ref:    m.Ref,
-				SHA256: m.SHA256,
-				XXH128: m.XXH128,
-				Saved:  m.Saved,
-			})
-		}
-	}
-	// Now that the frames are written, prefetch the image states that prefetchShipment had to skip.
-	t.prefetchImageStates(changes)
-	return t.changeImageStates(changes)
 }
 
 func (j *Journal) maintain(ctx context.Context) {

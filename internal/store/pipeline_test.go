@@ -492,3 +492,37 @@ func TestIntegrationImageStatesThatComeWithTheirFrames(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+// A session keeps the plan that it made for a nearly empty table. That plan must not read the table once it has grown.
+func TestIntegrationMergedUpdatesReadOnlyTheirRows(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	update := func(lot string) (rowsRead int64) {
+		read := SelectValues[int64](`SELECT sum(seq_tup_read + idx_tup_fetch)::bigint FROM pg_stat_xact_user_tables
+			WHERE relname LIKE 'parts%'`)
+		noError(t, s.w.transact(t.Context(), func(tx *Tx) error {
+			numbers, err := SelectValues[int64]("SELECT n FROM parts ORDER BY n LIMIT 2").All(tx.ctx, tx)
+			noError(t, err)
+			before, err := read.One(tx.ctx, tx)
+			noError(t, err)
+			for i := range 3 {
+				set := []Column{{"lot", fmt.Sprint(lot, i)}, {"rework", nil}}
+				noError(t, tx.updateExistingRow("parts", set, numbers[i%2]))
+			}
+			after, err := read.One(tx.ctx, tx)
+			rowsRead = after - before
+			return err
+		}))
+		return rowsRead
+	}
+	noError(t, s.Commit(t.Context(), newParts(1, 2)))
+	queryStrings(t, s.queryPool.db, "ANALYZE parts")
+	update("old")
+	noError(t, s.Commit(t.Context(), newParts(3, 500)))
+	if got := update("new"); got > 20 {
+		t.Errorf("the update of 2 rows read %d rows", got)
+	}
+	lots := queryStrings(t, s.queryPool.db, "SELECT lot FROM parts ORDER BY n LIMIT 3")
+	if got, want := strings.Join(lots, " "), "new2 new1 lot0"; got != want {
+		t.Errorf("got the lots %s, want %s", got, want)
+	}
+}

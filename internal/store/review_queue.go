@@ -53,9 +53,10 @@ func (t *Tx) syncQueue(run *runRow) error {
 	t.revision += uint64(most - 1)
 	sel := filterSQL{args: args}
 	base := sel.addArg(int64(first - 1))
+	from += " AND " + rowByRow("r.n <= "+base) // The insert of a later frame may overtake this update.
 	update := "UPDATE results SET open = superseded, superseded = open, revision = moved.place + " + base +
 		" FROM (SELECT r.n, row_number() OVER () AS place FROM " + from + ") moved WHERE results.n = moved.n"
-	if _, err := t.Exec(update, sel.args...); err != nil {
+	if err := t.execIndependentUpdate("results", update, sel.args...); err != nil {
 		return fmt.Errorf("write the frames of a superseded run: %w", err)
 	}
 	return nil

@@ -191,8 +191,17 @@ func (t *Tx) updateExistingRow(table string, set []Column, n int64) error {
 		return t.Update(table, set, Column{"n", n})
 	}
 	t.statements++
-	s := updateStatement(t.Dialect(), table, set, Column{"n", n})
 	return t.pipeline().do(func(c *postgres.Conn) error {
-		return c.QueueRowUpdate(s.Text, s.Args...)
+		return c.QueueUpdate(postgres.NewUpdate(table, columnNames(set), "n"), n, columnValues(set)...)
 	})
+}
+
+// execIndependentUpdate is like Exec, for an UPDATE that meets the conditions of postgres.Conn.QueueIndependentUpdate.
+func (t *Tx) execIndependentUpdate(table, query string, args ...any) error {
+	if !t.w.shared {
+		_, err := t.Exec(query, args...)
+		return err
+	}
+	t.statements++
+	return t.pipeline().do(func(c *postgres.Conn) error { return c.QueueIndependentUpdate(table, query, args...) })
 }

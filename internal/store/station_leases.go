@@ -57,6 +57,8 @@ type renewal struct {
 type silence struct {
 	row   journalRow
 	until time.Time // until is when the node will be declared dead, unless `row` changes in the database first.
+	// locked is true if `row` was read under the write lock. Only such a reading can begin the proof of a node's death.
+	locked bool
 }
 
 func (l *StationLeases) init(j *Journal) {
@@ -192,6 +194,9 @@ func (l *StationLeases) Take(ctx context.Context, line, station string) error {
 	if time.Now().Before(l.silences[name].until) {
 		return nil
 	}
+	if writing, err := l.isStillWriting(ctx, name); writing || err != nil {
+		return err
+	}
 	j := l.journal
 	return l.change(ctx, name, func(t *Tx, last inspection.LeaseChange, now renewal) error {
 		if last.Journal == j.file.id {
@@ -218,6 +223,26 @@ func (l *StationLeases) Take(ctx context.Context, line, station string) error {
 	})
 }
 
+// isStillWriting reports whether a holder whose lease has expired has written anything since the previous call of Take.
+// It does not take the write lock. Such a holder is shipping a backlog, and if every node that wants the station took
+// the lock to find that out, the holder would fall further behind.
+func (l *StationLeases) isStillWriting(ctx context.Context, name armedStation) (bool, error) {
+	j := l.journal
+	before := l.silences[name]
+	if time.Since(before.until) > j.cfg.Lease { // An older observation belongs to an earlier expiry.
+		return false, nil
+	}
+	holder, err := selectJournal(before.row.id).First(ctx, j.store.nodePool.db)
+	if err != nil {
+		return false, fmt.Errorf("store: read the holder of %s/%s: %w", name.line, name.station, err)
+	}
+	if holder.position <= before.row.position || holder.renewed != before.row.renewed {
+		return false, nil
+	}
+	l.silences[name] = silence{row: holder, until: time.Now().Add(j.cfg.Lease / 2)}
+	return true, nil
+}
+
 // isGone reports whether a station's lease holder is dead. Another node is considered dead if it has neither renewed
 // its lease nor written results since the previous call, so at least two calls are needed.
 //
@@ -225,7 +250,7 @@ func (l *StationLeases) Take(ctx context.Context, line, station string) error {
 // the silence.
 func (l *StationLeases) isGone(name armedStation, holder journalRow, server serverRow, now renewal) bool {
 	state := clusterState{server: server, now: server.now()}
-	before, found := l.silences[name]
+	before := l.silences[name]
 	delete(l.silences, name)
 	if state.hasLease(holder) {
 		return false
@@ -239,11 +264,11 @@ func (l *StationLeases) isGone(name armedStation, holder journalRow, server serv
 	if holder.renewed <= now.contactSince {
 		wait = now.contactSince.Add(returnGrace).Sub(state.now)
 	}
-	if !found || before.row != holder {
+	if !before.locked || before.row != holder {
 		wait = max(wait, l.journal.cfg.Lease/2)
 	}
 	if wait > 0 {
-		l.silences[name] = silence{holder, time.Now().Add(wait)}
+		l.silences[name] = silence{row: holder, until: time.Now().Add(wait), locked: true}
 	}
 	return wait <= 0
 }

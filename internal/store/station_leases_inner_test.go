@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
 func TestWhenAHolderIsGone(t *testing.T) {
@@ -48,5 +49,28 @@ func TestWhenAHolderIsGone(t *testing.T) {
 				t.Errorf("%s: the holder is gone after %v, want %v", c.name, at, c.want)
 			}
 		})
+	}
+}
+
+func TestIntegrationHolderThatShipsIsLeftTheWriteLock(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	ctx := t.Context()
+	noError(t, insertDirectly(ctx, s.leases, "journals", []Column{{"id", "h"}, {"node", "other"}, {"position", 2}}))
+	// The journal has neither a lease nor a writer, so Take fails if it tries to get the write lock.
+	var l StationLeases
+	l.init(&Journal{cfg: JournalConfig{Lease: time.Hour}, store: s})
+	name := armedStation{"L1", "A"}
+	l.silences[name] = silence{row: journalRow{id: "h", position: 1}, until: time.Now(), locked: true}
+	noError(t, l.Take(ctx, name.line, name.station))
+
+	// The holder has now stopped. Its death must still be seen twice under the write lock.
+	if writing, err := l.isStillWriting(ctx, name); writing || err != nil {
+		t.Errorf("got %v, %v for a holder that has stopped, want false", writing, err)
+	}
+	holder := l.silences[name].row
+	for i, want := range []bool{false, true} {
+		if got := l.isGone(name, holder, serverRow{current: true, clock: time.Now()}, renewal{}); got != want {
+			t.Errorf("look %d under the write lock: got gone = %v, want %v", i+1, got, want)
+		}
 	}
 }

@@ -125,6 +125,13 @@ func (p *plant) start() {
 	}
 	for _, n := range p.nodes {
 		n.awaitReady()
+	}
+	// Joining costs a TLS handshake for each pair of nodes. In a plant, that work is spread over as many PCs, but here
+	// it would take the cores from the line's first frames.
+	for _, n := range p.spares {
+		n.awaitMembers(len(p.nodes) + len(p.spares))
+	}
+	for _, n := range p.nodes {
 		go n.pollInterlock(30*time.Millisecond, p.ledger.pickRejected)
 		go n.pollInterlock(15*time.Millisecond, p.ledger.pickWaiting)
 		go n.recordRepairs()
