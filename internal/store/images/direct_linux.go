@@ -40,3 +40,10 @@ func writeDirect(f *os.File, data []byte) (int, error) {
 	}
 	return n, errWrite
 }
+
+// startWriteback asks the kernel to begin writing a file to the disk, and does not wait for that. The disk then works
+// while the image is hashed. Otherwise each file of a group would be written only when its turn comes to be synced.
+func startWriteback(f *os.File) {
+	// Ignore the error, because the call is only a hint. The later sync makes the file durable, or reports the fault.
+	_ = unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE)
+}

@@ -225,6 +225,7 @@ func writeImage(f *os.File, data []byte) error {
 	n, err := writeDirect(f, data)
 	if err == nil && n < len(data) {
 		_, err = f.Write(data[n:])
+		startWriteback(f)
 	}
 	return err
 }
