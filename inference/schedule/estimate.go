@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -82,6 +83,8 @@ type runEstimate struct {
 	recent []time.Duration
 	// median is the median of the times in `recent`. It is 0 until medianWindow runs have been measured.
 	median time.Duration
+	// fastest is the shortest single-threaded run time of the smallest batch size so far, or 0 if none was measured.
+	fastest time.Duration
 
 	current Curve // current is the baseline curve, scaled to match the measured runs.
 	// efficient contains the indices of the batch sizes that are worth using. It caches current.efficientSizes().
@@ -96,6 +99,7 @@ func newRunEstimate(c Curve, guess bool, now time.Duration) *runEstimate {
 		scales:    make([]float64, len(c)),
 		p99Ratio:  1,
 		p90Ratio:  1,
+		calm:      calmness{arrivalGap: maxArrivalGap},
 	}
 	for _, p := range c {
 		e.p99Ratio = max(e.p99Ratio, float64(p.P99)/float64(p.Expected))
@@ -146,6 +150,7 @@ func (e *runEstimate) observe(size int, took, now time.Duration) {
 	e.updateCurve()
 	if i == 0 {
 		e.updateMedian(took)
+		e.fastest = min(cmp.Or(e.fastest, took), took)
 		e.smallest.refresh(e.current[0].Expected, now)
 	}
 	e.refresh(e.current[0].Expected, now)

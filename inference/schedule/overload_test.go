@@ -110,3 +110,33 @@ func TestAFewSlowRunsRefuseNoLikelyFrame(t *testing.T) {
 		t.Error("9 ms left, where no run takes less than 10: the frame was admitted")
 	}
 }
+
+// Far beyond its capacity, a node refuses most frames at their arrival, so the few that run seem to arrive alone.
+func TestRefusedFramesEndParallelRuns(t *testing.T) {
+	for name, c := range map[string]struct {
+		every, left time.Duration
+		want        schedule.Parallelism
+	}{
+		"overload":                     {2 * ms, 20 * ms, schedule.Serial},
+		"one thread was never in time": {2 * ms, 9 * ms, schedule.ParallelRequired},
+		"a throttled processor":        {40 * ms, 20 * ms, schedule.ParallelRequired},
+	} {
+		q := tenMilliseconds(t, 2)
+		q.ObserveParallel(0, 6*ms, epoch)
+		q.Observe(0, 1, 10*ms, epoch)
+		var at time.Duration
+		for range 200 {
+			at += c.every
+			q.Observe(0, 1, 30*ms, epoch.Add(at))
+			if _, err := offer(q, at, ms); err == nil {
+				t.Fatalf("%s: a frame with 1 ms was accepted", name)
+			}
+		}
+		if _, err := offer(q, at, c.left); err != nil {
+			t.Fatal(err)
+		}
+		if got := q.Next(0, epoch.Add(at)).Parallelism; got != c.want {
+			t.Errorf("%s: got parallelism %d, want %d", name, got, c.want)
+		}
+	}
+}

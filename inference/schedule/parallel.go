@@ -15,6 +15,8 @@ const (
 	// limits.
 	minParallelPause = 250 * time.Millisecond
 	maxParallelPause = 16 * time.Second
+	// maxArrivalGap caps each value that enters calmness.arrivalGap, so that a stop of the line is soon forgotten.
+	maxArrivalGap = 2 * time.Second
 )
 
 // calmness tracks whether the node is quiet enough to use all threads for one run. Such a parallel run blocks all other
@@ -26,6 +28,16 @@ type calmness struct {
 	crowded     float64
 	pause       time.Duration
 	pausedUntil time.Duration
+	// arrivalGap is a moving average of the time between two production frames, multiplied by the number of executors.
+	// It includes refused frames, which `crowded` never sees.
+	arrivalGap  time.Duration
+	lastArrival time.Duration
+}
+
+func (c *calmness) noteArrival(executors int, now time.Duration) {
+	gap := min(now-c.lastArrival, maxArrivalGap) * time.Duration(executors)
+	c.arrivalGap += time.Duration(ewmaWeight * float64(gap-c.arrivalGap))
+	c.lastArrival = now
 }
 
 func (c *calmness) noteStart(crowded bool) {
@@ -65,6 +77,10 @@ func (e *runEstimate) parallelism(left, now time.Duration) Parallelism {
 	switch {
 	case e.priorOnly:
 		return ParallelIfAlone
+	// Frames arrive faster than the executors could ever run them, although one thread could meet this deadline. Runs
+	// are then slow because recording the refused frames competes for the cores, and a parallel run suffers even more.
+	case e.calm.arrivalGap < min(e.fastest, maxArrivalGap) && float64(left) >= tightFactor*float64(e.fastest):
+		return Serial
 	case left < e.typicalTime():
 		return ParallelRequired
 	case now < e.calm.pausedUntil:

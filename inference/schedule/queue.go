@@ -217,6 +217,9 @@ func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 	}
 	q.initSample(s, t)
 	priority := priorityOf(s)
+	if priority == line && s.Following == 0 {
+		e.calm.noteArrival(q.config.Executors, t)
+	}
 	switch {
 	case q.infeasible(s, e, t):
 		q.noteDropped(s, t)
