@@ -157,6 +157,7 @@ type Store struct {
 	extraWork chan struct{} // extraWork wakes the extra writer. See runWriter.
 	retainNow chan struct{} // retainNow asks the background goroutine to delete old images at once.
 
+	hashing  sync.Mutex // hashing is locked while a writer computes checksums.
 	renaming sync.Mutex // renaming is locked while a file is moved into its folder.
 
 	retaining chan struct{} // retaining is a semaphore that allows one Retain call at a time.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"time"
 
@@ -50,8 +51,8 @@ type unsyncedFile struct {
 // runWriter writes queued images to files until the Store is closed. It syncs the files and records them in the
 // database in batches.
 //
-// A Store runs two writers. The extra writer takes images only while the queue is long. It is needed because hashing
-// and writing take processor time, of which a single goroutine gets too small a share on an overloaded node.
+// A Store runs two writers. The extra writer takes images only while the queue is long. One writer can then hash
+// images while the other waits for the disk or the database.
 func (g *writeGroup) runWriter() {
 	im := g.im
 	work := im.work
@@ -198,11 +199,7 @@ func (im *Store) writeFile(p Pending) (_ unsyncedFile, err error) {
 	}
 	w.size = int64(len(file))
 	// Hash after writing, in order to detect a camera that has overwritten its shared memory during the write.
-	hashes := newChecksums()
-	// Write computes both XXH128 and SHA-256. Small chunks keep the data in the CPU cache between the two.
-	for part := range slices.Chunk(p.Data.Bytes(), 256<<10) {
-		_, _ = hashes.Write(part) // never fails
-	}
+	hashes := im.hash(p.Data.Bytes())
 	got := hashes.xxh128()
 	if int64(p.Data.Len()) != p.Info.Size || got != p.Info.XXH128 && p.Info.Format != inspection.FormatReduced {
 		return w, fmt.Errorf("%w: %d bytes with %s, the result says %d with %s",
@@ -210,6 +207,20 @@ func (im *Store) writeFile(p Pending) (_ unsyncedFile, err error) {
 	}
 	w.sha256 = hashes.sha256()
 	return w, nil
+}
+
+// hash computes an image's checksums without holding up the goroutines that receive, commit and answer frames. Only one
+// writer hashes at a time, and it yields after each chunk, because Go would preempt it only after 10 ms.
+func (im *Store) hash(data []byte) *checksums {
+	im.hashing.Lock()
+	defer im.hashing.Unlock()
+	hashes := newChecksums()
+	// Write computes both XXH128 and SHA-256. Small chunks keep the data in the CPU cache between the two.
+	for part := range slices.Chunk(data, 256<<10) {
+		_, _ = hashes.Write(part) // never fails
+		runtime.Gosched()
+	}
+	return hashes
 }
 
 // isBehind reports whether the write queue is so long that p should be written uncompressed to catch up. Deliberately
