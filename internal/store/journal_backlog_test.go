@@ -38,6 +38,8 @@ func TestShipmentsShrinkOnlyIfTheDatabaseIsSlow(t *testing.T) {
 		want   int
 	}{
 		"other nodes had the lock": {50 * time.Millisecond, before * 2},
+		"three nodes took turns":   {330 * time.Millisecond, before},
+		"many nodes took turns":    {120 * time.Millisecond, before},
 		"the writes were slow":     {900 * time.Millisecond, before / 4},
 		"the shipment failed":      {0, before / 4},
 	} {

@@ -201,12 +201,13 @@ func (b *shipmentSize) bytes() int { return shipBytes >> b.halvings }
 
 // adapt sets the size of the next shipment from the time that the latest one took.
 //
-// The wait for the write lock counts only up to the time for which the lock was then held. After an outage all nodes
-// ship at once, and most of their time is spent waiting for each other. If that wait shrank the shipments, each turn
-// would carry fewer frames than the cameras send in the meantime, and no node would catch up.
+// What counts is mainly the time for which the write lock was held. After an outage all nodes ship at once, and most of
+// their time is spent waiting for each other. If that wait shrank the shipments, each turn would carry fewer frames
+// than the cameras send in the meantime, and no node would catch up. Only when more than three nodes take turns is the
+// time under the lock counted up to twice, so that a round of all nodes stays within the connection's timeout.
 func (b *shipmentSize) adapt(took time.Duration) {
 	if b.locked > 0 {
-		took = min(took, 2*b.locked)
+		took = min(max(took/3, b.locked), 2*b.locked)
 		b.locked = 0
 	}
 	if took < shipTime/2 {
