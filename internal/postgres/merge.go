@@ -83,7 +83,7 @@ func mergeWrites(queue []*request) (merged []*request) {
 func groupUpdate(groups [][]*request, r *request) [][]*request {
 	for i, same := range slices.Backward(groups) {
 		if same[0].query == r.query {
-			groups[i] = append(same, r)
+			groups[i] = append(groups[i], r)
 			return groups
 		} else if same[0].updatedTable == r.updatedTable {
 			break
