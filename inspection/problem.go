@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -83,4 +84,16 @@ func (p Problem) AtStation(line, station string) Problem {
 // AtCamera returns a copy of p with the parameters "station" and "camera".
 func (p Problem) AtCamera(name CameraName) Problem {
 	return p.AtStation(name.Line, name.Station).With("camera", name.Camera)
+}
+
+// AtRecipes returns a copy of p that the page shows on each of the named products. The parameter "recipe" is the first
+// name. If there are further names, "other_recipes" lists them, separated by commas. Without names, p is unchanged.
+func (p Problem) AtRecipes(names []string) Problem {
+	if len(names) > 0 {
+		p = p.With("recipe", names[0])
+	}
+	if len(names) > 1 {
+		p = p.With("other_recipes", strings.Join(names[1:], ","))
+	}
+	return p
 }

@@ -35,7 +35,7 @@ func (n *Node) unvalidatedModelWarnings(ctx context.Context) (warnings []inspect
 				"send a defective part and confirm its defect on the review page, "+
 				"or put such an image into the golden set of a new version (assayd golden)", m.Name, m.Version).
 			With("model", m.Name)
-		warnings = append(warnings, n.withRecipeOf(m.Name, warning))
+		warnings = append(warnings, warning.AtRecipes(n.recipesUsing(m.Name)))
 	}
 	return warnings
 }
@@ -87,10 +87,11 @@ func (n *Node) runningModelWarnings() (warnings []inspection.Problem) {
 			warn(inspection.Problemf("MODEL_VARIANT_UNUSED", "%s: %s", name, why))
 		}
 		for _, light := range m.Lighting {
-			warn(n.withRecipeOf(m.Model.Name, light.Prefixed(name+": ")))
+			warn(light.Prefixed(name + ": ").AtRecipes(n.recipesUsing(m.Model.Name)))
 		}
 		if m.Aliasing != "" {
-			warn(n.withRecipeOf(m.Model.Name, inspection.Problemf("MODEL_SKIPS_PIXELS", "%s: %s", name, m.Aliasing)))
+			warn(inspection.Problemf("MODEL_SKIPS_PIXELS", "%s: %s", name, m.Aliasing).
+				AtRecipes(n.recipesUsing(m.Model.Name)))
 		}
 		for _, why := range m.Fallbacks {
 			warn(
@@ -102,15 +103,15 @@ func (n *Node) runningModelWarnings() (warnings []inspection.Problem) {
 	return warnings
 }
 
-// withRecipeOf adds the first recipe that uses a model to a warning, so that the page can show the warning on that
-// product.
-func (n *Node) withRecipeOf(model string, warning inspection.Problem) inspection.Problem {
+// recipesUsing returns the names of the recipes that use a model.
+func (n *Node) recipesUsing(model string) (names []string) {
 	for _, status := range n.catalog.Recipes() {
 		for _, used := range status.Recipe.Models() {
 			if used.Name == model {
-				return warning.With("recipe", status.Recipe.Name)
+				names = append(names, status.Recipe.Name)
+				break
 			}
 		}
 	}
-	return warning
+	return names
 }

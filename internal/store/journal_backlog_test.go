@@ -2,6 +2,7 @@ package store
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -48,4 +49,22 @@ func TestShipmentsShrinkOnlyIfTheDatabaseIsSlow(t *testing.T) {
 			t.Errorf("%s: the next shipment has %d bytes, want %d", name, size.bytes(), c.want)
 		}
 	}
+}
+
+// The clock of synctest is simulated, so these durations do not depend on the machine.
+func TestWritesYieldOnlyToABacklogThatCanBeShipped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := &Journal{store: &Store{w: &writer{}}}
+		wantWait := func(when string, want time.Duration) {
+			began := time.Now()
+			if j.yieldToBacklog(t.Context()); time.Since(began) != want {
+				t.Errorf("%s: the write waited for %v, want %v", when, time.Since(began), want)
+			}
+		}
+		wantWait("without a backlog", 0)
+		j.last++
+		wantWait("with a backlog", maxYield)
+		j.store.w.unreachable.Store(true)
+		wantWait("while the database is away", 0)
+	})
 }

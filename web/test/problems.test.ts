@@ -5,7 +5,7 @@ import { texts } from '../src/problems/i18n/index.ts'
 import type { Params } from '../src/problems/i18n/sentences.ts'
 import { remedyOf } from '../src/problems/remedies.ts'
 import { describeProblem, sentenceOf } from '../src/problems/sentence.ts'
-import { concerns, concernsNode, onePerCause } from '../src/problems/subjects.ts'
+import { concerns, concernsNode, onePerCause, onePerProduct } from '../src/problems/subjects.ts'
 import { wordingFaults } from './wording.ts'
 
 const sources = ['cluster', 'inference', 'inspection', 'internal', 'models'].flatMap((folder) =>
@@ -92,6 +92,14 @@ test('a warning has one subject, and a cause has one warning', () => {
   const distinct = [light({}), light({ camera: 'side' }), untested('RECIPE_UNPROVEN')]
   const repeated = [{ ...light({}), text: 'another model' }, untested('MODEL_UNVALIDATED')]
   expect(onePerCause([...distinct, ...repeated])).toEqual(distinct)
+})
+
+test('a warning about a shared model appears once on each of its products', () => {
+  const params = { recipe: 'lid', other_recipes: 'cap,cup' }
+  const warning = { code: 'MODEL_CONTRADICTED', params, text: 'model surface' }
+  const ofTwoNodes = onePerCause([warning, warning].flatMap(onePerProduct))
+  const countOn = (recipe: string) => ofTwoNodes.filter((it) => concerns(it, { recipe })).length
+  expect(['lid', 'cap', 'cup', 'can'].map(countOn)).toEqual([1, 1, 1, 0])
 })
 
 test('the check of the wording finds each fault', () => {

@@ -148,10 +148,7 @@ func (s *Service) Warnings(ctx context.Context) (warnings []inspection.Problem, 
 			return nil, err
 		}
 		for _, warning := range describeMissing(c, groups, away) {
-			if len(c.Scope.Recipes) > 0 {
-				warning = warning.With("recipe", c.Scope.Recipes[0])
-			}
-			warnings = append(warnings, warning.With("containment", c.ID))
+			warnings = append(warnings, warning.AtRecipes(c.Scope.Recipes).With("containment", c.ID))
 		}
 	}
 	return warnings, nil

@@ -68,9 +68,7 @@ func (s *Service) checkContradictions(ctx context.Context) error {
 			if v.inUse {
 				warning = inspection.Problemf("MODEL_CONTRADICTED", "%s", text)
 			}
-			if recipes := v.recipeNames(); len(recipes) > 0 {
-				warning = warning.With("recipe", recipes[0])
-			}
+			warning = warning.AtRecipes(v.recipeNames())
 			warnings = append(warnings, warning.With("model", v.model.Ref.Name).With("version", v.model.Ref.Version))
 		}
 	}

@@ -5,7 +5,7 @@ import { usePolled } from '../ui/hooks.ts'
 import { texts } from './i18n/index.ts'
 import { ProblemText } from './ProblemText.tsx'
 import { sentenceOf, type Problem } from './sentence.ts'
-import { concerns, onePerCause, type Subject } from './subjects.ts'
+import { concerns, onePerCause, onePerProduct, type Subject } from './subjects.ts'
 
 /** Every node computes its status for each request. Milliseconds. */
 const pollInterval = 10_000
@@ -16,7 +16,8 @@ export const lightCodes = ['LIGHT_CHANGED']
 export function Warnings(subject: Subject) {
   const { operator } = useApp()
   const nodes = usePolled(() => call('GET /v1/nodes', {}), pollInterval, operator).value?.nodes
-  const all = onePerCause(nodes?.flatMap(({ status }) => status?.codedWarnings ?? []) ?? [])
+  const ofNodes = nodes?.flatMap(({ status }) => status?.codedWarnings ?? []) ?? []
+  const all = onePerCause(ofNodes.flatMap(onePerProduct))
   const warnings = all.filter((warning) => concerns(warning, subject))
   return <WarningList warnings={warnings} namesStation={!subject.station} />
 }

@@ -20,6 +20,13 @@ export function concerns({ code = '', params = {} }: Problem, subject: Subject):
   return !recipe || (params.recipe === recipe && !params.station)
 }
 
+/** Returns one copy of a warning for each product that it concerns, for example because the products share a model. */
+export function onePerProduct(warning: Problem): Problem[] {
+  const others = warning.params?.other_recipes?.split(',') ?? []
+  const copies = others.map((recipe) => ({ ...warning, params: { ...warning.params, recipe } }))
+  return [warning, ...copies]
+}
+
 export const concernsNode = ({ params }: Problem) => !params?.station && !params?.recipe
 
 function causeOf({ code, params = {}, text }: Problem): string {
@@ -28,7 +35,7 @@ function causeOf({ code, params = {}, text }: Problem): string {
   // Both of these ask for a bad part.
   const isUntested = code === 'RECIPE_UNPROVEN' || code === 'MODEL_UNVALIDATED'
   if (isUntested && params.recipe) return `untested ${params.recipe}`
-  return [code, params.station, text].join()
+  return [code, params.station ?? params.recipe, text].join()
 }
 
 /** Keeps the first warning of each cause. */

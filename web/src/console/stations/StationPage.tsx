@@ -41,6 +41,12 @@ const shownByCards = [
 ]
 const shownToEngineers = [...shownByCards, 'WATCHDOG_NOT_TESTED', 'PLC_PORT_CLOSED', 'ENIP_FAULT']
 
+const shownElsewhere = (station: Station, isEngineer: boolean) => [
+  ...(isEngineer ? shownToEngineers : shownByCards),
+  // While the module is away, the note above the page says so. The warning reports a fault that has ended.
+  ...(station.problem?.code === 'IO_MODULE' && !inSetup(station) ? ['IO_MODULE_FAULT'] : []),
+]
+
 interface Props {
   name: StationName
   capacity?: StationCapacity
@@ -101,7 +107,7 @@ export function StationPage({ name, capacity, side, canTeach, isAdmin, onChanged
             {capacity && <CapacityWarning capacity={capacity} />}
             <KnownPart station={station} />
             {!inSetup(station) && <RunScreen {...nameOf(station)} />}
-            <Warnings {...nameOf(station)} except={isEngineer ? shownToEngineers : shownByCards} />
+            <Warnings {...nameOf(station)} except={shownElsewhere(station, isEngineer)} />
             <Unproven recipes={recipesOf(station)} />
             <Checks station={station} onChanged={changed} />
             <Job station={station} onChanged={changed} />
