@@ -47,7 +47,6 @@ type Config struct {
 	//
 	// The node is busy if the number of frames being judged is at least Busy, or at least twice the number waiting to
 	// be committed.
-	// Frames that were refused for their deadline wait as long as any other frame is being judged.
 	CommitSpacing time.Duration
 	// Busy is the number of concurrent frames that keeps all processors busy. With at least this many, CommitSpacing
 	// applies, because delaying a commit then leaves no processor idle. Zero disables this rule.

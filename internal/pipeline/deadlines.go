@@ -68,15 +68,15 @@ func (c *Coordinator) replyMargin(job inspection.Job) time.Duration {
 
 // decideBy returns when to stop waiting for the engine, or the zero time if there is no deadline.
 //
-// The result must be committed before the reply is due, so decideBy reserves the p70 commit latency, but at most half
+// The result must be committed before the reply is due, so decideBy reserves the p85 commit latency, but at most half
 // of the remaining time. Reserving the p99, which is ten times a typical commit, would cut off more inspections than it
-// would save from slow commits.
+// would save from slow commits. With the p70, an overloaded node answered twice as many frames after their deadline.
 func (c *Coordinator) decideBy(job inspection.Job) time.Time {
 	if job.Deadline.IsZero() {
 		return time.Time{}
 	}
 	last := job.Deadline.Add(-c.replyMargin(job))
-	return last.Add(-min(c.latency.p70(), max(0, time.Until(last)/2)))
+	return last.Add(-min(c.latency.p85(), max(0, time.Until(last)/2)))
 }
 
 // commitBy returns the latest time at which a frame's commit should start. This is the time when the reply is due,

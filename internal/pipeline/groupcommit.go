@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,13 +25,6 @@ type write struct {
 	done    chan struct{}
 	err     error
 	took    time.Duration
-}
-
-// isRefusal reports whether the write records a frame that could not be judged by its deadline.
-func (wr *write) isRefusal() bool {
-	return slices.ContainsFunc(wr.entries, func(e inspection.Entry) bool {
-		return e.Judgement != nil && e.Judgement.Reason == inspection.ReasonDeadline
-	})
 }
 
 // groupCommitter implements group commit: writes that arrive during one commit are batched into the next, which may be
@@ -181,11 +173,7 @@ func (w *groupCommitter) nextWrite(ctx context.Context, batch []*write) *write {
 			wait = min(wait, time.Until(wr.deadline))
 		}
 	}
-	judging := w.judging.Load()
-	// Far beyond its capacity, a node refuses most frames at once, so few are being judged although the load is heavy.
-	// The refusals then wait for the next real verdict, instead of taking the cores from the frames that are running.
-	onlyRefusals := judging > 0 && !slices.ContainsFunc(batch, func(wr *write) bool { return !wr.isRefusal() })
-	if wait <= 0 || !onlyRefusals && judging < min(2*int64(len(batch)), w.busy) {
+	if wait <= 0 || w.judging.Load() < min(2*int64(len(batch)), w.busy) {
 		return nil
 	}
 	timer := time.NewTimer(wait)

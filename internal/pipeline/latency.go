@@ -16,22 +16,22 @@ type commitLatency struct {
 	samples [512]time.Duration // ring buffer
 	sorted  [512]time.Duration // scratch space for sorting
 	n       int                // total number of samples added
-	q70     time.Duration      // 70th percentile of the last reserveWindow samples
+	q85     time.Duration      // 85th percentile of the last reserveWindow samples
 	q99     time.Duration      // 99th percentile of all buffered samples
 }
 
 const (
-	// reserveWindow is the number of recent commits from which q70 is computed. Every frame sets aside q70 of its time
+	// reserveWindow is the number of recent commits from which q85 is computed. Every frame sets aside q85 of its time
 	// budget for its commit, so the window is small to let a disk stall be forgotten quickly.
 	reserveWindow = 32
 
-	// firstEstimateAfter is the number of commits between two updates of q70. Until the first update, q70 is a guess.
+	// firstEstimateAfter is the number of commits between two updates of q85. Until the first update, q85 is a guess.
 	firstEstimateAfter = 8
 	estimateEvery      = 32 // samples between estimates of the 99th percentile
 )
 
 func newCommitLatency(initial time.Duration) *commitLatency {
-	return &commitLatency{q70: initial, q99: initial}
+	return &commitLatency{q85: initial, q99: initial}
 }
 
 func (r *commitLatency) add(d time.Duration) {
@@ -40,7 +40,7 @@ func (r *commitLatency) add(d time.Duration) {
 	r.samples[r.n%len(r.samples)] = d
 	r.n++
 	if r.n%firstEstimateAfter == 0 {
-		r.q70 = r.quantile(0.70, reserveWindow)
+		r.q85 = r.quantile(0.85, reserveWindow)
 	}
 	if r.n == firstEstimateAfter || r.n%estimateEvery == 0 {
 		r.q99 = r.quantile(0.99, len(r.samples))
@@ -57,12 +57,12 @@ func (r *commitLatency) quantile(q float64, window int) time.Duration {
 	return stats.Quantile(latest, q)
 }
 
-// p70 returns the 70th percentile of recent commit latencies. Coordinator.decideBy reserves this much time for a
+// p85 returns the 85th percentile of recent commit latencies. Coordinator.decideBy reserves this much time for a
 // frame's commit.
-func (r *commitLatency) p70() time.Duration {
+func (r *commitLatency) p85() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.q70
+	return r.q85
 }
 
 // p99 returns the 99th percentile of commit latency. Callers use it to start a commit early enough for the reply to be

@@ -65,11 +65,11 @@ func TestCommitLatency(t *testing.T) {
 	for range firstEstimateAfter - 1 {
 		r.add(time.Millisecond)
 	}
-	if often, nearly := r.p70(), r.p99(); often != 25*time.Millisecond || nearly != often {
+	if often, nearly := r.p85(), r.p99(); often != 25*time.Millisecond || nearly != often {
 		t.Errorf("after %d samples: %v and %v, want the configured 25ms", firstEstimateAfter-1, often, nearly)
 	}
 	r.add(2 * time.Millisecond)
-	if often, nearly := r.p70(), r.p99(); often != time.Millisecond || nearly != 2*time.Millisecond {
+	if often, nearly := r.p85(), r.p99(); often != time.Millisecond || nearly != 2*time.Millisecond {
 		t.Errorf("after %d samples: %v and %v, want what most took and the longest", firstEstimateAfter, often, nearly)
 	}
 	r = newCommitLatency(25 * time.Millisecond)
@@ -83,8 +83,8 @@ func TestCommitLatency(t *testing.T) {
 	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(32) {
 		r.add(time.Duration(i+1) * time.Microsecond)
 	}
-	if got := r.p70(); got != 23*time.Microsecond { // ceil(0.7 * 32)
-		t.Errorf("p70 of 1..32 us, after a slow disk: %v, want 23us", got)
+	if got := r.p85(); got != 28*time.Microsecond { // ceil(0.85 * 32)
+		t.Errorf("p85 of 1..32 us, after a slow disk: %v, want 28us", got)
 	}
 	for range 512 {
 		r.add(time.Millisecond)

@@ -252,36 +252,8 @@ func TestCommitLatencyCountsAStallOnce(t *testing.T) {
 			}
 		}
 		w.close()
-		if got := r.p70(); got != time.Millisecond {
+		if got := r.p85(); got != time.Millisecond {
 			t.Errorf("got a reserve of %v, want the 1ms that a commit takes", got)
-		}
-	})
-}
-
-func TestRefusalsShareTheCommitOfTheNextVerdict(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const ms = time.Millisecond
-		s := newMemStore()
-		seen := watch(s, 0)
-		w := newGroupCommitter(context.Background(), Default(), s, newCommitLatency(ms), nil, newMetrics(nil))
-		defer w.close()
-		refusal := &inspection.Judgement{Reason: inspection.ReasonDeadline}
-		verdict := &inspection.Judgement{Verdict: inspection.Pass}
-		w.judging.Store(1)
-		for seq, j := range []*inspection.Judgement{verdict, refusal, refusal, verdict, refusal} {
-			if seq == 4 { // No verdict is to come, so the last refusal has nothing to wait for.
-				w.judging.Store(0)
-			}
-			key := inspection.FrameKey{Seq: uint64(seq)}
-			entry := inspection.Entry{Key: key, Frame: &inspection.Frame{Key: key}, Judgement: j}
-			if _, err := w.submit([]inspection.Entry{entry}, time.Time{}); err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(ms)
-		}
-		want := []commitRecord{{0, []uint64{0}}, {3 * ms, []uint64{1, 2, 3}}, {4 * ms, []uint64{4}}}
-		if diff := cmp.Diff(want, seen()); diff != "" {
-			t.Errorf("commits (-want +got):\n%s", diff)
 		}
 	})
 }
