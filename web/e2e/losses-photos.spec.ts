@@ -64,8 +64,7 @@ test('the Line page says why photographs of capsules were lost', async ({ page, 
         await expect(losses).toContainText('The alarms are on')
       }
     }
-    await expect(page.locator('.alarm-bar')).toContainText('The first-pass yield is low.')
-    await expect(page.locator('.alarm-bar')).toContainText('not judged')
+    await expect.poll(() => node.raisedAlarms()).toEqual(['low_yield', 'not_judged'])
     await review.screenshot('losses-photos')
   } finally {
     await node.dispose()

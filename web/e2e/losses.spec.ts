@@ -1,6 +1,5 @@
 // A line loses parts for one reason after the other, and the Line page names each reason.
 import { mkdirSync, writeFileSync } from 'node:fs'
-import type { ListAlarmEventsResponse } from '../src/wire.gen.ts'
 import { audit, axeViolations } from './support/audit.ts'
 import { expect, test } from './support/fixtures.ts'
 import { AssayNode, notJudged } from './support/node.ts'
@@ -94,7 +93,7 @@ async function runLine(node: AssayNode, review: ReviewPage) {
   await test.step('after dark images, the page offers the alarms', async () => {
     await node.stream(await draw('dark', { count: 5, filter: 'brightness(0.2)' }), flags, notJudged)
     await expect(losses).toContainText('At least 5 parts in a row were not judged.')
-    expect(await raisedAlarms(node)).toEqual([])
+    expect(await node.raisedAlarms()).toEqual([])
     await review.screenshot('losses-offer')
     await review.button('Turn the alarms on').click()
     await expect(losses).toContainText('The alarms are on')
@@ -105,7 +104,7 @@ async function runLine(node: AssayNode, review: ReviewPage) {
     // The camera gives up at once. The node passes these images afterwards, so `keep.pass` applies.
     await node.stream(await draw('late', { count: 7 }), { ...flags, budget: '1us' })
     await node.stream(await draw('large', { count: 6, diameter: 16.6 }), flags)
-    await expect.poll(() => raisedAlarms(node)).toEqual(['low_yield', 'not_judged'])
+    await expect.poll(() => node.raisedAlarms()).toEqual(['low_yield', 'not_judged'])
     await expect(page.locator('.alarm-bar')).toContainText('The first-pass yield is low.')
     await expectReasons(31)
   })
@@ -139,12 +138,6 @@ async function runLine(node: AssayNode, review: ReviewPage) {
     await expectReasons(43)
     await review.screenshot('losses-lot')
   })
-}
-
-/** The kinds that were ever raised at a station. An alarm may have been cleared since. */
-async function raisedAlarms(node: AssayNode) {
-  const { events } = await node.get<ListAlarmEventsResponse>('v1/alarms/events')
-  return [...new Set(events.filter((it) => it.station).map((it) => it.kind))].sort()
 }
 
 test.use({ viewport: { width: 1440, height: 900 } })

@@ -11,7 +11,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from '@playwright/test'
-import type { ListResultsResponse, Result } from '../../src/wire.gen.ts'
+import type { ListAlarmEventsResponse, ListResultsResponse, Result } from '../../src/wire.gen.ts'
 import { Program } from './program.ts'
 
 export type Settings = Record<string, string>
@@ -158,6 +158,12 @@ export class AssayNode {
     const output = await this.cli(['--json', 'results', '--limit=1000', ...flags])
     const lines = output.split('\n').filter(Boolean)
     return lines.map((line) => JSON.parse(line))
+  }
+
+  /** The kinds of alarm that were ever raised at a station. An alarm may have been cleared since. */
+  async raisedAlarms(): Promise<string[]> {
+    const { events } = await this.get<ListAlarmEventsResponse>('v1/alarms/events')
+    return [...new Set(events.filter((it) => it.station).map((it) => it.kind))].sort()
   }
 
   async get<T>(path: string): Promise<T> {
