@@ -42,19 +42,21 @@ type peerCase struct {
 func peerCases() []peerCase {
 	return []peerCase{
 		{
-			name:       "taught-raw",
-			title:      "taught model, raw 5 MP Mono8 over TCP, all kept",
-			goal:       1.6,
-			keepingBar: 0.9,
-			prepare:    (*peerWorkload).prepareTaught,
-			format:     inspection.FormatRaw,
+			name:         "taught-raw",
+			title:        "taught model, raw 5 MP Mono8 over TCP, all kept",
+			goal:         1.6,
+			keepingBar:   0.9,
+			prepare:      (*peerWorkload).prepareTaught,
+			taughtByEach: true,
+			format:       inspection.FormatRaw,
 		},
 		{
-			name:    "taught-jpeg",
-			title:   "taught model, 5 MP JPEG",
-			goal:    1.2,
-			prepare: (*peerWorkload).prepareTaught,
-			format:  inspection.FormatJPEG,
+			name:         "taught-jpeg",
+			title:        "taught model, 5 MP JPEG",
+			goal:         1.2,
+			prepare:      (*peerWorkload).prepareTaught,
+			taughtByEach: true,
+			format:       inspection.FormatJPEG,
 		},
 		{
 			name:         "fine-jpeg",
@@ -234,6 +236,7 @@ func (w *peerWorkload) prepareTaught(ctx context.Context) error {
 		w.config.Program,
 		"teach",
 		"--grade=standard",
+		"--align=none", // The other servers cannot locate a part, so all servers judge the whole image.
 		"--name",
 		w.model,
 		"--models",

@@ -266,7 +266,7 @@ func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err erro
 		return inspection.Judgement{}, err
 	}
 	ruling := job.Recipe.Judge(o)
-	if s.in.model.lighting.IsSet() {
+	if s.in.model.lighting.IsSet() && showsLighting(&ruling) {
 		s.in.model.lightingMonitor.observe(&job.Frame, s.lighting, start)
 	}
 	s.timings.ComputeOutput += time.Since(start)

@@ -42,6 +42,10 @@ type lightingHistory struct {
 	at       time.Time
 }
 
+// showsLighting reports whether a frame's brightness can be compared with the training images. In an image of the wrong
+// size, the model's region covers something else, such as a bright belt around a dark part.
+func showsLighting(r *inspection.Ruling) bool { return r.Cause.Code != inspection.CauseImageSize }
+
 // observe records a frame's lighting deviation, which is "" if the lighting is normal. Simulated frames are ignored,
 // because they do not show the real lighting.
 func (m *lightingMonitor) observe(f *inspection.Frame, deviation string, now time.Time) {

@@ -312,7 +312,9 @@ func (f *toolFrame) judge(job *inspection.Job) (inspection.Judgement, error) {
 	if ruling.Heatmap, err = encodeHeatmap(f.heatmap(ruling.Regions)); err != nil {
 		return inspection.Judgement{}, err
 	}
-	f.observeLighting(&job.Frame, start)
+	if showsLighting(&ruling) {
+		f.observeLighting(&job.Frame, start)
+	}
 	timings.ComputeOutput += time.Since(start)
 	f.engine.observe(job, timings)
 	j := ruling.Judgement(*job, f.engine.node, &facts, timings, time.Now())

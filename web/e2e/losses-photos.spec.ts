@@ -65,6 +65,8 @@ test('the Line page says why photographs of capsules were lost', async ({ page, 
       }
     }
     await expect.poll(() => node.raisedAlarms()).toEqual(['low_yield', 'not_judged'])
+    // The small images have the right light, although the model's region shows more of the bright ground.
+    expect(JSON.stringify(await node.get('v1/status'))).not.toContain('brighter')
     await review.screenshot('losses-photos')
   } finally {
     await node.dispose()
