@@ -1,13 +1,13 @@
 package store
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
