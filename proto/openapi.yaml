@@ -6561,6 +6561,55 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Check recipe
+  /v1/images/png:
+    post:
+      tags:
+        - Trials
+      description: Converts an image file to a PNG that a browser can show, and that can serve as a template. A JPEG, and a PNG without an alpha channel, are returned unchanged. Send the original file to all other calls, because the copy would count as another image.
+      operationId: convertImage
+      requestBody:
+        content:
+          multipart/form-data:
+            schema:
+              $ref: '#/components/schemas/ConvertImageForm'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            image/png:
+              schema:
+                type: string
+                format: binary
+            image/jpeg:
+              schema:
+                type: string
+                format: binary
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "422":
+          description: The image cannot be decoded.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Convert image
   /v1/try:
     post:
       tags:
@@ -7172,7 +7221,7 @@ paths:
     post:
       tags:
         - TestSets
-      description: Removes images from a test set atomically. A reason is required if any of them shows a defect.
+      description: Removes images from a test set atomically. A reason is required if any of them shows a defect, or counts for a release rule.
       operationId: removeTestItems
       parameters:
         - name: name
@@ -7216,7 +7265,7 @@ paths:
     post:
       tags:
         - TestSets
-      description: Removes all images from a test set. A reason is required if any of them shows a defect.
+      description: Removes all images from a test set. A reason is required if any of them shows a defect, or counts for a release rule.
       operationId: removeTestSet
       parameters:
         - name: name
@@ -7260,7 +7309,7 @@ paths:
     post:
       tags:
         - TestSets
-      description: Changes the label, the boxes or the use of images atomically. It changes no result and no verdict. Calling a bad image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad, and an admin if the recipe has a release rule. Returns FAILED_PRECONDITION for the label GOOD if an operator has found a defect in the image's result.
+      description: Changes the label, the boxes or the use of images atomically. It changes no result and no verdict. Calling a bad image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad, and an admin if the recipe has a release rule. Under such a rule, every change that takes an image out of one of its counts needs a reason. The label GOOD is refused with FAILED_PRECONDITION if an operator has judged the part bad, alone or in bulk. If that image has no label and others can be confirmed, it is only left out.
       operationId: updateTestItems
       parameters:
         - name: name
@@ -7398,6 +7447,60 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Get test image
+  /v1/testsets/{name}/items/{id}/png:
+    get:
+      tags:
+        - TestSets
+      description: Returns an item's whole image as a lossless PNG.
+      operationId: getTestImagePng
+      parameters:
+        - name: name
+          in: path
+          description: The test set's name.
+          required: true
+          schema:
+            type: string
+        - name: id
+          in: path
+          description: 'The item''s id: 32 hexadecimal digits.'
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            image/png:
+              schema:
+                type: string
+                format: binary
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "410":
+          description: The retention policy has deleted the image.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "422":
+          description: The image cannot be decoded.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get test image png
   /v1/testsets/{name}/items/{id}/view:
     get:
       tags:
@@ -7538,7 +7641,7 @@ paths:
     post:
       tags:
         - TestSets
-      description: Adds up to 1000 JPEG or PNG files to a test set. Their total size is limited to 1 GiB. The call is safe to repeat.
+      description: Adds up to 1000 image files to a test set. Their total size is limited to 1 GiB. The call is safe to repeat.
       operationId: addTestFiles
       parameters:
         - name: name
@@ -10834,6 +10937,11 @@ components:
           items:
             $ref: '#/components/schemas/Problem'
           description: The entries of `unchecked`, with their codes and parameters.
+        notes:
+          type: array
+          items:
+            $ref: '#/components/schemas/Problem'
+          description: What the person who releases the draft should know, although it blocks nothing. For example, a note names each edit that has taken images out of a release rule's counts since the last release.
       description: The result of checking a draft. The draft can be released if both objections and pending_test_sets are empty.
       required:
         - objections
@@ -10842,6 +10950,7 @@ components:
         - unchecked
         - remedy
         - uncheckedProblems
+        - notes
     CheckInterlockResponse:
       type: object
       properties:
@@ -11553,6 +11662,13 @@ components:
         - upper
         - exact
         - beyond
+    ConvertImageForm:
+      type: object
+      properties:
+        image:
+          type: string
+          description: A JPEG, PNG, BMP, TIFF, PGM or PPM file with 8 bits a sample.
+          format: byte
     CountRange:
       type: object
       properties:
@@ -12347,6 +12463,9 @@ components:
         message:
           type: string
           description: The reason and the remedy, in English.
+        needsReason:
+          type: boolean
+          description: True if a change of a test set was refused because it has no reason.
         held:
           type: object
           description: Present if the gate has refused a change, and has kept it as a draft.
@@ -16442,7 +16561,7 @@ components:
           items:
             type: string
             format: byte
-          description: 1 to 16 JPEG or PNG files of at most 8 MiB.
+          description: 1 to 16 image files of at most 8 MiB.
         template:
           type: string
           description: An image of a good part. It is needed if the model compares each frame with a template.
@@ -16763,11 +16882,17 @@ components:
             - $ref: '#/components/schemas/Problem'
           description: The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent.
           nullable: true
+        notes:
+          type: array
+          items:
+            $ref: '#/components/schemas/Problem'
+          description: The notes that the audit log has recorded with the release. See CheckDraftResponse.notes.
       required:
         - recipes
         - models
         - warnings
         - nodesBehind
+        - notes
     ReleaseRule:
       type: object
       properties:
@@ -19220,7 +19345,7 @@ components:
           items:
             type: string
             format: byte
-          description: JPEG or PNG files.
+          description: JPEG, PNG, BMP, TIFF, PGM or PPM files with 8 bits a sample.
     TeachToolRequest:
       type: object
       properties:
@@ -19963,7 +20088,7 @@ components:
           description: New templates, as files named KEY.png or KEY.jpg.
         image:
           type: string
-          description: A JPEG or PNG file.
+          description: A JPEG, PNG, BMP, TIFF, PGM or PPM file with 8 bits a sample.
           format: byte
     TryImageRequest:
       type: object
@@ -20161,8 +20286,14 @@ components:
           type: integer
           description: The number of images that have changed.
           format: int32
+        leftOut:
+          type: array
+          items:
+            type: string
+          description: The serials or ids of the unlabelled images that did not get the label GOOD, because their parts were judged bad.
       required:
         - updated
+        - leftOut
     UploadModelForm:
       type: object
       properties:

@@ -96,7 +96,7 @@ func (u *upload) readForm(r *http.Request) (err error) {
 		if size += header.Size; size > maxBytes || i >= maxFiles {
 			return errTooLarge
 		}
-		if u.files[header.Filename], err = api.UploadedFile(header).Read(); err != nil {
+		if u.files[header.Filename], err = api.UploadedFile(header, 0).Read(); err != nil {
 			return err
 		}
 	}

@@ -44,6 +44,7 @@ var listedRules = map[rule][]string{
 	{right: access.Read, scope: scopeLine}: {
 		"GET /v1/export/{table}",
 		"GET /v1/testsets/{name}/items/{id}/image",
+		"GET /v1/testsets/{name}/items/{id}/png",
 		"GET /v1/testsets/{name}/items/{id}/view",
 		"GET /v1/testsets/{name}/items/{id}/tiles/{level}/{place}",
 		"GET /v1/results/{id}/image",
@@ -73,6 +74,7 @@ var listedRules = map[rule][]string{
 		"POST /v1/recipes/check",
 		"POST /v1/recipes/teach",
 		"POST /v1/try",
+		"POST /v1/images/png",
 		"POST /v1/products",
 		"GET /v1/sample/{kind}/{number}",
 		"PUT /v1/models/{name}/versions/{version}",

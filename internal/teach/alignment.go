@@ -376,6 +376,7 @@ func (c *cropper) good(frames iter.Seq2[GoodImage, error]) iter.Seq2[GoodImage, 
 				c.facts[im.Name], err = c.cutter.Measure(im.Image)
 			}
 			if err == nil {
+				im.File = im.Image.Data.Bytes()
 				im.Image, err = c.crop(im.Name, im.Image)
 			}
 			if !yield(im, err) {
@@ -388,6 +389,7 @@ func (c *cropper) good(frames iter.Seq2[GoodImage, error]) iter.Seq2[GoodImage, 
 func (c *cropper) defects(frames []DefectImage) (crops []DefectImage) {
 	for _, d := range frames {
 		var err error
+		d.File = d.Image.Data.Bytes()
 		if d.Image, err = c.crop(d.Name, d.Image); err != nil {
 			c.skipped = append(c.skipped, SkippedImage{d.Name, err})
 			continue

@@ -167,7 +167,7 @@ type Model struct {
 
 	// facts maps the name of each new good training image to its size, brightness and other properties.
 	facts       map[string]inspection.ImageFacts
-	fileKeys    map[string]string // fileKeys maps each image's name to a hash of its original file.
+	fileKeys    map[string][]string // fileKeys maps each image's name to the models.ImageKeys of its whole frame.
 	cells       models.Cells
 	float, int8 graphSource
 	turns       int

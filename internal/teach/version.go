@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"image"
@@ -64,10 +63,10 @@ func (m *Model) Version(
 		// Record which physical part the image shows. Retraining needs this to keep a part's images together in
 		// cross-validation.
 		if len(entry.Part) == 0 && part != "" {
-			entry.Part = []string{fmt.Sprintf("%.8x", sha256.Sum256([]byte(part)))}
+			entry.Part = models.PartKeys(inspection.Frame{Serial: part}, inspection.ImageInfo{})
 		}
-		if key := m.fileKeys[name]; !known && key != "" {
-			entry.Part = append(entry.Part, key)
+		if !known {
+			entry.Part = append(entry.Part, m.fileKeys[name]...)
 		}
 		return entry
 	}
@@ -114,16 +113,16 @@ func (m *Model) independentParts() models.HeldOut {
 	return parts
 }
 
-// noteFile records the hash of a training image's original file. Later tests of the model use the hash to recognise
+// noteFile records the keys of a training image's whole frame. Later tests of the model use the keys to recognise
 // images that it was trained on.
 func (m *Model) noteFile(name string, im inspection.Image, file []byte) {
 	if file == nil {
 		file = im.Data.Bytes()
 	}
 	if m.fileKeys == nil {
-		m.fileKeys = map[string]string{}
+		m.fileKeys = map[string][]string{}
 	}
-	m.fileKeys[name] = models.PartKey(file)
+	m.fileKeys[name] = models.ImageKeys(models.Checksums(file))
 }
 
 // goldenSet creates the model's self-test by recording its outputs for two good training images. The maps `files` and

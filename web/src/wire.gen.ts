@@ -2474,6 +2474,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/images/png": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Convert image
+         * @description Converts an image file to a PNG that a browser can show, and that can serve as a template. A JPEG, and a PNG without an alpha channel, are returned unchanged. Send the original file to all other calls, because the copy would count as another image.
+         */
+        post: operations["convertImage"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/try": {
         parameters: {
             query?: never;
@@ -2749,7 +2769,7 @@ export interface paths {
         put?: never;
         /**
          * Remove test items
-         * @description Removes images from a test set atomically. A reason is required if any of them shows a defect.
+         * @description Removes images from a test set atomically. A reason is required if any of them shows a defect, or counts for a release rule.
          */
         post: operations["removeTestItems"];
         delete?: never;
@@ -2769,7 +2789,7 @@ export interface paths {
         put?: never;
         /**
          * Remove test set
-         * @description Removes all images from a test set. A reason is required if any of them shows a defect.
+         * @description Removes all images from a test set. A reason is required if any of them shows a defect, or counts for a release rule.
          */
         post: operations["removeTestSet"];
         delete?: never;
@@ -2789,7 +2809,7 @@ export interface paths {
         put?: never;
         /**
          * Update test items
-         * @description Changes the label, the boxes or the use of images atomically. It changes no result and no verdict. Calling a bad image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad, and an admin if the recipe has a release rule. Returns FAILED_PRECONDITION for the label GOOD if an operator has found a defect in the image's result.
+         * @description Changes the label, the boxes or the use of images atomically. It changes no result and no verdict. Calling a bad image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad, and an admin if the recipe has a release rule. Under such a rule, every change that takes an image out of one of its counts needs a reason. The label GOOD is refused with FAILED_PRECONDITION if an operator has judged the part bad, alone or in bulk. If that image has no label and others can be confirmed, it is only left out.
          */
         post: operations["updateTestItems"];
         delete?: never;
@@ -2810,6 +2830,26 @@ export interface paths {
          * @description Returns an item's image as it was received.
          */
         get: operations["getTestImage"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/testsets/{name}/items/{id}/png": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get test image png
+         * @description Returns an item's whole image as a lossless PNG.
+         */
+        get: operations["getTestImagePng"];
         put?: never;
         post?: never;
         delete?: never;
@@ -2869,7 +2909,7 @@ export interface paths {
         put?: never;
         /**
          * Add test files
-         * @description Adds up to 1000 JPEG or PNG files to a test set. Their total size is limited to 1 GiB. The call is safe to repeat.
+         * @description Adds up to 1000 image files to a test set. Their total size is limited to 1 GiB. The call is safe to repeat.
          */
         post: operations["addTestFiles"];
         delete?: never;
@@ -4531,6 +4571,8 @@ export interface components {
             remedy: string;
             /** @description The entries of `unchecked`, with their codes and parameters. */
             uncheckedProblems: components["schemas"]["Problem"][];
+            /** @description What the person who releases the draft should know, although it blocks nothing. For example, a note names each edit that has taken images out of a release rule's counts since the last release. */
+            notes: components["schemas"]["Problem"][];
         };
         CheckInterlockResponse: {
             /** @description The part may pass only if this is true. */
@@ -4899,6 +4941,13 @@ export interface components {
             exact: boolean;
             /** @description The sample is outside the limits. */
             beyond: boolean;
+        };
+        ConvertImageForm: {
+            /**
+             * Format: byte
+             * @description A JPEG, PNG, BMP, TIFF, PGM or PPM file with 8 bits a sample.
+             */
+            image?: string;
         };
         /** @description A range of whole numbers, both ends included. */
         CountRange: {
@@ -5326,6 +5375,8 @@ export interface components {
             code: number;
             /** @description The reason and the remedy, in English. */
             message: string;
+            /** @description True if a change of a test set was refused because it has no reason. */
+            needsReason?: boolean;
             /** @description Present if the gate has refused a change, and has kept it as a draft. */
             held?: {
                 /** @description The draft's id. */
@@ -7494,7 +7545,7 @@ export interface components {
         /** @description A multipart form. */
         RecordGoldenForm: {
             request?: components["schemas"]["RecordGoldenRequest"];
-            /** @description 1 to 16 JPEG or PNG files of at most 8 MiB. */
+            /** @description 1 to 16 image files of at most 8 MiB. */
             image?: string[];
             /**
              * Format: byte
@@ -7672,6 +7723,8 @@ export interface components {
             warnings: string[];
             /** @description The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent. */
             nodesBehind: components["schemas"]["Problem"] | null;
+            /** @description The notes that the audit log has recorded with the release. See CheckDraftResponse.notes. */
+            notes: components["schemas"]["Problem"][];
         };
         /** @description The conditions that a change must meet before it goes into production. They come from the `release` section of a recipe. */
         ReleaseRule: {
@@ -9081,7 +9134,7 @@ export interface components {
             request?: components["schemas"]["TeachToolRequest"];
             /** @description New templates, as files named KEY.png or KEY.jpg. */
             template?: string[];
-            /** @description JPEG or PNG files. */
+            /** @description JPEG, PNG, BMP, TIFF, PGM or PPM files with 8 bits a sample. */
             image?: string[];
         };
         TeachToolRequest: {
@@ -9528,7 +9581,7 @@ export interface components {
             template?: string[];
             /**
              * Format: byte
-             * @description A JPEG or PNG file.
+             * @description A JPEG, PNG, BMP, TIFF, PGM or PPM file with 8 bits a sample.
              */
             image?: string;
         };
@@ -9633,6 +9686,8 @@ export interface components {
              * @description The number of images that have changed.
              */
             updated: number;
+            /** @description The serials or ids of the unlabelled images that did not get the label GOOD, because their parts were judged bad. */
+            leftOut: string[];
         };
         /** @description A multipart form. */
         UploadModelForm: {
@@ -9961,6 +10016,7 @@ export type ContainmentScope = components['schemas']['ContainmentScope'];
 export type ContainmentState = components['schemas']['ContainmentState'];
 export type ContainmentStep = components['schemas']['ContainmentStep'];
 export type ControlLimits = components['schemas']['ControlLimits'];
+export type ConvertImageForm = components['schemas']['ConvertImageForm'];
 export type CountRange = components['schemas']['CountRange'];
 export type CreateAccountRequest = components['schemas']['CreateAccountRequest'];
 export type CreateAccountResponse = components['schemas']['CreateAccountResponse'];
@@ -15529,6 +15585,49 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
+    convertImage: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "multipart/form-data": components["schemas"]["ConvertImageForm"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "image/png": string;
+                    "image/jpeg": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            /** @description The image cannot be decoded. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
     tryImage: {
         parameters: {
             query?: never;
@@ -16204,6 +16303,56 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content?: never;
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            /** @description The image cannot be decoded. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    getTestImagePng: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The test set's name. */
+                name: string;
+                /** @description The item's id: 32 hexadecimal digits. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "image/png": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The retention policy has deleted the image. */
+            410: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
             };
             421: components["responses"]["MisdirectedRequest"];
             /** @description The image cannot be decoded. */

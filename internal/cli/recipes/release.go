@@ -100,6 +100,9 @@ func printRelease(a *cli.App, id string, resp *assayv1.ReleaseDraftResponse) err
 	if len(resp.GetRecipes()) == 0 {
 		fmt.Fprintln(a.Out, cli.KeptThresholds)
 	}
+	for _, note := range resp.GetNotes() {
+		fmt.Fprintf(a.Out, "Note: %s\n", cli.OneLine(note.GetText()))
+	}
 	for _, warning := range resp.GetWarnings() {
 		fmt.Fprintf(a.Out, "Warning: %s\n", cli.OneLine(warning))
 	}

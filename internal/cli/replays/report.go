@@ -173,6 +173,9 @@ func (s *session) printCheck(ctx context.Context, draft string) {
 	for _, gap := range check.GetUnchecked() {
 		fmt.Fprintf(out, "  not checked: %s\n", cli.OneLine(gap))
 	}
+	for _, note := range check.GetNotes() {
+		fmt.Fprintf(out, "  note: %s\n", cli.OneLine(note.GetText()))
+	}
 	if pending != "" {
 		fmt.Fprintf(out, "  a release first replays these test sets: %s\n", pending)
 	}

@@ -436,6 +436,9 @@ func (c *Catalog) commit(
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	added, err := c.plant.SubmitIf(ctx, func() error { return c.checkUnchanged(r.draft, effects) }, changes...)
+	if err == nil && r.OnNotes != nil {
+		r.OnNotes(result.Notes)
+	}
 	return slices.DeleteFunc(added, func(rev inspection.ConfigRevision) bool {
 		return rev.Kind == inspection.RevisionModel
 	}), err

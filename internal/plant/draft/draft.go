@@ -152,6 +152,8 @@ type ReleaseRequest struct {
 	// Unattended is true if no person made the request, for example when a recipe file was edited. Such a request is
 	// always blocked if the recipe has a ReleaseRule.
 	Unattended bool
+	// OnNotes receives GateResult.Notes once the release is committed. It may be nil.
+	OnNotes func([]inspection.Problem)
 }
 
 // ObjectionCause says why a draft failed the release checks. The values are documented in proto/assay/v1/drafts.proto.
@@ -201,6 +203,8 @@ type GateResult struct {
 	// Unchecked describes, for each recipe, the confirmed defects that could not be tested because their images are no
 	// longer stored.
 	Unchecked []inspection.Problem
+	// Notes says what the person who releases the draft should know. A note blocks nothing.
+	Notes []inspection.Problem
 	// Pending lists the sets of test images on which the draft has not been tested yet. Only a dry run sets it.
 	Pending []string
 	Remedy  string // the command to run next; empty if there are no objections
@@ -218,6 +222,9 @@ func (r GateResult) AuditDetail() string {
 	}
 	for _, gap := range r.Unchecked {
 		parts = append(parts, "not checked: "+gap.Text)
+	}
+	for _, note := range r.Notes {
+		parts = append(parts, "note: "+note.Text)
 	}
 	return strings.Join(parts, "; ")
 }

@@ -1,8 +1,7 @@
 package replay
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
+	"cmp"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -37,7 +36,7 @@ func LearnedBy(repo *models.Repository, refs ...inspection.ModelRef) (LearnedIma
 
 // HasResult reports whether a model was trained on the image of r, or on another image of the same part.
 func (l LearnedImages) HasResult(r *inspection.Result) bool {
-	return len(l) > 0 && l.hasFrame(r.ID, r.Frame, r.Image.SHA256)
+	return len(l) > 0 && l.hasFrame(r.ID, r.Frame, r.Image)
 }
 
 // has reports whether a model was trained on this image, on an identical file, or on another image of the same part.
@@ -45,20 +44,20 @@ func (l LearnedImages) has(im *ReplayImage, image inspection.Image) bool {
 	if len(l) == 0 {
 		return false
 	}
-	digest := im.Image.SHA256
-	if digest == "" { // the image had not been stored yet when the replay listed it
-		sum := sha256.Sum256(image.Data.Bytes())
-		digest = hex.EncodeToString(sum[:])
+	checksums := im.Image
+	if checksums.SHA256 == "" { // the image had not been stored yet when the replay listed it
+		checksums = models.Checksums(image.Data.Bytes())
+		checksums.XXH128 = cmp.Or(im.Image.XXH128, checksums.XXH128) // A reduced image keeps its frame's XXH128.
 	}
 	f := inspection.Frame{
 		Key:    inspection.FrameKey{Line: im.Line, Station: im.Station},
 		Serial: im.Serial,
 		RunID:  im.RunID,
 	}
-	return l.hasFrame(im.Result, f, digest)
+	return l.hasFrame(im.Result, f, checksums)
 }
 
-func (l LearnedImages) hasFrame(id inspection.ResultID, f inspection.Frame, imageSHA256 string) bool {
-	keys := append(models.PartKeys(f, imageSHA256), string(id))
+func (l LearnedImages) hasFrame(id inspection.ResultID, f inspection.Frame, image inspection.ImageInfo) bool {
+	keys := append(models.PartKeys(f, image), string(id))
 	return slices.ContainsFunc(keys, func(key string) bool { return l[key] })
 }

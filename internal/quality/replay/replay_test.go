@@ -415,8 +415,13 @@ func oldReplaysGoUnlessCited(t *testing.T, p *plant) {
 func TestLearnedImagesAreKnownByResultPartOrBytes(t *testing.T) {
 	file := inspection.Image{Data: inspection.NewBuffer(nil, []byte("file"))}
 	other := inspection.Image{Data: inspection.NewBuffer(nil, []byte("other"))}
-	learned := LearnedImages{"id": true, models.PartKey([]byte("file")): true}
-	learned[models.PartKeys(inspection.Frame{Serial: "SN1"}, "")[0]] = true
+	// A manifest of version 0.3.0 has only the start of a file's SHA-256.
+	learned := LearnedImages{"id": true, "3b9c358f36f0a31b": true}
+	frame := models.Checksums([]byte("frame"))
+	for _, key := range models.ImageKeys(frame) {
+		learned[key] = true
+	}
+	learned[models.PartKeys(inspection.Frame{Serial: "SN1"}, inspection.ImageInfo{})[0]] = true
 	var sum tally
 	for i, c := range []struct {
 		im    ReplayImage
@@ -426,6 +431,7 @@ func TestLearnedImagesAreKnownByResultPartOrBytes(t *testing.T) {
 		{ReplayImage{Result: "id"}, other, true},
 		{ReplayImage{Result: "other view", Serial: "SN1"}, other, true},
 		{ReplayImage{}, file, true},
+		{ReplayImage{Result: "reduced", Image: inspection.ImageInfo{XXH128: frame.XXH128}}, other, true},
 		{ReplayImage{Result: "new", Serial: "SN2"}, other, false},
 	} {
 		if c.im.Learned = learned.has(&c.im, c.image); c.im.Learned != c.want {
@@ -435,8 +441,8 @@ func TestLearnedImagesAreKnownByResultPartOrBytes(t *testing.T) {
 		c.im.Truth = inspection.TruthGood
 		sum.add(c.im)
 	}
-	if r := sum.report(); r.Learned.Good != 3 || r.Unseen.Good != 1 || r.All.Good != 4 {
-		t.Errorf("got %+v, want 3 counted apart", r)
+	if r := sum.report(); r.Learned.Good != 4 || r.Unseen.Good != 1 || r.All.Good != 5 {
+		t.Errorf("got %+v, want 4 counted apart", r)
 	}
 }
 

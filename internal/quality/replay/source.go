@@ -136,6 +136,7 @@ func imageOfFrame(f inspection.Frame, info inspection.ImageInfo) ReplayImage {
 
 func imageOfItem(it inspection.TestItem) ReplayImage {
 	im := imageOfFrame(it.Frame, it.Image)
+	im.Serial = cmp.Or(it.Serial, im.Serial)
 	im.Result = it.Result
 	im.Item = it.ID
 	im.File = it.File

@@ -29,6 +29,7 @@ func (s *Service) mount(host *api.Host) {
 	assayv1.RegisterTestSetServiceServer(h.GRPC, h)
 	h.HTTP.HandleFunc("GET /v1/testsets/{name}/items/{id}/image", h.handleImage)
 	h.Viewer.RegisterRoutes(h.HTTP, "GET /v1/testsets/{name}/items/{id}", h.itemSource)
+	h.Viewer.RegisterPNG(h.HTTP, "GET /v1/testsets/{name}/items/{id}", h.itemSource)
 	addFiles := httpjson.Answer(h.Errors, h.handleAddFiles)
 	h.HTTP.Handle("POST /v1/testsets/{name}/files", httpjson.LongRunning(h.Errors, addFiles))
 }

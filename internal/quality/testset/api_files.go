@@ -1,7 +1,6 @@
 package testset
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -42,7 +41,7 @@ func (s handlers) receiveFiles(stream testFilesStream) (*assayv1.AddTestFilesRes
 }
 
 // handleAddFiles adds uploaded images to a test set. The request is a multipart form with the fields of
-// TestFilesHeader. The form fields "good" and "defect" contain the JPEG or PNG files.
+// TestFilesHeader. The form fields "good" and "defect" contain the image files.
 func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assayv1.AddTestFilesResponse, error) {
 	form, err := r.MultipartReader()
 	if err != nil || r.URL.RawQuery != "" {
@@ -93,20 +92,14 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 }
 
 func (s handlers) spoolPart(upload *api.FileUpload, part *multipart.Part) error {
-	start := make([]byte, 4)
-	n, _ := io.ReadFull(part, start) // Ignore any read error here, because io.Copy below reports it.
 	f := &assayv1.LabelledFile{
 		Name:      part.FileName(),
 		Defective: part.FormName() == "defect",
-		Format:    proto.FromImageFormat(inspection.FormatJPEG),
-	}
-	if string(start) == "\x89PNG" {
-		f.Format = proto.FromImageFormat(inspection.FormatPNG)
 	}
 	if err := upload.Begin(f); err != nil {
 		return err
 	}
-	_, err := io.Copy(upload, io.MultiReader(bytes.NewReader(start[:n]), part))
+	_, err := io.Copy(upload, part)
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w: the form ends within %s", inspection.ErrInvalid, f.GetName())
 	}

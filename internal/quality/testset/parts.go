@@ -14,12 +14,7 @@ func PartKeys(it inspection.TestItem) []string {
 	if it.Serial != "" {
 		it.Frame.RunID = "" // A client may use one run ID with several serials.
 	}
-	keys := append(models.PartKeys(it.Frame, it.Image.SHA256), it.ID)
-	// A reduced image has another SHA-256 than its frame, but it keeps the frame's XXH128.
-	if it.Image.XXH128 != "" {
-		keys = append(keys, it.Image.XXH128)
-	}
-	return keys
+	return append(models.PartKeys(it.Frame, it.Image), it.ID)
 }
 
 // ResultKeys is like PartKeys, but for a result.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/scratch"
 	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/httpjson"
@@ -26,7 +27,7 @@ const (
 )
 
 // FormFiles are the files uploaded with a request. They are readable until the handler returns.
-type FormFiles struct{ Templates, Images []inspection.ImageFile }
+type FormFiles struct{ Templates, Images []formats.File }
 
 // WithForm returns a handler that accepts either a JSON body or a multipart form. A form has the JSON in the field
 // "request", and files in the fields "template" and "image". Each image is limited to maxImage bytes.
@@ -129,9 +130,9 @@ func readForm(m *multipart.Form, body pb.Message, maxImage int64) (f FormFiles, 
 		for _, h := range headers {
 			switch {
 			case key == "template" && h.Size <= recipe.MaxTemplateBytes:
-				f.Templates = append(f.Templates, UploadedFile(h))
+				f.Templates = append(f.Templates, UploadedFile(h, recipe.MaxTemplateBytes))
 			case key == "image" && h.Size <= maxImage:
-				f.Images = append(f.Images, UploadedFile(h))
+				f.Images = append(f.Images, UploadedFile(h, maxImage))
 			default:
 				return f, fmt.Errorf("%w: file %.80q is too large, or in another field: "+
 					"a template may have %d bytes, and an image %d",
@@ -142,10 +143,12 @@ func readForm(m *multipart.Form, body pb.Message, maxImage int64) (f FormFiles, 
 	return f, nil
 }
 
-// UploadedFile wraps an uploaded file as an ImageFile, which is readable until the form's files are removed.
-func UploadedFile(h *multipart.FileHeader) inspection.ImageFile {
-	return inspection.ImageFile{
-		Name: inspection.TruncateDetail(h.Filename),
+// UploadedFile wraps an uploaded file so that it is readable until the form's files are removed. If the file is
+// converted to an image, that image may have maxImage bytes.
+func UploadedFile(h *multipart.FileHeader, maxImage int64) formats.File {
+	return formats.File{
+		Name:     inspection.TruncateDetail(h.Filename),
+		MaxBytes: maxImage,
 		Read: func() ([]byte, error) {
 			file, err := h.Open()
 			if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/inference/reduced"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
 )
 
 // Images opens the images of results.
@@ -69,10 +70,26 @@ func (v *Viewer) serveReduced(w http.ResponseWriter, r *http.Request, name strin
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(data))
 }
 
-// handlePNG sends a result's image as a lossless PNG, which users can save as training data.
-func (s *ResultService) handlePNG(w http.ResponseWriter, r *http.Request) {
+// Encode returns an image as a file that a browser can show. A JPEG or PNG is checked and returned unchanged, and raw
+// pixels become a lossless PNG.
+func (v *Viewer) Encode(ctx context.Context, im inspection.Image) ([]byte, error) {
+	data := im.Data.Bytes()
+	if im.Format != inspection.FormatRaw {
+		return data, imaging.CheckEncoded(data, v.limits)
+	}
+	key := fmt.Sprintf("%x %d x %d", sha256.Sum256(data), im.Width, im.Height)
+	open := func(context.Context) (inspection.Image, error) { return im, nil }
+	return v.render(ctx, ImageSource{Key: key, Open: open}, nil)
+}
+
+// RegisterPNG registers the route path+"/png", which serves a whole image as a lossless PNG.
+func (v *Viewer) RegisterPNG(mux transport.Router, path string, find func(*http.Request) (ImageSource, error)) {
+	mux.HandleFunc(path+"/png", func(w http.ResponseWriter, r *http.Request) { v.servePNG(w, r, find) })
+}
+
+func (v *Viewer) servePNG(w http.ResponseWriter, r *http.Request, find func(*http.Request) (ImageSource, error)) {
 	var png []byte
-	from, err := s.resultSource(r)
+	from, err := find(r)
 	open := from.Open
 	from.Open = func(ctx context.Context) (inspection.Image, error) {
 		im, err := open(ctx)
@@ -83,10 +100,10 @@ func (s *ResultService) handlePNG(w http.ResponseWriter, r *http.Request) {
 		return im, err
 	}
 	if err == nil {
-		png, err = s.Viewer.render(r.Context(), from, nil)
+		png, err = v.render(r.Context(), from, nil)
 	}
 	if err != nil {
-		s.Errors.WriteHTTP(w, r, err)
+		v.errs.WriteHTTP(w, r, err)
 		return
 	}
 	w.Header().Set("Content-Type", "image/png")

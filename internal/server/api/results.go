@@ -61,7 +61,7 @@ type ResultService struct {
 func (s *ResultService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterResultServiceServer(server, s)
 	mux.HandleFunc("GET /v1/results/{id}/image", s.handleImage)
-	mux.HandleFunc("GET /v1/results/{id}/png", s.handlePNG)
+	s.Viewer.RegisterPNG(mux, "GET /v1/results/{id}", s.resultSource)
 	mux.HandleFunc("GET /v1/results/{id}/heatmap", s.handleHeatmap)
 	s.Viewer.RegisterRoutes(mux, "GET /v1/results/{id}", s.resultSource)
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/scratch"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -89,7 +90,8 @@ func (u *FileUpload) Write(chunk []byte) (int, error) {
 	return u.spool.Write(chunk)
 }
 
-// Begin starts the next file. The error wraps ErrInvalid.
+// Begin starts the next file. If f states no format, the file is converted as a camera client would convert it.
+// The error wraps ErrInvalid.
 func (u *FileUpload) Begin(f *assayv1.LabelledFile) error {
 	if len(u.Files) == maxLabelledFiles || len(f.GetBoxes()) > maxLabelledBoxes {
 		return fmt.Errorf("%w: too many files or boxes: give at most %d files with %d boxes each",
@@ -107,13 +109,20 @@ func (u *FileUpload) Begin(f *assayv1.LabelledFile) error {
 	}
 	index := len(u.Files)
 	start := u.size
+	readBytes := func() ([]byte, error) {
+		data := make([]byte, u.ends[index]-start)
+		_, err := u.spool.ReadAt(data, start)
+		return data, err
+	}
 	file := inspection.LabelledFile{
 		Name:      inspection.TruncateDetail(f.GetName()),
 		Defective: f.GetDefective(),
 		Class:     f.GetClass(),
 		Read: func() (inspection.Image, error) {
-			data := make([]byte, u.ends[index]-start)
-			_, err := u.spool.ReadAt(data, start)
+			if im.Format == inspection.FormatUnknown {
+				return formats.File{Read: readBytes, MaxBytes: u.maxImageBytes}.Image()
+			}
+			data, err := readBytes()
 			read := im
 			read.Data = inspection.NewBuffer(nil, data)
 			return read, err

@@ -26,6 +26,8 @@ const statusClientClosedRequest = 499
 var (
 	// ErrImageDiscarded reports an image that the retention policy removed.
 	ErrImageDiscarded = errors.New("the image was discarded by the retention policy")
+	// ErrNeedsReason marks a change that was refused because it has no reason. The page then asks for one.
+	ErrNeedsReason = errors.New("give a reason")
 	// ErrBodyTooLarge means that an Open Inference Protocol request exceeds the size limit.
 	ErrBodyTooLarge = errors.New(
 		"the request is larger than limits.frame_bytes: send a smaller batch, or binary tensors",
@@ -147,6 +149,9 @@ func (resp Response) write(w http.ResponseWriter, r *http.Request, cause error) 
 	body := map[string]any{"code": int(resp.Code), "message": resp.Message}
 	if refused, ok := errors.AsType[*draft.GateError](cause); ok {
 		body["held"] = map[string]any{"draft": refused.Draft, "byRule": refused.ByRule, "lost": refused.Lost}
+	}
+	if errors.Is(cause, ErrNeedsReason) {
+		body["needsReason"] = true
 	}
 	if strings.HasPrefix(r.URL.Path, "/v2") {
 		body = map[string]any{"error": resp.Message}

@@ -185,7 +185,7 @@ func newImage(it inspection.TestItem, learned map[string][]inspection.Defect) im
 		}
 	}
 	// A held-out score belongs to one image, and not to the other images of its part.
-	for _, key := range append(models.PartKeys(inspection.Frame{}, it.Image.SHA256), it.ID) {
+	for _, key := range append(models.ImageKeys(it.Image), it.ID) {
 		if len(learned[key]) > 0 {
 			im.heldOut = learned[key]
 			im.source = thresholds.SourceHeldOut

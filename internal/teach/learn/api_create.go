@@ -107,7 +107,7 @@ func readProductForm(m *multipart.Form, maxImage int64) (f productForm, err erro
 				return f, fmt.Errorf("%w: file %.80q: send it in the field image, with at most %d bytes",
 					inspection.ErrInvalid, h.Filename, maxImage)
 			}
-			f.Files = append(f.Files, api.UploadedFile(h))
+			f.Files = append(f.Files, api.UploadedFile(h, maxImage))
 		}
 	}
 	f.station.CleanNames()

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
@@ -28,7 +29,7 @@ func (s handlers) recordGolden(
 		Peer:   r.RemoteAddr,
 		Reason: fmt.Sprintf("version %s with a golden set of %d images", m.GetVersion(), len(files.Images)),
 	}
-	images, err := goldenImages(files)
+	images, err := s.goldenImages(r.Context(), files)
 	if err := cmp.Or(api.ValidateVersion(m.GetName(), m.GetVersion()), api.ValidateAuthor(by.By, ""), err); err != nil {
 		return nil, err
 	}
@@ -38,7 +39,7 @@ func (s handlers) recordGolden(
 	return &assayv1.PushModelResponse{Model: proto.FromModelRef(ref)}, err
 }
 
-func goldenImages(files api.FormFiles) (images []teach.GoldenImage, err error) {
+func (s handlers) goldenImages(ctx context.Context, files api.FormFiles) (images []teach.GoldenImage, err error) {
 	if n := len(files.Images); n == 0 || n > models.MaxGoldenImages || len(files.Templates) > 1 {
 		return nil, fmt.Errorf(
 			"%w: the form has %d images and %d templates: give 1 to %d images, and at most one template",
@@ -50,19 +51,28 @@ func goldenImages(files api.FormFiles) (images []teach.GoldenImage, err error) {
 	}
 	var reference []byte
 	if len(files.Templates) > 0 {
-		if reference, err = files.Templates[0].Read(); err != nil {
+		if reference, err = s.encode(ctx, files.Templates[0]); err != nil {
 			return nil, err
 		}
 	}
 	for i, file := range files.Images {
-		im, err := file.Image()
+		data, err := s.encode(ctx, file)
 		if err != nil {
 			return nil, err
 		}
 		name := fmt.Sprintf("sample-%d", i+1)
-		images = append(images, teach.GoldenImage{Name: name, Image: im.Data.Bytes(), Reference: reference})
+		images = append(images, teach.GoldenImage{Name: name, Image: data, Reference: reference})
 	}
 	return images, nil
+}
+
+// encode returns an uploaded image as a JPEG or PNG, because a model version stores its golden set as such files.
+func (s handlers) encode(ctx context.Context, file formats.File) ([]byte, error) {
+	im, err := file.Image()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file.Name, err)
+	}
+	return s.Viewer.Encode(ctx, im)
 }
 
 func (s *Service) addWithGolden(

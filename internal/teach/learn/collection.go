@@ -40,7 +40,7 @@ func (s *Service) Collection(ctx context.Context, r *inspection.Recipe) ([]inspe
 	}
 	for i, it := range items {
 		// The ID of an uploaded file begins with the file's part key.
-		isFirst := first[it.ID] || it.Result == "" && hasAny(first, models.PartKeys(inspection.Frame{}, it.ID))
+		isFirst := first[it.ID] || it.Result == "" && hasAny(first, models.ImageKeys(inspection.ImageInfo{SHA256: it.ID}))
 		if it.Use == "" && it.Pinned && isFirst {
 			items[i].Use = inspection.UseTeaching
 		}
@@ -79,8 +79,7 @@ func (s *Service) markReserved(ctx context.Context, frames []frame, recipes ...s
 		}
 	}
 	for i, f := range frames {
-		isCopy := f.item != nil && reserved[f.item.Image.XXH128]
-		frames[i].reserved = isCopy || reserved[string(f.ID)] || hasAny(reserved, f.part)
+		frames[i].reserved = reserved[string(f.ID)] || hasAny(reserved, f.part)
 	}
 	return reserved, nil
 }
@@ -166,7 +165,7 @@ func itemSample(it inspection.TestItem, id string) frame {
 	it.Frame.Serial = it.Serial
 	f := frame{
 		Frame:     worker.Frame{ID: inspection.ResultID(id), View: it.Frame.View, Reference: it.Frame.Reference},
-		part:      models.PartKeys(it.Frame, it.Image.SHA256),
+		part:      models.PartKeys(it.Frame, it.Image),
 		boxes:     it.Boxes,
 		falseCall: it.Kind == inspection.TestFalseCall,
 	}

@@ -127,7 +127,7 @@ func partKeys(r inspection.Result, noRead []string) []string {
 	if inspection.IsNoRead(r.Frame.Serial, noRead) {
 		r.Frame.Serial = ""
 	}
-	return models.PartKeys(r.Frame, r.Image.SHA256)
+	return models.PartKeys(r.Frame, r.Image)
 }
 
 func (f frame) origin() models.TrainingImage {

@@ -34,7 +34,7 @@ func (s *Service) withFiles(
 			usable: true,
 			// An uploaded file has no serial, so use its hash as the part's key. If the same image also exists as a
 			// production frame, the two then count as one part.
-			part: []string{models.PartKey(im.Data.Bytes())},
+			part: models.ImageKeys(models.Checksums(im.Data.Bytes())),
 		}
 		f.file = cmp.Or(file.Name, string(f.ID))
 		f.item = &inspection.TestItem{ID: string(f.ID), Kind: inspection.TestGood, File: f.file}

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/formats"
 )
 
 func TestAJobOutlivesItsRequestAndRunsOnce(t *testing.T) {
@@ -62,7 +63,7 @@ func TestAJobOutlivesItsRequestAndRunsOnce(t *testing.T) {
 
 		for i, image := range []string{"one image", "another image"} {
 			read := func() ([]byte, error) { return []byte(image), nil }
-			req.Files = []inspection.ImageFile{{Name: "1.png", Read: read}}
+			req.Files = []formats.File{{Name: "1.png", Read: read}}
 			send(req)
 			want("the same key with "+image, nil, 5+i)
 		}

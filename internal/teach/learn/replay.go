@@ -209,6 +209,6 @@ func wasCutFrom(kept models.TrainingImage, im replay.ReplayImage) bool {
 	if im.Result != "" {
 		return kept.Result == im.Result
 	}
-	keys := models.PartKeys(inspection.Frame{}, im.Image.SHA256)
+	keys := models.ImageKeys(im.Image)
 	return slices.ContainsFunc(keys, func(key string) bool { return slices.Contains(kept.Part, key) })
 }

@@ -2,6 +2,7 @@ package learn
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -65,17 +66,18 @@ func (s *Service) samples(
 		return key
 	}
 	for i, file := range req.Files {
-		data, err := file.Read()
-		if err != nil {
+		asResult := inspection.Result{Frame: inspection.Frame{Serial: labels[i].Serial}}
+		if im, err := file.Image(); err == nil {
+			asResult.Image = models.Checksums(im.Data.Bytes())
+		} else if !errors.Is(err, inspection.ErrImage) { // Training reports a file that is no image.
 			return nil, nil, err
 		}
 		key := unique(file.Name)
 		files[key] = func(context.Context) (inspection.Image, error) { return file.Image() }
-		withSerial := inspection.Result{Frame: inspection.Frame{Serial: labels[i].Serial}}
 		f := frame{
 			Frame: worker.Frame{ID: inspection.ResultID(key), View: like.View, Reference: like.Reference},
 			file:  key,
-			part:  append(partKeys(withSerial, s.noRead()), models.PartKey(data)),
+			part:  partKeys(asResult, s.noRead()),
 			boxes: labels[i].Boxes,
 		}
 		if labels[i].Defective {

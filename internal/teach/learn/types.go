@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/models"
@@ -160,7 +161,7 @@ type NewProduct struct {
 	// Grade is the model type, "standard" or "fine". It is chosen automatically if both Grade and Size are unset.
 	Grade string
 	Size  int // Size is the side length of the model's input, in pixels. 0 selects a default.
-	Files []inspection.ImageFile
+	Files []formats.File
 	// Results lists recorded frames to train on. Their image indices follow those of Files.
 	Results []inspection.ResultID
 	Labels  []SampleLabel // an image without a label is treated as good

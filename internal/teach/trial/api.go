@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
 	"github.com/assay-vision/assay/internal/server/api"
@@ -31,6 +32,7 @@ func (s *Service) mount(host *api.Host) {
 	slow("POST /v1/recipes/check", api.WithForm(h.Errors, 0, h.check))
 	slow("POST /v1/try", api.WithForm(h.Errors, h.MaxImageBytes, h.try))
 	slow("POST /v1/recipes/teach", api.WithForm(h.Errors, h.MaxImageBytes, h.teach))
+	slow("POST /v1/images/png", http.HandlerFunc(h.handleConvert))
 	h.HTTP.HandleFunc("GET /v1/templates/{sha256}", h.handleTemplate)
 }
 
@@ -102,11 +104,16 @@ func (s handlers) try(
 	if err = errors.Join(err, validateFrameNames(frame), setOptics(&frame, m.GetOptics())); err != nil {
 		return nil, err
 	}
+	var unreadable error
 	switch {
 	case result != "" && len(files.Images) == 0:
 		err = api.ValidateID(result)
 	case result == "" && len(files.Images) == 1:
 		frame.Image, err = files.Images[0].Image()
+		if errors.Is(err, inspection.ErrImage) {
+			unreadable = err
+			err = nil
+		}
 	default:
 		err = fmt.Errorf("%w: give either result, or one file in the field image", inspection.ErrInvalid)
 	}
@@ -114,7 +121,12 @@ func (s handlers) try(
 		return nil, err
 	}
 	return api.AbortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (*assayv1.TryImageResponse, error) {
-		return s.trials.Answer(ctx, m, edited, &frame)
+		resp, err := s.trials.Answer(ctx, m, edited, &frame)
+		if err == nil && unreadable != nil { // The recipe has refused the empty image, but the converter knows why.
+			resp.Judgement.Reason = string(inspection.ReasonFor(unreadable))
+			resp.Judgement.Detail = unreadable.Error()
+		}
+		return resp, err
 	})
 }
 
@@ -237,12 +249,44 @@ func (s handlers) handleTemplate(w http.ResponseWriter, r *http.Request) {
 			inspection.ErrInvalid, digest))
 		return
 	}
-	data, readErr := s.trials.deps.Catalog.TemplateData(r.Context(), digest)
-	im, err := inspection.ImageFile{Read: func() ([]byte, error) { return data, readErr }}.Image()
+	data, err := s.trials.deps.Catalog.TemplateData(r.Context(), digest)
 	if err != nil {
 		s.Errors.WriteHTTP(w, r, fmt.Errorf("template %s: %w", digest, err))
 		return
 	}
-	api.SetImageHeaders(w.Header(), digest, inspection.ImageInfo{Format: im.Format, SHA256: digest})
-	_, _ = w.Write(im.Data.Bytes())
+	info := inspection.ImageInfo{Format: inspection.FormatJPEG, SHA256: digest}
+	if formats.KindOf(data) == formats.PNG {
+		info.Format = inspection.FormatPNG
+	}
+	api.SetImageHeaders(w.Header(), digest, info)
+	_, _ = w.Write(data)
+}
+
+// handleConvert returns an uploaded image as a JPEG or PNG, which the page can show or use as a template.
+func (s handlers) handleConvert(w http.ResponseWriter, r *http.Request) {
+	data, err := s.convert(w, r)
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	w.Header().Set("Content-Type", http.DetectContentType(data))
+	_, _ = w.Write(data)
+}
+
+func (s handlers) convert(w http.ResponseWriter, r *http.Request) ([]byte, error) {
+	removeFiles, err := api.ParseForm(w, r)
+	if err != nil {
+		return nil, err
+	}
+	defer removeFiles()
+	files := r.MultipartForm.File["image"]
+	if len(files) != 1 || files[0].Size > s.MaxImageBytes {
+		return nil, fmt.Errorf("%w: the form does not fit: send one file of at most %d bytes in the field image",
+			inspection.ErrInvalid, s.MaxImageBytes)
+	}
+	im, err := api.UploadedFile(files[0], s.MaxImageBytes).Image()
+	if err != nil {
+		return nil, err
+	}
+	return s.Viewer.Encode(r.Context(), im)
 }

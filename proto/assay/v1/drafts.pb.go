@@ -967,8 +967,11 @@ type CheckDraftResponse struct {
 	Remedy string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
 	// The entries of `unchecked`, with their codes and parameters.
 	UncheckedProblems []*Problem `protobuf:"bytes,6,rep,name=unchecked_problems,json=uncheckedProblems,proto3" json:"unchecked_problems,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// What the person who releases the draft should know, although it blocks nothing. For example, a note names each
+	// edit that has taken images out of a release rule's counts since the last release.
+	Notes         []*Problem `protobuf:"bytes,7,rep,name=notes,proto3" json:"notes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CheckDraftResponse) Reset() {
@@ -1039,6 +1042,13 @@ func (x *CheckDraftResponse) GetRemedy() string {
 func (x *CheckDraftResponse) GetUncheckedProblems() []*Problem {
 	if x != nil {
 		return x.UncheckedProblems
+	}
+	return nil
+}
+
+func (x *CheckDraftResponse) GetNotes() []*Problem {
+	if x != nil {
+		return x.Notes
 	}
 	return nil
 }
@@ -1336,7 +1346,9 @@ type ReleaseDraftResponse struct {
 	// Warnings about nodes that have not received the change, or were not ready to run a new model version.
 	Warnings []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent.
-	NodesBehind   *Problem `protobuf:"bytes,4,opt,name=nodes_behind,json=nodesBehind,proto3" json:"nodes_behind,omitempty"`
+	NodesBehind *Problem `protobuf:"bytes,4,opt,name=nodes_behind,json=nodesBehind,proto3" json:"nodes_behind,omitempty"`
+	// The notes that the audit log has recorded with the release. See CheckDraftResponse.notes.
+	Notes         []*Problem `protobuf:"bytes,5,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1395,6 +1407,13 @@ func (x *ReleaseDraftResponse) GetWarnings() []string {
 func (x *ReleaseDraftResponse) GetNodesBehind() *Problem {
 	if x != nil {
 		return x.NodesBehind
+	}
+	return nil
+}
+
+func (x *ReleaseDraftResponse) GetNotes() []*Problem {
+	if x != nil {
+		return x.Notes
 	}
 	return nil
 }
@@ -1772,7 +1791,7 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\aeffects\x18\x02 \x03(\v2\x15.assay.v1.DraftEffectR\aeffects\x12\x18\n" +
 	"\aproblem\x18\x03 \x01(\tR\aproblem\"#\n" +
 	"\x11CheckDraftRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\x87\x02\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\xb0\x02\n" +
 	"\x12CheckDraftResponse\x123\n" +
 	"\n" +
 	"objections\x18\x01 \x03(\v2\x13.assay.v1.ObjectionR\n" +
@@ -1781,7 +1800,8 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\areports\x18\x03 \x03(\tR\areports\x12\x1c\n" +
 	"\tunchecked\x18\x04 \x03(\tR\tunchecked\x12\x16\n" +
 	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12@\n" +
-	"\x12unchecked_problems\x18\x06 \x03(\v2\x11.assay.v1.ProblemR\x11uncheckedProblems\"\xf6\x01\n" +
+	"\x12unchecked_problems\x18\x06 \x03(\v2\x11.assay.v1.ProblemR\x11uncheckedProblems\x12'\n" +
+	"\x05notes\x18\a \x03(\v2\x11.assay.v1.ProblemR\x05notes\"\xf6\x01\n" +
 	"\tObjection\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12.\n" +
 	"\x05cause\x18\x02 \x01(\x0e2\x18.assay.v1.ObjectionCauseR\x05cause\x12\x12\n" +
@@ -1801,12 +1821,13 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boverride\x18\x04 \x01(\bR\boverride\"\xc2\x01\n" +
+	"\boverride\x18\x04 \x01(\bR\boverride\"\xeb\x01\n" +
 	"\x14ReleaseDraftResponse\x12,\n" +
 	"\arecipes\x18\x01 \x03(\v2\x12.assay.v1.RevisionR\arecipes\x12*\n" +
 	"\x06models\x18\x02 \x03(\v2\x12.assay.v1.ModelRefR\x06models\x12\x1a\n" +
 	"\bwarnings\x18\x03 \x03(\tR\bwarnings\x124\n" +
-	"\fnodes_behind\x18\x04 \x01(\v2\x11.assay.v1.ProblemR\vnodesBehind\")\n" +
+	"\fnodes_behind\x18\x04 \x01(\v2\x11.assay.v1.ProblemR\vnodesBehind\x12'\n" +
+	"\x05notes\x18\x05 \x03(\v2\x11.assay.v1.ProblemR\x05notes\")\n" +
 	"\x13ListReleasesRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"E\n" +
 	"\x14ListReleasesResponse\x12-\n" +
@@ -1933,36 +1954,38 @@ var file_assay_v1_drafts_proto_depIdxs = []int32{
 	4,  // 14: assay.v1.GetDraftResponse.effects:type_name -> assay.v1.DraftEffect
 	14, // 15: assay.v1.CheckDraftResponse.objections:type_name -> assay.v1.Objection
 	28, // 16: assay.v1.CheckDraftResponse.unchecked_problems:type_name -> assay.v1.Problem
-	1,  // 17: assay.v1.Objection.cause:type_name -> assay.v1.ObjectionCause
-	28, // 18: assay.v1.Objection.problem:type_name -> assay.v1.Problem
-	2,  // 19: assay.v1.DiscardDraftResponse.draft:type_name -> assay.v1.Draft
-	29, // 20: assay.v1.ReleaseDraftResponse.recipes:type_name -> assay.v1.Revision
-	23, // 21: assay.v1.ReleaseDraftResponse.models:type_name -> assay.v1.ModelRef
-	28, // 22: assay.v1.ReleaseDraftResponse.nodes_behind:type_name -> assay.v1.Problem
-	21, // 23: assay.v1.ListReleasesResponse.releases:type_name -> assay.v1.Release
-	23, // 24: assay.v1.Release.models:type_name -> assay.v1.ModelRef
-	24, // 25: assay.v1.Release.time:type_name -> google.protobuf.Timestamp
-	6,  // 26: assay.v1.DraftService.SaveDraft:input_type -> assay.v1.SaveDraftRequest
-	8,  // 27: assay.v1.DraftService.ListDrafts:input_type -> assay.v1.ListDraftsRequest
-	10, // 28: assay.v1.DraftService.GetDraft:input_type -> assay.v1.GetDraftRequest
-	12, // 29: assay.v1.DraftService.CheckDraft:input_type -> assay.v1.CheckDraftRequest
-	15, // 30: assay.v1.DraftService.DiscardDraft:input_type -> assay.v1.DiscardDraftRequest
-	17, // 31: assay.v1.DraftService.ReleaseDraft:input_type -> assay.v1.ReleaseDraftRequest
-	19, // 32: assay.v1.DraftService.ListReleases:input_type -> assay.v1.ListReleasesRequest
-	22, // 33: assay.v1.DraftService.RestoreRelease:input_type -> assay.v1.RestoreReleaseRequest
-	7,  // 34: assay.v1.DraftService.SaveDraft:output_type -> assay.v1.SaveDraftResponse
-	9,  // 35: assay.v1.DraftService.ListDrafts:output_type -> assay.v1.ListDraftsResponse
-	11, // 36: assay.v1.DraftService.GetDraft:output_type -> assay.v1.GetDraftResponse
-	13, // 37: assay.v1.DraftService.CheckDraft:output_type -> assay.v1.CheckDraftResponse
-	16, // 38: assay.v1.DraftService.DiscardDraft:output_type -> assay.v1.DiscardDraftResponse
-	18, // 39: assay.v1.DraftService.ReleaseDraft:output_type -> assay.v1.ReleaseDraftResponse
-	20, // 40: assay.v1.DraftService.ListReleases:output_type -> assay.v1.ListReleasesResponse
-	18, // 41: assay.v1.DraftService.RestoreRelease:output_type -> assay.v1.ReleaseDraftResponse
-	34, // [34:42] is the sub-list for method output_type
-	26, // [26:34] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	28, // 17: assay.v1.CheckDraftResponse.notes:type_name -> assay.v1.Problem
+	1,  // 18: assay.v1.Objection.cause:type_name -> assay.v1.ObjectionCause
+	28, // 19: assay.v1.Objection.problem:type_name -> assay.v1.Problem
+	2,  // 20: assay.v1.DiscardDraftResponse.draft:type_name -> assay.v1.Draft
+	29, // 21: assay.v1.ReleaseDraftResponse.recipes:type_name -> assay.v1.Revision
+	23, // 22: assay.v1.ReleaseDraftResponse.models:type_name -> assay.v1.ModelRef
+	28, // 23: assay.v1.ReleaseDraftResponse.nodes_behind:type_name -> assay.v1.Problem
+	28, // 24: assay.v1.ReleaseDraftResponse.notes:type_name -> assay.v1.Problem
+	21, // 25: assay.v1.ListReleasesResponse.releases:type_name -> assay.v1.Release
+	23, // 26: assay.v1.Release.models:type_name -> assay.v1.ModelRef
+	24, // 27: assay.v1.Release.time:type_name -> google.protobuf.Timestamp
+	6,  // 28: assay.v1.DraftService.SaveDraft:input_type -> assay.v1.SaveDraftRequest
+	8,  // 29: assay.v1.DraftService.ListDrafts:input_type -> assay.v1.ListDraftsRequest
+	10, // 30: assay.v1.DraftService.GetDraft:input_type -> assay.v1.GetDraftRequest
+	12, // 31: assay.v1.DraftService.CheckDraft:input_type -> assay.v1.CheckDraftRequest
+	15, // 32: assay.v1.DraftService.DiscardDraft:input_type -> assay.v1.DiscardDraftRequest
+	17, // 33: assay.v1.DraftService.ReleaseDraft:input_type -> assay.v1.ReleaseDraftRequest
+	19, // 34: assay.v1.DraftService.ListReleases:input_type -> assay.v1.ListReleasesRequest
+	22, // 35: assay.v1.DraftService.RestoreRelease:input_type -> assay.v1.RestoreReleaseRequest
+	7,  // 36: assay.v1.DraftService.SaveDraft:output_type -> assay.v1.SaveDraftResponse
+	9,  // 37: assay.v1.DraftService.ListDrafts:output_type -> assay.v1.ListDraftsResponse
+	11, // 38: assay.v1.DraftService.GetDraft:output_type -> assay.v1.GetDraftResponse
+	13, // 39: assay.v1.DraftService.CheckDraft:output_type -> assay.v1.CheckDraftResponse
+	16, // 40: assay.v1.DraftService.DiscardDraft:output_type -> assay.v1.DiscardDraftResponse
+	18, // 41: assay.v1.DraftService.ReleaseDraft:output_type -> assay.v1.ReleaseDraftResponse
+	20, // 42: assay.v1.DraftService.ListReleases:output_type -> assay.v1.ListReleasesResponse
+	18, // 43: assay.v1.DraftService.RestoreRelease:output_type -> assay.v1.ReleaseDraftResponse
+	36, // [36:44] is the sub-list for method output_type
+	28, // [28:36] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_drafts_proto_init() }

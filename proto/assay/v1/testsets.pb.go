@@ -1528,7 +1528,9 @@ func (x *UpdateTestItemsRequest) GetReason() string {
 type UpdateTestItemsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of images that have changed.
-	Updated       int32 `protobuf:"varint,1,opt,name=updated,proto3" json:"updated,omitempty"`
+	Updated int32 `protobuf:"varint,1,opt,name=updated,proto3" json:"updated,omitempty"`
+	// The serials or ids of the unlabelled images that did not get the label GOOD, because their parts were judged bad.
+	LeftOut       []string `protobuf:"bytes,2,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1568,6 +1570,13 @@ func (x *UpdateTestItemsResponse) GetUpdated() int32 {
 		return x.Updated
 	}
 	return 0
+}
+
+func (x *UpdateTestItemsResponse) GetLeftOut() []string {
+	if x != nil {
+		return x.LeftOut
+	}
+	return nil
 }
 
 var File_assay_v1_testsets_proto protoreflect.FileDescriptor
@@ -1678,9 +1687,10 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\tset_boxes\x18\x05 \x01(\bR\bsetBoxes\x12#\n" +
 	"\x05boxes\x18\x06 \x03(\v2\r.assay.v1.BoxR\x05boxes\x12\x0e\n" +
 	"\x02by\x18\a \x01(\tR\x02by\x12\x16\n" +
-	"\x06reason\x18\b \x01(\tR\x06reason\"3\n" +
+	"\x06reason\x18\b \x01(\tR\x06reason\"N\n" +
 	"\x17UpdateTestItemsResponse\x12\x18\n" +
-	"\aupdated\x18\x01 \x01(\x05R\aupdated*\x98\x01\n" +
+	"\aupdated\x18\x01 \x01(\x05R\aupdated\x12\x19\n" +
+	"\bleft_out\x18\x02 \x03(\tR\aleftOut*\x98\x01\n" +
 	"\bTestKind\x12\x19\n" +
 	"\x15TEST_KIND_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10TEST_KIND_ESCAPE\x10\x01\x12\x14\n" +

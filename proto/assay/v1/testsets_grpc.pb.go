@@ -44,14 +44,17 @@ type TestSetServiceClient interface {
 	AddTestResults(ctx context.Context, in *AddTestResultsRequest, opts ...grpc.CallOption) (*AddTestResultsResponse, error)
 	// Uploads up to 1000 labelled images to a test set. Their total size is limited to 1 GiB. The call is safe to repeat.
 	AddTestFiles(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[AddTestFilesRequest, AddTestFilesResponse], error)
-	// Removes images from a test set atomically. A reason is required if any of them shows a defect.
+	// Removes images from a test set atomically. A reason is required if any of them shows a defect, or counts for a
+	// release rule.
 	RemoveTestItems(ctx context.Context, in *RemoveTestItemsRequest, opts ...grpc.CallOption) (*RemoveTestItemsResponse, error)
-	// Removes all images from a test set. A reason is required if any of them shows a defect.
+	// Removes all images from a test set. A reason is required if any of them shows a defect, or counts for a
+	// release rule.
 	RemoveTestSet(ctx context.Context, in *RemoveTestSetRequest, opts ...grpc.CallOption) (*RemoveTestSetResponse, error)
 	// Changes the label, the boxes or the use of images atomically. It changes no result and no verdict. Calling a bad
 	// image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad,
-	// and an admin if the recipe has a release rule. Returns FAILED_PRECONDITION for the label GOOD if an operator has
-	// found a defect in the image's result.
+	// and an admin if the recipe has a release rule. Under such a rule, every change that takes an image out of one of
+	// its counts needs a reason. The label GOOD is refused with FAILED_PRECONDITION if an operator has judged the part
+	// bad, alone or in bulk. If that image has no label and others can be confirmed, it is only left out.
 	UpdateTestItems(ctx context.Context, in *UpdateTestItemsRequest, opts ...grpc.CallOption) (*UpdateTestItemsResponse, error)
 }
 
@@ -152,14 +155,17 @@ type TestSetServiceServer interface {
 	AddTestResults(context.Context, *AddTestResultsRequest) (*AddTestResultsResponse, error)
 	// Uploads up to 1000 labelled images to a test set. Their total size is limited to 1 GiB. The call is safe to repeat.
 	AddTestFiles(grpc.ClientStreamingServer[AddTestFilesRequest, AddTestFilesResponse]) error
-	// Removes images from a test set atomically. A reason is required if any of them shows a defect.
+	// Removes images from a test set atomically. A reason is required if any of them shows a defect, or counts for a
+	// release rule.
 	RemoveTestItems(context.Context, *RemoveTestItemsRequest) (*RemoveTestItemsResponse, error)
-	// Removes all images from a test set. A reason is required if any of them shows a defect.
+	// Removes all images from a test set. A reason is required if any of them shows a defect, or counts for a
+	// release rule.
 	RemoveTestSet(context.Context, *RemoveTestSetRequest) (*RemoveTestSetResponse, error)
 	// Changes the label, the boxes or the use of images atomically. It changes no result and no verdict. Calling a bad
 	// image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad,
-	// and an admin if the recipe has a release rule. Returns FAILED_PRECONDITION for the label GOOD if an operator has
-	// found a defect in the image's result.
+	// and an admin if the recipe has a release rule. Under such a rule, every change that takes an image out of one of
+	// its counts needs a reason. The label GOOD is refused with FAILED_PRECONDITION if an operator has judged the part
+	// bad, alone or in bulk. If that image has no label and others can be confirmed, it is only left out.
 	UpdateTestItems(context.Context, *UpdateTestItemsRequest) (*UpdateTestItemsResponse, error)
 	mustEmbedUnimplementedTestSetServiceServer()
 }

@@ -297,9 +297,15 @@ func (s handlers) ReleaseDraft(
 	if err != nil {
 		return nil, err
 	}
-	return s.release(ctx, func(ctx context.Context) ([]inspection.ConfigRevision, error) {
+	var notes []inspection.Problem
+	a.OnNotes = func(recorded []inspection.Problem) { notes = recorded }
+	resp, err := s.release(ctx, func(ctx context.Context) ([]inspection.ConfigRevision, error) {
 		return s.drafts.Release(ctx, d, a)
 	})
+	if err == nil {
+		resp.Notes = proto.MapSlice(notes, proto.FromProblem)
+	}
+	return resp, err
 }
 
 // release calls commit, and describes the revisions that it has made active.
@@ -386,6 +392,7 @@ func fromGateResult(a draft.GateResult) *assayv1.CheckDraftResponse {
 		Reports:           a.Reports,
 		Unchecked:         inspection.ProblemTexts(a.Unchecked),
 		UncheckedProblems: proto.MapSlice(a.Unchecked, proto.FromProblem),
+		Notes:             proto.MapSlice(a.Notes, proto.FromProblem),
 		Remedy:            a.Remedy,
 	}
 	for _, o := range a.Objections {

@@ -26,8 +26,8 @@ import (
 // is started with this argument.
 const Argument = "learn-worker"
 
-// Source loads the image with the given key. If it returns inspection.ErrNotFound, the image is skipped. Any other
-// error ends the task.
+// Source loads the image with the given key. If it returns inspection.ErrNotFound or ErrImage, the image is skipped.
+// Any other error ends the task.
 type Source func(ctx context.Context, key string) (inspection.Image, error)
 
 // Runner runs each task in a process of its own. A task ends when its context does.
@@ -58,6 +58,7 @@ type reply struct {
 // imageMessage carries the image that the child process has requested in reply.Want.
 type imageMessage struct {
 	Missing               bool
+	Unreadable            string // Unreadable says why an uploaded file is no image. It is empty otherwise.
 	Format                inspection.ImageFormat
 	PixelFormat           inspection.PixelFormat
 	Width, Height, Stride int
@@ -145,10 +146,23 @@ func exchange(
 			continue
 		}
 		im, err := images(ctx, r.Want)
-		if err != nil && !errors.Is(err, inspection.ErrNotFound) {
+		switch {
+		case errors.Is(err, inspection.ErrNotFound):
+			next = imageMessage{Missing: true}
+		case errors.Is(err, inspection.ErrImage):
+			next = imageMessage{Unreadable: err.Error()}
+		case err != nil:
 			return reply{}, err
+		default:
+			next = imageMessage{
+				Format:      im.Format,
+				PixelFormat: im.PixelFormat,
+				Width:       im.Width,
+				Height:      im.Height,
+				Stride:      im.Stride,
+				Data:        im.Data.Bytes(),
+			}
 		}
-		next = imageMessage{err != nil, im.Format, im.PixelFormat, im.Width, im.Height, im.Stride, im.Data.Bytes()}
 	}
 }
 
@@ -178,6 +192,9 @@ func Serve(ctx context.Context, from io.Reader, to io.Writer) error {
 		if err := errors.Join(enc.Encode(reply{Want: key}), dec.Decode(&d)); err != nil {
 			cancel()
 			return inspection.Image{}, err
+		}
+		if d.Unreadable != "" {
+			return inspection.Image{}, childError{d.Unreadable, inspection.ErrImage}
 		}
 		if d.Missing {
 			return inspection.Image{}, fmt.Errorf("%w: the image is not stored", inspection.ErrNotFound)

@@ -78,6 +78,7 @@ document:
         properties:
           code: { type: integer, format: int32, description: "The gRPC status code, such as 5 for NOT_FOUND." }
           message: { type: string, description: "The reason and the remedy, in English." }
+          needsReason: { type: boolean, description: "True if a change of a test set was refused because it has no reason." }
           held:
             type: object
             description: Present if the gate has refused a change, and has kept it as a draft.
@@ -309,7 +310,7 @@ operations:
       "200": &jpeg { content: { image/jpeg: *binary } }
       "410": *discarded
       "422": *undecodable
-  getImagePng:
+  getImagePng: &png
     responses:
       "200": { content: { image/png: *binary } }
       "410": *discarded
@@ -317,6 +318,7 @@ operations:
   getImageTile: *resultCrop
   getReplayImageView: *resultCrop
   getTestImage: *image
+  getTestImagePng: *png
   getTestImageView: *resultCrop
   getStudyImageView: *resultCrop
   getTestImageTile: *resultCrop
@@ -469,6 +471,14 @@ operations:
       content:
         application/json: null
         multipart/form-data: { schema: { $ref: "#/components/schemas/CheckRecipeForm" } }
+  convertImage:
+    requestBody:
+      content:
+        application/json: null
+        multipart/form-data: { schema: { $ref: "#/components/schemas/ConvertImageForm" } }
+    responses:
+      "200": { content: { image/png: *binary, image/jpeg: *binary } }
+      "422": *undecodable
   tryImage:
     requestBody:
       content:

@@ -37,6 +37,20 @@ function Explanation({ objection, details, withoutLink }: ExplanationProps) {
   )
 }
 
+/** What the person who releases a draft should know, although it blocks nothing. */
+export function ReleaseNotes({ notes }: Pick<CheckDraftResponse, 'notes'>) {
+  if (notes.length === 0) return null
+  return (
+    <Note tone="warning">
+      {notes.map((problem, i) => (
+        <p key={i}>
+          <ProblemText problem={problem} withoutLink />
+        </p>
+      ))}
+    </Note>
+  )
+}
+
 function Rule({ effect: { recipe, rule } }: { effect: DraftEffect }) {
   const text = useTexts(texts).release
   if (!rule) return null
@@ -96,6 +110,7 @@ function ReleaseDialog(
       onClose={() => props.onClose(false)}
     >
       <p>{text.effect}</p>
+      <ReleaseNotes notes={props.check.notes} />
       {override && (
         <>
           <Note tone="bad">
@@ -197,6 +212,7 @@ export function Release(props: Props) {
       {refused && objections.length > 0 && <p role="status">{text.drafts.refused}</p>}
       <ErrorText error={error} />
       {check && <Answer {...props} check={check} />}
+      {check && <ReleaseNotes notes={check.notes} />}
       {check && user.canChange && (
         <div className="button-row">
           <Button primary={needsReplay} onClick={props.onReplay}>
