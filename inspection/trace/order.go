@@ -211,6 +211,23 @@ func (o *RunOrder) NumberedBefore(other *RunOrder) bool {
 	})
 }
 
+// CaptureJitter is how much the estimated capture times of two frames may contradict their sequence numbers. The
+// estimates vary with each frame's time in transit, whereas the frames of a burst are only milliseconds apart.
+const CaptureJitter = time.Second
+
+// BeganBefore reports whether o is an earlier run of the part than `other`. Within a camera session, the sequence
+// numbers decide, unless o has an old image that was sent late.
+func (o *RunOrder) BeganBefore(other *RunOrder) bool {
+	switch {
+	case o.NumberedBefore(other):
+		return true
+	case other.NumberedBefore(o):
+		earliest, _ := other.StartTimes()
+		return min(earliest, other.Start).Sub(o.Start) > CaptureJitter
+	}
+	return o.Start < other.Start
+}
+
 // mayReplace reports whether this run may supersede the earlier image `old`. This is in doubt only if two cameras claim
 // the same station and view, because they may be looking at different parts. Both images must then come from the same
 // camera. Cameras with the same name and host are told apart by their sessions.
@@ -241,6 +258,10 @@ func (run *Run) Outranks(other *Run) bool {
 	}
 	mine, _ := run.Order.StartTimes()
 	theirs, _ := other.Order.StartTimes()
+	isNumberedLater := other.Order.NumberedBefore(&run.Order)
+	if mine.Sub(theirs).Abs() <= CaptureJitter && isNumberedLater != run.Order.NumberedBefore(&other.Order) {
+		return isNumberedLater
+	}
 	return cmp.Or(cmp.Compare(mine, theirs), cmp.Compare(run.Ordinal, other.Ordinal)) > 0
 }
 

@@ -77,3 +77,66 @@ func TestOldGoodImageIsNotTheNewestResultAfterARestart(t *testing.T) {
 		t.Errorf("got part %q, %v; want B", got.Frame.Serial, err)
 	}
 }
+
+// burst returns two frames of one camera. The first has spent longer in transit, so it seems to be newer by `lag`.
+func burst(serial string, lag time.Duration, verdicts ...inspection.Verdict) []inspection.Entry {
+	first := storetest.RunEntry(1, serial, "first", verdicts[0])
+	second := storetest.RunEntry(2, serial, "second", verdicts[1])
+	second.Frame.Capture.Received = first.Frame.Capture.Received
+	second.Frame.Capture.Age = lag
+	return []inspection.Entry{first, second}
+}
+
+func TestNewestResultOfABurstGoesBySequenceNumber(t *testing.T) {
+	stamp := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	for _, c := range []struct {
+		name       string
+		second     inspection.Verdict
+		lag        time.Duration
+		capturedAt time.Time
+		want       uint64
+	}{
+		{"a bad part", inspection.Fail, time.Millisecond, stamp.Add(time.Millisecond), 2},
+		{"a bad part after a stall", inspection.Fail, 5 * time.Second, time.Time{}, 2},
+		{"a good part", inspection.Pass, time.Millisecond, time.Time{}, 2},
+		{"a good file with the same time after a stall", inspection.Pass, 5 * time.Second, stamp, 2},
+		{"a good image that is old by its age", inspection.Pass, 5 * time.Second, time.Time{}, 1},
+		{"a good image that is older by both clocks", inspection.Pass, time.Millisecond, stamp.Add(-time.Second), 1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := storetest.Open(t, t.TempDir())
+			entries := burst("", c.lag, inspection.Pass, c.second)
+			entries[0].Frame.CapturedAt = stamp
+			entries[1].Frame.CapturedAt = c.capturedAt
+			noError(t, s.Commit(t.Context(), entries))
+			if got, err := s.NewestResult(t.Context(), "L1", "S1", nil); err != nil || got.Frame.Key.Seq != c.want {
+				t.Errorf("got frame %d, %v; want frame %d", got.Frame.Key.Seq, err, c.want)
+			}
+		})
+	}
+}
+
+func TestJitterDoesNotReorderTheRunsOfAPart(t *testing.T) {
+	for _, c := range []struct {
+		name          string
+		first, second inspection.Verdict
+		deciding      int
+	}{
+		{"good, then bad", inspection.Pass, inspection.Fail, 2},
+		{"bad, then good", inspection.Fail, inspection.Pass, 1},
+		{"good twice", inspection.Pass, inspection.Pass, 2},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := storetest.Open(t, t.TempDir())
+			entries := burst("A", time.Millisecond, c.first, c.second)
+			noError(t, s.Commit(t.Context(), entries))
+			for i, e := range entries {
+				run, err := s.GetRun(t.Context(), e.Key.ID())
+				if err != nil || run.Ordinal != i+1 || run.Replaced == (c.deciding == i+1) {
+					t.Errorf("frame %d: got run %d, replaced: %t, %v", i+1, run.Ordinal, run.Replaced, err)
+				}
+			}
+			storetest.WantPassage(t, s, c.first == c.second, "A")
+		})
+	}
+}

@@ -317,7 +317,7 @@ func numberRun(run *runRow, others []*runRow) {
 		return cmp.Compare(a.Ordinal, b.Ordinal)
 	}).Ordinal
 	for _, r := range others {
-		if r.Order.Start > run.Order.Start || run.Order.NumberedBefore(&r.Order) {
+		if run.Order.BeganBefore(&r.Order) {
 			run.Ordinal = min(run.Ordinal, r.Ordinal)
 		}
 	}
