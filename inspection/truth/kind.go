@@ -57,6 +57,20 @@ func SaysDefective(d inspection.Disposition) bool {
 	return d.Kind == inspection.RealDefect || d.Kind == inspection.Escape || d.Kind == inspection.JudgedBad
 }
 
+// MayTeachAsGood reports whether a recorded part may be taught as good, given one or more of its frames. It may not if
+// an operator has reported a defect and has not withdrawn that report, or if a bulk decision still rejects a frame. A
+// bulk decision labels no image as bad, but a model that learned a scrapped part could pass that part's defect.
+func MayTeachAsGood(frames ...inspection.Result) bool {
+	for _, r := range frames {
+		for _, d := range inspection.ActiveDispositions(r.Dispositions) {
+			if SaysDefective(d) && (d.Bulk == "" || r.Effective.Verdict != inspection.Pass) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 // Boxes returns the positions of the defects that operators drew or individually confirmed, in pixels of the frame.
 func (f Frame) Boxes() (boxes []inspection.Box) {
 	for _, d := range f.Defects {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
 )
 
 // DecidedResults returns a recipe's operator-reviewed results that now have verdict v, newest first and without heatmap
@@ -38,10 +39,11 @@ func (s *Store) DecidedResults(
 	return resultsOf(rows), nil
 }
 
-// trackDecision queues r for the hook Config.OnDecisions, which updates test sets from dispositions. Results that have
-// only bulk dispositions are skipped, because the hook ignores those.
+// trackDecision queues r for the hook Config.OnDecisions, which updates test sets from dispositions. Results that were
+// only accepted in bulk are skipped, because such a decision changes no label.
 func (t *Tx) trackDecision(r *resultRow) {
-	if slices.ContainsFunc(r.Dispositions, func(d inspection.Disposition) bool { return d.Bulk == "" }) {
+	matters := func(d inspection.Disposition) bool { return d.Bulk == "" || truth.SaysDefective(d) }
+	if slices.ContainsFunc(r.Dispositions, matters) {
 		t.decided = append(t.decided, r.ID)
 	}
 }
@@ -58,11 +60,11 @@ func (t *Tx) reportDecisions() error {
 
 // FramesOfPart returns all frames of the part to which the given result belongs. It returns nil if the part has only
 // one frame.
-func (t *Tx) FramesOfPart(id inspection.ResultID) ([]inspection.Result, error) {
-	run, err := runOfResult(id).First(t.ctx, t)
+func FramesOfPart(ctx context.Context, q Querier, id inspection.ResultID) ([]inspection.Result, error) {
+	run, err := runOfResult(id).First(ctx, q)
 	if err != nil || run == nil || run.Frames() < 2 {
 		return nil, err
 	}
-	from, args := run.framesClause(t.Dialect())
-	return ReadResults(t.ctx, t, from, args...)
+	from, args := run.framesClause(q.Dialect())
+	return ReadResults(ctx, q, from, args...)
 }

@@ -148,6 +148,9 @@ func label(ctx context.Context, a *cli.App, c assayv1.TestSetServiceClient, req 
 	if a.JSON {
 		return a.PrintProto(resp)
 	}
+	for _, name := range resp.GetLeftOut() {
+		fmt.Fprintf(a.Out, "%s stays without a label, because an operator has judged the part bad.\n", cli.OneLine(name))
+	}
 	_, err = fmt.Fprintf(a.Out, "Changed images: %d.\n", resp.GetUpdated())
 	return err
 }

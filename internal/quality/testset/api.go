@@ -170,13 +170,13 @@ func (s handlers) UpdateTestItems(
 	if err != nil {
 		return nil, err
 	}
-	n, err := s.sets.Update(ctx, c, r.GetItems(), Update{
+	done, err := s.sets.Update(ctx, c, r.GetItems(), Update{
 		Truth:    inspection.Truth(proto.EnumName(r.GetTruth())),
 		Use:      inspection.ImageUse(proto.EnumName(r.GetUse())),
 		SetBoxes: r.GetSetBoxes(),
 		Boxes:    proto.MapSlice(r.GetBoxes(), proto.ToBox),
 	})
-	return &assayv1.UpdateTestItemsResponse{Updated: int32(n)}, err
+	return &assayv1.UpdateTestItemsResponse{Updated: int32(done.Changed), LeftOut: done.LeftOut}, err
 }
 
 func (s handlers) RemoveTestSet(

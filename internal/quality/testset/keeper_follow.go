@@ -2,6 +2,7 @@ package testset
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -25,6 +26,9 @@ func (k *Keeper) Follow(t *store.Tx, results []inspection.ResultID) error {
 	ids := slices.Sorted(maps.Keys(decided))
 	rows, err := selectTestItems(t.Dialect().InStrings("id", "$1"), store.JSONList(ids)).All(t.Context(), t)
 	if err != nil {
+		return err
+	}
+	if err := k.unconfirmScrapped(t, rows); err != nil {
 		return err
 	}
 	inOwnSet := map[inspection.ResultID]bool{}
@@ -164,7 +168,7 @@ func (k *Keeper) limitOwnSet(t *store.Tx, set string) error {
 // readTruth converts the given results to labelled test items. It may return extra items: if an operator judged a whole
 // part bad, all frames covered by that disposition have to be labelled together.
 func readTruth(t *store.Tx, ids []inspection.ResultID) (map[inspection.ResultID]inspection.TestItem, error) {
-	rows, err := readResults(t, ids)
+	rows, err := readResults(t.Context(), t, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -187,10 +191,10 @@ func readTruth(t *store.Tx, ids []inspection.ResultID) (map[inspection.ResultID]
 }
 
 // readResults returns those of the results that the database has.
-func readResults[ID ~string](t *store.Tx, ids []ID) ([]inspection.Result, error) {
-	from := t.Dialect().StringTable("$1", "wanted") + t.Dialect().LookupJoin("results", "r", "r.id = wanted.value")
+func readResults[ID ~string](ctx context.Context, q store.Querier, ids []ID) ([]inspection.Result, error) {
+	from := q.Dialect().StringTable("$1", "wanted") + q.Dialect().LookupJoin("results", "r", "r.id = wanted.value")
 	distinct := slices.Compact(slices.Sorted(slices.Values(ids)))
-	return store.ReadResults(t.Context(), t, from, store.JSONList(distinct))
+	return store.ReadResults(ctx, q, from, store.JSONList(distinct))
 }
 
 // framesJudgedWith returns the frames that were judged bad together with r, by a single disposition about their part.
@@ -202,7 +206,7 @@ func framesJudgedWith(t *store.Tx, r inspection.Result) (frames []inspection.Res
 	if !slices.ContainsFunc(r.Dispositions, shared) {
 		return nil, nil
 	}
-	rows, err := t.FramesOfPart(r.ID)
+	rows, err := store.FramesOfPart(t.Context(), t, r.ID)
 	for _, o := range rows {
 		if slices.ContainsFunc(o.Dispositions, shared) {
 			frames = append(frames, o)

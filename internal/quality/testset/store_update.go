@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/truth"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/proto"
 )
@@ -80,27 +79,34 @@ func weakens(old, now inspection.TestItem) bool {
 		old.Kind != inspection.TestUndecided && old.Use != inspection.UseTeaching && now.Use == inspection.UseTeaching
 }
 
-// Update changes items atomically, writes an audit entry, and returns the number of items that have changed. A new use
-// also applies to the other images of the same parts. No result and no disposition changes.
+// Updated is the outcome of Service.Update.
+type Updated struct {
+	Changed int
+	// LeftOut names the unlabelled images that did not get the label good, because their parts were judged bad.
+	LeftOut []string
+}
+
+// Update changes items atomically, and writes an audit entry. A new use also applies to the other images of the same
+// parts. No result and no disposition changes.
 //
 // It returns the errors of SQLStore.RemoveTestItems if the change weakens the set, and ErrRefused if an image would be
-// labelled good although an operator has found a defect in it.
-func (s *Service) Update(ctx context.Context, c Change, ids []string, u Update) (n int, _ error) {
+// labelled good although an operator has judged its part bad.
+func (s *Service) Update(ctx context.Context, c Change, ids []string, u Update) (out Updated, _ error) {
 	if err := errors.Join(u.validate(len(ids)), validateUse(c.Set, u.Use)); err != nil {
-		return 0, err
+		return out, err
 	}
 	// The parts are found outside the transaction, because reading a large set would hold up the commits of frames.
 	_, items, err := s.Items(ctx, c.Set)
+	if err == nil && u.Truth == inspection.TruthGood {
+		ids, out.LeftOut, err = s.confirmable(ctx, items, ids)
+	}
 	if err != nil {
-		return 0, err
+		return out, err
 	}
 	moved := movedItems(items, ids, u.Use)
 	affected := slices.AppendSeq(slices.Clone(ids), maps.Keys(moved))
 	err = s.store.DB().Transact(ctx, func(t *store.Tx) error {
 		rows, err := ownItems(t, c.Set, affected, ids)
-		if err == nil && u.Truth == inspection.TruthGood {
-			err = refuseFoundDefects(t, ids)
-		}
 		if err != nil {
 			return err
 		}
@@ -121,10 +127,10 @@ func (s *Service) Update(ctx context.Context, c Change, ids []string, u Update) 
 				after = append(after, now)
 			}
 		}
-		n = len(after)
+		out.Changed = len(after)
 		return s.store.writeUpdates(t, c, before, after)
 	})
-	return n, err
+	return out, err
 }
 
 // movedItems returns the present use, by ID, of all items that get the new use if the named items do. Confirming a
@@ -161,23 +167,6 @@ func ownItems(t *store.Tx, set string, ids, required []string) ([]testItemRow, e
 			required[at], set, inspection.ErrNotFound)
 	}
 	return rows, err
-}
-
-func refuseFoundDefects(t *store.Tx, ids []string) error {
-	results, err := readResults(t, ids)
-	for _, r := range results {
-		saysDefective := slices.ContainsFunc(inspection.IndividualDispositions(r.Dispositions), truth.SaysDefective)
-		if saysDefective && truth.Of(r).Truth != inspection.TruthGood {
-			return fmt.Errorf(
-				"%w: an operator found a defect in result %s (serial %q), so it cannot be labelled good: "+
-					"leave it out, or correct that decision on the review page",
-				inspection.ErrRefused,
-				r.ID,
-				r.Frame.Serial,
-			)
-		}
-	}
-	return err
 }
 
 // writeUpdates replaces each item before[i] with after[i], if the caller may do so.

@@ -150,7 +150,25 @@ func (s *Service) withCollection(ctx context.Context, r *inspection.Recipe, req 
 	if err != nil {
 		return nil, err
 	}
-	req.items, notes = chooseTeaching(items, r, req.Name)
+	items = slices.DeleteFunc(items, func(it inspection.TestItem) bool { return it.Use != inspection.UseTeaching })
+	// An operator may have judged a part bad after an engineer had confirmed its image.
+	judgedBad, err := s.deps.TestSets.ShowBadParts(ctx, items)
+	if err != nil {
+		return nil, err
+	}
+	var allowed []inspection.TestItem
+	var overruled []string
+	for _, it := range items {
+		if judgedBad[it.ID] && it.Kind.Truth() == inspection.TruthGood {
+			overruled = append(overruled, cmp.Or(it.File, it.Serial, it.ID))
+		} else {
+			allowed = append(allowed, it)
+		}
+	}
+	req.items, notes = chooseTeaching(allowed, r, req.Name)
+	if len(overruled) > 0 {
+		notes = append(notes, notTaught("an operator has judged the part bad", overruled))
+	}
 	// False calls do not count, because the threshold must not depend on them alone.
 	ordinary := testset.NewSet(r.Name, req.items).Counts[inspection.TestGood] + len(req.Files) + len(req.Results)
 	if ordinary < minNewImages {

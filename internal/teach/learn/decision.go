@@ -18,7 +18,8 @@ const (
 	undecided label = iota
 	good
 	defective
-	// disputed means that an operator reported a defect on the part, but the defect may not be visible in this image.
+	// disputed means that an operator reported a defect on the part or scrapped it, but the defect may not be visible
+	// in this image.
 	disputed
 )
 
@@ -38,9 +39,6 @@ type frame struct {
 	reserved bool
 	// falseCall is true for a good image that is in the collection because a model had flagged it.
 	falseCall bool
-	// rejected is true if the frame was marked as bad in a bulk disposition. Bulk dispositions are not used as training
-	// labels.
-	rejected  bool
 	operators []string
 	// part contains keys that identify the physical part. Frames that share a key show the same part.
 	part  []string
@@ -79,11 +77,9 @@ func newFrame(r inspection.Result, noRead []string, part ...inspection.Result) f
 			f.dispositions = append(f.dispositions, d.ID)
 		}
 	}
-	bad := false
 	individual := inspection.IndividualDispositions(r.Dispositions)
 	for _, d := range individual {
 		f.operators = append(f.operators, d.Operator)
-		bad = bad || truth.SaysDefective(d)
 	}
 	f.operators = distinct(f.operators)
 	f.usable = r.Image.State == inspection.ImageKept || r.Image.State == inspection.ImagePending
@@ -93,7 +89,7 @@ func newFrame(r inspection.Result, noRead []string, part ...inspection.Result) f
 		f.label = defective
 		f.boxes = t.Boxes()
 		f.class = namedClass(individual)
-	case bad:
+	case !truth.MayTeachAsGood(r):
 		f.label = disputed
 	case t.Truth == inspection.TruthGood:
 		f.label = good
@@ -104,7 +100,6 @@ func newFrame(r inspection.Result, noRead []string, part ...inspection.Result) f
 		// A bulk disposition changed this frame's verdict. It is possible that nobody looked at the image, so do not
 		// train on it.
 		f.usable = false
-		f.rejected = r.Effective.Verdict == inspection.Fail
 	}
 	return f
 }

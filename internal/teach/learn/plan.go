@@ -109,7 +109,7 @@ func (p *plan) partOfImage(im models.TrainingImage) string {
 // mayBeDefective reports whether an operator has reported a defect in this frame, or in the same region of another
 // frame of the part.
 func (p *plan) mayBeDefective(f frame) bool {
-	return f.label == defective || f.label == disputed || f.rejected ||
+	return f.label == defective || f.label == disputed ||
 		slices.ContainsFunc(f.part, func(key string) bool { return p.suspect[place{p.parts.find(key), f.Region}] })
 }
 

@@ -114,6 +114,10 @@ func (s *Service) recordedSample(ctx context.Context, id inspection.ResultID, l 
 	if err != nil {
 		return frame{}, err
 	}
+	judgedBad, err := s.deps.TestSets.JudgedBad(ctx, id)
+	if err != nil {
+		return frame{}, err
+	}
 	decided := newFrame(r, s.noRead())
 	f := frame{Frame: decided.Frame, part: decided.part, boxes: l.Boxes}
 	switch {
@@ -130,7 +134,7 @@ func (s *Service) recordedSample(ctx context.Context, id inspection.ResultID, l 
 		if len(f.boxes) == 0 {
 			f.boxes = decided.boxes
 		}
-	case decided.label == defective || decided.label == disputed || decided.rejected:
+	case judgedBad[id]:
 		return f, refusal("an operator found a defect in result %s (serial %q): leave it out, or give it as a bad part",
 			id, r.Frame.Serial)
 	}

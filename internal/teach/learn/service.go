@@ -42,6 +42,8 @@ type Replays interface {
 // TestSets stores labelled test images where all nodes can read them. testset.Service implements it.
 type TestSets interface {
 	Items(ctx context.Context, name string, replaces ...string) (testset.Set, []inspection.TestItem, error)
+	JudgedBad(ctx context.Context, ids ...inspection.ResultID) (map[inspection.ResultID]bool, error)
+	ShowBadParts(ctx context.Context, items []inspection.TestItem) (map[string]bool, error)
 	CheckRoom(size int64) error
 	Image(ctx context.Context, info inspection.ImageInfo) (inspection.Image, error)
 	Keep(ctx context.Context, im inspection.Image) (inspection.ImageInfo, error)

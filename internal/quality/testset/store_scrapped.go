@@ -1,0 +1,149 @@
+package testset
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// JudgedBad asks truth.MayTeachAsGood about the part of each result, with all frames of the result's run. The returned
+// map is true for the results that must not be taught as good. Results that the database no longer has are ignored.
+func (s *Service) JudgedBad(ctx context.Context, ids ...inspection.ResultID) (map[inspection.ResultID]bool, error) {
+	bad := map[inspection.ResultID]bool{}
+	for some := range slices.Chunk(ids, resultsPerTransaction) {
+		err := s.store.DB().Queries.Snapshot(ctx, func(q store.Querier) error {
+			results, err := readResults(ctx, q, some)
+			for _, r := range results {
+				if _, known := bad[r.ID]; known {
+					continue
+				}
+				frames, err := store.FramesOfPart(ctx, q, r.ID)
+				if err != nil {
+					return err
+				}
+				frames = append(frames, r)
+				isBad := !truth.MayTeachAsGood(frames...)
+				for _, f := range frames {
+					bad[f.ID] = isBad
+				}
+			}
+			return err
+		})
+		if err != nil {
+			return nil, fmt.Errorf("store: read the decisions about parts: %w", err)
+		}
+	}
+	return bad, nil
+}
+
+// ShowBadParts is like JudgedBad, but returns the IDs of those `items` that show a part that was judged bad. These
+// include copies of a result's image, for example a file that was downloaded and then added.
+func (s *Service) ShowBadParts(ctx context.Context, items []inspection.TestItem) (map[string]bool, error) {
+	var results []inspection.ResultID
+	for _, it := range items {
+		if it.Result != "" {
+			results = append(results, it.Result)
+		}
+	}
+	judgedBad, err := s.JudgedBad(ctx, results...)
+	images := map[string]bool{}
+	for _, it := range items {
+		if judgedBad[it.Result] && it.Image.XXH128 != "" {
+			images[it.Image.XXH128] = true
+		}
+	}
+	bad := map[string]bool{}
+	for _, it := range items {
+		bad[it.ID] = judgedBad[it.Result] || images[it.Image.XXH128]
+	}
+	return bad, err
+}
+
+// confirmable returns those of the ids whose items may get the label good, and the names of the others. Only items
+// without a label are left out, so that one scrapped part does not keep a whole batch from being confirmed. It returns
+// ErrRefused if the request would overrule the label bad, or if no item remains.
+func (s *Service) confirmable(
+	ctx context.Context,
+	items []inspection.TestItem,
+	ids []string,
+) (allowed, leftOut []string, _ error) {
+	var changing []inspection.TestItem
+	parts := map[string]bool{}
+	for _, it := range items {
+		if it.Kind.Truth() != inspection.TruthGood && slices.Contains(ids, it.ID) {
+			changing = append(changing, it)
+			parts[it.Part] = true
+		}
+	}
+	related := slices.DeleteFunc(slices.Clone(items), func(it inspection.TestItem) bool { return !parts[it.Part] })
+	bad, err := s.ShowBadParts(ctx, related)
+	if err != nil {
+		return nil, nil, err
+	}
+	allowed = slices.Clone(ids)
+	for _, it := range changing {
+		if !bad[it.ID] {
+			continue
+		}
+		allowed = slices.DeleteFunc(allowed, func(id string) bool { return id == it.ID })
+		leftOut = append(leftOut, cmp.Or(it.Serial, it.Name()))
+		if it.Kind != inspection.TestUndecided || len(allowed) == 0 {
+			return nil, nil, fmt.Errorf("%w: an operator found a defect in %s (serial %q) or scrapped that part, so "+
+				"it cannot be labelled good: leave it out, or withdraw that decision on the review page",
+				inspection.ErrRefused, it.Name(), it.Serial)
+		}
+	}
+	return allowed, leftOut, nil
+}
+
+// unconfirmScrapped takes the label good from those rows whose parts were scrapped in a bulk decision after an engineer
+// had confirmed them. A test image on which a release rule depends keeps its label, as it does after other decisions.
+func (k *Keeper) unconfirmScrapped(t *store.Tx, rows []testItemRow) error {
+	confirmed := map[inspection.ResultID][]testItemRow{}
+	for _, r := range rows {
+		mayChange := r.Use == inspection.UseTeaching || k.mayWeaken(t, r.set)
+		if r.Pinned && r.Kind.Truth() == inspection.TruthGood && mayChange {
+			confirmed[r.Result] = append(confirmed[r.Result], r)
+		}
+	}
+	if len(confirmed) == 0 {
+		return nil
+	}
+	results, err := readResults(t.Context(), t, slices.Collect(maps.Keys(confirmed)))
+	if err != nil {
+		return err
+	}
+	bySet := map[string][]string{}
+	for _, r := range results {
+		// Individual decisions are left to relabelTestItem.
+		if truth.MayTeachAsGood(r) || len(inspection.IndividualDispositions(r.Dispositions)) > 0 {
+			continue
+		}
+		for _, row := range confirmed[r.ID] {
+			bySet[row.set] = append(bySet[row.set], row.ID)
+		}
+	}
+	update := "UPDATE test_items SET kind = $1 WHERE test_set = $2 AND " + t.Dialect().InStrings("id", "$3")
+	for set, ids := range bySet {
+		if _, err := t.Exec(update, string(inspection.TestUndecided), set, store.JSONList(ids)); err != nil {
+			return err
+		}
+		err := t.Audit(inspection.AuditEntry{
+			Action:  "testset.relabel",
+			Subject: set,
+			Before:  strings.Join(ids, "\n"),
+			Detail:  fmt.Sprintf("%d images are no longer labelled good, because their parts were scrapped", len(ids)),
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
