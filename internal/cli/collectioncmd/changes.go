@@ -97,7 +97,8 @@ func labelCommand(a *cli.App) *cobra.Command {
 		Short: "Confirm collected images, or change labels, boxes and use",
 		Long: "Change images of a collection. No result and no verdict changes. Calling a bad image good, removing\n" +
 			"a box, and moving an image from testing to teaching need a reason if the image is bad, and the admin\n" +
-			"role if the recipe has a release rule.\n\n" + cli.ExitStatusHelp,
+			"role if the recipe has a release rule. Under such a rule, every change that takes an image out of one\n" +
+			"of its counts needs a reason, which the next release shows.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay collection label cups 208f21b5ff2d93c47320dc96cf64a647 --label bad --box 10,20,60,45\n" +
 			"  assay collection label cups --unlabelled --label good --use teaching",
 		Args: cli.Args(1, 1001, "a recipe, and at most 1000 items"),

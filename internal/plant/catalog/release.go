@@ -23,6 +23,7 @@ type Gate interface {
 		req draft.ReleaseRequest,
 	) (draft.GateResult, error)
 	DryRun(ctx context.Context, d draft.Draft, effects []draft.Effect) (draft.GateResult, error)
+	Committed(ctx context.Context, result draft.GateResult) error
 }
 
 // SetGate sets the check that every recipe or model change must pass. It is separate from New because that check
@@ -436,12 +437,25 @@ func (c *Catalog) commit(
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	added, err := c.plant.SubmitIf(ctx, func() error { return c.checkUnchanged(r.draft, effects) }, changes...)
-	if err == nil && r.OnNotes != nil {
-		r.OnNotes(result.Notes)
+	if err == nil {
+		c.deliverNotes(ctx, r, result)
 	}
 	return slices.DeleteFunc(added, func(rev inspection.ConfigRevision) bool {
 		return rev.Kind == inspection.RevisionModel
 	}), err
+}
+
+// deliverNotes tells the requester and the gate which notes a committed release has recorded.
+func (c *Catalog) deliverNotes(ctx context.Context, r *releaseAttempt, result draft.GateResult) {
+	if r.OnNotes != nil {
+		r.OnNotes(result.Notes)
+	}
+	if c.gate == nil {
+		return
+	}
+	if err := c.gate.Committed(ctx, result); err != nil {
+		c.log.Warn("the next release will repeat the notes of this release", "draft", r.draft.ID, "error", err)
+	}
 }
 
 // checkUnchanged detects edits that were made while draft d was being checked. It computes d's effects on the recipes

@@ -57,6 +57,8 @@ func (g *fakeGate) Check(
 	return draft.GateResult{Objections: []draft.Objection{{Problem: inspection.Problem{Text: "no"}}}}, ctx.Err()
 }
 
+func (g *fakeGate) Committed(context.Context, draft.GateResult) error { return nil }
+
 func (g *fakeGate) DryRun(context.Context, draft.Draft, []draft.Effect) (draft.GateResult, error) {
 	return draft.GateResult{}, nil
 }

@@ -62,12 +62,14 @@ func (c *Catalog) Predecessors(name string) []string {
 	return names[min(1, len(names)):]
 }
 
-// Protects implements testset.ReleaseRules.
-func (c *Catalog) Protects(name string) bool {
-	return slices.ContainsFunc(c.plant.AllActive(inspection.RevisionRecipe), func(rev inspection.ConfigRevision) bool {
-		names, rule := c.lineage(rev.Name)
-		return rule != nil && slices.Contains(names, name)
-	})
+// ProtectingRule implements testset.ReleaseRules.
+func (c *Catalog) ProtectingRule(name string) (strictest *inspection.ReleaseRule) {
+	for _, rev := range c.plant.AllActive(inspection.RevisionRecipe) {
+		if names, rule := c.lineage(rev.Name); slices.Contains(names, name) {
+			strictest = strictest.Stricter(rule)
+		}
+	}
+	return strictest
 }
 
 // inherit looks up a draft recipe's predecessors and the release rule that it inherits, and sets e.Rule, e.Replaces and

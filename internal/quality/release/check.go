@@ -38,6 +38,7 @@ type check struct {
 	pending   []string // pending lists the test sets that a dry run skipped because they have no up-to-date report.
 	stopping  []string // stopping names the edited recipes with which some camera could no longer pass any part.
 	lost      int
+	notes     []inspection.Problem
 
 	// The remaining fields apply to the recipe being checked.
 	//
@@ -85,6 +86,9 @@ func (c *check) about(p inspection.Problem) inspection.Problem {
 func (c *check) run(ctx context.Context, effects []draft.Effect) error {
 	for _, e := range effects {
 		err := c.effect(ctx, e)
+		if err == nil {
+			err = c.nameExclusions(ctx, e)
+		}
 		if err == nil {
 			err = c.stoppedCameras(ctx, e)
 		}

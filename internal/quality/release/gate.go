@@ -17,6 +17,8 @@ import (
 // TestSets reads test sets. See the implementation, testset.Service, for the errors.
 type TestSets interface {
 	Items(ctx context.Context, name string, replaces ...string) (testset.Set, []inspection.TestItem, error)
+	Exclusions(ctx context.Context, recipe string, replaces ...string) ([]testset.Exclusion, error)
+	MarkNamed(ctx context.Context, recipe string, entry uint64) error
 }
 
 // Replays tests a proposed change on stored images, and keeps the reports. See the implementation, replay.Service, for
@@ -146,7 +148,7 @@ func (g *Gate) DryRun(
 }
 
 func (c *check) result() draft.GateResult {
-	r := draft.GateResult{Pending: c.pending, Reports: c.reports, Unchecked: c.unchecked}
+	r := draft.GateResult{Pending: c.pending, Reports: c.reports, Unchecked: c.unchecked, Notes: c.notes}
 	for _, o := range c.objections {
 		r.Objections = append(r.Objections, o.Objection)
 	}

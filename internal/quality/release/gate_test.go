@@ -53,6 +53,12 @@ type plant struct {
 	fails   bool
 }
 
+func (p *plant) Exclusions(context.Context, string, ...string) ([]testset.Exclusion, error) {
+	return nil, nil
+}
+
+func (p *plant) MarkNamed(context.Context, string, uint64) error { return nil }
+
 func (p *plant) Items(_ context.Context, name string, _ ...string) (testset.Set, []inspection.TestItem, error) {
 	o, ok := p.sets[name]
 	if !ok && name != "cups" {

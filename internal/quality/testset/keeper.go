@@ -12,9 +12,9 @@ import (
 // ReleaseRules provides the recipe settings that affect test sets. catalog.Catalog implements it. Its methods are
 // called inside transactions, so they must not access the database.
 type ReleaseRules interface {
-	// Protects reports whether the recipe has a release rule that depends on its test sets. If so, only an admin may
-	// make those sets easier to pass.
-	Protects(recipe string) bool
+	// ProtectingRule returns the strictest release rule that depends on the recipe's test sets, or nil. If there is
+	// such a rule, only an admin may make those sets easier to pass.
+	ProtectingRule(recipe string) *inspection.ReleaseRule
 	// Predecessors returns the older recipes that a recipe replaces, starting with its direct predecessor. The recipe
 	// inherits their test sets.
 	Predecessors(recipe string) []string
@@ -79,9 +79,14 @@ func distinctItems(rows []testItemRow, sets []string) map[string]inspection.Test
 // releasing a recipe, only an admin may. Otherwise anyone could release a bad recipe by deleting the items that it gets
 // wrong.
 func (k *Keeper) mayWeaken(t *store.Tx, set string) bool {
-	r := k.rules.Load()
-	isAdmin := inspection.ActorOf(t.Context()).Role == inspection.RoleAdmin
-	return r == nil || isAdmin || !(*r).Protects(inspection.TestSetRecipe(set))
+	return inspection.ActorOf(t.Context()).Role == inspection.RoleAdmin || k.protectingRule(set) == nil
+}
+
+func (k *Keeper) protectingRule(set string) *inspection.ReleaseRule {
+	if r := k.rules.Load(); r != nil {
+		return (*r).ProtectingRule(inspection.TestSetRecipe(set))
+	}
+	return nil
 }
 
 // keepEvidence ensures that relabelling a test image cannot weaken the test. The label may change from good to

@@ -290,9 +290,9 @@ func TestDefectLeavesASetOnlyWithAReason(t *testing.T) {
 
 // successor is a fake ReleaseRules. It says that every test set is protected, and that the recipe "next" replaces the
 // recipe "board".
-type successor struct{}
+type successor struct{ rule inspection.ReleaseRule }
 
-func (successor) Protects(string) bool { return true }
+func (s successor) ProtectingRule(string) *inspection.ReleaseRule { return &s.rule }
 
 func (successor) Predecessors(recipe string) []string {
 	return map[string][]string{"next": {own}}[recipe]

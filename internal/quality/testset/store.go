@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/store"
 )
 
@@ -190,6 +191,18 @@ func (s SQLStore) AddTestFiles(
 	c Change,
 	files []inspection.TestItem,
 ) (out Addition, err error) {
+	err = s.findExcluded(ctx, &c, func(items itemsByID) {
+		for _, it := range files {
+			// Adding an image again changes no label, and ends no reservation.
+			if old := items[it.ID]; old.Kind.Truth() == inspection.TruthUndecided {
+				it.Use = cmp.Or(old.Use, it.Use)
+				items[it.ID] = it
+			}
+		}
+	})
+	if err != nil {
+		return out, err
+	}
 	err = s.DB().Transact(ctx, func(t *store.Tx) error { return pinTestItems(t, c, files, &out) })
 	return out, err
 }
@@ -270,7 +283,7 @@ func pinTestItems(
 	}
 	e := testSetEntry("testset.add", c, changed)
 	e.After = listTestItems(changed)
-	return t.Audit(e)
+	return c.audit(t, e)
 }
 
 // useAfterAdding returns the use of an item that is added a second time. That can reserve an image for which no use was
@@ -332,12 +345,15 @@ func labelColumns(it inspection.TestItem) ([]store.Column, error) {
 // RemoveTestItems atomically removes items from a set, writes an audit entry and returns the number removed. If ids is
 // nil, it removes the whole set.
 //
-// It returns ErrNotFound for an unknown set or item, ErrInvalid if a defective item is removed without a reason, and
-// ErrForbidden if a release rule depends on the set and the actor is not an admin.
+// It returns ErrNotFound for an unknown set or item, ErrInvalid if a defective item or one that a release rule counts
+// is removed without a reason, and ErrForbidden if a release rule depends on the set and the actor is not an admin.
 func (s SQLStore) RemoveTestItems(ctx context.Context, c Change, ids []string) (n int, err error) {
 	notFound := inspection.ErrNotFound
 	if from := s.withInherited(c.Set)[1:]; len(from) > 0 {
 		notFound = fmt.Errorf("%w: remove inherited images from %s", notFound, strings.Join(from, " or "))
+	}
+	if err := s.findExcluded(ctx, &c, func(items itemsByID) { deleteItems(items, ids) }); err != nil {
+		return 0, err
 	}
 	err = s.DB().Transact(ctx, func(t *store.Tx) error {
 		if !s.mayWeaken(t, c.Set) {
@@ -376,7 +392,7 @@ func (s SQLStore) RemoveTestItems(ctx context.Context, c Change, ids []string) (
 			return fmt.Errorf("test set %s: %w", c.Set, notFound)
 		case defects > 0 && strings.TrimSpace(c.Reason) == "":
 			return fmt.Errorf("%w: this removes defective images (%d), on which no release would be checked again: "+
-				"give a reason", inspection.ErrInvalid, defects)
+				"%w", inspection.ErrInvalid, defects, apierror.ErrNeedsReason)
 		}
 		if _, err := t.Exec("DELETE FROM test_items WHERE "+terms.Text, terms.Args...); err != nil {
 			return err
@@ -385,9 +401,19 @@ func (s SQLStore) RemoveTestItems(ctx context.Context, c Change, ids []string) (
 		if _, err := t.Exec("DELETE FROM test_drops WHERE "+ofEmptySet, c.Set); err != nil {
 			return err
 		}
-		return t.Audit(e)
+		return c.audit(t, e)
 	})
 	return n, err
+}
+
+// deleteItems deletes the items with the given IDs, or all items if ids is nil.
+func deleteItems(items itemsByID, ids []string) {
+	if ids == nil {
+		clear(items)
+	}
+	for _, id := range ids {
+		delete(items, id)
+	}
 }
 
 func testSetEntry(action string, c Change, items []inspection.TestItem) inspection.AuditEntry {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/proto"
 )
@@ -104,6 +105,9 @@ func (s *Service) Update(ctx context.Context, c Change, ids []string, u Update) 
 		return out, err
 	}
 	moved := movedItems(items, ids, u.Use)
+	if err := s.store.findExcluded(ctx, &c, func(items itemsByID) { u.preview(items, ids, moved) }); err != nil {
+		return out, err
+	}
 	affected := slices.AppendSeq(slices.Clone(ids), maps.Keys(moved))
 	err = s.store.DB().Transact(ctx, func(t *store.Tx) error {
 		rows, err := ownItems(t, c.Set, affected, ids)
@@ -131,6 +135,19 @@ func (s *Service) Update(ctx context.Context, c Change, ids []string, u Update) 
 		return s.store.writeUpdates(t, c, before, after)
 	})
 	return out, err
+}
+
+// preview changes items as Service.Update will change the set.
+func (u Update) preview(items itemsByID, ids []string, moved map[string]inspection.ImageUse) {
+	for id, it := range items {
+		if slices.Contains(ids, id) {
+			it, _ = u.relabel(it) // The transaction reports the error.
+		}
+		if _, moves := moved[id]; moves {
+			it.Use = u.Use
+		}
+		items[id] = it
+	}
 }
 
 // movedItems returns the present use, by ID, of all items that get the new use if the named items do. Confirming a
@@ -186,8 +203,8 @@ func (s SQLStore) writeUpdates(t *store.Tx, c Change, before, after []inspection
 			e.Override = e.Override || old.Kind.Truth() == inspection.TruthDefective
 		}
 		if e.Override && strings.TrimSpace(c.Reason) == "" {
-			return fmt.Errorf("%w: the bad image %s would protect releases less well after this change: give a reason",
-				inspection.ErrInvalid, old.Name())
+			return fmt.Errorf("%w: the bad image %s would protect releases less well after this change: %w",
+				inspection.ErrInvalid, old.Name(), apierror.ErrNeedsReason)
 		}
 		columns, err := labelColumns(after[i])
 		if err != nil {
@@ -203,7 +220,7 @@ func (s SQLStore) writeUpdates(t *store.Tx, c Change, before, after []inspection
 			return err
 		}
 	}
-	return t.Audit(e)
+	return c.audit(t, e)
 }
 
 // describeLabel returns a line for the audit log with all that Update can change.

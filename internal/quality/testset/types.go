@@ -95,4 +95,6 @@ type Change struct {
 	Set        string
 	By, Reason string
 	Use        inspection.ImageUse // the use of the files that Service.AddFiles adds
+
+	excluded []inspection.TestItem // the images that the change takes out of a release rule's counts
 }
