@@ -188,7 +188,7 @@ func registerAuthor(cmd *cobra.Command, by, reason *string, reasonHelp string) {
 	cmd.Flags().StringVar(reason, "reason", "", reasonHelp)
 }
 
-const removalReason = "reason, for the audit log (required if an image is defective)"
+const removalReason = "reason, for the audit log (required if an image is defective, or counts for a release rule)"
 
 func removeTestItemsCommand(a *cli.App) *cobra.Command {
 	req := &assayv1.RemoveTestItemsRequest{}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/proto"
 )
 
@@ -125,6 +126,99 @@ func TestWeakeningNeedsAReasonAndAnAdmin(t *testing.T) {
 			if err := p.update(byEve, u, 1); !errors.Is(err, inspection.ErrInvalid) {
 				p.t.Errorf("%+v: got %v, want ErrInvalid", u, err)
 			}
+		}
+	})
+}
+
+// scrap judges results bad in one bulk decision.
+func (p *plant) scrap(bulk string, seqs ...uint64) {
+	var targets []inspection.BulkTarget
+	for _, seq := range seqs {
+		r, err := p.store.Get(p.t.Context(), id(seq))
+		p.check(err)
+		targets = append(targets, inspection.BulkTarget{ID: r.ID, Revision: r.Revision})
+	}
+	d := inspection.Disposition{Bulk: bulk, Kind: inspection.JudgedBad, Operator: "anna", Comment: "scrap"}
+	_, err := p.store.DisposeBulk(p.t.Context(), d, targets, false)
+	p.check(err)
+}
+
+func TestScrappedPartsAreNotConfirmedAsGood(t *testing.T) {
+	onBothDatabases(t, func(p *plant) {
+		p.collect("A", "B", "A", "C") // The results 1 and 3 are two views of one part.
+		p.scrap("first", 1)
+		if err := p.update(byEve, confirm, 1); !errors.Is(err, inspection.ErrRefused) {
+			p.t.Errorf("confirming a scrapped part: got %v", err)
+		}
+		all := []string{string(id(1)), string(id(2)), string(id(3)), string(id(4))}
+		got, err := p.Update(p.t.Context(), byEve, all, confirm)
+		if err != nil || !slices.Equal(got.LeftOut, []string{"A", "A"}) {
+			p.t.Errorf("got %+v, %v; want both views of A left out", got, err)
+		}
+		p.wantItems(own, "undecided/", "good/teaching", "undecided/", "good/teaching")
+		p.store.SetReleaseRules(successor{})
+		p.scrap("after confirming", 2)
+		_, err = p.store.WithdrawBulk(p.t.Context(), "first", "anna", nil)
+		p.check(err)
+		p.check(p.update(byEve, confirm, 1, 3))
+		p.wantItems(own, "good/teaching", "undecided/teaching", "good/teaching", "good/teaching")
+	})
+}
+
+func TestExclusionsNeedAReasonAndAreNamedOnce(t *testing.T) {
+	onBothDatabases(t, func(p *plant) {
+		admin := inspection.WithActor(p.t.Context(), inspection.Actor{Name: "anna", Role: inspection.RoleAdmin})
+		callBad := testset.Update{Truth: inspection.TruthDefective}
+		add := func(c testset.Change, set string, use inspection.ImageUse, serial string) error {
+			c.Set = set
+			item := inspection.TestItem{Kind: inspection.TestGood, File: serial, Serial: serial, Use: use}
+			_, err := p.AddItems(p.t.Context(), c, []inspection.TestItem{item}, func(int) (inspection.Image, error) {
+				return inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte(serial))}, nil
+			})
+			return err
+		}
+		p.collect("A", "B", "C", "D", "E", "F", "G")
+		p.store.SetReleaseRules(successor{})
+		p.check(p.update(byEve, testset.Update{Truth: inspection.TruthGood}, 1, 2, 3, 4, 5, 6, 7))
+		p.check(add(byEve, own+":night", "", "N"))
+		for _, c := range []struct {
+			name, image string
+			edit        func(testset.Change) error
+		}{
+			{"calling a good image bad", "A", func(c testset.Change) error { return p.update(c, callBad, 1) }},
+			{"removing a good image", "B", func(c testset.Change) error {
+				_, err := p.Remove(admin, c, []string{string(id(2))})
+				return err
+			}},
+			{"teaching a good image", "C", func(c testset.Change) error {
+				_, err := p.Update(admin, c, []string{string(id(3))}, confirm)
+				return err
+			}},
+			{"teaching a copy", "D", func(c testset.Change) error { return add(c, own, inspection.UseTeaching, "D") }},
+			{"teaching a copy of an inherited image", "E", func(c testset.Change) error {
+				return add(c, "next", inspection.UseTeaching, "E")
+			}},
+			{"teaching a copy from a named set", "N", func(c testset.Change) error {
+				return add(c, own, inspection.UseTeaching, "N")
+			}},
+		} {
+			if err := c.edit(byEve); !errors.Is(err, apierror.ErrNeedsReason) {
+				p.t.Errorf("%s without a reason: got %v", c.name, err)
+			}
+			p.check(c.edit(testset.Change{Set: own, By: "eve", Reason: c.name}))
+			got, err := p.Exclusions(admin, "next", own)
+			if err != nil || len(got) != 1 || got[0].Reason != c.name || !slices.Equal(got[0].Images, []string{c.image}) {
+				p.t.Fatalf("%s: got %+v, %v; want one exclusion of %s", c.name, got, err, c.image)
+			}
+			p.check(p.MarkNamed(admin, "next", got[0].Entry))
+		}
+		// None of these is an exclusion: a new image, an operator's decision, and a count that the rule does not limit.
+		p.check(add(byEve, own, inspection.UseTeaching, "new"))
+		p.decide(6, inspection.JudgedBad)
+		p.store.SetReleaseRules(successor{inspection.ReleaseRule{MaxFalseCalls: 1}})
+		p.check(p.update(byEve, callBad, 7))
+		if got, err := p.Exclusions(admin, "next", own); err != nil || len(got) > 0 {
+			p.t.Errorf("got %+v, %v; want no further exclusion", got, err)
 		}
 	})
 }

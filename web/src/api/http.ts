@@ -11,6 +11,7 @@ export class RefusedError extends Error {
     message: string,
     readonly status: number,
     readonly gateError?: GateError,
+    readonly needsReason = false,
   ) {
     super(message)
   }
@@ -18,6 +19,8 @@ export class RefusedError extends Error {
 
 export const gateErrorOf = (error: unknown) =>
   error instanceof RefusedError ? error.gateError : undefined
+
+export const lacksReason = (error: unknown) => error instanceof RefusedError && error.needsReason
 
 /** The node requires a login. */
 export class UnauthenticatedError extends Error {}
@@ -106,6 +109,6 @@ export async function fetchJSON<T>(
   const isClientError = status >= 400 && status < 500
   const isTemporary = status === requestTimeoutStatus || status === tooManyRequestsStatus
   throw isClientError && !isTemporary
-    ? new RefusedError(message, status, body.held)
+    ? new RefusedError(message, status, body.held, body.needsReason)
     : new Error(message)
 }

@@ -68,13 +68,14 @@ export interface Changed {
   warning?: string
   warnings?: string[]
   nodesBehind?: Problem | null
+  notes?: Problem[]
 }
 
 /** The warnings of a change. Its text repeats that of `nodesBehind`, and may add a note that has no code. */
 export function ChangeWarnings({ of }: { of?: Changed | null }) {
-  const { warning = '', warnings = [warning], nodesBehind } = of ?? {}
+  const { warning = '', warnings = [warning], nodesBehind, notes = [] } = of ?? {}
   const others = warnings
     .map((text) => ({ text: text.replace(nodesBehind?.text ?? '', '').replace(/; $/, '') }))
     .filter(({ text }) => text)
-  return <WarningList warnings={nodesBehind ? [nodesBehind, ...others] : others} />
+  return <WarningList warnings={[...(nodesBehind ? [nodesBehind] : []), ...others, ...notes]} />
 }

@@ -10,6 +10,7 @@ import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 import { useShownSet } from './context.ts'
 import { actions } from './images.ts'
+import { useReasonPrompt } from './useReasonPrompt.tsx'
 
 const uses = ['testing', 'teaching'] as const
 const labels = ['good', 'bad'] as const
@@ -67,12 +68,14 @@ export function AddImages({ recipe, canTeach }: { recipe: Recipe; canTeach: bool
     reload,
   } = useShownSet()
   const request = useRequest()
+  const prompt = useReasonPrompt()
   const { shows, fields } = useViewChoice(recipe)
   const [last, setLast] = useState<{ use: (typeof uses)[number]; addition: TestSetAddition }>()
   const add = async (
     images: TestImage[],
     use: (typeof uses)[number],
     label: (typeof labels)[number],
+    reason: string,
     work: Work,
   ) => {
     setLast(undefined)
@@ -82,12 +85,13 @@ export function AddImages({ recipe, canTeach }: { recipe: Recipe; canTeach: bool
         path: { recipe: name },
         body: { results, by },
       })
-      const body = { items: results, ...actions[label].change, ...actions[use].change, by }
-      await longCall('POST /v1/testsets/{name}/items/update', { path: { name }, body })
+      const body = { items: results, ...actions[label].change, ...actions[use].change, by, reason }
+      const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', { path: { name }, body })
+if (leftOut.length > 0) throw new Error(text.leftOut(leftOut.join(', ')))
       return
     }
     const body = new FormData()
-    for (const [field, value] of Object.entries({ ...shows, use, by })) body.set(field, value)
+    for (const [field, value] of Object.entries({ ...shows, use, by, reason })) body.set(field, value)
     for (const it of images) {
       if ('file' in it) body.append(label === 'bad' ? 'defect' : 'good', it.file)
     }
@@ -116,7 +120,7 @@ export function AddImages({ recipe, canTeach }: { recipe: Recipe; canTeach: bool
                   label={text.inputs[use][label]}
                   prompt={text.parts[label]}
                   onChosen={(images) =>
-                    request.run((work) => add(images, use, label, work).finally(reload))
+                    request.run((work) => prompt.attempt((reason) => add(images, use, label, reason, work).finally(reload)))
                   }
                 />
               ))}
@@ -125,6 +129,7 @@ export function AddImages({ recipe, canTeach }: { recipe: Recipe; canTeach: bool
       </div>
       {request.busy && <UploadSteps uploaded={request.uploaded} onCancel={request.cancel} />}
       <ErrorText error={request.error} />
+      {prompt.dialog}
       {last && (
         <Added addition={last.addition}>
           {last.addition.otherUse.length > 0 && (

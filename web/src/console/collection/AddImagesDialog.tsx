@@ -1,4 +1,5 @@
 import { useState } from 'react'
+import { lacksReason } from '../../api/http.ts'
 import { longCall } from '../../api/routes.ts'
 import type { Work } from '../../ui/hooks.ts'
 import type { TestSetAddition } from '../../wire.gen.ts'
@@ -27,8 +28,9 @@ export function AddImagesDialog({ recipe, user, set, onAdded, onClose }: Props) 
   const [label, setLabel] = useState(set.slice(recipe.name.length + 1))
   const [files, setFiles] = useState({ good: [] as File[], defect: [] as File[] })
   const [frames, setFrames] = useState(lastShift)
+  const [withReason, setWithReason] = useState(false)
 
-  const send = (work: Work) => {
+  const send = (reason: string, work: Work) => {
     const name = label.trim() ? `${recipe.name}:${label.trim()}` : recipe.name
     if (source === 'results') {
       const body = { filter: toFilter(frames), by: user.by }
@@ -39,9 +41,18 @@ export function AddImagesDialog({ recipe, user, set, onAdded, onClose }: Props) 
       })
     }
     const body = new FormData()
-    for (const [field, value] of Object.entries({ ...shows, by: user.by })) body.set(field, value)
+    for (const [field, value] of Object.entries({ ...shows, by: user.by, reason })) body.set(field, value)
     for (const [field, all] of Object.entries(files)) all.forEach((it) => body.append(field, it))
     return longCall('POST /v1/testsets/{name}/files', { path: { name }, body, ...work })
+  }
+  const submit = async (reason: string, work: Work) => {
+    try {
+      onAdded((await send(reason, work)).addition!)
+    } catch (error) {
+      if (!lacksReason(error)) throw error
+      setWithReason(true)
+      throw new Error(text.exclusion.why, { cause: error })
+    }
   }
   const picker = (truth: keyof typeof files) => (
     <FilePicker
@@ -56,7 +67,8 @@ export function AddImagesDialog({ recipe, user, set, onAdded, onClose }: Props) 
     <FormDialog
       title={text.add}
       submit={text.addAction}
-      onSubmit={async (_, work) => onAdded((await send(work)).addition!)}
+      withReason={withReason}
+onSubmit={submit}
       onClose={onClose}
     >
       <Choices

@@ -11,6 +11,7 @@ import { texts } from './i18n/index.ts'
 import { useShownSet, type ShownSet } from './context.ts'
 import { ImageGrid } from './ImageGrid.tsx'
 import { actions, hasImage, labelOf, type Entry } from './images.ts'
+import { useReasonPrompt } from './useReasonPrompt.tsx'
 
 /** The number of good parts from which the node no longer advises more. */
 export const advisedGoodParts = 150
@@ -55,10 +56,12 @@ export function CollectButton({ summary }: { summary: CollectionSummary }) {
 
 /** The images without a label. One press confirms only those that are on the page. */
 export function Collected({ summary }: { summary: CollectionSummary }) {
-  const text = useTexts(texts).collect
+  const { collect: text, leftOut: describeLeftOut } = useTexts(texts)
   const set = useShownSet()
   const { name, user } = set
   const request = useRequest()
+  const prompt = useReasonPrompt()
+  const [leftOut, setLeftOut] = useState<string[]>([])
   const entries = set.entries
     .filter(({ item }) => labelOf(item) === 'unlabelled')
     .sort((a, b) => b.score! - a.score!)
@@ -68,8 +71,8 @@ export function Collected({ summary }: { summary: CollectionSummary }) {
   const isMoving =
     summary.toCollect > 0 ||
     (!summary.problem && entries.some(({ outcome }) => outcome === 'TEST_OUTCOME_PENDING'))
-  const confirm = (shown: Entry[]) =>
-    request.run(async () => {
+  const send = async (shown: Entry[], reason: string) => {
+    setLeftOut([])
       for (const isReserved of [false, true]) {
         const items = shown
           .filter(({ item }) => hasImage(item) && isReserved === (item.use === 'IMAGE_USE_TESTING'))
@@ -80,13 +83,15 @@ export function Collected({ summary }: { summary: CollectionSummary }) {
           ...actions.good.change,
           ...(teaches && actions.teaching.change),
           by: user.by,
+ reason,
         }
         if (items.length > 0) {
-          await longCall('POST /v1/testsets/{name}/items/update', { path: { name }, body })
+          const done = await longCall('POST /v1/testsets/{name}/items/update', { path: { name }, body })
+setLeftOut((names) => [...names, ...done.leftOut])
         }
       }
-      set.reload()
-    })
+}
+  const confirm = (shown: Entry[]) => request.run(() => prompt.attempt((reason) => send(shown, reason).finally(set.reload)))
   return (
     <Card title={text.toConfirm(entries.length)}>
       {summary.toCollect > 0 && (
@@ -116,6 +121,8 @@ export function Collected({ summary }: { summary: CollectionSummary }) {
         }
       </ImageGrid>
       <ErrorText error={request.error} />
+      {leftOut.length > 0 && <Note tone="warning">{describeLeftOut(leftOut.join(', '))}</Note>}
+      {prompt.dialog}
     </Card>
   )
 }

@@ -9,32 +9,39 @@ import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 import { useShownSet } from './context.ts'
 import { actions, filters, type ActionName } from './images.ts'
+import { useReasonPrompt } from './useReasonPrompt.tsx'
 
 /** The buttons that change the label, the use or the boxes of one image or of many. */
 export function ItemActions({ items, onDone }: { items: TestItem[]; onDone?(): void }) {
   const text = useTexts(texts)
   const { name, isCollection, user, reload } = useShownSet()
   const request = useRequest()
+  const prompt = useReasonPrompt()
   const [asked, setAsked] = useState<ActionName>()
   const affectedBy = (action: ActionName) => items.filter(actions[action].appliesTo)
   const needsReason = (action: ActionName) =>
     actions[action].weakensGate && affectedBy(action).some(filters.bad)
-  const send = async (action: ActionName, reason = '') => {
+  const send = async (action: ActionName, reason: string) => {
     const { change } = actions[action]
     const path = { name }
     const body = { items: affectedBy(action).map(({ id }) => id), by: user.by, reason }
     if (change) {
-      await longCall('POST /v1/testsets/{name}/items/update', {
+      const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', {
         path,
         body: { ...body, ...change },
       })
+      if (leftOut.length > 0) {
+        reload()
+        throw new Error(text.leftOut(leftOut.join(', ')))
+      }
     } else await longCall('POST /v1/testsets/{name}/items/remove', { path, body })
     reload()
     onDone?.()
   }
+  const attempt = (action: ActionName) => prompt.attempt((reason) => send(action, reason))
   const choose = (action: ActionName) => {
     if (action === 'remove' || needsReason(action)) setAsked(action)
-    else request.run(() => send(action))
+    else request.run(() => attempt(action))
   }
   const offered = (Object.keys(actions) as ActionName[]).filter(
     (it) => affectedBy(it).length > 0 && (isCollection || !actions[it].change?.use),
@@ -47,12 +54,13 @@ export function ItemActions({ items, onDone }: { items: TestItem[]; onDone?(): v
         </Button>
       ))}
       <ErrorText error={request.error} />
+      {prompt.dialog}
       {asked && (
         <FormDialog
           title={text.actionTitle(text.actions[asked], affectedBy(asked).length)}
           submit={text.actions[asked]}
           withReason={needsReason(asked)}
-          onSubmit={(reason) => send(asked, reason)}
+          onSubmit={(reason) => (reason ? send(asked, reason) : attempt(asked))}
           onClose={() => setAsked(undefined)}
         >
           <p>{text.weakensGate}</p>

@@ -24,6 +24,8 @@ export const objections = {
     `It refuses ${count(p.count, 'image')} with a confirmed defect, for example because of the size.`,
   GATE_IMAGES_GONE: (p: Params) =>
     `Some confirmed defects are not checked, because their images are gone (${p.count}): ${p.parts}`,
+  GATE_IMAGES_EXCLUDED: (p: Params) =>
+    `${p.by} took ${count(p.count, 'image')} out of the release rule’s counts (${p.images}). Reason: ${p.reason}`,
   GATE_TOO_SLOW: (p: Params) =>
     `It takes ${p.median_ms} ms, but the budget is ${p.budget_ms} ms, so good parts would not pass. Make it faster, or raise the budget.`,
   GATE_UNTRIED_SETTINGS:

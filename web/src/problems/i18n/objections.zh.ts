@@ -15,6 +15,7 @@ export const objections: typeof en = {
   GATE_CALLS_ELSEWHERE: (p) => `在 ${p.count} 张图像中，它虽报出其他缺陷，却漏掉了已确认的缺陷。`,
   GATE_REFUSES_IMAGES: (p) => `它拒绝判定 ${p.count} 张有已确认缺陷的图像，例如因为尺寸不符。`,
   GATE_IMAGES_GONE: (p) => `有 ${p.count} 个已确认缺陷的图像已丢失，未作检查：${p.parts}`,
+  GATE_IMAGES_EXCLUDED: (p) => `${p.by} 将 ${p.count} 张图像移出了发布规则的统计（${p.images}）。原因：${p.reason}`,
   GATE_TOO_SLOW: (p) =>
     `耗时 ${p.median_ms} 毫秒，而时限为 ${p.budget_ms} 毫秒，良品将无法通过。请缩短耗时，或放宽时限。`,
   GATE_UNTRIED_SETTINGS:

@@ -50,6 +50,12 @@ export const en = {
   actionTitle: (action: string, n: number) => `${action}: ${count(n, 'image')}`,
   weakensGate:
     'This weakens the test of later releases, so the audit log records it. If the product has a release rule, only an admin may do it.',
+  exclusion: {
+    title: 'Give a reason',
+    why: 'This change takes images out of a count by which releases are checked. Under a release rule, the next release shows your reason.',
+    submit: 'Change the images',
+  },
+  leftOut: (names: string) => `An operator has judged these parts bad, so they were not labelled good: ${names}. Label them as bad, or remove them.`,
   addFor: {
     testing: 'Add for testing',
     teaching: 'Add for teaching',

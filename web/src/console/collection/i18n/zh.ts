@@ -48,6 +48,12 @@ export const zh: typeof en = {
   actionTitle: (action, n) => `${action}：${n} 张图像`,
   weakensGate:
     '这会削弱对以后发布的检查，因此将记入审计日志。如果产品设有发布规则，则只有管理员可以操作。',
+  exclusion: {
+    title: '请说明原因',
+    why: '此更改会使部分图像不再计入发布检查。如果设有发布规则，下次发布时将显示您填写的原因。',
+    submit: '更改图像',
+  },
+  leftOut: (names) => `操作员已将这些工件判为不良，因此未标记为良品：${names}。请将其标记为不良品或移除。`,
   addFor: {
     testing: '添加测试图像',
     teaching: '添加示教图像',
