@@ -8291,6 +8291,50 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Teach collection
+  /v1/collections/{recipe}/widen:
+    post:
+      tags:
+        - Products
+      description: Offers wider image limits, area_px and length_px for the good images that a version refuses, and says what they would cost. It changes nothing until the request accepts the offer, and then it saves a draft. It first waits for the test of all labelled images. Returns ABORTED if the accepted offer no longer holds.
+      operationId: widenLimits
+      parameters:
+        - name: recipe
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/WidenLimitsRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/WidenLimitsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Widen limits
   /v1/collections/{recipe}/collect:
     post:
       tags:
@@ -11274,7 +11318,7 @@ components:
         outcome:
           $ref: '#/components/schemas/TestOutcome'
         verdict:
-          description: For a taught image, this is the verdict that its held-out score would get.
+          description: The verdict that a station would give. If the source is HELD_OUT, the held-out score replaces the model's score, but the image limits, the locator and all other checks still apply.
           allOf:
             - $ref: '#/components/schemas/Verdict'
         score:
@@ -11359,6 +11403,19 @@ components:
           items:
             type: string
           description: The tools whose models can be taught again. The name is empty for a recipe without tools.
+        relabelled:
+          type: integer
+          description: The number of images that a model has learned with another label than they have now. If it is above 0, the product should be taught again.
+          format: int32
+        refusedGood:
+          type: integer
+          description: The number of good images that the recipe refuses. WidenLimits may offer a remedy.
+          format: int32
+        notes:
+          type: array
+          items:
+            $ref: '#/components/schemas/Problem'
+          description: For a draft with a new version of a taught model, what becomes of the verdict FAIL.
       description: How one version of a product does on the whole collection.
       required:
         - recipe
@@ -11375,6 +11432,9 @@ components:
         - problem
         - picture
         - taughtTools
+        - relabelled
+        - refusedGood
+        - notes
     ConfirmTakeoverRequest:
       type: object
       properties: {}
@@ -18018,6 +18078,10 @@ components:
         marginNotKept:
           type: boolean
           description: True if the threshold flags none of those parts. A new version's threshold then lies just above all good scores.
+        shareUndecided:
+          type: integer
+          description: How many of share_parts were flagged on the line, and count as good although nobody has decided them. It is 0 once 50 good parts are confirmed.
+          format: int32
       required:
         - revision
         - warning
@@ -18026,6 +18090,7 @@ components:
         - reviewShare
         - shareParts
         - marginNotKept
+        - shareUndecided
     ScoreSource:
       description: |-
         Where a part's score comes from. Only CHOSEN and HELD_OUT scores support an upper limit for an error rate.
@@ -19418,12 +19483,18 @@ components:
           type: array
           items:
             type: string
-          description: About images that could not be added to the test set.
+          description: About images that were left out or could not be added to the test set, and about changes of reject_at.
+        changes:
+          type: array
+          items:
+            $ref: '#/components/schemas/RuleChange'
+          description: The thresholds that the recipe needs with the new version, because each version scores on its own scale.
       required:
         - model
         - crops
         - report
         - notes
+        - changes
     TeachingCandidate:
       type: object
       properties:
@@ -19757,7 +19828,7 @@ components:
       type: string
     TestOutcome:
       description: |-
-        - `TEST_OUTCOME_MISSED`: A bad image passes.
+        - `TEST_OUTCOME_MISSED`: A bad image passes, or is stopped only for another fault than its confirmed defect.
         - `TEST_OUTCOME_FLAGGED`: A good image gets REVIEW or FAIL.
         - `TEST_OUTCOME_NOT_JUDGED`: A labelled image is gone, or the recipe refuses it.
         - `TEST_OUTCOME_UNLABELLED`: The image was judged, but has no label.
@@ -20437,6 +20508,91 @@ components:
       required:
         - parts
         - cursor
+    WidenLimitsRequest:
+      type: object
+      properties:
+        draft:
+          type: string
+          description: The id of a draft to build on. The new draft replaces that draft. Empty means the active version.
+        keep:
+          type: array
+          items:
+            type: string
+          description: The keys of the limits that must stay as they are, such as "reference.area_px".
+        accept:
+          type: string
+          description: The `offer` of an earlier response, to save its limits. If it is empty, nothing is saved.
+        by:
+          type: string
+          description: The requester's name. With a credential, its name is recorded instead.
+    WidenLimitsResponse:
+      type: object
+      properties:
+        limits:
+          type: array
+          items:
+            $ref: '#/components/schemas/WiderLimit'
+        stillRefused:
+          type: array
+          items:
+            type: string
+          description: The ids of the good images that would still be refused, for example because they are as large as two parts.
+        wouldPass:
+          type: array
+          items:
+            type: string
+          description: The ids of the bad images that are refused now, and would pass.
+        reducedImages:
+          type: integer
+          description: The number of the collection's reduced images that could no longer be judged.
+          format: int32
+        reducedFrames:
+          type: integer
+          description: The number of recorded frames that are kept reduced, and that a replay or learning could no longer judge.
+          format: int32
+        offer:
+          type: string
+          description: Identifies this offer. It is empty if no limit can be widened.
+        draft:
+          type: string
+          description: The id of the saved draft, if the request accepted the offer.
+      required:
+        - limits
+        - stillRefused
+        - wouldPass
+        - reducedImages
+        - reducedFrames
+        - offer
+        - draft
+    WiderLimit:
+      type: object
+      properties:
+        key:
+          type: string
+          description: The recipe key, such as "image.min_sharpness" or "reference.area_px".
+        from:
+          type: array
+          items:
+            type: number
+            format: double
+          description: The present limit. An image limit has one number, and a size has its lower and upper limit in pixels.
+        to:
+          type: array
+          items:
+            type: number
+            format: double
+          description: The proposed limit, in the same form.
+        images:
+          type: array
+          items:
+            type: string
+          description: The ids of the good images that need this change.
+      description: A proposed change of one limit.
+      required:
+        - key
+        - from
+        - to
+        - images
     WiringStep:
       description: |-
         A step of the wiring test.

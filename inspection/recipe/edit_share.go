@@ -29,8 +29,7 @@ func SetReviewShare(text []byte, share float64) ([]byte, error) {
 	percent := fmt.Sprintf("%.4g%%", 100*share)
 	root := (&reader{}).document(body)
 	if _, value := child(root, "review_share"); value != nil {
-		at := e.offset(value)
-		e.text = e.text[:at] + strings.Replace(e.text[at:], value.Value, percent, 1)
+		e.replaceScalar(value, percent)
 	} else if root.Style&yaml.FlowStyle != 0 {
 		at := e.offset(root.Content[0])
 		e.replace(at, at, "review_share: "+percent+", ")

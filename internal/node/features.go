@@ -116,12 +116,15 @@ func (n *Node) openCollections(deps collection.Deps) {
 	deps.Catalog = n.catalog
 	deps.Models = n.models.Repository()
 	deps.Thresholds = thresholds.New(thresholds.Deps{
-		Parts:      n.store,
-		Catalog:    n.catalog,
-		Drafts:     n.catalog,
-		IsTaught:   deps.Learner.IsTaught,
-		MatchShare: deps.Learner.MatchShare,
-		Models:     deps.Models,
+		Parts:    n.store,
+		Catalog:  n.catalog,
+		Drafts:   n.catalog,
+		IsTaught: deps.Learner.IsTaught,
+		// A method value would copy deps before its field Thresholds is set.
+		MatchShare: func(ctx context.Context, c thresholds.Change) (thresholds.MatchedShare, error) {
+			return deps.MatchShare(ctx, c)
+		},
+		Models: deps.Models,
 	})
 	n.features = append(n.features, deps.Thresholds.Feature(), collection.Feature(deps))
 }

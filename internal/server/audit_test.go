@@ -217,7 +217,7 @@ var auditedRoutes = map[string][]string{
 	"camera.change":          {"ChangeCamera"},
 	"camera.trigger":         {"TriggerCamera"},
 	"camera.remove":          {"RemoveCamera"},
-	"draft.save":             {"SaveDraft", "POST /v1/drafts"},
+	"draft.save":             {"SaveDraft", "POST /v1/drafts", "WidenLimits"},
 	"draft.discard":          {"DiscardDraft"},
 	"draft.release":          {"ReleaseDraft"},
 	"replay.start":           {"StartReplay"},

@@ -89,7 +89,7 @@ func (noStations) Station(context.Context, string, string) (none readiness.Stati
 	return none, inspection.ErrNotFound
 }
 
-type noVersions struct{ thresholds.Drafts }
+type noVersions struct{ collection.Catalog }
 
 func (noVersions) Version(context.Context, string, string) (none draft.Version, _ error) {
 	return none, inspection.ErrUnknownRecipe

@@ -33,14 +33,6 @@ const (
 	justAbove = 1.004
 )
 
-// MatchedShare is the review share that corresponds to a threshold which an engineer has chosen.
-type MatchedShare struct {
-	Share float64 // from 0 to MaxReviewShare; 0 means that there is none
-	Parts int     // the number of good parts on which Share was measured
-	// FlagsNone is true if the threshold lies above all of those parts. A share cannot say how far above.
-	FlagsNone bool
-}
-
 // DefaultShareFor returns the review share of a model that was first taught from the given number of good physical
 // parts. It applies if the user has stated no share, until the line has seen MinLineParts.
 func DefaultShareFor(taughtParts int) float64 {

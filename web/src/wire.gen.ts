@@ -3182,6 +3182,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/collections/{recipe}/widen": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Widen limits
+         * @description Offers wider image limits, area_px and length_px for the good images that a version refuses, and says what they would cost. It changes nothing until the request accepts the offer, and then it saves a draft. It first waits for the test of all labelled images. Returns ABORTED if the accepted offer no longer holds.
+         */
+        post: operations["widenLimits"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/collections/{recipe}/collect": {
         parameters: {
             query?: never;
@@ -4744,7 +4764,7 @@ export interface components {
         CollectionImage: {
             item: components["schemas"]["TestItem"];
             outcome: components["schemas"]["TestOutcome"];
-            /** @description For a taught image, this is the verdict that its held-out score would get. */
+            /** @description The verdict that a station would give. If the source is HELD_OUT, the held-out score replaces the model's score, but the image limits, the locator and all other checks still apply. */
             verdict: components["schemas"]["Verdict"];
             /**
              * Format: double
@@ -4809,6 +4829,18 @@ export interface components {
             picture: string;
             /** @description The tools whose models can be taught again. The name is empty for a recipe without tools. */
             taughtTools: string[];
+            /**
+             * Format: int32
+             * @description The number of images that a model has learned with another label than they have now. If it is above 0, the product should be taught again.
+             */
+            relabelled: number;
+            /**
+             * Format: int32
+             * @description The number of good images that the recipe refuses. WidenLimits may offer a remedy.
+             */
+            refusedGood: number;
+            /** @description For a draft with a new version of a taught model, what becomes of the verdict FAIL. */
+            notes: components["schemas"]["Problem"][];
         };
         ConfirmTakeoverRequest: Record<string, never>;
         ConfirmTakeoverResponse: {
@@ -8366,6 +8398,11 @@ export interface components {
             shareParts: number;
             /** @description True if the threshold flags none of those parts. A new version's threshold then lies just above all good scores. */
             marginNotKept: boolean;
+            /**
+             * Format: int32
+             * @description How many of share_parts were flagged on the line, and count as good although nobody has decided them. It is 0 once 50 good parts are confirmed.
+             */
+            shareUndecided: number;
         };
         /**
          * @description Where a part's score comes from. Only CHOSEN and HELD_OUT scores support an upper limit for an error rate.
@@ -9178,8 +9215,10 @@ export interface components {
             crops: components["schemas"]["ScreenedImage"][];
             /** @description Absent after a dry run. */
             report: components["schemas"]["TeachingReport"] | null;
-            /** @description About images that could not be added to the test set. */
+            /** @description About images that were left out or could not be added to the test set, and about changes of reject_at. */
             notes: string[];
+            /** @description The thresholds that the recipe needs with the new version, because each version scores on its own scale. */
+            changes: components["schemas"]["RuleChange"][];
         };
         /** @description A combination of model type (grade) and input size that was considered for a new model. */
         TeachingCandidate: {
@@ -9380,7 +9419,7 @@ export interface components {
          */
         TestKind: "TEST_KIND_UNSPECIFIED" | "TEST_KIND_ESCAPE" | "TEST_KIND_DEFECT" | "TEST_KIND_FALSE_CALL" | "TEST_KIND_GOOD" | "TEST_KIND_UNDECIDED";
         /**
-         * @description - `TEST_OUTCOME_MISSED`: A bad image passes.
+         * @description - `TEST_OUTCOME_MISSED`: A bad image passes, or is stopped only for another fault than its confirmed defect.
          *     - `TEST_OUTCOME_FLAGGED`: A good image gets REVIEW or FAIL.
          *     - `TEST_OUTCOME_NOT_JUDGED`: A labelled image is gone, or the recipe refuses it.
          *     - `TEST_OUTCOME_UNLABELLED`: The image was judged, but has no label.
@@ -9775,6 +9814,48 @@ export interface components {
             parts: components["schemas"]["Part"][];
             /** @description Pass it in a new request to resume after these parts. */
             cursor: string;
+        };
+        WidenLimitsRequest: {
+            /** @description The id of a draft to build on. The new draft replaces that draft. Empty means the active version. */
+            draft?: string;
+            /** @description The keys of the limits that must stay as they are, such as "reference.area_px". */
+            keep?: string[];
+            /** @description The `offer` of an earlier response, to save its limits. If it is empty, nothing is saved. */
+            accept?: string;
+            /** @description The requester's name. With a credential, its name is recorded instead. */
+            by?: string;
+        };
+        WidenLimitsResponse: {
+            limits: components["schemas"]["WiderLimit"][];
+            /** @description The ids of the good images that would still be refused, for example because they are as large as two parts. */
+            stillRefused: string[];
+            /** @description The ids of the bad images that are refused now, and would pass. */
+            wouldPass: string[];
+            /**
+             * Format: int32
+             * @description The number of the collection's reduced images that could no longer be judged.
+             */
+            reducedImages: number;
+            /**
+             * Format: int32
+             * @description The number of recorded frames that are kept reduced, and that a replay or learning could no longer judge.
+             */
+            reducedFrames: number;
+            /** @description Identifies this offer. It is empty if no limit can be widened. */
+            offer: string;
+            /** @description The id of the saved draft, if the request accepted the offer. */
+            draft: string;
+        };
+        /** @description A proposed change of one limit. */
+        WiderLimit: {
+            /** @description The recipe key, such as "image.min_sharpness" or "reference.area_px". */
+            key: string;
+            /** @description The present limit. An image limit has one number, and a size has its lower and upper limit in pixels. */
+            from: number[];
+            /** @description The proposed limit, in the same form. */
+            to: number[];
+            /** @description The ids of the good images that need this change. */
+            images: string[];
         };
         /**
          * @description A step of the wiring test.
@@ -10380,6 +10461,9 @@ export type VersionScore = components['schemas']['VersionScore'];
 export type WaitTime = components['schemas']['WaitTime'];
 export type WaitingBoard = components['schemas']['WaitingBoard'];
 export type WatchPartsResponse = components['schemas']['WatchPartsResponse'];
+export type WidenLimitsRequest = components['schemas']['WidenLimitsRequest'];
+export type WidenLimitsResponse = components['schemas']['WidenLimitsResponse'];
+export type WiderLimit = components['schemas']['WiderLimit'];
 export type WiringStep = components['schemas']['WiringStep'];
 export type WithdrawStudySampleRequest = components['schemas']['WithdrawStudySampleRequest'];
 export type WriteHandshakeRequest = components['schemas']['WriteHandshakeRequest'];
@@ -17014,6 +17098,41 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["TeachCollectionResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    widenLimits: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                recipe: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["WidenLimitsRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["WidenLimitsResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];

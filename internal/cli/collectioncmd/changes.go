@@ -150,7 +150,11 @@ func label(ctx context.Context, a *cli.App, c assayv1.TestSetServiceClient, req 
 		return a.PrintProto(resp)
 	}
 	for _, name := range resp.GetLeftOut() {
-		fmt.Fprintf(a.Out, "%s stays without a label, because an operator has judged the part bad.\n", cli.OneLine(name))
+		fmt.Fprintf(
+			a.Out,
+			"%s stays without a label, because an operator has judged the part bad.\n",
+			cli.OneLine(name),
+		)
 	}
 	_, err = fmt.Fprintf(a.Out, "Changed images: %d.\n", resp.GetUpdated())
 	return err
@@ -187,13 +191,10 @@ func teachAndCompare(ctx context.Context, a *cli.App, c client, req *assayv1.Tea
 	if a.JSON {
 		return a.PrintProto(resp)
 	}
-	for _, note := range resp.GetTaught().GetNotes() {
-		fmt.Fprintln(a.Out, cli.OneLine(note))
-	}
 	printDraft(a, resp.GetDraft())
+	var tested *assayv1.GetCollectionResponse
 	for _, side := range []struct{ title, draftID string }{{"Before", req.GetDraft()}, {"After", resp.GetDraft()}} {
-		tested, err := test(ctx, c, req.GetRecipe(), side.draftID)
-		if err != nil {
+		if tested, err = test(ctx, c, req.GetRecipe(), side.draftID); err != nil {
 			return err
 		}
 		fmt.Fprintf(a.Out, "\n%s teaching:\n", side.title)
@@ -201,7 +202,22 @@ func teachAndCompare(ctx context.Context, a *cli.App, c client, req *assayv1.Tea
 			return err
 		}
 	}
-	return nil
+	printed := proto.MapSlice(tested.GetSummary().GetNotes(), (*assayv1.Problem).GetText)
+	for _, note := range resp.GetTaught().GetNotes() {
+		if !slices.Contains(printed, note) {
+			fmt.Fprintln(a.Out, cli.OneLine(note))
+		}
+	}
+	if tested.GetSummary().GetRefusedGood() == 0 {
+		return nil
+	}
+	fmt.Fprintln(a.Out)
+	return widen(
+		ctx,
+		a,
+		c,
+		&assayv1.WidenLimitsRequest{Recipe: req.GetRecipe(), Draft: resp.GetDraft(), By: req.GetBy()},
+	)
 }
 
 func printDraft(a *cli.App, id string) {
@@ -275,13 +291,17 @@ func saveThreshold(ctx context.Context, a *cli.App, conn *grpc.ClientConn, req *
 	if resp.GetMarginNotKept() {
 		fmt.Fprintf(
 			a.Out,
-			"The threshold flags none of the %d good parts that learning uses. A new version's threshold "+
+			"The threshold flags none of the %d good parts. A new version's threshold "+
 				"will lie just above all good scores, so your margin is not kept.\n",
 			resp.GetShareParts(),
 		)
 	} else if resp.GetReviewShare() > 0 {
 		fmt.Fprintf(a.Out, "Learning keeps the review share of %.4g %%, which was measured on %d good parts.\n",
 			100*resp.GetReviewShare(), resp.GetShareParts())
+	}
+	if resp.GetShareUndecided() > 0 {
+		fmt.Fprintf(a.Out, "Fewer than 50 good parts are confirmed, so %d flagged parts that nobody has decided "+
+			"were counted as good.\n", resp.GetShareUndecided())
 	}
 	return a.PrintWarning(resp.GetWarning())
 }

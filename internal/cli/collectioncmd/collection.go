@@ -51,7 +51,7 @@ func Command(a *cli.App) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&draftID, "draft", "", "test this draft instead of the active version")
 	cmd.Flags().BoolVar(&all, "all", false, "also list the images that are judged correctly")
-	cmd.AddCommand(collectCommand(a), labelCommand(a), teachCommand(a), thresholdCommand(a))
+	cmd.AddCommand(collectCommand(a), labelCommand(a), teachCommand(a), widenCommand(a), thresholdCommand(a))
 	return cmd
 }
 
@@ -153,6 +153,18 @@ func printSummary(a *cli.App, s *assayv1.CollectionSummary) error {
 				sourceNames[n.GetSource()], n.GetFlagged(), n.GetGood(), n.GetMissed(), n.GetBad())
 		}
 	})
+	for _, note := range s.GetNotes() {
+		fmt.Fprintf(a.Out, "Note: %s.\n", cli.OneLine(note.GetText()))
+	}
+	if s.GetRelabelled() > 0 {
+		fmt.Fprintf(
+			a.Out,
+			"Images whose label has changed since they were taught: %d. The model still follows the old "+
+				"label, so teach again: assay collection teach %s\n",
+			s.GetRelabelled(),
+			s.GetRecipe().GetName(),
+		)
+	}
 	for _, advice := range s.GetAdvice() {
 		switch advice {
 		case assayv1.Advice_ADVICE_MORE_GOOD_PARTS:

@@ -65,7 +65,11 @@ func (c *Catalog) CheckDraft(ctx context.Context, d draft.Draft) (none draft.Gat
 	if err = cmp.Or(err, c.checkThresholds(ctx, d)); err != nil || c.gate == nil {
 		return none, err
 	}
-	return c.gate.DryRun(ctx, d, c.toCheck(&releaseAttempt{draft: d}, effects))
+	result, err := c.gate.DryRun(ctx, d, c.toCheck(&releaseAttempt{draft: d}, effects))
+	if err != nil {
+		return none, err
+	}
+	return c.withRejectNotes(ctx, result, effects)
 }
 
 // newDraft parses a request into a draft, and loads the template images that the draft's recipes refer to.

@@ -402,6 +402,9 @@ func (c *Catalog) commit(
 		return nil, err
 	}
 	result, err := c.consult(ctx, r, effects)
+	if err == nil && !r.rollback && r.undoes == nil {
+		result, err = c.withRejectNotes(ctx, result, effects)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -15,11 +15,31 @@ import (
 // by learn.Service.
 type Learner interface {
 	Proposed(ctx context.Context, m inspection.ModelRef, r *inspection.Recipe) ([]inspection.RuleChange, error)
+	RejectNotes(ctx context.Context, e draft.Effect) ([]inspection.Problem, error)
 }
 
 // SetLearner sets the Learner, which proposes thresholds whenever a learned model version is activated. It is separate
 // from New because the Learner depends on the catalog. Call it before Run.
 func (c *Catalog) SetLearner(l Learner) { c.learner = l }
+
+// withRejectNotes adds the notes that say what a change of a taught model does to the verdict FAIL.
+func (c *Catalog) withRejectNotes(
+	ctx context.Context,
+	result draft.GateResult,
+	effects []draft.Effect,
+) (draft.GateResult, error) {
+	if c.learner == nil {
+		return result, nil
+	}
+	for _, e := range effects {
+		notes, err := c.learner.RejectNotes(ctx, e)
+		if err != nil {
+			return result, err
+		}
+		result.Notes = append(result.Notes, notes...)
+	}
+	return result, nil
+}
 
 // withThresholds adds recipe edits to draft d, so that each recipe's thresholds suit the retrained models in d.
 // Thresholds that the draft already changes are left alone.

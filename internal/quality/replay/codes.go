@@ -23,18 +23,18 @@ func matchingOnlyStated(r inspection.Recipe) *inspection.Recipe {
 	return &r
 }
 
-// discountOtherCalls removes the reported defects from j if none of them is the image's known defect, so that a recipe
+// WithoutOtherCalls returns j without its reported defects if none of them is the image's known defect, so that a recipe
 // gets no credit for being right by accident. For example, a recipe that misses a scratch but reports an unreadable
 // barcode would pass the next scratched part.
-func discountOtherCalls(j *inspection.Judgement, im *ReplayImage) {
+func (im ReplayImage) WithoutOtherCalls(j inspection.Judgement) inspection.Judgement {
 	proves := func(d inspection.Defect) bool {
 		marks := func(b inspection.Box) bool { return d.Box.Overlap(b) > 0 }
 		atConfirmed := len(im.Boxes) == 0 || slices.ContainsFunc(im.Boxes, marks)
 		return !inspection.IsCodeFault(d.Class) || inspection.IsCodeFault(im.Class) && atConfirmed
 	}
 	called := j.Called()
-	if im.Truth != inspection.TruthDefective || len(called) == 0 || slices.ContainsFunc(im.Finds(j), proves) {
-		return
+	if im.Truth != inspection.TruthDefective || len(called) == 0 || slices.ContainsFunc(im.Finds(&j), proves) {
+		return j
 	}
 	j.Defects = j.Defects[len(called):]
 	other := "another tool or value"
@@ -48,4 +48,5 @@ func discountOtherCalls(j *inspection.Judgement, im *ReplayImage) {
 	if j.Source != inspection.SourceModel {
 		j.Verdict = inspection.Undetermined
 	}
+	return j
 }

@@ -61,7 +61,7 @@ func (known outcomes) apply(im ReplayImage) ReplayImage {
 	relabelled = relabelled || !was.Decided.Equal(im.Decided)
 	hasTools := func(j *inspection.Judgement) bool { return j != nil && len(j.Codes)+len(j.Regions) > 0 }
 	// Do not reuse the old outcome if the image was relabelled and the recipe uses tools, such as a code reader. With
-	// tools, the outcome depends on the label; see discountOtherCalls.
+	// tools, the outcome depends on the label; see WithoutOtherCalls.
 	if relabelled && (hasTools(was.Draft) || hasTools(was.Baseline)) {
 		return im
 	}

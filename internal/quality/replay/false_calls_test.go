@@ -31,8 +31,7 @@ func TestDecisionsCountOnlyForTheirValue(t *testing.T) {
 	oversize := ReplayImage{Truth: inspection.TruthDefective}
 	oversize.Decided.Confirmed = []inspection.Characteristic{{Region: "rim", Value: "diameter"}}
 	for value, want := range map[string]inspection.Verdict{"diameter": inspection.Fail, "deviation": inspection.Pass} {
-		j := failing(value)
-		if discountOtherCalls(j, &oversize); j.Verdict != want {
+		if j := oversize.WithoutOtherCalls(*failing(value)); j.Verdict != want {
 			t.Errorf("an oversize that fails its %s: got %v, want %v", value, j.Verdict, want)
 		}
 	}

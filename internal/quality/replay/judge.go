@@ -52,6 +52,7 @@ type sides struct {
 	draft, baseline draft.ResolvedRecipe
 	baselineErr     error
 	ofFilter        bool
+	forCollection   bool
 	learned         LearnedImages
 	unload          []func()
 	turns           atomic.Int64 // turns counts the images so far, in order to select a sample for timing.
@@ -94,7 +95,7 @@ func (r *runner) loadSides(ctx context.Context, t *task) (*sides, error) {
 		return nil, err
 	}
 	s := &sides{draft: draft, ofFilter: req.Filter != nil, unload: []func(){unloadDraft}}
-	if req.Purpose == ForCollection {
+	if s.forCollection = req.Purpose == ForCollection; s.forCollection {
 		s.turns.Store(firstTimed) // Nobody reads the latencies of an automatic test.
 	}
 	if req.Baseline.Key() != "" {
@@ -115,6 +116,15 @@ func (r *runner) loadSides(ctx context.Context, t *task) (*sides, error) {
 		return nil, err
 	}
 	return s, nil
+}
+
+// toStore returns the judgement of an image as the replay keeps it. A collection's test keeps all defects, because the
+// page also shows the verdict that a station would give.
+func (s *sides) toStore(j inspection.Judgement, im *ReplayImage) *inspection.Judgement {
+	if im.Item != "" && !s.forCollection {
+		j = im.WithoutOtherCalls(j)
+	}
+	return stored(j, s.ofFilter)
 }
 
 func (s *sides) free() {
@@ -246,7 +256,7 @@ func (r *runner) compareImage(
 	if err != nil {
 		return err
 	}
-	im.Draft = stored(draft, with.ofFilter)
+	im.Draft = with.toStore(draft, im)
 	switch {
 	case im.Recorded:
 	case with.baselineErr != nil:
@@ -262,10 +272,10 @@ func (r *runner) compareImage(
 		if err != nil {
 			return err
 		}
-		im.Baseline = stored(baseline, with.ofFilter)
+		im.Baseline = with.toStore(baseline, im)
 	}
 	im.State = ImageSame
-	if im.Problem != "" || im.Baseline != nil && im.Baseline.Verdict != draft.Verdict {
+	if im.Problem != "" || im.Baseline != nil && im.Baseline.Verdict != im.Draft.Verdict {
 		im.State = ImageChanged
 	}
 	im.Learned = with.learned.has(im, image)
@@ -346,8 +356,6 @@ func (s *Service) inspect(
 		return inspection.ErrorJudgement(job, err, s.deps.Node, s.deps.Store.WallClock()), nil
 	case err == nil && j.Source == inspection.SourceFallback:
 		return j, fmt.Errorf("not all regions were judged: %s", j.Detail)
-	case err == nil && im.Item != "":
-		discountOtherCalls(&j, im)
 	}
 	return j, err
 }

@@ -113,6 +113,14 @@ func (s *Service) countReduced(ctx context.Context, req Request, sum *assayv1.Pr
 	return nil
 }
 
+// JudgeableReduced returns how many of the recipe's recorded frames are kept reduced, and can be judged by req.Draft.
+func (s *Service) JudgeableReduced(ctx context.Context, req Request) (int32, error) {
+	req.Filter = &inspection.Query{}
+	sum := &assayv1.PreviewReplayResponse{}
+	err := s.countReduced(ctx, req, sum)
+	return sum.GetReduced() - sum.GetUnjudged(), err
+}
+
 func (s handlers) PreviewReplay(
 	ctx context.Context,
 	r *assayv1.PreviewReplayRequest,

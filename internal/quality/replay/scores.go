@@ -45,6 +45,11 @@ func (s *Service) KeptScores(ctx context.Context, req Request) (out Scores, _ er
 		}
 		old := r.State != Running && s.deps.Store.WallClock().Sub(r.Ended) > rescoreAfter
 		for _, im := range images {
+			// A refused image cannot be scored again, although the thresholds decide whether it also fails.
+			isRefused := im.Draft != nil && im.Draft.Source != inspection.SourceModel
+			if isRefused && r.Draft.Recipe.Digest != req.Draft.Recipe.Digest {
+				continue
+			}
 			known[im.Item] = im
 			isOld[im.Item] = old
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/plant/draft"
-	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/teach/learn"
@@ -59,7 +58,7 @@ func (s handlers) GetCollection(
 func (s handlers) summarize(
 	ctx context.Context,
 	r request,
-	scores func(context.Context, replay.Request) (replay.Scores, error),
+	scores scoreSource,
 ) (out result, _ *assayv1.CollectionSummary, _ error) {
 	if err := inspection.ValidName("recipe", r.GetRecipe()); err != nil {
 		return out, nil, err
@@ -74,7 +73,19 @@ func (s handlers) summarize(
 	}
 	summary := out.summary()
 	summary.ToCollect = proto.FromInt(toCollect)
-	return out, summary, nil
+	notes, err := s.deps.rejectNotes(ctx, out.version)
+	summary.Notes = proto.MapSlice(notes, proto.FromProblem)
+	return out, summary, err
+}
+
+// rejectNotes says what releasing v would do to the verdict FAIL.
+func (d Deps) rejectNotes(ctx context.Context, v draft.Version) ([]inspection.Problem, error) {
+	if len(v.Draft.Models) == 0 {
+		return nil, nil
+	}
+	// A new product has no active version, and thus no threshold to lose.
+	active, _ := d.Catalog.Version(ctx, v.Recipe.Name, "")
+	return d.Learner.RejectNotes(ctx, draft.Effect{Draft: v.ResolvedRecipe, Active: active.ResolvedRecipe})
 }
 
 func (s handlers) TestCollection(
@@ -85,10 +96,7 @@ func (s handlers) TestCollection(
 	if err := api.ValidateAuthor(by, ""); err != nil {
 		return nil, err
 	}
-	_, summary, err := s.summarize(ctx, r, func(ctx context.Context, req replay.Request) (replay.Scores, error) {
-		req.By = by
-		return s.deps.Replays.ScoreMore(ctx, req)
-	})
+	_, summary, err := s.summarize(ctx, r, s.deps.scoreMore(by))
 	return &assayv1.TestCollectionResponse{Summary: summary}, err
 }
 
@@ -178,14 +186,41 @@ func (s handlers) TeachCollection(
 		if err != nil {
 			return nil, err
 		}
-		change := draft.Amendment{Model: made.Model, By: req.By, Reason: "taught again from the collection"}
-		if change.YAML, err = s.deps.Learner.ResetThresholds(v, made.Model); err != nil {
-			return nil, err
-		}
-		d, err := s.deps.Catalog.Amend(ctx, v, change)
-		return &assayv1.TeachCollectionResponse{Draft: d.ID, Taught: trial.FromTaughtTool(made)}, err
+		return s.deps.saveTaught(ctx, v, made, req.By)
 	}
 	return api.AbortOnDrain(req.Context(ctx), s.Drain, teachAndSave)
+}
+
+// saveTaught saves a draft that adds a newly taught model and its thresholds to v.
+func (d Deps) saveTaught(
+	ctx context.Context,
+	v draft.Version,
+	made learn.TaughtProduct,
+	by string,
+) (_ *assayv1.TeachCollectionResponse, err error) {
+	change := draft.Amendment{
+		YAML:   v.Source.Body,
+		Model:  made.Model,
+		By:     by,
+		Reason: "taught again from the collection",
+	}
+	for _, c := range made.Changes {
+		if change.YAML, err = recipe.ChangeRule(change.YAML, c); err != nil {
+			return nil, fmt.Errorf(`%w: recipe %s: %s: give it the one rule "*": {review_at: 0.5}, and teach again`,
+				inspection.ErrRefused, c.Recipe, err.Error())
+		}
+	}
+	saved, err := d.Catalog.Amend(ctx, v, change)
+	if err != nil {
+		return nil, err
+	}
+	next, err := d.Catalog.Version(ctx, v.Recipe.Name, saved.ID)
+	if err != nil {
+		return nil, err
+	}
+	notes, err := d.Learner.RejectNotes(ctx, draft.Effect{Draft: next.ResolvedRecipe, Active: v.ResolvedRecipe})
+	made.Notes = slices.Concat(made.Notes, inspection.ProblemTexts(notes))
+	return &assayv1.TeachCollectionResponse{Draft: saved.ID, Taught: trial.FromTaughtTool(made)}, err
 }
 
 func (s handlers) CollectImages(

@@ -1,6 +1,6 @@
 // Package collection joins teaching, testing and the choice of a threshold on one set of images, which is the recipe's
-// own test set (ADR 0136). It stores nothing itself: package testset has the images, package replay has the scores of
-// test images, and a model's manifest has the held-out scores of taught images.
+// own test set (ADR 0136). It stores nothing itself: package testset has the images, package replay has their
+// judgements, and a model's manifest has the held-out scores of taught images.
 package collection
 
 import (
@@ -17,16 +17,21 @@ import (
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/teach/learn"
-	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/internal/teach/thresholds"
 	"github.com/assay-vision/assay/internal/teach/trial"
 	"github.com/assay-vision/assay/models"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
+// Catalog reads and amends the versions of a product. It is implemented and documented by catalog.Catalog.
+type Catalog interface {
+	thresholds.Drafts
+	Unsaved(ctx context.Context, req draft.Request) (_ draft.ResolvedRecipe, missing []string, _ error)
+}
+
 // Deps holds the dependencies of the feature.
 type Deps struct {
-	Catalog    thresholds.Drafts
+	Catalog    Catalog
 	Models     *models.Repository
 	Sets       *testset.Service
 	Replays    *replay.Service
@@ -38,11 +43,15 @@ type Deps struct {
 // image is an item of a collection with its test result.
 type image struct {
 	item inspection.TestItem
+	// Image is the result that counts in the test. For a bad image, it leaves out the defects that are not the confirmed
+	// one, so its Verdict can be PASS although the recipe stops the image.
 	thresholds.Image
+	verdict inspection.Verdict // verdict is what the recipe makes of the image, with all of its defects.
 	source  thresholds.Source
 	heldOut []inspection.Defect
-	// kept is the outcome of the automatic test. It is zero if the held-out score makes that test unnecessary.
-	kept replay.ReplayImage
+	// relabelled is true if a model has learned the image with another label than it has now.
+	relabelled bool
+	kept       replay.ReplayImage // kept is the outcome of the automatic test.
 }
 
 func (im image) outcome() assayv1.TestOutcome {
@@ -102,13 +111,12 @@ func (d Deps) taughtModels(v draft.Version) (map[string]*models.Model, error) {
 	return byTool, nil
 }
 
-// evaluate returns the results for the images that the caller may see. It gets the scores from the function `scores`,
-// which is replay.Service.KeptScores or ScoreMore.
-func (d Deps) evaluate(
-	ctx context.Context,
-	r request,
-	scores func(context.Context, replay.Request) (replay.Scores, error),
-) (out result, err error) {
+// scoreSource returns the judgements of the automatic test. It is replay.Service.KeptScores, or Deps.scoreMore.
+type scoreSource func(context.Context, replay.Request) (replay.Scores, error)
+
+// evaluate returns the results for the images that the caller may see. Every image goes through the whole recipe, also
+// if it has a held-out score, because the image limits or the locator may refuse it.
+func (d Deps) evaluate(ctx context.Context, r request, scores scoreSource) (out result, err error) {
 	if out.version, err = d.version(ctx, r); err != nil {
 		return out, err
 	}
@@ -122,15 +130,9 @@ func (d Deps) evaluate(
 	}
 	req := replay.RequestFor(v.Draft.ID, draft.Effect{Draft: v.ResolvedRecipe})
 	req.ScoreKey = scoreKey(v)
-	learned := out.learnedImages()
 	for _, it := range items {
-		if !it.VisibleTo(access.Caller(ctx).Lines) {
-			continue
-		}
-		im := newImage(it, learned)
-		out.images = append(out.images, im)
-		// With tools, the held-out scores may cover only some of the regions.
-		if len(im.heldOut) == 0 || len(v.Recipe.Tools) > 0 {
+		if it.VisibleTo(access.Caller(ctx).Lines) {
+			out.images = append(out.images, image{item: it})
 			req.Items = append(req.Items, it)
 		}
 	}
@@ -142,68 +144,37 @@ func (d Deps) evaluate(
 // scoreKey returns a key that is the same for all versions that give an image the same scores.
 func scoreKey(v draft.Version) string {
 	checks, _ := recipe.SplitDigest(v.Source.Revision())
-	if v.Recipe.MaxCandidates == 0 { // No score below the threshold is kept, so another threshold needs a new test.
+	if !thresholds.CanRescore(v.Recipe) {
 		checks = v.Recipe.Digest
 	}
-	return checks + "/" + v.Model.Digest + "/" + v.Binding
+	// The prefix keeps out the results of Assay 0.3.0, which lack some defects of bad images.
+	return "2/" + checks + "/" + v.Model.Digest + "/" + v.Binding
 }
 
-// learnedImages returns the held-out scores of the training images, by their learn.TrainingKeys. A key has no scores
-// if the manifest has none, or if the recipe no longer has the image's region.
-func (r result) learnedImages() map[string][]inspection.Defect {
-	toolOf := map[string]string{}
-	for _, g := range r.version.Recipe.Regions {
-		toolOf[g.Name] = g.Tool
-	}
-	learned := map[string][]inspection.Defect{}
-	for tool, m := range r.taught {
-		for _, im := range m.Manifest.Training.Images {
-			var scores []inspection.Defect
-			if im.HeldOutScore > 0 && (tool == "" || toolOf[im.Region] == tool) {
-				class := taught.Anomaly
-				if slices.Contains(m.Manifest.Labels, im.Class) {
-					class = im.Class
-				}
-				scores = []inspection.Defect{{Tool: tool, Region: im.Region, Class: class, Score: im.HeldOutScore}}
-			}
-			for _, key := range learn.TrainingKeys(im) {
-				learned[key] = append(learned[key], scores...)
-			}
+// refused returns the images with the given label that the recipe could not inspect properly. Such an image is
+// UNDETERMINED, unless a defect fails it as well.
+func (r result) refused(label inspection.Truth) (images []image) {
+	for _, im := range r.images {
+		if j := im.kept.Draft; j != nil && j.Source == inspection.SourceRule && im.item.Kind.Truth() == label {
+			images = append(images, im)
 		}
 	}
-	return learned
-}
-
-func newImage(it inspection.TestItem, learned map[string][]inspection.Defect) image {
-	im := image{item: it, source: thresholds.SourceChosen}
-	if it.FromProduction() {
-		im.source = thresholds.SourceRecorded
-	}
-	for _, key := range testset.PartKeys(it) {
-		if _, found := learned[key]; found {
-			im.source = thresholds.SourceLearned
-		}
-	}
-	// A held-out score belongs to one image, and not to the other images of its part.
-	for _, key := range append(models.ImageKeys(it.Image), it.ID) {
-		if len(learned[key]) > 0 {
-			im.heldOut = learned[key]
-			im.source = thresholds.SourceHeldOut
-		}
-	}
-	return im
+	return images
 }
 
 // score gives each image its verdict, and sorts the mistakes to the front.
 func (r *result) score(kept replay.Scores) {
 	r.problem = kept.Problem
+	learned := r.learnedCrops()
 	scorer := thresholds.NewScorer(r.version.Recipe)
 	for i := range r.images {
 		im := &r.images[i]
 		im.kept = kept.Images[im.item.ID]
 		im.Image = thresholds.Image{Verdict: inspection.Undetermined, Score: inspection.NoScore}
-		if j := im.kept.Draft; im.kept.State == "" || j != nil && j.Verdict != inspection.Undetermined {
-			im.Image = scorer.Score(im.item.Frame.View, j, im.heldOut)
+		im.setSource(learned)
+		if j := im.kept.Draft; j != nil {
+			im.verdict = scorer.Score(im.item.Frame.View, *j, im.heldOut).Verdict
+			im.Image = scorer.Score(im.item.Frame.View, im.kept.WithoutOtherCalls(*j), im.heldOut)
 		}
 	}
 	slices.SortFunc(r.images, func(a, b image) int {
@@ -242,11 +213,12 @@ func (r result) parts() (all []thresholds.Part) {
 	for _, id := range slices.Sorted(maps.Keys(byPart)) {
 		first := slices.MinFunc(byPart[id], func(a, b *image) int { return rank(a) - rank(b) })
 		p := thresholds.Part{
-			ID:     id,
-			Name:   cmp.Or(first.item.File, first.item.Serial),
-			Truth:  first.item.Kind.Truth(),
-			Source: first.source,
-			Keys:   keys[id],
+			ID:       id,
+			Name:     cmp.Or(first.item.File, first.item.Serial),
+			Truth:    first.item.Kind.Truth(),
+			Source:   first.source,
+			Keys:     keys[id],
+			Selected: first.item.Kind == inspection.TestFalseCall && !first.item.Pinned,
 		}
 		for _, im := range byPart[id] {
 			if rank(im) == rank(first) {

@@ -21,6 +21,8 @@ func (r result) summary() *assayv1.CollectionSummary {
 		Images:      proto.FromInt(len(r.images)),
 		Counts:      countBySource(r.parts()),
 		Problem:     r.problem,
+		Relabelled:  r.relabelled(),
+		RefusedGood: proto.FromInt(len(r.refused(inspection.TruthGood))),
 		Picture:     r.picture(),
 		TaughtTools: slices.Sorted(maps.Keys(r.taught)),
 	}
@@ -136,7 +138,7 @@ func fromImage(im image) *assayv1.CollectionImage {
 	m := &assayv1.CollectionImage{
 		Item:    testset.FromItem(im.item),
 		Outcome: im.outcome(),
-		Verdict: assayv1.Verdict(im.Verdict),
+		Verdict: assayv1.Verdict(im.verdict),
 		Score:   im.Score,
 		Source:  proto.EnumByName[assayv1.ScoreSource](im.source),
 		Problem: im.kept.Problem,

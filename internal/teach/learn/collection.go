@@ -8,8 +8,6 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/recipe"
-	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
@@ -40,7 +38,8 @@ func (s *Service) Collection(ctx context.Context, r *inspection.Recipe) ([]inspe
 	}
 	for i, it := range items {
 		// The ID of an uploaded file begins with the file's part key.
-		isFirst := first[it.ID] || it.Result == "" && hasAny(first, models.ImageKeys(inspection.ImageInfo{SHA256: it.ID}))
+		isFirst := first[it.ID] ||
+			it.Result == "" && hasAny(first, models.ImageKeys(inspection.ImageInfo{SHA256: it.ID}))
 		if it.Use == "" && it.Pinned && isFirst {
 			items[i].Use = inspection.UseTeaching
 		}
@@ -198,25 +197,15 @@ func itemSample(it inspection.TestItem, id string) frame {
 	return f
 }
 
-// ResetThresholds returns the text of v's recipe with the thresholds that the newly taught version `ref` needs. The
-// thresholds of an earlier version do not fit, because each version has its own scale.
-func (s *Service) ResetThresholds(v draft.Version, ref inspection.ModelRef) ([]byte, error) {
+// thresholdsFor returns the changes that recipe r needs for the newly taught version `ref`. The thresholds of an earlier
+// version do not fit, because each version has its own scale.
+func (s *Service) thresholdsFor(r *inspection.Recipe, ref inspection.ModelRef) ([]inspection.RuleChange, error) {
 	m, err := s.deps.Models.Get(ref.Name, ref.Version)
 	if err != nil {
 		return nil, err
 	}
-	p := product{model: m, recipes: map[string]*inspection.Recipe{v.Recipe.Name: v.Recipe}}
-	text := v.Source.Body
-	for _, c := range p.ruleChanges(rejectAt(validationOf(m)), len(m.Manifest.Labels) > 1) {
-		if text, err = recipe.ChangeRule(text, c); err != nil {
-			return nil, refusal(
-				`recipe %s: %v: give it the one rule "*": {review_at: 0.5}, and teach again`,
-				c.Recipe,
-				err,
-			)
-		}
-	}
-	return text, nil
+	p := product{model: m, recipes: map[string]*inspection.Recipe{r.Name: r}}
+	return p.ruleChanges(rejectAt(validationOf(m)), len(m.Manifest.Labels) > 1), nil
 }
 
 // validationOf returns the held-out scores from a version's manifest, with the images' files as their names.

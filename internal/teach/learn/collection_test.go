@@ -44,26 +44,23 @@ func TestTeachingTakesTheNewestWholeImagesWithinItsLimits(t *testing.T) {
 
 func TestLearningKeepsTheShareOfAChosenThreshold(t *testing.T) {
 	for _, tc := range []struct {
-		lineParts      int
-		chosen         float64
-		parts, flagged int
+		lineParts, flagged int
+		chosen, share      float64
 	}{
-		{201, 0.3505, 201, 50},
-		{201, 0.3995, 201, 1},
-		{201, 0.7, 201, 0},
-		{49, 0.455, 21, 7},
-		{49, 0.515, 21, 1},
-		{0, 0.7, 21, 0},
+		{201, 50, 0.3505, 0.2488},
+		{201, 1, 0.3995, 0.005},
+		{201, 0, 0.7, 0.001},
+		{49, 7, 0.455, 0.3334},
+		{49, 1, 0.515, 0.0477},
+		{0, 0, 0.7, 0.001},
 	} {
 		s := newScene()
 		s.line.parts = s.line.parts[:tc.lineParts]
-		matched := s.matchShare(s.Draft, tc.chosen)
-		s.line.stated = matched.Share
+		s.line.stated = tc.share
 		s.lifted = tc.chosen
 		got := s.threshold(s.Draft)
-		flagged := countFrom(s.score(s.Draft).good, got)
-		if flagged != tc.flagged || matched.Parts != tc.parts || matched.FlagsNone != (flagged == 0) || got > 0.53 {
-			t.Errorf("%+v: got %+v, and the threshold %g, which flags %d", tc, matched, got, flagged)
+		if flagged := countFrom(s.score(s.Draft).good, got); flagged != tc.flagged || got > 0.53 {
+			t.Errorf("%+v: got the threshold %g, which flags %d", tc, got, flagged)
 		}
 	}
 }

@@ -48,7 +48,8 @@ func (p product) lifted() float64 {
 
 // ruleChanges returns the threshold changes that the recipes need for a new model version:
 //   - review_at becomes teach.ProposedScore, the threshold to which the model's scores are scaled.
-//   - reject_at, if set, becomes rejectAt, so that false calls are reviewed rather than scrapped.
+//   - A reject_at that equals review_at stays equal, because such a line has nobody who reviews.
+//   - Any other reject_at becomes rejectAt, so that false calls are reviewed rather than scrapped.
 //
 // Tiled recipes keep their thresholds, because training cannot choose thresholds for them.
 func (p product) ruleChanges(rejectAt float64, namesClasses bool) (changes []inspection.RuleChange) {
@@ -65,8 +66,11 @@ func (p product) ruleChanges(rejectAt float64, namesClasses bool) (changes []ins
 				To:     inspection.Thresholds{ReviewAt: teach.ProposedScore, RejectAt: rejectAt},
 				Widen:  namesClasses && !coversAll && class == unnamedClass,
 			}
-			if rule.RejectAt == inspection.NeverReject {
+			switch rule.RejectAt {
+			case inspection.NeverReject:
 				c.To.RejectAt = inspection.NeverReject
+			case rule.ReviewAt:
+				c.To.RejectAt = c.To.ReviewAt
 			}
 			if p.tiled() {
 				c.To = c.From

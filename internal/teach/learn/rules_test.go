@@ -26,7 +26,7 @@ func TestVersionAndThresholdsAreActivatedTogether(t *testing.T) {
 		{`{"*": {review_at: 0.5}}`, `{"*": {review_at: 0.5}}`},
 		{`{anomaly: {review_at: 0.62, reject_at: 0.7}}`, `{"*": {review_at: 0.5}}`},
 		{`{"*": {review_at: 0.4}}`, `{"*": {review_at: 0.5}}`},
-		{`{"*": {reject_at: 0.6}}`, `{"*": {review_at: 0.5}}`},
+		{`{"*": {reject_at: 0.6}}`, `{"*": {reject_at: 0.5, review_at: 0.5}}`},
 	} {
 		p := newServiceFixture(t)
 		p.proposeWithClass(tc.before)

@@ -42,6 +42,9 @@ func (s *Service) TeachTool(
 		return s.teachTool(ctx, r, req, files)
 	})
 	out.Notes = append(out.Notes, leftOut...)
+	if err == nil && !req.DryRun {
+		out.Changes, err = s.thresholdsFor(r, out.Model)
+	}
 	if err != nil || !req.AddToTestSet || req.DryRun {
 		return out, err
 	}

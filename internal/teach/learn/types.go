@@ -196,6 +196,8 @@ type TaughtProduct struct {
 	Recipe string                 // the recipe's YAML text
 	Images []worker.ScreenedImage // Images contains the result of checking each image, in the order of the request.
 	Notes  []string               // remaining steps for the user
+	// Changes has the thresholds that the recipe needs with the new version. Only TeachTool sets it.
+	Changes []inspection.RuleChange
 	// Hidden is set if more than half of the image is excluded from inspection, which the user has to confirm with
 	// AcceptHidden. Its value is the excluded fraction.
 	Hidden float64

@@ -51,7 +51,7 @@ func fromLearningReport(r Report) *assayv1.LearningReport {
 		Classifier:  r.Classifier,
 		Classes:     r.Classes,
 		Threshold:   r.Threshold,
-		Changes:     proto.MapSlice(r.Changes, fromRuleChange),
+		Changes:     proto.MapSlice(r.Changes, FromRuleChange),
 		Replays:     r.Replays,
 		Draft:       r.Draft,
 		ReviewShare: r.ReviewShare,
@@ -98,7 +98,8 @@ func fromImageLabel(l ImageLabel) *assayv1.ImageLabel {
 	}
 }
 
-func fromRuleChange(c inspection.RuleChange) *assayv1.RuleChange {
+// FromRuleChange converts a change of thresholds to its protobuf message.
+func FromRuleChange(c inspection.RuleChange) *assayv1.RuleChange {
 	return &assayv1.RuleChange{
 		Recipe: c.Recipe,
 		Class:  c.Class,

@@ -63,11 +63,12 @@ func (s handlers) SaveThresholds(
 	return api.AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.SaveThresholdsResponse, error) {
 		saved, err := s.thresholds.Save(ctx, c)
 		resp := &assayv1.SaveThresholdsResponse{
-			Revision:      int32(saved.Revision),
-			Draft:         saved.Draft,
-			ReviewShare:   saved.Share,
-			ShareParts:    int32(saved.Parts),
-			MarginNotKept: saved.FlagsNone,
+			Revision:       int32(saved.Revision),
+			Draft:          saved.Draft,
+			ReviewShare:    saved.Share,
+			ShareParts:     int32(saved.Parts),
+			ShareUndecided: int32(saved.Undecided),
+			MarginNotKept:  saved.FlagsNone,
 		}
 		if saved.Revision != 0 {
 			resp.NodesBehind = s.Behind.Warning(ctx)

@@ -31,6 +31,20 @@ type Scorer struct{ rescorer *rescorer }
 // NewScorer returns a Scorer for the recipe.
 func NewScorer(r *inspection.Recipe) Scorer { return Scorer{newRescorer(r)} }
 
+// CanRescore reports whether a Scorer can work out the recipe's verdicts from judgements that were made with other
+// thresholds. It cannot if no score below the threshold is kept, or if a rule counts objects or names a good class,
+// because a verdict then depends on more than the scores of the defects.
+func CanRescore(r *inspection.Recipe) bool {
+	for _, tool := range r.ModelTools() {
+		for _, rule := range r.Tool(tool).Classes {
+			if rule.Ignore || rule.Expect != nil {
+				return false
+			}
+		}
+	}
+	return r.MaxCandidates > 0
+}
+
 // Image is a scored image of a collection.
 type Image struct {
 	Verdict inspection.Verdict
@@ -40,13 +54,14 @@ type Image struct {
 
 // Score returns what the recipe makes of an image of the given view. The judgement j may come from a revision with
 // other thresholds. Each held-out score, of which Tool, Region, Class and Score are set, replaces what j has found in
-// that region. The judgement may be nil if the held-out scores cover the whole image.
-func (s Scorer) Score(view string, j *inspection.Judgement, heldOut []inspection.Defect) Image {
-	r := s.rescorer
-	im := Image{Score: inspection.NoScore}
-	if j != nil {
-		im.frame = r.keptFrame(view, *j)
+// that region. An image that j refuses keeps its verdict.
+func (s Scorer) Score(view string, j inspection.Judgement, heldOut []inspection.Defect) Image {
+	im := Image{Verdict: inspection.Undetermined, Score: inspection.NoScore}
+	if j.Verdict == inspection.Undetermined {
+		return im
 	}
+	r := s.rescorer
+	im.frame = r.keptFrame(view, j)
 	for _, d := range heldOut {
 		im.frame.candidates = slices.DeleteFunc(im.frame.candidates, func(c candidate) bool {
 			return c.key != noThreshold && (d.Tool == "" || c.Region == d.Region)
@@ -63,7 +78,7 @@ func (s Scorer) Score(view string, j *inspection.Judgement, heldOut []inspection
 	}
 	// No class has an empty key, so all classes count as others.
 	im.Verdict = r.sample("", trace.Run{}, inspection.TruthUndecided, []frame{im.frame}).Others
-	if j != nil && j.Recipe.Digest == r.recipe.Digest && len(heldOut) == 0 {
+	if j.Recipe.Digest == r.recipe.Digest && len(heldOut) == 0 {
 		im.Verdict = j.Verdict
 	}
 	return im
@@ -90,6 +105,8 @@ type Part struct {
 	Source   Source
 	Keys     []string // the testset.PartKeys of all of its images
 	Images   []Image
+	// Selected is true for a good part that is in the collection only because a model had flagged it.
+	Selected bool
 }
 
 // Passes reports whether all of the part's images pass.

@@ -32,11 +32,10 @@ func (s *Service) Save(ctx context.Context, c Change) (out Saved, _ error) {
 	was := thresholdsOf(v.Recipe, c.Class)
 	what := fmt.Sprintf("set %s to %s (was %s)", c.Class, describe(c.To), describe(was))
 	edited, err := recipe.SetThresholds(v.Source.Body, c.Class, c.To)
-	if err == nil && s.deps.MatchShare != nil && c.To.ReviewAt != was.ReviewAt {
-		tool, _ := v.Recipe.SplitClassKey(c.Class)
-		out.MatchedShare, err = s.deps.MatchShare(ctx, v.Recipe, v.Recipe.ModelOf(tool, v.Model), c.To.ReviewAt)
+	if err == nil && c.To.ReviewAt != was.ReviewAt && s.learningSetsThreshold(v, c.Class) {
+		out.MatchedShare, err = s.deps.MatchShare(ctx, c)
 	}
-	if out.Share > 0 {
+	if err == nil && out.Share > 0 {
 		edited, err = recipe.SetReviewShare(edited, out.Share)
 	}
 	if errors.Is(err, recipe.ErrLayout) {
@@ -63,6 +62,18 @@ func (s *Service) Save(ctx context.Context, c Change) (out Saved, _ error) {
 		out.Revision = active.Number
 	}
 	return out, err
+}
+
+// learningSetsThreshold reports whether the next version of the class's model would get its threshold from the review
+// share. That is so for a taught model, unless the recipe has tiles.
+func (s *Service) learningSetsThreshold(v draft.Version, class string) bool {
+	if s.deps.MatchShare == nil || v.Recipe.Tiling != (inspection.Tiling{}) {
+		return false
+	}
+	tool, _ := v.Recipe.SplitClassKey(class)
+	ref := v.Recipe.ModelOf(tool, v.Model)
+	m, err := s.deps.Models.Get(ref.Name, ref.Version)
+	return err == nil && len(m.TrainingImages()) > 0
 }
 
 // versionToEdit returns the version that c changes, if that is the version which c's author saw.

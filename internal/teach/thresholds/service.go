@@ -15,7 +15,6 @@ import (
 	"github.com/assay-vision/assay/inspection/truth"
 	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/replay"
-	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -57,8 +56,8 @@ type Deps struct {
 	Parts   Parts
 	Catalog Catalog
 	Drafts  Drafts
-	// MatchShare is learn.Service.MatchShare. If it is nil, saving a threshold writes no review share.
-	MatchShare func(context.Context, *inspection.Recipe, inspection.ModelRef, float64) (teach.MatchedShare, error)
+	// MatchShare is collection.Deps.MatchShare. If it is nil, saving a threshold writes no review share.
+	MatchShare func(context.Context, Change) (MatchedShare, error)
 	// IsTaught reports whether Assay itself trained a model. For such a model, the proposed threshold aims to flag a
 	// set fraction of good parts. IsTaught may be nil.
 	IsTaught func(inspection.ModelSelector) bool
@@ -121,6 +120,7 @@ func (s *Service) scoresOf(
 		Recipe:  refOf(v.Recipe),
 		Model:   v.Model,
 		History: describeHistory(history),
+		Stopped: map[inspection.ResultID]bool{},
 	}
 	c := collector{
 		catalog:   s.deps.Catalog,
@@ -136,6 +136,10 @@ func (s *Service) scoresOf(
 		}
 		if frames := c.frames(ctx, run, results); frames != nil {
 			visit(run, results)
+			out.Stopped[run.ID] = slices.ContainsFunc(results, func(r inspection.Result) bool {
+				scored := truth.ScoredJudgementIndex(r)
+				return scored >= 0 && r.Judgements[scored].Verdict != inspection.Pass
+			})
 			runs = append(runs, r.scoreRun(names, run, truth.OfPart(run, results), frames))
 		}
 		out.Parts++

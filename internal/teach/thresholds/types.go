@@ -1,9 +1,6 @@
 package thresholds
 
-import (
-	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/teach"
-)
+import "github.com/assay-vision/assay/inspection"
 
 // Outcome counts the verdicts that parts would have received with the given thresholds.
 type Outcome struct {
@@ -42,6 +39,8 @@ type ScoreReport struct {
 	History []string      // the recipe's latest revisions with time, author and reason, newest first
 	// Sources has the source of each part of a collection, by its ID. All other parts come from the line.
 	Sources map[inspection.ResultID]Source
+	// Stopped is true for the ID of each part of the line that did not pass when it was inspected.
+	Stopped map[inspection.ResultID]bool
 
 	Parts int // total number of parts read, including skipped parts
 	// NotJudged counts the parts that were skipped because an image is missing or has no usable scores.
@@ -72,5 +71,5 @@ type Change struct {
 type Saved struct {
 	Revision int    // the new active revision, or 0 if a draft was amended
 	Draft    string // the ID of the draft that replaces Change.Draft
-	teach.MatchedShare
+	MatchedShare
 }

@@ -81,7 +81,7 @@ type TestOutcome int32
 
 const (
 	TestOutcome_TEST_OUTCOME_UNSPECIFIED TestOutcome = 0
-	// A bad image passes.
+	// A bad image passes, or is stopped only for another fault than its confirmed defect.
 	TestOutcome_TEST_OUTCOME_MISSED TestOutcome = 1
 	// A good image gets REVIEW or FAIL.
 	TestOutcome_TEST_OUTCOME_FLAGGED TestOutcome = 2
@@ -303,7 +303,14 @@ type CollectionSummary struct {
 	// The id of an image that can stand for the product, or empty if there is none.
 	Picture string `protobuf:"bytes,13,opt,name=picture,proto3" json:"picture,omitempty"`
 	// The tools whose models can be taught again. The name is empty for a recipe without tools.
-	TaughtTools   []string `protobuf:"bytes,14,rep,name=taught_tools,json=taughtTools,proto3" json:"taught_tools,omitempty"`
+	TaughtTools []string `protobuf:"bytes,14,rep,name=taught_tools,json=taughtTools,proto3" json:"taught_tools,omitempty"`
+	// The number of images that a model has learned with another label than they have now. If it is above 0, the product
+	// should be taught again.
+	Relabelled int32 `protobuf:"varint,15,opt,name=relabelled,proto3" json:"relabelled,omitempty"`
+	// The number of good images that the recipe refuses. WidenLimits may offer a remedy.
+	RefusedGood int32 `protobuf:"varint,16,opt,name=refused_good,json=refusedGood,proto3" json:"refused_good,omitempty"`
+	// For a draft with a new version of a taught model, what becomes of the verdict FAIL.
+	Notes         []*Problem `protobuf:"bytes,17,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -436,6 +443,27 @@ func (x *CollectionSummary) GetTaughtTools() []string {
 	return nil
 }
 
+func (x *CollectionSummary) GetRelabelled() int32 {
+	if x != nil {
+		return x.Relabelled
+	}
+	return 0
+}
+
+func (x *CollectionSummary) GetRefusedGood() int32 {
+	if x != nil {
+		return x.RefusedGood
+	}
+	return 0
+}
+
+func (x *CollectionSummary) GetNotes() []*Problem {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
+}
+
 // Counts the judged physical parts of one source.
 type SourceCounts struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -519,7 +547,8 @@ type CollectionImage struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Item    *TestItem              `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`
 	Outcome TestOutcome            `protobuf:"varint,2,opt,name=outcome,proto3,enum=assay.v1.TestOutcome" json:"outcome,omitempty"`
-	// For a taught image, this is the verdict that its held-out score would get.
+	// The verdict that a station would give. If the source is HELD_OUT, the held-out score replaces the model's score,
+	// but the image limits, the locator and all other checks still apply.
 	Verdict Verdict `protobuf:"varint,3,opt,name=verdict,proto3,enum=assay.v1.Verdict" json:"verdict,omitempty"`
 	// The highest score of any model, from 0 to 1, or -1 if there is none. A taught image has its held-out score.
 	Score  float64     `protobuf:"fixed64,4,opt,name=score,proto3" json:"score,omitempty"`
@@ -993,6 +1022,257 @@ func (x *TeachCollectionResponse) GetTaught() *TeachToolResponse {
 	return nil
 }
 
+type WidenLimitsRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Recipe string                 `protobuf:"bytes,1,opt,name=recipe,proto3" json:"recipe,omitempty"`
+	// The id of a draft to build on. The new draft replaces that draft. Empty means the active version.
+	Draft string `protobuf:"bytes,2,opt,name=draft,proto3" json:"draft,omitempty"`
+	// The keys of the limits that must stay as they are, such as "reference.area_px".
+	Keep []string `protobuf:"bytes,3,rep,name=keep,proto3" json:"keep,omitempty"`
+	// The `offer` of an earlier response, to save its limits. If it is empty, nothing is saved.
+	Accept string `protobuf:"bytes,4,opt,name=accept,proto3" json:"accept,omitempty"`
+	// The requester's name. With a credential, its name is recorded instead.
+	By            string `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WidenLimitsRequest) Reset() {
+	*x = WidenLimitsRequest{}
+	mi := &file_assay_v1_collections_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WidenLimitsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WidenLimitsRequest) ProtoMessage() {}
+
+func (x *WidenLimitsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WidenLimitsRequest.ProtoReflect.Descriptor instead.
+func (*WidenLimitsRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *WidenLimitsRequest) GetRecipe() string {
+	if x != nil {
+		return x.Recipe
+	}
+	return ""
+}
+
+func (x *WidenLimitsRequest) GetDraft() string {
+	if x != nil {
+		return x.Draft
+	}
+	return ""
+}
+
+func (x *WidenLimitsRequest) GetKeep() []string {
+	if x != nil {
+		return x.Keep
+	}
+	return nil
+}
+
+func (x *WidenLimitsRequest) GetAccept() string {
+	if x != nil {
+		return x.Accept
+	}
+	return ""
+}
+
+func (x *WidenLimitsRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+type WidenLimitsResponse struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Limits []*WiderLimit          `protobuf:"bytes,1,rep,name=limits,proto3" json:"limits,omitempty"`
+	// The ids of the good images that would still be refused, for example because they are as large as two parts.
+	StillRefused []string `protobuf:"bytes,2,rep,name=still_refused,json=stillRefused,proto3" json:"still_refused,omitempty"`
+	// The ids of the bad images that are refused now, and would pass.
+	WouldPass []string `protobuf:"bytes,3,rep,name=would_pass,json=wouldPass,proto3" json:"would_pass,omitempty"`
+	// The number of the collection's reduced images that could no longer be judged.
+	ReducedImages int32 `protobuf:"varint,4,opt,name=reduced_images,json=reducedImages,proto3" json:"reduced_images,omitempty"`
+	// The number of recorded frames that are kept reduced, and that a replay or learning could no longer judge.
+	ReducedFrames int32 `protobuf:"varint,5,opt,name=reduced_frames,json=reducedFrames,proto3" json:"reduced_frames,omitempty"`
+	// Identifies this offer. It is empty if no limit can be widened.
+	Offer string `protobuf:"bytes,6,opt,name=offer,proto3" json:"offer,omitempty"`
+	// The id of the saved draft, if the request accepted the offer.
+	Draft         string `protobuf:"bytes,7,opt,name=draft,proto3" json:"draft,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WidenLimitsResponse) Reset() {
+	*x = WidenLimitsResponse{}
+	mi := &file_assay_v1_collections_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WidenLimitsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WidenLimitsResponse) ProtoMessage() {}
+
+func (x *WidenLimitsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WidenLimitsResponse.ProtoReflect.Descriptor instead.
+func (*WidenLimitsResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *WidenLimitsResponse) GetLimits() []*WiderLimit {
+	if x != nil {
+		return x.Limits
+	}
+	return nil
+}
+
+func (x *WidenLimitsResponse) GetStillRefused() []string {
+	if x != nil {
+		return x.StillRefused
+	}
+	return nil
+}
+
+func (x *WidenLimitsResponse) GetWouldPass() []string {
+	if x != nil {
+		return x.WouldPass
+	}
+	return nil
+}
+
+func (x *WidenLimitsResponse) GetReducedImages() int32 {
+	if x != nil {
+		return x.ReducedImages
+	}
+	return 0
+}
+
+func (x *WidenLimitsResponse) GetReducedFrames() int32 {
+	if x != nil {
+		return x.ReducedFrames
+	}
+	return 0
+}
+
+func (x *WidenLimitsResponse) GetOffer() string {
+	if x != nil {
+		return x.Offer
+	}
+	return ""
+}
+
+func (x *WidenLimitsResponse) GetDraft() string {
+	if x != nil {
+		return x.Draft
+	}
+	return ""
+}
+
+// A proposed change of one limit.
+type WiderLimit struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The recipe key, such as "image.min_sharpness" or "reference.area_px".
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// The present limit. An image limit has one number, and a size has its lower and upper limit in pixels.
+	From []float64 `protobuf:"fixed64,2,rep,packed,name=from,proto3" json:"from,omitempty"`
+	// The proposed limit, in the same form.
+	To []float64 `protobuf:"fixed64,3,rep,packed,name=to,proto3" json:"to,omitempty"`
+	// The ids of the good images that need this change.
+	Images        []string `protobuf:"bytes,4,rep,name=images,proto3" json:"images,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WiderLimit) Reset() {
+	*x = WiderLimit{}
+	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WiderLimit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WiderLimit) ProtoMessage() {}
+
+func (x *WiderLimit) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WiderLimit.ProtoReflect.Descriptor instead.
+func (*WiderLimit) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *WiderLimit) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *WiderLimit) GetFrom() []float64 {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *WiderLimit) GetTo() []float64 {
+	if x != nil {
+		return x.To
+	}
+	return nil
+}
+
+func (x *WiderLimit) GetImages() []string {
+	if x != nil {
+		return x.Images
+	}
+	return nil
+}
+
 type CollectImagesRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Recipe string                 `protobuf:"bytes,1,opt,name=recipe,proto3" json:"recipe,omitempty"`
@@ -1008,7 +1288,7 @@ type CollectImagesRequest struct {
 
 func (x *CollectImagesRequest) Reset() {
 	*x = CollectImagesRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[11]
+	mi := &file_assay_v1_collections_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1020,7 +1300,7 @@ func (x *CollectImagesRequest) String() string {
 func (*CollectImagesRequest) ProtoMessage() {}
 
 func (x *CollectImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[11]
+	mi := &file_assay_v1_collections_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1033,7 +1313,7 @@ func (x *CollectImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectImagesRequest.ProtoReflect.Descriptor instead.
 func (*CollectImagesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CollectImagesRequest) GetRecipe() string {
@@ -1072,7 +1352,7 @@ type CollectImagesResponse struct {
 
 func (x *CollectImagesResponse) Reset() {
 	*x = CollectImagesResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[12]
+	mi := &file_assay_v1_collections_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1084,7 +1364,7 @@ func (x *CollectImagesResponse) String() string {
 func (*CollectImagesResponse) ProtoMessage() {}
 
 func (x *CollectImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[12]
+	mi := &file_assay_v1_collections_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1097,7 +1377,7 @@ func (x *CollectImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectImagesResponse.ProtoReflect.Descriptor instead.
 func (*CollectImagesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{15}
 }
 
 var File_assay_v1_collections_proto protoreflect.FileDescriptor
@@ -1114,7 +1394,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x15GetCollectionResponse\x125\n" +
 	"\asummary\x18\x01 \x01(\v2\x1b.assay.v1.CollectionSummaryR\asummary\x121\n" +
 	"\x06images\x18\x02 \x03(\v2\x19.assay.v1.CollectionImageR\x06images\x12&\n" +
-	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\x8f\x04\n" +
+	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\xfb\x04\n" +
 	"\x11CollectionSummary\x12+\n" +
 	"\x06recipe\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x06recipe\x12(\n" +
 	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x16\n" +
@@ -1134,7 +1414,12 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"to_collect\x18\v \x01(\x05R\ttoCollect\x12\x18\n" +
 	"\aproblem\x18\f \x01(\tR\aproblem\x12\x18\n" +
 	"\apicture\x18\r \x01(\tR\apicture\x12!\n" +
-	"\ftaught_tools\x18\x0e \x03(\tR\vtaughtTools\"\x95\x01\n" +
+	"\ftaught_tools\x18\x0e \x03(\tR\vtaughtTools\x12\x1e\n" +
+	"\n" +
+	"relabelled\x18\x0f \x01(\x05R\n" +
+	"relabelled\x12!\n" +
+	"\frefused_good\x18\x10 \x01(\x05R\vrefusedGood\x12'\n" +
+	"\x05notes\x18\x11 \x03(\v2\x11.assay.v1.ProblemR\x05notes\"\x95\x01\n" +
 	"\fSourceCounts\x12-\n" +
 	"\x06source\x18\x01 \x01(\x0e2\x15.assay.v1.ScoreSourceR\x06source\x12\x12\n" +
 	"\x04good\x18\x02 \x01(\x05R\x04good\x12\x18\n" +
@@ -1173,7 +1458,28 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x02by\x18\x06 \x01(\tR\x02by\"d\n" +
 	"\x17TeachCollectionResponse\x12\x14\n" +
 	"\x05draft\x18\x01 \x01(\tR\x05draft\x123\n" +
-	"\x06taught\x18\x02 \x01(\v2\x1b.assay.v1.TeachToolResponseR\x06taught\"l\n" +
+	"\x06taught\x18\x02 \x01(\v2\x1b.assay.v1.TeachToolResponseR\x06taught\"~\n" +
+	"\x12WidenLimitsRequest\x12\x16\n" +
+	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
+	"\x05draft\x18\x02 \x01(\tR\x05draft\x12\x12\n" +
+	"\x04keep\x18\x03 \x03(\tR\x04keep\x12\x16\n" +
+	"\x06accept\x18\x04 \x01(\tR\x06accept\x12\x0e\n" +
+	"\x02by\x18\x05 \x01(\tR\x02by\"\x81\x02\n" +
+	"\x13WidenLimitsResponse\x12,\n" +
+	"\x06limits\x18\x01 \x03(\v2\x14.assay.v1.WiderLimitR\x06limits\x12#\n" +
+	"\rstill_refused\x18\x02 \x03(\tR\fstillRefused\x12\x1d\n" +
+	"\n" +
+	"would_pass\x18\x03 \x03(\tR\twouldPass\x12%\n" +
+	"\x0ereduced_images\x18\x04 \x01(\x05R\rreducedImages\x12%\n" +
+	"\x0ereduced_frames\x18\x05 \x01(\x05R\rreducedFrames\x12\x14\n" +
+	"\x05offer\x18\x06 \x01(\tR\x05offer\x12\x14\n" +
+	"\x05draft\x18\a \x01(\tR\x05draft\"Z\n" +
+	"\n" +
+	"WiderLimit\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
+	"\x04from\x18\x02 \x03(\x01R\x04from\x12\x0e\n" +
+	"\x02to\x18\x03 \x03(\x01R\x02to\x12\x16\n" +
+	"\x06images\x18\x04 \x03(\tR\x06images\"l\n" +
 	"\x14CollectImagesRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x05R\x04next\x12\x18\n" +
@@ -1192,13 +1498,14 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x17TEST_OUTCOME_NOT_JUDGED\x10\x03\x12\x1b\n" +
 	"\x17TEST_OUTCOME_UNLABELLED\x10\x04\x12\x18\n" +
 	"\x14TEST_OUTCOME_PENDING\x10\x05\x12\x18\n" +
-	"\x14TEST_OUTCOME_CORRECT\x10\x062\xcb\x06\n" +
+	"\x14TEST_OUTCOME_CORRECT\x10\x062\xca\a\n" +
 	"\x11CollectionService\x12z\n" +
 	"\rGetCollection\x12\x1e.assay.v1.GetCollectionRequest\x1a\x1f.assay.v1.GetCollectionResponse\"(\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x1a\x12\x18/v1/collections/{recipe}\x12\x83\x01\n" +
 	"\x0eTestCollection\x12\x1f.assay.v1.TestCollectionRequest\x1a .assay.v1.TestCollectionResponse\".\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\":\x01*\"\x1d/v1/collections/{recipe}/test\x12\x89\x01\n" +
 	"\x13GetCollectionScores\x12$.assay.v1.GetCollectionScoresRequest\x1a\x1b.assay.v1.GetScoresResponse\"/\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02!\x12\x1f/v1/collections/{recipe}/scores\x12\x95\x01\n" +
 	"\x12TryCollectionImage\x12#.assay.v1.TryCollectionImageRequest\x1a\x1a.assay.v1.TryImageResponse\">\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x020\x12./v1/collections/{recipe}/images/{id}/judgement\x12\x89\x01\n" +
-	"\x0fTeachCollection\x12 .assay.v1.TeachCollectionRequest\x1a!.assay.v1.TeachCollectionResponse\"1\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/v1/collections/{recipe}/teach\x12\x83\x01\n" +
+	"\x0fTeachCollection\x12 .assay.v1.TeachCollectionRequest\x1a!.assay.v1.TeachCollectionResponse\"1\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/v1/collections/{recipe}/teach\x12}\n" +
+	"\vWidenLimits\x12\x1c.assay.v1.WidenLimitsRequest\x1a\x1d.assay.v1.WidenLimitsResponse\"1\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/v1/collections/{recipe}/widen\x12\x83\x01\n" +
 	"\rCollectImages\x12\x1e.assay.v1.CollectImagesRequest\x1a\x1f.assay.v1.CollectImagesResponse\"1\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02%:\x01*\" /v1/collections/{recipe}/collectB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
@@ -1214,7 +1521,7 @@ func file_assay_v1_collections_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_collections_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_assay_v1_collections_proto_goTypes = []any{
 	(Advice)(0),                        // 0: assay.v1.Advice
 	(TestOutcome)(0),                   // 1: assay.v1.TestOutcome
@@ -1229,48 +1536,56 @@ var file_assay_v1_collections_proto_goTypes = []any{
 	(*TryCollectionImageRequest)(nil),  // 10: assay.v1.TryCollectionImageRequest
 	(*TeachCollectionRequest)(nil),     // 11: assay.v1.TeachCollectionRequest
 	(*TeachCollectionResponse)(nil),    // 12: assay.v1.TeachCollectionResponse
-	(*CollectImagesRequest)(nil),       // 13: assay.v1.CollectImagesRequest
-	(*CollectImagesResponse)(nil),      // 14: assay.v1.CollectImagesResponse
-	(*RecipeRef)(nil),                  // 15: assay.v1.RecipeRef
-	(*ModelRef)(nil),                   // 16: assay.v1.ModelRef
-	(ScoreSource)(0),                   // 17: assay.v1.ScoreSource
-	(*TestItem)(nil),                   // 18: assay.v1.TestItem
-	(Verdict)(0),                       // 19: assay.v1.Verdict
-	(*TeachToolResponse)(nil),          // 20: assay.v1.TeachToolResponse
-	(*GetScoresResponse)(nil),          // 21: assay.v1.GetScoresResponse
-	(*TryImageResponse)(nil),           // 22: assay.v1.TryImageResponse
+	(*WidenLimitsRequest)(nil),         // 13: assay.v1.WidenLimitsRequest
+	(*WidenLimitsResponse)(nil),        // 14: assay.v1.WidenLimitsResponse
+	(*WiderLimit)(nil),                 // 15: assay.v1.WiderLimit
+	(*CollectImagesRequest)(nil),       // 16: assay.v1.CollectImagesRequest
+	(*CollectImagesResponse)(nil),      // 17: assay.v1.CollectImagesResponse
+	(*RecipeRef)(nil),                  // 18: assay.v1.RecipeRef
+	(*ModelRef)(nil),                   // 19: assay.v1.ModelRef
+	(*Problem)(nil),                    // 20: assay.v1.Problem
+	(ScoreSource)(0),                   // 21: assay.v1.ScoreSource
+	(*TestItem)(nil),                   // 22: assay.v1.TestItem
+	(Verdict)(0),                       // 23: assay.v1.Verdict
+	(*TeachToolResponse)(nil),          // 24: assay.v1.TeachToolResponse
+	(*GetScoresResponse)(nil),          // 25: assay.v1.GetScoresResponse
+	(*TryImageResponse)(nil),           // 26: assay.v1.TryImageResponse
 }
 var file_assay_v1_collections_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.GetCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
 	6,  // 1: assay.v1.GetCollectionResponse.images:type_name -> assay.v1.CollectionImage
-	15, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
-	16, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
+	18, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
+	19, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
 	5,  // 4: assay.v1.CollectionSummary.counts:type_name -> assay.v1.SourceCounts
 	0,  // 5: assay.v1.CollectionSummary.advice:type_name -> assay.v1.Advice
-	17, // 6: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
-	18, // 7: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
-	1,  // 8: assay.v1.CollectionImage.outcome:type_name -> assay.v1.TestOutcome
-	19, // 9: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
-	17, // 10: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
-	4,  // 11: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
-	20, // 12: assay.v1.TeachCollectionResponse.taught:type_name -> assay.v1.TeachToolResponse
-	2,  // 13: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
-	7,  // 14: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
-	9,  // 15: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
-	10, // 16: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
-	11, // 17: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
-	13, // 18: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
-	3,  // 19: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
-	8,  // 20: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
-	21, // 21: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
-	22, // 22: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
-	12, // 23: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
-	14, // 24: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
-	19, // [19:25] is the sub-list for method output_type
-	13, // [13:19] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	20, // 6: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
+	21, // 7: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
+	22, // 8: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
+	1,  // 9: assay.v1.CollectionImage.outcome:type_name -> assay.v1.TestOutcome
+	23, // 10: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
+	21, // 11: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
+	4,  // 12: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
+	24, // 13: assay.v1.TeachCollectionResponse.taught:type_name -> assay.v1.TeachToolResponse
+	15, // 14: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
+	2,  // 15: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
+	7,  // 16: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
+	9,  // 17: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
+	10, // 18: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
+	11, // 19: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
+	13, // 20: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
+	16, // 21: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
+	3,  // 22: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
+	8,  // 23: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
+	25, // 24: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
+	26, // 25: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
+	12, // 26: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
+	14, // 27: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
+	17, // 28: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
+	22, // [22:29] is the sub-list for method output_type
+	15, // [15:22] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_collections_proto_init() }
@@ -1289,7 +1604,7 @@ func file_assay_v1_collections_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_collections_proto_rawDesc), len(file_assay_v1_collections_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   13,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

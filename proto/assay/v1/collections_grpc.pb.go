@@ -24,6 +24,7 @@ const (
 	CollectionService_GetCollectionScores_FullMethodName = "/assay.v1.CollectionService/GetCollectionScores"
 	CollectionService_TryCollectionImage_FullMethodName  = "/assay.v1.CollectionService/TryCollectionImage"
 	CollectionService_TeachCollection_FullMethodName     = "/assay.v1.CollectionService/TeachCollection"
+	CollectionService_WidenLimits_FullMethodName         = "/assay.v1.CollectionService/WidenLimits"
 	CollectionService_CollectImages_FullMethodName       = "/assay.v1.CollectionService/CollectImages"
 )
 
@@ -47,6 +48,10 @@ type CollectionServiceClient interface {
 	// Teaches a model again from up to 300 good and 100 bad images that are used for teaching, and saves a draft that
 	// would activate the new version. ProductService reports the progress, and can stop the job.
 	TeachCollection(ctx context.Context, in *TeachCollectionRequest, opts ...grpc.CallOption) (*TeachCollectionResponse, error)
+	// Offers wider image limits, area_px and length_px for the good images that a version refuses, and says what they
+	// would cost. It changes nothing until the request accepts the offer, and then it saves a draft. It first waits for
+	// the test of all labelled images. Returns ABORTED if the accepted offer no longer holds.
+	WidenLimits(ctx context.Context, in *WidenLimitsRequest, opts ...grpc.CallOption) (*WidenLimitsResponse, error)
 	// Adds the recipe's next production frames to the collection as whole images, or adds recorded results. An image has
 	// no label until an engineer confirms it with UpdateTestItems, or an operator decides on its result.
 	CollectImages(ctx context.Context, in *CollectImagesRequest, opts ...grpc.CallOption) (*CollectImagesResponse, error)
@@ -110,6 +115,16 @@ func (c *collectionServiceClient) TeachCollection(ctx context.Context, in *Teach
 	return out, nil
 }
 
+func (c *collectionServiceClient) WidenLimits(ctx context.Context, in *WidenLimitsRequest, opts ...grpc.CallOption) (*WidenLimitsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(WidenLimitsResponse)
+	err := c.cc.Invoke(ctx, CollectionService_WidenLimits_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *collectionServiceClient) CollectImages(ctx context.Context, in *CollectImagesRequest, opts ...grpc.CallOption) (*CollectImagesResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(CollectImagesResponse)
@@ -140,6 +155,10 @@ type CollectionServiceServer interface {
 	// Teaches a model again from up to 300 good and 100 bad images that are used for teaching, and saves a draft that
 	// would activate the new version. ProductService reports the progress, and can stop the job.
 	TeachCollection(context.Context, *TeachCollectionRequest) (*TeachCollectionResponse, error)
+	// Offers wider image limits, area_px and length_px for the good images that a version refuses, and says what they
+	// would cost. It changes nothing until the request accepts the offer, and then it saves a draft. It first waits for
+	// the test of all labelled images. Returns ABORTED if the accepted offer no longer holds.
+	WidenLimits(context.Context, *WidenLimitsRequest) (*WidenLimitsResponse, error)
 	// Adds the recipe's next production frames to the collection as whole images, or adds recorded results. An image has
 	// no label until an engineer confirms it with UpdateTestItems, or an operator decides on its result.
 	CollectImages(context.Context, *CollectImagesRequest) (*CollectImagesResponse, error)
@@ -167,6 +186,9 @@ func (UnimplementedCollectionServiceServer) TryCollectionImage(context.Context, 
 }
 func (UnimplementedCollectionServiceServer) TeachCollection(context.Context, *TeachCollectionRequest) (*TeachCollectionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method TeachCollection not implemented")
+}
+func (UnimplementedCollectionServiceServer) WidenLimits(context.Context, *WidenLimitsRequest) (*WidenLimitsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method WidenLimits not implemented")
 }
 func (UnimplementedCollectionServiceServer) CollectImages(context.Context, *CollectImagesRequest) (*CollectImagesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CollectImages not implemented")
@@ -282,6 +304,24 @@ func _CollectionService_TeachCollection_Handler(srv interface{}, ctx context.Con
 	return interceptor(ctx, in, info, handler)
 }
 
+func _CollectionService_WidenLimits_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(WidenLimitsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CollectionServiceServer).WidenLimits(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: CollectionService_WidenLimits_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CollectionServiceServer).WidenLimits(ctx, req.(*WidenLimitsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _CollectionService_CollectImages_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(CollectImagesRequest)
 	if err := dec(in); err != nil {
@@ -326,6 +366,10 @@ var CollectionService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "TeachCollection",
 			Handler:    _CollectionService_TeachCollection_Handler,
+		},
+		{
+			MethodName: "WidenLimits",
+			Handler:    _CollectionService_WidenLimits_Handler,
 		},
 		{
 			MethodName: "CollectImages",

@@ -898,8 +898,11 @@ type SaveThresholdsResponse struct {
 	ShareParts int32 `protobuf:"varint,5,opt,name=share_parts,json=shareParts,proto3" json:"share_parts,omitempty"`
 	// True if the threshold flags none of those parts. A new version's threshold then lies just above all good scores.
 	MarginNotKept bool `protobuf:"varint,6,opt,name=margin_not_kept,json=marginNotKept,proto3" json:"margin_not_kept,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// How many of share_parts were flagged on the line, and count as good although nobody has decided them. It is 0 once
+	// 50 good parts are confirmed.
+	ShareUndecided int32 `protobuf:"varint,8,opt,name=share_undecided,json=shareUndecided,proto3" json:"share_undecided,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SaveThresholdsResponse) Reset() {
@@ -981,6 +984,13 @@ func (x *SaveThresholdsResponse) GetMarginNotKept() bool {
 	return false
 }
 
+func (x *SaveThresholdsResponse) GetShareUndecided() int32 {
+	if x != nil {
+		return x.ShareUndecided
+	}
+	return 0
+}
+
 var File_assay_v1_thresholds_proto protoreflect.FileDescriptor
 
 const file_assay_v1_thresholds_proto_rawDesc = "" +
@@ -1057,7 +1067,7 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\adry_run\x18\b \x01(\bR\x06dryRun\x12\x1a\n" +
 	"\boverride\x18\t \x01(\bR\boverride\x12\x14\n" +
 	"\x05draft\x18\n" +
-	" \x01(\tR\x05draft\"\x86\x02\n" +
+	" \x01(\tR\x05draft\"\xaf\x02\n" +
 	"\x16SaveThresholdsResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x05R\brevision\x12\x18\n" +
 	"\awarning\x18\x02 \x01(\tR\awarning\x124\n" +
@@ -1066,7 +1076,8 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\freview_share\x18\x04 \x01(\x01R\vreviewShare\x12\x1f\n" +
 	"\vshare_parts\x18\x05 \x01(\x05R\n" +
 	"shareParts\x12&\n" +
-	"\x0fmargin_not_kept\x18\x06 \x01(\bR\rmarginNotKept*p\n" +
+	"\x0fmargin_not_kept\x18\x06 \x01(\bR\rmarginNotKept\x12'\n" +
+	"\x0fshare_undecided\x18\b \x01(\x05R\x0eshareUndecided*p\n" +
 	"\x05Truth\x12\x15\n" +
 	"\x11TRUTH_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fTRUTH_UNDECIDED\x10\x01\x12\x0e\n" +

@@ -122,12 +122,16 @@ func (l line) inspect(number int, kind parts.Defect) *inspection.Answer {
 }
 
 func (l line) send(serial string, jpegFile []byte) *inspection.Answer {
+	return l.sendFrom(l.Config.Node.Name, serial, jpegFile)
+}
+
+func (l line) sendFrom(cameraName, serial string, jpegFile []byte) *inspection.Answer {
 	cfg := camera.DefaultStream()
 	ctx := l.Context()
 	cfg.Addrs = []string{l.GRPCAddr()}
 	cfg.Line = "l"
 	cfg.Station = "s"
-	cfg.Camera = l.Config.Node.Name
+	cfg.Camera = cameraName
 	cfg.Recipe = "cover"
 	stream := must(camera.NewStream(cfg, nil))
 	defer func() { check(stream.Close(ctx)) }()

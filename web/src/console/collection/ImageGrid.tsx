@@ -12,10 +12,13 @@ import { ItemActions } from './ItemActions.tsx'
 const tones = { good: 'good', bad: 'bad', unlabelled: 'neutral' } as const
 
 /** An image's label or, if the test has misjudged the image, the mistake. */
-export function EntryStatus({ entry: { item, outcome } }: { entry: Entry }) {
+export function EntryStatus({ entry: { item, outcome, verdict } }: { entry: Entry }) {
   const text = useTexts(texts)
   const label = labelOf(item)
   const mistake = outcome && text.mistake[shortName(outcome, 'TEST_OUTCOME_')]
+  if (outcome === 'TEST_OUTCOME_MISSED' && verdict !== 'VERDICT_PASS') {
+    return <Status tone="bad">{text.stoppedByAccident}</Status>
+  }
   if (!mistake) return <Status tone={tones[label]}>{text.labels[label]}</Status>
   return <Status tone={outcome === 'TEST_OUTCOME_MISSED' ? 'bad' : 'warning'}>{mistake}</Status>
 }

@@ -21,6 +21,7 @@ import './style.css'
 import { TeachAgain } from './TeachAgain.tsx'
 import { TestProgress, TestResult } from './TestResult.tsx'
 import { useCollection } from './useCollection.ts'
+import { WiderLimits } from './WiderLimits.tsx'
 
 const testableDrafts = ({ drafts }: RecipeHistory) =>
   drafts.filter((it) => isOpen(it) && !it.recipes.some(({ stale }) => stale))
@@ -36,6 +37,10 @@ function draftOf(recipe: RecipeHistory, wanted?: string): string | undefined {
 /** Changes when the chart has other scores to show. */
 const evidenceOf = ({ model, pending, counts }: CollectionSummary) =>
   JSON.stringify([model?.digest, pending > 0 || counts])
+
+/** A taught model must learn the refused images before wider limits let them in, so it gets the offer in its draft. */
+const offersLimits = ({ refusedGood, pending, taughtTools }: CollectionSummary, draft?: string) =>
+  refusedGood > 0 && pending === 0 && (Boolean(draft) || taughtTools.length === 0)
 
 function VersionChoice({
   recipe,
@@ -127,13 +132,14 @@ export function ImagesTab({ tab, taught, onParams, onTested, ...props }: Props) 
             <div className="button-row">
               <VersionChoice {...{ recipe, draft }} onChosen={showDraft} />
               {canChange && <CollectButton summary={summary} />}
-              {canChange && (
-                <TeachAgain recipe={active} tools={summary.taughtTools} onTaught={showDraft} />
-              )}
+              {canChange && <TeachAgain recipe={active} summary={summary} onTaught={showDraft} />}
             </div>
             {canChange && <AddImages recipe={active} canTeach={summary.taughtTools.length > 0} />}
             <TestProgress summary={summary.pending > 0 ? summary : (baseline ?? summary)} />
             <Collected summary={summary} />
+            {canChange && offersLimits(summary, draft) && (
+              <WiderLimits key={draft} onWidened={showDraft} />
+            )}
             <TestResult {...{ summary, baseline }} />
             <Anchor isTarget={tab === 'thresholds'}>
               {active && summary.model?.name && (

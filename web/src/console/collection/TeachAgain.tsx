@@ -1,7 +1,8 @@
 import { useState } from 'react'
 import { apiURL, call, longCall } from '../../api/routes.ts'
+import { ProblemText } from '../../problems/ProblemText.tsx'
 import { useRequest } from '../../ui/hooks.ts'
-import type { Recipe } from '../../wire.gen.ts'
+import type { CollectionSummary, Recipe } from '../../wire.gen.ts'
 import { Reason } from '../products/try/TryResult.tsx'
 import { newJobID } from '../teach/useTeaching.ts'
 import { ErrorText, Note } from '../ui/layout.tsx'
@@ -15,13 +16,12 @@ import { filters, isForTeaching } from './images.ts'
 
 interface Props {
   recipe: Recipe
-  /** The tools with a taught model. The name is empty for a recipe without tools. */
-  tools: string[]
+  summary: CollectionSummary
   onTaught(draft: string): void
 }
 
 /** Teaches from the collection. The result is a draft, which the tab then shows beside the active version. */
-export function TeachAgain({ recipe, tools, onTaught }: Props) {
+export function TeachAgain({ recipe, summary, onTaught }: Props) {
   const text = useTexts(texts).teach
   const { name, draft, entries, user, open } = useShownSet()
   const request = useRequest()
@@ -32,6 +32,10 @@ export function TeachAgain({ recipe, tools, onTaught }: Props) {
   const { done = 0, total = 0 } =
     useResource(request.busy ? apiURL('/v1/products/{name}/progress', { path }) : undefined, 1000)
       .value ?? {}
+  const { taughtTools: tools, relabelled, refusedGood } = summary
+  const notes = (taught && taught.draft === draft ? taught.notes : []).filter(
+    (note) => !summary.notes.some((it) => it.text === note),
+  )
   const unmarked = entries.filter(
     ({ item }) => filters.bad(item) && isForTeaching(item) && item.boxes.length === 0,
   )
@@ -74,9 +78,18 @@ export function TeachAgain({ recipe, tools, onTaught }: Props) {
           />
         )}
         <ErrorText error={request.error || stopping.error} />
-        {taught && taught.draft === draft && taught.notes.length > 0 && (
+        {relabelled > 0 && <Note tone="warning">{text.relabelled(relabelled)}</Note>}
+        {refusedGood > 0 && tools.length > 0 && !draft && (
+          <Note tone="warning">{text.refusedGood(refusedGood)}</Note>
+        )}
+        {summary.notes.length + notes.length > 0 && (
           <Note tone="warning">
-            {taught.notes.map((note) => (
+            {summary.notes.map((problem) => (
+              <p key={problem.text}>
+                <ProblemText problem={problem} />
+              </p>
+            ))}
+            {notes.map((note) => (
               <p key={note}>
                 <Reason>{note}</Reason>
               </p>

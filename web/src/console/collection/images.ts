@@ -47,7 +47,8 @@ export function countBaseline(ofDraft: Entry[], ofActive: Entry[]): SourceCounts
     }
   }
   const isBad = (images: Entry[]) => images.some(({ item }) => filters.bad(item))
-  const passes = (images: Entry[]) => images.every(({ verdict }) => verdict === 'VERDICT_PASS')
+  const passes = (images: Entry[]) =>
+    images.every((it) => it.verdict === 'VERDICT_PASS' || it.outcome === 'TEST_OUTCOME_MISSED')
   return [...new Set(sources.values())].map((source) => {
     const own = [...parts.values()].filter(([{ part }]) => sources.get(part) === source)
     const good = own.filter((it) => !isBad(it))

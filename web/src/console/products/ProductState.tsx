@@ -44,7 +44,7 @@ interface QualityProps {
 export function ProductQuality({ recipe, tested, isTaught }: QualityProps) {
   const text = useTexts(texts)
   const { name } = recipe.ref
-  const { counts = [], notJudged = 0, pending = 0 } = tested.value?.summary ?? {}
+  const { counts = [], notJudged = 0, pending = 0, relabelled = 0 } = tested.value?.summary ?? {}
   const quality = collectionQuality(counts)
   const needsReplays = (tested.value ?? tested.error) && quality.badParts === 0
   const replays = useResource(
@@ -56,6 +56,8 @@ export function ProductQuality({ recipe, tested, isTaught }: QualityProps) {
       {pending > 0 && <b>{text.notTested(pending)}</b>}
     </>
   )
+  // The counts would leave out the very images that the model is now known to get wrong.
+  if (relabelled > 0) return <b>{text.teachAgain}</b>
   if (quality.badParts > 0) return ofCollection
   if (!replays) return null
   const measured = lastMeasured(replays, recipe)

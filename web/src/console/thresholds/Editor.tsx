@@ -51,13 +51,16 @@ function ReviewShare({
     draggingPause,
   )
   if (pending || !value) return null
-  if (value.marginNotKept) return <Note tone="warning">{text.marginNotKept(value.shareParts)}</Note>
+  const { reviewShare, shareParts, shareUndecided, marginNotKept } = value
+  if (reviewShare === 0) return null
+  const kept = marginNotKept
+    ? text.marginNotKept(shareParts)
+    : text.keepsShare(Number((100 * reviewShare).toFixed(1)), shareParts)
+  if (!marginNotKept && !shareUndecided) return <p className="muted">{kept}</p>
   return (
-    value.reviewShare > 0 && (
-      <p className="muted">
-        {text.keepsShare(Number((100 * value.reviewShare).toFixed(1)), value.shareParts)}
-      </p>
-    )
+    <Note tone="warning">
+      {kept} {shareUndecided > 0 && text.undecidedCountAsGood(shareUndecided)}
+    </Note>
   )
 }
 

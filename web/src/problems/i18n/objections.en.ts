@@ -2,6 +2,9 @@
 import { count } from '../../i18n/helpers.ts'
 import type { Params, Sentences } from './sentences.ts'
 
+/** Names the check and the class of a threshold, unless the threshold applies to all that the product finds. */
+const ofClass = (p: Params) => (p.class === '*' ? '' : ` (${p.class.replace('/*', '')})`)
+
 export const objections = {
   GATE_NO_REPORT: 'The release rule needs a replay of this draft on a test set.',
   GATE_NEEDS_PERSON: 'The product has a release rule, so a person must release this draft.',
@@ -36,6 +39,12 @@ export const objections = {
     `After this change, no part passes at ${p.cameras} until you confirm the checks there with a known part. Have a good part ready before you release it.`,
   GATE_DROPS_TEST_SETS: (p: Params) =>
     `It would no longer replace ${p.recipes}, and so would lose the test sets that it inherits. Undo that edit.`,
+  REJECTS_GOOD_PARTS: (p: Params) =>
+    `Every flagged part fails without a review${ofClass(p)}, so about ${p.percent} % of good parts will fail. This was measured on ${p.parts} parts.`,
+  REJECT_AT_REMOVED: (p: Params) =>
+    `“Fail at” ${p.was} is switched off${ofClass(p)}, because the new model scores on another scale. Flagged parts wait for a review until you set it again.`,
+  REJECT_AT_MOVED: (p: Params) =>
+    `“Fail at” moves from ${p.was} to ${p.now}${ofClass(p)}, because the new model scores on another scale.`,
   GATE_NO_IDENTITY:
     'The release rule needs two people, each with their own account. You are not logged in.',
   GATE_IS_AUTHOR: (p: Params) =>

@@ -1,5 +1,7 @@
 import type { objections as en } from './objections.en.ts'
 
+const ofClass = (key: string) => (key === '*' ? '' : `（${key.replace('/*', '')}）`)
+
 export const objections: typeof en = {
   GATE_NO_REPORT: '发布规则要求先在测试集上回放此草稿。',
   GATE_NEEDS_PERSON: '该产品设有发布规则，此草稿必须由人员发布。',
@@ -15,7 +17,8 @@ export const objections: typeof en = {
   GATE_CALLS_ELSEWHERE: (p) => `在 ${p.count} 张图像中，它虽报出其他缺陷，却漏掉了已确认的缺陷。`,
   GATE_REFUSES_IMAGES: (p) => `它拒绝判定 ${p.count} 张有已确认缺陷的图像，例如因为尺寸不符。`,
   GATE_IMAGES_GONE: (p) => `有 ${p.count} 个已确认缺陷的图像已丢失，未作检查：${p.parts}`,
-  GATE_IMAGES_EXCLUDED: (p) => `${p.by} 将 ${p.count} 张图像移出了发布规则的统计（${p.images}）。原因：${p.reason}`,
+  GATE_IMAGES_EXCLUDED: (p) =>
+    `${p.by} 将 ${p.count} 张图像移出了发布规则的统计（${p.images}）。原因：${p.reason}`,
   GATE_TOO_SLOW: (p) =>
     `耗时 ${p.median_ms} 毫秒，而时限为 ${p.budget_ms} 毫秒，良品将无法通过。请缩短耗时，或放宽时限。`,
   GATE_UNTRIED_SETTINGS:
@@ -25,6 +28,12 @@ export const objections: typeof en = {
   GATE_NEEDS_KNOWN_PART: (p) =>
     `此更改生效后，须先在 ${p.cameras} 用已知工件确认检查项，否则没有工件能通过。发布前请备好一个良品。`,
   GATE_DROPS_TEST_SETS: (p) => `它将不再替代 ${p.recipes}，因而失去继承的测试集。请撤销该项修改。`,
+  REJECTS_GOOD_PARTS: (p) =>
+    `被报出的工件不经复判即判为不良${ofClass(p.class)}，因此约 ${p.percent} % 的良品会被判为不良（按 ${p.parts} 件测得）。`,
+  REJECT_AT_REMOVED: (p) =>
+    `新模型的得分尺度不同，因此自动判不良的阈值 ${p.was} 已关闭${ofClass(p.class)}。重新设置之前，被报出的工件将等待复判。`,
+  REJECT_AT_MOVED: (p) =>
+    `新模型的得分尺度不同，因此自动判不良的阈值由 ${p.was} 改为 ${p.now}${ofClass(p.class)}。`,
   GATE_NO_IDENTITY: '发布规则要求两人各用自己的账户操作。您尚未登录。',
   GATE_IS_AUTHOR: (p) =>
     `此草稿由您（${p.author}）保存，必须由第二人发布。请把草稿的链接发给对方。`,

@@ -21,6 +21,7 @@ export const en = {
     flagged: 'Good, flagged',
     not_judged: 'Not judged',
   }),
+  stoppedByAccident: 'Bad, stopped for another fault',
   heldOut: 'Taught, held out',
   heldOutHint:
     'This image was taught, so its score comes from a model that had not seen it. The heatmap and the verdict below come from the finished model, which knows the image.',
@@ -55,7 +56,8 @@ export const en = {
     why: 'This change takes images out of a count by which releases are checked. Under a release rule, the next release shows your reason.',
     submit: 'Change the images',
   },
-  leftOut: (names: string) => `An operator has judged these parts bad, so they were not labelled good: ${names}. Label them as bad, or remove them.`,
+  leftOut: (names: string) =>
+    `An operator has judged these parts bad, so they were not labelled good: ${names}. Label them as bad, or remove them.`,
   addFor: {
     testing: 'Add for testing',
     teaching: 'Add for teaching',
@@ -104,6 +106,34 @@ export const en = {
     tool: (tool: string) => `Teach ${tool} again`,
     mark: (n: number) => `Mark the defects in ${count(n, 'image')}`,
     step: 'Teaching from the product’s images',
+    relabelled: (n: number) =>
+      `The label of ${count(n, 'taught image')} has changed, but the model still follows the old label. Teach again.`,
+    refusedGood: (n: number) =>
+      `The line would refuse ${count(n, 'good image')}. Teach again, and Assay offers wider limits where they help.`,
+  },
+  limits: {
+    title: 'Good images that are refused',
+    intro:
+      'Wider limits would admit these images. If the focus or the light has drifted, mend that instead.',
+    names: byValue({
+      'image.min_mean': 'Lowest brightness',
+      'image.max_mean': 'Highest brightness',
+      'image.min_contrast': 'Lowest contrast',
+      'image.min_sharpness': 'Lowest sharpness',
+      'reference.area_px': 'Area of the part in pixels',
+      'reference.length_px': 'Length of the part in pixels',
+    }),
+    change: (name: string, from: string, to: string, n: number) =>
+      `${name}: ${from} → ${to}, for ${count(n, 'image')}`,
+    measuring: 'Measuring the refused images',
+    admitted: 'Good images that would be admitted',
+    wouldPass: (n: number) => `Bad images that would then pass: ${n}.`,
+    reduced: (images: number, frames: number) =>
+      `Reduced images that could no longer be judged: ${images} of this product’s images, and ${frames} of recorded parts.`,
+    action: 'Widen these limits in the draft',
+    stillRefused: (n: number) => `Good images that stay refused: ${n}`,
+    stillRefusedHint:
+      'Check their labels. No limit is widened for an image that is blank, or whose part is not found, sticks out of the inspected area, or could be two parts.',
   },
   result: {
     title: 'Test result',

@@ -20,6 +20,7 @@ export const zh: typeof en = {
     flagged: '良品被误报',
     not_judged: '未判定',
   },
+  stoppedByAccident: '不良，因其他缺陷被拦下',
   heldOut: '已示教，留出得分',
   heldOutHint:
     '此图像已用于示教，因此其得分来自未见过它的模型。热力图和下方的判定来自已学过此图像的最终模型。',
@@ -53,7 +54,8 @@ export const zh: typeof en = {
     why: '此更改会使部分图像不再计入发布检查。如果设有发布规则，下次发布时将显示您填写的原因。',
     submit: '更改图像',
   },
-  leftOut: (names) => `操作员已将这些工件判为不良，因此未标记为良品：${names}。请将其标记为不良品或移除。`,
+  leftOut: (names) =>
+    `操作员已将这些工件判为不良，因此未标记为良品：${names}。请将其标记为不良品或移除。`,
   addFor: {
     testing: '添加测试图像',
     teaching: '添加示教图像',
@@ -101,6 +103,31 @@ export const zh: typeof en = {
     tool: (tool) => `重新示教 ${tool}`,
     mark: (n) => `标记 ${n} 张图像中的缺陷`,
     step: '正在用产品的图像示教',
+    relabelled: (n) => `${n} 张已示教图像的标签已更改，但模型仍按旧标签判定。请重新示教。`,
+    refusedGood: (n) =>
+      `产线会拒判 ${n} 张良品图像。请重新示教；若放宽限值有帮助，Assay 会给出建议。`,
+  },
+  limits: {
+    title: '被拒判的良品图像',
+    intro: '放宽限值后即可判定这些图像。如果是对焦或光照发生了漂移，请改为调整对焦或光照。',
+    names: {
+      'image.min_mean': '最低亮度',
+      'image.max_mean': '最高亮度',
+      'image.min_contrast': '最低对比度',
+      'image.min_sharpness': '最低清晰度',
+      'reference.area_px': '工件面积（像素）',
+      'reference.length_px': '工件长度（像素）',
+    },
+    change: (name, from, to, n) => `${name}：${from} → ${to}，涉及 ${n} 张图像`,
+    measuring: '正在测量被拒判的图像',
+    admitted: '放宽后可判定的良品图像',
+    wouldPass: (n) => `放宽后会通过的不良图像：${n} 张。`,
+    reduced: (images, frames) =>
+      `将无法再判定的缩减图像：本产品的图像 ${images} 张，已记录工件的图像 ${frames} 张。`,
+    action: '在草稿中放宽这些限值',
+    stillRefused: (n) => `仍被拒判的良品图像：${n} 张`,
+    stillRefusedHint:
+      '请检查其标签。若图像空白、找不到工件、工件超出检测范围或可能是两个工件，则不会为其放宽限值。',
   },
   result: {
     title: '测试结果',

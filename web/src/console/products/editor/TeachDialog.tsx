@@ -20,6 +20,7 @@ import { ImageChooser } from '../try/ImageChooser.tsx'
 import { useEditing } from './context.ts'
 import type { Edit } from './edits.ts'
 import { cropsOf, factsOf, millisecondsOf, modelOf, textAt } from './recipe.ts'
+import { withRuleChanges } from './ruleChanges.ts'
 import { setValue } from './yamlEdit.ts'
 
 /** Lets an edit judge with a version, which was taught from these crops. */
@@ -103,13 +104,21 @@ function Form({ tool, shownKey, collected, onClose }: Props & { collected: numbe
     context: fromCollection ? [taughtCrops, collected] : taughtCrops,
     storedGood: fromCollection ? collected : 0,
     async send(lesson, dryRun, work) {
-      const { model: version, report, crops: images } = await post(lesson, { dryRun }, work)
+      const {
+        model: version,
+        report,
+        crops: images,
+        changes,
+      } = await post(lesson, { dryRun }, work)
       if (version && report) {
         const isTooShort = millisecondsOf(textAt(recipe, ['budget'])) < 2000 / report.partsPerSecond
         const budget = isTooShort ? Math.round(millisecondsOf(report.budget)) : 0
         if (budget) setRaisedBudget(budget)
         change((now) => {
-          const yaml = withShare(now.yaml, lesson.reviewPercent)
+          const yaml = withShare(
+            withRuleChanges(now.yaml, isNew ? [] : changes),
+            lesson.reviewPercent,
+          )
           return {
             ...withVersion(now, version, taughtCrops),
             yaml: budget ? setValue(yaml, ['budget'], `${budget}ms`) : yaml,

@@ -21,6 +21,7 @@ export const en = {
   yieldOf: (percent: string, parts: number) => `${percent} % of ${count(parts, 'part')}`,
   noParts: 'No parts yet',
   lastTest: 'Last test',
+  teachAgain: 'A taught image has a new label. Teach the product again.',
   notTested: (n: number) => `Images not tested yet: ${n}.`,
   notJudged: (n: number) => `Images not judged: ${n}.`,
   retired: 'Retired',

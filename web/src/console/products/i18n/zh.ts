@@ -20,6 +20,7 @@ export const zh: typeof en = {
   yieldOf: (percent, parts) => `${percent} %（共 ${parts} 件）`,
   noParts: '暂无工件',
   lastTest: '最近测试',
+  teachAgain: '已示教图像的标签已更改。请重新示教该产品。',
   notTested: (n) => `尚未测试的图像：${n} 张。`,
   notJudged: (n) => `未判定的图像：${n}。`,
   retired: '已停用',

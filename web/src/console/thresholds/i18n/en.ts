@@ -41,8 +41,10 @@ export const en = {
     '“Up to” is the limit at 95 % confidence. It is too low if you choose the threshold on these same images, and an unknown kind of defect may score lower.',
   keepsShare: (percent: number, parts: number) =>
     `Learning keeps your choice: a new model may flag ${percent} % of good parts, as measured on ${parts}.`,
+  undecidedCountAsGood: (n: number) =>
+    `Fewer than 50 good parts are confirmed, so the flagged parts that nobody has decided count as good: ${n}.`,
   marginNotKept: (parts: number) =>
-    `This threshold flags none of the ${parts} good parts that learning uses. A new model’s threshold will lie just above all good scores, so your margin is not kept.`,
+    `This threshold flags none of the ${parts} good parts. A new model’s threshold will lie just above all good scores, so your margin is not kept.`,
   save: 'Save and release',
   releaseDraft: 'Release the draft with this threshold',
   saved: 'Released. The new version is active at all stations.',

@@ -1,0 +1,31 @@
+package recipe_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+func TestSetLimitKeepsTheLayout(t *testing.T) {
+	const block = "reference:\n  align: silhouette\n  folder: t\n"
+	for text, want := range map[string]string{
+		block + "  area_px: [100, 110] # 100\n":      block + "  area_px: [95, 1200000] # 100\n",
+		block + "  area_px:\n    - 100\n    - 110\n": block + "  area_px:\n    - 95\n    - 1200000\n",
+		block: "reference:\n  area_px: [95, 1200000]\n  align: silhouette\n  folder: t\n",
+		"reference: {align: silhouette, folder: t}\n": "reference: {area_px: [95, 1200000], align: silhouette, folder: t}\n",
+	} {
+		got, err := recipe.SetLimit([]byte(text+withoutShare), "reference.area_px", 95, 1.2e6)
+		if string(got) != want+withoutShare {
+			t.Errorf("got %q, %v; want %q", got, err, want)
+		}
+	}
+	got, err := recipe.SetLimit([]byte("image: {min_mean: 40}\n"+withoutShare), "image.min_mean", 12.5)
+	if string(got) != "image: {min_mean: 12.5}\n"+withoutShare {
+		t.Errorf("got %q, %v; want the new min_mean", got, err)
+	}
+	shared := "image: {min_mean: &low 40, min_contrast: *low}\n" + withoutShare
+	if _, err := recipe.SetLimit([]byte(shared), "image.min_mean", 12.5); !errors.Is(err, recipe.ErrLayout) {
+		t.Errorf("with an alias that would widen a second limit: got %v, want ErrLayout", err)
+	}
+}

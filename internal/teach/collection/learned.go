@@ -1,0 +1,110 @@
+package collection
+
+import (
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/teach/learn"
+	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/internal/teach/thresholds"
+	"github.com/assay-vision/assay/models"
+)
+
+// learnedCrop is a whole image, or a region of an image, that a model has learned.
+type learnedCrop struct {
+	// heldOut has the crop's tool, region and held-out score. The score is 0 if the manifest has none, or if the recipe
+	// no longer gives that region to the tool.
+	heldOut inspection.Defect
+	bad     bool
+}
+
+// learnedCrops returns the training images of the version's models, by their learn.TrainingKeys.
+func (r result) learnedCrops() map[string][]learnedCrop {
+	toolOf := map[string]string{}
+	for _, g := range r.version.Recipe.Regions {
+		toolOf[g.Name] = g.Tool
+	}
+	learned := map[string][]learnedCrop{}
+	for tool, m := range r.taught {
+		for _, im := range m.Manifest.Training.Images {
+			crop := learnedCrop{inspection.Defect{Tool: tool, Region: im.Region, Class: taught.Anomaly}, im.Defective()}
+			if slices.Contains(m.Manifest.Labels, im.Class) {
+				crop.heldOut.Class = im.Class
+			}
+			if tool == "" || toolOf[im.Region] == tool {
+				crop.heldOut.Score = im.HeldOutScore
+			}
+			for _, key := range learn.TrainingKeys(im) {
+				learned[key] = append(learned[key], crop)
+			}
+		}
+	}
+	return learned
+}
+
+// setSource decides where the image's score comes from. A held-out score applies only while the image has the label
+// with which it was taught. For example, the line passes a bad part that the model has learned as good, however high
+// that part's held-out score is.
+func (im *image) setSource(learned map[string][]learnedCrop) {
+	it := im.item
+	im.source = thresholds.SourceChosen
+	if it.FromProduction() {
+		im.source = thresholds.SourceRecorded
+	}
+	if slices.ContainsFunc(testset.PartKeys(it), func(key string) bool { return len(learned[key]) > 0 }) {
+		im.source = thresholds.SourceLearned
+	}
+	// A held-out score belongs to one image, and not to the other images of its part.
+	var crops []learnedCrop
+	for _, key := range append(models.ImageKeys(it.Image), it.ID) {
+		if len(learned[key]) > 0 {
+			crops = learned[key]
+		}
+	}
+	if it.Kind == inspection.TestUndecided {
+		// A frame that was collected with the same bytes as a taught file has never had a label.
+		im.relabelled = len(learned[it.ID]) > 0
+		return
+	}
+	if im.relabelled = im.contradicts(crops); im.relabelled {
+		return
+	}
+	for _, crop := range crops {
+		if crop.heldOut.Score > 0 {
+			im.heldOut = append(im.heldOut, crop.heldOut)
+			im.source = thresholds.SourceHeldOut
+		}
+	}
+}
+
+// contradicts reports whether the image's label differs from that with which its crops were taught. A bad part can have
+// good regions, so a good crop is no contradiction if all the marked defects lie elsewhere.
+func (im *image) contradicts(crops []learnedCrop) bool {
+	taughtBad := slices.ContainsFunc(crops, func(c learnedCrop) bool { return c.bad })
+	if isGood := im.item.Kind.Truth() == inspection.TruthGood; isGood || taughtBad {
+		return isGood && taughtBad
+	}
+	return slices.ContainsFunc(crops, func(c learnedCrop) bool {
+		if c.heldOut.Region == "" || len(im.item.Boxes) == 0 {
+			return true
+		}
+		return im.kept.Draft != nil && slices.ContainsFunc(im.kept.Draft.Regions, func(g inspection.RegionResult) bool {
+			isInside := func(defect inspection.Box) bool { return g.Box.Overlap(defect) > 0 }
+			return g.Name == c.heldOut.Region && slices.ContainsFunc(im.item.Boxes, isInside)
+		})
+	})
+}
+
+// relabelled counts the images whose label has changed since the version was taught. If the collection has the same
+// bytes as a good and as a bad image, teaching takes the bad one, so teaching again would not help the good copy.
+func (r result) relabelled() (n int32) {
+	isBad := func(im image) bool { return im.item.Kind.Truth() == inspection.TruthDefective }
+	for _, im := range r.images {
+		isBadCopy := func(other image) bool { return isBad(other) && other.item.Image.SHA256 == im.item.Image.SHA256 }
+		if im.relabelled && (isBad(im) || !slices.ContainsFunc(r.images, isBadCopy)) {
+			n++
+		}
+	}
+	return n
+}
