@@ -134,49 +134,67 @@ func (r *rescorer) scoredPart(class string, p Part) inspection.ScoredPart {
 
 // ScoresWith is like Scores, but reports on the version v, and adds the parts of a collection. A part that the line has
 // seen too counts once. It counts for the line if it joined the collection through an operator's disposition, and
-// otherwise for the collection. Proposed thresholds and escape rates still come from the line alone.
+// otherwise for the collection. Escape rates still come from the line alone.
 func (s *Service) ScoresWith(
 	ctx context.Context,
 	q trace.RunQuery,
 	v draft.ResolvedRecipe,
 	all []Part,
 ) (ScoreReport, error) {
-	byKey := map[string]Part{}
+	labelled := labelledParts{
+		all:          all,
+		byKey:        map[string]Part{},
+		inCollection: map[inspection.ResultID]bool{},
+		onLine:       map[string]bool{},
+	}
 	for _, p := range all {
 		for _, key := range p.Keys {
-			byKey[key] = p
+			labelled.byKey[key] = p
 		}
 	}
-	inCollection := map[inspection.ResultID]bool{} // the runs that count for the collection
-	onLine := map[string]bool{}                    // the collection's parts that count for the line
-	out, err := s.scoresOf(ctx, q, v, "", func(run trace.Run, results []inspection.Result) {
-		for _, key := range slices.Concat(proto.MapSlice(results, testset.ResultKeys)...) {
-			if p, found := byKey[key]; found {
-				isDecided := p.Source == SourceRecorded && truth.OfPart(run, results) == p.Truth
-				inCollection[run.ID] = !isDecided
-				onLine[p.ID] = onLine[p.ID] || isDecided
-				return
-			}
-		}
-	})
-	r := newRescorer(v.Recipe)
+	out, err := s.scoresOf(ctx, q, v, "", labelled)
 	out.Sources = map[inspection.ResultID]Source{}
-	for i := range out.Classes {
-		c := &out.Classes[i]
-		c.Parts = slices.DeleteFunc(c.Parts, func(p inspection.ScoredPart) bool { return inCollection[p.ID] })
-		for _, p := range all {
-			if !onLine[p.ID] && p.Source != SourceLearned {
-				c.Parts = append(c.Parts, r.scoredPart(c.Class, p))
-				out.Sources[inspection.ResultID(p.ID)] = p.Source
-			}
-		}
-		for _, o := range []*Outcome{&c.Current, c.Proposal} {
-			if o != nil {
-				escapes := o.Escapes
-				*o = outcome(c.Parts, c.Current.Thresholds, o.Thresholds)
-				o.Escapes = escapes
-			}
-		}
+	for _, p := range labelled.counted() {
+		out.Sources[inspection.ResultID(p.ID)] = p.Source
 	}
 	return out, err
+}
+
+// labelledParts joins the parts of a collection with those of the line. The zero value has no parts.
+type labelledParts struct {
+	all          []Part
+	byKey        map[string]Part
+	inCollection map[inspection.ResultID]bool // the runs that count for the collection
+	onLine       map[string]bool              // the collection's parts that count for the line
+}
+
+// match decides where a run counts, if the collection has the same part.
+func (l labelledParts) match(run trace.Run, results []inspection.Result) {
+	for _, key := range slices.Concat(proto.MapSlice(results, testset.ResultKeys)...) {
+		if p, found := l.byKey[key]; found {
+			isDecided := p.Source == SourceRecorded && truth.OfPart(run, results) == p.Truth
+			l.inCollection[run.ID] = !isDecided
+			l.onLine[p.ID] = l.onLine[p.ID] || isDecided
+			return
+		}
+	}
+}
+
+// counted returns the parts that have a fair score, and that do not count for the line.
+func (l labelledParts) counted() []Part {
+	return slices.DeleteFunc(slices.Clone(l.all), func(p Part) bool {
+		return l.onLine[p.ID] || p.Source == SourceLearned
+	})
+}
+
+// addTo adds the parts to the line's evidence for a class, in place of their runs.
+func (l labelledParts) addTo(e *evidence, r *rescorer, class string) {
+	e.samples = slices.DeleteFunc(e.samples, func(s sample) bool { return l.inCollection[s.ID] })
+	for _, p := range l.counted() {
+		scored := r.scoredPart(class, p)
+		e.samples = append(e.samples, sample{ScoredPart: scored, weakest: scored.DefectScore})
+		if scored.Truth == inspection.TruthDefective && p.Source != SourceRecorded {
+			e.chosen = append(e.chosen, scored.DefectScore)
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package thresholds
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -15,21 +16,82 @@ const (
 	// minToRaise is how many defective parts must be known before a higher review threshold is proposed. A small sample
 	// is risky: a threshold that just catches n known defects misses the next with probability 1/(n+1).
 	minToRaise = 30
+	// maxFlaggedShare is the share of good parts that a taught model's proposal may flag in order to catch a bad part,
+	// unless the recipe states a review share. Learning gives up at the same share.
+	maxFlaggedShare = 0.25
 )
 
-func summarize(r *inspection.Recipe, class string, samples []sample, rated []ratedFrame) ClassScores {
-	out := ClassScores{Class: class}
-	current := thresholdsOf(r, class)
-	for _, s := range samples {
-		out.Parts = append(out.Parts, s.ScoredPart)
+// evidence contains the parts from which the thresholds of one class are judged and proposed.
+type evidence struct {
+	samples []sample
+	rated   []ratedFrame
+	// chosen lists the scores of the bad parts that a person has put into the collection. Unlike the defects from the
+	// line, they were not selected by a model, so they show how low a defect can score.
+	chosen []float64
+}
+
+// summarize reports on one class of the recipe, and proposes its thresholds. `weakest` may be nil.
+func (s *Service) summarize(r *rescorer, class string, e evidence, weakest *inspection.ConfirmedDefect) ClassScores {
+	out := ClassScores{Class: class, WeakestConfirmed: weakest}
+	current := thresholdsOf(r.recipe, class)
+	for _, one := range e.samples {
+		out.Parts = append(out.Parts, one.ScoredPart)
 	}
 	out.Current = outcome(out.Parts, current, current)
-	out.Current.rateEscapes(rated)
-	if to, ok := propose(samples, current, r.ReportAt); ok {
+	out.Current.rateEscapes(e.rated)
+	to, ok := propose(e.samples, current, r.recipe.ReportAt)
+	if s.isTaught(r.recipe, class) {
+		byShare, hasShare := proposeByShare(r.recipe, len(r.classes), out)
+		to.ReviewAt = fitToChosen(r, out, e.chosen, byShare, to.ReviewAt)
+		to.RejectAt = max(to.RejectAt, to.ReviewAt)
+		ok = ok || hasShare
+	}
+	// A collection of only bad parts cannot show how many good parts a threshold would stop.
+	if ok && len(e.chosen) < len(e.samples) {
 		out.Proposal = new(outcome(out.Parts, current, to))
-		out.Proposal.rateEscapes(rated)
+		out.Proposal.rateEscapes(e.rated)
 	}
 	return out
+}
+
+// fitToChosen corrects the review threshold `at` of a taught model by the scores of evidence.chosen. The threshold
+// rises to `separating`, which is the result of propose, if enough bad parts were chosen. It falls to catch as many
+// missed parts as the share of flagged good parts allows.
+func fitToChosen(r *rescorer, c ClassScores, chosen []float64, at, separating float64) float64 {
+	if len(chosen) < minDefective {
+		return at
+	}
+	if c.WeakestConfirmed != nil {
+		separating = min(separating, below(c.WeakestConfirmed.Score))
+	}
+	if len(chosen) >= minToRaise && separating > c.Current.ReviewAt {
+		at = max(at, separating)
+	}
+	allowed := cmp.Or(r.recipe.ReviewShare, maxFlaggedShare) / float64(len(r.classes))
+	for _, score := range slices.Sorted(slices.Values(chosen)) {
+		lower := max(below(score), r.recipe.ReportAt)
+		if lower <= score && score < at && flaggedShare(c.Parts, lower) <= allowed {
+			return lower
+		}
+	}
+	return at
+}
+
+// flaggedShare returns the share of the parts without a known defect that reach a threshold, or 1 if there are none.
+func flaggedShare(parts []inspection.ScoredPart, at float64) float64 {
+	var flagged, all float64
+	for _, p := range parts {
+		if p.Truth == inspection.TruthGood || p.Truth == inspection.TruthUndecided {
+			all++
+			if float32(p.Score) >= float32(at) || p.Floor > at {
+				flagged++
+			}
+		}
+	}
+	if all == 0 {
+		return 1
+	}
+	return flagged / all
 }
 
 // outcome counts the verdicts that the parts would have received with the thresholds `to`. The web console has a copy
@@ -70,7 +132,7 @@ func propose(samples []sample, current inspection.Thresholds, lowest float64) (t
 		switch {
 		case s.Truth == inspection.TruthGood:
 			good = append(good, s.Score)
-		case s.DefectScore != inspection.NoScore:
+		case s.DefectScore != inspection.NoScore && s.Truth != inspection.TruthOtherDefect:
 			defects = append(defects, s.DefectScore)
 			weakest = min(weakest, s.weakest)
 		case s.Truth == inspection.TruthUndecided && float32(s.Score) >= float32(current.ReviewAt):

@@ -88,16 +88,16 @@ func (s *Service) Scores(
 			inspection.ErrNotReady, q.Recipe)
 	}
 	v := draft.ResolvedRecipe{Recipe: active.Recipe, Model: active.Model}
-	return s.scoresOf(ctx, q, v, class, func(trace.Run, []inspection.Result) {})
+	return s.scoresOf(ctx, q, v, class, labelledParts{})
 }
 
-// scoresOf reports the scores that are valid for the version v. It calls visit for each run that has such scores.
+// scoresOf reports the scores that are valid for the version v, for the line's parts and the labelled parts.
 func (s *Service) scoresOf(
 	ctx context.Context,
 	q trace.RunQuery,
 	v draft.ResolvedRecipe,
 	class string,
-	visit func(trace.Run, []inspection.Result),
+	labelled labelledParts,
 ) (out ScoreReport, err error) {
 	last := cmp.Or(q.Limit, defaultParts)
 	if last < 1 || last > maxParts {
@@ -135,7 +135,7 @@ func (s *Service) scoresOf(
 			return true
 		}
 		if frames := c.frames(ctx, run, results); frames != nil {
-			visit(run, results)
+			labelled.match(run, results)
 			out.Stopped[run.ID] = slices.ContainsFunc(results, func(r inspection.Result) bool {
 				scored := truth.ScoredJudgementIndex(r)
 				return scored >= 0 && r.Judgements[scored].Verdict != inspection.Pass
@@ -150,13 +150,10 @@ func (s *Service) scoresOf(
 	}
 	weakest, err := s.weakestConfirmed(ctx, r)
 	for i, name := range names {
-		samples, rated := oncePerPart(runs, i)
-		scores := summarize(v.Recipe, name, samples, rated)
-		scores.WeakestConfirmed = weakest[name]
-		if s.isTaught(v.Recipe, name) {
-			scores.Proposal = proposeByShare(v.Recipe, len(r.classes), scores, rated)
-		}
-		out.Classes = append(out.Classes, scores)
+		var e evidence
+		e.samples, e.rated = oncePerPart(runs, i)
+		labelled.addTo(&e, r, name)
+		out.Classes = append(out.Classes, s.summarize(r, name, e, weakest[name]))
 	}
 	return out, err
 }

@@ -13,13 +13,13 @@ func (s *Service) isTaught(r *inspection.Recipe, class string) bool {
 	return s.deps.IsTaught != nil && s.deps.IsTaught(r.Tool(tool).Model)
 }
 
-// proposeByShare proposes thresholds for one defect class of a model that Assay trained (ADR 0094). It returns nil if
-// there is too little data.
+// proposeByShare proposes the review threshold for one defect class of a model that Assay trained (ADR 0094). If there
+// is too little data, it returns the current threshold and false.
 //
 // The review threshold is set from the scores of good parts. For example, if the recipe may flag 4 % of good parts and
 // has two rules, this rule flags 2 %. Defects found in production never raise the threshold, because they represent
 // only what the model already detects.
-func proposeByShare(r *inspection.Recipe, rules int, c ClassScores, rated []ratedFrame) *Outcome {
+func proposeByShare(r *inspection.Recipe, rules int, c ClassScores) (reviewAt float64, ok bool) {
 	current := c.Current.Thresholds
 	var good []float64
 	// highest is the upper bound for the proposed review threshold. It ensures that flagged parts stay flagged, unless
@@ -38,21 +38,13 @@ func proposeByShare(r *inspection.Recipe, rules int, c ClassScores, rated []rate
 			good = append(good, score)
 		}
 	}
-	to := current
-	if len(good) >= teach.MinLineParts {
-		limit := teach.Threshold(good, nil, cmp.Or(r.ReviewShare, teach.LineReviewShare)/float64(rules))
-		// Scores below ReportAt are not recorded, so the limit is meaningful only above that value.
-		if limit > r.ReportAt {
-			to.ReviewAt = min(max(math.Floor(limit*100+1e-6)/100, r.ReportAt), max(highest, current.ReviewAt))
-		}
-	} else if c.Proposal == nil {
-		return nil
+	if len(good) < teach.MinLineParts {
+		return current.ReviewAt, false
 	}
-	if c.Proposal != nil {
-		to.RejectAt = c.Proposal.RejectAt
+	limit := teach.Threshold(good, nil, cmp.Or(r.ReviewShare, teach.LineReviewShare)/float64(rules))
+	// Scores below ReportAt are not recorded, so the limit is meaningful only above that value.
+	if limit <= r.ReportAt {
+		return current.ReviewAt, true
 	}
-	to.RejectAt = max(to.RejectAt, to.ReviewAt)
-	proposal := outcome(c.Parts, current, to)
-	proposal.rateEscapes(rated)
-	return &proposal
+	return min(max(math.Floor(limit*100+1e-6)/100, r.ReportAt), max(highest, current.ReviewAt)), true
 }

@@ -61,7 +61,7 @@ export const en = {
   reset: 'Reset',
   useProposal: 'Use the proposal',
   noProposal:
-    'No proposal yet. A proposal uses only parts from the line: 5 with a confirmed defect of this class or, for a taught model, 50 inspected parts.',
+    'No proposal yet. It needs 5 bad parts with a defect of this class and some good parts. For a taught model, 50 good parts are enough too.',
   wouldHave: (n: number) => `What would have happened to ${count(n, 'part')}`,
   parts: 'Parts',
   current: 'Current',
