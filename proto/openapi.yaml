@@ -15376,6 +15376,11 @@ components:
             - $ref: '#/components/schemas/Problem'
           description: The code and the parameters of `text`. The code is more specific than `cause`.
           nullable: true
+        items:
+          type: array
+          items:
+            type: string
+          description: The ids of the test set's images whose defects would pass. Empty if the objection has another cause.
       description: One reason why a proposed change may not go into production.
       required:
         - recipe
@@ -15386,6 +15391,7 @@ components:
         - report
         - testSet
         - problem
+        - items
     ObjectionCause:
       description: |-
         - `OBJECTION_CAUSE_NO_REPORT`: The recipe requires changes to be tested on stored images, and this change has not been tested.
@@ -19720,6 +19726,12 @@ components:
         use:
           type: string
           description: 'What the images are for: teaching or testing. See ImageUse for the default.'
+        unlabelled:
+          type: array
+          items:
+            type: string
+            format: byte
+          description: Images without a label, which count for nothing until they get one. Send them without `good` and `defect`.
     TestIoModuleRequest:
       type: object
       properties:
@@ -19921,6 +19933,11 @@ components:
           items:
             type: string
           description: The names of the files that the set already has for the other use. They keep that use.
+        items:
+          type: array
+          items:
+            type: string
+          description: The id of each uploaded file's item, in the order of the upload. The id is empty if the file is unreadable.
       description: The outcome of adding results or files.
       required:
         - added
@@ -19930,6 +19947,7 @@ components:
         - rejected
         - set
         - otherUse
+        - items
     ThresholdOutcome:
       type: object
       properties:
@@ -20191,6 +20209,11 @@ components:
           allOf:
             - $ref: '#/components/schemas/Optics'
           description: The camera and calibration to assume for an uploaded image. By default, a gauge assumes those with which it last measured its reference part (master), if any.
+        item:
+          type: string
+          description: The id of an image in the test set `test_set`, which is judged instead of a result or an upload. What the image's frame has stated, such as its view and its camera, takes precedence over the fields of this request.
+        testSet:
+          type: string
         answers:
           type: object
           additionalProperties:

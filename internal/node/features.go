@@ -77,6 +77,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		LocalTime:   func() time.Time { return n.localTime(0) },
 		Store:       n.store,
 		Images:      images,
+		Sets:        sets,
 		Calibration: n.bindings.CalibrationOfResult,
 		WouldStop:   n.bindings.WouldStop,
 	})

@@ -6878,6 +6878,8 @@ export interface components {
             testSet: string;
             /** @description The code and the parameters of `text`. The code is more specific than `cause`. */
             problem: components["schemas"]["Problem"] | null;
+            /** @description The ids of the test set's images whose defects would pass. Empty if the objection has another cause. */
+            items: string[];
         };
         /**
          * @description - `OBJECTION_CAUSE_NO_REPORT`: The recipe requires changes to be tested on stored images, and this change has not been tested.
@@ -9367,6 +9369,8 @@ export interface components {
             reason?: string;
             /** @description What the images are for: teaching or testing. See ImageUse for the default. */
             use?: string;
+            /** @description Images without a label, which count for nothing until they get one. Send them without `good` and `defect`. */
+            unlabelled?: string[];
         };
         TestIoModuleRequest: {
             line?: string;
@@ -9473,6 +9477,8 @@ export interface components {
             set: components["schemas"]["TestSet"] | null;
             /** @description The names of the files that the set already has for the other use. They keep that use. */
             otherUse: string[];
+            /** @description The id of each uploaded file's item, in the order of the upload. The id is empty if the file is unreadable. */
+            items: string[];
         };
         /** @description Counts the parts by the outcome that they would have had with the given thresholds. */
         ThresholdOutcome: {
@@ -9641,6 +9647,9 @@ export interface components {
             propose?: boolean;
             /** @description The camera and calibration to assume for an uploaded image. By default, a gauge assumes those with which it last measured its reference part (master), if any. */
             optics?: components["schemas"]["Optics"];
+            /** @description The id of an image in the test set `test_set`, which is judged instead of a result or an upload. What the image's frame has stated, such as its view and its camera, takes precedence over the fields of this request. */
+            item?: string;
+            testSet?: string;
             /** @description With `propose`: the answers to the questions of an earlier response. Each key is the id of a question, and its value is the id of an option. The answers apply to every region, and an answer that fits no question has no effect. */
             answers?: {
                 [key: string]: string;

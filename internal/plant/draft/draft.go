@@ -192,6 +192,8 @@ type Objection struct {
 	Count  int // the number of images concerned
 	// Report and TestSet identify the test run and the set of images that revealed the problem. They may be empty.
 	Report, TestSet string
+	// Items lists the IDs of the test items whose defects would pass. It is empty for any other cause.
+	Items []string
 }
 
 // GateResult is the outcome of the checks that a draft must pass to become active. It comes from a dry run or from a

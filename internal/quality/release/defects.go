@@ -28,6 +28,8 @@ type losses struct {
 	refused  []string
 	unjudged []string
 	missing  []string // missing lists the images that are no longer stored.
+
+	passedItems, droppedItems []string // the test items' IDs for the names in passed and dropped
 }
 
 // add classifies a defective image, given the boxes of its confirmed defects.
@@ -50,11 +52,13 @@ func (l *losses) add(im replay.ReplayImage, confirmed []inspection.Box) {
 		l.unjudged = append(l.unjudged, name)
 	case im.Lost():
 		l.passed = append(l.passed, name)
+		l.passedItems = append(l.passedItems, im.Item)
 	case im.Baseline == nil || im.Baseline.Verdict == inspection.Pass || refuses(im.Baseline):
 	case refuses(im.Draft):
 		l.refused = append(l.refused, name)
 	case slices.ContainsFunc(confirmed, dropped), dropsCharacteristic(im, confirmed):
 		l.dropped = append(l.dropped, name)
+		l.droppedItems = append(l.droppedItems, im.Item)
 	}
 }
 
@@ -122,11 +126,16 @@ func (c *check) confirmedDefects(
 		}
 	}
 	c.lost += len(l.passed) + len(l.dropped)
+	lostItems := map[draft.ObjectionCause][]string{
+		draft.ObjectionPassesDefects:  l.passedItems,
+		draft.ObjectionCallsElsewhere: l.droppedItems,
+	}
 	// The text of p is the verb of the sentence, and the defects are its object.
 	object := func(k kind, cause draft.ObjectionCause, p inspection.Problem, names []string, note string) {
 		if len(names) > 0 {
 			end := fmt.Sprintf("%s, see 'assay replay show %s'", note, r.ID)
 			o := c.object(k, cause, evidence{r, len(names)}, p)
+			o.Items = lostItems[cause]
 			o.summary += " " + countDefects(len(names)) + end
 			o.Text += " " + nameDefects(names) + end
 		}

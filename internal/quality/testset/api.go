@@ -14,6 +14,7 @@ import (
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/httpjson"
+	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -96,6 +97,23 @@ func (s handlers) checkRecipe(set string) error {
 		return nil
 	}
 	return fmt.Errorf("recipe %q: %w: a test set is named RECIPE or RECIPE:LABEL", name, inspection.ErrNotFound)
+}
+
+// checkRecipeOrDraft is like checkRecipe, but also accepts a new recipe whose first draft is not released yet.
+func (s handlers) checkRecipeOrDraft(ctx context.Context, set string) error {
+	unknown := s.checkRecipe(set)
+	if unknown == nil {
+		return nil
+	}
+	open, err := store.ReadAll(ctx, s.sets.store.DB().Queries, store.SelectDrafts("WHERE state = 'open'"))
+	for _, d := range open {
+		for _, r := range d.Recipes {
+			if r.Name == inspection.TestSetRecipe(set) {
+				return nil
+			}
+		}
+	}
+	return cmp.Or(err, unknown)
 }
 
 // testSetRequest is a request that changes a set.

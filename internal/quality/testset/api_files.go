@@ -37,7 +37,7 @@ func (s handlers) receiveFiles(stream testFilesStream) (*assayv1.AddTestFilesRes
 	if err != nil {
 		return nil, err
 	}
-	return s.addFiles(stream.Context(), header, proto.EnumName(header.GetUse()), upload)
+	return s.addFiles(stream.Context(), header, proto.EnumName(header.GetUse()), false, upload)
 }
 
 // handleAddFiles adds uploaded images to a test set. The request is a multipart form with the fields of
@@ -57,6 +57,7 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 	defer upload.Close()
 	h := &assayv1.TestFilesHeader{Name: r.PathValue("name")}
 	var use string
+	var labelled, unlabelled bool
 	texts := map[string]*string{
 		"use":       &use,
 		"view":      &h.View,
@@ -67,11 +68,16 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 	for {
 		part, err := form.NextPart()
 		switch {
+		case labelled && unlabelled:
+			err = fmt.Errorf("%w: the form has files with and without a label: send them in two requests",
+				inspection.ErrInvalid)
 		case err == io.EOF: //nolint:errorlint // a form that is cut short gives a wrapped EOF
-			return s.addFiles(r.Context(), h, use, upload)
+			return s.addFiles(r.Context(), h, use, unlabelled, upload)
 		case err != nil:
 			err = fmt.Errorf("%w: the form is not well formed: %w", inspection.ErrInvalid, err)
-		case part.FormName() == "good", part.FormName() == "defect":
+		case part.FormName() == "good", part.FormName() == "defect", part.FormName() == "unlabelled":
+			unlabelled = unlabelled || part.FormName() == "unlabelled"
+			labelled = labelled || part.FormName() != "unlabelled"
 			err = s.spoolPart(upload, part)
 		case texts[part.FormName()] != nil:
 			var text []byte
@@ -80,7 +86,7 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 			delete(texts, part.FormName())
 		default:
 			err = fmt.Errorf(
-				"%w: field %.40q: use good and defect for files, and use, view, reference, by and reason once",
+				"%w: field %.40q: use good, defect or unlabelled for files, and use, view, reference, by, reason once",
 				inspection.ErrInvalid,
 				part.FormName(),
 			)
@@ -110,11 +116,13 @@ func (s handlers) addFiles(
 	ctx context.Context,
 	h *assayv1.TestFilesHeader,
 	use string,
+	unlabelled bool,
 	upload *api.FileUpload,
 ) (*assayv1.AddTestFilesResponse, error) {
 	c, err := testSetChange(ctx, h, 0)
 	c.Use = inspection.ImageUse(use)
-	if err = errors.Join(err, s.checkRecipe(c.Set)); err != nil {
+	c.Unlabelled = unlabelled
+	if err = errors.Join(err, s.checkRecipeOrDraft(ctx, c.Set)); err != nil {
 		return nil, err
 	}
 	if err := s.sets.CheckRoom(upload.Size()); err != nil {

@@ -186,7 +186,8 @@ func (s *Service) AddFiles(
 	}
 	var items []inspection.TestItem
 	var unreadable []string
-	for _, f := range files {
+	ids := make([]string, len(files))
+	for i, f := range files {
 		im, err := f.Read()
 		if errors.Is(err, inspection.ErrImage) {
 			unreadable = append(unreadable, fmt.Sprintf("%s: %v", f.Name, err))
@@ -202,7 +203,10 @@ func (s *Service) AddFiles(
 		it.ID = it.Image.SHA256[:32]
 		it.File = cmp.Or(f.Name, it.ID)
 		it.Use = c.Use
-		if f.Defective {
+		ids[i] = it.ID
+		if c.Unlabelled {
+			it.Kind = inspection.TestUndecided
+		} else if f.Defective {
 			it.Kind = inspection.TestDefect
 			it.Class = f.Class
 			it.Boxes = f.Boxes
@@ -215,6 +219,7 @@ func (s *Service) AddFiles(
 	if err != nil {
 		return sum, err
 	}
+	sum.Items = ids
 	sum.Rejected = append(unreadable, sum.Rejected...)
 	var stored []inspection.TestItem
 	sum.Set, stored, err = s.store.TestSet(ctx, c.Set, nil)

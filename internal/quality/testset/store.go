@@ -244,16 +244,25 @@ func pinTestItems(
 		it.By = c.By
 		it.At = t.WallClock()
 		switch old, found := known[it.ID]; {
+		case !found:
+			out.Added++
+			err = insertTestItem(t, c.Set, it)
+		case it.Kind == inspection.TestUndecided && old.Kind != it.Kind:
+			out.Known++
+			continue
+		case givesFirstLabel(old, it):
+			out.Added++
+			err = replaceUnlabelled(t, c.Set, old, it)
 		// Adding an image again must not change its label. Removing a bad image from the set requires a reason, and
 		// relabelling it as good would bypass that rule.
-		case found && old.Kind.Truth() != it.Kind.Truth():
+		case old.Kind.Truth() != it.Kind.Truth():
 			out.Rejected = append(out.Rejected, fmt.Sprintf("%s is the same image as %s, which is labelled %s: "+
 				"remove item %s first if that is wrong", it.Name(), old.Name(), old.Kind.Truth(), old.ID))
 			continue
-		case found && old.Pinned && useAfterAdding(old, it) == old.Use:
+		case old.Pinned && useAfterAdding(old, it) == old.Use:
 			out.Known++
 			continue
-		case found:
+		default:
 			out.Known++
 			err = t.Update(
 				"test_items",
@@ -261,9 +270,6 @@ func pinTestItems(
 				store.Column{"test_set", c.Set},
 				store.Column{"id", it.ID},
 			)
-		default:
-			out.Added++
-			err = insertTestItem(t, c.Set, it)
 		}
 		if err != nil {
 			return err
@@ -284,6 +290,22 @@ func pinTestItems(
 	e := testSetEntry("testset.add", c, changed)
 	e.After = listTestItems(changed)
 	return c.audit(t, e)
+}
+
+// givesFirstLabel reports whether a file that the set has without a label is added again with a label.
+func givesFirstLabel(old, added inspection.TestItem) bool {
+	return old.Kind == inspection.TestUndecided && added.Kind != old.Kind && added.Result == ""
+}
+
+// replaceUnlabelled replaces a file that has no label by its labelled copy. A reservation for testing stays.
+func replaceUnlabelled(t *store.Tx, set string, old, labelled inspection.TestItem) error {
+	if old.Use == inspection.UseTesting {
+		labelled.Use = old.Use
+	}
+	if _, err := t.Exec("DELETE FROM test_items WHERE test_set = $1 AND id = $2", set, old.ID); err != nil {
+		return err
+	}
+	return insertTestItem(t, set, labelled)
 }
 
 // useAfterAdding returns the use of an item that is added a second time. That can reserve an image for which no use was

@@ -87,6 +87,7 @@ type Addition struct {
 	Missing  []string // the names of added items whose image is not kept
 	Rejected []string // one sentence for each file that was left out
 	OtherUse []string // the names of the files that the set already has for the other use, which they keep
+	Items    []string // the ID of each file's item, or "" if the file is unreadable
 	Set      Set      // the set after the addition
 }
 
@@ -95,6 +96,7 @@ type Change struct {
 	Set        string
 	By, Reason string
 	Use        inspection.ImageUse // the use of the files that Service.AddFiles adds
+	Unlabelled bool                // Unlabelled makes Service.AddFiles add the files without a label.
 
 	excluded []inspection.TestItem // the images that the change takes out of a release rule's counts
 }

@@ -65,6 +65,7 @@ func fromTestSetAddition(a Addition) *assayv1.TestSetAddition {
 		NoTruth:  proto.FromInt(a.NoTruth),
 		Missing:  a.Missing,
 		Rejected: a.Rejected,
+		Items:    a.Items,
 		OtherUse: a.OtherUse,
 		Set:      fromTestSet(a.Set),
 	}

@@ -106,6 +106,16 @@ func (s handlers) try(
 	}
 	var unreadable error
 	switch {
+	case m.GetItem() != "" && (result != "" || len(files.Images) > 0):
+		err = fmt.Errorf("%w: the request names two images: give item without result or image", inspection.ErrInvalid)
+	case m.GetItem() != "":
+		err = errors.Join(
+			inspection.ValidName("test_set", m.GetTestSet()),
+			api.ValidateID(inspection.ResultID(m.GetItem())),
+		)
+		if err == nil {
+			frame, err = s.trials.itemFrame(r.Context(), m.GetTestSet(), m.GetItem(), frame)
+		}
 	case result != "" && len(files.Images) == 0:
 		err = api.ValidateID(result)
 	case result == "" && len(files.Images) == 1:

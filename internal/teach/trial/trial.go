@@ -39,6 +39,7 @@ type Deps struct {
 	Teacher *learn.Service
 	Store   *store.Store
 	Images  testset.Images
+	Sets    *testset.Service
 
 	LocalTime func() time.Time // returns the current time for inspection.Frame.LocalTime
 	// Calibration returns the number of the camera calibration to use when the stored frame f is inspected again with
@@ -178,6 +179,8 @@ func (s *Service) Try(
 		f.CameraSettings = was.Frame.CameraSettings
 		f.Calibration = s.deps.Calibration(resolved.Recipe, &was.Frame, was.Received)
 		f.LocalTime = was.Frame.LocalTime
+	} else if f.Key.Session != "" { // A test set has kept this frame of a camera.
+		f.Calibration = s.deps.Calibration(resolved.Recipe, f, f.CapturedAt)
 	}
 	f.Recipe = resolved.Recipe.Name
 	f.Simulated = true // Keep this test image out of the lighting statistics for production.
@@ -196,6 +199,30 @@ func (s *Service) Try(
 		return inspection.ErrorJudgement(job, err, s.deps.Node, time.Now()), resolved.Recipe, nil
 	}
 	return j, resolved.Recipe, err
+}
+
+// itemFrame returns the frame of a test set's image. What that frame does not state is taken from `like`, so that a
+// file is judged in the same way before and after it has joined the set.
+func (s *Service) itemFrame(ctx context.Context, set, id string, like inspection.Frame) (inspection.Frame, error) {
+	it, err := s.deps.Sets.Item(ctx, set, id)
+	f := it.Frame
+	if err == nil {
+		f.Image, err = s.deps.Sets.Image(ctx, it.Image)
+	}
+	if err != nil {
+		return f, fmt.Errorf("image %s of test set %s: %w", id, set, err)
+	}
+	f.Recipe = like.Recipe
+	if f.ReferenceKey() == "" {
+		f.View = like.View
+		f.Reference = like.Reference
+	}
+	if f.Key.Camera == "" {
+		f.Key = like.Key
+		f.Sensor = like.Sensor
+		f.Calibration = like.Calibration
+	}
+	return f, nil
 }
 
 // Rejudge inspects the image of result `id` again, with the active revision of the named recipe. It returns the

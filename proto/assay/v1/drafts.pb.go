@@ -1069,7 +1069,9 @@ type Objection struct {
 	Report  string `protobuf:"bytes,6,opt,name=report,proto3" json:"report,omitempty"`
 	TestSet string `protobuf:"bytes,7,opt,name=test_set,json=testSet,proto3" json:"test_set,omitempty"`
 	// The code and the parameters of `text`. The code is more specific than `cause`.
-	Problem       *Problem `protobuf:"bytes,8,opt,name=problem,proto3" json:"problem,omitempty"`
+	Problem *Problem `protobuf:"bytes,8,opt,name=problem,proto3" json:"problem,omitempty"`
+	// The ids of the test set's images whose defects would pass. Empty if the objection has another cause.
+	Items         []string `protobuf:"bytes,9,rep,name=items,proto3" json:"items,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1156,6 +1158,13 @@ func (x *Objection) GetTestSet() string {
 func (x *Objection) GetProblem() *Problem {
 	if x != nil {
 		return x.Problem
+	}
+	return nil
+}
+
+func (x *Objection) GetItems() []string {
+	if x != nil {
+		return x.Items
 	}
 	return nil
 }
@@ -1801,7 +1810,7 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\tunchecked\x18\x04 \x03(\tR\tunchecked\x12\x16\n" +
 	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12@\n" +
 	"\x12unchecked_problems\x18\x06 \x03(\v2\x11.assay.v1.ProblemR\x11uncheckedProblems\x12'\n" +
-	"\x05notes\x18\a \x03(\v2\x11.assay.v1.ProblemR\x05notes\"\xf6\x01\n" +
+	"\x05notes\x18\a \x03(\v2\x11.assay.v1.ProblemR\x05notes\"\x8c\x02\n" +
 	"\tObjection\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12.\n" +
 	"\x05cause\x18\x02 \x01(\x0e2\x18.assay.v1.ObjectionCauseR\x05cause\x12\x12\n" +
@@ -1810,7 +1819,8 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x05count\x18\x05 \x01(\x05R\x05count\x12\x16\n" +
 	"\x06report\x18\x06 \x01(\tR\x06report\x12\x19\n" +
 	"\btest_set\x18\a \x01(\tR\atestSet\x12+\n" +
-	"\aproblem\x18\b \x01(\v2\x11.assay.v1.ProblemR\aproblem\"M\n" +
+	"\aproblem\x18\b \x01(\v2\x11.assay.v1.ProblemR\aproblem\x12\x14\n" +
+	"\x05items\x18\t \x03(\tR\x05items\"M\n" +
 	"\x13DiscardDraftRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +

@@ -762,7 +762,9 @@ type TestSetAddition struct {
 	// The set after the addition.
 	Set *TestSet `protobuf:"bytes,6,opt,name=set,proto3" json:"set,omitempty"`
 	// The names of the files that the set already has for the other use. They keep that use.
-	OtherUse      []string `protobuf:"bytes,7,rep,name=other_use,json=otherUse,proto3" json:"other_use,omitempty"`
+	OtherUse []string `protobuf:"bytes,7,rep,name=other_use,json=otherUse,proto3" json:"other_use,omitempty"`
+	// The id of each uploaded file's item, in the order of the upload. The id is empty if the file is unreadable.
+	Items         []string `protobuf:"bytes,8,rep,name=items,proto3" json:"items,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -842,6 +844,13 @@ func (x *TestSetAddition) GetSet() *TestSet {
 func (x *TestSetAddition) GetOtherUse() []string {
 	if x != nil {
 		return x.OtherUse
+	}
+	return nil
+}
+
+func (x *TestSetAddition) GetItems() []string {
+	if x != nil {
+		return x.Items
 	}
 	return nil
 }
@@ -1635,7 +1644,7 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x12GetTestSetResponse\x12#\n" +
 	"\x03set\x18\x01 \x01(\v2\x11.assay.v1.TestSetR\x03set\x12(\n" +
 	"\x05items\x18\x02 \x03(\v2\x12.assay.v1.TestItemR\x05items\x12&\n" +
-	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\xd0\x01\n" +
+	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\xe6\x01\n" +
 	"\x0fTestSetAddition\x12\x14\n" +
 	"\x05added\x18\x01 \x01(\x05R\x05added\x12\x14\n" +
 	"\x05known\x18\x02 \x01(\x05R\x05known\x12\x19\n" +
@@ -1643,7 +1652,8 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
 	"\brejected\x18\x05 \x03(\tR\brejected\x12#\n" +
 	"\x03set\x18\x06 \x01(\v2\x11.assay.v1.TestSetR\x03set\x12\x1b\n" +
-	"\tother_use\x18\a \x03(\tR\botherUse\"\x9d\x01\n" +
+	"\tother_use\x18\a \x03(\tR\botherUse\x12\x14\n" +
+	"\x05items\x18\b \x03(\tR\x05items\"\x9d\x01\n" +
 	"\x15AddTestResultsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aresults\x18\x02 \x03(\tR\aresults\x12.\n" +

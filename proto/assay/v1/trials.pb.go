@@ -304,6 +304,10 @@ type TryImageRequest struct {
 	// The camera and calibration to assume for an uploaded image. By default, a gauge assumes those with which it last
 	// measured its reference part (master), if any.
 	Optics *Optics `protobuf:"bytes,10,opt,name=optics,proto3" json:"optics,omitempty"`
+	// The id of an image in the test set `test_set`, which is judged instead of a result or an upload. What the image's
+	// frame has stated, such as its view and its camera, takes precedence over the fields of this request.
+	Item    string `protobuf:"bytes,11,opt,name=item,proto3" json:"item,omitempty"`
+	TestSet string `protobuf:"bytes,12,opt,name=test_set,json=testSet,proto3" json:"test_set,omitempty"`
 	// With `propose`: the answers to the questions of an earlier response. Each key is the id of a question, and its value
 	// is the id of an option. The answers apply to every region, and an answer that fits no question has no effect.
 	Answers       map[string]string `protobuf:"bytes,20,rep,name=answers,proto3" json:"answers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
@@ -409,6 +413,20 @@ func (x *TryImageRequest) GetOptics() *Optics {
 		return x.Optics
 	}
 	return nil
+}
+
+func (x *TryImageRequest) GetItem() string {
+	if x != nil {
+		return x.Item
+	}
+	return ""
+}
+
+func (x *TryImageRequest) GetTestSet() string {
+	if x != nil {
+		return x.TestSet
+	}
+	return ""
 }
 
 func (x *TryImageRequest) GetAnswers() map[string]string {
@@ -1064,7 +1082,7 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x06column\x18\x02 \x01(\x05R\x06column\x12\x14\n" +
 	"\x05field\x18\x03 \x01(\tR\x05field\x12\x18\n" +
 	"\aproblem\x18\x04 \x01(\tR\aproblem\x12\x16\n" +
-	"\x06remedy\x18\x05 \x01(\tR\x06remedy\"\xa7\x03\n" +
+	"\x06remedy\x18\x05 \x01(\tR\x06remedy\"\xd6\x03\n" +
 	"\x0fTryImageRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12.\n" +
 	"\x06edited\x18\x02 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12\x16\n" +
@@ -1076,7 +1094,9 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x06sketch\x18\b \x01(\bR\x06sketch\x12\x18\n" +
 	"\apropose\x18\t \x01(\bR\apropose\x12(\n" +
 	"\x06optics\x18\n" +
-	" \x01(\v2\x10.assay.v1.OpticsR\x06optics\x12@\n" +
+	" \x01(\v2\x10.assay.v1.OpticsR\x06optics\x12\x12\n" +
+	"\x04item\x18\v \x01(\tR\x04item\x12\x19\n" +
+	"\btest_set\x18\f \x01(\tR\atestSet\x12@\n" +
 	"\aanswers\x18\x14 \x03(\v2&.assay.v1.TryImageRequest.AnswersEntryR\aanswers\x1a:\n" +
 	"\fAnswersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +

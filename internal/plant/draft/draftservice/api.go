@@ -404,6 +404,7 @@ func fromGateResult(a draft.GateResult) *assayv1.CheckDraftResponse {
 			Count:   int32(o.Count),
 			Report:  o.Report,
 			TestSet: o.TestSet,
+			Items:   o.Items,
 			Problem: proto.FromProblem(o.Problem),
 		})
 	}
