@@ -1,11 +1,13 @@
 import { useMemo, useState, type FormEvent } from 'react'
 import type { Changed } from '../../problems/Warnings.tsx'
 import { useRequest } from '../../ui/hooks.ts'
+import { useShownSet } from '../collection/context.ts'
 import { Refusal, useReleaseTexts } from '../products/Refusal.tsx'
 import { longCall } from '../../api/routes.ts'
 import { useAnswer } from '../products/try/useAnswer.ts'
 import { Note } from '../ui/layout.tsx'
-import { releaseThresholds, saveThresholds, type Report } from './api.ts'
+import { releaseWith, saveThresholds, type Report } from './api.ts'
+import { newlyMissedImages } from './consent.ts'
 import { SourceTable } from './SourceTable.tsx'
 import { texts } from './i18n/index.ts'
 import {
@@ -97,6 +99,7 @@ export function Editor({
 }: Props) {
   const text = useTexts(texts)
   const release = useReleaseTexts()
+  const { entries } = useShownSet()
   const { parts, proposal, weakestConfirmed } = scores
   const current = scores.current.thresholds
   const [edited, setDraft] = useState<Thresholds>()
@@ -136,28 +139,38 @@ export function Editor({
     reason.trim() !== '' &&
     (regressions.length === 0 || accepted === draft)
   const setAutoReject = (enabled: boolean) => {
-    const rejectAt = Math.max(Math.min(current.rejectAt, 1), draft.reviewAt)
+    const start = current.rejectAt === neverReject && proposal ? proposal.thresholds : current
+    const rejectAt = Math.max(Math.min(start.rejectAt, 1), draft.reviewAt)
     setDraft({ ...draft, rejectAt: enabled ? rejectAt : neverReject })
   }
   const save = (event: FormEvent) => {
     event.preventDefault()
     setSent(draft)
-    if (!missesConfirmed && !gateObjects) setAccepted(undefined) // a refusal needs its own consent
     const change = { class: scores.class, thresholds: draft, by: operator, reason }
-    run(async () => {
+    const missed = accepted === draft ? newlyMissedImages(entries, before, after) : []
+    const acceptsAny = (missesConfirmed || gateObjects) && accepted === draft
+    const send = async () => {
       if (!report.draft) {
-        const acceptMissed = (missesConfirmed || gateObjects) && accepted === draft
-        return onReleased(await releaseThresholds(report, change, acceptMissed))
+        return releaseWith(acceptsAny ? 'any' : missed, (override) =>
+          saveThresholds(report, { ...change, override }),
+        )
       }
-      // A draft changes more than this chart shows, so only the draft's own page can override the gate.
+      // A draft changes more than this chart shows, so only the draft's own page can accept any other objection.
       const id = isMoved ? (await saveThresholds(report, change)).draft : report.draft
       onDraft(id)
-      const changed = await longCall('POST /v1/drafts/{id}/release', {
-        path: { id },
-        body: { by: operator, reason },
-      })
-      onReleased(changed)
-    })
+      return releaseWith(missed, (override) =>
+        longCall('POST /v1/drafts/{id}/release', {
+          path: { id },
+          body: { by: operator, reason, override },
+        }),
+      )
+    }
+    run(() =>
+      send().then(onReleased, (refusal: unknown) => {
+        if (!acceptsAny) setAccepted(undefined) // another objection needs its own consent
+        throw refusal
+      }),
+    )
   }
   return (
     <div className="editor">

@@ -2,6 +2,7 @@
 import { gateErrorOf } from '../../api/http.ts'
 import { longCall } from '../../api/routes.ts'
 import type { GetScoresResponse, SaveThresholdsRequest, Thresholds } from '../../wire.gen.ts'
+import { coversObjections } from './consent.ts'
 
 /** The scores of the active version, or of a draft. */
 export type Report = GetScoresResponse & { draft?: string }
@@ -30,12 +31,21 @@ export const saveThresholds = (
     signal,
   })
 
-/** `acceptMissed` accepts that confirmed defects pass. It never overrides a release rule. */
-export async function releaseThresholds(report: Report, change: Change, acceptMissed: boolean) {
+/** What an engineer has accepted: that the defects in the images with these ids pass, or that any confirmed defect may. */
+export type Consent = string[] | 'any'
+
+/** Releases a change, and overrides the gate if the consent covers all its objections. It never overrides a release rule. */
+export async function releaseWith<T>(consent: Consent, release: (override: boolean) => Promise<T>) {
   try {
-    return await saveThresholds(report, { ...change, override: false })
+    return await release(false)
   } catch (error) {
-    if (!acceptMissed || gateErrorOf(error)?.byRule !== false) throw error
-    return saveThresholds(report, { ...change, override: true })
+    const refusal = gateErrorOf(error)
+    if (refusal?.byRule !== false) throw error
+    if (consent !== 'any') {
+      if (consent.length === 0) throw error
+      const check = await longCall('GET /v1/drafts/{id}/check', { path: { id: refusal.draft } })
+      if (!coversObjections(consent, check)) throw error
+    }
+    return release(true)
   }
 }
