@@ -2,7 +2,7 @@
 import { cpSync, writeFileSync } from 'node:fs'
 import { auditConsole } from './support/audit.ts'
 import { expect, test } from './support/fixtures.ts'
-import { placeOf } from './support/editor.ts'
+import { placeOf, tryFiles } from './support/editor.ts'
 import { beginProduct, saveAndRelease } from './support/journey.ts'
 import { Program } from './support/program.ts'
 import { filesIn } from './support/teaching.ts'
@@ -98,5 +98,11 @@ test('a tray begins with the card Surface defects, and its grid is drawn on the 
     Number(await page.getByRole('spinbutton', { name }).inputValue())
   expect(await pitch('Column to column')).toBeCloseTo(150, -1)
   expect(await pitch('Row to row')).toBeCloseTo(280, -1)
-  await expect(review.button('Teach')).toBeEnabled()
+
+  // The product cannot be saved before it is taught, so teaching takes the images from the filmstrip.
+  await tryFiles(page, filesIn(node.path('good')))
+  await review.button('Label as good').click()
+  await review.button('Teach').click()
+  await review.button('Use for teaching').click()
+  await expect(review.dialog).toContainText('3 of 3 chosen')
 })

@@ -97,7 +97,7 @@ test.describe('with a taught product', () => {
     await page.getByLabel('Folder of images').setInputFiles(node.path('mine'))
     const strip = card(page, 'Filmstrip')
     await expect(strip).toContainText('10 of 10 judged')
-    await expect(page.getByText('neither JPEG nor PNG: 1.')).toBeVisible()
+    await expect(page.getByText('format cannot be read: 1.')).toBeVisible()
     await expect(page.getByText('because they are hidden: 1.')).toBeVisible()
     await strip.getByRole('combobox').selectOption('REVIEW')
     await expect(strip.getByRole('button', { name: 'G-' })).not.toHaveCount(6)

@@ -1,6 +1,7 @@
 // Teaching cuts out parts whose shape varies, shows what it inspects, and lets the engineer decline.
 import { writeFileSync } from 'node:fs'
 import { auditConsole, axeViolations } from './support/audit.ts'
+import { expectVerdict, panel } from './support/editor.ts'
 import { expect, test } from './support/fixtures.ts'
 import { openTab } from './support/journey.ts'
 import { chooseGrade, dropImages, submit, teachingHash } from './support/teaching.ts'
@@ -45,10 +46,22 @@ test('teaching shows its crop, and the editor offers both locators', async ({
   await submit(review, 'Create product')
 
   await openTab(page, 'Checks')
-  await page.getByRole('button', { name: 'Template', exact: true }).click()
+  await expect(page.locator('.canvas-title')).toContainText('bean-0.jpg')
+  await expectVerdict(page, 'PASS')
+  await review.button('Add a check').click()
+  await expect(panel(page)).toContainText('could therefore not follow the part')
+  await expect(review.button(/^Colour/)).toBeHidden()
+  await review.screenshot('product-cut-out')
+  await review.button('Change how the part is located').click()
+  await expect(page.locator('.canvas-title')).toContainText('this one is cut out')
   await expect(page.getByLabel('Position of the part')).toHaveValue('silhouette')
   await page.getByLabel('Largest length').fill('200')
   await auditConsole(review, 'product-silhouette', { findFaults: axeViolations })
+  await page.getByLabel('Symmetry').selectOption('')
+  await review.button('Add a check').click()
+  await expect(review.button(/^Colour/)).toBeVisible()
+  await expect(review.button(/^A dimension/)).toBeHidden()
+  await review.button('Change how the part is located').click()
   await review.button(/Parts of an exact shape/).click()
   await expect(page.getByLabel('Position of the part')).toHaveValue('rigid')
   await expect(page.getByLabel('Largest length')).toBeHidden()

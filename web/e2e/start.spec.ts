@@ -204,7 +204,7 @@ test.describe('a node without configuration', () => {
     const image = page.getByLabel('Image of a good part')
     await page.getByLabel('Product name').fill('lamp')
     await image.setInputFiles({ name: 'a.png', mimeType: 'image/png', buffer: Buffer.from('text') })
-    await expect(page.getByText('a.png is no readable JPEG or PNG')).toBeVisible()
+    await expect(page.getByText('a.png is no readable 8-bit image')).toBeVisible()
     const buffer = await (await page.request.get(`${node.url}v1/sample/good/1`)).body()
     await image.setInputFiles({ name: 'cover.jpg', mimeType: 'image/jpeg', buffer })
     await expect(review.button(/^Surface/)).toBeEnabled()

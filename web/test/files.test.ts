@@ -9,11 +9,11 @@ test('each file of a folder is either selected or reported', () => {
   const skipped = {
     hidden: ['set/.old/1.png'],
     mask: ['set/mask/1.png', 'set/ground_truth/a/1/0.png', 'set/a/1_mask.png'],
-    format: ['set/a/2.bmp'],
+    format: ['set/a/2.gif'],
     surplus: ['set/a/3.png'],
   }
-  const images = ['set/a/1.png', 'set/a/fine/1.JPG']
-  const got = selectImages(filesAt(...images, ...Object.values(skipped).flat()), 2)
+  const images = ['set/a/1.png', 'set/a/fine/1.JPG', 'set/a/4.BMP', 'set/a/5.tif', 'set/a/6.pgm']
+  const got = selectImages(filesAt(...images, ...Object.values(skipped).flat()), 5)
   expect(got.images.map(pathOf)).toEqual(images)
   expect(got.skipped).toEqual(skipped)
   expect(selectImages(filesAt('mask/1.png', 'mask/2.png')).images).toHaveLength(2)

@@ -80,11 +80,15 @@ const codeNames: Record<string, string | undefined> = {
   unreachable: 'UNAVAILABLE',
 }
 
-export async function fetchJSON<T>(
+export const fetchJSON = async <T>(...request: Parameters<typeof fetchResponse>) =>
+  (await (await fetchResponse(...request)).json()) as T
+
+/** Returns a successful response, and throws the node's error otherwise. */
+export async function fetchResponse(
   url: string,
   init?: RequestInit & { onUpload?: UploadListener },
   timeout = defaultTimeout,
-): Promise<T> {
+): Promise<Response> {
   const deadline = AbortSignal.timeout(timeout)
   const signal = init?.signal ? AbortSignal.any([deadline, init.signal]) : deadline
   const sent = init?.onUpload
@@ -93,7 +97,7 @@ export async function fetchJSON<T>(
   const response = await sent.catch((error: Error) => {
     throw init?.signal?.aborted ? error : new Error(translate('unreachable', error.message))
   })
-  if (response.ok) return (await response.json()) as T
+  if (response.ok) return response
 
   const { status } = response
   const body = (await response.json().catch(() => ({}))) as Partial<WireError>

@@ -3,6 +3,7 @@ import { lacksReason } from '../../api/http.ts'
 import { longCall } from '../../api/routes.ts'
 import type { Work } from '../../ui/hooks.ts'
 import type { TestSetAddition } from '../../wire.gen.ts'
+import { imageTypes } from '../products/try/files.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Field } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
@@ -57,7 +58,7 @@ export function AddImagesDialog({ recipe, user, set, onAdded, onClose }: Props) 
   const picker = (truth: keyof typeof files) => (
     <FilePicker
       label={text.files[truth]}
-      accept="image/jpeg,image/png"
+      accept={imageTypes}
       onPick={(picked) => setFiles({ ...files, [truth]: picked })}
     >
       {text.files.chosen(files[truth].length)}

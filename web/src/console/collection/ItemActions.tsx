@@ -11,8 +11,15 @@ import { useShownSet } from './context.ts'
 import { actions, filters, type ActionName } from './images.ts'
 import { useReasonPrompt } from './useReasonPrompt.tsx'
 
+interface Props {
+  items: TestItem[]
+  /** The actions to offer. By default, these are all that apply. */
+  only?: ActionName[]
+  onDone?(action: ActionName): void
+}
+
 /** The buttons that change the label, the use or the boxes of one image or of many. */
-export function ItemActions({ items, onDone }: { items: TestItem[]; onDone?(): void }) {
+export function ItemActions({ items, only, onDone }: Props) {
   const text = useTexts(texts)
   const { name, isCollection, user, reload } = useShownSet()
   const request = useRequest()
@@ -36,14 +43,14 @@ export function ItemActions({ items, onDone }: { items: TestItem[]; onDone?(): v
       }
     } else await longCall('POST /v1/testsets/{name}/items/remove', { path, body })
     reload()
-    onDone?.()
+    onDone?.(action)
   }
   const attempt = (action: ActionName) => prompt.attempt((reason) => send(action, reason))
   const choose = (action: ActionName) => {
     if (action === 'remove' || needsReason(action)) setAsked(action)
     else request.run(() => attempt(action))
   }
-  const offered = (Object.keys(actions) as ActionName[]).filter(
+  const offered = (only ?? (Object.keys(actions) as ActionName[])).filter(
     (it) => affectedBy(it).length > 0 && (isCollection || !actions[it].change?.use),
   )
   return (

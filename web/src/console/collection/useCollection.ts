@@ -4,6 +4,7 @@ import { apiURL, call, pageURL, type ApiURL } from '../../api/routes.ts'
 import { usePolled } from '../../ui/hooks.ts'
 import type { CollectionSummary } from '../../wire.gen.ts'
 import type { User } from '../versions/api.ts'
+import { useAdditions } from './additions.ts'
 import { countBaseline, type Entry } from './images.ts'
 
 /** Milliseconds. */
@@ -24,7 +25,7 @@ async function allPages<T extends { nextPageToken: string }>(url: ApiURL<T>): Pr
   return pages
 }
 
-async function readSet(name: string): Promise<Contents> {
+export async function readSet(name: string): Promise<Contents> {
   const url = apiURL('/v1/testsets/{name}', { path: { name }, query: { page_size: 1000 } })
   const pages = await allPages(url).catch((error: Error) => {
     // A named set exists for as long as it has an image.
@@ -75,6 +76,7 @@ interface Options {
 /** Reads a test set. For an engineer, it also has the node judge the collection's images that have no result. */
 export function useCollection({ name, isCollection, draft, isActive, user }: Options) {
   const [reloads, setReloads] = useState(0)
+  const { uploads } = useAdditions(name)
   const [isBusy, setBusy] = useState(false)
   const load = async () => {
     const contents = await (isCollection
@@ -84,7 +86,7 @@ export function useCollection({ name, isCollection, draft, isActive, user }: Opt
     setBusy(Boolean(summary?.pending || summary?.toCollect || baseline?.pending))
     return { ...contents, name }
   }
-  const key = `${name} ${isCollection} ${draft} ${user.by} ${reloads}`
+  const key = `${name} ${isCollection} ${draft} ${user.by} ${reloads} ${uploads}`
   const { value, error } = usePolled(load, pollInterval[isBusy ? 'busy' : 'idle'], key)
   const contents = value?.name === name ? value : undefined
 

@@ -124,9 +124,9 @@ export function ChecksTab({ recipe, user, params, beginning, reload, ...props }:
   return (
     <SavingContext value={saving}>
       <Editor
-        {...{ name, saved, active, notes }}
+        {...{ name, saved, active, notes, user }}
         editKey={key}
-        readOnly={!user.canChange}
+        isStored={Boolean(recipe.active) || recipe.drafts.some(isOpen)}
         firstCheck={stored ? undefined : beginning?.check}
       />
     </SavingContext>

@@ -5,6 +5,7 @@ import { apiURL, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { useRequest } from '../../ui/hooks.ts'
 import type { Model } from '../../wire.gen.ts'
+import { addImages } from '../collection/additions.ts'
 import { Card, ErrorText, Field, Loaded, Note } from '../ui/layout.tsx'
 import { UploadSteps } from '../ui/Steps.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -15,7 +16,8 @@ import { parse, valueAt } from './editor/yamlEdit.ts'
 import { toForm } from './try/api.ts'
 import type { Judged } from './try/Filmstrip.tsx'
 import { ImageChooser } from './try/ImageChooser.tsx'
-import { opaque } from './try/opaque.ts'
+import { toTemplateFile } from './try/formats.ts'
+import { useAnswer } from './try/useAnswer.ts'
 import { TrialView, useTrial } from './try/TryPanel.tsx'
 
 /** How far a part may lie from its reference, until the engineer changes the recipe. */
@@ -83,7 +85,13 @@ function Form({
   const needsReference = /"(reference|difference)"/.test(
     JSON.stringify(valueAt(manifest, ['inputs'])),
   )
-  const [reference, setReference] = useState(needsReference ? goodImage : undefined)
+  const [chosenReference, setReference] = useState(needsReference ? goodImage : undefined)
+  const { value: reference, error: referenceError } = useAnswer(
+    useMemo(
+      () => chosenReference && (() => toTemplateFile(keyOf(chosenReference), chosenReference)),
+      [chosenReference],
+    ),
+  )
   const templates = reference ? [{ name: reference.name, file: reference }] : []
 
   const recipeText = (product: string, budget: number) =>
@@ -122,7 +130,7 @@ function Form({
     request.run(async (work) => {
       const { signal } = work
       setStep(0)
-      const images = (await Promise.all(golden.map(opaque))).map((file) => ({ file }))
+      const images = golden.map((file) => ({ file }))
       const added = await longCall('POST /v1/models/golden', {
         body: toForm({ name: model.ref.name, version: model.ref.version, by }, templates, images),
         ...work,
@@ -143,6 +151,11 @@ function Form({
         body: { by, reason: change.reason },
         signal,
       })
+      addImages(
+        name,
+        trial.strip.images.filter((it) => 'file' in it),
+        { reference: templates.map(keyOf)[0] },
+      )
       onCreated(name)
     })
   const isTaken = taken.includes(name)
@@ -200,7 +213,7 @@ function Form({
           {!pending && golden.length > 0 && passed * called === 0 && (
             <Note tone="warning">{text.oneSided}</Note>
           )}
-          <ErrorText error={request.error} />
+          <ErrorText error={request.error || referenceError} />
           {request.busy ? (
             <UploadSteps
               uploaded={request.uploaded}

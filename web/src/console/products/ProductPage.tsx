@@ -6,6 +6,7 @@ import { RunTab } from '../start/RunTab.tsx'
 import { apiURL } from '../../api/routes.ts'
 import { useLatest } from '../../ui/hooks.ts'
 import { ImagesTab } from '../collection/ImagesTab.tsx'
+import { UploadNotes } from '../collection/UploadNotes.tsx'
 import { ErrorText, Note, Tabs } from '../ui/layout.tsx'
 import { useResource, type Resource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -83,11 +84,13 @@ export function ProductPage(props: Props) {
     linkTo(name, sections[to][0], to !== 'checks' || editsOpenDraft ? opened[to] : {})
 
   const isStored = Boolean(active) || recipe.revisions.length + recipe.drafts.length > 0
+  const takesImages = Boolean(active) || openDrafts.length > 0
   const offered = { checks: true, images: isStored, run: active, versions: isStored }
   const isTaught = taught?.value?.products.some((it) => it.recipes.includes(name))
   const notes = (
     <>
       {props.notes}
+      {user.canChange && takesImages && <UploadNotes product={name} />}
       {isRetirement(recipe.revisions[0]) && (
         <Note tone="neutral">{versionText.summary.retired}</Note>
       )}

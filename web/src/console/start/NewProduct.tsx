@@ -13,7 +13,7 @@ import { sampleProduct } from '../teach/api.ts'
 import { sampleFromFile, type Sample } from '../teach/samples.ts'
 import { TeachProduct } from '../teach/TeachProduct.tsx'
 import { UnfinishedTeaching } from '../teach/UnfinishedTeaching.tsx'
-import { droppedFiles } from '../products/try/files.ts'
+import { droppedFiles, imageTypes } from '../products/try/files.ts'
 import { SkippedFiles, useImageSelection } from '../products/try/SkippedFiles.tsx'
 import { ErrorText, Field, Page } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
@@ -228,7 +228,7 @@ function FirstImage({
         ref={input}
         hidden
         type="file"
-        accept="image/jpeg,image/png"
+        accept={imageTypes}
         aria-label={text.image}
         onChange={({ target }) => {
           if (target.files?.length) onFile(target.files[0])

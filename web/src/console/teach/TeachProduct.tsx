@@ -1,7 +1,7 @@
 import { ImagePlus } from 'lucide-react'
 import { useEffect, useRef, useState, type DragEvent, type ReactNode } from 'react'
 import { useApp } from '../../app/context.ts'
-import { droppedFiles } from '../products/try/files.ts'
+import { droppedFiles, imageTypes } from '../products/try/files.ts'
 import { SkippedFiles, useImageSelection } from '../products/try/SkippedFiles.tsx'
 import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
 import { UploadSteps } from '../ui/Steps.tsx'
@@ -295,7 +295,7 @@ function DropZone(props: {
       <input
         ref={picker}
         type="file"
-        accept="image/jpeg,image/png"
+        accept={imageTypes}
         aria-label={text.imagesOf[label]}
         multiple
         hidden

@@ -2,6 +2,7 @@
 import { previewURL } from '../../api/images.ts'
 import { apiURL } from '../../api/routes.ts'
 import type { Box, Result } from '../../wire.gen.ts'
+import { decodeImage } from '../products/try/formats.ts'
 import { fetchFile, type ImageSource } from './api.ts'
 
 export type Label = 'good' | 'bad' | 'out'
@@ -30,8 +31,7 @@ const largeWidth = 1600
 let count = 1000 * Date.now()
 
 export async function sampleFromFile(file: File): Promise<Sample> {
-  if (!/^image\/(jpeg|png)$/.test(file.type)) throw new Error(file.type)
-  const whole = await createImageBitmap(file)
+  const whole = await decodeImage(file)
   const { width, height } = whole
   const preview = await createImageBitmap(whole, {
     resizeWidth: Math.min(width, previewWidth),
@@ -75,7 +75,7 @@ export async function enlarge({ source, name, width }: Sample): Promise<ImageBit
   const resizeWidth = Math.min(width, largeWidth)
   const file =
     source instanceof File ? source : await fetchFile(previewURL(source, resizeWidth), name)
-  return createImageBitmap(file, { resizeWidth, resizeQuality: 'high' })
+  return decodeImage(file, { resizeWidth, resizeQuality: 'high' })
 }
 
 const nameOf = ({ frame, key }: Result) => frame?.serial || `${key.camera} #${key.seq}`

@@ -84,6 +84,11 @@ export const en = {
   noTruth: (n: number) => `Left out, because no decision says what the image shows: ${n}.`,
   missing: (n: number) => `Entries whose image is not kept, and cannot be tested: ${n}.`,
   dropped: (n: number) => `The set is full, and has dropped ${count(n, 'older image')}.`,
+  strip: {
+    selected: (n: number) => `${n} selected`,
+    arriving: (n: number) => `Adding ${count(n, 'image')}…`,
+    notAdded: (n: number) => `Not added to the product’s images: ${n}.`,
+  },
   collect: {
     title: 'Collect from the line',
     effect:
@@ -137,7 +142,7 @@ export const en = {
   },
   result: {
     title: 'Test result',
-    empty: 'There is nothing to test yet. Add images of good and bad parts.',
+    empty: 'There is nothing to test yet. Add images, and label them as good or bad.',
     progress: (done: number, total: number) => `Testing: ${done} of ${total} images`,
     stopped: 'The test has stopped, and is tried again after five minutes.',
     needsEngineer: (n: number) =>
@@ -183,7 +188,7 @@ export const en = {
   files: {
     good: 'Good images',
     defect: 'Bad images',
-    chosen: (n: number) => `${n} chosen. You can also drop JPEG or PNG files here.`,
+    chosen: (n: number) => `${n} chosen. You can also drop image files here.`,
     view: 'View',
     reference: 'Template',
   },

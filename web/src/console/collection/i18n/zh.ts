@@ -82,6 +82,11 @@ export const zh: typeof en = {
   noTruth: (n) => `因没有针对该图像的判定而未添加：${n}。`,
   missing: (n) => `图像未保留、无法测试的条目：${n}。`,
   dropped: (n) => `测试集已满，已舍弃 ${n} 张较早的图像。`,
+  strip: {
+    selected: (n) => `已选 ${n} 张`,
+    arriving: (n) => `正在添加 ${n} 张图像…`,
+    notAdded: (n) => `未能加入产品图像：${n} 张。`,
+  },
   collect: {
     title: '从产线收集',
     effect:
@@ -173,7 +178,7 @@ export const zh: typeof en = {
   files: {
     good: '良品图像',
     defect: '不良品图像',
-    chosen: (n) => `已选 ${n} 张。也可将 JPEG 或 PNG 文件拖到此处。`,
+    chosen: (n) => `已选 ${n} 张。也可将图像文件拖到此处。`,
     view: '视图',
     reference: '模板',
   },

@@ -16,11 +16,27 @@ export function AddPanel({ bench }: { bench: Bench }) {
   const { recipe, template } = useEditing()
   const { adding, added, begin, addByHand } = bench.checks
   if (!template.bitmap) return <p>{template.pending ? t.loading : text.needsTemplate}</p>
+  // These are the node's two rules for a silhouette. See checkDatum in inspection/recipe.
+  const bySilhouette = textAt(recipe, ['reference', 'align']) === 'silhouette'
+  const lacksAngle =
+    bySilhouette && ['2', 'round'].includes(textAt(recipe, ['reference', 'symmetry']))
+  const locatorLimit = bySilhouette && (
+    <>
+      <Note tone="neutral">
+        {lacksAngle ? text.noChecksWithoutAngle : text.noDimensionBySilhouette}
+      </Note>
+      <button className="button-secondary" onClick={() => bench.open('template')}>
+        {text.changeLocator}
+      </button>
+    </>
+  )
+  if (lacksAngle) return locatorLimit
   if (!bench.draw) {
     return (
       <>
         <h2>{text.question}</h2>
-        <CheckCards onChosen={begin} />
+        <CheckCards except={bySilhouette ? 'dimension' : undefined} onChosen={begin} />
+        {locatorLimit}
         {!isLocator(textAt(recipe, ['reference', 'align'])) && (
           <button className="button-secondary" onClick={() => bench.open('template')}>
             {text.offerLocating}

@@ -54,23 +54,31 @@ export type CheckKind = keyof typeof pictures
 
 export const checkKinds = Object.keys(pictures) as CheckKind[]
 
-export function CheckCards({ onChosen }: { onChosen(kind: CheckKind): void }) {
+export function CheckCards({
+  except,
+  onChosen,
+}: {
+  except?: CheckKind
+  onChosen(kind: CheckKind): void
+}) {
   const text = useTexts(texts)
   const { loaded, installed } = useAddon('text')
   const hintOf = (kind: CheckKind) =>
     kind === 'print' && loaded && !installed ? text.print.notInstalled : text.cards[kind].example
   return (
     <div className="check-cards">
-      {checkKinds.map((kind) => (
-        <button key={kind} type="button" onClick={() => onChosen(kind)}>
-          <svg viewBox="0 0 96 56" aria-hidden="true">
-            {Object.entries(pictures[kind]).map(([role, path]) => (
-              <path key={role} data-role={role} d={path} />
-            ))}
-          </svg>
-          <b>{text.cards[kind].title}</b> <span className="muted">{hintOf(kind)}</span>
-        </button>
-      ))}
+      {checkKinds
+        .filter((kind) => kind !== except)
+        .map((kind) => (
+          <button key={kind} type="button" onClick={() => onChosen(kind)}>
+            <svg viewBox="0 0 96 56" aria-hidden="true">
+              {Object.entries(pictures[kind]).map(([role, path]) => (
+                <path key={role} data-role={role} d={path} />
+              ))}
+            </svg>
+            <b>{text.cards[kind].title}</b> <span className="muted">{hintOf(kind)}</span>
+          </button>
+        ))}
     </div>
   )
 }

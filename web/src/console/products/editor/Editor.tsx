@@ -7,10 +7,12 @@ import { useApp } from '../../../app/context.ts'
 import { CauseText } from '../../../details/Reasons.tsx'
 import { parseVerdict } from '../../../state/item.ts'
 import type { GetRecipeResponse, RecipeProblem } from '../../../wire.gen.ts'
+import { useStripImages } from '../../collection/useStripImages.ts'
 import { ErrorText, Note } from '../../ui/layout.tsx'
 import { useResource } from '../../ui/useResource.ts'
 import { useTexts } from '../../ui/useTexts.ts'
-import { toEdited, toForm, type Unsaved } from '../try/api.ts'
+import type { User } from '../../versions/api.ts'
+import { isRecorded, toEdited, toForm, type Unsaved } from '../try/api.ts'
 import { IconButton } from '../try/IconButton.tsx'
 import { useResponse, useTrial } from '../try/TryPanel.tsx'
 import { refusalOf, regionResults } from '../try/TryResult.tsx'
@@ -29,6 +31,9 @@ import { Workbench } from './Workbench.tsx'
 /** The node is asked when the recipe has not changed for so long. Milliseconds. */
 const typingPause = 300
 
+/** So many of the collection's images are judged before the first edit. A look at a product must not cost the line much. */
+const firstGlance = 8
+
 interface Props {
   name: string
   /** See editKey. */
@@ -37,7 +42,9 @@ interface Props {
   saved: Omit<Edit, 'taught'>
   /** Absent if the product has no active revision. */
   active?: { revision: number } & Pick<GetRecipeResponse, 'yaml' | 'templates'>
-  readOnly: boolean
+  user: User
+  /** The node has the product, or a draft of it. */
+  isStored: boolean
   /** Stand at the top of the panel. */
   notes?: ReactNode
   /** Is added at once, if the recipe has no check. */
@@ -48,7 +55,8 @@ const sameRecipe = (a: Unsaved, b: Unsaved) =>
   a.yaml === b.yaml &&
   JSON.stringify([a.templates, a.models]) === JSON.stringify([b.templates, b.models])
 
-export function Editor({ name, editKey, saved, active, readOnly, notes, firstCheck }: Props) {
+export function Editor({ name, editKey, saved, active, user, isStored, notes, firstCheck }: Props) {
+  const readOnly = !user.canChange
   const text = useTexts(texts)
   const history = useHistories()[editKey]
   const opened = useMemo(() => ({ ...saved, taught: cropsOf(saved) }), [saved])
@@ -80,19 +88,25 @@ export function Editor({ name, editKey, saved, active, readOnly, notes, firstChe
   const isBlocked = isEmpty || problems.length + missing.length > 0
 
   const template = useTemplate(recipe ?? {}, edit.templates)
+  const isDirty = edit !== opened
+  const facts = factsOf(recipe ?? {}, template.keys.length > 0 ? template.key : '')
+  const otherKeys = template.keys.filter((key) => key !== template.key)
+  const collection = useStripImages({ name, user, isStored, facts, otherKeys })
   const trial = useTrial(
     readOnly || isBlocked || template.pending ? undefined : unsaved,
-    {
-      ...factsOf(recipe ?? {}, template.keys.length > 0 ? template.key : ''),
-      optics: template.optics,
-    },
+    { ...facts, optics: template.optics },
+    typingPause,
+    { ...collection, judgedAtOnce: isDirty ? Infinity : collection.addedCount + firstGlance },
+  )
+  const onTemplate = useResponse(
+    trial.judge,
+    template.cutFrom ? undefined : template.image,
     typingPause,
   )
-  const onTemplate = useResponse(trial.judge, template.image, typingPause)
   const shown = trial.image ? trial : onTemplate
   const { response } = shown
   const opticsOfShown = () => {
-    if (trial.image) return ('result' in trial.image && response?.optics) || undefined
+    if (trial.image) return (isRecorded(trial.image) && response?.optics) || undefined
     const { takenWith, optics } = template
     return takenWith?.calibration === (optics?.calibration ?? 0) ? takenWith : undefined
   }
@@ -109,11 +123,11 @@ export function Editor({ name, editKey, saved, active, readOnly, notes, firstChe
   }
   const isTaught = (model: string) =>
     models.some((m) => m.ref.name === model && m.task === 'anomaly')
-  const isDirty = edit !== opened
   const editing: Editing = {
     isDirty,
     ...{ name, edit: unsaved, recipe: recipe ?? {}, readOnly, problems, missing, models, change },
     template,
+    collection,
     response,
     isYaml: !!recipe,
     isStale: shown.pending,
@@ -151,6 +165,7 @@ export function Editor({ name, editKey, saved, active, readOnly, notes, firstChe
           <>
             {active && active.revision !== edit.base && !readOnly && <Overtaken active={active} />}
             {notes}
+            <ErrorText error={collection.error} />
           </>
         }
         foot={!readOnly && foot}

@@ -1,9 +1,11 @@
-import { useEffect, useState } from 'react'
+import { useEffect, useRef, useState } from 'react'
 import { apiURL, call, longCall } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
 import { Dialog } from '../../../ui/Dialog.tsx'
 import type { Work } from '../../../ui/hooks.ts'
 import type { ModelRef, TeachToolRequest } from '../../../wire.gen.ts'
+import { filters, isForTeaching } from '../../collection/images.ts'
+import { StripActions } from '../../collection/StripActions.tsx'
 import type { Lesson } from '../../teach/api.ts'
 import { texts } from '../../teach/i18n/index.ts'
 import { Outcome } from '../../teach/Outcome.tsx'
@@ -48,17 +50,21 @@ async function sampleOf(image: TestImage) {
 
 /** Teaches a tool's model from good and bad parts. The line gets it only with the draft. */
 export function TeachDialog(props: Props) {
-  const { name, edit } = useEditing()
+  const { name, edit, collection } = useEditing()
+  const listed = collection.images
+    .map(collection.itemOf)
+    .filter((item) => item.id && filters.good(item) && isForTeaching(item)).length
   const isNew = edit.base === 0
   const url = apiURL('/v1/collections/{recipe}', {
     path: { recipe: name },
     query: { page_size: 1 },
   })
-  const { value, error } = useResource(isNew ? undefined : url, 3600_000)
+  const { value, error, reload } = useResource(isNew ? undefined : url, 3600_000)
+  useEffect(reload, [listed])
   // The form may resume a job at once, so it must know the collection from the start.
   return (
     (isNew || value || error) && (
-      <Form {...props} collected={value?.summary?.goodTeachingParts ?? 0} />
+      <Form {...props} collected={value?.summary?.goodTeachingParts ?? listed} />
     )
   )
 }
@@ -67,10 +73,11 @@ export function TeachDialog(props: Props) {
 function Form({ tool, shownKey, collected, onClose }: Props & { collected: number }) {
   const { t, operator } = useApp()
   const text = useTexts(texts)
-  const { name, edit, recipe, missing, template, change } = useEditing()
+  const { name, edit, recipe, missing, template, collection, change } = useEditing()
   const model = modelOf(recipe, tool)
   const [isNew] = useState(missing.includes(model))
-  const [fromCollection, setFromCollection] = useState(collected > 0)
+  const [wantsCollection, setFromCollection] = useState(true)
+  const fromCollection = wantsCollection && collected > 0
   const [raisedBudget, setRaisedBudget] = useState(0)
   const [notes, setNotes] = useState<string[]>([])
 
@@ -131,7 +138,29 @@ function Form({ tool, shownKey, collected, onClose }: Props & { collected: numbe
   // Only the page stops waiting. The node goes on, and the dialog finds the job when it is opened again.
   useEffect(() => teaching.request.cancel, [])
 
-  const discard = () => void teaching.discard().then(onClose)
+  // A product that is not saved yet has its images only in the browser, so they go with the request.
+  const unsaved = collection.images.filter((image): image is TestImage => {
+    const item = collection.itemOf(image)
+    return !item.id && isForTeaching(item)
+  })
+  const loaded = useRef(new Set<TestImage>())
+  useEffect(() => {
+    for (const label of ['good', 'bad'] as const) {
+      const images = unsaved.filter(
+        (it) => filters[label](collection.itemOf(it)) && !loaded.current.has(it),
+      )
+      for (const image of images) loaded.current.add(image)
+      if (images.length > 0) void teaching.load(images.map(named), sampleOf, label)
+    }
+  }, [unsaved.length])
+  const unused = collection.images.filter((image) => {
+    const item = collection.itemOf(image)
+    const hasUse = isForTeaching(item) || item.use === 'IMAGE_USE_TESTING'
+    // What operators have decided is learned on the tab Images.
+    return filters.good(item) && !hasUse && (item.pinned || !item.id)
+  })
+
+  const discard = () => void teaching.discard().then(collection.reload).then(onClose)
   // The labels are final only now, and a test set does not let a label change without a reason.
   const finish = () =>
     teaching.request.run(async (work) => {
@@ -182,6 +211,16 @@ function Form({ tool, shownKey, collected, onClose }: Props & { collected: numbe
             />
             {text.fromCollection(collected)}
           </label>
+        )}
+        {unused.length > 0 && (
+          <div className="button-row">
+            <StripActions
+              collection={collection}
+              images={unused}
+              only={['teaching']}
+              describe={text.unusedImages}
+            />
+          </div>
         )}
         {!isNew && <Note tone="warning">{text.teachAnew}</Note>}
         <div className="teach-settings">

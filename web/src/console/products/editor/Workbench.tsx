@@ -3,9 +3,11 @@ import { Plus } from 'lucide-react'
 import { useEffect, useRef, useState, type ReactNode } from 'react'
 import { useApp } from '../../../app/context.ts'
 import { parseVerdict } from '../../../state/item.ts'
+import { labelOf } from '../../collection/images.ts'
+import { StripActions } from '../../collection/StripActions.tsx'
 import { ErrorText } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
-import { Filmstrip, nameOf, Sample } from '../try/Filmstrip.tsx'
+import { Filmstrip, nameOf, Sample, type Labelling } from '../try/Filmstrip.tsx'
 import { poseOf } from '../try/Sketch.tsx'
 import { useBitmap } from '../try/Stage.tsx'
 import { dropOn, type Trial } from '../try/TryPanel.tsx'
@@ -23,6 +25,7 @@ import { textAt, toolsOf } from './recipe.ts'
 import { ReferenceChooser } from './ReferenceChooser.tsx'
 import { TemplatePanel } from './TemplatePanel.tsx'
 import { useBench, type Bench } from './useBench.ts'
+import { useWholeImage } from './useWholeImage.ts'
 
 const sections = ['checks', 'template', 'camera', 'advanced'] as const
 
@@ -39,7 +42,7 @@ interface Props {
 
 export function Workbench({ trial, templateVerdict, firstCheck, notes, foot }: Props) {
   const text = useTexts(texts)
-  const { name, recipe, isYaml, readOnly, template } = useEditing()
+  const { name, recipe, isYaml, readOnly, template, collection } = useEditing()
   const bench = useBench()
   const isEmpty = toolsOf(recipe).length === 0
   const wanted = bench.section === 'checks' && isEmpty && !readOnly ? 'add' : bench.section
@@ -63,7 +66,22 @@ export function Workbench({ trial, templateVerdict, firstCheck, notes, foot }: P
     trial.setImage(undefined)
     canvas.current!.querySelector<HTMLElement>('.pane')?.focus()
   }, [isDrawing, trial.image])
+  useWholeImage(trial, isDrawing || section === 'template')
 
+  const labelling: Labelling = {
+    selected: collection.selected,
+    select: collection.select,
+    labelOf: (image) => labelOf(collection.itemOf(image)),
+    actions: (isGrid) => (
+      <StripActions
+        collection={collection}
+        images={collection.selected}
+        // Clicks in the grid add to the selection, so the next label must not reach these images too.
+        onDone={isGrid ? () => collection.select([]) : undefined}
+        only={isGrid ? ['good', 'bad', 'teaching', 'testing', 'remove'] : ['good', 'bad']}
+      />
+    ),
+  }
   return (
     <div
       className={`recipe-editor ${section === 'advanced' ? 'wide-panel' : ''}`}
@@ -80,7 +98,7 @@ export function Workbench({ trial, templateVerdict, firstCheck, notes, foot }: P
       {readOnly ? (
         <p className="filmstrip muted">{text.onlyEngineers}</p>
       ) : (
-        <Filmstrip samples={trial} recipe={name}>
+        <Filmstrip samples={trial} recipe={name} labelling={labelling}>
           {template.image && (
             <Sample
               image={template.image}
@@ -178,6 +196,7 @@ function Canvas({ trial, bench }: { trial: Trial; bench: Bench }) {
       <div className="canvas-title">
         {response && <Summary response={response} stale={isStale} />}
         {size && <b>{trial.image ? nameOf(trial.image) : text.sections.template}</b>}
+        {!trial.image && template.cutFrom && !readOnly && <span>{text.cutOut}</span>}
         {isStale && !response && <span role="status">{text.judging}</span>}
         {template.keys.length > 1 && (
           <select

@@ -8,6 +8,7 @@ import type {
   RegionResult,
   TryImageResponse,
 } from '../../../wire.gen.ts'
+import type { StripImages } from '../../collection/useStripImages.ts'
 import type { Edit } from './edits.ts'
 import type { Recipe } from './recipe.ts'
 import type { ShownTemplate } from './useTemplate.ts'
@@ -30,6 +31,7 @@ export interface Editing {
   /** All versions of the plant. */
   models: Model[]
   template: ShownTemplate
+  collection: StripImages
   /** For the image that is shown, which is the template or a test image. */
   response?: TryImageResponse
   /** The results of the response's regions. */

@@ -2,7 +2,7 @@
 import { apiURL, call } from '../../../api/routes.ts'
 import type { Size } from '../../../viewer/geometry.ts'
 import type { Template, TestImage } from '../try/api.ts'
-import { opaque } from '../try/opaque.ts'
+import { toTemplateFile } from '../try/formats.ts'
 import { fetchImage } from '../try/Stage.tsx'
 import type { Edit } from './edits.ts'
 import { texts } from './i18n/index.ts'
@@ -10,28 +10,22 @@ import { setTemplateOrigin } from './origin.ts'
 import { addReference } from './recipe.ts'
 import { setValue } from './yamlEdit.ts'
 
-/** By the first two bytes: the name of a file may be wrong. */
-const extensions: Record<number, string | undefined> = { 0x8950: 'png', 0xffd8: 'jpg' }
-
 export async function opticsOf(id: string) {
   const { key, frame } = (await call('GET /v1/results/{id}', { path: { id } })).result
   const camera = [key.line, key.station, key.camera].join('/')
   return { camera, sensor: frame?.sensor ?? '', calibration: frame?.calibration ?? 0 }
 }
 
-/** Throws unless the image is a readable JPEG or PNG. */
+/** Throws unless the image is readable. */
 export async function readTemplate(key: string, image: TestImage): Promise<[Template, Size]> {
   const blob =
     'file' in image
-      ? await opaque(image.file)
+      ? image.file
       : await fetchImage(apiURL('/v1/results/{id}/png', { path: { id: image.result } }))
-  const [first, second] = new Uint8Array(await blob.slice(0, 2).arrayBuffer())
-  const extension = extensions[(first << 8) | second]
-  const size = extension && (await createImageBitmap(blob).catch(() => undefined))
+  const file = await toTemplateFile(key, blob)
+  const size = await createImageBitmap(file).catch(() => undefined)
   const language = document.documentElement.lang.startsWith('zh') ? 'zh' : 'en'
   if (!size) throw new Error(texts[language].unreadable)
-  // A copy: the file on the disk may change or go before the draft is saved.
-  const file = new File([await blob.arrayBuffer()], `${key}.${extension}`)
   const optics = 'result' in image ? await opticsOf(image.result) : undefined
   return [{ name: file.name, file, optics, stamp: file.lastModified }, size]
 }

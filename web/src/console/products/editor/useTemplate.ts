@@ -6,7 +6,7 @@ import { useResource } from '../../ui/useResource.ts'
 import type { Template } from '../try/api.ts'
 import { fetchImage } from '../try/Stage.tsx'
 import { useAnswer } from '../try/useAnswer.ts'
-import { keyOf, keysAt, listAt, textAt, type Recipe } from './recipe.ts'
+import { isLocator, isNumbers, keyOf, keysAt, listAt, textAt, type Recipe } from './recipe.ts'
 
 const cameraOf = ({ line, station, camera }: Calibration) => [line, station, camera].join('/')
 
@@ -34,6 +34,16 @@ function overruledCamera(recipe: Recipe, all: Calibration[], size: Size, origin:
   if (!recipe.px_per_mm || recipe.calibration) return undefined
   const lens = calibrationFor({}, all, size, origin.includes('/') ? origin : undefined)
   return lens && cameraOf(lens)
+}
+
+/** The size of the product's frames, if the template shows only a part that was cut out of such a frame. */
+function frameAround(recipe: Recipe, key: string, template: Size): Size | undefined {
+  const size = [[], [key], ['*']]
+    .map((view) => listAt(recipe, ['image', 'size', ...view]))
+    .find((it) => isNumbers(it, 2))
+  if (!size || !isLocator(textAt(recipe, ['reference', 'align']))) return undefined
+  const [width, height] = size
+  return width === template.width && height === template.height ? undefined : { width, height }
 }
 
 /** The template that the editor shows, with its pixels and its scale. */
@@ -71,6 +81,8 @@ export function useTemplate(recipe: Recipe, templates: Template[]) {
     choose,
     image,
     bitmap,
+    /** See frameAround. Such a template cannot be judged. */
+    cutFrom: bitmap && frameAround(recipe, key, bitmap),
     error: answer.error,
     pending: answer.pending || (!list.value && !list.error),
     /** Known only for a template that has just come from a camera. */

@@ -1,8 +1,7 @@
 // Many test images with their verdicts. The node judges one at a time, behind the line's frames, and records nothing.
-import { Pause, Play, X } from 'lucide-react'
-import { memo, useEffect, useMemo, useRef, useState, type ReactNode } from 'react'
+import { Pause, Play, Tags, X } from 'lucide-react'
+import { memo, useEffect, useMemo, useRef, useState, type MouseEvent, type ReactNode } from 'react'
 import { RefusedError } from '../../../api/http.ts'
-import { previewURL } from '../../../api/images.ts'
 import { useApp } from '../../../app/context.ts'
 import { parseVerdict, type Verdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
@@ -10,8 +9,9 @@ import { QueuedImage } from '../../../ui/QueuedImage.tsx'
 import type { TryImageResponse } from '../../../wire.gen.ts'
 import { ErrorText } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
-import type { TestImage } from './api.ts'
+import { pictureOf, type StripImage, type TestImage } from './api.ts'
 import { pathOf, type Skipped } from './files.ts'
+import { decodeImage } from './formats.ts'
 import { texts } from './i18n/index.ts'
 import { IconButton } from './IconButton.tsx'
 import { ImageChooser } from './ImageChooser.tsx'
@@ -24,29 +24,34 @@ const verdicts = ['PASS', 'FAIL', 'REVIEW', 'UNDETERMINED'] as const
 const thumbnailWidth = 128
 
 export interface Judged {
-  image: TestImage
+  image: StripImage
   verdict: Verdict
   /** Milliseconds. */
   took: number
 }
 
 export type Judge = (
-  image: TestImage,
+  image: StripImage,
   signal: AbortSignal,
   sketch?: boolean,
 ) => Promise<TryImageResponse>
 
-export const nameOf = (image: TestImage) =>
+export const nameOf = (image: StripImage) =>
   'file' in image ? pathOf(image.file) : (image.name ?? '')
 
-/** Judges images in their order, and all of them again when the function changes. delay is as in useAnswer. */
-export function useFilmstrip(images: TestImage[], judge?: Judge, delay = 0) {
-  const results = useMemo(() => new WeakMap<TestImage, Judged>(), [judge])
+/**
+ * Judges images in their order, and all of them again when the function changes. delay is as in useAnswer. The images
+ * beyond the first `atOnce` wait for `resume`.
+ */
+export function useFilmstrip(images: StripImage[], judge?: Judge, delay = 0, atOnce = Infinity) {
+  const results = useMemo(() => new WeakMap<StripImage, Judged>(), [judge])
   const [, setCount] = useState(0)
-  const [stoppedImages, setStoppedImages] = useState<TestImage[]>()
+  const [stoppedImages, setStoppedImages] = useState<StripImage[]>()
   const stopped = stoppedImages === images
+  const [wantsAll, setWantsAll] = useState(false)
+  const limit = wantsAll ? Infinity : atOnce
   const work = async (signal: AbortSignal) => {
-    for (const image of images.filter((it) => !results.has(it))) {
+    for (const image of images.slice(0, limit).filter((it) => !results.has(it))) {
       const judgement = await judge!(image, signal).then(
         (response) => response.judgement,
         (error: unknown) => {
@@ -66,28 +71,46 @@ export function useFilmstrip(images: TestImage[], judge?: Judge, delay = 0) {
   const { pending, error, retry } = useAnswer(
     useMemo(
       () => (judge && images.length > 0 && !stopped ? work : undefined),
-      [results, images, stopped],
+      [results, images, stopped, limit],
     ),
     delay,
   )
+  const resume = () => {
+    setWantsAll(true)
+    setStoppedImages(undefined)
+    retry()
+  }
   return {
     images,
-    /** Of the first images, in the same order. */
+    verdictOf: (image: StripImage) => results.get(image)?.verdict,
     judged: images.flatMap((image) => results.get(image) ?? []),
     pending,
     error,
     stop: () => setStoppedImages(images),
-    resume: judge && (() => (stopped ? setStoppedImages(undefined) : retry())),
+    resume: judge && resume,
   }
 }
 
+/** Lets an engineer label the images of a filmstrip. */
+export interface Labelling {
+  selected: StripImage[]
+  select(images: StripImage[]): void
+  labelOf(image: StripImage): Label
+  /** The buttons for the selected images. The open grid has room for more of them. */
+  actions(isGrid: boolean): ReactNode
+}
+
+const labels = ['good', 'bad', 'unlabelled'] as const
+type Label = (typeof labels)[number]
+
 interface Props {
+  labelling?: Labelling
   /** See useTrial. */
   samples: {
     strip: ReturnType<typeof useFilmstrip>
-    image?: TestImage
+    image?: StripImage
     skipped: Skipped
-    setImage(image: TestImage): void
+    setImage(image: StripImage): void
     choose(images: TestImage[]): void
     clear(): void
   }
@@ -100,11 +123,11 @@ interface Props {
 /** With fewer images, all verdicts are seen at a glance. */
 const minImagesToFilter = 5
 
-export function Filmstrip({ samples, recipe, children }: Props) {
+export function Filmstrip({ samples, recipe, labelling, children }: Props) {
   const text = useTexts(texts)
   const { strip } = samples
   const { images, judged } = strip
-  const [filter, setFilter] = useState<{ images: TestImage[]; verdict: string }>()
+  const [filter, setFilter] = useState<{ images: StripImage[]; verdict: string }>()
   const only = filter?.images === images ? filter.verdict : '' // a filter must not hide added images
   const { t } = useApp()
   const countOf = (verdict: Verdict) => judged.filter((it) => it.verdict === verdict).length
@@ -112,28 +135,50 @@ export function Filmstrip({ samples, recipe, children }: Props) {
   const counts = verdicts
     .filter((verdict) => verdict === only || countOf(verdict) > 0)
     .map((verdict) => [verdict, `${t.verdicts[verdict]} ${countOf(verdict)}`])
+  const byLabel = labels.flatMap((label) => {
+    const n = images.filter((it) => labelling?.labelOf(it) === label).length
+    return n > 0 || label === only ? [[label, `${text.labels[label]} ${n}`]] : []
+  })
+  const shown = images.filter(
+    (it) => !only || strip.verdictOf(it) === only || labelling?.labelOf(it) === only,
+  )
+  const [wantsGrid, setWantsGrid] = useState(false)
+  const isGrid = wantsGrid && images.length > 0
+  const selected = new Set(labelling?.selected)
+  const press = (image: StripImage, { shiftKey, ctrlKey, metaKey }: MouseEvent) => {
+    const ends = [shown.indexOf(samples.image!), shown.indexOf(image)]
+    if (shiftKey && ends[0] >= 0) {
+      labelling?.select([...selected, ...shown.slice(Math.min(...ends), Math.max(...ends) + 1)])
+    } else if (isGrid || ctrlKey || metaKey) {
+      labelling?.select(images.filter((it) => selected.has(it) !== (it === image)))
+    } else labelling?.select([image])
+    samples.setImage(image)
+  }
+  const list = (
+    <ul>
+      {shown.map((image, i) => (
+        <li key={'isRecorded' in image ? image.stored.item : i}>
+          <Sample
+            image={image}
+            name={nameOf(image)}
+            verdict={strip.verdictOf(image)}
+            label={labelling?.labelOf(image)}
+            selected={selected.has(image)}
+            current={image === samples.image}
+            onShow={(event) => press(image, event)}
+          />
+        </li>
+      ))}
+    </ul>
+  )
+  const hint = labelling ? text.dropToKeep : text.drop
   return (
     <section className="filmstrip" aria-label={text.filmstrip}>
       {children}
-      {images.length === 0 ? (
-        <p className="muted grow">{text.drop}</p>
+      {images.length === 0 || isGrid ? (
+        <p className="muted grow">{isGrid ? text.gridHint : hint}</p>
       ) : (
-        <ul>
-          {images.map(
-            (image, i) =>
-              (!only || judged[i]?.verdict === only) && (
-                <li key={i}>
-                  <Sample
-                    image={image}
-                    name={nameOf(image)}
-                    verdict={judged[i]?.verdict}
-                    current={image === samples.image}
-                    onShow={() => samples.setImage(image)}
-                  />
-                </li>
-              ),
-          )}
-        </ul>
+        list
       )}
       {isLong && (
         <label className="counts">
@@ -141,13 +186,18 @@ export function Filmstrip({ samples, recipe, children }: Props) {
           <select
             aria-label={text.only}
             value={only}
-            onChange={({ target }) => setFilter({ images, verdict: target.value })}
+            onChange={({ target }) => {
+              setFilter({ images, verdict: target.value })
+              labelling?.select([]) // a hidden image must not get a label
+            }}
           >
-            {[['', text.judged(judged.length, images.length)], ...counts].map(([value, title]) => (
-              <option key={value} value={value}>
-                {title}
-              </option>
-            ))}
+            {[['', text.judged(judged.length, images.length)], ...counts, ...byLabel].map(
+              ([value, title]) => (
+                <option key={value} value={value}>
+                  {title}
+                </option>
+              ),
+            )}
           </select>
         </label>
       )}
@@ -161,29 +211,63 @@ export function Filmstrip({ samples, recipe, children }: Props) {
         compact
         folders
         label={text.testImage}
-        prompt={text.addImages}
+        prompt={labelling ? text.keepImages : text.addImages}
         recipe={recipe}
         onChosen={samples.choose}
       />
-      {images.length > 0 && <IconButton title={text.clear} Icon={X} onClick={samples.clear} />}
-      <div className="strip-notes">
-        <SkippedFiles skipped={samples.skipped} />
-        <ErrorText error={strip.error} />
+      {images.length > 0 && !labelling && (
+        <IconButton title={text.clear} Icon={X} onClick={samples.clear} />
+      )}
+      {images.length > 0 && labelling && (
+        <IconButton
+          title={isGrid ? text.closeGrid : text.openGrid}
+          Icon={isGrid ? X : Tags}
+          onClick={() => {
+            setWantsGrid(!isGrid)
+            labelling.select([])
+          }}
+        />
+      )}
+      <div className="strip-overlay">
+        <div className="strip-notes">
+          <SkippedFiles skipped={samples.skipped} />
+          <ErrorText error={strip.error} />
+        </div>
+        {labelling && (isGrid || (samples.image && selected.size > 0)) && (
+          <div className="strip-labelling">
+            {isGrid && list}
+            <div className="button-row">
+              {isGrid && (
+                <button
+                  className="button-secondary"
+                  onClick={() => labelling.select(selected.size > 0 ? [] : shown)}
+                >
+                  {selected.size > 0 ? text.selectNone : text.selectAll}
+                </button>
+              )}
+              {labelling.actions(isGrid)}
+            </div>
+          </div>
+        )}
       </div>
     </section>
   )
 }
 
 interface SampleProps {
-  image: TestImage
+  image: StripImage
   name: string
   /** Absent until the image is judged. */
   verdict?: Verdict
+  label?: Label
+  selected?: boolean
   current: boolean
-  onShow(): void
+  onShow(event: MouseEvent): void
 }
 
-export function Sample({ image, name, verdict, current, onShow }: SampleProps) {
+export function Sample({ image, name, verdict, label, selected, current, onShow }: SampleProps) {
+  const text = useTexts(texts)
+  const picture = pictureOf(image, thumbnailWidth)
   const { t } = useApp()
   const button = useRef<HTMLButtonElement>(null)
   useEffect(() => {
@@ -195,16 +279,20 @@ export function Sample({ image, name, verdict, current, onShow }: SampleProps) {
     <button
       ref={button}
       className="strip-sample"
-      title={title}
+      title={[selected && text.isSelected, label && text.labels[label], title]
+        .filter(Boolean)
+        .join(' · ')}
       aria-label={title}
+      data-selected={selected}
       aria-current={current}
       onClick={onShow}
     >
-      {'file' in image ? (
-        <FileThumbnail file={image.file} />
+      {picture instanceof File ? (
+        <FileThumbnail file={picture} />
       ) : (
-        <QueuedImage src={previewURL(image.result, thumbnailWidth)} alt="" />
+        <QueuedImage lazy src={picture} alt="" />
       )}
+      {label && label !== 'unlabelled' && <b data-label={label}>{text.labels[label]}</b>}
       {verdict ? <VerdictBadge verdict={verdict}>{caption}</VerdictBadge> : <span>{caption}</span>}
     </button>
   )
@@ -224,7 +312,7 @@ const FileThumbnail = memo(({ file }: { file: File }) => {
       if (!isIntersecting) return
       observer.disconnect()
       // The verdict says that a file cannot be read.
-      createImageBitmap(file, { resizeWidth: thumbnailWidth, resizeQuality: 'medium' }).then(
+      decodeImage(file, { resizeWidth: thumbnailWidth, resizeQuality: 'medium' }).then(
         draw,
         () => {},
       )

@@ -13,7 +13,7 @@ import { Field, Loaded } from '../../ui/layout.tsx'
 import { useResource } from '../../ui/useResource.ts'
 import { useTexts } from '../../ui/useTexts.ts'
 import type { TestImage } from './api.ts'
-import { droppedFiles, inOrder } from './files.ts'
+import { droppedFiles, imageTypes, inOrder } from './files.ts'
 import { IconButton } from './IconButton.tsx'
 import { SkippedFiles, useImageSelection } from './SkippedFiles.tsx'
 import './style.css'
@@ -73,7 +73,7 @@ export function ImageChooser({ label, prompt, compact, ...props }: Props) {
         ref={input}
         hidden
         type="file"
-        accept="image/jpeg,image/png"
+        accept={imageTypes}
         aria-label={label}
         multiple={!!props.multiple || props.folders}
         onChange={({ target }) => {

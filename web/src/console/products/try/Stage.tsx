@@ -9,6 +9,7 @@ import type { Viewport } from '../../../viewer/useViewport.ts'
 import type { Box } from '../../../wire.gen.ts'
 import { useTexts } from '../../ui/useTexts.ts'
 import './style.css'
+import { decodeImage } from './formats.ts'
 import { texts } from './i18n/index.ts'
 import { IconButton } from './IconButton.tsx'
 import { useAnswer } from './useAnswer.ts'
@@ -33,7 +34,7 @@ export async function fetchImage(url: string, signal?: AbortSignal): Promise<Blo
 /** Decodes a file or what a URL gives. The page's policy lets no img element show a file. */
 export function useBitmap(source?: Blob | string) {
   const load = async (signal: AbortSignal) =>
-    createImageBitmap(typeof source === 'string' ? await fetchImage(source, signal) : source!)
+    decodeImage(typeof source === 'string' ? await fetchImage(source, signal) : source!)
   const answer = useAnswer(useMemo(() => (source ? load : undefined), [source]))
   return answer.pending ? { ...answer, value: undefined } : answer
 }

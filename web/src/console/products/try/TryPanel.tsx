@@ -2,7 +2,7 @@ import { useEffect, useMemo, useRef, useState, type DragEvent } from 'react'
 import { useApp } from '../../../app/context.ts'
 import { ErrorText } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
-import { tryImage, type FrameFacts, type Subject, type TestImage } from './api.ts'
+import { tryImage, type FrameFacts, type StripImage, type Subject, type TestImage } from './api.ts'
 import { droppedFiles } from './files.ts'
 import { Filmstrip, useFilmstrip, type Judge } from './Filmstrip.tsx'
 import { texts } from './i18n/index.ts'
@@ -11,7 +11,7 @@ import { TryResult } from './TryResult.tsx'
 import { useAnswer } from './useAnswer.ts'
 
 /** The result of one image, with its drawings. */
-export function useResponse(judge?: Judge, image?: TestImage, delay = 0) {
+export function useResponse(judge?: Judge, image?: StripImage, delay = 0) {
   const ask = async (signal: AbortSignal) => ({
     image,
     response: await judge!(image!, signal, true),
@@ -27,10 +27,21 @@ export function useResponse(judge?: Judge, image?: TestImage, delay = 0) {
   return { ...answer, response: value?.image === image ? value?.response : undefined }
 }
 
-/** Test images, and their results. They are tried again whenever the subject is another object. */
-export function useTrial(subject?: Subject, facts?: FrameFacts, delay = 0) {
-  const [image, setImage] = useState<TestImage>()
-  const [images, setImages] = useState<TestImage[]>([])
+/** Keeps the images of a filmstrip. */
+export interface ImageStore {
+  /** It must be the same array while it has the same images. */
+  images: StripImage[]
+  /** How many of the images are judged before somebody asks for the rest. By default, all are. */
+  judgedAtOnce?: number
+  add(images: TestImage[]): void
+}
+
+/** Test images, and their results. They are tried again whenever the subject is another object. Without a store, only this page keeps them. */
+export function useTrial(subject?: Subject, facts?: FrameFacts, delay = 0, store?: ImageStore) {
+  const [shown, setImage] = useState<StripImage>()
+  const [own, setOwn] = useState<TestImage[]>([])
+  const images = store?.images ?? own
+  const image = store ? images.find((it) => it === shown) : shown
   const { select, skipped } = useImageSelection()
   const factsText = JSON.stringify(facts)
   const judge = useMemo<Judge | undefined>(
@@ -43,17 +54,18 @@ export function useTrial(subject?: Subject, facts?: FrameFacts, delay = 0) {
     judge,
     image,
     setImage,
-    strip: useFilmstrip(images, judge, delay),
+    strip: useFilmstrip(images, judge, delay, store?.judgedAtOnce),
     skipped,
     /** Adds images to the filmstrip, and shows the first of them. */
     choose(all: TestImage[]) {
       const selected = new Set(select(all.flatMap((it) => ('file' in it ? [it.file] : []))))
       const added = all.filter((it) => !('file' in it) || selected.has(it.file))
-      setImages((old) => [...old, ...added])
+      if (store) store.add(added)
+      else setOwn((old) => [...old, ...added])
       setImage(added[0])
     },
     clear() {
-      setImages([])
+      setOwn([])
       select([])
       setImage(undefined)
     },

@@ -1,5 +1,4 @@
 import type { ReactNode } from 'react'
-import { previewURL } from '../../../api/images.ts'
 import { useApp } from '../../../app/context.ts'
 import { causeIn } from '../../../details/explanation.ts'
 import { isMainValue } from '../../../details/values.ts'
@@ -15,7 +14,7 @@ import { toFrame } from '../../../viewer/pose.ts'
 import type { Box, Judgement, RegionResult, TryImageResponse } from '../../../wire.gen.ts'
 import { Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
-import type { TestImage } from './api.ts'
+import { pictureOf, type StripImage } from './api.ts'
 import { texts } from './i18n/index.ts'
 import { poseOf, Sketch, useLayers } from './Sketch.tsx'
 import { cornersOf, Stage, toPane, toPoints, useBitmap, useImageViewport } from './Stage.tsx'
@@ -23,8 +22,7 @@ import { cornersOf, Stage, toPane, toPoints, useBitmap, useImageViewport } from 
 /** The widest view that the node makes. Pixels. */
 export const maxViewWidth = 4096
 
-export const sourceOf = (image: TestImage) =>
-  'file' in image ? image.file : previewURL(image.result, maxViewWidth)
+export const sourceOf = (image: StripImage) => pictureOf(image, maxViewWidth)
 
 const milliseconds = (duration?: string | null) => 1000 * parseFloat(duration ?? '0')
 
@@ -44,7 +42,7 @@ export function regionResults(judgement: Judgement): RegionResult[] {
 
 interface Props {
   /** An image, or the URL of one. */
-  image: TestImage | string
+  image: StripImage | string
   /** The size of the original, if the URL may give a smaller copy. */
   size?: Size
   /** The defects that a person has marked. */

@@ -1,10 +1,29 @@
 // The node's API for a recipe that is being edited. Names and meaning: proto/assay/v1/trials.proto.
+import { previewURL } from '../../../api/images.ts'
 import { longCall, type Form } from '../../../api/routes.ts'
 import type { EditedRecipe, Optics, TryImageRequest, TryImageResponse } from '../../../wire.gen.ts'
-import { opaque } from './opaque.ts'
+import { itemURL } from '../../collection/context.ts'
 
-/** A dropped file, or a recorded frame. A setup frame is a result too. */
-export type TestImage = { file: File } | { result: string; name?: string }
+/** Where a test set has an image. */
+type ItemRef = { testSet: string; item: string }
+
+/** A dropped file, or a recorded frame. A setup frame is a result too. It gets `stored` when it joins a collection. */
+export type TestImage = ({ file: File } | { result: string; name?: string }) & { stored?: ItemRef }
+
+/** An image that the page knows only from a collection. */
+export type StoredImage = { stored: ItemRef; name: string; isRecorded: boolean }
+
+export type StripImage = TestImage | StoredImage
+
+export const isRecorded = (image: StripImage) =>
+  'isRecorded' in image ? image.isRecorded : 'result' in image
+
+/** The file of an image, or the URL of a copy that is at most so many pixels wide. */
+export function pictureOf(image: StripImage, width: number): File | string {
+  if ('file' in image) return image.file
+  if ('result' in image) return previewURL(image.result, width)
+  return itemURL(image.stored.testSet, { id: image.stored.item }, width)
+}
 
 /** A template: one that the node has, or a new file. */
 export interface Template {
@@ -55,9 +74,9 @@ export type FrameFacts = Pick<TryImageRequest, 'view' | 'reference' | 'optics'>
 /** What the tools should return besides the verdict. */
 export type Wanted = Pick<TryImageRequest, 'sketch' | 'propose' | 'answers'>
 
-export async function tryImage(
+export function tryImage(
   subject: Subject,
-  image: TestImage,
+  image: StripImage,
   signal?: AbortSignal,
   { sketch, propose, answers, ...facts }: FrameFacts & Wanted = {},
 ): Promise<TryImageResponse> {
@@ -65,11 +84,10 @@ export async function tryImage(
     sketch,
     propose,
     answers,
-    ...('file' in image && facts),
+    ...('result' in image ? { result: image.result } : { ...facts, ...image.stored }),
     ...('recipe' in subject ? subject : { edited: toEdited(subject) }),
-    result: 'result' in image ? image.result : '',
   } satisfies TryImageRequest
   const templates = 'recipe' in subject ? [] : subject.templates
-  const sent = 'file' in image ? { file: await opaque(image.file) } : image
-  return longCall('POST /v1/try', { body: toForm(request, templates, [sent]), signal })
+  const sent = 'file' in image && !image.stored ? [image] : []
+  return longCall('POST /v1/try', { body: toForm(request, templates, sent), signal })
 }

@@ -35,7 +35,12 @@ export type SkipReason = 'hidden' | 'mask' | 'format' | 'surplus'
 /** The paths of the files that are left out, for each reason. */
 export type Skipped = Partial<Record<SkipReason, string[]>>
 
-const isImage = ({ name, type }: File) => /(^image\/|\.)(jpe?g|png)$/i.test(type || name)
+/** What a watched folder takes, in the form of a file input's attribute "accept". */
+export const imageTypes = '.jpg,.jpeg,.jpe,.jfif,.png,.bmp,.dib,.tif,.tiff,.pgm,.ppm,.pnm'
+
+const isImage = ({ name, type }: File) =>
+  /^image\/(jpeg|png)$/.test(type) ||
+  imageTypes.split(',').some((it) => name.toLowerCase().endsWith(it))
 const stemOf = (file: File) => pathOf(file).replace(/\.[^./]*$/, '')
 
 /**

@@ -22,14 +22,14 @@ export const en = {
   images: 'Images',
   imagesOf: { good: 'Images of good parts', bad: 'Images of bad parts' },
   drop: {
-    good: 'Good parts: drop JPEG or PNG images here.',
+    good: 'Good parts: drop images here.',
     bad: 'Bad parts, if you have any: drop them here.',
   },
   choose: 'Choose files',
   stop: (n: number, total: number) => `Stop (${n} of ${total})`,
   notKept: (n: number) =>
     `Frames without a full-size image: ${n}. Use setup mode, or set keep: {pass: all} in the station’s current recipe.`,
-  unreadable: (names: string) => `Not added, because they are no readable JPEG or PNG: ${names}`,
+  unreadable: (names: string) => `Not added, because they are no readable 8-bit images: ${names}`,
   labels: { good: 'Good', bad: 'Bad', out: 'Leave out' },
   chosen: (n: number, total: number) => `${n} of ${total} chosen`,
   fewImages: 'With fewer than 20 good images, many good parts may be flagged.',
@@ -180,6 +180,7 @@ export const en = {
     'Give one whole image each of 20 or more good parts. The check learns from its own areas in them.',
   teachAnew:
     'The new version knows only the images for teaching, and none of the decisions that were learned.',
+  unusedImages: (n: number) => `Good images in the filmstrip that are not taught yet: ${n}.`,
   fromCollection: (good: number) =>
     `Start from the product’s images for teaching, which show ${good} good parts`,
   badRegions:

@@ -7,7 +7,7 @@ export const en = {
   referenceHint:
     'Drop the image of a good part here. Take it with the camera and the light of the line.',
   referenceFile: 'Template file',
-  unreadable: 'This is no readable JPEG or PNG image. Choose another file.',
+  unreadable: 'This is no readable 8-bit image. Choose another file.',
   replace: 'Replace the template',
   numbered: {
     pattern: (n: number) => `Locator pattern ${n}`,
@@ -19,6 +19,12 @@ export const en = {
     mask: 'Drag a box around the whole part, or press Enter. Nothing outside it is inspected.',
   },
   wholeImage: 'Whole image',
+  cutOut: 'Only whole images are judged, and this one is cut out.',
+  noChecksWithoutAngle:
+    'This part is found by its silhouette, which looks the same when the part is turned. A further check could therefore not follow the part. To add one, locate the part by its exact shape or hold it in a fixed position, and teach again.',
+  noDimensionBySilhouette:
+    'A silhouette does not locate the part exactly enough to measure a dimension.',
+  changeLocator: 'Change how the part is located',
   offerLocating: 'Locate a part that moves or turns',
   locator: 'Locating the part',
   align: 'Position of the part',

@@ -5,7 +5,7 @@ export const zh: typeof en = {
   noReference: '本产品还没有模板',
   referenceHint: '将良品图像拖到此处。请用产线的相机和光源拍摄。',
   referenceFile: '模板文件',
-  unreadable: '这不是可读取的 JPEG 或 PNG 图像。请选择其他文件。',
+  unreadable: '这不是可读取的 8 位图像。请选择其他文件。',
   replace: '更换模板',
   numbered: { pattern: (n) => `定位特征 ${n}`, mask: (n) => `工件轮廓 ${n}` },
   drawHint: {
@@ -14,6 +14,11 @@ export const zh: typeof en = {
     mask: '在整个工件周围拖出方框，或按 Enter。轮廓以外不作检测。',
   },
   wholeImage: '整幅图像',
+  cutOut: '只有完整图像才能判定，而此图像是裁剪出来的。',
+  noChecksWithoutAngle:
+    '此工件按轮廓定位，而它转动后轮廓不变，因此新增的检查项无法跟随工件。如需添加，请改为按精确形状定位或固定工件位置，然后重新示教。',
+  noDimensionBySilhouette: '按轮廓定位的精度不足以测量尺寸。',
+  changeLocator: '更改工件的定位方式',
   offerLocating: '定位会移动或转动的工件',
   locator: '工件定位',
   align: '工件的位置',

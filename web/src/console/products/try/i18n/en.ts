@@ -4,6 +4,14 @@ import { byValue } from '../../../../i18n/helpers.ts'
 export const en = {
   testImage: 'Test image',
   drop: 'Drop images of good and bad parts here to try them. Nothing is recorded.',
+  dropToKeep: 'Drop images of good and bad parts here. They stay with the product.',
+  keepImages: 'Add images',
+  labels: { good: 'Good', bad: 'Bad', unlabelled: 'No label' },
+  openGrid: 'Label many images',
+  closeGrid: 'Close the grid',
+  gridHint: 'Click images to select them. Hold Shift for a range.',
+  isSelected: 'Selected',
+  selectNone: 'Select none',
   chooseFile: 'Choose a file',
   chooseFiles: 'Choose files',
   fromCamera: 'From a camera',
@@ -28,7 +36,7 @@ export const en = {
   judged: (done: number, total: number) => `${done} of ${total} judged`,
   resume: 'Go on',
   leftOut: {
-    format: (n: number) => `Files that are left out, because they are neither JPEG nor PNG: ${n}.`,
+    format: (n: number) => `Files that are left out, because their format cannot be read: ${n}.`,
     hidden: (n: number) => `Files that are left out, because they are hidden: ${n}.`,
     mask: (n: number) =>
       `Files that are left out, because they are named like masks: ${n}. If they show parts, add them on their own.`,

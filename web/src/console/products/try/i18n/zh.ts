@@ -3,6 +3,14 @@ import type { en } from './en.ts'
 export const zh: typeof en = {
   testImage: '测试图像',
   drop: '将良品和不良品的图像拖到此处试检。不会记录任何内容。',
+  dropToKeep: '将良品和不良品的图像拖到此处。图像会随产品保存。',
+  keepImages: '添加图像',
+  labels: { good: '良品', bad: '不良', unlabelled: '未标注' },
+  openGrid: '批量标注图像',
+  closeGrid: '关闭网格',
+  gridHint: '点击图像以选择。按住 Shift 可连续选择。',
+  isSelected: '已选择',
+  selectNone: '取消选择',
   chooseFile: '选择文件',
   chooseFiles: '选择文件',
   fromCamera: '从相机选取',
@@ -27,7 +35,7 @@ export const zh: typeof en = {
   judged: (done, total) => `已判定 ${done} 张，共 ${total} 张`,
   resume: '继续',
   leftOut: {
-    format: (n) => `因不是 JPEG 或 PNG 而略过的文件：${n} 个。`,
+    format: (n) => `因格式无法读取而略过的文件：${n} 个。`,
     hidden: (n) => `因是隐藏文件而略过的文件：${n} 个。`,
     mask: (n) => `因名称像掩膜而略过的文件：${n} 个。如果它们是工件图像，请单独添加。`,
     surplus: (n) => `因此处只需一张图像而略过的文件：${n} 个。`,

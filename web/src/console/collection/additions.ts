@@ -1,0 +1,146 @@
+// The images that this browser tab has added to a product's filmstrip. They wait here until the node knows the product,
+// and then join its collection (ADR 0146). Like the unsaved edits, they outlast every view.
+import { useSyncExternalStore } from 'react'
+import { longCall } from '../../api/routes.ts'
+import type { TestItem } from '../../wire.gen.ts'
+import type { FrameFacts, TestImage } from '../products/try/api.ts'
+import { actions, isForTeaching, labelOf, type ActionName } from './images.ts'
+
+export interface Addition {
+  image: TestImage
+  /** The label, the use and the view with which the image joins the collection. It has no id. */
+  item: TestItem
+  /** The value of Additions.uploads once the image had joined. */
+  joinedAt?: number
+}
+
+interface Additions {
+  all: Addition[]
+  /** Counts the finished requests. */
+  uploads: number
+  isUploading?: boolean
+  /** Why the upload has stopped. */
+  error?: string
+  /** The node's sentence for each file that it has left out. */
+  rejected: string[]
+}
+
+/** The limits of one request. */
+const maxFiles = 25
+const maxBytes = 128 << 20
+
+const none: Additions = { all: [], uploads: 0, rejected: [] }
+const byProduct = new Map<string, Additions>()
+const listeners = new Set<() => void>()
+
+const additionsOf = (product: string) => byProduct.get(product) ?? none
+
+function update(product: string, to: (now: Additions) => Partial<Additions>): void {
+  byProduct.set(product, { ...additionsOf(product), ...to(additionsOf(product)) })
+  for (const listener of listeners) listener()
+}
+
+function subscribe(listener: () => void) {
+  listeners.add(listener)
+  return () => void listeners.delete(listener)
+}
+
+export const useAdditions = (product: string) =>
+  useSyncExternalStore(subscribe, () => additionsOf(product))
+
+addEventListener('beforeunload', (event) => {
+  if ([...byProduct.values()].some((it) => it.isUploading || it.error)) event.preventDefault()
+})
+
+/** A camera's frame joins only with a label, because it may have been taken just to try an exposure. */
+export const isDue = ({ image, item, joinedAt }: Addition) =>
+  !joinedAt && ('file' in image || labelOf(item) !== 'unlabelled')
+
+export function addImages(product: string, images: TestImage[], facts: FrameFacts): void {
+  const { view = '', reference = '' } = facts
+  const item: Partial<TestItem> = { kind: 'TEST_KIND_UNDECIDED', boxes: [], view, reference }
+  const added = images.map((image) => ({ image, item: item as TestItem }))
+  update(product, ({ all }) => ({ all: [...all, ...added], rejected: [], error: undefined }))
+}
+
+/** Labels or removes images that have not joined the collection yet. */
+export function changeImages(product: string, images: object[], action: ActionName): void {
+  const { change, appliesTo } = actions[action]
+  const kind = action === 'bad' ? 'TEST_KIND_DEFECT' : 'TEST_KIND_GOOD'
+  const changed = ({ image, item }: Addition): Addition[] => {
+    if (!change) return []
+    return [{ image, item: change.use ? { ...item, use: change.use } : { ...item, kind } }]
+  }
+  update(product, ({ all }) => ({
+    all: all.flatMap((it) => (images.includes(it.image) && appliesTo(it.item) ? changed(it) : it)),
+    error: undefined,
+  }))
+}
+
+/** A new product must not get the images of an abandoned one with the same name. */
+export const forgetImages = (product: string) => update(product, () => ({ all: [], rejected: [] }))
+
+/** The first of the images, and the files that can share its request. */
+function nextBatch([first, ...rest]: Addition[]): Addition[] {
+  if (!('file' in first.image)) return [first]
+  let bytes = first.image.file.size
+  const alike = rest.filter(({ image, item }) => {
+    if (!('file' in image) || JSON.stringify(item) !== JSON.stringify(first.item)) return false
+    bytes += image.file.size
+    return bytes <= maxBytes
+  })
+  return [first, ...alike].slice(0, maxFiles)
+}
+
+async function send(name: string, batch: Addition[], by: string) {
+  const [{ image, item }] = batch
+  const label = labelOf(item)
+  if ('result' in image) {
+    const items = [image.result]
+    await longCall('POST /v1/collections/{recipe}/collect', {
+      path: { recipe: name },
+      body: { results: items, by },
+    })
+    const body = { items, ...actions[label as 'good' | 'bad'].change, use: item.use, by }
+    const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', {
+      path: { name },
+      body,
+    })
+    return { items, rejected: leftOut }
+  }
+  const body = new FormData()
+  const { view, reference } = item
+  for (const [field, value] of Object.entries({ view, reference, by })) body.set(field, value)
+  if (item.use) body.set('use', isForTeaching(item) ? 'teaching' : 'testing')
+  for (const it of batch) {
+    if ('file' in it.image) body.append(label === 'bad' ? 'defect' : label, it.image.file)
+  }
+  return (await longCall('POST /v1/testsets/{name}/files', { path: { name }, body })).addition!
+}
+
+/** Sends the images that are due. The node must have the product, or a draft of it. */
+export async function uploadImages(product: string, by: string): Promise<void> {
+  if (additionsOf(product).isUploading) return
+  update(product, () => ({ isUploading: true, error: undefined }))
+  try {
+    while (additionsOf(product).all.some(isDue)) {
+      const batch = nextBatch(additionsOf(product).all.filter(isDue))
+      const { items, rejected } = await send(product, batch, by)
+      for (const [i, { image }] of batch.entries()) {
+        // The image stays the same object, so that it keeps its verdict and stays selected.
+        if (items[i]) image.stored = { testSet: product, item: items[i] }
+      }
+      update(product, (now) => ({
+        all: now.all.flatMap((it) => {
+          if (!batch.includes(it)) return it
+          return it.image.stored ? { ...it, joinedAt: now.uploads + 1 } : []
+        }),
+        uploads: now.uploads + 1,
+        rejected: [...now.rejected, ...rejected],
+      }))
+    }
+  } catch (error) {
+    update(product, () => ({ error: (error as Error).message }))
+  }
+  update(product, () => ({ isUploading: false }))
+}

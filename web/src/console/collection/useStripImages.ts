@@ -1,0 +1,94 @@
+import { useMemo, useState } from 'react'
+import { usePolled } from '../../ui/hooks.ts'
+import type { TestItem } from '../../wire.gen.ts'
+import type { FrameFacts, StoredImage, StripImage, TestImage } from '../products/try/api.ts'
+import type { User } from '../versions/api.ts'
+import { addImages, isDue, useAdditions } from './additions.ts'
+import { hasImage, nameOf } from './images.ts'
+import { readSet } from './useCollection.ts'
+
+/** Milliseconds. */
+const pollInterval = 15_000
+
+const collator = new Intl.Collator('en', { numeric: true })
+
+/** One object for each image of a collection, because the filmstrip keeps verdicts by the object. */
+const storedImages = new Map<string, StoredImage>()
+
+function storedImage(testSet: string, item: TestItem): StoredImage {
+  const key = `${testSet} ${item.id}`
+  if (!storedImages.has(key)) {
+    const stored = { testSet, item: item.id }
+    storedImages.set(key, { stored, name: nameOf(item), isRecorded: !!item.result })
+  }
+  return storedImages.get(key)!
+}
+
+/** Returns the array of an earlier render for as long as it has the same elements. */
+function useSameArray<T>(now: T[]): T[] {
+  const [last, setLast] = useState(now)
+  if (last.length === now.length && last.every((it, i) => it === now[i])) return last
+  setLast(now)
+  return now
+}
+
+interface Options {
+  name: string
+  user: User
+  /** The node has the product, or a draft of it. */
+  isStored: boolean
+  /** What an added file shows. */
+  facts: FrameFacts
+  /** The keys of the templates that are not shown. Their images are left out. */
+  otherKeys: string[]
+}
+
+/** A product's collection as its filmstrip shows it: first the images that were just added, and then the others by name. */
+export function useStripImages({ name, user, isStored, facts, otherKeys }: Options) {
+  const { all, uploads, isUploading } = useAdditions(name)
+  const [reloads, setReloads] = useState(0)
+  const [chosen, select] = useState<StripImage[]>([])
+  const reads = isStored && user.canChange
+  const load = async () => ({ entries: reads ? (await readSet(name)).entries : [], uploads })
+  const { value, error } = usePolled(load, pollInterval, `${name} ${reads} ${uploads} ${reloads}`)
+  const readAt = value?.uploads ?? 0
+
+  const items = useMemo(() => {
+    const stored = (value?.entries ?? [])
+      .map(({ item }) => item)
+      .filter(hasImage)
+      .sort((a, b) => collator.compare(nameOf(a), nameOf(b)) || collator.compare(a.id, b.id))
+    const unlisted = new Map(stored.map((item) => [item.id, item]))
+    const added: [StripImage, TestItem][] = []
+    // Of an image that was added twice, the later copy is the one that is shown.
+    for (const { image, item, joinedAt = Infinity } of all.toReversed()) {
+      const id = 'result' in image ? image.result : (image.stored?.item ?? '')
+      if (unlisted.has(id) || joinedAt > readAt) added.unshift([image, unlisted.get(id) ?? item])
+      unlisted.delete(id)
+    }
+    const others = [...unlisted.values()].map((it) => [storedImage(name, it), it] as const)
+    return new Map<StripImage, TestItem>([...added, ...others])
+  }, [all, value])
+  const images = useSameArray(
+    [...items].filter(([, it]) => !otherKeys.includes(it.reference || it.view)).map(([it]) => it),
+  )
+  const isChosen = new Set(chosen)
+  return {
+    ...{ name, user, images, error, select },
+    selected: images.filter((it) => isChosen.has(it)),
+    /** The item has no id until the image has joined the collection. */
+    itemOf: (image: StripImage) => items.get(image)!,
+    isLoaded: !!value,
+    addedCount: all.length,
+    /** How many images are on their way into the collection. */
+    arriving: all.filter((it) => (it.joinedAt ? it.joinedAt > readAt : isUploading && isDue(it)))
+      .length,
+    reload: () => setReloads((n) => n + 1),
+    add(added: TestImage[]) {
+      addImages(name, added, facts)
+      select(added)
+    },
+  }
+}
+
+export type StripImages = ReturnType<typeof useStripImages>
