@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -193,7 +194,7 @@ func (l *Locator) equivalent(a, b match) bool {
 	pitch := 2 * math.Pi / float64(l.spec.Symmetry)
 	// slack is the tolerance for the angle. It must be large enough for the error that comes from matching on a
 	// downscaled image.
-	slack := max(pitch/10, samePose*scaleOf(l.decisive)/l.radius)
+	slack := max(pitch/10, samePose*vision.ScaleOf(l.decisive)/l.radius)
 	turn := turnBetween(a.angle, b.angle)
 	return turn > pitch-slack && math.Abs(math.Remainder(turn, pitch)) < slack
 }

@@ -3,6 +3,8 @@ package locate
 import (
 	"fmt"
 	"math"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
 // Thresholds for a part's contrast, as fractions of the template's contrast.
@@ -21,12 +23,12 @@ const faintScore = 0.7
 // searchAtAnyContrast is like search, but retries with lower edge thresholds if the part is faint or is not found. Low
 // thresholds also match shadows and imprints, so they are lowered only as far as needed. It returns an error if the
 // part is too faint.
-func (l *Locator) searchAtAnyContrast(s *scratch, frame raster) ([]match, error) {
+func (l *Locator) searchAtAnyContrast(s *scratch, frame vision.Raster) ([]match, error) {
 	matches := l.search(s, frame)
 	contrast, found := l.contrastOf(s.frame, matches, l.spec.MinScore)
 	for _, guess := range [...]float64{0.3, 0.1} {
 		if !found {
-			frame.faded = 1 - guess
+			frame.Faded = 1 - guess
 			faint := l.search(s, frame)
 			contrast, found = l.contrastOf(s.frame, faint, max(l.spec.MinScore, faintScore))
 		}
@@ -38,14 +40,14 @@ func (l *Locator) searchAtAnyContrast(s *scratch, frame raster) ([]match, error)
 		return nil, fmt.Errorf("its contrast is %.0f %% of the template's, and must be %.0f %%: "+
 			"check the light and the exposure", math.Floor(100*contrast), 100*leastContrast)
 	}
-	frame.faded = 1 - contrast
+	frame.Faded = 1 - contrast
 	return l.search(s, frame), nil
 }
 
 // contrastOf returns the contrast of the best match relative to the template, as the median ratio of their edge
 // strengths. It measures on a strongly downscaled image, so that blur is not mistaken for low contrast. It returns
 // false if no match reaches the given score.
-func (l *Locator) contrastOf(frame pyramid, matches []match, score float64) (contrast float64, found bool) {
+func (l *Locator) contrastOf(frame vision.Pyramid, matches []match, score float64) (contrast float64, found bool) {
 	if len(matches) == 0 || matches[0].score < score {
 		return 0, false
 	}
@@ -54,13 +56,13 @@ func (l *Locator) contrastOf(frame pyramid, matches []match, score float64) (con
 	var ratios []float64
 	for _, e := range l.voters {
 		e = place.apply(e)
-		if offset, ok := r.probe(e); ok {
-			along := func(t float64) float64 { return r.at(e.x+t*e.nx, e.y+t*e.ny) }
+		if offset, ok := probe(r, e); ok {
+			along := func(t float64) float64 { return r.At(e.x+t*e.nx, e.y+t*e.ny) }
 			ratios = append(ratios, (along(offset+1)-along(offset-1))/e.strength)
 		}
 	}
 	if ratios == nil {
 		return 1, true
 	}
-	return quantile(ratios, 0.5), true
+	return vision.Quantile(ratios, 0.5), true
 }

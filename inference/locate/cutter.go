@@ -10,6 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/reduced"
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -177,15 +178,15 @@ func (c *Cutter) locator(key string) (*Locator, error) {
 	return l, err
 }
 
-func encodePNG(r raster, level png.CompressionLevel) ([]byte, error) {
-	bounds := image.Rect(0, 0, r.w, r.h)
-	var im image.Image = &image.Gray{Pix: r.pix, Stride: r.w, Rect: bounds}
-	if r.c == 3 {
+func encodePNG(r vision.Raster, level png.CompressionLevel) ([]byte, error) {
+	bounds := image.Rect(0, 0, r.W, r.H)
+	var im image.Image = &image.Gray{Pix: r.Pix, Stride: r.W, Rect: bounds}
+	if r.Channels == 3 {
 		colour := image.NewNRGBA(bounds)
-		for i := range r.w * r.h {
+		for i := range r.W * r.H {
 			p := colour.Pix[4*i:][:4]
-			copy(p, r.pix[3*i:][:3])
-			if !r.rgb {
+			copy(p, r.Pix[3*i:][:3])
+			if !r.RGB {
 				p[0], p[2] = p[2], p[0]
 			}
 			p[3] = math.MaxUint8
@@ -210,15 +211,15 @@ func Turn(im *image.NRGBA, k, n int) *image.NRGBA {
 	h := im.Rect.Dy()
 	out := image.NewNRGBA(image.Rect(0, 0, w, h))
 	sin, cos := math.Sincos(2 * math.Pi * float64(k) / float64(n))
-	plane := raster{pix: make([]byte, w*h), w: w, h: h, c: 1}
+	plane := vision.Raster{Pix: make([]byte, w*h), W: w, H: h, Channels: 1}
 	for channel := range 4 {
-		for i := range plane.pix {
-			plane.pix[i] = im.Pix[i/w*im.Stride+i%w*4+channel]
+		for i := range plane.Pix {
+			plane.Pix[i] = im.Pix[i/w*im.Stride+i%w*4+channel]
 		}
-		for i := range plane.pix {
+		for i := range plane.Pix {
 			x := (float64(i%w)+0.5)/float64(w) - 0.5
 			y := (float64(i/w)+0.5)/float64(h) - 0.5
-			out.Pix[4*i+channel] = uint8(plane.at((cos*x+sin*y+0.5)*float64(w), (cos*y-sin*x+0.5)*float64(h)) + 0.5)
+			out.Pix[4*i+channel] = uint8(plane.At((cos*x+sin*y+0.5)*float64(w), (cos*y-sin*x+0.5)*float64(h)) + 0.5)
 		}
 	}
 	return out

@@ -4,6 +4,8 @@ import (
 	"image"
 	"math"
 	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
 const (
@@ -14,7 +16,7 @@ const (
 	// least this strong, relative to the strongest edge in the same area.
 	minRelativeStrength = 0.2
 	// minContrast is how strong an edge must be in the frame, as a fraction of its strength in the template. The
-	// threshold is lowered for faint parts; see raster.faded.
+	// threshold is lowered for faint parts; see vision.Raster.Faded.
 	minContrast = 0.3
 	// maxSkew is the tangent of the largest allowed angle (about 31 degrees) between an edge's actual and expected
 	// directions.
@@ -34,15 +36,15 @@ type edge struct {
 
 // probe looks in the image for the expected edge e. It searches along e's normal for the nearest edge that has the same
 // direction and the same bright side. It returns the signed distance from e to that edge, with subpixel precision.
-func (r *raster) probe(e edge) (offset float64, found bool) {
-	if e.x < 0 || e.y < 0 || e.x > float64(r.w) || e.y > float64(r.h) {
+func probe(r *vision.Raster, e edge) (offset float64, found bool) {
+	if e.x < 0 || e.y < 0 || e.x > float64(r.W) || e.y > float64(r.H) {
 		return 0, false
 	}
 	const centre = reach + 2
 	var profile [2*centre + 1]float64
 	sample := func(i int) {
 		t := float64(i - centre)
-		profile[i] = r.at(e.x+t*e.nx, e.y+t*e.ny)
+		profile[i] = r.At(e.x+t*e.nx, e.y+t*e.ny)
 	}
 	for i := centre - 2; i <= centre+2; i++ {
 		sample(i)
@@ -57,13 +59,13 @@ func (r *raster) probe(e edge) (offset float64, found bool) {
 		before := profile[i] - profile[i-2]
 		rise := profile[i+1] - profile[i-1]
 		after := profile[i+2] - profile[i]
-		if rise < r.lowered(minContrast*e.strength) || rise < before || rise <= after {
+		if rise < r.Lowered(minContrast*e.strength) || rise < before || rise <= after {
 			continue
 		}
 		offset = float64(step) + (before-after)/(2*(before-2*rise+after))
 		x := e.x + offset*e.nx
 		y := e.y + offset*e.ny
-		if sideways := r.at(x-e.ny, y+e.nx) - r.at(x+e.ny, y-e.nx); math.Abs(sideways) <= maxSkew*rise {
+		if sideways := r.At(x-e.ny, y+e.nx) - r.At(x+e.ny, y-e.nx); math.Abs(sideways) <= maxSkew*rise {
 			return offset, true
 		}
 	}
@@ -72,19 +74,19 @@ func (r *raster) probe(e edge) (offset float64, found bool) {
 
 // edgesIn returns the edge points within an area of a grey image. Points are left out if the filter function `inside`
 // returns false.
-func (r *raster) edgesIn(area image.Rectangle, inside func(x, y float64) bool) []edge {
-	area = area.Intersect(image.Rect(0, 0, r.w, r.h))
+func edgesIn(r *vision.Raster, area image.Rectangle, inside func(x, y float64) bool) []edge {
+	area = area.Intersect(image.Rect(0, 0, r.W, r.H))
 	var edges []edge
 	strongest := 0.0
 	for y := area.Min.Y; y < area.Max.Y; y++ {
 		for x := area.Min.X; x < area.Max.X; x++ {
-			gx, gy := r.gradient(x, y)
+			gx, gy := r.Sobel(x, y)
 			strength := math.Sqrt(gx*gx + gy*gy)
 			if strength < max(minStrength, minRelativeStrength*strongest) {
 				continue
 			}
 			e := edge{float64(x) + 0.5, float64(y) + 0.5, gx / strength, gy / strength, strength}
-			offset, found := r.probe(e)
+			offset, found := probe(r, e)
 			e.x += offset * e.nx
 			e.y += offset * e.ny
 			if found && math.Abs(offset) <= 0.5 && inside(e.x, e.y) {
@@ -119,27 +121,6 @@ func spread(edges []edge, n int) []edge {
 		}
 		if len(kept) <= n {
 			return kept
-		}
-	}
-}
-
-// solve solves a system of linear equations in place, by Gauss-Jordan elimination. Each row contains an equation's
-// coefficients followed by its right-hand side. Afterwards, the last element of row i is the value of unknown i. The
-// matrix must be positive definite.
-func solve(rows ...[]float64) {
-	for i, pivot := range rows {
-		scale := 1 / pivot[i]
-		for k := range pivot {
-			pivot[k] *= scale
-		}
-		for j, row := range rows {
-			if j == i {
-				continue
-			}
-			factor := row[i]
-			for k := range row {
-				row[k] -= factor * pivot[k]
-			}
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"math/cmplx"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -15,11 +16,11 @@ import (
 type ends struct {
 	all      []end
 	level    int
-	template raster  // template is the template image, downscaled by a factor of 2^level.
-	ground   float64 // grey value of the background around the part
-	typical  float64 // median grey value of the part
-	part     bitmap  // part marks the pixels of the part.
-	length   float64 // length is the part's length, or 0 if the part has no visible outline.
+	template vision.Raster // template is the template image, downscaled by a factor of 2^level.
+	ground   float64       // grey value of the background around the part
+	typical  float64       // median grey value of the part
+	part     vision.Bitmap // part marks the pixels of the part.
+	length   float64       // length is the part's length, or 0 if the part has no visible outline.
 }
 
 // end is a place where the outline reaches furthest in some direction, such as a tip, a prong or the side of a plate.
@@ -42,28 +43,28 @@ func pointOf(p complex128) inspection.Point { return inspection.Point{X: real(p)
 
 func times(p complex128, factor float64) complex128 { return complex(real(p)*factor, imag(p)*factor) }
 
-func (r *raster) atPoint(p complex128) float64 { return r.at(real(p), imag(p)) }
+func atPoint(r *vision.Raster, p complex128) float64 { return r.At(real(p), imag(p)) }
 
 // findEnds finds the extremities of the part in the template, for the length check. It finds none if the part has no
 // visible outline. Round parts are skipped too, because their angle is unknown.
-func (l *Locator) findEnds(levels pyramid) ends {
+func (l *Locator) findEnds(levels vision.Pyramid) ends {
 	const (
 		lengthPx = 160 // lengthPx limits downscaling, so that the part remains at least this many pixels long.
 		// minLimit is the smallest length tolerance, in pixels. Blur alone cannot move an outline this far.
 		minLimit = 2
 	)
-	s := ends{level: min(levelFor(l.body.length, lengthPx), l.body.level, len(levels)-1)}
+	s := ends{level: min(vision.LevelFor(l.body.length, lengthPx), l.body.level, len(levels)-1)}
 	s.template = levels[s.level]
-	area := newBitmap(s.template.w, s.template.h)
-	area.fillAreas(l.mask, scaleOf(s.level))
+	area := vision.NewBitmap(s.template.W, s.template.H)
+	area.FillAreas(l.mask, vision.ScaleOf(s.level))
 	if len(l.mask) == 0 {
-		area.fillAreas([]inspection.Area{l.gauge.hull}, scaleOf(s.level))
+		area.FillAreas([]inspection.Area{l.gauge.hull}, vision.ScaleOf(s.level))
 	}
 	part, outline := s.silhouette(area)
 	// Without an outline, the part's length cannot be checked. Nor can it if the recipe has no mask and the shape runs
 	// off the template, because that shape may be a rail or a PCB track rather than the part.
-	isOnPart := func(i int) bool { return part.set[i] }
-	if outline == nil || l.body.fills && slices.ContainsFunc(borderOf(part.w, part.h), isOnPart) {
+	isOnPart := func(i int) bool { return part.Set[i] }
+	if outline == nil || l.body.fills && slices.ContainsFunc(vision.Border(part.W, part.H), isOnPart) {
 		return s
 	}
 	hull := inspection.ConvexHull(outline)
@@ -88,68 +89,70 @@ func (l *Locator) findEnds(levels pyramid) ends {
 //
 // The outline is nil unless one connected shape dominates the area. Several small shapes would be features on the
 // part's surface rather than the part itself.
-func (s *ends) silhouette(area bitmap) (part bitmap, outline []inspection.Point) {
+func (s *ends) silhouette(area vision.Bitmap) (part vision.Bitmap, outline []inspection.Point) {
 	// Pixels up to `slack` px from the area may belong to the part. The background is sampled in a ring of ringWidth px
 	// beyond that.
 	const slack, ringWidth = 2, 3
 	var inside []int
 	var ring, greys []float64
-	for i, d := range area.distances().at {
+	for i, d := range area.DistanceTransform() {
 		if d <= slack {
 			inside = append(inside, i)
-			greys = append(greys, s.template.grey(i))
+			greys = append(greys, s.template.Grey(i))
 		} else if d <= slack+ringWidth {
-			ring = append(ring, s.template.grey(i))
+			ring = append(ring, s.template.Grey(i))
 		}
 	}
 	if inside == nil {
 		return part, nil
 	}
 	if ring == nil { // The area fills the template, so sample the background at the template's border instead.
-		for _, i := range borderOf(area.w, area.h) {
-			ring = append(ring, s.template.grey(i))
+		for _, i := range vision.Border(area.W, area.H) {
+			ring = append(ring, s.template.Grey(i))
 		}
 	}
-	s.ground = quantile(ring, 0.5)
-	swing := func(v []float64) float64 { return max(quantile(v, 0.95)-s.ground, s.ground-quantile(v, 0.05)) }
+	s.ground = vision.Quantile(ring, 0.5)
+	swing := func(v []float64) float64 {
+		return max(vision.Quantile(v, 0.95)-s.ground, s.ground-vision.Quantile(v, 0.05))
+	}
 	contrast := swing(greys)
 	threshold := max(min(1.5*swing(ring), contrast/2), contrast/5, minStrength)
 	isGround := func(grey float64) bool { return math.Abs(grey-s.ground) <= threshold }
 	if greys = slices.DeleteFunc(greys, isGround); len(greys) == 0 {
 		return part, nil
 	}
-	s.typical = quantile(greys, 0.5)
-	all := newBitmap(area.w, area.h)
+	s.typical = vision.Quantile(greys, 0.5)
+	all := vision.NewBitmap(area.W, area.H)
 	for _, i := range inside {
-		all.set[i] = !isGround(s.template.grey(i))
+		all.Set[i] = !isGround(s.template.Grey(i))
 	}
 	span := func(r image.Rectangle) int { return max(r.Dx(), r.Dy()) }
-	all = s.withoutShadows(all, span(all.boundsOf(inside))).closed(1)
-	piece := all.pieces()[0]
-	if 2*len(piece) < len(greys) || 2*span(all.boundsOf(piece)) < span(all.boundsOf(inside)) {
+	all = s.withoutShadows(all, span(all.BoundsOf(inside))).CloseAndFill(1)
+	piece := all.Components()[0]
+	if 2*len(piece) < len(greys) || 2*span(all.BoundsOf(piece)) < span(all.BoundsOf(inside)) {
 		return part, nil
 	}
-	part = newBitmap(area.w, area.h)
-	all.flood(piece[0], part.set)
-	return part, part.outline(piece[0])
+	part = vision.NewBitmap(area.W, area.H)
+	all.FloodFill(piece[0], part.Set)
+	return part, part.Contour(piece[0])
 }
 
 // withoutShadows removes the part's shadows from the foreground pixels in `all`. The argument `length` is the part's
 // length in pixels.
 // A real shadow stays close to the part. An area that looks like shadow but extends far is kept, as a paler section of
 // the part.
-func (s *ends) withoutShadows(all bitmap, length int) bitmap {
+func (s *ends) withoutShadows(all vision.Bitmap, length int) vision.Bitmap {
 	// longestShadow is how far a shadow can extend from the part, as a fraction of the part's length.
 	const longestShadow = 0.1
-	solid := newBitmap(all.w, all.h)
-	doubtful := newBitmap(all.w, all.h)
-	for i, in := range all.set {
-		doubtful.set[i] = in && mayBeShadow(s.template.grey(i), s.ground, s.typical)
-		solid.set[i] = in && !doubtful.set[i]
+	solid := vision.NewBitmap(all.W, all.H)
+	doubtful := vision.NewBitmap(all.W, all.H)
+	for i, in := range all.Set {
+		doubtful.Set[i] = in && mayBeShadow(s.template.Grey(i), s.ground, s.typical)
+		solid.Set[i] = in && !doubtful.Set[i]
 	}
-	for i, d := range solid.distances().at {
+	for i, d := range solid.DistanceTransform() {
 		if d > longestShadow*float32(length) {
-			doubtful.flood(i, solid.set)
+			doubtful.FloodFill(i, solid.Set)
 		}
 	}
 	return solid
@@ -222,14 +225,14 @@ type skyline struct {
 // sampled.
 const sideGap = 3
 
-func newSkyline(part bitmap, hull []inspection.Point, way complex128) skyline {
+func newSkyline(part vision.Bitmap, hull []inspection.Point, way complex128) skyline {
 	// Add empty scan lines on both sides, because skyline.flank reads more than sideGap lines past the part.
 	box := grown(boundsAlong(hull, way), 2*sideGap+0.5)
 	k := skyline{origin: complex(box.X1, box.Y1) * way, way: way, heights: make([]float64, int(box.H())+1)}
 	for line := range k.heights {
 		k.heights[line] = math.Inf(-1)
 		for height := box.W(); height > 0; height-- {
-			if p := k.point(line, height); part.has(int(math.Floor(real(p))), int(math.Floor(imag(p)))) {
+			if p := k.point(line, height); part.Has(int(math.Floor(real(p))), int(math.Floor(imag(p)))) {
 				k.heights[line] = height
 				break
 			}
@@ -309,12 +312,12 @@ func (s *ends) addEnds(k skyline, limit float64) {
 // does not clearly end at p. This happens, for example, where the template's border cuts through the part.
 func (s *ends) rayAt(p, way complex128, limit float64) (r ray, ok bool) {
 	const fine = 0.25 // step size in pixels
-	grey := func(t float64) float64 { return s.template.atPoint(p + times(way, t)) }
+	grey := func(t float64) float64 { return atPoint(&s.template, p+times(way, t)) }
 	var greys []float64
 	for t := 1.0; t <= limit+1; t++ {
 		greys = append(greys, grey(-t))
 	}
-	r.grey = quantile(greys, 0.5)
+	r.grey = vision.Quantile(greys, 0.5)
 	isPart := func(t float64) bool { return (grey(t)-s.ground)/(r.grey-s.ground) > 0.5 }
 	isSharp := (grey(-2)-grey(2))/(r.grey-s.ground) > faintStep
 	if math.Abs(r.grey-s.ground) < math.Abs(s.typical-s.ground)/4 || isPart(limit) || !isSharp {

@@ -4,6 +4,7 @@ import (
 	"image"
 	"math"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -55,22 +56,22 @@ func (l *Locator) newFence(length float64, onPart func(inspection.Point) bool, r
 	f.origin = -float64(pad) * f.pitch
 	f.w = int(float64(l.bounds.Dx())/f.pitch) + 2*pad
 	f.h = int(float64(l.bounds.Dy())/f.pitch) + 2*pad
-	part := newBitmap(f.w, f.h)
-	open := newBitmap(f.w, f.h)
-	inside := newBitmap(f.w, f.h)
+	part := vision.NewBitmap(f.w, f.h)
+	open := vision.NewBitmap(f.w, f.h)
+	inside := vision.NewBitmap(f.w, f.h)
 	for _, a := range regions {
-		inside.fillAreas([]inspection.Area{mapped(a, inspection.Pose{X: -f.origin, Y: -f.origin}.ToFrame)}, f.pitch)
+		inside.FillAreas([]inspection.Area{mapped(a, inspection.Pose{X: -f.origin, Y: -f.origin}.ToFrame)}, f.pitch)
 	}
 	var cells []image.Point
-	for i := range part.set {
+	for i := range part.Set {
 		cell := image.Pt(i%f.w, i/f.w)
 		p := f.point(cell)
 		depth := -beyond(inspection.BoxOf(l.bounds), p)
 		isKept := depth > 0 && (l.backdrop.Keep == nil || l.backdrop.Keep.AlphaAt(int(p.X), int(p.Y)).A > 0)
-		inside.set[i] = isKept && (inside.set[i] || len(regions) == 0)
+		inside.Set[i] = isKept && (inside.Set[i] || len(regions) == 0)
 		if depth > 0 && onPart(p) {
-			part.set[i] = true
-			open.set[i] = depth <= f.pitch
+			part.Set[i] = true
+			open.Set[i] = depth <= f.pitch
 			cells = append(cells, cell)
 		}
 	}
@@ -87,18 +88,18 @@ func (l *Locator) newFence(length float64, onPart func(inspection.Point) bool, r
 
 // assignZones sets f.zones and f.posts from the cells that show the part, that are inspected, and where the template's
 // border cuts the part. Material may stick out from the part by `limit` cells. The bitmap `inside` is modified.
-func (f *fence) assignZones(part, inside, open bitmap, limit float32) {
-	for i, d := range part.distances().at {
-		inside.set[i] = inside.set[i] || d <= limit
+func (f *fence) assignZones(part, inside, open vision.Bitmap, limit float32) {
+	for i, d := range part.DistanceTransform() {
+		inside.Set[i] = inside.Set[i] || d <= limit
 	}
-	open = open.dilated(limit)
-	f.zones = make([]zone, len(part.set))
+	toOpen := open.DistanceTransform()
+	f.zones = make([]zone, len(part.Set))
 	// The holes of the part are inside the fence too, because the machine may be visible through them.
-	for i, d := range inside.closed(0).distances().at {
+	for i, d := range inside.CloseAndFill(0).DistanceTransform() {
 		switch {
-		case part.set[i]:
+		case part.Set[i]:
 			f.zones[i] = zonePart
-		case open.set[i]:
+		case toOpen[i] <= limit:
 			f.zones[i] = zoneOpen
 		case d == 0:
 			f.zones[i] = zoneInside
@@ -120,10 +121,10 @@ func (l *Locator) rigidFence(regions []inspection.Area) fence {
 	if e.length == 0 {
 		return fence{}
 	}
-	scale := scaleOf(e.level)
+	scale := vision.ScaleOf(e.level)
 	return l.newFence(e.length*scale, func(p inspection.Point) bool {
 		// The mask may cover only a piece of the part. The rest of the part is not inspected, but it is no protrusion.
-		standsOut := math.Abs(e.template.at(p.X/scale, p.Y/scale)-e.ground) > math.Abs(e.typical-e.ground)/2
-		return e.part.has(int(p.X/scale), int(p.Y/scale)) || standsOut && l.body.near(p, l.body.cell)
+		standsOut := math.Abs(e.template.At(p.X/scale, p.Y/scale)-e.ground) > math.Abs(e.typical-e.ground)/2
+		return e.part.Has(int(p.X/scale), int(p.Y/scale)) || standsOut && l.body.near(p, l.body.cell)
 	}, regions)
 }

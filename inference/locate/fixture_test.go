@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -75,7 +76,7 @@ func sceneOf(part drawing, poses ...inspection.Pose) scene {
 // image renders the scene with 2 x 2 supersampling, and adds noise.
 func (s scene) image(t testing.TB) inspection.Image {
 	t.Helper()
-	r := raster{pix: make([]byte, s.w*s.h), w: s.w, h: s.h, c: 1}
+	r := vision.Raster{Pix: make([]byte, s.w*s.h), W: s.w, H: s.h, Channels: 1}
 	noise := rand.New(rand.NewPCG(1, 2))
 	var toPart []placement
 	for _, p := range s.poses {
@@ -83,7 +84,7 @@ func (s scene) image(t testing.TB) inspection.Image {
 		toPart = append(toPart, placement{from: inspection.Point{X: p.X, Y: p.Y}, sin: sin, cos: cos, flip: 1})
 		noise = rand.New(rand.NewPCG(math.Float64bits(p.X), 2))
 	}
-	for i := range r.pix {
+	for i := range r.Pix {
 		sum := 0.0
 		for k := range 4 {
 			at := edge{x: float64(i%s.w) + 0.25 + 0.5*float64(k%2), y: float64(i/s.w) + 0.25 + 0.5*float64(k/2)}
@@ -101,7 +102,7 @@ func (s scene) image(t testing.TB) inspection.Image {
 		if s.gain != 0 {
 			sum *= s.gain
 		}
-		r.pix[i] = uint8(min(sum+4*noise.Float64(), 255))
+		r.Pix[i] = uint8(min(sum+4*noise.Float64(), 255))
 	}
 	data, err := encodePNG(r, png.NoCompression)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -50,7 +51,7 @@ func (g grid) each(pose inspection.Pose, visit func(i int, x, y float64)) {
 // A cell is covered if it differs from the background in at least a quarter of the images, which rules out stains on
 // the belt. It is also covered if the median image has an edge there. That finds sections of the part that have the
 // same colour as the belt.
-func (s *survey) occupied(g grid) bitmap {
+func (s *survey) occupied(g grid) vision.Bitmap {
 	const minShare = 0.25
 	votes := make([]int, g.side*g.side)
 	greys := make([][]float64, len(votes))
@@ -60,65 +61,65 @@ func (s *survey) occupied(g grid) bitmap {
 		for turn := range s.turns() {
 			layers++
 			g.each(s.poseOf(sight, n+turn), func(i int, x, y float64) {
-				if sight.beside.has(int(x), int(y)) {
+				if sight.beside.Has(int(x), int(y)) {
 					return
 				}
-				if x >= 0 && y >= 0 && t.foreground.has(int(x), int(y)) {
+				if x >= 0 && y >= 0 && t.foreground.Has(int(x), int(y)) {
 					votes[i]++
 				}
 				if turn == 0 {
-					greys[i] = append(greys[i], t.grey.at(x, y))
+					greys[i] = append(greys[i], t.grey.At(x, y))
 				}
 			})
 		}
 	}
-	median := raster{w: g.side, h: g.side, c: 1}
+	median := vision.Raster{W: g.side, H: g.side, Channels: 1}
 	// unseen marks the grid cells that are hidden by a neighbouring part in most images.
-	unseen := newBitmap(g.side, g.side)
+	unseen := vision.NewBitmap(g.side, g.side)
 	for i, values := range greys {
 		if 2*len(values) < len(s.sights) {
-			unseen.set[i] = true
+			unseen.Set[i] = true
 			values = []float64{0}
 		}
-		median.pix = append(median.pix, uint8(quantile(values, 0.5)))
+		median.Pix = append(median.Pix, uint8(vision.Quantile(values, 0.5)))
 	}
-	out := newBitmap(g.side, g.side)
-	for i := range out.set {
-		out.set[i] = float64(votes[i]) >= minShare*float64(layers)
+	out := vision.NewBitmap(g.side, g.side)
+	for i := range out.Set {
+		out.Set[i] = float64(votes[i]) >= minShare*float64(layers)
 	}
 	// Extend the part's mask, `out`, with strong edges in the median image. Ignore edges that border the mask: they are
 	// only its blurred outline, and could make the mask too wide for the frame.
 	const blur = 2 // width of a blurred edge, in grid cells
 	strengths := make([]float64, len(votes))
 	beside := []float64{0}
-	unseen = unseen.dilated(blur)
-	for i, d := range out.distances().at {
-		if d > blur && !unseen.set[i] {
-			strengths[i] = math.Hypot(median.gradient(i%g.side, i/g.side))
+	unseen = unseen.Dilate(blur)
+	for i, d := range out.DistanceTransform() {
+		if d > blur && !unseen.Set[i] {
+			strengths[i] = math.Hypot(median.Sobel(i%g.side, i/g.side))
 			beside = append(beside, strengths[i])
 		}
 	}
 	// The median image still shows some of the background's texture, so accept only edges that are several times
 	// stronger than that texture.
 	const safety = 4
-	least := max(minStrength, safety*quantile(beside, 0.5))
+	least := max(minStrength, safety*vision.Quantile(beside, 0.5))
 	for i, strength := range strengths {
-		out.set[i] = out.set[i] || strength >= least
+		out.Set[i] = out.Set[i] || strength >= least
 	}
-	out = out.closed(blur)
+	out = out.CloseAndFill(blur)
 	if s.nearsBorder(g, out) {
-		return withoutSoftShadow(out, &median).closed(blur)
+		return withoutSoftShadow(out, &median).CloseAndFill(blur)
 	}
 	return out
 }
 
 // nearsBorder reports whether any of the cells comes close to the frame's border in any sample image.
-func (s *survey) nearsBorder(g grid, cells bitmap) (near bool) {
+func (s *survey) nearsBorder(g grid, cells vision.Bitmap) (near bool) {
 	const room = 3 // in thumbnail pixels
 	for _, sight := range s.sights {
-		inner := s.sample.thumbnails[sight.image].grey.bounds().Inset(room)
+		inner := s.sample.thumbnails[sight.image].grey.Bounds().Inset(room)
 		g.each(s.poseOf(sight, 0), func(i int, x, y float64) {
-			near = near || cells.set[i] && !image.Pt(int(x), int(y)).In(inner)
+			near = near || cells.Set[i] && !image.Pt(int(x), int(y)).In(inner)
 		})
 	}
 	return near
@@ -126,28 +127,28 @@ func (s *survey) nearsBorder(g grid, cells bitmap) (near bool) {
 
 // withoutSoftShadow removes from a mask the cells that can be reached from outside without crossing an edge of the
 // median image. A mask must lie within the frame, so a wide shadow in it would refuse parts that are wholly in view.
-func withoutSoftShadow(mask bitmap, median *raster) bitmap {
+func withoutSoftShadow(mask vision.Bitmap, median *vision.Raster) vision.Bitmap {
 	var inside, outside []float64
-	for i, in := range mask.set {
+	for i, in := range mask.Set {
 		if in {
-			inside = append(inside, median.grey(i))
+			inside = append(inside, median.Grey(i))
 		} else {
-			outside = append(outside, median.grey(i))
+			outside = append(outside, median.Grey(i))
 		}
 	}
 	if outside == nil {
 		return mask
 	}
-	ground := quantile(outside, 0.5)
-	contrast := max(ground-quantile(inside, 0.05), quantile(inside, 0.95)-ground)
-	smooth := newBitmap(mask.w, mask.h)
-	for i, in := range mask.set {
-		isFaint := math.Abs(median.grey(i)-ground) < contrast/2
-		smooth.set[i] = !in || isFaint && math.Hypot(median.gradient(i%mask.w, i/mask.w)) < minStrength
+	ground := vision.Quantile(outside, 0.5)
+	contrast := max(ground-vision.Quantile(inside, 0.05), vision.Quantile(inside, 0.95)-ground)
+	smooth := vision.NewBitmap(mask.W, mask.H)
+	for i, in := range mask.Set {
+		isFaint := math.Abs(median.Grey(i)-ground) < contrast/2
+		smooth.Set[i] = !in || isFaint && math.Hypot(median.Sobel(i%mask.W, i/mask.W)) < minStrength
 	}
-	out := bitmap{w: mask.w, h: mask.h, set: slices.Clone(mask.set)}
-	for _, i := range smooth.flood(0, make([]bool, len(mask.set))) {
-		out.set[i] = false
+	out := vision.Bitmap{W: mask.W, H: mask.H, Set: slices.Clone(mask.Set)}
+	for _, i := range smooth.FloodFill(0, make([]bool, len(mask.Set))) {
+		out.Set[i] = false
 	}
 	return out
 }
@@ -169,23 +170,23 @@ func (s *survey) aroundMask() (layout, error) {
 	half := math.Ceil(gridReach * s.radius / cell)
 	g := grid{inspection.Point{X: s.pivot.X - half*cell, Y: s.pivot.Y - half*cell}, cell, 2 * int(half)}
 	cells := s.occupied(g)
-	pieces := cells.pieces()
+	pieces := cells.Components()
 	if len(pieces) == 0 {
 		return layout{}, errNoBackground
 	}
 	lay := layout{margin: math.Ceil(max(marginShare*s.radius, 3*cell))}
 	var outlines []inspection.Area
-	kept := newBitmap(g.side, g.side)
+	kept := vision.NewBitmap(g.side, g.side)
 	for _, piece := range pieces[:min(len(pieces), maxPieces)] {
 		if float64(len(piece)) >= max(minPiece*float64(len(pieces[0])), 9) {
-			outlines = append(outlines, mapped(inspection.Area{Polygon: cells.outline(piece[0])}, g.toSeed))
-			cells.flood(piece[0], kept.set)
+			outlines = append(outlines, mapped(inspection.Area{Polygon: cells.Contour(piece[0])}, g.toSeed))
+			cells.FloodFill(piece[0], kept.Set)
 		}
 	}
 	if len(outlines) == 0 {
 		return layout{}, errNoBackground
 	}
-	lay.clutter = s.clutter(g, kept.distances(), lay.margin)
+	lay.clutter = s.clutter(g, distancesOf(kept), lay.margin)
 	turn, box := s.upright(outlines)
 	box = grown(box, lay.margin)
 	lay.bounds = image.Rect(0, 0, int(math.Ceil(box.W())), int(math.Ceil(box.H())))
@@ -246,12 +247,12 @@ func (s *survey) clutter(g grid, mask distances, margin float64) float64 {
 		t := &s.sample.thumbnails[sight.image]
 		pose := s.poseOf(sight, 0)
 		var all, beyond float64
-		for i := range t.grey.pix {
-			if gx, gy := t.grey.gradient(i%t.grey.w, i/t.grey.w); gx*gx+gy*gy < strong*strong || sight.beside.set[i] {
+		for i := range t.grey.Pix {
+			if gx, gy := t.grey.Sobel(i%t.grey.W, i/t.grey.W); gx*gx+gy*gy < strong*strong || sight.beside.Set[i] {
 				continue
 			}
 			all++
-			p := pose.ToTemplate(inspection.Point{X: float64(i%t.grey.w) * g.cell, Y: float64(i/t.grey.w) * g.cell})
+			p := pose.ToTemplate(inspection.Point{X: float64(i%t.grey.W) * g.cell, Y: float64(i/t.grey.W) * g.cell})
 			p = inspection.Point{X: (p.X - g.origin.X) / g.cell, Y: (p.Y - g.origin.Y) / g.cell}
 			if !mask.within(p, margin/g.cell) {
 				beyond++
@@ -259,14 +260,14 @@ func (s *survey) clutter(g grid, mask distances, margin float64) float64 {
 		}
 		shares = append(shares, beyond/max(all, 1))
 	}
-	return quantile(shares, 0.5)
+	return vision.Quantile(shares, 0.5)
 }
 
 // commonArea lays out a template for a part that fills the frame. The template covers the central area that is visible
 // in every sample image. It is made slightly smaller, because later parts may be shifted further.
 func (s *survey) commonArea() (layout, error) {
 	const room, least = 0.95, 0.3
-	centre := inspection.Point{X: float64(s.seed.w) / 2, Y: float64(s.seed.h) / 2}
+	centre := inspection.Point{X: float64(s.seed.W) / 2, Y: float64(s.seed.H) / 2}
 	w := centre.X
 	h := centre.Y
 	if s.equal != 0 {

@@ -7,6 +7,7 @@ import (
 	"math/cmplx"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -22,8 +23,8 @@ const faintStep = 0.3
 // the downscaled template, Locator.ends.template.
 type endCheck struct {
 	*Locator
-	frame  *raster // frame is the camera image, downscaled by the same factor as the template.
-	colour *raster // colour is the camera image at full resolution, with its original channels.
+	frame  *vision.Raster // frame is the camera image, downscaled by the same factor as the template.
+	colour *vision.Raster // colour is the camera image at full resolution, with its original channels.
 	// Points are complex numbers, so multiplying rotates them. Template point p is at shift + p*turn in the frame.
 	shift, turn  complex128
 	gain, offset float64 // A grey value g of the template appears as offset + gain*g in the frame.
@@ -33,7 +34,7 @@ type endCheck struct {
 }
 
 // checkOutline returns an error that wraps ErrLength if a rigid part has a wrong end or a protrusion.
-func (l *Locator) checkOutline(frame pyramid, m match) error {
+func (l *Locator) checkOutline(frame vision.Pyramid, m match) error {
 	// The more a part is deformed, the more its outline may vary. A c.scatter of up to rigidScatter pixels is normal
 	// for a rigid part. Each pixel beyond that widens the tolerance by `play` pixels.
 	const rigidScatter, play = 0.3, 8
@@ -49,7 +50,7 @@ func (l *Locator) checkOutline(frame pyramid, m match) error {
 	onPart := func(p inspection.Point) bool { return l.fence.zoneAt(pose.ToTemplate(p)) == zonePart }
 	// A soft limb swings sideways further than it stretches.
 	const swing = 2
-	return l.checkProtrusions(frame, pose, onPart, swing*slack*scaleOf(l.ends.level))
+	return l.checkProtrusions(frame, pose, onPart, swing*slack*vision.ScaleOf(l.ends.level))
 }
 
 // checkEnds returns ErrLength if the part is too long or too short at one end. Such a part can still get a high match
@@ -68,7 +69,7 @@ func (c *endCheck) checkEnds(slack float64) error {
 				short++
 			}
 		}
-		at := times(c.inFrame(e.rays[len(e.rays)/2].at), scaleOf(c.ends.level))
+		at := times(c.inFrame(e.rays[len(e.rays)/2].at), vision.ScaleOf(c.ends.level))
 		switch {
 		// The part is too long if it continues past its expected end on a third of the scan lines. Do not require more,
 		// because a defect may hide some of the excess.
@@ -87,14 +88,14 @@ func (c *endCheck) checkEnds(slack float64) error {
 
 // newEndCheck prepares to check the length of a located part. It estimates how bright the frame is compared with the
 // template. A broken part may be largely missing, so it samples brightness only beside the edges that matched.
-func (l *Locator) newEndCheck(frame pyramid, m match) *endCheck {
+func (l *Locator) newEndCheck(frame vision.Pyramid, m match) *endCheck {
 	s := &l.ends
 	pose := l.pose(m)
 	c := &endCheck{
 		Locator: l,
 		frame:   &frame[s.level],
 		colour:  &frame[0],
-		shift:   times(complex(pose.X, pose.Y), 1/scaleOf(s.level)),
+		shift:   times(complex(pose.X, pose.Y), 1/vision.ScaleOf(s.level)),
 		turn:    cmplx.Rect(1, m.angle),
 	}
 	c.gain, _ = l.contrastOf(frame, []match{m}, 0)
@@ -102,16 +103,16 @@ func (l *Locator) newEndCheck(frame pyramid, m match) *endCheck {
 	inwards := math.Copysign(reach, s.typical-s.ground)
 	var offsets, misses []float64
 	for _, e := range l.gauge.patterns[0].edges[s.level] {
-		if miss, found := c.frame.probe(place.apply(e)); found {
+		if miss, found := probe(c.frame, place.apply(e)); found {
 			normal := complex(e.nx, e.ny)
 			p := complex(e.x, e.y) + times(normal, inwards)
-			offsets = append(offsets, c.grey(p+times(normal, miss))-c.gain*s.template.atPoint(p))
+			offsets = append(offsets, c.grey(p+times(normal, miss))-c.gain*atPoint(&s.template, p))
 			misses = append(misses, math.Abs(miss))
 		}
 	}
 	if misses != nil {
-		c.offset = quantile(offsets, 0.5)
-		c.scatter = quantile(misses, 0.8)
+		c.offset = vision.Quantile(offsets, 0.5)
+		c.scatter = vision.Quantile(misses, 0.8)
 	}
 	return c
 }
@@ -119,7 +120,7 @@ func (l *Locator) newEndCheck(frame pyramid, m match) *endCheck {
 func (c *endCheck) inFrame(p complex128) complex128 { return c.shift + p*c.turn }
 
 // grey returns the frame's grey value at p, which is given in template coordinates.
-func (c *endCheck) grey(p complex128) float64 { return c.frame.atPoint(c.inFrame(p)) }
+func (c *endCheck) grey(p complex128) float64 { return atPoint(c.frame, c.inFrame(p)) }
 
 // lit predicts how a grey value from the template would appear under the frame's lighting.
 func (c *endCheck) lit(grey float64) float64 { return c.offset + c.gain*grey }
@@ -165,14 +166,14 @@ func (c *endCheck) goesOn(e *end, r ray) bool {
 // part even if both have the same grey level. It is always false if the part and the background have similar hues.
 func (c *endCheck) lacksTint(e *end, r ray, p complex128) bool {
 	pixel := func(p complex128) inspection.Point {
-		p = times(c.inFrame(p), scaleOf(c.ends.level))
+		p = times(c.inFrame(p), vision.ScaleOf(c.ends.level))
 		return inspection.Point{
-			X: min(max(real(p), 0), float64(c.colour.w-1)),
-			Y: min(max(imag(p), 0), float64(c.colour.h-1)),
+			X: min(max(real(p), 0), float64(c.colour.W-1)),
+			Y: min(max(imag(p), 0), float64(c.colour.H-1)),
 		}
 	}
-	tint := func(p complex128) float64 { return c.colour.tint(pixel(p), pixel(e.sides[0])) }
-	least := c.colour.lowered(minTint)
+	tint := func(p complex128) float64 { return tintBetween(vision.Pyramid{*c.colour}, pixel(p), pixel(e.sides[0])) }
+	least := c.colour.Lowered(minTint)
 	return tint(r.at-times(e.way, e.limit)) > 2*least && tint(p) < least
 }
 
@@ -214,7 +215,7 @@ func (c *endCheck) stopsShort(e *end, r ray) bool {
 
 // onFixture reports whether p lies on a fixed piece of machinery.
 func (c *endCheck) onFixture(p complex128) bool {
-	return c.isFixture(pointOf(times(c.inFrame(p), scaleOf(c.ends.level))), c.colour.bounds().Max)
+	return c.isFixture(pointOf(times(c.inFrame(p), vision.ScaleOf(c.ends.level))), c.colour.Bounds().Max)
 }
 
 // onRail reports whether p lies on a conveyor rail. It looks for a straight line of uniform grey through p that crosses
@@ -222,10 +223,10 @@ func (c *endCheck) onFixture(p complex128) bool {
 // an angle to the part.
 func (c *endCheck) onRail(p complex128, alike float64) bool {
 	const stride = 2
-	scale := scaleOf(c.ends.level)
+	scale := vision.ScaleOf(c.ends.level)
 	grey := c.grey(p)
 	return crossesFrame(c.frame, c.inFrame(p), stride, func(q complex128) bool {
-		return math.Abs(c.frame.atPoint(q)-grey) <= alike ||
+		return math.Abs(atPoint(c.frame, q)-grey) <= alike ||
 			c.body.near(pointOf(times((q-c.shift)/c.turn, scale)), scale)
 	})
 }

@@ -250,23 +250,6 @@ func TestACropIsUprightAndShowsOnlyWhatIsOnThePart(t *testing.T) {
 	}
 }
 
-func TestHalvingAgreesWithThePlainMean(t *testing.T) {
-	r := rand.New(rand.NewPCG(5, 6))
-	for _, src := range []raster{{w: 23, h: 5, c: 1}, {w: 23, h: 5, c: 3}, {w: 8, h: 4, c: 3, rgb: true}} {
-		for i := range src.w * src.h * src.c {
-			// Make the first two rows white, and the rest random.
-			src.pix = append(src.pix, uint8(r.IntN(256)|255*(1-min(i/(2*src.w*src.c), 1))))
-		}
-		var half raster
-		half.halve(&src)
-		for i, got := range half.pix {
-			if want := src.at(float64(i%half.w*2+1), float64(i/half.w*2+1)); math.Abs(float64(got)-want) > 0.5 {
-				t.Fatalf("%d channels, pixel %d: got %d, want %.2f", src.c, i, got, want)
-			}
-		}
-	}
-}
-
 func TestQuarterTurnsOnlyMovePixels(t *testing.T) {
 	im := image.NewNRGBA(image.Rect(0, 0, 6, 6))
 	for i := range im.Pix {

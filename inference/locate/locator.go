@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -29,7 +30,7 @@ type Locator struct {
 	fixtures []inspection.Area // fixtures lists the areas that show fixed machinery, in frame pixels.
 	// scenery marks the objects around the part in the template, which are assumed to be fixed machinery. They are
 	// ignored when they appear in a frame, provided that the frame has the template's size.
-	scenery bitmap
+	scenery vision.Bitmap
 	body    body
 	gauge   *shape // gauge contains edges from the whole part, and is used to measure the part's size.
 	ends    ends
@@ -42,7 +43,7 @@ type Locator struct {
 
 // scratch contains the reusable buffers for one search.
 type scratch struct {
-	frame  pyramid
+	frame  vision.Pyramid
 	ballot ballot
 }
 
@@ -76,12 +77,12 @@ func New(w *imaging.Worker, ref inspection.ReferenceSpec, key string, regions ..
 }
 
 // newLocator builds a Locator from a decoded colour template.
-func newLocator(template raster, ref inspection.ReferenceSpec, key string) (*Locator, error) {
+func newLocator(template vision.Raster, ref inspection.ReferenceSpec, key string) (*Locator, error) {
 	ref.Templates = nil
 	l := &Locator{
 		key:      key,
 		spec:     ref,
-		bounds:   image.Rect(0, 0, template.w, template.h),
+		bounds:   image.Rect(0, 0, template.W, template.H),
 		mask:     areasOf(ref.Mask, key),
 		window:   areasOf(ref.Window, key),
 		fixtures: areasOf(ref.Fixtures, key),
@@ -97,10 +98,10 @@ func newLocator(template raster, ref inspection.ReferenceSpec, key string) (*Loc
 		part := boundsOf(l.mask)
 		if part.X1 < 0 || part.Y1 < 0 || part.X2 > l.part.X2 || part.Y2 > l.part.Y2 {
 			return nil, fmt.Errorf("the mask reaches outside it: keep the mask within %d x %d px",
-				template.w, template.h)
+				template.W, template.H)
 		}
 		l.part = part
-		distances := distancesFrom(l.mask, template.w, template.h)
+		distances := distancesFrom(l.mask, template.W, template.H)
 		onPart = distances.within
 		l.backdrop.Keep = distances.fade(ref.MaskMarginPx)
 	}
@@ -130,7 +131,7 @@ func newLocator(template raster, ref inspection.ReferenceSpec, key string) (*Loc
 
 // findItself tests the locator by searching for the part in its own template. If that fails, it retries with less
 // downscaling, because downscaling can erase thin, repeated lines.
-func (l *Locator) findItself(template raster) error {
+func (l *Locator) findItself(template vision.Raster) error {
 	s := new(scratch)
 	// l.window is where to search in a camera frame, but the part may lie elsewhere in the template. Point the window
 	// at l.part until this function returns.
@@ -144,8 +145,8 @@ func (l *Locator) findItself(template raster) error {
 		case errors.Is(err, errAmbiguous):
 			return fmt.Errorf("%w: add a pattern on a feature that tells them apart, narrow max_angle_deg or "+
 				"max_shift_px, or state the part's symmetry", err)
-		case err == nil && distance(m.at, l.pivot)+l.radius*turnBetween(m.angle, 0) < samePose*scaleOf(l.top):
-			l.scenery = l.beltAround(s.frame, m).objectCells().dilated(1)
+		case err == nil && distance(m.at, l.pivot)+l.radius*turnBetween(m.angle, 0) < samePose*vision.ScaleOf(l.top):
+			l.scenery = l.beltAround(s.frame, m).objectCells().Dilate(1)
 			return nil
 		case l.chooseVoters(l.top-1) != nil:
 			return errors.New("its patterns do not find the part in it: put them on an outline, a hole or a print")
@@ -181,7 +182,7 @@ func (l *Locator) Locate(frame *imaging.Image) (inspection.Pose, error) {
 	s, _ := l.scratch.Get().(*scratch)
 	defer l.scratch.Put(s)
 	// s goes back into a sync.Pool, so it must not keep a pointer to the frame's pixels.
-	defer func() { s.frame[0] = raster{} }()
+	defer func() { s.frame[0] = vision.Raster{} }()
 	if l.blob != nil {
 		return l.locateSilhouette(s, rasterOf(frame))
 	}
@@ -215,17 +216,17 @@ const (
 
 // search returns the candidate matches in a frame, best first. It includes matches with a position or angle that the
 // recipe does not allow. The frame's image pyramid is left in s.frame.
-func (l *Locator) search(s *scratch, frame raster) []match {
+func (l *Locator) search(s *scratch, frame vision.Raster) []match {
 	coarsest := max(l.coarsest(), l.gauge.coarsest(), l.body.level)
-	s.frame = s.frame.build(frame, coarsest)
-	if r := s.frame[coarsest]; r.w < 2 || r.h < 2 {
+	s.frame = s.frame.Build(frame, coarsest)
+	if r := s.frame[coarsest]; r.W < 2 || r.H < 2 {
 		return nil
 	}
 	floor := coarseShare * l.spec.MinScore
-	size := image.Pt(frame.w, frame.h)
+	size := image.Pt(frame.W, frame.H)
 	var inRange, others []match
 	for _, m := range s.ballot.run(l.shape, &s.frame[l.top], floor) {
-		if l.excess(m, size) <= samePose*scaleOf(l.top) {
+		if l.excess(m, size) <= samePose*vision.ScaleOf(l.top) {
 			inRange = append(inRange, m)
 		} else {
 			others = append(others, m)
@@ -261,7 +262,7 @@ func (l *Locator) promising(matches []match, floor float64) []match {
 
 // polish makes the position and angle of a match precise, by refitting it at increasing resolutions up to full size.
 // The score is not changed.
-func (l *Locator) polish(frame pyramid, m match) match {
+func (l *Locator) polish(frame vision.Pyramid, m match) match {
 	score := m.score
 	for level := min(l.decisive, l.top) - 1; level >= 0; level-- {
 		m = l.refine(frame, m, level)
@@ -315,4 +316,8 @@ func inFrame(a inspection.Area, pose inspection.Pose, frame image.Point) bool {
 		p = pose.ToFrame(p)
 		return !(p.X >= -slack && p.Y >= -slack && p.X <= float64(frame.X)+slack && p.Y <= float64(frame.Y)+slack)
 	})
+}
+
+func rasterOf(p *imaging.Image) vision.Raster {
+	return vision.Raster{Pix: p.Bytes(), W: p.Width(), H: p.Height(), Channels: p.Channels(), RGB: p.IsRGB()}
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -17,10 +18,12 @@ type distances struct {
 
 // distancesFrom returns the distance from each pixel of a w x h image to the nearest area in mask.
 func distancesFrom(mask []inspection.Area, w, h int) distances {
-	set := newBitmap(w, h)
-	set.fillAreas(mask, 1)
-	return set.distances()
+	set := vision.NewBitmap(w, h)
+	set.FillAreas(mask, 1)
+	return distancesOf(set)
 }
+
+func distancesOf(b vision.Bitmap) distances { return distances{b.W, b.H, b.DistanceTransform()} }
 
 // within reports whether the distance stored for point p is at most `limit` pixels.
 func (d distances) within(p inspection.Point, limit float64) bool {
@@ -43,12 +46,12 @@ func (d distances) fade(margin float64) *image.Alpha {
 
 // surroundings returns the template's background colour. It averages the pixels at which the alpha mask `keep` is
 // partly transparent, which form a ring around the part. If there are none, it averages the image's border.
-func surroundings(template raster, keep *image.Alpha) (rgb [3]uint8) {
+func surroundings(template vision.Raster, keep *image.Alpha) (rgb [3]uint8) {
 	var sum [3]int
 	n := 0
 	add := func(i int) {
 		for k := range sum {
-			sum[k] += int(template.pix[3*i+k])
+			sum[k] += int(template.Pix[3*i+k])
 		}
 		n++
 	}
@@ -60,27 +63,15 @@ func surroundings(template raster, keep *image.Alpha) (rgb [3]uint8) {
 		}
 	}
 	if n == 0 {
-		for _, i := range borderOf(template.w, template.h) {
+		for _, i := range vision.Border(template.W, template.H) {
 			add(i)
 		}
 	}
 	for k := range sum {
 		rgb[k] = uint8((sum[k] + n/2) / n)
 	}
-	if !template.rgb {
+	if !template.RGB {
 		slices.Reverse(rgb[:])
 	}
 	return rgb
-}
-
-// borderOf returns the indices of the outermost pixels of an image.
-func borderOf(w, h int) []int {
-	var border []int
-	for x := range w {
-		border = append(border, x, (h-1)*w+x)
-	}
-	for y := 1; y < h-1; y++ {
-		border = append(border, y*w, y*w+w-1)
-	}
-	return border
 }

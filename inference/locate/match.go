@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -43,7 +44,7 @@ type placement struct {
 }
 
 func (s *shape) place(m match, level int) placement {
-	scale := scaleOf(level)
+	scale := vision.ScaleOf(level)
 	p := placement{
 		from: inspection.Point{X: s.pivot.X / scale, Y: s.pivot.Y / scale},
 		to:   inspection.Point{X: m.at.X / scale, Y: m.at.Y / scale},
@@ -76,7 +77,7 @@ const samePose = 2.5
 // distinct removes duplicate matches and returns at most n of the rest, best first. It modifies matches in place.
 func (s *shape) distinct(matches []match, level, n int) []match {
 	slices.SortStableFunc(matches, byScore)
-	limit := samePose * scaleOf(level)
+	limit := samePose * vision.ScaleOf(level)
 	kept := matches[:0]
 	for _, m := range matches {
 		if len(kept) == n {
@@ -95,7 +96,7 @@ func (s *shape) distinct(matches []match, level, n int) []match {
 
 // refine adjusts a match's position and angle to fit the frame's edges, at one level of the image pyramid. The new
 // score is the fraction of the template's edges that were found.
-func (s *shape) refine(frame pyramid, m match, level int) match {
+func (s *shape) refine(frame vision.Pyramid, m match, level int) match {
 	// Stop after maxSteps, or as soon as a step moves the match by less than `settled` pixels.
 	const maxSteps, settled = 5, 0.15
 	for range maxSteps {
@@ -109,13 +110,13 @@ func (s *shape) refine(frame pyramid, m match, level int) match {
 
 // step moves a match so that the template's edges line up better with the frame's edges. It performs one Gauss-Newton
 // iteration, with Cauchy weights to limit the effect of outliers. It also returns how far the match moved, in pixels.
-func (s *shape) step(frame *raster, m match, level int) (_ match, moved float64) {
+func (s *shape) step(frame *vision.Raster, m match, level int) (_ match, moved float64) {
 	// Damping keeps the solution stable when the edges do not determine one of the unknowns, such as the angle of a
 	// circle.
 	const damping = 0.5
 	// rows contains one linear equation for each unknown: x, y, angle and size.
 	rows := [4][5]float64{{damping}, {1: damping}, {2: damping}, {3: damping}}
-	scale := scaleOf(level)
+	scale := vision.ScaleOf(level)
 	radius := s.radius / scale
 	tolerance := s.tolerance(level)
 	place := s.place(m, level)
@@ -134,7 +135,7 @@ func (s *shape) step(frame *raster, m match, level int) (_ match, moved float64)
 			e.x += m.growth * shift.X
 			e.y += m.growth * shift.Y
 			e = place.apply(e)
-			offset, found := frame.probe(e)
+			offset, found := probe(frame, e)
 			if !found {
 				continue
 			}
@@ -162,7 +163,7 @@ func (s *shape) step(frame *raster, m match, level int) (_ match, moved float64)
 	if 4*seen <= all {
 		return m, 0
 	}
-	solve(rows[0][:], rows[1][:], rows[2][:], rows[3][:])
+	vision.Solve(rows[0][:], rows[1][:], rows[2][:], rows[3][:])
 	m.at.X += rows[0][4] * scale
 	m.at.Y += rows[1][4] * scale
 	m.angle += rows[2][4] / radius
@@ -172,21 +173,21 @@ func (s *shape) step(frame *raster, m match, level int) (_ match, moved float64)
 
 // finds reports whether the image has an edge where the template's edge e should appear. The transform `place` gives
 // the expected position.
-func (r *raster) finds(e edge, place *placement, tolerance float64) bool {
-	offset, found := r.probe(place.apply(e))
+func finds(r *vision.Raster, e edge, place *placement, tolerance float64) bool {
+	offset, found := probe(r, place.apply(e))
 	return found && math.Abs(offset) <= tolerance
 }
 
 // score rates a match from 0 to 1. For each pattern (an area of the template chosen for matching), it computes the
 // fraction of edges found in the frame. The result is the mean of these fractions.
-func (s *shape) score(frame pyramid, m match) float64 {
+func (s *shape) score(frame vision.Pyramid, m match) float64 {
 	sum := 0.0
 	for _, p := range s.patterns {
 		place := s.place(m, p.level)
 		tolerance := s.tolerance(p.level)
 		found := 0
 		for _, e := range p.edges[p.level] {
-			if frame[p.level].finds(e, &place, tolerance) {
+			if finds(&frame[p.level], e, &place, tolerance) {
 				found++
 			}
 		}

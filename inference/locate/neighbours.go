@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -19,26 +20,26 @@ type contents struct {
 	// frame.
 	objects [][]int
 	// cells is a bitmap of the pixels in `objects`. It also includes objects that are too small for that list.
-	cells bitmap
+	cells vision.Bitmap
 }
 
 // contentsOf finds the parts and other objects in a frame. It returns false if no complete part is visible.
-func (l *Locator) contentsOf(s *scratch, frame raster) (c contents, ok bool) {
+func (l *Locator) contentsOf(s *scratch, frame vision.Raster) (c contents, ok bool) {
 	if l.blob != nil {
 		return l.silhouetteContents(s, frame)
 	}
 	var parts []match
 	for _, m := range l.search(s, frame) {
 		known := slices.ContainsFunc(parts, func(p match) bool { return l.samePart(p, m) })
-		if known || m.score < l.spec.MinScore || l.fault(m, image.Pt(frame.w, frame.h)) != nil {
+		if known || m.score < l.spec.MinScore || l.fault(m, image.Pt(frame.W, frame.H)) != nil {
 			continue
 		}
 		parts = append(parts, m)
 		c.parts = append(c.parts, l.centre(m))
 		b := l.beltAround(s.frame, m)
 		c.belt = cmp.Or(c.belt, b)
-		for i, on := range b.explained.set {
-			c.belt.explained.set[i] = c.belt.explained.set[i] || on
+		for i, on := range b.explained.Set {
+			c.belt.explained.Set[i] = c.belt.explained.Set[i] || on
 		}
 	}
 	if c.belt == nil {
@@ -51,21 +52,21 @@ func (l *Locator) contentsOf(s *scratch, frame raster) (c contents, ok bool) {
 
 // silhouetteContents implements contentsOf for inspection.AlignSilhouette. It takes the part that is nearest to the
 // middle of the frame, and counts its neighbours as other objects.
-func (l *Locator) silhouetteContents(s *scratch, frame raster) (c contents, ok bool) {
+func (l *Locator) silhouetteContents(s *scratch, frame vision.Raster) (c contents, ok bool) {
 	part, err := l.findSilhouette(s, frame)
 	if err != nil {
 		return c, false
 	}
-	cell := scaleOf(l.blob.coarse)
+	cell := vision.ScaleOf(l.blob.coarse)
 	centres := []inspection.Point{part.centre}
 	for _, other := range part.others {
-		if checkLimits("area", other.filled().area()*cell*cell, l.spec.AreaPx) == nil {
-			centres = append(centres, other.centroid(cell))
+		if checkLimits("area", other.FillUp().Area()*cell*cell, l.spec.AreaPx) == nil {
+			centres = append(centres, other.Centroid(cell))
 		}
 	}
 	if nearest := slices.MinFunc(
 		centres,
-		byDistanceFrom(centreOf(inspection.BoxOf(frame.bounds()))),
+		byDistanceFrom(centreOf(inspection.BoxOf(frame.Bounds()))),
 	); nearest != part.centre {
 		if part, err = l.blob.find(
 			s.frame,
@@ -100,8 +101,8 @@ func (s *Sample) explainObjects(ctx context.Context, frame image.Rectangle, prop
 		return nil
 	}
 	fixed := fixedCells(images)
-	for _, piece := range fixed.pieces() {
-		for _, r := range fixed.cover(piece, 4) {
+	for _, piece := range fixed.Components() {
+		for _, r := range cover(fixed, piece, 4) {
 			ref.Fixtures = append(ref.Fixtures, inspection.BoxArea(inspection.BoxOf(scaled(r, 1<<l.body.level))))
 		}
 	}
@@ -115,7 +116,7 @@ func (s *Sample) explainObjects(ctx context.Context, frame image.Rectangle, prop
 		announced.Polygon = append(announced.Polygon, c.parts[0])
 		others := slices.Clone(c.parts[1:])
 		for _, cells := range c.objects {
-			cells = slices.DeleteFunc(cells, func(i int) bool { return fixed.set[i] })
+			cells = slices.DeleteFunc(cells, func(i int) bool { return fixed.Set[i] })
 			if float64(len(cells)) >= minObject*c.belt.area {
 				others = append(others, c.belt.centreOf(cells...))
 			}
@@ -166,16 +167,16 @@ func (l *Locator) containsTwo(box inspection.Box, pitches []inspection.Point, im
 
 // fixedCells returns a downscaled bitmap of the stationary objects, which cover the same pixels in nearly all images.
 // Neighbouring parts on a conveyor are not included, because even evenly spaced parts shift from image to image.
-func fixedCells(images []contents) bitmap {
-	common := newBitmap(images[0].cells.w, images[0].cells.h)
-	shares := make([]float64, len(common.set))
+func fixedCells(images []contents) vision.Bitmap {
+	common := vision.NewBitmap(images[0].cells.W, images[0].cells.H)
+	shares := make([]float64, len(common.Set))
 	for i := range shares {
 		var shown, visible float64
 		for _, c := range images {
-			if c.cells.set[i] {
+			if c.cells.Set[i] {
 				shown++
 			}
-			if !c.belt.explained.set[i] {
+			if !c.belt.explained.Set[i] {
 				visible++
 			}
 		}
@@ -184,19 +185,19 @@ func fixedCells(images []contents) bitmap {
 		// The divisor has a lower bound, which reduces the share for pixels that the part often covers. An object in
 		// such a place is probably another part, not machinery.
 		shares[i] = shown / max(visible, (1-2*worstShare)*float64(len(images)))
-		common.set[i] = shares[i] > 2*worstShare
+		common.Set[i] = shares[i] > 2*worstShare
 	}
-	for _, piece := range common.pieces() {
+	for _, piece := range common.Components() {
 		const steady = 0.85
 		mean := 0.0
 		for _, i := range piece {
 			mean += shares[i] / float64(len(piece))
 		}
 		for _, i := range piece {
-			common.set[i] = mean >= steady
+			common.Set[i] = mean >= steady
 		}
 	}
-	return common.dilated(1)
+	return common.Dilate(1)
 }
 
 // triggerPoint estimates where a part is when it triggers the camera. It looks for a point that is close to a part in
@@ -225,26 +226,44 @@ func byDistanceFrom(p inspection.Point) func(a, b inspection.Point) int {
 
 // beside returns a mask of the objects other than the part, whose centre is given. It includes each separate shape that
 // touches the image's border or has over 80% of the part's area. The mask is enlarged slightly to cover blurred edges.
-func (t *thumbnail) beside(part inspection.Point) bitmap {
+func (t *thumbnail) beside(part inspection.Point) vision.Bitmap {
 	const blur, alike = 2, 0.8
 	f := t.foreground
-	out := newBitmap(f.w, f.h)
-	inner := image.Rect(1, 1, f.w-1, f.h-1)
-	pieces := f.pieces()
-	off := func(piece []int) float64 { return distance(centreOf(inspection.BoxOf(f.boundsOf(piece))), part) }
+	out := vision.NewBitmap(f.W, f.H)
+	inner := image.Rect(1, 1, f.W-1, f.H-1)
+	pieces := f.Components()
+	off := func(piece []int) float64 { return distance(centreOf(inspection.BoxOf(f.BoundsOf(piece))), part) }
 	if len(pieces) == 0 {
 		return out
 	}
 	large := slices.DeleteFunc(slices.Clone(pieces), func(p []int) bool { return 4*len(p) < len(t.part) })
 	own := slices.MinFunc(large, func(a, b []int) int { return cmp.Compare(off(a), off(b)) })
 	for _, piece := range pieces {
-		if piece[0] != own[0] && (float64(len(piece)) > alike*float64(len(own)) || !f.boundsOf(piece).In(inner)) {
-			f.flood(piece[0], out.set)
+		if piece[0] != own[0] && (float64(len(piece)) > alike*float64(len(own)) || !f.BoundsOf(piece).In(inner)) {
+			f.FloodFill(piece[0], out.Set)
 		}
 	}
-	out = out.dilated(blur)
+	out = out.Dilate(blur)
 	for _, i := range own {
-		out.set[i] = false
+		out.Set[i] = false
 	}
 	return out
+}
+
+// cover returns a few rectangles that together enclose the pixels tightly. It starts from the bounding box and halves
+// it recursively, up to `depth` levels deep.
+func cover(b vision.Bitmap, pixels []int, depth int) []image.Rectangle {
+	r := b.BoundsOf(pixels)
+	if depth == 0 || 4*len(pixels) >= 3*r.Dx()*r.Dy() {
+		return []image.Rectangle{r}
+	}
+	var halves [2][]int
+	for _, i := range pixels {
+		half := 2 * (i/b.W - r.Min.Y) / r.Dy()
+		if r.Dx() > r.Dy() {
+			half = 2 * (i%b.W - r.Min.X) / r.Dx()
+		}
+		halves[half] = append(halves[half], i)
+	}
+	return append(cover(b, halves[0], depth-1), cover(b, halves[1], depth-1)...)
 }

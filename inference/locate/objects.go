@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -38,35 +39,35 @@ type body struct {
 
 // newBody finds the whole area that the part occupies in the template. It starts from the inspected area (mask), and
 // adds all connected foreground pixels. If there is no mask, it starts from the convex hull of the edges in s.
-func newBody(template raster, mask []inspection.Area, s *shape) body {
-	factor := (max(template.w, template.h) + thumbnailSide - 1) / thumbnailSide
+func newBody(template vision.Raster, mask []inspection.Area, s *shape) body {
+	factor := (max(template.W, template.H) + thumbnailSide - 1) / thumbnailSide
 	foreground := newThumbnail(template, factor).foreground
 	b := body{cell: float64(factor)}
-	core := newBitmap(foreground.w, foreground.h)
-	core.fillAreas(mask, b.cell)
+	core := vision.NewBitmap(foreground.W, foreground.H)
+	core.FillAreas(mask, b.cell)
 	if len(mask) == 0 {
-		core.fillAreas([]inspection.Area{s.hull}, b.cell)
+		core.FillAreas([]inspection.Area{s.hull}, b.cell)
 	}
-	all := newBitmap(core.w, core.h)
-	for i, in := range core.set {
+	all := vision.NewBitmap(core.W, core.H)
+	for i, in := range core.Set {
 		if in {
-			foreground.flood(i, all.set)
-			all.set[i] = true
+			foreground.FloodFill(i, all.Set)
+			all.Set[i] = true
 		}
 	}
-	b.fills = len(mask) == 0 && slices.ContainsFunc(borderOf(all.w, all.h), func(i int) bool { return all.set[i] })
+	b.fills = len(mask) == 0 && slices.ContainsFunc(vision.Border(all.W, all.H), func(i int) bool { return all.Set[i] })
 	var cells []int
-	for i, in := range all.set {
+	for i, in := range all.Set {
 		if in {
 			cells = append(cells, i)
 		}
 	}
-	b.distances = all.distances()
-	b.box = inspection.BoxOf(scaled(all.boundsOf(cells), factor))
+	b.distances = distancesOf(all)
+	b.box = inspection.BoxOf(scaled(all.BoundsOf(cells), factor))
 	b.length = max(math.Hypot(b.box.W(), b.box.H()), 1)
 	area := float64(len(cells)) * b.cell * b.cell
 	b.width = area / b.length
-	b.level = min(levelFor(math.Sqrt(area), bodyCells), levelFor(b.width, bodyWidthCells))
+	b.level = min(vision.LevelFor(math.Sqrt(area), bodyCells), vision.LevelFor(b.width, bodyWidthCells))
 	return b
 }
 
@@ -81,11 +82,11 @@ func (b *body) near(p inspection.Point, limit float64) bool {
 // belt is a downscaled frame that is searched for objects other than the located part. Its pixels are called cells.
 // Contrasts are measured relative to the part in the same frame, so exposure does not matter.
 type belt struct {
-	raster
-	frame     pyramid
+	vision.Raster
+	frame     vision.Pyramid
 	level     int
-	explained bitmap // explained marks the pixels that are covered by the part or by known machinery.
-	rim       []int  // rim lists the pixels in a thin ring of background around the part.
+	explained vision.Bitmap // explained marks the pixels that are covered by the part or by known machinery.
+	rim       []int         // rim lists the pixels in a thin ring of background around the part.
 	// histogram counts the grey values of the background, meaning everything but the part and known fixtures.
 	histogram [256]int
 	grey      float64 // grey value of the background
@@ -102,39 +103,39 @@ type belt struct {
 }
 
 // newBelt returns a belt on which only the machinery is marked. The result shares pixel data with frame.
-func (l *Locator) newBelt(frame pyramid) *belt {
-	cell := scaleOf(l.body.level)
-	b := &belt{raster: frame[l.body.level], frame: frame, level: l.body.level, length: l.body.length / cell}
-	if b.c != 1 {
-		b.raster = b.paddedGrey(1)
+func (l *Locator) newBelt(frame vision.Pyramid) *belt {
+	cell := vision.ScaleOf(l.body.level)
+	b := &belt{Raster: frame[l.body.level], frame: frame, level: l.body.level, length: l.body.length / cell}
+	if b.Channels != 1 {
+		b.Raster = b.PaddedGrey(1)
 	}
-	b.explained = newBitmap(b.w, b.h)
-	if image.Pt(frame[0].w, frame[0].h) == l.bounds.Size() {
-		copy(b.explained.set, l.scenery.set)
+	b.explained = vision.NewBitmap(b.W, b.H)
+	if image.Pt(frame[0].W, frame[0].H) == l.bounds.Size() {
+		copy(b.explained.Set, l.scenery.Set)
 	}
-	b.explained.fillAreas(l.fixtures, cell)
+	b.explained.FillAreas(l.fixtures, cell)
 	return b
 }
 
 // beltAround prepares the search for stray objects, by measuring a matched part and the background around it.
-func (l *Locator) beltAround(frame pyramid, m match) *belt {
+func (l *Locator) beltAround(frame vision.Pyramid, m match) *belt {
 	b := l.newBelt(frame)
-	cell := scaleOf(b.level)
+	cell := vision.ScaleOf(b.level)
 	around := mapped(inspection.BoxArea(grown(l.body.box, 2*cell)), l.pose(m).ToFrame).Bounds()
 	back := placement{from: m.at, to: l.pivot, flip: 1}
 	back.sin, back.cos = math.Sincos(-m.angle)
 	var covered []int
-	for y := max(int(around.Y1/cell), 0); y < min(int(around.Y2/cell)+1, b.h); y++ {
-		for x := max(int(around.X1/cell), 0); x < min(int(around.X2/cell)+1, b.w); x++ {
-			i := y*b.w + x
+	for y := max(int(around.Y1/cell), 0); y < min(int(around.Y2/cell)+1, b.H); y++ {
+		for x := max(int(around.X1/cell), 0); x < min(int(around.X2/cell)+1, b.W); x++ {
+			i := y*b.W + x
 			e := back.apply(edge{x: (float64(x) + 0.5) * cell, y: (float64(y) + 0.5) * cell})
 			switch p := (inspection.Point{X: e.x, Y: e.y}); {
 			case l.body.near(p, 0):
 				covered = append(covered, i)
-				b.explained.set[i] = true
+				b.explained.Set[i] = true
 			case !l.body.near(p, 2*cell):
 			case l.body.near(p, cell):
-				b.explained.set[i] = true
+				b.explained.Set[i] = true
 			default:
 				b.rim = append(b.rim, i)
 			}
@@ -155,7 +156,7 @@ func (l *Locator) beltAround(frame pyramid, m match) *belt {
 // tray or a shadow, so the median of the whole background is used instead.
 func (b *belt) measureBelt() {
 	b.measureRim()
-	border := slices.DeleteFunc(borderOf(b.w, b.h), func(i int) bool { return b.difference(i) > b.noise })
+	border := slices.DeleteFunc(vision.Border(b.W, b.H), func(i int) bool { return b.difference(i) > b.noise })
 	if float64(len(border)) < b.length/2 {
 		b.grey, b.noise = b.medianAndNoise(b.histogram[:])
 	}
@@ -164,14 +165,14 @@ func (b *belt) measureBelt() {
 // measureRim estimates the background's grey value and noise from a ring of pixels around the part. It also fills
 // b.histogram.
 func (b *belt) measureRim() {
-	for i, v := range b.pix {
-		if !b.explained.set[i] {
+	for i, v := range b.Pix {
+		if !b.explained.Set[i] {
 			b.histogram[v]++
 		}
 	}
 	var around [256]int
 	for _, i := range b.rim {
-		around[b.pix[i]]++
+		around[b.Pix[i]]++
 	}
 	b.grey, b.noise = b.medianAndNoise(around[:])
 }
@@ -187,10 +188,10 @@ func (b *belt) medianAndNoise(histogram []int) (median, noise float64) {
 		return float64(slices.IndexFunc(sums, func(sum int) bool { return 4*sum >= k*sums[len(sums)-1] }))
 	}
 	median = quartile(2)
-	return median, max(b.lowered(minStrength), 2*min(median-quartile(1), quartile(3)-median))
+	return median, max(b.Lowered(minStrength), 2*min(median-quartile(1), quartile(3)-median))
 }
 
-func (b *belt) difference(cell int) float64 { return math.Abs(float64(b.pix[cell]) - b.grey) }
+func (b *belt) difference(cell int) float64 { return math.Abs(float64(b.Pix[cell]) - b.grey) }
 
 // measurePart measures the part's area, contrast and hue from the pixels in `covered`. It ignores pixels that look like
 // the background, for example in holes or where the mask is larger than the part.
@@ -204,23 +205,23 @@ func (b *belt) measurePart(covered []int) {
 	}
 	slices.SortFunc(b.part, func(i, j int) int { return cmp.Compare(b.difference(i), b.difference(j)) })
 	typical := b.part[len(b.part)/2]
-	b.contrast = float64(b.pix[typical]) - b.grey
+	b.contrast = float64(b.Pix[typical]) - b.grey
 	b.part = slices.DeleteFunc(b.part, func(i int) bool { return b.difference(i) < b.difference(typical)/3 })
 	b.area = max(b.area, float64(len(b.part)))
-	plain := b.centreOf(max(slices.Index(b.pix, uint8(b.grey)), 0))
+	plain := b.centreOf(max(slices.Index(b.Pix, uint8(b.grey)), 0))
 	tint := 0.0
 	for _, i := range b.part {
-		tint += b.frame[0].tint(b.centreOf(i), plain) / float64(len(b.part))
+		tint += tintBetween(b.frame, b.centreOf(i), plain) / float64(len(b.part))
 	}
-	b.tinted = tint > b.lowered(2*minTint)
+	b.tinted = tint > b.Lowered(2*minTint)
 }
 
 // centreOf takes pixel indices in the downscaled frame, and returns their centroid in full-resolution coordinates.
 func (b *belt) centreOf(cells ...int) (p inspection.Point) {
-	weight := scaleOf(b.level) / float64(len(cells))
+	weight := vision.ScaleOf(b.level) / float64(len(cells))
 	for _, i := range cells {
-		p.X += (float64(i%b.w) + 0.5) * weight
-		p.Y += (float64(i/b.w) + 0.5) * weight
+		p.X += (float64(i%b.W) + 0.5) * weight
+		p.Y += (float64(i/b.W) + 0.5) * weight
 	}
 	return p
 }
@@ -242,15 +243,15 @@ func (b *belt) objects(share float64) [][]int {
 // and no longer.
 func (b *belt) objectsOn(carrier []int, share float64) [][]int {
 	off := b.bitmapOf(carrier)
-	for i, in := range off.set {
-		off.set[i] = !in && !b.explained.set[i]
+	for i, in := range off.Set {
+		off.Set[i] = !in && !b.explained.Set[i]
 	}
-	on := belt{raster: b.raster, frame: b.frame, level: b.level, rim: b.rim, length: b.length}
+	on := belt{Raster: b.Raster, frame: b.frame, level: b.level, rim: b.rim, length: b.length}
 	// Ignore everything outside the carrier. Ignore its outermost pixels too, because they are blended with the
 	// conveyor belt.
-	on.explained = off.dilated(1)
-	for i, known := range b.explained.set {
-		on.explained.set[i] = on.explained.set[i] || known
+	on.explained = off.Dilate(1)
+	for i, known := range b.explained.Set {
+		on.explained.Set[i] = on.explained.Set[i] || known
 	}
 	on.measureRim()
 	on.measurePart(slices.Clone(b.part))
@@ -262,9 +263,9 @@ func (b *belt) objectsOn(carrier []int, share float64) [][]int {
 	return slices.DeleteFunc(objects, func(cells []int) bool {
 		step := 0.0
 		for _, i := range cells {
-			step += (float64(on.pix[i]) - on.grey) / on.contrast / float64(len(cells))
+			step += (float64(on.Pix[i]) - on.grey) / on.contrast / float64(len(cells))
 		}
-		size := off.boundsOf(cells).Size()
+		size := off.BoundsOf(cells).Size()
 		return !isPartsStep(step) || float64(max(size.X, size.Y)) > b.length
 	})
 }
@@ -290,12 +291,12 @@ func (b *belt) segment(share float64) (objects [][]int, carrier []int) {
 		if float64(count) < share*b.area {
 			continue
 		}
-		set := newBitmap(b.w, b.h)
-		for i, v := range b.pix {
-			set.set[i] = differs[v] && !b.explained.set[i]
+		set := vision.NewBitmap(b.W, b.H)
+		for i, v := range b.Pix {
+			set.Set[i] = differs[v] && !b.explained.Set[i]
 		}
-		for _, piece := range b.withoutRails(set).pieces() {
-			size := set.boundsOf(piece).Size()
+		for _, piece := range b.withoutRails(set).Components() {
+			size := set.BoundsOf(piece).Size()
 			// To ignore long thin streaks, scale the minimum area with the piece's length. A piece twice as long as the
 			// part needs twice the area.
 			lengths := max(float64(max(size.X, size.Y))/b.length, 1)
@@ -315,12 +316,12 @@ func (b *belt) segment(share float64) (objects [][]int, carrier []int) {
 
 // withoutRails returns a copy of the bitmap with the conveyor's guide rails, cleats and sides erased. It erases each
 // row or column that is filled from end to end and is longer than a part. Objects that merely touch a rail are kept.
-func (b *belt) withoutRails(set bitmap) bitmap {
-	out := bitmap{w: b.w, h: b.h, set: slices.Clone(set.set)}
+func (b *belt) withoutRails(set vision.Bitmap) vision.Bitmap {
+	out := vision.Bitmap{W: b.W, H: b.H, Set: slices.Clone(set.Set)}
 	remove := func(first, stride, n int) {
 		end := first + n*stride
 		for i := first; i < end; i += stride {
-			if !set.set[i] && !b.explained.set[i] {
+			if !set.Set[i] && !b.explained.Set[i] {
 				return
 			}
 		}
@@ -329,15 +330,15 @@ func (b *belt) withoutRails(set bitmap) bitmap {
 		crosses := func(i int) bool { return i >= first && i < end && (i-first)%stride == 0 }
 		if float64(n) > b.length && !slices.ContainsFunc(b.part, crosses) {
 			for i := first; i < end; i += stride {
-				out.set[i] = false
+				out.Set[i] = false
 			}
 		}
 	}
-	for y := range b.h {
-		remove(y*b.w, 1, b.w)
+	for y := range b.H {
+		remove(y*b.W, 1, b.W)
 	}
-	for x := range b.w {
-		remove(x, b.w, b.h)
+	for x := range b.W {
+		remove(x, b.W, b.H)
 	}
 	return out
 }
@@ -348,7 +349,7 @@ func (b *belt) carries(piece []int) bool {
 	cells := b.bitmapOf(piece)
 	around := 0
 	for _, i := range b.rim {
-		if cells.set[i] {
+		if cells.Set[i] {
 			around++
 		}
 	}
@@ -358,7 +359,7 @@ func (b *belt) carries(piece []int) bool {
 // checkAlone returns an error if another object lies in the area where the part is expected. That object might be the
 // part that triggered the camera, in which case the wrong part would be inspected.
 func (l *Locator) checkAlone(b *belt) error {
-	size := b.frame[0].bounds().Max
+	size := b.frame[0].Bounds().Max
 	for _, cells := range b.objects(minObject) {
 		inside := 0.0
 		for _, i := range cells {
@@ -379,6 +380,16 @@ func (l *Locator) checkAlone(b *belt) error {
 
 // objectCells returns a bitmap of all objects other than the part. The minimum size is halved, because an object just
 // below minObject could exceed it under different lighting.
-func (b *belt) objectCells() bitmap {
+func (b *belt) objectCells() vision.Bitmap {
 	return b.bitmapOf(slices.Concat(b.objects(minObject / 2)...))
+}
+
+// differsInHue reports whether c is more than a brighter or darker version of d.
+func differsInHue(c, d vision.Colour) bool {
+	return c.Tint(d) > minTint
+}
+
+// tintBetween returns the difference in hue between two points of a frame.
+func tintBetween(frame vision.Pyramid, p, q inspection.Point) float64 {
+	return frame.ColourAt(0, p).Tint(frame.ColourAt(0, q))
 }

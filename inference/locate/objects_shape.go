@@ -4,6 +4,8 @@ import (
 	"image"
 	"iter"
 	"math"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
 // isObject reports whether the pixels in `piece` show a real object rather than a shadow or stain. At least half of
@@ -12,18 +14,18 @@ import (
 //   - Its contrast cannot be explained by lighting.
 //
 // The second test is skipped if the piece has the part's shape, because an upside-down part may have any colour.
-func (b *belt) isObject(piece []int, set bitmap) bool {
+func (b *belt) isObject(piece []int, set vision.Bitmap) bool {
 	// An outline counts as sharp if it is at least `softest` times as sharp as the part's own outline.
 	const softest = 0.6
 	own := []float64{0}
 	for inner, outer := range b.crossings(b.part, b.bitmapOf(b.part)) {
 		own = append(own, b.sharpness(inner, outer))
 	}
-	sharp := softest * quantile(own, 0.5)
+	sharp := softest * vision.Quantile(own, 0.5)
 	alike := b.hasPartsShape(piece)
 	var outline, solid int
 	for inner, outer := range b.crossings(piece, set) {
-		if b.explained.set[outer] {
+		if b.explained.Set[outer] {
 			continue
 		}
 		outline++
@@ -34,30 +36,30 @@ func (b *belt) isObject(piece []int, set bitmap) bool {
 	return solid > 0 && 2*solid >= outline
 }
 
-func (b *belt) bitmapOf(cells []int) bitmap {
-	out := newBitmap(b.w, b.h)
+func (b *belt) bitmapOf(cells []int) vision.Bitmap {
+	out := vision.NewBitmap(b.W, b.H)
 	for _, i := range cells {
-		out.set[i] = true
+		out.Set[i] = true
 	}
 	return out
 }
 
 // crossings yields pairs of pixel indices that straddle the outline of `piece`, one inside and one outside. Pixels that
 // touch the outline mix object and background, so where possible it takes the next pixel on each side.
-func (b *belt) crossings(piece []int, set bitmap) iter.Seq2[int, int] {
+func (b *belt) crossings(piece []int, set vision.Bitmap) iter.Seq2[int, int] {
 	return func(yield func(inner, outer int) bool) {
 		for _, i := range piece {
-			at := image.Pt(i%b.w, i/b.w)
-			for _, way := range headings {
+			at := image.Pt(i%b.W, i/b.W)
+			for _, way := range vision.Headings {
 				out := at.Add(way.Mul(2))
-				if set.has(at.X+way.X, at.Y+way.Y) || set.has(out.X, out.Y) || !out.In(image.Rect(0, 0, b.w, b.h)) {
+				if set.Has(at.X+way.X, at.Y+way.Y) || set.Has(out.X, out.Y) || !out.In(image.Rect(0, 0, b.W, b.H)) {
 					continue
 				}
 				in := at.Sub(way)
-				if !set.has(in.X, in.Y) {
+				if !set.Has(in.X, in.Y) {
 					in = at
 				}
-				if !yield(in.Y*b.w+in.X, out.Y*b.w+out.X) {
+				if !yield(in.Y*b.W+in.X, out.Y*b.W+out.X) {
 					return
 				}
 			}
@@ -70,7 +72,7 @@ func (b *belt) crossings(piece []int, set bitmap) iter.Seq2[int, int] {
 func (b *belt) hasPartsShape(piece []int) bool {
 	const angles, minIoU = 72, 0.75
 	set := b.bitmapOf(piece)
-	cell := scaleOf(b.level)
+	cell := vision.ScaleOf(b.level)
 	place := placement{from: b.centreOf(b.part...), to: b.centreOf(piece...)}
 	for k := range 2 * angles {
 		place.flip = float64(1 - k/angles*2)
@@ -78,7 +80,7 @@ func (b *belt) hasPartsShape(piece []int) bool {
 		common := 0
 		for _, i := range b.part {
 			p := b.centreOf(i)
-			if e := place.apply(edge{x: p.X, y: p.Y}); set.has(int(e.x/cell), int(e.y/cell)) {
+			if e := place.apply(edge{x: p.X, y: p.Y}); set.Has(int(e.x/cell), int(e.y/cell)) {
 				common++
 			}
 		}
@@ -94,8 +96,8 @@ func (b *belt) hasPartsShape(piece []int) bool {
 // pixels are nearly equal.
 func (b *belt) sharpness(inner, outer int) (share float64) {
 	const samples, sixth = 12, 2
-	step := float64(b.pix[inner]) - float64(b.pix[outer])
-	if math.Abs(step) < b.lowered(minStrength) {
+	step := float64(b.Pix[inner]) - float64(b.Pix[outer])
+	if math.Abs(step) < b.Lowered(minStrength) {
 		return 0
 	}
 	level := max(b.level-2, 0)
@@ -105,7 +107,7 @@ func (b *belt) sharpness(inner, outer int) (share float64) {
 	for k := range profile {
 		x := from.X + (to.X-from.X)*float64(k)/samples
 		y := from.Y + (to.Y-from.Y)*float64(k)/samples
-		profile[k] = b.frame[level].at(x/scaleOf(level), y/scaleOf(level))
+		profile[k] = b.frame[level].At(x/vision.ScaleOf(level), y/vision.ScaleOf(level))
 		share = max(share, (profile[k]-profile[max(k-sixth, 0)])/step)
 	}
 	return min(share, 1)
@@ -115,11 +117,11 @@ func (b *belt) sharpness(inner, outer int) (share float64) {
 // indices inner and outer, on either side of the shape's outline. The argument `size` is the shape's area relative to
 // the part's.
 func (b *belt) isSolid(inner, outer int, size float64) bool {
-	in := float64(b.pix[inner])
-	out := float64(b.pix[outer])
+	in := float64(b.Pix[inner])
+	out := float64(b.Pix[outer])
 	step := (in - out) / b.contrast
 	switch {
-	case b.frame[0].tint(b.centreOf(inner), b.centreOf(outer)) > b.lowered(minTint):
+	case tintBetween(b.frame, b.centreOf(inner), b.centreOf(outer)) > b.Lowered(minTint):
 		return true
 	case math.Abs(step) < 0.3:
 		return false

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -151,11 +152,11 @@ func TestColourTellsAnObjectFromAShadowOfTheSameGrey(t *testing.T) {
 	green := [3]uint8{140, 220, 60}
 	// paint colours a grey scene. The belt becomes white, the plate becomes green, and the brightest object gets the
 	// colour `thing`.
-	paint := func(s scene, thing [3]uint8) raster {
-		r := raster{w: s.w, h: s.h, c: 3, rgb: true}
+	paint := func(s scene, thing [3]uint8) vision.Raster {
+		r := vision.Raster{W: s.w, H: s.h, Channels: 3, RGB: true}
 		for _, v := range decoded(t, s.image(t), imaging.Gray).Bytes() {
 			colour := [...][3]uint8{{250, 250, 250}, green, thing}[v/120]
-			r.pix = append(r.pix, colour[:]...)
+			r.Pix = append(r.Pix, colour[:]...)
 		}
 		return r
 	}
@@ -168,12 +169,12 @@ func TestColourTellsAnObjectFromAShadowOfTheSameGrey(t *testing.T) {
 	for colour, object := range map[[3]uint8]bool{green: true, {250, 230, 80}: true, {178, 178, 178}: false} {
 		for _, faded := range []float64{0, 0.8} {
 			r := paint(s, colour)
-			r.faded = faded
-			for i, v := range r.pix {
-				r.pix[i] = uint8(r.lowered(float64(v)))
+			r.Faded = faded
+			for i, v := range r.Pix {
+				r.Pix[i] = uint8(r.Lowered(float64(v)))
 			}
 			if err := l.checkAlone(
-				l.beltAround(pyramid{}.build(r, l.body.level), match{at: l.pivot}),
+				l.beltAround(vision.Pyramid{}.Build(r, l.body.level), match{at: l.pivot}),
 			); (err != nil) != object {
 				t.Errorf("colour %v, faded by %v: got %v", colour, faded, err)
 			}

@@ -110,8 +110,6 @@ func wholePixels(b inspection.Box) image.Rectangle {
 	return image.Rect(int(math.Floor(b.X1)), int(math.Floor(b.Y1)), int(math.Ceil(b.X2)), int(math.Ceil(b.Y2)))
 }
 
-// quantile returns the given quantile of the values, without interpolating. For example, quantile(values, 0.5) is the
-// median. The slice must not be empty.
-func quantile(values []float64, share float64) float64 {
-	return slices.Sorted(slices.Values(values))[int(share*float64(len(values)-1)+0.5)]
+func anyContains(areas []inspection.Area, p inspection.Point) bool {
+	return slices.ContainsFunc(areas, func(a inspection.Area) bool { return a.Contains(p) })
 }

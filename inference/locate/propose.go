@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -142,7 +143,7 @@ func (s *survey) proposal(ctx context.Context, lay layout) (Proposal, error) {
 			inspection.BoxArea(inspection.BoxOf(wholePixels(box).Intersect(lay.bounds))))
 	}
 	p := Proposal{Reference: ref, Clutter: lay.clutter}
-	if err := s.sample.explainObjects(ctx, s.seed.bounds(), &p); err != nil {
+	if err := s.sample.explainObjects(ctx, s.seed.Bounds(), &p); err != nil {
 		return Proposal{}, err
 	}
 	const room = 0.15 // Good parts must score this far above min_score.
@@ -188,50 +189,50 @@ func (s *Sample) try(ctx context.Context, p *Proposal, enough func(int, int, str
 	if err := enough(len(scores), len(s.frames), fmt.Sprint(refusal)); err != nil {
 		return 0, err
 	}
-	return quantile(scores, worstShare), nil
+	return vision.Quantile(scores, worstShare), nil
 }
 
 // median builds the template as the per-pixel median of several aligned images. This removes details that vary between
 // good parts, such as serial numbers or the belt. The result is grey if all the images are grey.
-func (s *survey) median(lay layout) (raster, error) {
+func (s *survey) median(lay layout) (vision.Raster, error) {
 	const maxImages = 11
-	var layers []raster
+	var layers []vision.Raster
 	for i, sight := range s.sights[:min(len(s.sights), maxImages)] {
 		upright := imaging.NewImage()
 		defer upright.Close() //nolint:revive // all are needed to the end
 		backdrop := imaging.Backdrop{RGB: surroundings(s.sample.thumbnails[sight.image].colour, nil)}
 		err := upright.Warp(s.sample.frames[sight.image], lay.bounds, then(lay.toSeed, s.poseOf(sight, i)), backdrop)
 		if err != nil {
-			return raster{}, err
+			return vision.Raster{}, err
 		}
 		layers = append(layers, rasterOf(upright))
 	}
-	out := raster{pix: make([]byte, len(layers[0].pix)), w: layers[0].w, h: layers[0].h, c: 3, rgb: true}
+	out := vision.Raster{Pix: make([]byte, len(layers[0].Pix)), W: layers[0].W, H: layers[0].H, Channels: 3, RGB: true}
 	isGrey := !slices.ContainsFunc(layers, hasColour)
 	if isGrey {
-		out.c = 1
-		out.pix = out.pix[:out.w*out.h]
+		out.Channels = 1
+		out.Pix = out.Pix[:out.W*out.H]
 	}
 	values := make([]byte, len(layers))
-	for i := range out.pix {
+	for i := range out.Pix {
 		for k, layer := range layers {
 			switch {
 			case isGrey:
-				values[k] = layer.pix[3*i]
-			case layer.rgb:
-				values[k] = layer.pix[i]
+				values[k] = layer.Pix[3*i]
+			case layer.RGB:
+				values[k] = layer.Pix[i]
 			default:
-				values[k] = layer.pix[i+2-i%3*2]
+				values[k] = layer.Pix[i+2-i%3*2]
 			}
 		}
 		slices.Sort(values)
-		out.pix[i] = values[len(values)/2]
+		out.Pix[i] = values[len(values)/2]
 	}
 	return out, nil
 }
 
-func hasColour(r raster) bool {
-	for p := r.pix; len(p) >= 3; p = p[3:] {
+func hasColour(r vision.Raster) bool {
+	for p := r.Pix; len(p) >= 3; p = p[3:] {
 		if p[0] != p[1] || p[1] != p[2] {
 			return true
 		}

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -128,7 +129,7 @@ func newBlobSurvey(sample *Sample, threshold float64) (*blobSurvey, error) {
 	}
 	slices.SortStableFunc(seeds, func(a, b *blobSurvey) int { return cmp.Compare(a.blob.area, b.blob.area) })
 	s := seeds[len(seeds)/2]
-	s.blob.asymmetry = s.blob.asymmetryOf(pyramid{}.build(rasterOf(sample.frames[s.seed]), s.blob.fine), &s.blob.own)
+	s.blob.asymmetry = s.blob.asymmetryOf(vision.Pyramid{}.Build(rasterOf(sample.frames[s.seed]), s.blob.fine), &s.blob.own)
 	for i, frame := range sample.frames {
 		s.add(frame, i)
 	}
@@ -159,8 +160,8 @@ func (s *blobSurvey) dropOutliers(images int) error {
 	if err := nearlyAll(len(s.parts), images, errNoBackground.Error()); err != nil {
 		return err
 	}
-	area := quantile(s.values(areaOf), 0.5)
-	length := quantile(s.values(lengthOf), 0.5)
+	area := vision.Quantile(s.values(areaOf), 0.5)
+	length := vision.Quantile(s.values(lengthOf), 0.5)
 	s.parts = slices.DeleteFunc(s.parts, func(p blobSight) bool {
 		return min(likeness(p.area, area), likeness(p.length, length)) < minLikeness
 	})
@@ -182,7 +183,7 @@ func (s *blobSurvey) symmetry() int {
 	case slices.Min(s.values(func(p *blobSight) float64 { return p.elongation })) < minElongation+0.1:
 		return inspection.Round
 	case norm(s.blob.asymmetry) < 2*minAsymmetry,
-		quantile(s.values(func(p *blobSight) float64 { return math.Abs(p.agreement) }), 0.02) < 3*minAgreement:
+		vision.Quantile(s.values(func(p *blobSight) float64 { return math.Abs(p.agreement) }), 0.02) < 3*minAgreement:
 		return 2
 	}
 	return 0
@@ -257,7 +258,7 @@ func (s *blobSurvey) proposal(ctx context.Context, always bool) (p Proposal, err
 	s.spec.Symmetry = s.symmetry()
 	lay := s.layout()
 	seed := rasterOf(s.sample.frames[s.seed])
-	if !always && float64(lay.bounds.Dx()*lay.bounds.Dy()) > maxCropShare*float64(seed.w*seed.h) {
+	if !always && float64(lay.bounds.Dx()*lay.bounds.Dy()) > maxCropShare*float64(seed.W*seed.H) {
 		return p, errors.New("the parts fill most of the image, so a crop would leave out little")
 	}
 	if p.Clutter = s.clutter(lay); p.Clutter > MaxClutter && !always {
@@ -278,7 +279,7 @@ func (s *blobSurvey) proposal(ctx context.Context, always bool) (p Proposal, err
 			LengthPx:            s.limits(lengthOf, lengthTolerance),
 		},
 	}
-	if err := s.sample.explainObjects(ctx, seed.bounds(), &p); err != nil {
+	if err := s.sample.explainObjects(ctx, seed.Bounds(), &p); err != nil {
 		return p, err
 	}
 	// Four candles in a tray are one product. A window or a fixture would leave three of them uninspected.
@@ -292,7 +293,7 @@ func (s *blobSurvey) proposal(ctx context.Context, always bool) (p Proposal, err
 // moves reports whether the part's position varies by a good share of its length.
 func (s *blobSurvey) moves() bool {
 	shifts := s.values(func(p *blobSight) float64 { return distance(p.centre, s.blob.own.centre) })
-	return quantile(shifts, 0.75) > s.blob.own.length/4
+	return vision.Quantile(shifts, 0.75) > s.blob.own.length/4
 }
 
 // edgeShare returns the median, over the sample's images, of the share of the edge pixels that `count` counts. That
@@ -308,37 +309,37 @@ func (s *blobSurvey) edgeShare(count func(p *blobSight, points []inspection.Poin
 		}
 		grey := &s.sample.thumbnails[p.image].grey
 		inFrame := func(i int) inspection.Point {
-			return inspection.Point{X: (float64(i%grey.w) + 0.5) * cell, Y: (float64(i/grey.w) + 0.5) * cell}
+			return inspection.Point{X: (float64(i%grey.W) + 0.5) * cell, Y: (float64(i/grey.W) + 0.5) * cell}
 		}
-		part := newBitmap(grey.w, grey.h)
-		strengths := make([]float64, len(part.set))
+		part := vision.NewBitmap(grey.W, grey.H)
+		strengths := make([]float64, len(part.Set))
 		texture := []float64{0}
-		for i := range part.set {
-			strengths[i] = math.Hypot(grey.gradient(i%grey.w, i/grey.w))
-			if part.set[i] = p.contains(inFrame(i)); !part.set[i] && i%17 == 0 {
+		for i := range part.Set {
+			strengths[i] = math.Hypot(grey.Sobel(i%grey.W, i/grey.W))
+			if part.Set[i] = p.contains(inFrame(i)); !part.Set[i] && i%17 == 0 {
 				texture = append(texture, strengths[i])
 			}
 		}
-		part = part.dilated(blur)
-		least := max(1.5*minStrength, safety*quantile(texture, 0.5))
-		edges := newBitmap(grey.w, grey.h)
+		part = part.Dilate(blur)
+		least := max(1.5*minStrength, safety*vision.Quantile(texture, 0.5))
+		edges := vision.NewBitmap(grey.W, grey.H)
 		for i, strength := range strengths {
-			edges.set[i] = strength > least
+			edges.Set[i] = strength > least
 		}
 		var all, counted int
-		for _, piece := range edges.pieces() {
+		for _, piece := range edges.Components() {
 			points := make([]inspection.Point, len(piece))
 			on := make([]bool, len(piece))
 			for k, i := range piece {
 				points[k] = inFrame(i)
-				on[k] = part.set[i]
+				on[k] = part.Set[i]
 			}
 			all += len(piece)
 			counted += count(&p, points, on)
 		}
 		shares = append(shares, float64(counted)/float64(max(all, 1)))
 	}
-	return quantile(shares, 0.5)
+	return vision.Quantile(shares, 0.5)
 }
 
 // missedEdges returns the share of the edges that lie outside the silhouette.
@@ -355,7 +356,7 @@ func (s *blobSurvey) clutter(lay layout) float64 {
 	const speckCells = 24
 	moves := s.moves()
 	seed := rasterOf(s.sample.frames[s.seed])
-	inner := grown(inspection.BoxOf(seed.bounds()), -2*float64(s.sample.cell))
+	inner := grown(inspection.BoxOf(seed.Bounds()), -2*float64(s.sample.cell))
 	atBorder := func(q inspection.Point) bool { return beyond(inner, q) > 0 }
 	return s.edgeShare(func(p *blobSight, points []inspection.Point, on []bool) int {
 		pose := then(lay.toSeed, s.poseOf(p))

@@ -7,6 +7,7 @@ import (
 	"math/cmplx"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -25,11 +26,11 @@ const sameShade = 0.35
 // protrusionCheck is the state of checkProtrusions. Its cells are those of Locator.fence.
 type protrusionCheck struct {
 	*Locator
-	frame  pyramid
+	frame  vision.Pyramid
 	level  int
 	place  placement
 	onPart func(inspection.Point) bool
-	ground colour
+	ground vision.Colour
 	seen   map[image.Point]bool
 }
 
@@ -40,27 +41,27 @@ type protrusionCheck struct {
 // The check looks for the part's colours along the fence, and grows a region from each place that has one. A good frame
 // therefore costs only one walk along the fence.
 func (l *Locator) checkProtrusions(
-	frame pyramid, pose inspection.Pose, onPart func(inspection.Point) bool, slack float64,
+	frame vision.Pyramid, pose inspection.Pose, onPart func(inspection.Point) bool, slack float64,
 ) error {
 	const groundSamples = 100
 	f := &l.fence
 	c := protrusionCheck{Locator: l, frame: frame, onPart: onPart, seen: map[image.Point]bool{}}
-	c.level = min(levelFor(f.pitch, 1), l.body.level)
+	c.level = min(vision.LevelFor(f.pitch, 1), l.body.level)
 	c.place = placement{to: inspection.Point{X: pose.X, Y: pose.Y}, flip: 1}
 	c.place.sin, c.place.cos = math.Sincos(pose.Angle * math.Pi / 180)
-	var around []colour
+	var around []vision.Colour
 	for i := 0; i < len(f.posts); i += len(f.posts)/groundSamples | 1 {
 		around = append(around, c.colourOf(f.posts[i]))
 	}
 	if len(around) == 0 {
 		return nil
 	}
-	c.ground = medianColour(around)
+	c.ground = vision.MedianColour(around)
 	isOwn := c.ownShades(around)
 	for _, post := range f.posts {
 		// Beyond the frame, colourOf repeats the border, so a thin protrusion that leaves the frame is found too. Only
 		// a rigid part may touch the border itself.
-		if l.blob == nil && beyond(inspection.BoxOf(frame[0].bounds()), c.inFrame(post)) > 0 {
+		if l.blob == nil && beyond(inspection.BoxOf(frame[0].Bounds()), c.inFrame(post)) > 0 {
 			continue
 		}
 		if shade := c.colourOf(post); !c.seen[post] && isOwn(shade) && c.protrudes(post, shade, slack) {
@@ -76,32 +77,32 @@ func (c *protrusionCheck) inFrame(cell image.Point) inspection.Point {
 	return inspection.Point{X: e.x, Y: e.y}
 }
 
-func (c *protrusionCheck) colourOf(cell image.Point) colour {
-	return c.frame.colourAt(c.level, c.inFrame(cell))
+func (c *protrusionCheck) colourOf(cell image.Point) vision.Colour {
+	return c.frame.ColourAt(c.level, c.inFrame(cell))
 }
 
 // ownShades returns a test for the colours that cover a fair share of the part, and that neither the background's
 // texture nor a shadow can explain. The argument contains samples of the background.
-func (c *protrusionCheck) ownShades(around []colour) func(colour) bool {
+func (c *protrusionCheck) ownShades(around []vision.Colour) func(vision.Colour) bool {
 	const minShare, safety = 0.15, 3
-	byContrast := func(a, b colour) int { return a.distance(c.ground) - b.distance(c.ground) }
+	byContrast := func(a, b vision.Colour) int { return a.Distance(c.ground) - b.Distance(c.ground) }
 	slices.SortFunc(around, byContrast)
-	noise := max(safety*around[len(around)/2].distance(c.ground), minStrength)
-	var shades []colour
+	noise := max(safety*around[len(around)/2].Distance(c.ground), minStrength)
+	var shades []vision.Colour
 	for _, cell := range c.fence.shades {
-		if shade := c.colourOf(cell); shade.distance(c.ground) > noise {
+		if shade := c.colourOf(cell); shade.Distance(c.ground) > noise {
 			shades = append(shades, shade)
 		}
 	}
 	if len(shades) == 0 {
-		return func(colour) bool { return false }
+		return func(vision.Colour) bool { return false }
 	}
 	slices.SortFunc(shades, byContrast)
 	typical := shades[len(shades)/2]
-	least := max(noise, typical.distance(c.ground)/4)
-	return func(shade colour) bool {
-		if shade.distance(c.ground) <= least || !shade.differsInHue(c.ground) &&
-			mayBeShadow(float64(shade.luma()), float64(c.ground.luma()), float64(typical.luma())) {
+	least := max(noise, typical.Distance(c.ground)/4)
+	return func(shade vision.Colour) bool {
+		if shade.Distance(c.ground) <= least || !differsInHue(shade, c.ground) &&
+			mayBeShadow(float64(shade.Luma()), float64(c.ground.Luma()), float64(typical.Luma())) {
 			return false
 		}
 		alike := 0.0
@@ -115,23 +116,23 @@ func (c *protrusionCheck) ownShades(around []colour) func(colour) bool {
 }
 
 // deviation returns how much a colour differs from a shade, as a share of that shade's contrast with the background.
-func (c *protrusionCheck) deviation(of, shade colour) float64 {
-	return float64(of.distance(shade)) / float64(shade.distance(c.ground))
+func (c *protrusionCheck) deviation(of, shade vision.Colour) float64 {
+	return float64(of.Distance(shade)) / float64(shade.Distance(c.ground))
 }
 
 // isMaterial reports whether a block of 2 x 2 cells has the given shade. Lint is too thin to fill such a block.
-func (c *protrusionCheck) isMaterial(cell image.Point, shade colour) bool {
+func (c *protrusionCheck) isMaterial(cell image.Point, shade vision.Colour) bool {
 	for _, step := range [...]image.Point{{}, {X: 1}, {Y: 1}, {X: 1, Y: 1}} {
 		if c.deviation(c.colourOf(cell.Add(step)), shade) > 0.5 {
 			return false
 		}
 	}
-	return !c.isFixture(c.inFrame(cell), c.frame[0].bounds().Max)
+	return !c.isFixture(c.inFrame(cell), c.frame[0].Bounds().Max)
 }
 
 // protrudes grows the region of one shade from a cell of the fence. It reports whether the region joins the part, has
 // a sharp outline unlike a soft shadow, and is no rail.
-func (c *protrusionCheck) protrudes(post image.Point, shade colour, slack float64) bool {
+func (c *protrusionCheck) protrudes(post image.Point, shade vision.Colour, slack float64) bool {
 	// Across a sharp outline, the colour changes by at least minStep of the contrast within edgeCells on each side.
 	const edgeCells, minStep = 3, 0.5
 	if !c.isMaterial(post, shade) {
@@ -178,12 +179,12 @@ func (c *protrusionCheck) protrudes(post image.Point, shade colour, slack float6
 }
 
 // neighbourhood contains the steps to a cell's eight neighbours.
-var neighbourhood = append([]image.Point{{X: 1, Y: 1}, {X: 1, Y: -1}, {X: -1, Y: 1}, {X: -1, Y: -1}}, headings[:]...)
+var neighbourhood = append([]image.Point{{X: 1, Y: 1}, {X: 1, Y: -1}, {X: -1, Y: 1}, {X: -1, Y: -1}}, vision.Headings[:]...)
 
 // bridges reports whether the part lies two steps from a cell, with no background on the way.
-func (c *protrusionCheck) bridges(cell, step image.Point, shade colour) bool {
+func (c *protrusionCheck) bridges(cell, step image.Point, shade vision.Colour) bool {
 	for range 2 {
-		if cell = cell.Add(step); 2*c.colourOf(cell).distance(c.ground) < shade.distance(c.ground) {
+		if cell = cell.Add(step); 2*c.colourOf(cell).Distance(c.ground) < shade.Distance(c.ground) {
 			return false
 		}
 	}
@@ -201,11 +202,11 @@ func (c *protrusionCheck) reaches(cells []image.Point, slack float64) bool {
 
 // isRail reports whether a straight rail of the given shade passes through the cells. It tries several cells, because
 // a line through a cell at the rail's edge may miss the rail.
-func (c *protrusionCheck) isRail(cells []image.Point, shade colour) bool {
+func (c *protrusionCheck) isRail(cells []image.Point, shade vision.Colour) bool {
 	const tries = 7
 	stride := 3 * c.fence.pitch
 	continues := func(q complex128) bool {
-		return c.deviation(c.frame.colourAt(c.level, pointOf(q)), shade) < 0.5 ||
+		return c.deviation(c.frame.ColourAt(c.level, pointOf(q)), shade) < 0.5 ||
 			slices.ContainsFunc(neighbourhood, func(step image.Point) bool {
 				return c.onPart(pointOf(q + times(complex(float64(step.X), float64(step.Y)), c.fence.pitch)))
 			})
@@ -221,9 +222,9 @@ func (c *protrusionCheck) isRail(cells []image.Point, shade colour) bool {
 
 // crossesFrame reports whether a straight line through p, in any direction, runs from border to border with `continues`
 // true at every step of `stride` px. A line that only cuts off a corner of the frame does not count.
-func crossesFrame(frame *raster, p complex128, stride float64, continues func(complex128) bool) bool {
+func crossesFrame(frame *vision.Raster, p complex128, stride float64, continues func(complex128) bool) bool {
 	const directions = 360
-	box := inspection.BoxOf(frame.bounds())
+	box := inspection.BoxOf(frame.Bounds())
 	toBorder := func(step complex128) (length float64) {
 		for q := p; beyond(box, pointOf(q)) < 0; q += step {
 			if !continues(q) {
@@ -245,6 +246,6 @@ func crossesFrame(frame *raster, p complex128, stride float64, continues func(co
 // isFixture reports whether a point of the frame lies on fixed machinery. Such machinery is either listed in the
 // recipe, or visible in a template that has the frame's size.
 func (l *Locator) isFixture(p inspection.Point, frame image.Point) bool {
-	cell := scaleOf(l.body.level)
-	return frame == l.bounds.Size() && l.scenery.has(int(p.X/cell), int(p.Y/cell)) || anyContains(l.fixtures, p)
+	cell := vision.ScaleOf(l.body.level)
+	return frame == l.bounds.Size() && l.scenery.Has(int(p.X/cell), int(p.Y/cell)) || anyContains(l.fixtures, p)
 }

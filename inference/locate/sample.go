@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -80,8 +81,8 @@ func (s *Sample) Spinning() bool {
 	)
 	var shares, offsets, alike, previous []float64
 	for _, t := range s.thumbnails {
-		w := float64(t.grey.w)
-		h := float64(t.grey.h)
+		w := float64(t.grey.W)
+		h := float64(t.grey.H)
 		if math.Abs(w-h) > maxStretch*w {
 			return false
 		}
@@ -93,8 +94,8 @@ func (s *Sample) Spinning() bool {
 		}
 		previous = marks
 	}
-	return len(alike) > 0 && quantile(shares, 0.5) >= minRingShare && quantile(offsets, 0.5) <= maxOffCentre &&
-		quantile(alike, 0.5) <= maxAlike
+	return len(alike) > 0 && vision.Quantile(shares, 0.5) >= minRingShare && vision.Quantile(offsets, 0.5) <= maxOffCentre &&
+		vision.Quantile(alike, 0.5) <= maxAlike
 }
 
 func dot(a, b []float64) (sum float64) {
@@ -120,11 +121,11 @@ func (s *Sample) seed() (int, error) {
 	for _, t := range s.thumbnails {
 		areas = append(areas, float64(len(t.part)))
 	}
-	usual := quantile(areas, 0.5)
+	usual := vision.Quantile(areas, 0.5)
 	i := slices.IndexFunc(s.thumbnails, func(t thumbnail) bool {
 		return !t.touches && math.Abs(float64(len(t.part))-usual) <= maxAreaDifference*usual
 	})
-	if i < 0 || usual < minArea || usual > maxShare*float64(len(s.thumbnails[i].grey.pix)) {
+	if i < 0 || usual < minArea || usual > maxShare*float64(len(s.thumbnails[i].grey.Pix)) {
 		return 0, errNoBackground
 	}
 	return i, nil

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -25,20 +26,20 @@ type segmenter struct {
 
 // silhouette is a part that has been separated from the background. Its measures are in pixels of the frame.
 type silhouette struct {
-	cells            blob // cells contains the part with its holes filled, at pyramid level `level`.
+	cells            vision.Region // cells contains the part with its holes filled, at pyramid level `level`.
 	level            int
 	outline          []inspection.Point // points on the outline, in no particular order
 	centre           inspection.Point
 	area, length     float64
-	axis, elongation float64 // see blob.principalAxis
+	axis, elongation float64 // see vision.Region.EllipticAxis
 	contrast         float64
-	ground           colour // ground is the colour of the background at the part's position.
-	cutOff           bool   // cutOff is true if the silhouette touches the frame's border.
-	others           []blob // others contains the further large objects, at the segmenter's coarse level.
+	ground           vision.Colour   // ground is the colour of the background at the part's position.
+	cutOff           bool            // cutOff is true if the silhouette touches the frame's border.
+	others           []vision.Region // others contains the further large objects, at the segmenter's coarse level.
 }
 
 func (s *silhouette) contains(p inspection.Point) bool {
-	return s.cells.has(int(p.X)>>s.level, int(p.Y)>>s.level)
+	return s.cells.Has(int(p.X)>>s.level, int(p.Y)>>s.level)
 }
 
 func (g *segmenter) cutoff(contrast float64) uint8 {
@@ -47,73 +48,73 @@ func (g *segmenter) cutoff(contrast float64) uint8 {
 
 // newSegmenter returns a segmenter for the largest object that lies wholly within an image, and that object's
 // silhouette. Only objects whose centroid `accepts` returns true for are considered.
-func newSegmenter(im raster, threshold float64, accepts func(inspection.Point) bool) (segmenter, silhouette, error) {
+func newSegmenter(im vision.Raster, threshold float64, accepts func(inspection.Point) bool) (segmenter, silhouette, error) {
 	const (
 		minCells    = 40 // minCells is the area of the smallest usable part in the thumbnail.
 		lengthCells = 80 // At the fine level, the part is at least lengthCells pixels long.
 		strokeCells = 3  // At the coarse level, the part's strokes are at least strokeCells pixels wide.
 	)
-	level := min(levelFor(float64(max(im.w, im.h)), thumbnailSide), levelFor(float64(min(im.w, im.h)), minCells))
-	scale := scaleOf(level)
-	frame := pyramid{}.build(im, level)
-	ground := fitBackground(frame, level, nil, true)
-	differences := ground.subtract(level, frame[level].bounds(), nil)
+	level := min(vision.LevelFor(float64(max(im.W, im.H)), thumbnailSide), vision.LevelFor(float64(min(im.W, im.H)), minCells))
+	scale := vision.ScaleOf(level)
+	frame := vision.Pyramid{}.Build(im, level)
+	ground := vision.FitBackground(frame, level, nil, true)
+	differences := ground.Subtract(level, frame[level].Bounds(), nil)
 	g := segmenter{threshold: threshold}
-	var part blob
+	var part vision.Region
 	// Otsu's threshold gives a first estimate of the contrast, from which the final threshold follows.
-	cutoff := otsu(differences.Pix)
+	cutoff, _, _ := vision.HistogramOf(differences.Pix).Otsu()
 	for range 3 {
 		for _, rail := range fullLines(differences, cutoff) {
 			erase(differences, rail)
 		}
-		objects := slices.DeleteFunc(above(differences, cutoff).components(), func(b blob) bool {
-			return b.area() < minCells || !b.bounds().In(differences.Rect.Inset(1)) || !accepts(b.centroid(scale))
+		objects := slices.DeleteFunc(vision.Threshold(differences, cutoff).Components(), func(b vision.Region) bool {
+			return b.Area() < minCells || !b.Bounds().In(differences.Rect.Inset(1)) || !accepts(b.Centroid(scale))
 		})
 		if len(objects) == 0 {
 			return g, silhouette{}, errNoBackground
 		}
-		part = slices.MaxFunc(objects, func(a, b blob) int { return cmp.Compare(a.area(), b.area()) })
+		part = slices.MaxFunc(objects, func(a, b vision.Region) int { return cmp.Compare(a.Area(), b.Area()) })
 		g.contrast = contrastIn(differences, part, 1)
 		cutoff = g.cutoff(g.contrast)
 	}
-	g.area = part.filled().area() * scale * scale
-	length := diameter(part.runEnds(scale))
-	stroke := min(part.area()/float64(len(part))*scale, part.area()*scale*scale/length)
-	g.coarse = min(levelFor(math.Sqrt(g.area), bodyCells), levelFor(stroke, strokeCells))
-	g.fine = min(levelFor(length, lengthCells), max(g.coarse-1, 0))
-	s := newSilhouette(part.filled(), level)
+	g.area = part.FillUp().Area() * scale * scale
+	length := vision.Diameter(part.RunEnds(scale))
+	stroke := min(part.Area()/float64(len(part))*scale, part.Area()*scale*scale/length)
+	g.coarse = min(vision.LevelFor(math.Sqrt(g.area), bodyCells), vision.LevelFor(stroke, strokeCells))
+	g.fine = min(vision.LevelFor(length, lengthCells), max(g.coarse-1, 0))
+	s := newSilhouette(part.FillUp(), level)
 	s.contrast = g.contrast
-	s.ground = ground.at(s.centre)
+	s.ground = ground.At(s.centre)
 	return g, s, nil
 }
 
-func newSilhouette(cells blob, level int) silhouette {
-	scale := scaleOf(level)
+func newSilhouette(cells vision.Region, level int) silhouette {
+	scale := vision.ScaleOf(level)
 	s := silhouette{
 		cells:   cells,
 		level:   level,
-		outline: cells.runEnds(scale),
-		centre:  cells.centroid(scale),
-		area:    cells.area() * scale * scale,
+		outline: cells.RunEnds(scale),
+		centre:  cells.Centroid(scale),
+		area:    cells.Area() * scale * scale,
 	}
-	s.length = diameter(s.outline)
-	s.axis, s.elongation = cells.principalAxis()
+	s.length = vision.Diameter(s.outline)
+	s.axis, s.elongation = cells.EllipticAxis()
 	return s
 }
 
 // find returns the silhouette of the object whose area is closest to the part's. It prefers the objects for whose
 // centroid inWindow returns true. The pyramid must reach g.coarse. The only error is errNoSilhouette.
-func (g *segmenter) find(frame pyramid, inWindow func(inspection.Point) bool) (silhouette, error) {
+func (g *segmenter) find(frame vision.Pyramid, inWindow func(inspection.Point) bool) (silhouette, error) {
 	// largeShare is the share of the frame from which a part and its shadow could be mistaken for the background.
 	const largeShare = 0.15
-	all := frame[g.coarse].bounds()
+	all := frame[g.coarse].Bounds()
 	if all.Empty() {
 		return silhouette{}, errNoSilhouette
 	}
-	scale := scaleOf(g.coarse)
+	scale := vision.ScaleOf(g.coarse)
 	expected := g.area / scale / scale
-	ground := fitBackground(frame, g.fine, g.fixtures, expected > largeShare*float64(all.Dx()*all.Dy()))
-	differences := ground.subtract(g.coarse, all, g.fixtures)
+	ground := vision.FitBackground(frame, g.fine, g.fixtures, expected > largeShare*float64(all.Dx()*all.Dy()))
+	differences := ground.Subtract(g.coarse, all, g.fixtures)
 	var rails []image.Rectangle
 	for _, exposure := range [...]float64{1, 0.5} {
 		cutoff := g.cutoff(exposure * g.contrast)
@@ -121,21 +122,21 @@ func (g *segmenter) find(frame pyramid, inWindow func(inspection.Point) bool) (s
 			erase(differences, rail)
 			rails = append(rails, scaled(rail.Inset(-1), 1<<(g.coarse-g.fine)))
 		}
-		objects := slices.DeleteFunc(above(differences, cutoff).components(), func(b blob) bool {
-			size := b.bounds().Size()
+		objects := slices.DeleteFunc(vision.Threshold(differences, cutoff).Components(), func(b vision.Region) bool {
+			size := b.Bounds().Size()
 			return float64(size.X*size.Y) < minObject*expected
 		})
 		if len(objects) == 0 {
 			continue
 		}
-		misfit := func(b blob) float64 {
-			misfit := 1 - likeness(b.filled().area(), expected)
-			if !inWindow(b.centroid(scale)) {
+		misfit := func(b vision.Region) float64 {
+			misfit := 1 - likeness(b.FillUp().Area(), expected)
+			if !inWindow(b.Centroid(scale)) {
 				misfit++
 			}
 			return misfit
 		}
-		slices.SortStableFunc(objects, func(a, b blob) int { return cmp.Compare(misfit(a), misfit(b)) })
+		slices.SortStableFunc(objects, func(a, b vision.Region) int { return cmp.Compare(misfit(a), misfit(b)) })
 		s, err := g.trace(&ground, objects[0], rails)
 		s.others = objects[1:]
 		return s, err
@@ -148,30 +149,30 @@ func likeness(a, b float64) float64 { return min(a, b) / max(a, b) }
 
 // trace segments an object of the coarse level again at the fine level. The threshold follows the object's own
 // contrast, so that the silhouette does not grow or shrink with the exposure.
-func (g *segmenter) trace(ground *background, rough blob, rails []image.Rectangle) (silhouette, error) {
+func (g *segmenter) trace(ground *vision.Background, rough vision.Region, rails []image.Rectangle) (silhouette, error) {
 	factor := 1 << (g.coarse - g.fine)
-	all := ground.frame[g.fine].bounds()
-	overlap := func(b blob) (pixels int) {
+	all := ground.Frame[g.fine].Bounds()
+	overlap := func(b vision.Region) (pixels int) {
 		for _, r := range b {
-			if rough.has((r.x1+r.x2)/2/factor, r.y/factor) {
-				pixels += r.x2 - r.x1
+			if rough.Has((r.X1+r.X2)/2/factor, r.Y/factor) {
+				pixels += r.X2 - r.X1
 			}
 		}
 		return pixels
 	}
 	// A thin piece of the part may be invisible at the coarse level, so the area grows until it holds the whole part.
 	for margin := 2; ; margin *= 4 {
-		area := scaled(rough.bounds().Inset(-margin), factor).Intersect(all)
-		differences := ground.subtract(g.fine, area, g.fixtures)
+		area := scaled(rough.Bounds().Inset(-margin), factor).Intersect(all)
+		differences := ground.Subtract(g.fine, area, g.fixtures)
 		contrast := contrastIn(differences, rough, factor)
 		for _, line := range fullLines(differences, g.cutoff(contrast)) {
 			if slices.ContainsFunc(rails, line.In) {
 				erase(differences, line)
 			}
 		}
-		var part blob
+		var part vision.Region
 		most := 0
-		for _, b := range above(differences, g.cutoff(contrast)).components() {
+		for _, b := range vision.Threshold(differences, g.cutoff(contrast)).Components() {
 			if n := overlap(b); n > most {
 				part = b
 				most = n
@@ -180,12 +181,63 @@ func (g *segmenter) trace(ground *background, rough blob, rails []image.Rectangl
 		if part == nil {
 			return silhouette{}, errNoSilhouette
 		}
-		if around := part.bounds().Inset(-1); around.Intersect(all).In(area) {
-			s := newSilhouette(part.filled(), g.fine)
+		if around := part.Bounds().Inset(-1); around.Intersect(all).In(area) {
+			s := newSilhouette(part.FillUp(), g.fine)
 			s.contrast = contrast
-			s.ground = ground.at(s.centre)
+			s.ground = ground.At(s.centre)
 			s.cutOff = !around.In(all)
 			return s, nil
 		}
 	}
+}
+
+func erase(im *image.Gray, r image.Rectangle) {
+	for y := r.Min.Y; y < r.Max.Y; y++ {
+		clear(im.Pix[im.PixOffset(r.Min.X, y):][:r.Dx()])
+	}
+}
+
+// fullLines returns the rows and the columns in which all pixels exceed the threshold.
+func fullLines(im *image.Gray, threshold uint8) (lines []image.Rectangle) {
+	isFull := func(first, stride, n int) bool {
+		for i := range n {
+			if im.Pix[first+i*stride] <= threshold {
+				return false
+			}
+		}
+		return true
+	}
+	size := im.Rect.Size()
+	for y := range size.Y {
+		if isFull(y*im.Stride, 1, size.X) {
+			lines = append(lines, image.Rect(0, y, size.X, y+1).Add(im.Rect.Min))
+		}
+	}
+	for x := range size.X {
+		if isFull(x, im.Stride, size.Y) {
+			lines = append(lines, image.Rect(x, 0, x+1, size.Y).Add(im.Rect.Min))
+		}
+	}
+	return lines
+}
+
+// contrastIn returns the mean of the higher half of the pixels that b covers. One pixel of b is factor x factor pixels
+// of the image. The lower half is left out because it includes the blurred outline and any shadow.
+func contrastIn(differences *image.Gray, b vision.Region, factor int) float64 {
+	var histogram [256]float64
+	for _, r := range b {
+		for y := r.Y * factor; y < (r.Y+1)*factor; y++ {
+			for _, v := range differences.Pix[differences.PixOffset(r.X1*factor, y):][:(r.X2-r.X1)*factor] {
+				histogram[v]++
+			}
+		}
+	}
+	half := b.Area() * float64(factor*factor) / 2
+	var count, sum float64
+	for v, n := range slices.Backward(histogram[:]) {
+		n = min(n, half-count)
+		count += n
+		sum += n * float64(v)
+	}
+	return sum / half
 }

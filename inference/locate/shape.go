@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -58,29 +59,20 @@ type pattern struct {
 	level int      // level is the level of the image pyramid that is used to compute this pattern's match score.
 }
 
-// scaleOf returns the factor by which a level of the image pyramid is smaller than the original image.
-func scaleOf(level int) float64 { return float64(int(1) << level) }
-
-// levelFor returns the coarsest pyramid level at which a distance of length pixels still measures at least want pixels.
-// For example, levelFor(100, 20) is 2, where the distance is 25 pixels.
-func levelFor(length, want float64) int {
-	return max(int(math.Floor(math.Log2(max(length, 1)/want))), 0)
-}
-
 // templatePyramid builds an image pyramid for a template. It pads the template first, so that each level's size can be
 // halved exactly.
-func templatePyramid(template raster) pyramid {
-	top := levelFor(math.Hypot(float64(template.w), float64(template.h))/2, voteRadius)
-	return pyramid{}.build(template.paddedGrey(1<<top), top)
+func templatePyramid(template vision.Raster) vision.Pyramid {
+	top := vision.LevelFor(math.Hypot(float64(template.W), float64(template.H))/2, voteRadius)
+	return vision.Pyramid{}.Build(template.PaddedGrey(1<<top), top)
 }
 
 // edgesOf returns the edge points within area a, at one level of the pyramid. It keeps only points on or near the part:
 // onPart(p, d) must report whether p is within d template pixels of the part.
-func (p pyramid) edgesOf(a inspection.Area, level int, onPart func(inspection.Point, float64) bool) []edge {
-	scale := scaleOf(level)
+func edgesOf(p vision.Pyramid, a inspection.Area, level int, onPart func(inspection.Point, float64) bool) []edge {
+	scale := vision.ScaleOf(level)
 	b := a.Bounds()
 	rect := image.Rect(int(b.X1/scale), int(b.Y1/scale), int(b.X2/scale)+1, int(b.Y2/scale)+1)
-	return p[level].edgesIn(rect, func(x, y float64) bool {
+	return edgesIn(&p[level], rect, func(x, y float64) bool {
 		at := inspection.Point{X: x * scale, Y: y * scale}
 		return onPart(at, scale+2) && a.Contains(at)
 	})
@@ -88,7 +80,7 @@ func (p pyramid) edgesOf(a inspection.Area, level int, onPart func(inspection.Po
 
 // newShape extracts the edge points from the given areas of a template. It fails if an area has too few edges to be
 // matched.
-func newShape(levels pyramid, areas []inspection.Area, onPart func(inspection.Point, float64) bool) (*shape, error) {
+func newShape(levels vision.Pyramid, areas []inspection.Area, onPart func(inspection.Point, float64) bool) (*shape, error) {
 	s := &shape{}
 	var points inspection.Area
 	for i, a := range areas {
@@ -98,7 +90,7 @@ func newShape(levels pyramid, areas []inspection.Area, onPart func(inspection.Po
 			if level == 0 {
 				limit = maxFinalEdges
 			}
-			p.edges = append(p.edges, spread(levels.edgesOf(a, level, onPart), limit))
+			p.edges = append(p.edges, spread(edgesOf(levels, a, level, onPart), limit))
 		}
 		finest := slices.IndexFunc(p.edges, enough)
 		if finest < 0 {
@@ -106,7 +98,7 @@ func newShape(levels pyramid, areas []inspection.Area, onPart func(inspection.Po
 		}
 		for _, e := range p.edges[finest] {
 			points.Polygon = append(points.Polygon,
-				inspection.Point{X: e.x * scaleOf(finest), Y: e.y * scaleOf(finest)})
+				inspection.Point{X: e.x * vision.ScaleOf(finest), Y: e.y * vision.ScaleOf(finest)})
 		}
 		s.patterns = append(s.patterns, p)
 	}
@@ -119,7 +111,7 @@ func newShape(levels pyramid, areas []inspection.Area, onPart func(inspection.Po
 	for i := range s.patterns {
 		p := &s.patterns[i]
 		b := areas[i].Bounds()
-		p.level = min(levelFor(s.radius, scoreRadius), levelFor(max(b.W(), b.H()), patternSide), len(levels)-1)
+		p.level = min(vision.LevelFor(s.radius, scoreRadius), vision.LevelFor(max(b.W(), b.H()), patternSide), len(levels)-1)
 		for p.level > 0 && !enough(p.edges[p.level]) {
 			p.level--
 		}
@@ -129,7 +121,7 @@ func newShape(levels pyramid, areas []inspection.Area, onPart func(inspection.Po
 		}
 		s.decisive = min(s.decisive, p.level)
 	}
-	return s, s.chooseVoters(min(levelFor(s.radius, voteRadius), len(levels)-1))
+	return s, s.chooseVoters(min(vision.LevelFor(s.radius, voteRadius), len(levels)-1))
 }
 
 func enough(edges []edge) bool { return len(edges) >= minEdges }
@@ -138,7 +130,7 @@ func enough(edges []edge) bool { return len(edges) >= minEdges }
 // equally among s.patterns. It starts at level `top` of the image pyramid, and moves to finer levels until it has
 // enough points.
 func (s *shape) chooseVoters(top int) error {
-	for s.top = top; s.top >= 0 && s.radius/scaleOf(s.top) <= maxTopRadius; s.top-- {
+	for s.top = top; s.top >= 0 && s.radius/vision.ScaleOf(s.top) <= maxTopRadius; s.top-- {
 		s.voters = nil
 		for _, p := range s.patterns {
 			s.voters = append(s.voters, spread(p.edges[s.top], max(maxVoters/len(s.patterns), 1))...)
@@ -162,7 +154,7 @@ func (s *shape) coarsest() int {
 // tolerance returns how far an edge may be from its expected position, in pixels of the given pyramid level. The result
 // is about 2 % of the part's radius, to allow for variation between parts.
 func (s *shape) tolerance(level int) float64 {
-	return min(max(s.radius/scaleOf(level)/scoreRadius, 1), reach)
+	return min(max(s.radius/vision.ScaleOf(level)/scoreRadius, 1), reach)
 }
 
 func centreOf(b inspection.Box) inspection.Point {

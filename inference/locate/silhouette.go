@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -31,14 +32,14 @@ type blobModel struct {
 }
 
 // learnSilhouette prepares l to locate the part that the template shows by its silhouette.
-func (l *Locator) learnSilhouette(template raster) error {
+func (l *Locator) learnSilhouette(template vision.Raster) error {
 	onMask := func(p inspection.Point) bool { return len(l.mask) == 0 || beyond(boundsOf(l.mask), p) < 0 }
 	g, own, err := newSegmenter(template, l.spec.SilhouetteThreshold, onMask)
 	if err != nil {
 		return fmt.Errorf("%w: use an image with background all around the part, or set align: rigid", err)
 	}
 	g.fixtures = l.fixtures
-	levels := pyramid{}.build(template, g.coarse)
+	levels := vision.Pyramid{}.Build(template, g.coarse)
 	l.blob = &blobModel{segmenter: g, own: own}
 	l.blob.asymmetry = l.blob.asymmetryOf(levels, &own)
 	l.shape = &shape{pivot: own.centre, radius: own.length / 2, round: l.spec.Symmetry == inspection.Round}
@@ -55,7 +56,7 @@ func (l *Locator) learnSilhouette(template raster) error {
 	case l.spec.Symmetry < 2 && norm(l.blob.asymmetry) < minAsymmetry:
 		return errors.New("the two ends of the part look alike: set symmetry: 2, or align: rigid")
 	}
-	l.scenery = l.beltBeside(levels, &own).objectCells().dilated(1)
+	l.scenery = l.beltBeside(levels, &own).objectCells().Dilate(1)
 	l.fence = l.newFence(own.length, own.contains, nil)
 	return nil
 }
@@ -76,7 +77,7 @@ func norm(v []float64) float64 { return math.Sqrt(dot(v, v)) }
 // asymmetryOf describes how a part changes in a half turn. It lays a coarse grid along the principal axis, sums the
 // coverage and the colour in each bin, and subtracts the opposite bin. So the shape tells a screw's head from its tip,
 // and the colour tells the halves of a capsule apart. The result has a norm of 0 to 1, and a half turn negates it.
-func (b *blobModel) asymmetryOf(frame pyramid, s *silhouette) []float64 {
+func (b *blobModel) asymmetryOf(frame vision.Pyramid, s *silhouette) []float64 {
 	const columns, rows, perColumn, perRow, features = 8, 2, 6, 12, 4
 	const width = 2 // the grid's width, in multiples of the part's usual width
 	var bins [columns * rows][features]float64
@@ -93,7 +94,7 @@ func (b *blobModel) asymmetryOf(frame pyramid, s *silhouette) []float64 {
 			weight := math.Abs(x)
 			bins[row/perRow*columns+column/perColumn][0] += weight
 			// Light from one side shades a part across its axis, so all rows of a column share their colour.
-			for k, v := range frame.colourAt(b.fine, p) {
+			for k, v := range frame.ColourAt(b.fine, p) {
 				for bin := column / perColumn; bin < len(bins); bin += columns {
 					bins[bin][1+k] += weight * float64(v-s.ground[k]) / s.contrast / rows
 				}
@@ -115,7 +116,7 @@ func (b *blobModel) asymmetryOf(frame pyramid, s *silhouette) []float64 {
 
 // agreement returns about 1 if the silhouette's axis points to the same end as the template's, and about -1 if it
 // points to the other end. The result is near 0 if the ends look alike, or unlike those of the template.
-func (b *blobModel) agreement(frame pyramid, s *silhouette) float64 {
+func (b *blobModel) agreement(frame vision.Pyramid, s *silhouette) float64 {
 	a := b.asymmetryOf(frame, s)
 	own := max(norm(b.asymmetry), minAsymmetry)
 	return dot(a, b.asymmetry) / own / max(norm(a), own)
@@ -137,10 +138,10 @@ func (b *blobModel) match(s *silhouette, symmetry int, agreement float64) match 
 
 // findSilhouette separates the part from the background, and leaves the frame's pyramid in s.frame. It fails unless a
 // part is wholly in view.
-func (l *Locator) findSilhouette(s *scratch, frame raster) (silhouette, error) {
-	s.frame = s.frame.build(frame, l.blob.coarse)
+func (l *Locator) findSilhouette(s *scratch, frame vision.Raster) (silhouette, error) {
+	s.frame = s.frame.Build(frame, l.blob.coarse)
 	part, err := l.blob.find(s.frame, func(p inspection.Point) bool {
-		return l.beyondWindow(p, frame.bounds().Max) <= 0
+		return l.beyondWindow(p, frame.Bounds().Max) <= 0
 	})
 	if err == nil && part.cutOff {
 		err = errCutOff
@@ -149,7 +150,7 @@ func (l *Locator) findSilhouette(s *scratch, frame raster) (silhouette, error) {
 }
 
 // locateSilhouette implements Locate for inspection.AlignSilhouette.
-func (l *Locator) locateSilhouette(s *scratch, frame raster) (inspection.Pose, error) {
+func (l *Locator) locateSilhouette(s *scratch, frame vision.Raster) (inspection.Pose, error) {
 	part, err := l.findSilhouette(s, frame)
 	var m match
 	agreement := 1.0
@@ -158,7 +159,7 @@ func (l *Locator) locateSilhouette(s *scratch, frame raster) (inspection.Pose, e
 			agreement = l.blob.agreement(s.frame, &part)
 		}
 		m = l.blob.match(&part, l.spec.Symmetry, agreement)
-		err = cmp.Or(l.fault(m, frame.bounds().Max), l.checkAlone(l.beltBeside(s.frame, &part)))
+		err = cmp.Or(l.fault(m, frame.Bounds().Max), l.checkAlone(l.beltBeside(s.frame, &part)))
 	}
 	if err != nil {
 		return inspection.Pose{}, fmt.Errorf("%w: %w", inspection.ErrNotLocated, err)
@@ -189,25 +190,25 @@ func checkLimits(name string, value float64, limits [2]float64) error {
 }
 
 // beltBeside is like beltAround for a part that was located by its silhouette.
-func (l *Locator) beltBeside(frame pyramid, part *silhouette) *belt {
+func (l *Locator) beltBeside(frame vision.Pyramid, part *silhouette) *belt {
 	const blur, rimWidth = 1.5, 1
 	b := l.newBelt(frame)
-	cell := scaleOf(b.level)
+	cell := vision.ScaleOf(b.level)
 	box := wholePixels(inspection.Area{Polygon: part.outline}.Bounds())
 	around := image.Rectangle{Min: box.Min.Div(1 << b.level), Max: box.Max.Div(1 << b.level)}
-	around = around.Inset(-4).Intersect(b.bounds())
-	on := newBitmap(around.Dx(), around.Dy())
-	inBelt := func(i int) int { return (around.Min.Y+i/on.w)*b.w + around.Min.X + i%on.w }
-	for i := range on.set {
-		on.set[i] = part.contains(b.centreOf(inBelt(i)))
+	around = around.Inset(-4).Intersect(b.Bounds())
+	on := vision.NewBitmap(around.Dx(), around.Dy())
+	inBelt := func(i int) int { return (around.Min.Y+i/on.W)*b.W + around.Min.X + i%on.W }
+	for i := range on.Set {
+		on.Set[i] = part.contains(b.centreOf(inBelt(i)))
 	}
 	var covered []int
-	for i, d := range on.distances().at {
+	for i, d := range on.DistanceTransform() {
 		if d == 0 {
 			covered = append(covered, inBelt(i))
 		}
 		if d <= blur {
-			b.explained.set[inBelt(i)] = true
+			b.explained.Set[inBelt(i)] = true
 		} else if d <= blur+rimWidth {
 			b.rim = append(b.rim, inBelt(i))
 		}
@@ -217,15 +218,15 @@ func (l *Locator) beltBeside(frame pyramid, part *silhouette) *belt {
 	for _, other := range part.others {
 		var cells []int
 		for _, r := range other {
-			for x := r.x1; x < r.x2; x++ {
-				if frame.cell(b.level, x, r.y).differsInHue(part.ground) {
-					cells = append(cells, r.y*b.w+x)
+			for x := r.X1; x < r.X2; x++ {
+				if differsInHue(frame.Colour(b.level, x, r.Y), part.ground) {
+					cells = append(cells, r.Y*b.W+x)
 				}
 			}
 		}
-		cells = slices.DeleteFunc(cells, func(i int) bool { return b.explained.set[i] })
+		cells = slices.DeleteFunc(cells, func(i int) bool { return b.explained.Set[i] })
 		// As in belt.segment, a long streak needs a larger area to count.
-		lengths := max(diameter(other.runEnds(cell))/l.body.length, 1)
+		lengths := max(vision.Diameter(other.RunEnds(cell))/l.body.length, 1)
 		if float64(len(cells))*cell*cell >= minObject*l.blob.area*lengths {
 			b.coloured = append(b.coloured, cells)
 		}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -76,7 +77,7 @@ func wantRefusal(t *testing.T, name string, err error, want string) {
 	}
 }
 
-func imageOf(t testing.TB, r raster) inspection.Image {
+func imageOf(t testing.TB, r vision.Raster) inspection.Image {
 	t.Helper()
 	data, err := encodePNG(r, png.NoCompression)
 	if err != nil {
@@ -166,9 +167,9 @@ func TestTheGuardsHoldForASilhouette(t *testing.T) {
 
 func TestPartsAsBrightAsTheBeltAreFoundByTheirColour(t *testing.T) {
 	redOnGreen := func(s scene) inspection.Image {
-		r := raster{w: s.w, h: s.h, c: 3, rgb: true}
+		r := vision.Raster{W: s.w, H: s.h, Channels: 3, RGB: true}
 		for _, v := range decoded(t, s.image(t), imaging.Gray).Bytes() {
-			r.pix = append(r.pix, v, 160-v/2, 60)
+			r.Pix = append(r.Pix, v, 160-v/2, 60)
 		}
 		return imageOf(t, r)
 	}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -31,7 +32,7 @@ func stretchesOf(b *body, hull []inspection.Point) []inspection.Point {
 
 // checkSize returns an error if the matched part is too large or too small. A good match score does not rule that out:
 // a rod's sides match whatever its length. So checkSize fits all the edges again, this time letting the scale vary.
-func (l *Locator) checkSize(frame pyramid, m match) error {
+func (l *Locator) checkSize(frame vision.Pyramid, m match) error {
 	// A fit finds only edges that are close to where it expects them, so try several initial sizes (0.06 is 6 %
 	// larger). Stop early at the score `sure`, which is reached only if the part's ends match as well as its sides.
 	guesses := [...]float64{0, 0.06, -0.06, 0.12, -0.12, 0.2}

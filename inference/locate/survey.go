@@ -7,6 +7,7 @@ import (
 	"math/cmplx"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -27,7 +28,7 @@ const (
 type survey struct {
 	*Locator
 	sample *Sample
-	seed   raster
+	seed   vision.Raster
 	sights []sight
 	// keys marks the features, such as a notch, that show which way round a nearly symmetric part lies. They are used
 	// as extra areas to match.
@@ -40,9 +41,9 @@ type survey struct {
 
 // sight records where the part was found in one sample image.
 type sight struct {
-	image  int     // index of the image in Sample.frames
-	poses  []match // poses lists the positions and angles at which the part matches, best first.
-	beside bitmap  // beside marks the thumbnail pixels that belong to other objects, such as neighbouring parts.
+	image  int           // index of the image in Sample.frames
+	poses  []match       // poses lists the positions and angles at which the part matches, best first.
+	beside vision.Bitmap // beside marks the thumbnail pixels that belong to other objects, such as neighbouring parts.
 }
 
 // newSurvey locates the part in every sample image. The pattern that it searches for is the box `part` in
@@ -119,7 +120,7 @@ func (s *survey) lead() float64 {
 		}
 		leads = append(leads, by)
 	}
-	return quantile(leads, worstShare)
+	return vision.Quantile(leads, worstShare)
 }
 
 // evidence records which of the template's edge points each candidate match has found. It shows which edges reveal a
@@ -133,21 +134,21 @@ type evidence struct {
 
 func (s *survey) evidence() evidence {
 	const maxKeyEdges = 3000
-	level := levelFor(s.radius, 2*scoreRadius)
+	level := vision.LevelFor(s.radius, 2*scoreRadius)
 	everywhere := func(inspection.Point, float64) bool { return true }
-	edges := spread(templatePyramid(s.seed).edgesOf(inspection.BoxArea(s.part), level, everywhere), maxKeyEdges)
+	edges := spread(edgesOf(templatePyramid(s.seed), inspection.BoxArea(s.part), level, everywhere), maxKeyEdges)
 	var ev evidence
 	for _, e := range edges {
-		ev.edges = append(ev.edges, inspection.Point{X: e.x * scaleOf(level), Y: e.y * scaleOf(level)})
+		ev.edges = append(ev.edges, inspection.Point{X: e.x * vision.ScaleOf(level), Y: e.y * vision.ScaleOf(level)})
 	}
 	for _, sight := range s.sights {
-		s.memory.frame = s.memory.frame.build(rasterOf(s.sample.frames[sight.image]), level)
+		s.memory.frame = s.memory.frame.Build(rasterOf(s.sample.frames[sight.image]), level)
 		var byPose [][]bool
 		for _, m := range sight.poses {
 			place := s.place(m, level)
 			found := make([]bool, len(edges))
 			for i, e := range edges {
-				found[i] = s.memory.frame[level].finds(e, &place, reach)
+				found[i] = finds(&s.memory.frame[level], e, &place, reach)
 			}
 			byPose = append(byPose, found)
 		}
@@ -191,7 +192,7 @@ func (s *survey) with(ev evidence, key inspection.Box) (scores [][]float64, by f
 		scores = append(scores, joint)
 		leads = append(leads, by)
 	}
-	return scores, quantile(leads, worstShare)
+	return scores, vision.Quantile(leads, worstShare)
 }
 
 // findKeys looks for keys: square areas of the part that show which way round it lies. It adds the best candidates to
@@ -277,7 +278,7 @@ func (s *survey) findSymmetry() {
 		}
 		counts = append(counts, count)
 	}
-	s.equal = max(int(quantile(counts, 0.75)), 2)
+	s.equal = max(int(vision.Quantile(counts, 0.75)), 2)
 	s.axis = centreOf(s.part)
 	if weights > 1 {
 		s.axis = inspection.Point{X: sum.X / weights, Y: sum.Y / weights}
@@ -292,7 +293,7 @@ func (s *survey) findSymmetry() {
 // period, teeth returns inspection.Round.
 func (s *survey) teeth() int {
 	const steps = 1024
-	s.memory.frame = s.memory.frame.build(s.seed, s.coarsest())
+	s.memory.frame = s.memory.frame.Build(s.seed, s.coarsest())
 	var harmonics [steps / 4]complex128
 	for i := range steps {
 		turn := float64(i) / steps
@@ -346,5 +347,5 @@ func (s *survey) moves() bool {
 		}
 		shifts = append(shifts, distance(a.ToFrame(at), b.ToFrame(at)))
 	}
-	return s.equal != inspection.Round && quantile(turns, 0.75) > maxTurn || quantile(shifts, 0.75) > maxShift*s.radius
+	return s.equal != inspection.Round && vision.Quantile(turns, 0.75) > maxTurn || vision.Quantile(shifts, 0.75) > maxShift*s.radius
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/tools/tooltest"
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -43,7 +44,7 @@ func stub(x0, y0, degrees, length, width, grey float64) drawing {
 }
 
 func encodedPixels(t testing.TB, p inspection.Pixels) inspection.Image {
-	return imageOf(t, raster{pix: p.Bytes, w: p.Width, h: p.Height, c: 1})
+	return imageOf(t, vision.Raster{Pix: p.Bytes, W: p.Width, H: p.Height, Channels: 1})
 }
 
 // pinLocators returns both kinds of locator. The silhouette's limits are wide, so that they do not hide other guards.

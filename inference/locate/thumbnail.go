@@ -4,6 +4,7 @@ import (
 	"iter"
 	"math"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -12,39 +13,24 @@ const thumbnailSide = 320
 
 // thumbnail is a downscaled image of a good part, segmented into foreground and background.
 type thumbnail struct {
-	colour, grey raster
-	foreground   bitmap // the pixels that differ from the background
+	colour, grey vision.Raster
+	foreground   vision.Bitmap // the pixels that differ from the background
 	// part lists the pixels of the largest connected foreground area. It is nil if there is no foreground.
 	part    []int
 	touches bool // the part touches the image's border
 }
 
 // newThumbnail shrinks a colour image by an integer factor, and separates the part from the background.
-func newThumbnail(frame raster, factor int) thumbnail {
-	small := raster{w: max(frame.w/factor, 1), h: max(frame.h/factor, 1), c: 3, rgb: frame.rgb}
-	sums := make([]int, 3*small.w*small.h)
-	for y := range min(small.h*factor, frame.h) {
-		row := frame.pix[3*y*frame.w:][:3*frame.w]
-		for x := range small.w {
-			sum := sums[3*(y/factor*small.w+x):][:3]
-			for block := row[3*x*factor : min(3*(x+1)*factor, len(row))]; len(block) >= 3; block = block[3:] {
-				sum[0] += int(block[0])
-				sum[1] += int(block[1])
-				sum[2] += int(block[2])
-			}
-		}
-	}
-	for _, sum := range sums {
-		small.pix = append(small.pix, uint8((sum+factor*factor/2)/(factor*factor)))
-	}
-	t := thumbnail{colour: small, grey: small.paddedGrey(1), foreground: foregroundOf(small).closed(1)}
-	if pieces := t.foreground.pieces(); len(pieces) > 0 {
+func newThumbnail(frame vision.Raster, factor int) thumbnail {
+	small := frame.Shrink(factor)
+	t := thumbnail{colour: small, grey: small.PaddedGrey(1), foreground: foregroundOf(small).CloseAndFill(1)}
+	if pieces := t.foreground.Components(); len(pieces) > 0 {
 		t.part = pieces[0]
 	}
 	for _, i := range t.part {
-		x := i % small.w
-		y := i / small.w
-		t.touches = t.touches || x == 0 || y == 0 || x == small.w-1 || y == small.h-1
+		x := i % small.W
+		y := i / small.W
+		t.touches = t.touches || x == 0 || y == 0 || x == small.W-1 || y == small.H-1
 	}
 	return t
 }
@@ -53,22 +39,22 @@ func newThumbnail(frame raster, factor int) thumbnail {
 //
 // It errs towards foreground. Including a shadow does little harm, whereas an area of the part that is left out would
 // never be inspected.
-func foregroundOf(im raster) bitmap {
+func foregroundOf(im vision.Raster) vision.Bitmap {
 	const leastDifference, borderShare, safety = 12, 0.75, 3
-	border := borderOf(im.w, im.h)
+	border := vision.Border(im.W, im.H)
 	values := make([]float64, len(border))
 	var background [3]shading
 	for k := range background {
 		for j, i := range border {
-			values[j] = float64(im.pix[3*i+k])
+			values[j] = float64(im.Pix[3*i+k])
 		}
-		background[k][0] = quantile(values, 0.5)
+		background[k][0] = vision.Quantile(values, 0.5)
 	}
-	termsOf := func(i int) shading { return shadingTerms(&im, float64(i%im.w), float64(i/im.w)) }
+	termsOf := func(i int) shading { return shadingTerms(&im, float64(i%im.W), float64(i/im.W)) }
 	difference := func(i int) (d float64) {
 		terms := termsOf(i)
 		for k, s := range background {
-			d = max(d, math.Abs(float64(im.pix[3*i+k])-s.at(terms)))
+			d = max(d, math.Abs(float64(im.Pix[3*i+k])-s.at(terms)))
 		}
 		return d
 	}
@@ -76,7 +62,7 @@ func foregroundOf(im raster) bitmap {
 		for j, i := range border {
 			values[j] = difference(i)
 		}
-		return max(leastDifference, safety*quantile(values, borderShare))
+		return max(leastDifference, safety*vision.Quantile(values, borderShare))
 	}
 	limit := threshold()
 	var plain []int
@@ -88,16 +74,16 @@ func foregroundOf(im raster) bitmap {
 	for k := range background {
 		background[k] = fitShading(func(yield func(shading, float64) bool) {
 			for _, i := range plain {
-				if !yield(termsOf(i), float64(im.pix[3*i+k])) {
+				if !yield(termsOf(i), float64(im.Pix[3*i+k])) {
 					return
 				}
 			}
 		})
 	}
 	limit = threshold()
-	out := newBitmap(im.w, im.h)
-	for i := range out.set {
-		out.set[i] = difference(i) > limit
+	out := vision.NewBitmap(im.W, im.H)
+	for i := range out.Set {
+		out.Set[i] = difference(i) > limit
 	}
 	return out
 }
@@ -106,9 +92,9 @@ func foregroundOf(im raster) bitmap {
 // slopes in x and y, and the darkening towards the corners (vignetting).
 type shading [4]float64
 
-func shadingTerms(im *raster, x, y float64) shading {
-	x = (x - float64(im.w)/2) / float64(im.w+im.h) * 4
-	y = (y - float64(im.h)/2) / float64(im.w+im.h) * 4
+func shadingTerms(im *vision.Raster, x, y float64) shading {
+	x = (x - float64(im.W)/2) / float64(im.W+im.H) * 4
+	y = (y - float64(im.H)/2) / float64(im.W+im.H) * 4
 	return shading{1, x, y, x*x + y*y}
 }
 
@@ -128,7 +114,7 @@ func fitShading(samples iter.Seq2[shading, float64]) (s shading) {
 			rows[a][4] += term * value
 		}
 	}
-	solve(rows[0][:], rows[1][:], rows[2][:], rows[3][:])
+	vision.Solve(rows[0][:], rows[1][:], rows[2][:], rows[3][:])
 	for i := range s {
 		s[i] = rows[i][4]
 	}
@@ -137,7 +123,7 @@ func fitShading(samples iter.Seq2[shading, float64]) (s shading) {
 
 // bounds returns the box around the part, in px of the thumbnail.
 func (t *thumbnail) bounds() inspection.Box {
-	return inspection.Area{Polygon: t.foreground.outline(t.part[0])}.Bounds()
+	return inspection.Area{Polygon: t.foreground.Contour(t.part[0])}.Bounds()
 }
 
 // rings measures how much the image looks like a set of concentric circles. It returns:
@@ -148,22 +134,22 @@ func (t *thumbnail) rings() (centre inspection.Point, share float64, along []flo
 	g := &t.grey
 	rows := [2][3]float64{{1}, {1: 1}}
 	// Find the centre by least squares. On a circle, every gradient points towards or away from the centre.
-	for i := range g.pix {
-		gx, gy := g.gradient(i%g.w, i/g.w)
-		terms := [3]float64{gy, -gx, gy*float64(i%g.w) - gx*float64(i/g.w)}
+	for i := range g.Pix {
+		gx, gy := g.Sobel(i%g.W, i/g.W)
+		terms := [3]float64{gy, -gx, gy*float64(i%g.W) - gx*float64(i/g.W)}
 		for k, term := range terms {
 			rows[0][k] += terms[0] * term
 			rows[1][k] += terms[1] * term
 		}
 	}
-	solve(rows[0][:], rows[1][:])
+	vision.Solve(rows[0][:], rows[1][:])
 	centre = inspection.Point{X: rows[0][2], Y: rows[1][2]}
 	var all, turning float64
-	along = make([]float64, len(g.pix))
-	for i := range g.pix {
-		gx, gy := g.gradient(i%g.w, i/g.w)
-		x := float64(i%g.w) - centre.X
-		y := float64(i/g.w) - centre.Y
+	along = make([]float64, len(g.Pix))
+	for i := range g.Pix {
+		gx, gy := g.Sobel(i%g.W, i/g.W)
+		x := float64(i%g.W) - centre.X
+		y := float64(i/g.W) - centre.Y
 		along[i] = (gy*x - gx*y) / max(math.Hypot(x, y), 1)
 		turning += along[i] * along[i]
 		all += gx*gx + gy*gy

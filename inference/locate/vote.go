@@ -7,6 +7,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -38,8 +39,8 @@ func directionOf(x, y float64) int {
 // run returns rough candidate matches for the shape s in the frame. It tries all angles, with and without mirroring.
 // The argument `share` is the fraction of the shape's edge points that must match. The result is valid until the next
 // call.
-func (b *ballot) run(s *shape, frame *raster, share float64) []match {
-	radius := s.radius / scaleOf(s.top)
+func (b *ballot) run(s *shape, frame *vision.Raster, share float64) []match {
+	radius := s.radius / vision.ScaleOf(s.top)
 	b.collect(s, frame)
 	b.peaks = b.peaks[:0]
 	need := min(max(int(share*float64(len(s.voters))), 1), maxVoters)
@@ -58,10 +59,10 @@ func (b *ballot) run(s *shape, frame *raster, share float64) []match {
 
 // collect finds the frame's edge pixels and allocates the vote counters. The counters cover only the area around the
 // edges, so that empty background costs no time.
-func (b *ballot) collect(s *shape, frame *raster) {
+func (b *ballot) collect(s *shape, frame *vision.Raster) {
 	// Convert to grey if necessary. Tiny parts are searched for in the original frame, which may be in colour.
-	if frame.c != 1 {
-		frame = new(frame.paddedGrey(1))
+	if frame.Channels != 1 {
+		frame = new(frame.PaddedGrey(1))
 	}
 	var strengths []float64
 	far := 0.0
@@ -73,19 +74,19 @@ func (b *ballot) collect(s *shape, frame *raster) {
 	}
 	// The minimum edge strength is based on the template's lower quartile. If it were based on the template's weakest
 	// edge, background texture would count as edges.
-	least := minContrast * quantile(strengths, 0.25)
-	if frame.faded > 0 {
-		least = min(least, max(frame.lowered(least), frame.texture()))
+	least := minContrast * vision.Quantile(strengths, 0.25)
+	if frame.Faded > 0 {
+		least = min(least, max(frame.Lowered(least), texture(frame)))
 	}
 	for d := range b.edges {
 		b.edges[d] = b.edges[d][:0]
 	}
 	b.area = image.Rectangle{}
-	for y := range frame.h {
-		for x := range frame.w {
-			if gx, gy := frame.gradient(x, y); gx*gx+gy*gy >= least*least && !frame.isFlank(x, y, gx, gy) {
+	for y := range frame.H {
+		for x := range frame.W {
+			if gx, gy := frame.Sobel(x, y); gx*gx+gy*gy >= least*least && !isFlank(frame, x, y, gx, gy) {
 				d := directionOf(gx, gy)
-				b.edges[d] = append(b.edges[d], int32(y*frame.w+x))
+				b.edges[d] = append(b.edges[d], int32(y*frame.W+x))
 				b.area = b.area.Union(image.Rect(x, y, x+1, y+1))
 			}
 		}
@@ -98,19 +99,19 @@ func (b *ballot) collect(s *shape, frame *raster) {
 	b.votes = slices.Grow(b.votes[:0], size)[:size]
 	for _, edges := range b.edges {
 		for i, at := range edges {
-			edges[i] = int32((int(at)/frame.w-b.area.Min.Y)*b.area.Dx() + int(at)%frame.w - b.area.Min.X)
+			edges[i] = int32((int(at)/frame.W-b.area.Min.Y)*b.area.Dx() + int(at)%frame.W - b.area.Min.X)
 		}
 	}
 }
 
 // texture returns a gradient threshold at which at most 4096 pixels count as edges. This bounds the search time on a
 // strongly textured background.
-func (r *raster) texture() float64 {
+func texture(r *vision.Raster) float64 {
 	const few = 4096
 	var histogram [256]int
-	for y := range r.h {
-		for x := range r.w {
-			gx, gy := r.gradient(x, y)
+	for y := range r.H {
+		for x := range r.W {
+			gx, gy := r.Sobel(x, y)
 			histogram[min(int(math.Sqrt(gx*gx+gy*gy)), len(histogram)-1)]++
 		}
 	}
@@ -123,12 +124,12 @@ func (r *raster) texture() float64 {
 
 // isFlank reports whether the pixel at (x, y) is only the blurred side of a stronger edge. That is the case if a
 // neighbour's gradient is more than twice (gx, gy).
-func (r *raster) isFlank(x, y int, gx, gy float64) bool {
+func isFlank(r *vision.Raster, x, y int, gx, gy float64) bool {
 	square := gx*gx + gy*gy
 	dx := int(math.Round(gx / math.Sqrt(square)))
 	dy := int(math.Round(gy / math.Sqrt(square)))
 	for _, way := range [...]int{-1, 1} {
-		ox, oy := r.gradient(min(max(x+way*dx, 0), r.w-1), min(max(y+way*dy, 0), r.h-1))
+		ox, oy := r.Sobel(min(max(x+way*dx, 0), r.W-1), min(max(y+way*dy, 0), r.H-1))
 		if ox*gx+oy*gy > 2*square {
 			return true
 		}
@@ -157,7 +158,7 @@ func (b *ballot) count(s *shape, m match, need int) {
 	// `need` votes.
 	const ones, topBits = 0x0101010101010101, 0x8080808080808080
 	lift := uint64(128-need) * ones
-	scale := scaleOf(s.top)
+	scale := vision.ScaleOf(s.top)
 	for word := 0; word < len(votes); word += 8 {
 		for high := (binary.LittleEndian.Uint64(votes[word:]) + lift) & topBits; high != 0; high &= high - 1 {
 			if i := word + bits.TrailingZeros64(high)/8; b.isPeak(i) {

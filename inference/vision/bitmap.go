@@ -1,0 +1,132 @@
+package vision
+
+import (
+	"image"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// fill adds the pixels whose centres are inside a polygon.
+func (b Bitmap) fill(polygon []inspection.Point) {
+	var crossings []float64
+	for row := range b.H {
+		y := float64(row) + 0.5
+		crossings = crossings[:0]
+		for i, p := range polygon {
+			if q := polygon[(i+1)%len(polygon)]; (p.Y > y) != (q.Y > y) {
+				crossings = append(crossings, p.X+(y-p.Y)/(q.Y-p.Y)*(q.X-p.X))
+			}
+		}
+		slices.Sort(crossings)
+		for pair := range slices.Chunk(crossings, 2) {
+			for x := max(int(math.Round(pair[0])), 0); x < min(int(math.Round(pair[1])), b.W); x++ {
+				b.Set[row*b.W+x] = true
+			}
+		}
+	}
+}
+
+// FillAreas adds the pixels inside the areas to the bitmap. The areas are first scaled down by the factor `cell`.
+func (b Bitmap) FillAreas(areas []inspection.Area, cell float64) {
+	for _, a := range areas {
+		b.fill(shrunk(a, cell).Polygon)
+	}
+}
+
+// CloseAndFill returns a copy of b with all holes filled, and with gaps of up to 2*radius pixels bridged.
+func (b Bitmap) CloseAndFill(radius float32) Bitmap {
+	gaps := NewBitmap(b.W, b.H)
+	for i, d := range b.DistanceTransform() {
+		gaps.Set[i] = d > radius
+	}
+	outside := NewBitmap(b.W, b.H)
+	for _, i := range Border(b.W, b.H) {
+		gaps.FloodFill(i, outside.Set)
+	}
+	out := NewBitmap(b.W, b.H)
+	for i, d := range outside.DistanceTransform() {
+		out.Set[i] = d > radius || b.Set[i]
+	}
+	return out
+}
+
+// FloodFill does a flood fill from the pixel with index `start`, moving horizontally and vertically. It returns the pixels
+// reached and marks them in `seen`. Pixels that are already marked are skipped.
+func (b Bitmap) FloodFill(start int, seen []bool) []int {
+	if !b.Set[start] || seen[start] {
+		return nil
+	}
+	seen[start] = true
+	pixels := []int{start}
+	for next := 0; next < len(pixels); next++ {
+		for _, step := range Headings {
+			x := pixels[next]%b.W + step.X
+			y := pixels[next]/b.W + step.Y
+			if i := y*b.W + x; b.Has(x, y) && !seen[i] {
+				seen[i] = true
+				pixels = append(pixels, i)
+			}
+		}
+	}
+	return pixels
+}
+
+// Headings are east, south, west and north: each is a right turn from the one before.
+var Headings = [4]image.Point{{X: 1}, {Y: 1}, {X: -1}, {Y: -1}}
+
+// Components returns the pixel indices of each connected component, largest component first. Each list starts with the
+// leftmost pixel of the component's top row.
+func (b Bitmap) Components() [][]int {
+	var pieces [][]int
+	seen := make([]bool, len(b.Set))
+	for i := range b.Set {
+		if piece := b.FloodFill(i, seen); piece != nil {
+			pieces = append(pieces, piece)
+		}
+	}
+	slices.SortStableFunc(pieces, func(a, b []int) int { return len(b) - len(a) })
+	return pieces
+}
+
+// Contour traces the boundary of a connected component clockwise, and returns it as a polygon. The argument `first`
+// must be the leftmost pixel of the component's top row.
+func (b Bitmap) Contour(first int) []inspection.Point {
+	// The trace walks along the lines between pixels. rightOf[heading] is the offset from the current position to the
+	// pixel ahead on the right.
+	rightOf := [4]image.Point{{}, {X: -1}, {X: -1, Y: -1}, {Y: -1}}
+	start := image.Pt(first%b.W, first/b.W)
+	var corners []inspection.Point
+	for at, heading := start, 0; ; {
+		corners = append(corners, inspection.Point{X: float64(at.X), Y: float64(at.Y)})
+		if at = at.Add(Headings[heading]); at == start {
+			return corners
+		}
+		right := at.Add(rightOf[heading])
+		left := at.Add(rightOf[(heading+3)%4])
+		switch {
+		case !b.Has(right.X, right.Y):
+			heading = (heading + 1) % 4
+		case b.Has(left.X, left.Y):
+			heading = (heading + 3) % 4
+		}
+	}
+}
+
+// Border returns the indices of the outermost pixels of an image.
+func Border(w, h int) []int {
+	var border []int
+	for x := range w {
+		border = append(border, x, (h-1)*w+x)
+	}
+	for y := 1; y < h-1; y++ {
+		border = append(border, y*w, y*w+w-1)
+	}
+	return border
+}
+
+func shrunk(a inspection.Area, factor float64) inspection.Area {
+	shrink := func(p inspection.Point) inspection.Point { return inspection.Point{X: p.X / factor, Y: p.Y / factor} }
+	return inspection.Area{Polygon: inspection.Polygon(a.Polygon).Map(shrink)}
+}
