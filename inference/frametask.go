@@ -35,9 +35,8 @@ type frameTask struct {
 	// outOfDomain is a message that is set when the image differs too much from the template image of a good part. The
 	// model's output is then unreliable.
 	outOfDomain string
-	// misshapen is a message that is set when the part has the wrong shape, for example the wrong length. Such a part
-	// cannot pass.
-	misshapen string
+	// misshapen is set if the part has a wrong shape, for example a wrong length. Such a part cannot pass.
+	misshapen error
 	lighting  string // lighting, if not empty, describes how the lighting differs from the training images.
 	answer    decode.Answer
 	timings   inspection.Timings
@@ -144,7 +143,7 @@ func (s *frameTask) decode(t *workerState) error {
 	if s.locator != nil {
 		pose, err := s.locator.Locate(frame)
 		if errors.Is(err, locate.ErrLength) {
-			s.misshapen = err.Error()
+			s.misshapen = err
 		} else if err != nil {
 			return err
 		}
@@ -287,7 +286,7 @@ func (s *frameTask) judgeNotLocated(job *inspection.Job, why error) inspection.J
 		View:       job.Frame.View,
 		Facts:      &facts,
 		Compared:   true,
-		NotLocated: why.Error(),
+		NotLocated: why,
 	})
 	return ruling.Judgement(*job, s.engine.node, &facts, s.timings, time.Now())
 }

@@ -51,7 +51,7 @@ func (t *locateTask) Fill(worker int, _ [][]byte) (err error) {
 	err = t.locate(w)
 	f.timings.ComputeInput = time.Since(decoded)
 	if errors.Is(err, inspection.ErrNotLocated) {
-		f.notLocated = err.Error()
+		f.notLocated = err
 		return nil
 	}
 	return err
@@ -64,7 +64,7 @@ func (t *locateTask) locate(w *imaging.Worker) error {
 	case f.reference.locator != nil:
 		pose, err := f.reference.locator.Locate(f.pixels)
 		if errors.Is(err, locate.ErrLength) {
-			f.misshapen = err.Error()
+			f.misshapen = err
 		} else if err != nil {
 			return err
 		}
@@ -286,7 +286,7 @@ func (t *regionTask) observation() (inspection.Observation, error) {
 	case t.output.Completed || t.err == nil:
 		return t.output, nil
 	case errors.Is(t.err, inspection.ErrNotLocated):
-		return inspection.Observation{NotLocated: t.err.Error()}, nil
+		return inspection.Observation{NotLocated: t.err}, nil
 	}
 	return inspection.Observation{}, fmt.Errorf("tool %s in region %s: %w", t.region.Tool, t.region.Name, t.err)
 }

@@ -40,10 +40,9 @@ type toolFrame struct {
 	facts inspection.ImageFacts
 	// pose is the part's position and angle. It converts the recipe's coordinates to frame coordinates.
 	pose       inspection.Pose
-	notLocated string
-	// misshapen is a message that is set when the part has the wrong shape, for example the wrong length. Such a part
-	// cannot pass.
-	misshapen string
+	notLocated error
+	// misshapen is set if the part has a wrong shape, for example a wrong length. Such a part cannot pass.
+	misshapen error
 	timings   inspection.Timings // time spent decoding and locating
 }
 
@@ -149,7 +148,7 @@ func (e *Engine) inspectTools(
 	if err := e.batcher.Do(ctx, stagingSession{}, f.locateOptions(), locating); err != nil {
 		return inspection.Judgement{}, err
 	}
-	if f.notLocated == "" {
+	if f.notLocated == nil {
 		f.runGroups(ctx)
 	}
 	// After a cancellation, return without reading the results, because workers may still be writing them.
@@ -371,7 +370,7 @@ func (f *toolFrame) heatmap(results []inspection.RegionResult) *decode.Map {
 // Models with no recorded training lighting are skipped.
 func (f *toolFrame) observeLighting(frame *inspection.Frame, now time.Time) {
 	for _, g := range f.groups {
-		if g.model == nil || !g.model.lighting.IsSet() || f.notLocated != "" {
+		if g.model == nil || !g.model.lighting.IsSet() || f.notLocated != nil {
 			continue
 		}
 		deviation := ""
@@ -386,7 +385,7 @@ func (f *toolFrame) observeLighting(frame *inspection.Frame, now time.Time) {
 // returns "" if no model ran.
 func (f *toolFrame) device() (id string) {
 	for _, g := range f.groups {
-		if g.route != nil && f.notLocated == "" && (id == "" || id == CPU) {
+		if g.route != nil && f.notLocated == nil && (id == "" || id == CPU) {
 			id = g.route.device()
 		}
 	}

@@ -17,8 +17,8 @@ const (
 	CauseBlurred       ProblemCode = "BLURRED"         // value, limit
 	CauseShifted       ProblemCode = "SHIFTED"         // value, limit, both in pixels
 	CauseUnknownView   ProblemCode = "UNKNOWN_VIEW"    // view
-	CauseNotLocated    ProblemCode = "NOT_LOCATED"
-	CauseWrongShape    ProblemCode = "WRONG_SHAPE"
+	CauseNotLocated    ProblemCode = "NOT_LOCATED"     // guard, if one of the locator's guards refused the frame
+	CauseWrongShape    ProblemCode = "WRONG_SHAPE"     // guard
 	CauseRegionOutside ProblemCode = "REGION_OUTSIDE"
 	// CauseCheckRefused stands for a tool's refusal that has no code of its own.
 	CauseCheckRefused ProblemCode = "CHECK_REFUSED"

@@ -99,14 +99,14 @@ func (j Judgement) judgesItsPart() bool {
 	return (j.Source == SourceModel || j.Source == SourceRule) && j.Kind.Counts() && !j.Frozen()
 }
 
-// WrongLength starts the message for a part that is too long or too short. The message appears in Observation.Misshapen
-// and Judgement.Detail. The web console searches for this text.
+// WrongLength starts the message for a misshapen part in Judgement.Detail. Never change these words, because the nodes
+// and records of versions up to 0.3.0 lack ImageFacts.Misshapen, and identify such a part only by this text.
 const WrongLength = "the part has a wrong length"
 
 // Misshapen reports whether the part has a wrong length, area or outline. The part was still located and inspected, so
 // j's position and defects are valid even though j.Source is SourceRule.
 func (j Judgement) Misshapen() bool {
-	return j.Source == SourceRule && strings.Contains(j.Detail, WrongLength)
+	return j.Source == SourceRule && (j.Facts != nil && j.Facts.Misshapen || strings.Contains(j.Detail, WrongLength))
 }
 
 // Frozen reports whether the camera sent an earlier image again. The image then shows a different part.

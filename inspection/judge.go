@@ -86,8 +86,8 @@ func (r *Recipe) Judge(o Observation) Ruling {
 	}
 	c.geometryValid = true
 	c.checkImageFacts(o.Facts, o.NotLocated)
-	if o.Misshapen != "" {
-		c.refuseFor(ReasonAlignment, Problemf(CauseWrongShape, "%s", o.Misshapen))
+	if o.Misshapen != nil {
+		c.refuseByLocator(CauseWrongShape, o.Misshapen)
 	}
 	c.checkInput(o.InputMismatch)
 	if !c.checkSize(o) {
@@ -106,6 +106,7 @@ func (r *Recipe) Judge(o Observation) Ruling {
 	ruling.Codes = c.codes
 	ruling.Refusals = c.refused
 	ruling.Heatmap = o.Heatmap
+	ruling.Misshapen = o.Misshapen != nil
 	return ruling
 }
 
@@ -138,7 +139,7 @@ type evaluation struct {
 
 // checkImageFacts checks the image against the recipe's limits. The comparisons are negated so that a NaN limit fails
 // the check.
-func (c *evaluation) checkImageFacts(f *ImageFacts, notLocated string) {
+func (c *evaluation) checkImageFacts(f *ImageFacts, notLocated error) {
 	if f == nil {
 		c.refuse(ReasonModelOutput, "the image was not measured")
 		return
@@ -162,7 +163,7 @@ func (c *evaluation) checkImageFacts(f *ImageFacts, notLocated string) {
 		}
 	}
 	if p := f.Pose; c.recipe.Reference.Align.Locates() && (p == nil || !finite(p.X, p.Y, p.Angle)) {
-		c.refuseFor(ReasonAlignment, Problemf(CauseNotLocated, "%s", cmp.Or(notLocated, "the part was not located")))
+		c.refuseByLocator(CauseNotLocated, cmp.Or(notLocated, ErrNotLocated))
 		c.invalidateGeometry()
 	}
 	l := c.recipe.Image

@@ -49,8 +49,8 @@ func (c *evaluation) evaluateTools(o Observation) {
 			c.regions = append(c.regions, part.regionResult())
 			continue
 		case !part.checkInFrame(*g):
-		case output.NotLocated != "":
-			part.refuseFor(ReasonAlignment, Problemf(CauseNotLocated, "%s", output.NotLocated))
+		case output.NotLocated != nil:
+			part.refuseByLocator(CauseNotLocated, output.NotLocated)
 		case !output.Completed:
 			part.refuse(ReasonModelOutput, "tool %s did not finish", g.Tool)
 		default:

@@ -237,6 +237,9 @@ type ImageFacts struct {
 	Repeated  bool    `json:"repeated,omitempty"`
 	// Pose is the part's position and rotation. It is nil unless the recipe has a locator that found the part.
 	Pose *Pose `json:"pose,omitempty"`
+	// Misshapen is true if the located part has a wrong length, area or outline, even if the judgement reports another
+	// cause, such as a dark image. Versions up to 0.3.0 do not set this field, so call Judgement.Misshapen to read it.
+	Misshapen bool `json:"misshapen,omitempty"`
 }
 
 // Observation is an engine's output for one frame, and the input of Recipe.Judge. The zero value is judged
@@ -251,10 +254,10 @@ type Observation struct {
 	// InputMismatch explains why the image does not suit the model. It is empty if there is no problem.
 	InputMismatch string
 	// NotLocated explains why the part was not found, or why a region could not be cut out.
-	NotLocated string
+	NotLocated error
 	// Misshapen describes what is wrong with the part's shape, such as its length. If it is set, the part cannot pass,
 	// but its defects are still reported.
-	Misshapen string
+	Misshapen error
 	// Lighting says how the lighting differs from the training images. It appears in Detail and does not affect the
 	// verdict.
 	Lighting string
@@ -298,6 +301,8 @@ type Ruling struct {
 	Detail string
 	// Cause has the same meaning as in [Judgement].
 	Cause Problem
+	// Misshapen has the same meaning as in [ImageFacts].
+	Misshapen bool
 	// Defects starts with the defects that count against the part. Up to max_candidates other detections follow.
 	Defects []Defect
 	Heatmap *Heatmap // copied from the Observation

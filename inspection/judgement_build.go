@@ -19,6 +19,10 @@ func (r Ruling) Judgement(job Job, node string, facts *ImageFacts, t Timings, at
 	}
 	j.Codes = r.Codes
 	j.Facts = facts
+	if r.Misshapen && facts != nil {
+		j.Facts = new(*facts)
+		j.Facts.Misshapen = true
+	}
 	j.Timings = t
 	return j
 }

@@ -73,6 +73,6 @@ func (l ImageLimits) YAML() string {
 // out of range, or "" if nothing is.
 func (l ImageLimits) Violation(f ImageFacts) string {
 	c := evaluation{recipe: &Recipe{Image: l}}
-	c.checkImageFacts(&f, "")
+	c.checkImageFacts(&f, nil)
 	return strings.Join(refusalDetails(c.refusals), "; ")
 }
