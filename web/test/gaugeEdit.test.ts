@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { withAppearance } from '../src/console/products/editor/GaugeAppearance.tsx'
-import { setLimit, switchLimits } from '../src/console/products/editor/GaugeLimits.tsx'
-import { setUnit } from '../src/console/products/editor/Scale.tsx'
+import { withAppearance } from '../src/console/products/editor/tools/gauge/GaugeAppearance.tsx'
+import { setLimit, switchLimits } from '../src/console/products/editor/tools/gauge/GaugeLimits.tsx'
+import { setUnit } from '../src/console/products/editor/tools/gauge/Scale.tsx'
 import { parse, valueAt } from '../src/console/products/editor/yamlEdit.ts'
 
 const tool = ['tools', 'rim']

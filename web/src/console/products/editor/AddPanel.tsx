@@ -7,11 +7,13 @@ import { CheckCards } from './CheckCards.tsx'
 import { useEditing } from './context.ts'
 import { texts } from './i18n/index.ts'
 import { isLocator, modelOf, textAt, toolsOf } from './recipe.ts'
+import { cardsIn } from './toolKinds.ts'
+import { texts as printTexts } from './tools/text/i18n/index.ts'
 import type { Bench } from './useBench.ts'
 
 /** Asks what a new check is for, and then where it looks. */
 export function AddPanel({ bench }: { bench: Bench }) {
-  const { t } = useApp()
+  const { t, language } = useApp()
   const text = useTexts(texts)
   const { recipe, template } = useEditing()
   const { adding, added, begin, addByHand } = bench.checks
@@ -37,8 +39,8 @@ export function AddPanel({ bench }: { bench: Bench }) {
   if (bench.checks.lacksTextModel) {
     return (
       <>
-        <h2>{text.cards.print.title}</h2>
-        <p className="instruction">{text.print.needsModel}</p>
+        <h2>{printTexts[language].cards.print.title}</h2>
+        <p className="instruction">{printTexts[language].needsModel}</p>
         <div className="button-row">
           <button className="button-secondary" onClick={() => bench.open('add')}>
             {t.cancel}
@@ -48,7 +50,7 @@ export function AddPanel({ bench }: { bench: Bench }) {
       </>
     )
   }
-  const card = adding && text.cards[adding.kind]
+  const card = cardsIn(language).find(({ name }) => name === adding?.kind)
   const where = adding?.isGrid ? text.repeat.firstPlace : card?.where
   return (
     <>

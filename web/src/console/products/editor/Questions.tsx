@@ -1,5 +1,6 @@
 // What a proposal cannot tell from the template, and what it leaves unchecked. See ADR 0139.
 import { useEffect, useRef } from 'react'
+import { useApp } from '../../../app/context.ts'
 import type { ProposalOption, ProposalQuestion } from '../../../wire.gen.ts'
 import { Field } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
@@ -128,16 +129,18 @@ function Picture({ option, detail }: { option: ProposalOption; detail: number[] 
 
 /** Says what the selected check does not verify, while an edit with proposed settings is unsaved. */
 export function NotVerified({ tool }: { tool: string }) {
+  const { language } = useApp()
   const text = useTexts(texts).notVerified
   const { recipe, isDirty } = useEditing()
   const settings = valueAt(recipe, toolPath(tool)) as Recipe | undefined
-  const kind = kindOf(settings)?.name
+  const kind = kindOf(settings)
   if (!isDirty || !kind || !settings?.proposed) return null
-  const lacks = (key: string) => kind === 'count' && listAt(settings, [kind, key]).length === 0
+  const lacks = (key: string) =>
+    kind.name === 'count' && listAt(settings, ['count', key]).length === 0
   return (
     <p className="not-verified">
-      {text.kinds[kind]} {lacks('colour') && text.colour} {lacks('aspect_ratio') && text.shape}{' '}
-      <b>{text.tryBadPart}</b>
+      {kind.texts[language].notVerified} {lacks('colour') && text.colour}{' '}
+      {lacks('aspect_ratio') && text.shape} <b>{text.tryBadPart}</b>
     </p>
   )
 }

@@ -1,6 +1,5 @@
 // Fits a recipe to a template of another size. Pure functions.
 import type { Size } from '../../../viewer/geometry.ts'
-import { texts } from './i18n/index.ts'
 import { boundsOf, listAt, parseRecipe, setOutline, shapesOf } from './recipe.ts'
 import { isNumbers, templateOf, textAt, type Outline } from './recipe.ts'
 import { boxesOf } from './toolKinds.ts'
@@ -29,7 +28,7 @@ export function resize(yaml: string, key: string, keys: string[], from: Size, to
       const rounded = exact.map((px) => Number(px.toFixed(2)))
       text = setValue(text, pitchPath, rounded)
     }
-    for (const box of boxesOf(recipe, textAt(recipe, [...shape.path, 'tool']), texts.en)) {
+    for (const box of boxesOf(recipe, textAt(recipe, [...shape.path, 'tool']), 'en')) {
       text = setValue(text, box.path, boundsOf(stretched(box)))
     }
   }

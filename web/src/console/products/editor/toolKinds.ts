@@ -1,7 +1,7 @@
-// The kinds of tool that have a form. Each is a file in tools/, whose default export is a ToolKind.
+// The kinds of tool that have a form. Each is a folder in tools/, whose index.tsx exports a ToolKind by default.
 import type { ComponentType } from 'react'
+import type { Language } from '../../../i18n/index.ts'
 import type { RegionResult, ToolValue } from '../../../wire.gen.ts'
-import type { texts } from './i18n/index.ts'
 import type { Side } from './LimitBar.tsx'
 import { boxOutline, fieldOf, isNumbers, type NewTool, type Recipe, type Shape } from './recipe.ts'
 import { valueAt, type Path } from './yamlEdit.ts'
@@ -18,6 +18,24 @@ export interface ToolFormProps {
   repurpose(to: (yaml: string) => string): void
   /** Makes an edit, and takes the settings from the template again unless a person has edited them. */
   follow(to: (yaml: string) => string): void
+}
+
+/** One answer to "What do you want to check?". */
+interface Card {
+  /** The key of the card's words, and the name of its presets. */
+  name: string
+  /** The cards of all kinds are sorted by this number. */
+  order: number
+  /** SVG paths in an area of 96 x 56 units. Each key is a role that cards.css styles. */
+  picture: Record<string, string | undefined>
+}
+
+/** The words of a kind that the editor shows outside the kind's form. */
+interface ToolTexts {
+  /** The words of each card. `where` tells the user where to draw the box. */
+  cards: Record<string, { title: string; example: string; where: string }>
+  /** The faults that still pass. This is shown beside proposed settings. */
+  notVerified?: string
 }
 
 export interface ToolKind {
@@ -40,23 +58,33 @@ export interface ToolKind {
   /** Moves one limit of a value, and no other limit. path is that of the tool. */
   setLimit?(yaml: string, path: Path, value: ToolValue, side: Side, to: number): string
   /** The keys below the kind that may hold a box. Each is drawn with the region. */
-  boxes?(text: typeof texts.en): { path: Path; label: string }[]
+  boxes?(language: Language): { path: Path; label: string }[]
+  texts: Record<Language, ToolTexts>
+  cards: Card[]
   /** What the card of that name adds. Of several with one name, the first that suits the template is taken. */
   presets: NewTool[]
 }
 
 export const toolKinds = Object.values(
-  import.meta.glob<ToolKind>('./tools/*.tsx', { eager: true, import: 'default' }),
+  import.meta.glob<ToolKind>('./tools/*/index.tsx', { eager: true, import: 'default' }),
 )
 
 export const kindOf = (tool?: Recipe) => toolKinds.find(({ name }) => tool?.[name] !== undefined)
 
 export const toolPresets = toolKinds.flatMap((kind) => kind.presets)
 
+/** The cards of all kinds with their words, in the order in which they are offered. */
+export const cardsIn = (language: Language) =>
+  toolKinds
+    .flatMap(({ cards, texts }) =>
+      cards.map((it) => ({ ...it, ...texts[language].cards[it.name] })),
+    )
+    .toSorted((a, b) => a.order - b.order)
+
 /** The boxes that a tool has in its settings. */
-export const boxesOf = (recipe: Recipe, tool: string, text: typeof texts.en) =>
+export const boxesOf = (recipe: Recipe, tool: string, language: Language) =>
   toolKinds.flatMap((kind) =>
-    (kind.boxes?.(text) ?? []).flatMap(({ path: key, label }) => {
+    (kind.boxes?.(language) ?? []).flatMap(({ path: key, label }) => {
       const path = ['tools', tool, kind.name, ...key]
       const box = valueAt(recipe, path)
       return isNumbers(box, 4) ? [{ id: fieldOf(path), path, label, ...boxOutline(box) }] : []

@@ -1,5 +1,6 @@
 // What the canvas and the panel share: the shapes, the selection, and what a drag on the image does.
 import { useEffect, useState } from 'react'
+import { useApp } from '../../../app/context.ts'
 import { parseVerdict } from '../../../state/item.ts'
 import { useTexts } from '../../ui/useTexts.ts'
 import { useEditing, worstOf } from './context.ts'
@@ -15,6 +16,7 @@ import { setValue } from './yamlEdit.ts'
 type Section = 'checks' | 'add' | 'template' | 'camera' | 'advanced'
 
 export function useBench() {
+  const { language } = useApp()
   const text = useTexts(texts)
   const { recipe, template, tried, changeText } = useEditing()
   const [section, setSection] = useState<Section>('checks')
@@ -47,7 +49,7 @@ export function useBench() {
   const byDefault = section === 'checks' && recipe.model === undefined ? listed[0] : undefined
   const selected = listed.find(({ id }) => id === selectedID) ?? byDefault
   const tool = selected ? textAt(recipe, [...selected.path, 'tool']) : ''
-  const boxes = boxesOf(recipe, tool, text).map((it) => ({
+  const boxes = boxesOf(recipe, tool, language).map((it) => ({
     ...selected!,
     ...it,
     className: 'pattern',

@@ -3,7 +3,6 @@
 import { useEffect, useRef, useState } from 'react'
 import type { Point, Size } from '../../../viewer/geometry.ts'
 import { useEditing } from './context.ts'
-import { texts } from './i18n/index.ts'
 import { tryAlone } from './proposal.ts'
 import { boundsOf, boxOutline, parseRecipe, setOutline, shapesOf } from './recipe.ts'
 import { templateOf, textAt, type Recipe, type Shape } from './recipe.ts'
@@ -84,7 +83,7 @@ export function useShrinking(): { shrunk: string[]; whole: string[] } {
     const drawsPart = share && !textAt(tool, ['count', 'enclosed'])
     const tried = drawsPart ? await tryAlone(template, tool, region, { sketch: true }) : undefined
     const marks = tried?.sketches[0]?.marks.filter(({ role }) => role !== 'stray_points') ?? []
-    const boxes = boxesOf(recipe, of(region, 'tool'), texts.en)
+    const boxes = boxesOf(recipe, of(region, 'tool'), 'en')
     const found = [...marks.flatMap((it) => it.points), ...boxes.flatMap((it) => it.corners)]
     const mask = shapes.filter(({ kind }) => kind === 'mask').flatMap(({ corners }) => corners)
     const part = [found, mask].find((points) => points.length > 0) ?? foregroundOf(bitmap!)

@@ -1,16 +1,16 @@
 // How a gauge turns pixels into millimetres: the scale, and the parts of known size.
 import { Trash2 } from 'lucide-react'
 import { useState, type FormEvent } from 'react'
-import { Field, Note } from '../../ui/layout.tsx'
-import { useTexts } from '../../ui/useTexts.ts'
-import { IconButton } from '../try/IconButton.tsx'
-import { useEditing } from './context.ts'
+import { Field, Note } from '../../../../ui/layout.tsx'
+import { useTexts } from '../../../../ui/useTexts.ts'
+import { IconButton } from '../../../try/IconButton.tsx'
+import { useEditing } from '../../context.ts'
+import { addToolOrigin, setScaleOrigin } from '../../origin.ts'
+import { convertSetting, isProposed } from '../../proposal.ts'
+import { listAt, parseRecipe, textAt } from '../../recipe.ts'
+import type { ToolFormProps } from '../../toolKinds.ts'
+import { removeValue, setValue, type Path } from '../../yamlEdit.ts'
 import { texts } from './i18n/index.ts'
-import { addToolOrigin, setScaleOrigin } from './origin.ts'
-import { convertSetting, isProposed } from './proposal.ts'
-import { listAt, parseRecipe, textAt } from './recipe.ts'
-import type { ToolFormProps } from './toolKinds.ts'
-import { removeValue, setValue, type Path } from './yamlEdit.ts'
 
 /** Multiplies a gauge's lengths by a factor, so that the same parts pass in another unit or at another scale. */
 function convert(yaml: string, gauge: Path, factor: number, onlyProposed = false): string {
@@ -34,7 +34,7 @@ export function setUnit(yaml: string, gauge: Path, unit: string, scale: number):
 }
 
 export function Scale({ path, result }: ToolFormProps) {
-  const text = useTexts(texts).gauge
+  const text = useTexts(texts)
   const { recipe, readOnly, template, optics, origin, isStale, changeText } = useEditing()
   const [typedScale, setTypedScale] = useState<string>()
   const [size, setSize] = useState('')

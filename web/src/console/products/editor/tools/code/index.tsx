@@ -1,12 +1,13 @@
 // The form of a tool that reads a code.
-import { useTexts } from '../../../ui/useTexts.ts'
-import { useEditing } from '../context.ts'
-import { ChoiceSetting, FlagSetting, NumberSetting, TextSetting } from '../controls.tsx'
-import { CoderSettings, DateSettings } from '../DateSettings.tsx'
-import { texts } from '../i18n/index.ts'
-import { parseRecipe, textAt, type Recipe } from '../recipe.ts'
-import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
-import { removeValue, setValue, valueAt, type Path } from '../yamlEdit.ts'
+import { useTexts } from '../../../../ui/useTexts.ts'
+import { useEditing } from '../../context.ts'
+import { ChoiceSetting, FlagSetting, NumberSetting, TextSetting } from '../../controls.tsx'
+import { CoderSettings, DateSettings } from '../text/DateSettings.tsx'
+import { parseRecipe, textAt, type Recipe } from '../../recipe.ts'
+import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
+import { removeValue, setValue, valueAt, type Path } from '../../yamlEdit.ts'
+import { plate } from '../pictures.ts'
+import { texts } from './i18n/index.ts'
 
 /** A number that a person has called the serial or the lot gives that value to the part. */
 function setFromGroups(yaml: string, path: Path, before: Recipe): string {
@@ -99,6 +100,18 @@ export default {
   margin: 0.25,
   proposed: ['pattern', 'date_format', 'offset_months', 'offset_days'],
   afterProposal: setFromGroups,
+  texts,
+  cards: [
+    {
+      name: 'code',
+      order: 70,
+      picture: {
+        part: plate,
+        ink: 'M27,18v20M29,18v20M35,18v20M40,18v20M42,18v20M44,18v20M51,18v20M56,18v20M58,18v20M64,18v20M69,18v20',
+        found: 'M21,13h54v30h-54z',
+      },
+    },
+  ],
   presets: [
     {
       name: 'code',

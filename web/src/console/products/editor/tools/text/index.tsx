@@ -1,19 +1,20 @@
 // The form of a tool that verifies a printed line.
-import { TextModelChoice } from '../../../addons/Addon.tsx'
-import { useTexts } from '../../../ui/useTexts.ts'
-import { useEditing } from '../context.ts'
-import { ChoiceSetting, NumberSetting, TextSetting } from '../controls.tsx'
-import { CoderSettings, DateSettings } from '../DateSettings.tsx'
-import { texts } from '../i18n/index.ts'
-import { keysAt, textAt } from '../recipe.ts'
-import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
-import { removeValue, setValue } from '../yamlEdit.ts'
+import { TextModelChoice } from '../../../../addons/Addon.tsx'
+import { useTexts } from '../../../../ui/useTexts.ts'
+import { useEditing } from '../../context.ts'
+import { ChoiceSetting, NumberSetting, TextSetting } from '../../controls.tsx'
+import { CoderSettings, DateSettings } from './DateSettings.tsx'
+import { keysAt, textAt } from '../../recipe.ts'
+import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
+import { removeValue, setValue } from '../../yamlEdit.ts'
+import { plate } from '../pictures.ts'
+import { texts } from './i18n/index.ts'
 
 /** The default of pass_at. */
 const passAt = 0.9
 
 function PrintSettings({ path }: ToolFormProps) {
-  const text = useTexts(texts).print
+  const text = useTexts(texts)
   const at = (key: string) => [...path, 'text', key]
   return (
     <>
@@ -25,7 +26,7 @@ function PrintSettings({ path }: ToolFormProps) {
 }
 
 function ReaderSettings({ path }: ToolFormProps) {
-  const text = useTexts(texts).print
+  const text = useTexts(texts)
   const { recipe, changeText } = useEditing()
   const at = (key: string) => [...path, 'text', key]
   const chooseModel = (id: string) =>
@@ -43,7 +44,7 @@ function ReaderSettings({ path }: ToolFormProps) {
         <TextSetting label={text.modelDir} path={at('model_dir')} required />
       )}
       <TextModelChoice value={textAt(recipe, at('model'))} onChange={chooseModel} />
-      <p className="muted">{text.notVerified}</p>
+      <p className="muted">{text.limitations}</p>
     </>
   )
 }
@@ -60,6 +61,18 @@ export default {
         ? { ...value, min: Number(textAt(tool, ['text', 'pass_at'])) || passAt }
         : value,
     ),
+  texts,
+  cards: [
+    {
+      name: 'print',
+      order: 60,
+      picture: {
+        part: plate,
+        ink: 'M26,22v12h7M38,22h7v12h-7zM49,22h8M53,22v12M64,22h7l-5,12',
+        found: 'M20,16h56v24h-56z',
+      },
+    },
+  ],
   presets: [
     {
       name: 'print',

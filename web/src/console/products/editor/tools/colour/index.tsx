@@ -1,18 +1,19 @@
 // The form of a tool that compares a colour with that of a good part.
-import { useTexts } from '../../../ui/useTexts.ts'
-import { useEditing } from '../context.ts'
-import { ChoiceSetting, NumberSetting } from '../controls.tsx'
-import { texts } from '../i18n/index.ts'
-import { setToolOrigin } from '../origin.ts'
-import { listAt } from '../recipe.ts'
-import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
-import { removeValue, setValue, valueAt } from '../yamlEdit.ts'
+import { useTexts } from '../../../../ui/useTexts.ts'
+import { useEditing } from '../../context.ts'
+import { ChoiceSetting, NumberSetting } from '../../controls.tsx'
+import { setToolOrigin } from '../../origin.ts'
+import { listAt } from '../../recipe.ts'
+import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
+import { removeValue, setValue, valueAt } from '../../yamlEdit.ts'
+import { disc } from '../pictures.ts'
+import { texts } from './i18n/index.ts'
 
 const firstPatch = [20, 20, 80, 80]
 const usualExponent = 2.2
 
 function ColourSettings({ path, result, follow }: ToolFormProps) {
-  const text = useTexts(texts).colour
+  const text = useTexts(texts)
   const { recipe, isStale, origin, changeText } = useEditing()
   const at = (key: string) => [...path, 'colour', key]
   const seen = ['L', 'a', 'b'].map((name) => result?.values.find((it) => it.name === name)?.number)
@@ -63,11 +64,19 @@ function ColourSettings({ path, result, follow }: ToolFormProps) {
 export default {
   name: 'colour',
   Form: ColourSettings,
-  boxes: (text) => [{ path: ['white'], label: text.whitePatch }],
+  boxes: (language) => [{ path: ['white'], label: texts[language].whitePatch }],
   hasConstants: true,
   proposed: ['max_delta_e', 'gamma'],
   setLimit: (yaml, path, _value, _side, to) =>
     setValue(yaml, [...path, 'colour', 'max_delta_e'], to),
+  texts,
+  cards: [
+    {
+      name: 'colour',
+      order: 50,
+      picture: { red: disc(30, 28, 15), orange: disc(66, 28, 15), fault: 'M48,10h36v36h-36z' },
+    },
+  ],
   presets: [
     {
       name: 'colour',

@@ -1,13 +1,14 @@
 // The limits of a gauge: equal, unequal or one-sided, and those of a thread.
-import type { ToolValue } from '../../../wire.gen.ts'
-import { Field } from '../../ui/layout.tsx'
-import { useTexts } from '../../ui/useTexts.ts'
-import { useEditing } from './context.ts'
-import { NumberSetting } from './controls.tsx'
+import type { ToolValue } from '../../../../../wire.gen.ts'
+import { Field } from '../../../../ui/layout.tsx'
+import { useTexts } from '../../../../ui/useTexts.ts'
+import { useEditing } from '../../context.ts'
+import { NumberSetting } from '../../controls.tsx'
+import { texts as editorTexts } from '../../i18n/index.ts'
+import type { Side } from '../../LimitBar.tsx'
+import { isMapping, parseRecipe, textAt, type Recipe } from '../../recipe.ts'
+import { removeValue, setValue, valueAt, type Path } from '../../yamlEdit.ts'
 import { texts } from './i18n/index.ts'
-import type { Side } from './LimitBar.tsx'
-import { isMapping, parseRecipe, textAt, type Recipe } from './recipe.ts'
-import { removeValue, setValue, valueAt, type Path } from './yamlEdit.ts'
 
 /** Removes the floating-point error from a sum of decimal numbers. */
 const exact = (sum: number) => Number(sum.toFixed(8))
@@ -81,7 +82,8 @@ function useGauge(gauge: Path) {
 }
 
 export function GaugeLimits({ gauge }: { gauge: Path }) {
-  const { gauge: text, noLimit } = useTexts(texts)
+  const text = useTexts(texts)
+  const { noLimit } = useTexts(editorTexts)
   const { unit, ownUnit, isEqual, hasThread, setting } = useGauge(gauge)
   const ofThread = (key: string) => ({ ...setting('thread', key), required: true })
   return (
@@ -113,7 +115,7 @@ export function GaugeLimits({ gauge }: { gauge: Path }) {
 
 /** Chooses the form in which the limits are stated, and shows the limits that few people change. */
 export function LimitsChoice({ gauge }: { gauge: Path }) {
-  const text = useTexts(texts).gauge
+  const text = useTexts(texts)
   const { changeText } = useEditing()
   const { ownUnit, isEqual, hasThread, setting } = useGauge(gauge)
   return (

@@ -1,19 +1,21 @@
 // The form of a tool that measures a dimension.
-import { useApp } from '../../../../app/context.ts'
-import { formatReading, isOutside } from '../../../../details/values.ts'
-import { valueName } from '../../../../i18n/index.ts'
-import { Field } from '../../../ui/layout.tsx'
-import { useTexts } from '../../../ui/useTexts.ts'
-import { useEditing } from '../context.ts'
-import { ChoiceSetting, NumberSetting } from '../controls.tsx'
-import { GreyLevels, TakeAppearance } from '../GaugeAppearance.tsx'
-import { GaugeLimits, LimitsChoice, setLimit } from '../GaugeLimits.tsx'
-import { texts } from '../i18n/index.ts'
-import { addToolOrigin, scaleOriginOf } from '../origin.ts'
-import { boundsOf, isMapping, textAt } from '../recipe.ts'
-import { Scale, setUnit } from '../Scale.tsx'
-import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
-import { removeValue, setValue, valueAt, type Path } from '../yamlEdit.ts'
+import { useApp } from '../../../../../app/context.ts'
+import { formatReading, isOutside } from '../../../../../details/values.ts'
+import { valueName } from '../../../../../i18n/index.ts'
+import { Field } from '../../../../ui/layout.tsx'
+import { useTexts } from '../../../../ui/useTexts.ts'
+import { useEditing } from '../../context.ts'
+import { ChoiceSetting, NumberSetting } from '../../controls.tsx'
+import { GreyLevels, TakeAppearance } from './GaugeAppearance.tsx'
+import { GaugeLimits, LimitsChoice, setLimit } from './GaugeLimits.tsx'
+import { texts as editorTexts } from '../../i18n/index.ts'
+import { addToolOrigin, scaleOriginOf } from '../../origin.ts'
+import { boundsOf, isMapping, textAt } from '../../recipe.ts'
+import { Scale, setUnit } from './Scale.tsx'
+import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
+import { removeValue, setValue, valueAt, type Path } from '../../yamlEdit.ts'
+import { disc } from '../pictures.ts'
+import { texts } from './i18n/index.ts'
 
 const features = ['from', 'to']
 const widths = ['width', 'largest_width', 'smallest_width']
@@ -48,7 +50,7 @@ const firstSettings = (measure: string, bounds: number[]) => ({
 function GaugeSettings(props: ToolFormProps) {
   const { path, region, result, repurpose, follow } = props
   const { t } = useApp()
-  const { gauge: text, box } = useTexts(texts)
+  const text = useTexts(texts)
   const { recipe } = useEditing()
   const at = (...keys: string[]) => [...path, 'gauge', ...keys]
   const measure = textAt(recipe, at('measure'))
@@ -86,7 +88,7 @@ function GaugeSettings(props: ToolFormProps) {
           features.map((key, i) => (
             <ChoiceSetting
               key={key}
-              label={`${box(i + 1)}: ${text.shape}`}
+              label={`${text.box(i + 1)}: ${text.shape}`}
               path={at(key, 'shape')}
               options={Object.entries(text.shapes)}
               onChosen={setShape(key)}
@@ -106,7 +108,8 @@ function GaugeSettings(props: ToolFormProps) {
 
 function EdgeSettings(props: ToolFormProps) {
   const { path } = props
-  const { gauge: text, object, objects, box } = useTexts(texts)
+  const text = useTexts(texts)
+  const { object, objects } = useTexts(editorTexts)
   const { recipe, template, changeText } = useEditing()
   const at = (...keys: string[]) => [...path, 'gauge', ...keys]
   const measure = textAt(recipe, at('measure'))
@@ -166,7 +169,7 @@ function EdgeSettings(props: ToolFormProps) {
       <NumberSetting label={text.edgeCount} hint={text.appearanceHint} path={at('edges')} />
       <GreyLevels path={at()} />
       {features.map((key, i) => (
-        <GreyLevels key={key} path={at(key)} prefix={`${box(i + 1)}: `} />
+        <GreyLevels key={key} path={at(key)} prefix={`${text.box(i + 1)}: `} />
       ))}
       <TakeAppearance {...props} />
     </>
@@ -174,7 +177,7 @@ function EdgeSettings(props: ToolFormProps) {
 }
 
 function TwoPoint({ path }: { path: Path }) {
-  const text = useTexts(texts).gauge
+  const text = useTexts(texts)
   const { recipe, changeText } = useEditing()
   const isOn = typeof valueAt(recipe, path) === 'number'
   return (
@@ -194,10 +197,11 @@ function TwoPoint({ path }: { path: Path }) {
 }
 
 function Feature(props: { path: Path; number: number }) {
-  const { gauge: text, object, objects, box } = useTexts(texts)
+  const text = useTexts(texts)
+  const { object, objects } = useTexts(editorTexts)
   const { recipe } = useEditing()
   const at = (key: string) => [...props.path, key]
-  const named = (label: string) => `${box(props.number)}: ${label}`
+  const named = (label: string) => `${text.box(props.number)}: ${label}`
   return (
     <div className="pair">
       <ChoiceSetting label={named(object)} path={at('object')} options={Object.entries(objects)} />
@@ -233,12 +237,24 @@ export default {
   name: 'gauge',
   margin: 0.1,
   Form: GaugeSettings,
-  boxes: (text) => features.map((key, i) => ({ path: [key, 'box'], label: text.box(i + 1) })),
+  boxes: (language) =>
+    features.map((key, i) => ({ path: [key, 'box'], label: texts[language].box(i + 1) })),
   Advanced: EdgeSettings,
   hasConstants: true,
   proposed: ['nominal', 'tolerance', 'max_deviation', 'thread'],
   values: ({ values }) => values.filter((it) => !localSizes.includes(it.name) || isOutside(it)),
   setLimit,
+  texts,
+  cards: [
+    {
+      name: 'dimension',
+      order: 20,
+      picture: {
+        part: disc(48, 28, 23) + disc(48, 28, 12),
+        found: 'M25,16v24M71,16v24M26,28h44M31,24l-5,4l5,4M65,24l5,4l-5,4',
+      },
+    },
+  ],
   presets: ['diameter', thread, 'width'].map((measure) => ({
     name: 'dimension',
     settings: (_, bounds) => ({ gauge: firstSettings(measure, bounds) }),

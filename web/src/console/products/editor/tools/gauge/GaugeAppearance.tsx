@@ -1,18 +1,19 @@
 // What a gauge records of the good part besides its size: its grey levels and its number of edges.
 import { useMemo, useState } from 'react'
-import { Note } from '../../ui/layout.tsx'
-import { useTexts } from '../../ui/useTexts.ts'
-import { Reason } from '../try/TryResult.tsx'
-import { useAnswer } from '../try/useAnswer.ts'
-import { useEditing } from './context.ts'
-import { NumberSetting } from './controls.tsx'
-import { cellsOf } from './grid.ts'
+import { Note } from '../../../../ui/layout.tsx'
+import { useTexts } from '../../../../ui/useTexts.ts'
+import { Reason } from '../../../try/TryResult.tsx'
+import { useAnswer } from '../../../try/useAnswer.ts'
+import { useEditing } from '../../context.ts'
+import { NumberSetting } from '../../controls.tsx'
+import { cellsOf } from '../../grid.ts'
+import { texts as editorTexts } from '../../i18n/index.ts'
+import { addToolOrigin, setToolOrigin } from '../../origin.ts'
+import { askProposal } from '../../proposal.ts'
+import { listAt, parseRecipe, type Recipe } from '../../recipe.ts'
+import type { ToolFormProps } from '../../toolKinds.ts'
+import { setValue, valueAt, type Path } from '../../yamlEdit.ts'
 import { texts } from './i18n/index.ts'
-import { addToolOrigin, setToolOrigin } from './origin.ts'
-import { askProposal } from './proposal.ts'
-import { listAt, parseRecipe, type Recipe } from './recipe.ts'
-import type { ToolFormProps } from './toolKinds.ts'
-import { setValue, valueAt, type Path } from './yamlEdit.ts'
 
 const greyKeys = ['grey_inside', 'grey_outside'] as const
 const appearance: Path[] = [
@@ -32,7 +33,8 @@ export function withAppearance(yaml: string, gauge: Path, patch: Recipe): string
 }
 
 export function TakeAppearance({ path, region }: ToolFormProps) {
-  const { gauge: text, noProposal } = useTexts(texts)
+  const text = useTexts(texts)
+  const { noProposal } = useTexts(editorTexts)
   const { recipe, template, changeText } = useEditing()
   const [clicks, setClicks] = useState(0)
   const take = async (signal: AbortSignal) => {
@@ -70,7 +72,7 @@ export function TakeAppearance({ path, region }: ToolFormProps) {
 
 /** The ranges of grey levels of a gauge, or of one of its two features. */
 export function GreyLevels({ path, prefix = '' }: { path: Path; prefix?: string }) {
-  const text = useTexts(texts).gauge
+  const text = useTexts(texts)
   const { recipe } = useEditing()
   const stated = greyKeys.filter((key) => listAt(recipe, [...path, key]).length > 0)
   return stated.map((key) => (

@@ -1,12 +1,15 @@
 // The form of a tool that counts objects.
-import { Note } from '../../../ui/layout.tsx'
-import { useTexts } from '../../../ui/useTexts.ts'
-import { useEditing } from '../context.ts'
-import { ChoiceSetting, FlagSetting, NumberSetting } from '../controls.tsx'
-import { texts } from '../i18n/index.ts'
-import { listAt, parseRecipe, textAt, type Recipe } from '../recipe.ts'
-import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
-import { removeValue, setValue, type Path } from '../yamlEdit.ts'
+import { Note } from '../../../../ui/layout.tsx'
+import { useTexts } from '../../../../ui/useTexts.ts'
+import { useEditing } from '../../context.ts'
+import { ChoiceSetting, FlagSetting, NumberSetting } from '../../controls.tsx'
+import { texts as editorTexts } from '../../i18n/index.ts'
+import { listAt, parseRecipe, textAt, type Recipe } from '../../recipe.ts'
+import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
+import { removeValue, setValue, type Path } from '../../yamlEdit.ts'
+import { disc } from '../pictures.ts'
+import { texts as colourTexts } from '../colour/i18n/index.ts'
+import { texts } from './i18n/index.ts'
 
 /** The limits of the area that are in force, whether the recipe states them or not. Mirrors count.parse. */
 function areasOf(recipe: Recipe, tool: Path) {
@@ -23,7 +26,8 @@ const pinAreas = (tool: Path) => (yaml: string) =>
   )
 
 function CountSettings({ path }: ToolFormProps) {
-  const { count: text, noLimit } = useTexts(texts)
+  const text = useTexts(texts)
+  const { noLimit } = useTexts(editorTexts)
   const { recipe } = useEditing()
   const at = (...keys: Path) => [...path, 'count', ...keys]
   const areas = areasOf(recipe, path)
@@ -53,7 +57,8 @@ function CountSettings({ path }: ToolFormProps) {
 }
 
 function Segmentation({ path }: ToolFormProps) {
-  const { count: text, object, objects, automatic } = useTexts(texts)
+  const text = useTexts(texts)
+  const { object, objects } = useTexts(editorTexts)
   const { recipe } = useEditing()
   const at = (...keys: Path) => [...path, 'count', ...keys]
   const tones = listAt(recipe, at('tones'))
@@ -64,7 +69,11 @@ function Segmentation({ path }: ToolFormProps) {
         {tones.length === 0 && (
           <>
             <ChoiceSetting label={object} path={at('object')} options={Object.entries(objects)} />
-            <NumberSetting label={text.threshold} path={at('threshold')} placeholder={automatic} />
+            <NumberSetting
+              label={text.threshold}
+              path={at('threshold')}
+              placeholder={text.automatic}
+            />
           </>
         )}
         {tones.map((_, i) => {
@@ -82,7 +91,8 @@ function Segmentation({ path }: ToolFormProps) {
 
 /** The limits of the shape and the colour, as far as the template's objects were alike. */
 function Appearance({ at }: { at(...keys: Path): Path }) {
-  const { count: text, colour } = useTexts(texts)
+  const text = useTexts(texts)
+  const colour = useTexts(colourTexts)
   const { recipe, changeText } = useEditing()
   const has = (key: string) => listAt(recipe, at(key)).length > 0
   const features = Object.entries(text.shapeLimits).filter(([key]) => has(key))
@@ -118,6 +128,9 @@ function Appearance({ at }: { at(...keys: Path): Path }) {
   )
 }
 
+const tablets =
+  disc(26, 17, 8) + disc(48, 17, 8) + disc(70, 17, 8) + disc(26, 39, 8) + disc(48, 39, 8)
+
 export default {
   name: 'count',
   margin: 0.1,
@@ -131,6 +144,14 @@ export default {
       [...path, 'count', name === 'count' ? side : `${side}_area_px`],
       to,
     ),
+  texts,
+  cards: [
+    {
+      name: 'count',
+      order: 30,
+      picture: { part: tablets, found: tablets, fault: disc(70, 39, 8) },
+    },
+  ],
   presets: [
     {
       name: 'count',

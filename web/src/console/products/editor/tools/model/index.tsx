@@ -1,19 +1,22 @@
 // The form of a tool that has a model, with the rules of its classes.
 import { Trash2 } from 'lucide-react'
 import { useState } from 'react'
-import { parseVerdict } from '../../../../state/item.ts'
-import { Field, Note } from '../../../ui/layout.tsx'
-import { useTexts } from '../../../ui/useTexts.ts'
-import { useEditing } from '../context.ts'
-import { ChoiceSetting, NameSetting, NumberSetting } from '../controls.tsx'
-import { texts } from '../i18n/index.ts'
-import { cropsOf, freeName, keysAt, modelOf, textAt, type NewTool } from '../recipe.ts'
-import { TeachDialog, withVersion } from '../TeachDialog.tsx'
-import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
-import { removeValue, renameKey, setValue, valueAt, type Path } from '../yamlEdit.ts'
+import { parseVerdict } from '../../../../../state/item.ts'
+import { Field, Note } from '../../../../ui/layout.tsx'
+import { useTexts } from '../../../../ui/useTexts.ts'
+import { useEditing } from '../../context.ts'
+import { ChoiceSetting, NameSetting, NumberSetting } from '../../controls.tsx'
+import { texts as editorTexts } from '../../i18n/index.ts'
+import { cropsOf, freeName, keysAt, modelOf, textAt, type NewTool } from '../../recipe.ts'
+import { TeachDialog, withVersion } from '../../TeachDialog.tsx'
+import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
+import { removeValue, renameKey, setValue, valueAt, type Path } from '../../yamlEdit.ts'
+import { disc, plate } from '../pictures.ts'
+import { texts } from './i18n/index.ts'
 
 function ModelSettings({ tool, path }: ToolFormProps) {
   const text = useTexts(texts)
+  const editorText = useTexts(editorTexts)
   const { edit, recipe, readOnly, models, missing, outdated, template, change, changeText } =
     useEditing()
   const [teaching, setTeaching] = useState(false)
@@ -47,7 +50,7 @@ function ModelSettings({ tool, path }: ToolFormProps) {
         </a>
       )}
       {isMissing && canTeach && <Note tone="warning">{text.needsTeaching}</Note>}
-      {outdated.includes(name) && <Note tone="warning">{text.outdated}</Note>}
+      {outdated.includes(name) && <Note tone="warning">{editorText.outdated}</Note>}
       {!readOnly && (
         <div className="button-row">
           {canTeach && (
@@ -55,7 +58,7 @@ function ModelSettings({ tool, path }: ToolFormProps) {
               className={isMissing ? 'button-primary' : 'button-secondary'}
               onClick={() => setTeaching(true)}
             >
-              {isMissing ? text.teach : text.teachAgain}
+              {isMissing ? editorText.teach : editorText.teachAgain}
             </button>
           )}
           {unused && (
@@ -93,6 +96,7 @@ const exclusiveKeys = ['review_at', 'reject_at', 'max_count', 'expect', 'present
 
 function ClassRule({ path, labels }: { path: Path; labels: string[] }) {
   const text = useTexts(texts)
+  const editorText = useTexts(editorTexts)
   const { recipe, readOnly, changeText } = useEditing()
   const label = String(path.at(-1))
   const at = (...keys: string[]) => ({ path: [...path, ...keys], keep: path.length })
@@ -151,8 +155,16 @@ function ClassRule({ path, labels }: { path: Path; labels: string[] }) {
         <div className="pair">
           <NumberSetting label={text.reviewAt} {...at('review_at')} {...score} />
           <NumberSetting label={text.rejectAt} {...at('reject_at')} {...score} />
-          <NumberSetting label={text.minSize} {...at('min_size_px')} placeholder={text.noLimit} />
-          <NumberSetting label={text.maxCount} {...at('max_count')} placeholder={text.noLimit} />
+          <NumberSetting
+            label={text.minSize}
+            {...at('min_size_px')}
+            placeholder={editorText.noLimit}
+          />
+          <NumberSetting
+            label={text.maxCount}
+            {...at('max_count')}
+            placeholder={editorText.noLimit}
+          />
         </div>
       )}
       {kind === 'count' && (
@@ -163,7 +175,7 @@ function ClassRule({ path, labels }: { path: Path; labels: string[] }) {
               <NumberSetting
                 label={text.atMost}
                 {...at('expect', 'max')}
-                placeholder={text.noLimit}
+                placeholder={editorText.noLimit}
               />
             </>
           ) : (
@@ -201,6 +213,26 @@ export default {
     }
     return [{ name: 'score', number: Number(score.toFixed(3)), max, unit: '', text: '' }]
   },
+  texts,
+  cards: [
+    {
+      name: 'surface',
+      order: 10,
+      picture: { part: plate, ink: 'M48,20l6,7l-2,3l8,7', fault: 'M42,15h24v27h-24z' },
+    },
+    {
+      name: 'model',
+      order: 80,
+      picture: {
+        found: 'M24,18L48,10L72,28L48,46L24,38L48,28L24,18L48,46M24,38L48,10M48,28H72',
+        part:
+          disc(24, 18, 6) +
+          disc(24, 38, 6) +
+          disc(72, 28, 6) +
+          [10, 28, 46].map((y) => disc(48, y, 6)).join(''),
+      },
+    },
+  ],
   presets: [
     {
       name: 'surface',

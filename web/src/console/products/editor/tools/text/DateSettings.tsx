@@ -1,10 +1,10 @@
 // The settings of the dates in a printed line or a code. In each, `path` leads to the tool's keys.
-import { useTexts } from '../../ui/useTexts.ts'
-import { useEditing } from './context.ts'
-import { ChoiceSetting, NumberSetting, TextSetting } from './controls.tsx'
+import { useTexts } from '../../../../ui/useTexts.ts'
+import { useEditing } from '../../context.ts'
+import { ChoiceSetting, NumberSetting, TextSetting } from '../../controls.tsx'
+import { keysAt, textAt } from '../../recipe.ts'
+import type { Path } from '../../yamlEdit.ts'
 import { texts } from './i18n/index.ts'
-import { keysAt, textAt } from './recipe.ts'
-import type { Path } from './yamlEdit.ts'
 
 const dateKeys = ['date_format', 'offset_months', 'offset_days']
 const coderKeys = ['midnight_minutes', 'day_begins', 'short_month']
@@ -22,7 +22,7 @@ function useDates(path: Path) {
 }
 
 export function DateSettings({ path }: { path: Path }) {
-  const text = useTexts(texts).print
+  const text = useTexts(texts)
   const { hasDate, hasSecond } = useDates(path)
   const row = (label: string, at: Path) => (
     <div className="triple">
@@ -42,7 +42,7 @@ export function DateSettings({ path }: { path: Path }) {
 
 /** The settings that must equal those of the printer. */
 export function CoderSettings({ path }: { path: Path }) {
-  const text = useTexts(texts).print
+  const text = useTexts(texts)
   if (!useDates(path).hasDate) return null
   return (
     <>

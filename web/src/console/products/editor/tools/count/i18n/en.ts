@@ -1,0 +1,34 @@
+export const en = {
+  cards: {
+    count: {
+      title: 'A count',
+      example: 'Tablets, pins or holes',
+      where: 'Drag a box around the objects, with some background on every side.',
+    },
+  },
+  notVerified: 'This check does not verify the objects’ positions, cracks, spots or small chips.',
+  min: 'Fewest objects',
+  max: 'Most objects',
+  diameter: 'Diameter if round, px',
+  minArea: 'Smallest object, px²',
+  maxArea: 'Largest object, px²',
+  threshold: 'Grey threshold',
+  fillHoles: 'Holes count towards the area, as for washers',
+  tone: 'Grey level of the objects',
+  otherTone: 'Grey level around them',
+  shapeLimits: {
+    aspect_ratio: ['Length ÷ width, from', 'Length ÷ width, to'],
+    circularity: ['Circularity, from', 'Circularity, to'],
+    hole_share: ['Share of holes, from', 'Share of holes, to'],
+  },
+  enclosed: 'Count only what the part encloses, such as holes',
+  anyShape: 'Accept any shape',
+  anyColour: 'Accept any colour',
+  darkest: 'Darkest grey level',
+  brightest: 'Brightest grey level',
+  greyHint: (dust: number) =>
+    `Only objects within the grey levels are counted. Anything below ${dust} px², a fifth of the smallest object, is dust.`,
+  noGrey:
+    'Without the objects’ grey levels, an empty pocket can be counted as an object. “Propose again” takes them from the template.',
+  automatic: 'automatic',
+}

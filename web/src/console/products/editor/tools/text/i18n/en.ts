@@ -1,0 +1,32 @@
+export const en = {
+  cards: {
+    print: {
+      title: 'Print',
+      example: 'A date, a lot or a fixed text',
+      where: 'Drag a box closely around one line of print.',
+    },
+  },
+  notVerified:
+    'This check does not verify print quality, O against 0, I against 1, or punctuation: 1.5 passes for 15.',
+  expect: 'Expected line',
+  expectHint:
+    'On the line, {lot} and {serial} must be the part’s own; a file may have any. Any digits pass for {time} and {digits:3}.',
+  dateFormat: 'Date format',
+  dateHint: 'A date counts from today, so check the shelf life if the template is older.',
+  offsetMonths: 'Months to add',
+  offset: 'Days to add',
+  secondFormat: 'Second date',
+  dayBegins: 'The date changes at',
+  dayBeginsHint:
+    'With 06:00, the night shift keeps its date. With -02:00, tomorrow’s date is printed from 22:00.',
+  midnight: 'Both dates, ± minutes',
+  shortMonth: '31 August plus six months is',
+  shortMonths: { last_day: '28 February', first_day: '1 March', overflow: '3 March' },
+  direction: 'Reads',
+  directions: ['To the right', 'Down', 'Upside down', 'Up'],
+  passAt: 'Minimum match',
+  notInstalled: 'Must be installed first',
+  needsModel: 'Reading print needs the text model, which is not installed yet.',
+  modelDir: 'Folder of the text model, on each node',
+  limitations: 'Not verified: punctuation, O against 0, I against 1, and print quality.',
+}
