@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -137,7 +138,8 @@ func (m cropMap) drawInto(out *decode.Map) {
 			u := (p.X - m.Area.X1) * perX
 			v := (p.Y - m.Area.Y1) * perY
 			if u >= 0 && v >= 0 && u < float64(m.Width) && v < float64(m.Height) {
-				out.Values[y*out.Width+x] = max(out.Values[y*out.Width+x], m.interpolate(u, v))
+				score := vision.Bilinear(m.Values, m.Width, m.Height, float32(u), float32(v))
+				out.Values[y*out.Width+x] = max(out.Values[y*out.Width+x], score)
 			}
 			p.X += cos * cellW
 			p.Y -= sin * cellW
@@ -155,19 +157,4 @@ func (m cropMap) drawInto(out *decode.Map) {
 		Y: m.Area.Y1 + (float64(peak/m.Width)+0.5)/perY,
 	}))
 	out.Values[y*out.Width+x] = max(out.Values[y*out.Width+x], m.Values[peak])
-}
-
-// interpolate returns the bilinearly interpolated score at column u and row v, measured from the map's top left corner.
-func (m cropMap) interpolate(u, v float64) float32 {
-	u = max(u-0.5, 0)
-	v = max(v-0.5, 0)
-	x := int(u)
-	y := int(v)
-	next := min(x+1, m.Width-1)
-	upper := m.Values[y*m.Width:]
-	lower := m.Values[min(y+1, m.Height-1)*m.Width:]
-	across := float32(u - float64(x))
-	a := upper[x] + across*(upper[next]-upper[x])
-	b := lower[x] + across*(lower[next]-lower[x])
-	return a + float32(v-float64(y))*(b-a)
 }

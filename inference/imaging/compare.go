@@ -2,7 +2,11 @@
 
 package imaging
 
-import "math"
+import (
+	"math"
+
+	"github.com/assay-vision/assay/inference/vision"
+)
 
 // minContrast is the smallest contrast, in grey values, that Compare assumes for a template. Compare divides
 // differences by the contrast. Without a minimum, noise or a slight lighting change on a plain surface would count as a
@@ -97,28 +101,9 @@ func (w *Worker) contrastOf(p *Image) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	var counts [256]float64
-	total, sum := 0.0, 0.0
-	for _, v := range gray.buf {
-		counts[v]++
+	_, darkMean, brightMean := vision.HistogramOf(gray.buf).Otsu()
+	if brightMean == darkMean {
+		return math.MaxUint8, nil
 	}
-	for v, n := range counts {
-		total += n
-		sum += n * float64(v)
-	}
-	best := 0.0
-	separation := 255.0
-	dark := 0.0
-	darkSum := 0.0
-	for v, n := range counts {
-		dark += n
-		darkSum += n * float64(v)
-		if bright := total - dark; dark > 0 && bright > 0 {
-			d := (sum-darkSum)/bright - darkSum/dark
-			if between := dark * bright * d * d; between > best {
-				best, separation = between, d
-			}
-		}
-	}
-	return separation, nil
+	return brightMean - darkMean, nil
 }

@@ -2,6 +2,7 @@ package vision
 
 import (
 	"image"
+	"iter"
 	"math"
 	"slices"
 
@@ -52,25 +53,67 @@ func (b Bitmap) CloseAndFill(radius float32) Bitmap {
 	return out
 }
 
-// FloodFill does a flood fill from the pixel with index `start`, moving horizontally and vertically. It returns the pixels
-// reached and marks them in `seen`. Pixels that are already marked are skipped.
+// Neighbours returns the indices of a pixel's four neighbours. A neighbour outside the image is replaced by the pixel
+// itself.
+func (b Bitmap) Neighbours(i int) [4]int {
+	x := i % b.W
+	lastRow := len(b.Set) - b.W
+	return [4]int{i - min(x, 1), i + min(b.W-1-x, 1), max(i-b.W, x), min(i+b.W, lastRow+x)}
+}
+
+// FloodFill does a flood fill from the pixel with index `start`, moving horizontally and vertically. It returns the
+// pixels reached and marks them in `seen`. Pixels that are already marked are skipped.
 func (b Bitmap) FloodFill(start int, seen []bool) []int {
 	if !b.Set[start] || seen[start] {
 		return nil
 	}
+	return b.flood(nil, start, seen)
+}
+
+func (b Bitmap) flood(buffer []int, start int, seen []bool) []int {
 	seen[start] = true
-	pixels := []int{start}
+	pixels := append(buffer[:0], start)
 	for next := 0; next < len(pixels); next++ {
-		for _, step := range Headings {
-			x := pixels[next]%b.W + step.X
-			y := pixels[next]/b.W + step.Y
-			if i := y*b.W + x; b.Has(x, y) && !seen[i] {
+		for _, i := range b.Neighbours(pixels[next]) {
+			if !seen[i] && b.Set[i] {
 				seen[i] = true
 				pixels = append(pixels, i)
 			}
 		}
 	}
 	return pixels
+}
+
+// Blobs yields the pixel indices of each 4-connected component, from the top down. The yielded slice is reused.
+func (b Bitmap) Blobs() iter.Seq[[]int] {
+	return func(yield func([]int) bool) {
+		seen := make([]bool, len(b.Set))
+		var pixels []int
+		for i, isSet := range b.Set {
+			if !isSet || seen[i] {
+				continue
+			}
+			if pixels = b.flood(pixels, i, seen); !yield(pixels) {
+				return
+			}
+		}
+	}
+}
+
+// Region returns the pixels that are set, as runs.
+func (b Bitmap) Region() (r Region) {
+	for y := range b.H {
+		for x := 0; x < b.W; x++ {
+			start := x
+			for x < b.W && b.Set[y*b.W+x] {
+				x++
+			}
+			if x > start {
+				r = append(r, Run{y, start, x})
+			}
+		}
+	}
+	return r
 }
 
 // Headings are east, south, west and north: each is a right turn from the one before.
@@ -80,11 +123,8 @@ var Headings = [4]image.Point{{X: 1}, {Y: 1}, {X: -1}, {Y: -1}}
 // leftmost pixel of the component's top row.
 func (b Bitmap) Components() [][]int {
 	var pieces [][]int
-	seen := make([]bool, len(b.Set))
-	for i := range b.Set {
-		if piece := b.FloodFill(i, seen); piece != nil {
-			pieces = append(pieces, piece)
-		}
+	for pixels := range b.Blobs() {
+		pieces = append(pieces, slices.Clone(pixels))
 	}
 	slices.SortStableFunc(pieces, func(a, b []int) int { return len(b) - len(a) })
 	return pieces

@@ -40,6 +40,15 @@ func (b Bitmap) Difference(other Bitmap) Bitmap {
 	return rest
 }
 
+// Complement returns the pixels that are not in b.
+func (b Bitmap) Complement() Bitmap {
+	out := NewBitmap(b.W, b.H)
+	for i, v := range b.Set {
+		out.Set[i] = !v
+	}
+	return out
+}
+
 // BoundsOf returns the bounding rectangle of the pixels with the given indices.
 func (b Bitmap) BoundsOf(pixels []int) (r image.Rectangle) {
 	for _, i := range pixels {

@@ -54,11 +54,11 @@ func (r *Raster) At(x, y float64) float64 {
 	row := int(y)
 	right := 1
 	below := r.W
-	if x < 0 || column >= r.W-1 {
+	if x < 0 || uint(column) >= uint(r.W-1) { // The unsigned comparison also catches NaN and infinity.
 		column = min(max(column, 0), r.W-1)
 		right = 0
 	}
-	if y < 0 || row >= r.H-1 {
+	if y < 0 || uint(row) >= uint(r.H-1) {
 		row = min(max(row, 0), r.H-1)
 		below = 0
 	}

@@ -32,8 +32,15 @@ func Threshold(im *image.Gray, threshold uint8) (b Region) {
 	return b
 }
 
-// Components returns the 4-connected components of b, which it labels with a union-find structure.
-func (b Region) Components() (all []Region) {
+// Components returns the 4-connected components of b, from the top down.
+func (b Region) Components() []Region { return b.components(0) }
+
+// Components8 is like Components, but also connects pixels that touch only at a corner.
+func (b Region) Components8() []Region { return b.components(1) }
+
+// components labels the runs with a union-find structure. Runs in adjacent rows are connected if they overlap after one
+// of them has been extended by `reach` pixels at both ends.
+func (b Region) components(reach int) (all []Region) {
 	parent := make([]int, len(b))
 	root := func(i int) int {
 		for parent[i] != i {
@@ -45,10 +52,10 @@ func (b Region) Components() (all []Region) {
 	above := 0
 	for i, r := range b {
 		parent[i] = i
-		for b[above].Y < r.Y-1 || b[above].Y < r.Y && b[above].X2 <= r.X1 {
+		for b[above].Y < r.Y-1 || b[above].Y < r.Y && b[above].X2 <= r.X1-reach {
 			above++
 		}
-		for j := above; b[j].Y < r.Y && b[j].X1 < r.X2; j++ {
+		for j := above; b[j].Y < r.Y && b[j].X1 < r.X2+reach; j++ {
 			p, q := root(i), root(j)
 			parent[max(p, q)] = min(p, q)
 		}
@@ -62,6 +69,21 @@ func (b Region) Components() (all []Region) {
 		all[label[root(i)]] = append(all[label[root(i)]], r)
 	}
 	return all
+}
+
+// Label paints regions into a row-major label image of w x h pixels, in which regions[i] has the label i+1 and the
+// background has 0. It also returns the area of each region.
+func Label(regions []Region, w, h int) (labels []int32, areas []int) {
+	labels = make([]int32, w*h)
+	for i, region := range regions {
+		areas = append(areas, int(region.Area()))
+		for _, r := range region {
+			for x := r.X1; x < r.X2; x++ {
+				labels[r.Y*w+x] = int32(i + 1)
+			}
+		}
+	}
+	return labels, areas
 }
 
 // Complement returns the pixels of the rectangle that are not in b. The rectangle must contain b.

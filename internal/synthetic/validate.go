@@ -34,7 +34,7 @@ func (b *board) splitsConductor(before, after window, copper int, stroke []shape
 	if c, _ := before.draw(substratePixel, -unit*3/2, stroke).countComponents(); c != copper+1 {
 		return false
 	}
-	labels, _ := before.connectedComponents(copperPixel)
+	labels, _ := before.conductors()
 	piece := int32(0)
 	for i, v := range before.copper {
 		if v == after.copper[i] {
@@ -45,7 +45,7 @@ func (b *board) splitsConductor(before, after window, copper int, stroke []shape
 		}
 		piece = labels[i]
 	}
-	left, sizes := after.connectedComponents(copperPixel)
+	left, sizes := after.conductors()
 	if len(sizes) != copper+1 {
 		return false
 	}

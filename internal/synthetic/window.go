@@ -1,8 +1,9 @@
 package synthetic
 
 import (
-	"bytes"
 	"image"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
 // window is a scratch copy of a small area of the board. A defect is tried out on it first, to see how it would change
@@ -49,72 +50,18 @@ func (w window) diff(other window) (count int, bounds image.Rectangle) {
 	return count, bounds.Add(w.area.Min)
 }
 
-// connectedComponents labels the 4-connected components of value v by scanline flood fill. Labels begin at 1.
-func (w window) connectedComponents(v byte) (labels []int32, sizes []int) {
-	labels = make([]int32, len(w.copper))
-	width := w.area.Dx()
-	var stack []int
-	for start, value := range w.copper {
-		if value != v || labels[start] != 0 {
-			continue
-		}
-		sizes = append(sizes, 0)
-		label := int32(len(sizes))
-		stack = append(stack, start)
-		for len(stack) > 0 { // Flood-fill the component, one horizontal stretch of pixels at a time.
-			i := stack[len(stack)-1]
-			stack = stack[:len(stack)-1]
-			if labels[i] != 0 {
-				continue
-			}
-			from, to := w.runAt(i)
-			sizes[label-1] += to - from
-			for j := from; j < to; j++ {
-				labels[j] = label
-			}
-			if from >= width {
-				stack = w.appendRuns(stack, v, from-width, to-width)
-			}
-			if to+width <= len(w.copper) {
-				stack = w.appendRuns(stack, v, from+width, to+width)
-			}
-		}
-	}
-	return labels, sizes
+// region returns the pixels of copper, counted from the window's top left corner.
+func (w window) region() vision.Region {
+	return vision.Threshold(&image.Gray{Pix: w.copper, Stride: w.area.Dx(), Rect: w.area.Sub(w.area.Min)}, substratePixel)
 }
 
-// runAt returns the index range [from, to) of the horizontal stretch of equal pixels that contains pixel i.
-func (w window) runAt(i int) (from, to int) {
-	first := i - i%w.area.Dx()
-	other := 1 - w.copper[i]
-	from = first + bytes.LastIndexByte(w.copper[first:i], other) + 1
-	to = first + w.area.Dx()
-	if n := bytes.IndexByte(w.copper[i:to], other); n >= 0 {
-		to = i + n
-	}
-	return from, to
-}
-
-// appendRuns finds each run of consecutive v values in w.copper[from:to], and appends the run's starting index in
-// w.copper to pixels.
-func (w window) appendRuns(pixels []int, v byte, from, to int) []int {
-	for {
-		gap := bytes.IndexByte(w.copper[from:to], v)
-		if gap < 0 {
-			return pixels
-		}
-		pixels = append(pixels, from+gap)
-		run := bytes.IndexByte(w.copper[from+gap:to], 1-v)
-		if run < 0 {
-			return pixels
-		}
-		from += gap + run
-	}
+// conductors labels the 4-connected areas of copper. Labels begin at 1.
+func (w window) conductors() (labels []int32, sizes []int) {
+	return vision.Label(w.region().Components(), w.area.Dx(), w.area.Dy())
 }
 
 // countComponents is the number of connected areas of copper and of substrate.
 func (w window) countComponents() (copper, substrate int) {
-	_, c := w.connectedComponents(copperPixel)
-	_, g := w.connectedComponents(substratePixel)
-	return len(c), len(g)
+	r := w.region()
+	return len(r.Components()), len(r.Complement(w.area.Sub(w.area.Min)).Components())
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/taught"
 )
@@ -121,7 +122,7 @@ func (t *trainer) screenCells(ctx context.Context, pooled screening) (screening,
 			s.distances[i] = own.distances[k]
 		}
 	}
-	threshold := taught.Quantile(s.distances, 1-DefaultReviewShare)
+	threshold := vision.Linear.Quantile(s.distances, 1-DefaultReviewShare)
 	for i, d := range s.distances {
 		confirmed := pooled.outliers[i] || taught.ScoreOf(d, threshold) > outlierScore
 		s.excluded[i] = s.excluded[i] && confirmed

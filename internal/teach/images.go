@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
@@ -66,7 +67,7 @@ func (m *Model) chooseInput(ctx context.Context, req Request, side int) error {
 		by := max(float64(size.Width)/float64(m.Size.Width), float64(size.Height)/float64(m.Size.Height))
 		shrinkage = append(shrinkage, slices.Repeat([]float64{by}, n)...)
 	}
-	m.PixelSize = taught.Quantile(shrinkage, 0.5)
+	m.PixelSize = vision.Linear.Quantile(shrinkage, 0.5)
 	if allJPEG && req.BaseDecode == "" {
 		m.Decode = taught.InputOf(m.Size, "").ChooseDecode(m.Frames[0].Width, m.Frames[0].Height)
 	}

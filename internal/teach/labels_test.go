@@ -12,6 +12,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
@@ -70,7 +71,7 @@ func wantWrongLabelsShown(t *testing.T, v Validation, wrong []string) {
 			faintestDefect = min(faintestDefect, s.Score)
 		}
 	}
-	median := taught.Quantile(good, 0.5)
+	median := vision.Linear.Quantile(good, 0.5)
 	for _, name := range wrong {
 		s := byName[name]
 		if (s.Score >= ProposedScore) == s.Defective {

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
@@ -35,9 +36,9 @@ func RegionCap[Part comparable](good []float64, parts []Part, share float64) flo
 	if share >= DefaultReviewShare {
 		return empirical
 	}
-	median := taught.Quantile(good, 0.5)
+	median := vision.Linear.Quantile(good, 0.5)
 	tail := math.Erfinv(1-2*share) / math.Erfinv(1-2*DefaultReviewShare)
-	extrapolated := median + tail*(taught.Quantile(good, 1-DefaultReviewShare)-median)
+	extrapolated := median + tail*(vision.Linear.Quantile(good, 1-DefaultReviewShare)-median)
 
 	worst := map[Part]float64{}
 	for i, part := range parts {
@@ -81,7 +82,7 @@ func (t *trainer) thresholdRise(e evidence, c *taught.Classifier, good []int) Th
 	share := min(t.share*float64(t.runs), DefaultReviewShare)
 	factorOf := func(images []int) float64 {
 		distances := t.heldOut(e, c, images)
-		median := taught.Quantile(distances, 0.5)
+		median := vision.Linear.Quantile(distances, 0.5)
 		if single := Threshold(distances, nil, share); single > median {
 			return (limit - median) / (single - median)
 		}
@@ -91,7 +92,7 @@ func (t *trainer) thresholdRise(e evidence, c *taught.Classifier, good []int) Th
 	for _, images := range t.byCell(good) {
 		ofCells = append(ofCells, factorOf(images))
 	}
-	factor := max(factorOf(good), taught.Quantile(ofCells, 0.5))
+	factor := max(factorOf(good), vision.Linear.Quantile(ofCells, 0.5))
 	if factor < notableRise {
 		return ThresholdRise{}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
@@ -64,7 +65,7 @@ func (t *trainer) setShare(good []int) {
 // `good` contains the scores of good images, and must not be empty. `independent` has one score per bad part that was
 // found without a model's help. All scores must be cross-validated.
 func Threshold(good, independent []float64, share float64) float64 {
-	limit := taught.Quantile(good, 1-share)
+	limit := vision.Linear.Quantile(good, 1-share)
 	// With few images, the quantile is too low. For example, with 20 images and a share of 1%, it would still flag the
 	// top one, which is 5%. That adds up over many regions, so put the threshold above every good score.
 	if share < DefaultReviewShare && share*float64(len(good)) < 1 {
@@ -82,7 +83,7 @@ func Lift(limit float64, good, independent []float64) float64 {
 	}
 	// Raise the threshold only until it is well above all good images. A higher threshold would gain nothing, and could
 	// miss fainter defects.
-	clearOfGood := 2*slices.Max(good) - taught.Quantile(good, 0.5)
+	clearOfGood := 2*slices.Max(good) - vision.Linear.Quantile(good, 0.5)
 	return max(limit, min((limit+slices.Min(independent))/2, clearOfGood))
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/locate"
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
@@ -168,7 +169,7 @@ func (t *trainer) screenAmong(ctx context.Context, images []int) (screening, err
 	if t.set.hasBase() {
 		return screening{excluded, outliers, distances}, nil
 	}
-	threshold := taught.Quantile(pick(distances, falseIndices(outliers)), 1-DefaultReviewShare)
+	threshold := vision.Linear.Quantile(pick(distances, falseIndices(outliers)), 1-DefaultReviewShare)
 	for i, d := range distances {
 		// A false call is unusual by its nature, and an operator has looked at it.
 		excluded[i] = !t.set.added[images[i]] && (outliers[i] || taught.ScoreOf(d, threshold) > outlierScore)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
 )
@@ -161,7 +162,7 @@ func tukeyFences(images []HeldOutScore) (low, high float64) {
 	for _, s := range images {
 		scores = append(scores, s.Score)
 	}
-	first := taught.Quantile(scores, 0.25)
-	third := taught.Quantile(scores, 0.75)
+	first := vision.Linear.Quantile(scores, 0.25)
+	third := vision.Linear.Quantile(scores, 0.75)
 	return first - 1.5*(third-first), third + 1.5*(third-first)
 }

@@ -3,6 +3,8 @@ package code
 import (
 	"image"
 	"iter"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
 // dottedVariants helps to decode a barcode that is made of separate dots, modulePx apart. It yields copies of im in
@@ -23,7 +25,5 @@ func dottedVariants(im *image.Gray, modulePx float64) iter.Seq[*image.Gray] {
 // a Gaussian blur with a sigma of one sixth of a module.
 func smoothed(im *image.Gray, fromPx, toPx float64) *image.Gray {
 	step := fromPx / toPx
-	scaled := filter(im, areaTaps(im.Rect.Dx(), step), areaTaps(im.Rect.Dy(), step))
-	sigma := toPx / 6
-	return filter(scaled, gaussianTaps(scaled.Rect.Dx(), sigma), gaussianTaps(scaled.Rect.Dy(), sigma))
+	return vision.GaussianBlur(vision.ResizeArea(im, step, step), toPx/6)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lucasb-eyer/go-colorful"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 )
@@ -73,7 +74,7 @@ func (a appearance) MissingKeys() (missing []inspection.MissingKey) {
 // compare sets the fault of an object that has another shape or colour.
 func (a appearance) compare(b *blob, pixels []int, s scene, crop *inspection.SavedCrop) {
 	if a.shape != [len(shapeKeys)]levels{} {
-		b.shape = s.material.shapeOf(pixels, b.netArea)
+		b.shape = shapeOf(s.material, pixels, b.netArea)
 	}
 	for i, limits := range a.shape {
 		if limits != (levels{}) && (b.shape[i] < limits.low || b.shape[i] > limits.high) {
@@ -92,15 +93,15 @@ func (a appearance) compare(b *blob, pixels []int, s scene, crop *inspection.Sav
 }
 
 // shapeOf returns the features that shapeKeys names, for an object whose pixels include its holes.
-func (m mask) shapeOf(pixels []int, netArea int) [len(shapeKeys)]float64 {
+func shapeOf(m vision.Bitmap, pixels []int, netArea int) [len(shapeKeys)]float64 {
 	// The circle around the object leaves out the farthest pixels, so that a speck of dust does not widen it.
 	const enclosed, binsPerPx = 0.99, 8
 	n := float64(len(pixels))
-	centre, xx, yy, xy := m.secondMoments(pixels)
+	centre, xx, yy, xy := secondMoments(m, pixels)
 	spread := math.Hypot(xx-yy, 2*xy)
-	atDistance := make([]int32, binsPerPx*min(len(pixels)+m.width, m.width+len(m.set)/m.width))
+	atDistance := make([]int32, binsPerPx*min(len(pixels)+m.W, m.W+m.H))
 	for _, at := range pixels {
-		d := m.position(at) - centre
+		d := position(m, at) - centre
 		atDistance[min(int(binsPerPx*math.Sqrt(real(d)*real(d)+imag(d)*imag(d))), len(atDistance)-1)]++
 	}
 	bins := 0
@@ -143,10 +144,10 @@ func (s scene) colourOf(pixels []int, crop *inspection.SavedCrop) (mean rgb) {
 	for i := 0; i < len(pixels); i += 1 + len(pixels)/samples {
 		at := pixels[i]
 		weight := edgeWeight
-		if s.interior.has(at) {
+		if s.interior.HasIndex(at) {
 			weight = 1
 		}
-		x, y := origin.X+at%s.interior.width, origin.Y+at/s.interior.width
+		x, y := origin.X+at%s.interior.W, origin.Y+at/s.interior.W
 		p := crop.Pose.ToFrame(inspection.Point{X: float64(x) + 0.5, Y: float64(y) + 0.5})
 		r, g, b := frame.RGB(min(max(int(p.X), 0), frame.Width-1), min(max(int(p.Y), 0), frame.Height-1))
 		total += weight

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -88,11 +89,11 @@ const (
 // ways, it asks which outline is that of an object.
 func (checker) Propose(ctx context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
 	all, border := histogramsOf(good.SavedCrop)
-	threshold, darkMean, brightMean := all.otsu()
+	threshold, darkMean, brightMean := all.Otsu()
 	if brightMean-darkMean < minContrast {
 		return nil, errors.New("nothing stands out from the background: draw the region closer around the objects")
 	}
-	background := border.quantile(0.5)
+	background := border.Quantile(0.5)
 	s := search{crop: good.SavedCrop, bright: background <= threshold, background: float64(background)}
 	readings := s.readings(ctx, all)
 	if len(readings) == 0 {
@@ -151,9 +152,9 @@ func (c checker) proposal(count int) inspection.Proposal {
 }
 
 // histogramsOf returns grey-level histograms of the whole region and of its border.
-func histogramsOf(crop *inspection.SavedCrop) (all, border *histogram) {
-	all = new(histogram)
-	border = new(histogram)
+func histogramsOf(crop *inspection.SavedCrop) (all, border *vision.Histogram) {
+	all = new(vision.Histogram)
+	border = new(vision.Histogram)
 	area := crop.Of.Rect()
 	for span := range (inspection.Area{Polygon: crop.Of.Polygon}).Spans(area) {
 		from := span.Min.Sub(area.Min)
@@ -181,7 +182,7 @@ func (s search) run(ctx context.Context, c checker) reading {
 	c.grey = anyGrey
 	c.maxArea = maxArea
 	solid := c.segment(s.crop.Luma, s.crop.Of).foreground
-	plain, area := solid.typicalBlob()
+	plain, area := typicalBlob(solid)
 	if area < minProposedArea {
 		return reading{}
 	}
@@ -189,8 +190,8 @@ func (s search) run(ctx context.Context, c checker) reading {
 		c.minArea = area / 2
 		return s.fit(c)
 	}
-	solid.fillEnclosedHoles()
-	filled, filledArea := solid.typicalBlob()
+	fillEnclosedHoles(solid)
+	filled, filledArea := typicalBlob(solid)
 	// Try several object radii:
 	//   - The radius measured with holes filled suits rings and shiny objects.
 	//   - The radius measured without filling suits touching objects, because filling also closes the gaps between
@@ -283,12 +284,12 @@ func (s search) levelsOf(objects []blob) levels {
 
 // typicalBlob returns the radius and area of a typical blob in m. A blob's radius is that of the largest circle that
 // fits inside it. The typical blob has the median radius, with blobs weighted by area.
-func (m mask) typicalBlob() (radius, area float64) {
+func typicalBlob(m vision.Bitmap) (radius, area float64) {
 	type size struct{ radius, area float64 }
 	var sizes []size
 	var total float64
-	depth := m.chamferDistances()
-	for pixels := range m.components(true) {
+	depth := depths(m)
+	for pixels := range m.Blobs() {
 		deepest := slices.MaxFunc(pixels, func(a, b int) int { return cmp.Compare(depth[a], depth[b]) })
 		sizes = append(sizes, size{float64(depth[deepest]), float64(len(pixels))})
 		total += float64(len(pixels))
@@ -302,22 +303,9 @@ func (m mask) typicalBlob() (radius, area float64) {
 	return 0, 0
 }
 
-// chamferDistances returns each pixel's distance from the background or the border, in px (Borgefors 1986).
-func (m mask) chamferDistances() []float32 {
-	d := make([]float32, len(m.set))
-	from := func(at, sign int) float32 {
-		row := at + sign*m.width
-		return min(d[at+sign]+1, d[row]+1, d[row-1]+math.Sqrt2, d[row+1]+math.Sqrt2)
-	}
-	for at := m.width; at < len(d)-m.width; at++ {
-		if x := at % m.width; m.set[at] && x > 0 && x < m.width-1 {
-			d[at] = from(at, -1)
-		}
-	}
-	for at := len(d) - 1; at >= 0; at-- {
-		if d[at] > 0 {
-			d[at] = min(d[at], from(at, 1))
-		}
-	}
-	return d
+// depths returns each pixel's distance from the background or the border, in px.
+func depths(m vision.Bitmap) []float32 {
+	outside := m.Complement()
+	outside.Fill(vision.Border(m.W, m.H))
+	return outside.DistanceTransform()
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inference/tools/internal/noise"
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 )
@@ -255,12 +256,12 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 // of pixels.
 func (c checker) visitBlobs(crop *inspection.SavedCrop, visit func(b blob, pixels []int)) {
 	s := c.segment(crop.Luma, crop.Of)
-	add := func(pixels []int, material mask, fault string) {
+	add := func(pixels []int, material vision.Bitmap, fault string) {
 		if float64(len(pixels)) < dustShare*c.minArea {
 			return
 		}
 		b := s.measure(pixels, material)
-		b.bounds = material.bounds(pixels)
+		b.bounds = material.BoundsOf(pixels)
 		if c.fillHoles {
 			b.area = len(pixels)
 		}
@@ -271,7 +272,7 @@ func (c checker) visitBlobs(crop *inspection.SavedCrop, visit func(b blob, pixel
 		}
 		visit(b, pixels)
 	}
-	candidates, rest := c.separate(s.material.clone())
+	candidates, rest := c.separate(s.material.Clone())
 	for _, pixels := range candidates {
 		add(pixels, s.material, "")
 	}
@@ -287,14 +288,14 @@ func (c checker) visitBlobs(crop *inspection.SavedCrop, visit func(b blob, pixel
 
 // separate splits m into candidate objects, and modifies m in the process. If the tool looks for round objects
 // (c.radius > 0), rest contains the blobs in which it found none.
-func (c checker) separate(m mask) (candidates, rest [][]int) {
+func (c checker) separate(m vision.Bitmap) (candidates, rest [][]int) {
 	if c.radius > 0 {
-		return m.roundObjects(c.radius)
+		return roundObjects(m, c.radius)
 	}
 	if c.fillHoles {
-		m.fillEnclosedHoles()
+		fillEnclosedHoles(m)
 	}
-	return m.blobs(), nil
+	return blobs(m), nil
 }
 
 // faultOf returns the reason why b is not a valid object, or "" if b is valid. The argument `outlined` is the blob's

@@ -2,7 +2,6 @@ package count
 
 import (
 	"math"
-	"math/cmplx"
 	"math/rand/v2"
 	"testing"
 
@@ -112,25 +111,6 @@ func TestFullRegionIsNotEmpty(t *testing.T) {
 	const none = "count: {object: bright, min_area_px: 100, max: 0, threshold: 120}"
 	tray(disc(0, 0, 999)).Judge(t, whole, none).Want(t, inspection.Pass, "")
 	tray().Judge(t, whole, none).Want(t, inspection.Fail, "count 1 ")
-}
-
-func TestErosionIsEuclidean(t *testing.T) {
-	m := mask{width: 31, set: make([]bool, 31*17)}
-	marked := []int{0, 30, 200, 263, 526}
-	for _, at := range marked {
-		m.set[at] = true
-	}
-	for _, radius := range []float64{0.5, 1, 2.3, 7.5} {
-		for at, got := range m.fartherThan(radius, true).set {
-			want := true
-			for _, other := range marked {
-				want = want && cmplx.Abs(m.position(at)-m.position(other)) > radius
-			}
-			if got != want {
-				t.Fatalf("radius %v, pixel %v: got %v", radius, m.position(at), got)
-			}
-		}
-	}
 }
 
 func TestSettingsThatCouldPassAWrongCountAreRefused(t *testing.T) {

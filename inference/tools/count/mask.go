@@ -2,146 +2,41 @@ package count
 
 import (
 	"image"
-	"iter"
 	"math"
 	"math/cmplx"
 	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
-// mask is a row-major binary image. Pixels are identified by their index.
-type mask struct {
-	width int
-	set   []bool
-}
-
-func (m mask) has(at int) bool { return m.set[at] }
-
-func (m mask) clone() mask { return mask{width: m.width, set: slices.Clone(m.set)} }
-
-func (m mask) fill(pixels []int) {
-	for _, at := range pixels {
-		m.set[at] = true
-	}
-}
-
-// without returns the pixels of m that are not in other.
-func (m mask) without(other mask) mask {
-	rest := m.clone()
-	for at, v := range other.set {
-		rest.set[at] = rest.set[at] && !v
-	}
-	return rest
-}
-
-// bounds returns the smallest rectangle around pixels.
-func (m mask) bounds(pixels []int) (r image.Rectangle) {
-	for _, at := range pixels {
-		r = r.Union(image.Rect(0, 0, 1, 1).Add(image.Pt(at%m.width, at/m.width)))
-	}
-	return r
-}
-
-// neighbours returns a pixel's four neighbours. A neighbour outside the image is replaced by the pixel itself.
-func (m mask) neighbours(at int) [4]int {
-	x := at % m.width
-	lastRow := len(m.set) - m.width
-	return [4]int{at - min(x, 1), at + min(m.width-1-x, 1), max(at-m.width, x), min(at+m.width, lastRow+x)}
-}
-
-// components yields each 4-connected component of the pixels that equal value. The yielded slice is reused.
-func (m mask) components(value bool) iter.Seq[[]int] {
-	return func(yield func([]int) bool) {
-		seen := make([]bool, len(m.set))
-		var pixels []int
-		for first := range m.set {
-			if seen[first] || m.set[first] != value {
-				continue
-			}
-			seen[first] = true
-			pixels = append(pixels[:0], first)
-			for i := 0; i < len(pixels); i++ {
-				for _, next := range m.neighbours(pixels[i]) {
-					if !seen[next] && m.set[next] == value {
-						seen[next] = true
-						pixels = append(pixels, next)
-					}
-				}
-			}
-			if !yield(pixels) {
-				return
-			}
-		}
-	}
-}
-
 // blobs returns the pixels of each 4-connected area that is set.
-func (m mask) blobs() (all [][]int) {
-	for pixels := range m.components(true) {
+func blobs(m vision.Bitmap) (all [][]int) {
+	for pixels := range m.Blobs() {
 		all = append(all, slices.Clone(pixels))
 	}
 	return all
 }
 
-// fartherThan returns a mask of the pixels that are more than radius away from every pixel equal to `value`. For
-// example, passing false erodes m. The area outside the image is ignored.
-func (m mask) fartherThan(radius float64, value bool) mask {
-	reach := int(radius)
-	// For each pixel, find the distance to the nearest pixel in the same column that equals `value`. Distances are
-	// capped at reach + 1.
-	vertical := make([]int16, len(m.set))
-	for at, v := range m.set {
-		if v != value {
-			vertical[at] = int16(reach + 1)
-		}
-		if at >= m.width {
-			vertical[at] = min(vertical[at], vertical[at-m.width]+1)
-		}
-	}
-	for at := len(m.set) - m.width - 1; at >= 0; at-- {
-		vertical[at] = min(vertical[at], vertical[at+m.width]+1)
-	}
-	// covers is a lookup table for a disc of the given radius. covers[dy] is the disc's half-width, including the
-	// middle pixel, dy rows from its centre.
-	covers := make([]int, reach+2)
-	for dy := range reach + 1 {
-		covers[dy] = 1 + int(math.Sqrt(radius*radius-float64(dy*dy)))
-	}
-	far := mask{width: m.width, set: make([]bool, len(m.set))}
-	for row := 0; row < len(m.set); row += m.width {
-		covered := 0
-		for at := row; at < row+m.width; at++ {
-			covered = max(covered-1, covers[vertical[at]])
-			far.set[at] = covered == 0
-		}
-		covered = 0
-		for at := row + m.width - 1; at >= row; at-- {
-			covered = max(covered-1, covers[vertical[at]])
-			far.set[at] = far.set[at] && covered == 0
-		}
-	}
-	return far
-}
-
 // moments returns the centroid of a set of pixels, and how closely the set resembles an ellipse. This ellipticity is
 // the set's area divided by the area of the ellipse with the same second moments. It is 1 for an ellipse, 0.83 for a
 // triangle, and less for the gap between three discs.
-func (m mask) moments(pixels []int) (centre complex128, ellipticity float64) {
+func moments(m vision.Bitmap, pixels []int) (centre complex128, ellipticity float64) {
 	n := float64(len(pixels))
-	centre, xx, yy, xy := m.secondMoments(pixels)
+	centre, xx, yy, xy := secondMoments(m, pixels)
 	return centre, n * n / (4 * math.Pi * math.Sqrt(xx*yy-xy*xy))
 }
 
 // secondMoments returns the centroid of a set of pixels, and the sums of the products of their offsets from it.
-func (m mask) secondMoments(pixels []int) (centre complex128, xx, yy, xy float64) {
+func secondMoments(m vision.Bitmap, pixels []int) (centre complex128, xx, yy, xy float64) {
 	n := float64(len(pixels))
 	for _, at := range pixels {
-		centre += m.position(at)
+		centre += position(m, at)
 	}
 	centre /= complex(n, 0)
 	xx = n / 12 // each pixel is a unit square, with a variance of 1/12
 	yy = xx
 	for _, at := range pixels {
-		d := m.position(at) - centre
+		d := position(m, at) - centre
 		xx += real(d) * real(d)
 		yy += imag(d) * imag(d)
 		xy += real(d) * imag(d)
@@ -149,7 +44,7 @@ func (m mask) secondMoments(pixels []int) (centre complex128, xx, yy, xy float64
 	return centre, xx, yy, xy
 }
 
-func (m mask) position(at int) complex128 { return complex(float64(at%m.width), float64(at/m.width)) }
+func position(m vision.Bitmap, at int) complex128 { return complex(float64(at%m.W), float64(at/m.W)) }
 
 const (
 	// coreRadius is how far blobs are eroded to separate touching objects, as a fraction of the object radius. This is
@@ -170,37 +65,37 @@ const (
 )
 
 // fillRoundHoles fills the elliptic holes that are smaller than an object.
-func (m mask) fillRoundHoles(radius float64) {
+func fillRoundHoles(m vision.Bitmap, radius float64) {
 	objectArea := math.Pi * radius * radius
-	lone := mask{width: m.width, set: make([]bool, len(m.set))}
-	for blob := range m.components(true) {
+	lone := vision.NewBitmap(m.W, m.H)
+	for blob := range m.Blobs() {
 		if float64(len(blob)) < 2*objectArea {
-			lone.fill(blob)
+			lone.Fill(blob)
 		}
 	}
-	for hole := range m.components(false) {
+	for hole := range m.Complement().Blobs() {
 		if float64(len(hole)) > objectArea {
 			continue
 		}
 		least := minEllipticity
-		if above := hole[0] - m.width; above >= 0 && lone.has(above) && m.isEnclosed(hole) {
+		if above := hole[0] - m.W; above >= 0 && lone.HasIndex(above) && isEnclosed(m, hole) {
 			least = minLoneEllipticity
 		}
-		if _, ellipticity := m.moments(hole); ellipticity >= least {
-			m.fill(hole)
+		if _, ellipticity := moments(m, hole); ellipticity >= least {
+			m.Fill(hole)
 		}
 	}
 }
 
 // isEnclosed reports whether a connected area of background is a true hole, which does not touch the image's border.
-func (m mask) isEnclosed(hole []int) bool {
-	return m.bounds(hole).In(image.Rect(0, 0, m.width, len(m.set)/m.width).Inset(1))
+func isEnclosed(m vision.Bitmap, hole []int) bool {
+	return m.BoundsOf(hole).In(image.Rect(0, 0, m.W, m.H).Inset(1))
 }
 
-func (m mask) fillEnclosedHoles() {
-	for hole := range m.components(false) {
-		if m.isEnclosed(hole) {
-			m.fill(hole)
+func fillEnclosedHoles(m vision.Bitmap) {
+	for hole := range m.Complement().Blobs() {
+		if isEnclosed(m, hole) {
+			m.Fill(hole)
 		}
 	}
 }
@@ -211,9 +106,9 @@ type core struct {
 	pixels []int
 }
 
-func (m mask) cores(radius float64) (all []core) {
-	for pixels := range m.fartherThan(coreRadius*radius, false).components(true) {
-		centre, _ := m.moments(pixels)
+func cores(m vision.Bitmap, radius float64) (all []core) {
+	for pixels := range m.Erode(coreRadius * radius).Blobs() {
+		centre, _ := moments(m, pixels)
 		all = append(all, core{centre, slices.Sorted(slices.Values(pixels))})
 	}
 	return all
@@ -239,20 +134,19 @@ func (c core) split(parts []core, radius float64) (apart []core) {
 }
 
 // roundObjects separates round objects that touch, and returns the pixels of each. The result `rest` lists the blobs
-// that contain no round object. The method modifies m.
+// that contain no round object. The function modifies m.
 //
 // It first fills round holes and cracks, so that a highlight cannot break up an object. It then erodes the blobs until
 // only a small core of each object remains. Finally, it assigns each pixel to the nearest core. Debris that touches an
 // object therefore adds to the object's area.
-func (m mask) roundObjects(radius float64) (objects, rest [][]int) {
-	beforeClosing := m.cores(radius)
-	m.fillRoundHoles(radius)
-	crack := crackRadius * radius
-	m = m.fartherThan(crack, true).fartherThan(crack, true) // Fill cracks with a morphological closing.
+func roundObjects(m vision.Bitmap, radius float64) (objects, rest [][]int) {
+	beforeClosing := cores(m, radius)
+	fillRoundHoles(m, radius)
+	m = m.Close(crackRadius * radius)
 	var centres []complex128
 	var queue []int
-	owner := slices.Repeat([]int32{-1}, len(m.set))
-	for _, closed := range m.cores(radius) {
+	owner := slices.Repeat([]int32{-1}, len(m.Set))
+	for _, closed := range cores(m, radius) {
 		for _, c := range closed.split(beforeClosing, radius) {
 			owner[c.pixels[0]] = int32(len(centres))
 			centres = append(centres, c.centre)
@@ -260,13 +154,13 @@ func (m mask) roundObjects(radius float64) (objects, rest [][]int) {
 		}
 	}
 	distance := func(at int, object int32) float64 {
-		d := m.position(at) - centres[object]
+		d := position(m, at) - centres[object]
 		return real(d)*real(d) + imag(d)*imag(d)
 	}
 	for ; len(queue) > 0; queue = queue[1:] {
 		object := owner[queue[0]]
-		for _, next := range m.neighbours(queue[0]) {
-			if !m.set[next] || owner[next] == object {
+		for _, next := range m.Neighbours(queue[0]) {
+			if !m.Set[next] || owner[next] == object {
 				continue
 			}
 			if owner[next] < 0 || distance(next, object) < distance(next, owner[next]) {
@@ -279,8 +173,8 @@ func (m mask) roundObjects(radius float64) (objects, rest [][]int) {
 	for at, object := range owner {
 		if object >= 0 {
 			objects[object] = append(objects[object], at)
-			m.set[at] = false
+			m.Set[at] = false
 		}
 	}
-	return objects, m.blobs()
+	return objects, blobs(m)
 }

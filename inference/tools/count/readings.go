@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -37,7 +38,7 @@ func (r reading) area() (sum float64) {
 
 // readings returns each way to see objects in the image. The first one is strict: it fails an empty pocket, and an
 // object that lacks one of its tones.
-func (s search) readings(ctx context.Context, all *histogram) []reading {
+func (s search) readings(ctx context.Context, all *vision.Histogram) []reading {
 	plain := s.run(ctx, checker{bright: s.bright})
 	plain.id = readPlain
 	readings := []reading{plain}
@@ -70,8 +71,8 @@ func (s search) readings(ctx context.Context, all *histogram) []reading {
 const minHoleShare = 0.05
 
 // materialArea returns the number of pixels that stand out from the background.
-func (s search) materialArea(all *histogram) (area float64) {
-	threshold, _, _ := all.otsu()
+func (s search) materialArea(all *vision.Histogram) (area float64) {
+	threshold, _, _ := all.Otsu()
 	for v, n := range all {
 		if (v > int(threshold)) == s.bright {
 			area += n
@@ -116,8 +117,8 @@ func (r reading) mayBePiecesOf(whole reading) bool {
 }
 
 // readHoles fits the settings to the holes in whatever stands out from the background.
-func (s search) readHoles(ctx context.Context, all *histogram) reading {
-	_, material, brightMean := all.otsu()
+func (s search) readHoles(ctx context.Context, all *vision.Histogram) reading {
+	_, material, brightMean := all.Otsu()
 	if s.bright {
 		material = brightMean
 	}
@@ -154,7 +155,7 @@ func (s search) palettes() (whole, inner palette) {
 	// A tone lies inside if its share of the outline is less than this part of its share of the area.
 	const insideBelow = 0.7
 	const anyShare = 0.01
-	found := s.plateaus().peaks()
+	found := peaks(s.plateaus())
 	if len(found) < 3 {
 		return nil, nil
 	}
@@ -165,13 +166,13 @@ func (s search) palettes() (whole, inner palette) {
 		}
 	}
 	solid := checker{tones: found, grey: anyGrey}.segment(s.crop.Luma, s.crop.Of).foreground
-	solid.fillEnclosedHoles()
-	var area, outline histogram
-	for at, depth := range solid.chamferDistances() {
+	fillEnclosedHoles(solid)
+	var area, outline vision.Histogram
+	for at, depth := range depths(solid) {
 		if depth < edgeWidth {
 			continue
 		}
-		v := s.crop.Luma.Pix[at/solid.width*s.crop.Luma.Stride+at%solid.width]
+		v := s.crop.Luma.Pix[at/solid.W*s.crop.Luma.Stride+at%solid.W]
 		area[v]++
 		if depth <= edgeWidth+1 {
 			outline[v]++
@@ -228,8 +229,7 @@ func (s search) isScattered(tones palette, index, objects int) bool {
 			only[i].minShare = 0
 		}
 	}
-	patches := checker{tones: only, grey: anyGrey}.segment(s.crop.Luma, s.crop.Of).foreground.blobs()
-	slices.SortFunc(patches, func(a, b []int) int { return len(b) - len(a) })
+	patches := checker{tones: only, grey: anyGrey}.segment(s.crop.Luma, s.crop.Of).foreground.Components()
 	var all, largest float64
 	for i, pixels := range patches {
 		if all += float64(len(pixels)); i < objects {
@@ -240,9 +240,9 @@ func (s search) isScattered(tones palette, index, objects int) bool {
 }
 
 // plateaus returns the histogram of the region without its edges, whose grey levels would give false peaks.
-func (s search) plateaus() *histogram {
+func (s search) plateaus() *vision.Histogram {
 	const maxStep = 12 // grey levels within 2 x 2 px
-	var flat histogram
+	var flat vision.Histogram
 	luma, area := s.crop.Luma, s.crop.Of.Rect()
 	area.Max = area.Max.Sub(image.Pt(1, 1))
 	for span := range (inspection.Area{Polygon: s.crop.Of.Polygon}).Spans(area) {
@@ -259,9 +259,9 @@ func (s search) plateaus() *histogram {
 }
 
 // peaks returns the most prominent modes of the histogram as tones, from dark to bright.
-func (h *histogram) peaks() (found palette) {
+func peaks(h *vision.Histogram) (found palette) {
 	const window, sigmas, minRise, minApart = 4, 5, 3, 0.75 * minContrast
-	var smooth histogram
+	var smooth vision.Histogram
 	order := make([]int, len(h))
 	for v := range h {
 		order[v] = v

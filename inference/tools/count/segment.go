@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -28,11 +29,11 @@ type scene struct {
 	smooth []uint8 // the grey levels, smoothed over 3 x 3 px to reduce noise
 	// foreground contains the pixels that pass the threshold: dark pixels for dark objects, bright pixels for bright
 	// objects.
-	foreground mask
-	interior   mask // interior is the foreground without the blurred band along its outline.
+	foreground vision.Bitmap
+	interior   vision.Bitmap // interior is the foreground without the blurred band along its outline.
 	// material is the subset of the foreground whose grey level matches the objects being counted, plus its blurred
 	// edges.
-	material mask
+	material vision.Bitmap
 	tones    palette // tones is checker.tones in the light of this image.
 }
 
@@ -41,17 +42,17 @@ type scene struct {
 // a broken tablet in a blister pack.
 func (c checker) segment(grey *image.Gray, region inspection.Region) scene {
 	area := region.Rect()
-	m := mask{width: area.Dx(), set: make([]bool, area.Dx()*area.Dy())}
+	m := vision.NewBitmap(area.Dx(), area.Dy())
 	pixels := func(visit func(at int, v uint8)) {
 		for span := range (inspection.Area{Polygon: region.Polygon}).Spans(area) {
 			from := span.Min.Sub(area.Min)
 			for i, v := range grey.Pix[grey.PixOffset(from.X, from.Y):][:span.Dx()] {
-				visit(from.Y*m.width+from.X+i, v)
+				visit(from.Y*m.W+from.X+i, v)
 			}
 		}
 	}
 	s := scene{smooth: boxFilter(grey)}
-	var all histogram
+	var all vision.Histogram
 	if c.threshold == 0 {
 		pixels(func(_ int, v uint8) { all[v]++ })
 	}
@@ -62,21 +63,21 @@ func (c checker) segment(grey *image.Gray, region inspection.Region) scene {
 			i, _ := s.tones.nearest(v)
 			isObject[v] = s.tones[i].isObject()
 		}
-		pixels(func(at int, _ uint8) { m.set[at] = isObject[s.smooth[at]] })
+		pixels(func(at int, _ uint8) { m.Set[at] = isObject[s.smooth[at]] })
 		m = c.tones.withoutTransitions(m, max(edgeWidth, crackRadius*c.smallestRadius()))
 	} else if threshold, hasContrast := c.thresholdFor(&all); hasContrast {
-		pixels(func(at int, v uint8) { m.set[at] = (v > threshold) == c.bright })
+		pixels(func(at int, v uint8) { m.Set[at] = (v > threshold) == c.bright })
 	}
 	if c.enclosed {
-		material := mask{width: m.width, set: make([]bool, len(m.set))}
-		pixels(func(at int, _ uint8) { material.set[at] = !m.set[at] })
-		m = material.clone()
-		m.fillEnclosedHoles()
-		m = m.without(material)
+		material := vision.NewBitmap(m.W, m.H)
+		pixels(func(at int, _ uint8) { material.Set[at] = !m.Set[at] })
+		m = material.Clone()
+		fillEnclosedHoles(m)
+		m = m.Difference(material)
 	}
 	s.foreground = m
 	s.material = m
-	s.interior = m.fartherThan(edgeWidth, false)
+	s.interior = m.Erode(edgeWidth)
 	if c.grey != anyGrey {
 		s.material = c.materialOf(s)
 	}
@@ -85,46 +86,42 @@ func (c checker) segment(grey *image.Gray, region inspection.Region) scene {
 
 // materialOf returns the foreground pixels that look like the objects being counted. It removes wide patches whose grey
 // level is outside c.grey. Narrow ones are kept, because they may be texture, blurred edges or markings.
-func (c checker) materialOf(s scene) mask {
-	matching := s.foreground.clone()
+func (c checker) materialOf(s scene) vision.Bitmap {
+	matching := s.foreground.Clone()
 	for at, v := range s.smooth {
-		matching.set[at] = matching.set[at] && c.grey.contains(v)
+		matching.Set[at] = matching.Set[at] && c.grey.contains(v)
 	}
 	// Fill narrow markings, such as a screw's slot, with a morphological closing. Erode first, so that specks of noise
 	// are not joined together.
 	mark := markRadius * c.smallestRadius()
-	withMarks := matching.fartherThan(edgeWidth, false).fartherThan(edgeWidth+mark, true).fartherThan(mark, true)
-	for at, matches := range matching.set {
-		withMarks.set[at] = withMarks.set[at] || matches
+	withMarks := matching.Erode(edgeWidth).Dilate(edgeWidth + mark).Erode(mark)
+	for at, matches := range matching.Set {
+		withMarks.Set[at] = withMarks.Set[at] || matches
 	}
-	other := withMarks.fartherThan(edgeWidth, true).without(c.withSlopes(s, matching))
-	near := s.foreground.without(other)
-	clearOfPatches := s.interior.without(near).fartherThan(edgeWidth, true)
-	for at, isClear := range clearOfPatches.set {
-		near.set[at] = near.set[at] && isClear
-	}
-	return near
+	other := s.foreground.Difference(withMarks.Dilate(edgeWidth)).Difference(c.withSlopes(s, matching))
+	near := s.foreground.Difference(other)
+	return near.Difference(s.interior.Difference(near).Dilate(edgeWidth))
 }
 
 // withSlopes returns the mask m, extended to include the objects' blurred edges. It adds neighbouring pixels as long as
 // they keep fading towards the background, so it does not spread into a flat grey area such as the bottom of a blister
 // pocket.
-func (c checker) withSlopes(s scene, m mask) mask {
-	grown := m.clone()
+func (c checker) withSlopes(s scene, m vision.Bitmap) vision.Bitmap {
+	grown := m.Clone()
 	var follow func(at int)
 	follow = func(at int) {
-		for _, next := range m.neighbours(at) {
+		for _, next := range m.Neighbours(at) {
 			slope := int(s.smooth[next]) - int(s.smooth[at])
 			if c.bright {
 				slope = -slope
 			}
-			if slope >= minEdgeSlope && s.foreground.has(next) && !grown.has(next) {
-				grown.set[next] = true
+			if slope >= minEdgeSlope && s.foreground.HasIndex(next) && !grown.HasIndex(next) {
+				grown.Set[next] = true
 				follow(next)
 			}
 		}
 	}
-	for at, isSet := range m.set {
+	for at, isSet := range m.Set {
 		if isSet {
 			follow(at)
 		}
@@ -138,19 +135,19 @@ func (c checker) withSlopes(s scene, m mask) mask {
 // In a nearly empty tray, Otsu's threshold is so close to the background that empty pockets would count as objects. So
 // the threshold must reach at least c.grey, the objects' expected range, or halfway from background to objects if that
 // is nearer.
-func (c checker) thresholdFor(h *histogram) (threshold uint8, hasContrast bool) {
+func (c checker) thresholdFor(h *vision.Histogram) (threshold uint8, hasContrast bool) {
 	if c.threshold != 0 {
 		return c.threshold, true
 	}
-	threshold, darkMean, brightMean := h.otsu()
+	threshold, darkMean, brightMean := h.Otsu()
 	hasContrast = brightMean-darkMean >= minContrast
-	objects := h.meanWithin(c.grey)
+	objects := meanWithin(h, c.grey)
 	if c.bright {
 		return max(threshold, uint8(min((darkMean+objects)/2, c.grey.low))), hasContrast
 	}
 	// The objects are darker than the background. If the background is already clipped to white, more light brightens
 	// only the objects, and pale ones could cross the threshold. Raise it to cover their whole grey range.
-	if isClipped := h.quantile(0.75) >= clippedFrom; isClipped && c.grey != anyGrey {
+	if isClipped := h.Quantile(0.75) >= clippedFrom; isClipped && c.grey != anyGrey {
 		threshold = max(threshold, uint8(c.grey.high))
 	}
 	return min(threshold, uint8(max((brightMean+objects)/2, c.grey.high))), hasContrast
@@ -178,25 +175,25 @@ func boxFilter(grey *image.Gray) []uint8 {
 
 // measure returns a blob's area and grey levels, using only the pixels that are set in the mask `material`. The grey
 // levels exclude the blob's blurred edge, unless the blob is so thin that nothing else remains.
-func (s scene) measure(pixels []int, material mask) (b blob) {
-	var all, inner histogram
+func (s scene) measure(pixels []int, material vision.Bitmap) (b blob) {
+	var all, inner vision.Histogram
 	for _, at := range pixels {
-		if !material.set[at] {
+		if !material.Set[at] {
 			continue
 		}
 		b.netArea++
 		all[s.smooth[at]]++
-		if s.interior.set[at] {
+		if s.interior.Set[at] {
 			inner[s.smooth[at]]++
 		}
 	}
-	if inner == (histogram{}) {
+	if inner == (vision.Histogram{}) {
 		inner = all
 	}
 	b.area = b.netArea
-	b.lower = inner.quantile(0.25)
-	b.median = inner.quantile(0.5)
-	b.upper = inner.quantile(0.75)
+	b.lower = inner.Quantile(0.25)
+	b.median = inner.Quantile(0.5)
+	b.upper = inner.Quantile(0.75)
 	b.toneShares = s.tones.shares(&inner)
 	return b
 }
@@ -204,19 +201,19 @@ func (s scene) measure(pixels []int, material mask) (b blob) {
 // foreignBlobs yields the foreground blobs that are too light or too dark to be one of the objects. It skips blobs that
 // touch an object and are thinner than one, going by radius, because those are probably shadows or tray pockets.
 func (s scene) foreignBlobs(objects [][]int, radius float64) iter.Seq[[]int] {
-	inObject := mask{width: s.material.width, set: make([]bool, len(s.material.set))}
+	inObject := vision.NewBitmap(s.material.W, s.material.H)
 	for _, pixels := range objects {
-		inObject.fill(pixels)
+		inObject.Fill(pixels)
 	}
-	rest := s.foreground.without(s.material).without(inObject)
-	thick := rest.fartherThan(coreRadius*radius, false)
+	rest := s.foreground.Difference(s.material).Difference(inObject)
+	thick := rest.Erode(coreRadius * radius)
 	touchesObject := func(at int) bool {
-		beside := rest.neighbours(at)
-		return slices.ContainsFunc(beside[:], inObject.has)
+		beside := rest.Neighbours(at)
+		return slices.ContainsFunc(beside[:], inObject.HasIndex)
 	}
 	return func(yield func([]int) bool) {
-		for pixels := range rest.components(true) {
-			isForeign := slices.ContainsFunc(pixels, thick.has) || !slices.ContainsFunc(pixels, touchesObject)
+		for pixels := range rest.Blobs() {
+			isForeign := slices.ContainsFunc(pixels, thick.HasIndex) || !slices.ContainsFunc(pixels, touchesObject)
 			if isForeign && !yield(pixels) {
 				return
 			}
@@ -224,26 +221,9 @@ func (s scene) foreignBlobs(objects [][]int, radius float64) iter.Seq[[]int] {
 	}
 }
 
-// histogram has the number of pixels of each grey level.
-type histogram [256]float64
-
-// quantile returns the grey level at the given quantile, from 0 to 1.
-func (h *histogram) quantile(share float64) uint8 {
-	var all, seen float64
-	for _, n := range h {
-		all += n
-	}
-	for v, n := range h {
-		if seen += n; seen >= share*all {
-			return uint8(v)
-		}
-	}
-	return 0
-}
-
 // meanWithin returns the mean grey level of the pixels that fall within the given range. If there are none, it returns
 // the middle of the range.
-func (h *histogram) meanWithin(grey levels) float64 {
+func meanWithin(h *vision.Histogram, grey levels) float64 {
 	var all, sum float64
 	for v, n := range h {
 		if grey.contains(uint8(v)) {
@@ -255,29 +235,4 @@ func (h *histogram) meanWithin(grey levels) float64 {
 		return (grey.low + grey.high) / 2
 	}
 	return sum / all
-}
-
-// otsu divides the pixels into a dark and a bright group by Otsu's method (1979). It returns the highest grey value of
-// the dark group, and the mean of each group.
-func (h *histogram) otsu() (threshold uint8, darkMean, brightMean float64) {
-	var all, sum float64
-	for v, n := range h {
-		all += n
-		sum += n * float64(v)
-	}
-	var dark, darkSum, best float64
-	for v, n := range h {
-		dark += n
-		darkSum += n * float64(v)
-		// If there are no dark or no bright pixels, gap is NaN. The comparison below is then false, so this threshold
-		// is skipped.
-		gap := (sum-darkSum)/(all-dark) - darkSum/dark
-		if variance := dark * (all - dark) * gap * gap; variance > best {
-			best = variance
-			threshold = uint8(v)
-			darkMean = darkSum / dark
-			brightMean = darkMean + gap
-		}
-	}
-	return threshold, darkMean, brightMean
 }

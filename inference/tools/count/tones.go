@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection/recipe"
 )
 
@@ -61,7 +62,7 @@ func (p palette) nearest(grey int) (index int, distance float64) {
 }
 
 // inLightOf returns the palette, made brighter or darker by up to lightMargin so that it fits an image best.
-func (p palette) inLightOf(h *histogram) (best palette) {
+func (p palette) inLightOf(h *vision.Histogram) (best palette) {
 	const steps = 10
 	// On a black background, empty pockets can fit as well as dim tablets do. A change of the light therefore has a
 	// cost, which is this many grey levels for each step.
@@ -87,24 +88,24 @@ func (p palette) inLightOf(h *histogram) (best palette) {
 
 // withoutTransitions corrects a mask of objects. A blurred edge between two tones passes through the tones between
 // them, and so leaves a gap in an object or a thin ring in the background. Both are up to twice the radius wide.
-func (p palette) withoutTransitions(m mask, radius float64) mask {
+func (p palette) withoutTransitions(m vision.Bitmap, radius float64) vision.Bitmap {
 	liesBetweenOthers := func(is func(tone) bool) bool {
 		return slices.ContainsFunc(p, func(t tone) bool {
 			return is(t) && slices.ContainsFunc(p, func(o tone) bool { return !is(o) && o.grey < t.grey }) &&
 				slices.ContainsFunc(p, func(o tone) bool { return !is(o) && o.grey > t.grey })
 		})
 	}
-	if liesBetweenOthers(tone.isBackground) { // a morphological closing
-		m = m.fartherThan(radius, true).fartherThan(radius, true)
+	if liesBetweenOthers(tone.isBackground) {
+		m = m.Close(radius)
 	}
 	if liesBetweenOthers(tone.isObject) { // a morphological opening
-		m = m.without(m.fartherThan(radius, false).fartherThan(radius, true))
+		m = m.Erode(radius).Dilate(radius)
 	}
 	return m
 }
 
 // shares returns the share of the pixels that each tone has. A pixel that is far from every tone counts for none.
-func (p palette) shares(h *histogram) (shares [maxTones]float64) {
+func (p palette) shares(h *vision.Histogram) (shares [maxTones]float64) {
 	if p == nil {
 		return shares
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -18,7 +19,7 @@ func (s scan) at(t float64) point { return s.origin + scaled(s.direction, t) }
 
 // caliper finds edges along scan lines in a frame.
 type caliper struct {
-	frame inspection.Pixels
+	frame vision.Raster
 	// turn and shift are the rotation and translation that convert template coordinates to frame coordinates.
 	turn, shift point
 	// cell is the region's offset from the first region in its grid, if the recipe repeats the region, for example over
@@ -60,12 +61,6 @@ func (c *caliper) hit(s scan, steps []step, index int, expected float64) hit {
 	return hit{scan: s, position: steps[index].at}
 }
 
-// Subpixel positions are stored as fixed-point numbers for speed. Sampling the image takes much of a gauge's time.
-const (
-	fractionBits = 24
-	onePx        = 1 << fractionBits
-)
-
 // sample reads the grey levels along scan line s into c.profile, one for each pixel, and stores their derivative in
 // c.slope. For a dark object the levels are negated, so that the profile always rises on entering the object. The slope
 // is 0 near both ends.
@@ -75,29 +70,7 @@ func (c *caliper) sample(s scan) {
 		n = int(s.to-s.from) + 1
 	}
 	p := slices.Grow(c.profile[:0], n)[:n]
-	at := c.toPixels(s.at(s.from))
-	stride := c.turn * s.direction
-	if c.isInGreyFrame(at) && c.isInGreyFrame(at+scaled(stride, float64(n))) {
-		x := int64(real(at) * onePx)
-		y := int64(imag(at) * onePx)
-		dx := int64(real(stride) * onePx)
-		dy := int64(imag(stride) * onePx)
-		pixels := c.frame.Bytes
-		pitch := int64(c.frame.Width)
-		scale := c.polarity / (onePx * onePx)
-		for i := range p {
-			first := y>>fractionBits*pitch + x>>fractionBits
-			upper := mixFixed(int64(pixels[first]), int64(pixels[first+1]), x)
-			lower := mixFixed(int64(pixels[first+pitch]), int64(pixels[first+pitch+1]), x)
-			p[i] = scale * float64(mixFixed(upper, lower, y))
-			x += dx
-			y += dy
-		}
-	} else {
-		for i := range p {
-			p[i] = c.levelAt(s.at(s.from + float64(i)))
-		}
-	}
+	c.frame.Profile(p, c.toFrame(s.at(s.from)), c.turn*s.direction, c.polarity)
 	slope := slices.Grow(c.slope[:0], n)[:n]
 	clear(slope)
 	for i := margin; i < n-margin; i++ {
@@ -107,33 +80,11 @@ func (c *caliper) sample(s scan) {
 	c.slope = slope
 }
 
-// mixFixed interpolates between a and b, using the fractional part of a fixed-point position. The result is also a
-// fixed-point number.
-func mixFixed(a, b, position int64) int64 { return a<<fractionBits + (b-a)*(position&(onePx-1)) }
-
-// toPixels converts a point from template coordinates to frame coordinates in which (0, 0) is the centre of the first
-// pixel.
-func (c *caliper) toPixels(p point) point { return c.toFrame(p) - complex(0.5, 0.5) }
-
-func (c *caliper) isInGreyFrame(p point) bool {
-	f := &c.frame
-	return f.Channels == 1 && real(p) > 1 && imag(p) > 1 && real(p) < float64(f.Width-2) &&
-		imag(p) < float64(f.Height-2)
-}
-
 // levelAt returns the interpolated grey level at p, which is in template coordinates. The level is negated if the
 // object is dark.
 func (c *caliper) levelAt(p point) float64 {
-	at := c.toPixels(p)
-	if !c.isInGreyFrame(at) {
-		return c.polarity * c.bilinear(real(at), imag(at))
-	}
-	x := int(real(at))
-	y := int(imag(at))
-	four := c.frame.Bytes[y*c.frame.Width+x:]
-	upper := mix(float64(four[0]), float64(four[1]), real(at)-float64(x))
-	lower := mix(float64(four[c.frame.Width]), float64(four[c.frame.Width+1]), real(at)-float64(x))
-	return c.polarity * mix(upper, lower, imag(at)-float64(y))
+	at := c.toFrame(p)
+	return c.polarity * c.frame.At(real(at), imag(at))
 }
 
 // place returns a box in frame coordinates around the given points, which are in template coordinates. The box has a
@@ -148,8 +99,8 @@ func (c *caliper) place(points ...point) inspection.Box {
 	return inspection.Box{
 		X1: max(math.Round(b.X1-marginPx), 0),
 		Y1: max(math.Round(b.Y1-marginPx), 0),
-		X2: min(math.Round(b.X2+marginPx), float64(c.frame.Width)),
-		Y2: min(math.Round(b.Y2+marginPx), float64(c.frame.Height)),
+		X2: min(math.Round(b.X2+marginPx), float64(c.frame.W)),
+		Y2: min(math.Round(b.Y2+marginPx), float64(c.frame.H)),
 	}
 }
 
@@ -163,21 +114,4 @@ func (c *caliper) extremes(e *edge) []point {
 	return []point{e.seen.centre - corner, e.seen.centre + corner}
 }
 
-// bilinear interpolates the luma at a subpixel position. It replicates the frame's border, to avoid a false edge there.
-func (c *caliper) bilinear(x, y float64) float64 {
-	left := math.Floor(x)
-	top := math.Floor(y)
-	x0 := min(max(int(left), 0), c.frame.Width-1)
-	x1 := min(max(int(left)+1, 0), c.frame.Width-1)
-	y0 := min(max(int(top), 0), c.frame.Height-1)
-	y1 := min(max(int(top)+1, 0), c.frame.Height-1)
-	f := &c.frame
-	upper := mix(luma(f.RGB(x0, y0)), luma(f.RGB(x1, y0)), x-left)
-	lower := mix(luma(f.RGB(x0, y1)), luma(f.RGB(x1, y1)), x-left)
-	return mix(upper, lower, y-top)
-}
-
 func mix(a, b, share float64) float64 { return a + share*(b-a) }
-
-// luma converts RGB to grey with the BT.601 weights, as the image decoder does.
-func luma(r, g, b uint8) float64 { return 0.299*float64(r) + 0.587*float64(g) + 0.114*float64(b) }

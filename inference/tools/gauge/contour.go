@@ -3,6 +3,8 @@ package gauge
 import (
 	"math"
 	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
 // contours finds irregular edges, such as the side of a screw thread, to which no line or circle can be fitted. It
@@ -19,7 +21,7 @@ func (f feature) contours(c *caliper, lines []line) ([]edge, error) {
 		counts[i] = float64(len(l.entries))
 		withEdge += min(len(l.entries), 1)
 	}
-	edges := make([]edge, int(quantile(counts, 1-minFitting)))
+	edges := make([]edge, int(vision.Binned.QuantileInPlace(counts, 1-minFitting)))
 	if len(edges) == 0 {
 		return nil, errFewEdges(withEdge, len(lines))
 	}

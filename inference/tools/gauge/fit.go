@@ -5,6 +5,8 @@ import (
 	"math/cmplx"
 	"math/rand/v2"
 	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
 // point is a position or vector x + iy, in template pixels. Multiplying it by a unit vector rotates it.
@@ -91,13 +93,11 @@ func (p *plane) add(v point, z float64) {
 }
 
 func (p *plane) solve() (gradient point, constant float64) {
-	mean := scaled(p.v, 1/p.n)
-	xx := p.xx - real(p.v)*real(mean)
-	xy := p.xy - real(p.v)*imag(mean)
-	yy := p.yy - imag(p.v)*imag(mean)
-	b := p.vz - scaled(mean, p.z)
-	gradient = scaled(complex(yy*real(b)-xy*imag(b), xx*imag(b)-xy*real(b)), 1/(xx*yy-xy*xy))
-	return gradient, p.z/p.n - dot(gradient, mean)
+	x := []float64{p.xx, p.xy, real(p.v), real(p.vz)}
+	y := []float64{p.xy, p.yy, imag(p.v), imag(p.vz)}
+	one := []float64{real(p.v), imag(p.v), p.n, p.z}
+	vision.Solve(x, y, one)
+	return complex(x[3], y[3]), one[3]
 }
 
 // fitCircle fits a circle algebraically (Kåsa 1976). The result is exact for three points, but biased for a partial
@@ -156,7 +156,7 @@ func inliers(points []point, fit func([]point) shape) []point {
 		for i := range distances {
 			distances[i] = math.Abs(s.depth(points[i*len(points)/len(distances)]))
 		}
-		return quantile(distances, 0.5)
+		return vision.Binned.QuantileInPlace(distances, 0.5)
 	}
 	for range tries {
 		for i := range triple {

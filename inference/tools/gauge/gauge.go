@@ -11,6 +11,7 @@ import (
 	"math/cmplx"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -84,7 +85,7 @@ func (*checker) Load(inspection.NetworkRuntime) error { return nil }
 func (c *checker) newCaliper(crop inspection.Crop) caliper {
 	frame, pose := crop.Frame()
 	return caliper{
-		frame:       frame,
+		frame:       vision.Raster{Pix: frame.Bytes, W: frame.Width, H: frame.Height, Channels: frame.Channels, RGB: !frame.BGR},
 		turn:        cmplx.Rect(1, degree*pose.Angle),
 		shift:       complex(pose.X, pose.Y),
 		cell:        complex(crop.Region().Offset.X, crop.Region().Offset.Y),
@@ -102,7 +103,8 @@ func (c *checker) Run(crop inspection.Crop) (_ any, err error) {
 			return nil, err
 		}
 	}
-	if m.refusal = checkLens(tool.lens, m.optics, tool.frame.Size); m.refusal != nil {
+	size := inspection.Size{Width: tool.frame.W, Height: tool.frame.H}
+	if m.refusal = checkLens(tool.lens, m.optics, size); m.refusal != nil {
 		return m, nil
 	}
 	if tool.lens != nil {
@@ -150,7 +152,7 @@ func (c *checker) between(edges [][]edge, tool *caliper, m measurement) measurem
 	m.first = a
 	m.second = b
 	m.view = caliper{
-		frame: inspection.Pixels{Size: tool.frame.Size},
+		frame: vision.Raster{W: tool.frame.W, H: tool.frame.H},
 		turn:  tool.turn,
 		shift: tool.shift,
 		lens:  tool.lens,

@@ -3,6 +3,8 @@ package gauge
 import (
 	"math"
 	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
 // This file detects rough patches, such as the fracture face of a chip. Region growing cannot outline such a patch,
@@ -149,7 +151,7 @@ func (s *surface) usualRoughness() roughness {
 		largest[i] = r.largest
 		smallest[i] = r.smallest
 	}
-	return roughness{quantile(largest[:], 1.5/sections), quantile(smallest[:], 1.5/sections)}
+	return roughness{vision.Binned.QuantileInPlace(largest[:], 1.5/sections), vision.Binned.QuantileInPlace(smallest[:], 1.5/sections)}
 }
 
 // roughnessOf measures a window that begins at the depth `from`, on every stride-th scan line from first to last.
@@ -179,7 +181,7 @@ func (s *surface) roughnessOf(first, last, stride, from int) roughness {
 	if len(largest) == 0 {
 		return roughness{}
 	}
-	return roughness{quantile(largest, typical), quantile(smallest, typical)}
+	return roughness{vision.Binned.QuantileInPlace(largest, typical), vision.Binned.QuantileInPlace(smallest, typical)}
 }
 
 // roughPatches returns how far the rough patches along the edge reach from the fitted shape.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
 // This file detects burrs and chips that have a grey level of their own, unlike both the part and the background. Edge
@@ -139,8 +141,8 @@ func (s *surface) usualAt(depth int) float64 {
 // the levels form two clusters, and the median may fall in the gap between them. The result is then taken from the
 // cluster closer to `preferred`.
 func (s *surface) median(levels []float64, preferred float64) float64 {
-	low := quantile(levels, 0.42)
-	high := quantile(levels, 0.58)
+	low := vision.Binned.QuantileInPlace(levels, 0.42)
+	high := vision.Binned.QuantileInPlace(levels, 0.58)
 	middle := levels[len(levels)/2]
 	switch {
 	case high-low <= s.minContrast/2 || min(middle-low, high-middle) < (high-low)/5:

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
 // course is the approximate path of an edge, estimated from a few widely spaced scan lines.
@@ -101,7 +103,7 @@ func (f feature) bestShape(lines []line, steps [][]step) (best shape, within flo
 			for j := range lines {
 				_, distances[j] = nearestToShape(candidate, steps[j])
 			}
-			if off := quantile(distances, minFitting); off < least {
+			if off := vision.Binned.QuantileInPlace(distances, minFitting); off < least {
 				least = off
 				best = candidate
 				size = length(triple[2] - triple[0])
@@ -193,7 +195,7 @@ func newCourse(s shape, seen []sighting) course {
 		for i, one := range seen {
 			values[i] = of(one)
 		}
-		return quantile(values, 0.5)
+		return vision.Binned.QuantileInPlace(values, 0.5)
 	}
 	c := course{shape: s, contrast: usual(func(s sighting) float64 { return s.step.contrast() })}
 	c.grey[0] = usual(func(s sighting) float64 { return math.Abs(s.step.before) })
@@ -203,7 +205,7 @@ func newCourse(s shape, seen []sighting) course {
 			return max(sign*(s.step.from-s.step.at), sign*(s.step.to-s.step.at))
 		})
 		c.room[side] = usual(func(s sighting) float64 { return s.room(sign) })
-		c.clearRoom[side] = quantile(values, 0.85)
+		c.clearRoom[side] = vision.Binned.QuantileInPlace(values, 0.85)
 	}
 	return c
 }
@@ -222,11 +224,4 @@ func (s sighting) room(sign float64) float64 {
 		}
 	}
 	return room
-}
-
-// quantile sorts values in place and returns the quantile given by share, which must be in [0, 1). The slice must not
-// be empty.
-func quantile(values []float64, share float64) float64 {
-	slices.Sort(values)
-	return values[int(share*float64(len(values)))]
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
 // fitShading estimates uneven lighting beside the edge, and stores it in s.shading. The lighting is modelled as a
@@ -39,7 +41,7 @@ func (s *surface) fitShading(levels []float64, isRound bool) {
 	}
 	lag := len(levels) / lags
 	change := func(i int) float64 { return math.Abs(levels[i+lag] - levels[i]) }
-	limit := trimmed * quantile(sampled(len(levels)-lag, change), 0.5)
+	limit := trimmed * vision.Binned.QuantileInPlace(sampled(len(levels)-lag, change), 0.5)
 	var fit plane
 	for i := range len(levels) - lag {
 		if change(i) <= limit { // Add each difference with both signs, which forces the fit through the origin.
@@ -54,7 +56,7 @@ func (s *surface) fitShading(levels []float64, isRound bool) {
 		rest := func(i int) float64 { return s.level(cell{i, i % depths}) - dot(gradient, place(i)) }
 		middle = s.median(sampled(len(levels), rest), 0)
 		off := func(i int) float64 { return math.Abs(rest(i) - middle) }
-		return middle, quantile(sampled(len(levels), off), typical)
+		return middle, vision.Binned.QuantileInPlace(sampled(len(levels), off), typical)
 	}
 	gradient, _ := fit.solve()
 	_, even := scatter(0)

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 )
@@ -74,8 +75,8 @@ func (c *checker) parseThread(gauge recipe.Settings) {
 func crestsOf(profile []spot) (crests []spot) {
 	const minHysteresisPx = 0.75 // The noise of a plain shank stays below this.
 	heights := lengthsOf(profile)
-	root := quantile(heights, 0.1)
-	tip := quantile(heights, 0.9)
+	root := vision.Binned.QuantileInPlace(heights, 0.1)
+	tip := vision.Binned.QuantileInPlace(heights, 0.9)
 	middle := (root + tip) / 2
 	hysteresis := max((tip-root)/4, minHysteresisPx)
 	var crossing, state float64
@@ -169,7 +170,7 @@ func proposeThread(m *measurement, scale, offset float64) (inspection.Proposal, 
 	if min(counts[0], counts[1]) < minCrests {
 		return nil, track{}, errNoThread
 	}
-	pitch := quantile(lengthsOf(pitches), 0.5)
+	pitch := vision.Binned.QuantileInPlace(lengthsOf(pitches), 0.5)
 	spread := track{spots: pitches}.spreadAround(pitch)
 	crests, roots := localEnvelopes(profiles(m.first, m.second, true), jawPitches*pitch)
 	if spread > regularShare*pitch || len(crests.spots) == 0 {

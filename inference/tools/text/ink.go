@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -70,10 +71,6 @@ func (m inkMap) measure(r image.Rectangle) (ink float64, bounds image.Rectangle)
 	return ink, bounds
 }
 
-func quantile(values []float64, share float64) float64 {
-	return slices.Sorted(slices.Values(values))[int(share*float64(len(values)-1))]
-}
-
 // binarise classifies each pixel of line as paper or ink. It estimates the grey levels of paper and ink from the
 // rectangle `read`, which contains the recognised characters.
 func binarise(line *image.RGBA, read image.Rectangle) inkMap {
@@ -114,7 +111,7 @@ func binarise(line *image.RGBA, read image.Rectangle) inkMap {
 // count as ink.
 func paperShade(densities []float64, read image.Rectangle) (shade []float64) {
 	for column := range slices.Chunk(densities, inputHeight) {
-		shade = append(shade, max(quantile(column, 0.2), 0))
+		shade = append(shade, max(vision.Lower.Quantile(column, 0.2), 0))
 	}
 	filled := runs(image.Rect(0, 0, len(shade), inputHeight), 0, func(x int) bool { return shade[x] > inkShare })
 	for x := 1; x < len(shade); x++ {
@@ -172,11 +169,11 @@ func (m inkMap) findBand(read image.Rectangle) (band, strike image.Rectangle) {
 		return band, strike
 	}
 	for _, row := range unbroken {
-		if y := float64(row.Min.Y); quantile(rows, 0.3) < y && y < quantile(rows, 0.7) {
+		if y := float64(row.Min.Y); vision.Lower.Quantile(rows, 0.3) < y && y < vision.Lower.Quantile(rows, 0.7) {
 			strike = strike.Union(row)
 		}
 	}
-	return image.Rect(0, int(quantile(rows, 0.05)), len(m), int(quantile(rows, 0.95))+1), strike
+	return image.Rect(0, int(vision.Lower.Quantile(rows, 0.05)), len(m), int(vision.Lower.Quantile(rows, 0.95))+1), strike
 }
 
 // runs returns a rectangle for each sequence of columns in band for which meets(x) is true. Sequences that are at most
@@ -225,7 +222,7 @@ func newLayout(line *image.RGBA, glyphs []glyph) (l layout, ok bool) {
 	for i, g := range l.glyphs[1:] {
 		distances = append(distances, g.x-l.glyphs[i].x)
 	}
-	l.pitch = quantile(distances, 0.5)
+	l.pitch = vision.Lower.Quantile(distances, 0.5)
 	var inks []float64
 	for _, g := range l.glyphs {
 		if fold(g.character) != blank {
@@ -236,7 +233,7 @@ func newLayout(line *image.RGBA, glyphs []glyph) (l layout, ok bool) {
 	if len(inks) == 0 {
 		return l, false
 	}
-	l.glyphInk = quantile(inks, 0.5)
+	l.glyphInk = vision.Lower.Quantile(inks, 0.5)
 	return l, true
 }
 

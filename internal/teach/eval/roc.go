@@ -3,6 +3,8 @@ package eval
 import (
 	"math"
 	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
 // ROCPoint is the false and the true positive rate at the threshold Score.
@@ -90,8 +92,9 @@ func (h *Histogram) bin(score float64) int {
 func (h *Histogram) Add(scores []float64, mask []bool, width int) {
 	var region []int32
 	var sizes []int
-	if mask != nil {
-		region, sizes = connectedComponents(mask, width)
+	if len(mask) > 0 {
+		defects := vision.Bitmap{W: width, H: len(mask) / width, Set: mask}
+		region, sizes = vision.Label(defects.Region().Components8(), defects.W, defects.H)
 		h.defects += len(sizes)
 	}
 	for i, s := range scores {
@@ -101,7 +104,7 @@ func (h *Histogram) Add(scores []float64, mask []bool, width int) {
 			continue
 		}
 		h.anomalous[l]++
-		h.regions[l] += 1 / float64(sizes[region[i]])
+		h.regions[l] += 1 / float64(sizes[region[i]-1])
 	}
 }
 

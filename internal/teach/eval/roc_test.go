@@ -104,17 +104,6 @@ func TestAUPROInterpolatesAtItsLimit(t *testing.T) {
 	}
 }
 
-func TestConnectedComponentsDoNotWrapAroundRows(t *testing.T) {
-	_, sizes := connectedComponents([]bool{
-		false, false, true,
-		true, false, false,
-		false, true, false,
-	}, 3)
-	if len(sizes) != 2 || sizes[0] != 1 || sizes[1] != 2 {
-		t.Errorf("sizes %v, want 1 and 2", sizes)
-	}
-}
-
 func TestConfusionCountsEveryImageOnce(t *testing.T) {
 	classes := []string{"a", "b", "c", "d"}
 	rapid.Check(t, func(t *rapid.T) {

@@ -5,6 +5,7 @@ import (
 	"image/draw"
 	"math"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -32,21 +33,10 @@ func newPlane(im image.Image, side int) plane {
 	grey := image.NewGray(image.Rectangle{Max: size})
 	draw.Draw(grey, grey.Rect, im, im.Bounds().Min, draw.Src)
 
-	// overlaps works on one axis, which is resized from n pixels to `side` cells. It calls add for each pixel that
-	// overlaps the given cell, with the share of the cell that the pixel covers.
-	overlaps := func(cell, n int, add func(pixel int, share float32)) {
-		for px := cell * n / side; px*side < (cell+1)*n; px++ {
-			add(px, float32(min((px+1)*side, (cell+1)*n)-max(px*side, cell*n))/float32(n))
-		}
-	}
 	p := plane{side, make([]float32, side*side)}
 	var mean, deviation float32
-	for i := range p.cells {
-		overlaps(i/side, size.Y, func(y int, height float32) {
-			overlaps(i%side, size.X, func(x int, width float32) {
-				p.cells[i] += width * height * float32(grey.Pix[y*grey.Stride+x])
-			})
-		})
+	for i, v := range vision.ResizeArea(grey, float64(size.X)/float64(side), float64(size.Y)/float64(side)).Pix {
+		p.cells[i] = float32(v)
 		mean += p.cells[i] / float32(len(p.cells))
 	}
 	for _, v := range p.cells {
@@ -56,19 +46,6 @@ func newPlane(im image.Image, side int) plane {
 		p.cells[i] = (v - mean) / max(deviation, 1)
 	}
 	return p
-}
-
-// at returns the bilinearly interpolated value at (x, y). Coordinates outside the plane are clamped to its edge.
-func (p plane) at(x, y float32) float32 {
-	last := float32(p.side) - 1.001
-	x = min(max(x, 0), last)
-	y = min(max(y, 0), last)
-	i := int(y)*p.side + int(x)
-	fx := x - float32(int(x))
-	fy := y - float32(int(y))
-	top := p.cells[i] + fx*(p.cells[i+1]-p.cells[i])
-	bottom := p.cells[i+p.side] + fx*(p.cells[i+p.side+1]-p.cells[i+p.side])
-	return top + fy*(bottom-top)
 }
 
 // motion is a clockwise rotation about the image's centre, followed by a shift in fractions of its width and height.
@@ -105,21 +82,21 @@ func (r registration) try(m motion) fit {
 		return fit{m, math.MaxFloat32}
 	}
 	side := r.fixed.side
-	centre := float32(side-1) / 2
+	centre := float32(side) / 2
 	sin, cos := math.Sincos(m.radians)
 	aspect := float64(r.size.X) / float64(r.size.Y)
 	along := float32(cos)
 	xFromY := float32(sin / aspect)
 	yFromX := float32(-sin * aspect)
-	left := -centre - float32(m.x)*float32(side)
-	top := -centre - float32(m.y)*float32(side)
+	left := 0.5 - centre - float32(m.x)*float32(side)
+	top := 0.5 - centre - float32(m.y)*float32(side)
 
 	var sum float32
 	for row := range side {
 		y := top + float32(row)
 		for column, want := range r.fixed.cells[row*side:][:side] {
 			x := left + float32(column)
-			d := want - r.moving.at(centre+along*x+xFromY*y, centre+yFromX*x+along*y)
+			d := want - vision.Bilinear(r.moving.cells, side, side, centre+along*x+xFromY*y, centre+yFromX*x+along*y)
 			sum += math.Float32frombits(math.Float32bits(d) &^ (1 << 31))
 		}
 	}

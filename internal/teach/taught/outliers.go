@@ -3,6 +3,8 @@ package taught
 import (
 	"math"
 	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
 // These ratios decide whether a training image is an outlier. Its deviation is divided by the median deviation of all
@@ -61,19 +63,15 @@ func Outliers(robust []float64, embeddings []Embedding) []bool {
 		for i := range embeddings {
 			column[i] = embeddings[i][c]
 		}
-		centre := median(column)
+		centre := vision.Median(column)
 		for i, v := range column {
 			global[i] = math.Hypot(global[i], v-centre)
 		}
 	}
-	localLimit := localRatio * median(robust)
-	globalLimit := max(globalRatio*median(global), minGlobal)
+	localLimit := localRatio * vision.Median(robust)
+	globalLimit := max(globalRatio*vision.Median(global), minGlobal)
 	for i := range out {
 		out[i] = robust[i] > localLimit || global[i] > globalLimit
 	}
 	return out
-}
-
-func median(values []float64) float64 {
-	return slices.Sorted(slices.Values(values))[len(values)/2]
 }

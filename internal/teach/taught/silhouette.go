@@ -4,6 +4,7 @@ import (
 	"image"
 	"math"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -51,7 +52,7 @@ func SilhouetteOf(im *image.NRGBA) Silhouette {
 			border = append(border, gradients[i])
 		}
 	}
-	s.ground = median(border)
+	s.ground = vision.Median(border)
 	level := max(minEdge, edgeOverGround*s.ground)
 	var edges []inspection.Point
 	for i := range gradients {
@@ -128,9 +129,9 @@ func OnBackground(all []Silhouette) bool {
 		grounds[i] = s.ground
 		areas[i] = math.Abs(s.Hull.Area())
 	}
-	small := Quantile(areas, 0.2)
-	large := Quantile(areas, 0.8)
-	return small > minArea && large < maxArea && large < maxSpread*small && median(grounds) < minEdge
+	small := vision.Linear.Quantile(areas, 0.2)
+	large := vision.Linear.Quantile(areas, 0.8)
+	return small > minArea && large < maxArea && large < maxSpread*small && vision.Median(grounds) < minEdge
 }
 
 // ProposeOutline returns a convex polygon around all the silhouettes, with a margin, so that the background outside it
@@ -165,7 +166,7 @@ func ProposeOutline(all []Silhouette) inspection.Polygon {
 		_, deviation := Spread(greys)
 		deviations = append(deviations, deviation)
 	}
-	if float64(len(deviations)) < minBackground*gridSide*gridSide || Quantile(deviations, 0.75) < minVariation {
+	if float64(len(deviations)) < minBackground*gridSide*gridSide || vision.Linear.Quantile(deviations, 0.75) < minVariation {
 		return nil
 	}
 	return outline

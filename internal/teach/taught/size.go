@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -74,7 +75,7 @@ func (s Size) PatchesIn(b inspection.Box) (patches []int) {
 // size.
 func (s Size) PeakBox(values []float64, image inspection.Size) inspection.Box {
 	peak := slices.Max(values)
-	level := (peak + median(values)) / 2
+	level := (peak + vision.Median(values)) / 2
 	w := float64(image.Width) / float64(s.columns())
 	h := float64(image.Height) / float64(s.rows())
 	box := inspection.Box{X1: math.Inf(1), Y1: math.Inf(1)}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/onnx"
@@ -53,7 +54,7 @@ func TestDistancesLeaveOutOwnImage(t *testing.T) {
 func TestThresholdIsThe90thPercentile(t *testing.T) {
 	// The last distance is an outlier, as from a defective part among the good training images.
 	distances := []float64{10, 1, 2, 3, 4, 5, 6, 7, 8, 9, 1000}
-	limit := Quantile(distances, 0.9)
+	limit := vision.Linear.Quantile(distances, 0.9)
 	if limit != 10 {
 		t.Errorf("threshold %v, want 10", limit)
 	}

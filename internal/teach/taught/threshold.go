@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
 // Distances returns, for each patch of training image number `own`, the cosine distance to the closest patch in any
@@ -35,16 +37,6 @@ func Distance(patches []float64) float64 {
 	return sum / float64(len(worst))
 }
 
-// Quantile returns the q-quantile of values, using linear interpolation. The slice must not be empty, and q must be
-// from 0 to 1.
-func Quantile(values []float64, q float64) float64 {
-	sorted := slices.Sorted(slices.Values(values))
-	at := q * float64(len(sorted)-1)
-	low := int(math.Floor(at))
-	high := min(low+1, len(sorted)-1)
-	return sorted[low] + (at-float64(low))*(sorted[high]-sorted[low])
-}
-
 // ScoreOf maps a distance to a score between 0 and 1, where the threshold maps to 0.5.
 func ScoreOf(distance, threshold float64) float64 {
 	return distance / (distance + threshold)
@@ -57,19 +49,19 @@ func TopK(patches int) int { return max((patches+50)/100, 1) }
 // BankWeight returns the weight of a feature map: 1 over the median distance of the good images. Weighting puts all
 // feature maps on the same scale, so that their distances can be averaged.
 func BankWeight(distances []float64) float64 {
-	return 1 / max(median(distances), minThreshold)
+	return 1 / max(vision.Median(distances), minThreshold)
 }
 
 // Spread returns the median, and a standard deviation estimated from the median absolute deviation. Both are robust to
 // a few wrong labels.
 func Spread(values []float64) (centre, deviation float64) {
 	const madToDeviation = 1.4826
-	centre = median(values)
+	centre = vision.Median(values)
 	var deviations []float64
 	for _, v := range values {
 		deviations = append(deviations, math.Abs(v-centre))
 	}
-	return centre, madToDeviation * median(deviations)
+	return centre, madToDeviation * vision.Median(deviations)
 }
 
 // AUROC returns the area under the ROC curve. This is the fraction of all (good, defective) pairs in which the

@@ -1,10 +1,11 @@
 package dotgrid
 
 import (
-	"image"
 	"math"
 	"math/cmplx"
 	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
 // ringRadius is the radius of the circle that is sampled to detect a corner. It is in pixels of the image being
@@ -14,10 +15,10 @@ const ringRadius = 4
 // findChessboard returns the inner corners of the largest chessboard, with their grid positions. It searches an image
 // pyramid, because blurred or overexposed corners can be detected only at a lower resolution. The corners are always
 // refined at full resolution.
-func findChessboard(im *image.Gray) (grid []mark) {
+func findChessboard(im *vision.Raster) (grid []mark) {
 	const minSide = 100 // Stop shrinking the image once a side is below minSide pixels.
 	level := im
-	for scale := 1.0; min(level.Rect.Dx(), level.Rect.Dy()) >= minSide; scale *= 2 {
+	for scale := 1.0; min(level.W, level.H) >= minSide; scale *= 2 {
 		c := candidates{adjacent: func(a, b mark) bool { return shareAnEdge(im, a, b) }}
 		for _, m := range findCorners(level) {
 			if at, found := centreOfSymmetry(im, m.at*complex(scale, 0), scale); found {
@@ -30,7 +31,7 @@ func findChessboard(im *image.Gray) (grid []mark) {
 		if found := c.largestGrid(); 7*len(found) > 8*len(grid) {
 			grid = found
 		}
-		level = halved(level)
+		level = &vision.Pyramid{}.Build(*level, 1)[1]
 	}
 	return grid
 }
@@ -38,7 +39,7 @@ func findChessboard(im *image.Gray) (grid []mark) {
 // findCorners returns the points that look like chessboard corners. It uses a detector similar to ChESS (Bennett and
 // Lasenby, 2014), which samples a ring around each pixel. Around a true corner, the brightness rises and falls twice,
 // and opposite points are equally bright. The ring's mean also equals the brightness at the centre.
-func findCorners(im *image.Gray) (corners []mark) {
+func findCorners(im *vision.Raster) (corners []mark) {
 	const (
 		pairs       = 8
 		minResponse = 6 // minResponse is the detection threshold for a corner, in grey levels.
@@ -47,7 +48,7 @@ func findCorners(im *image.Gray) (corners []mark) {
 	var waves [pairs]complex128
 	for k := range pairs {
 		way := cmplx.Rect(1, math.Pi*float64(k)/pairs)
-		offsets[k] = int(math.Round(ringRadius*imag(way)))*im.Stride + int(math.Round(ringRadius*real(way)))
+		offsets[k] = int(math.Round(ringRadius*imag(way)))*im.W + int(math.Round(ringRadius*real(way)))
 		waves[k] = way * way
 	}
 	respond := func(i int) (response, contrast float64) {
@@ -63,14 +64,14 @@ func findCorners(im *image.Gray) (corners []mark) {
 		contrast = 2 * math.Sqrt(real(harmonic*cmplx.Conj(harmonic))) / pairs
 		return contrast - 2*asymmetry/pairs - 2*math.Abs(sum/(2*pairs)-float64(im.Pix[i])), contrast
 	}
-	inner := im.Rect.Inset(ringRadius + 2)
+	inner := im.Bounds().Inset(ringRadius + 2)
 	for y := inner.Min.Y; y < inner.Max.Y; y++ {
 		for x := inner.Min.X; x < inner.Max.X; x++ {
-			i := im.PixOffset(x, y)
+			i := y*im.W + x
 			response, contrast := respond(i)
 			isPeak := response >= minResponse
 			for k := 0; isPeak && k < 25; k++ {
-				j := im.PixOffset(x+k%5-2, y+k/5-2)
+				j := i + (k/5-2)*im.W + k%5 - 2
 				other, _ := respond(j)
 				isPeak = other < response || other == response && j >= i
 			}
@@ -87,7 +88,7 @@ func findCorners(im *image.Gray) (corners []mark) {
 // argument `scale` is the distance between samples, in pixels.
 //
 // Tilt, gamma and overexposure preserve the symmetry. Uneven lighting does not, so a brightness gradient is fitted too.
-func centreOfSymmetry(im *image.Gray, rough complex128, scale float64) (at complex128, found bool) {
+func centreOfSymmetry(im *vision.Raster, rough complex128, scale float64) (at complex128, found bool) {
 	const steps = 6
 	unit := complex(scale, 0)
 	at = rough
@@ -108,7 +109,7 @@ func centreOfSymmetry(im *image.Gray, rough complex128, scale float64) (at compl
 				slopes[3] = append(slopes[3], y*grey)
 			}
 		}
-		step := leastSquares(slopes[:], errs, 1)
+		step := vision.LeastSquares(slopes[:], errs, 1)
 		if at -= unit * complex(step[0], step[1]); !(cmplx.Abs(at-rough) < 2*scale) {
 			return 0, false
 		}
@@ -119,7 +120,7 @@ func centreOfSymmetry(im *image.Gray, rough complex128, scale float64) (at compl
 // shareAnEdge reports whether two corners are joined by the edge of a chessboard square. If they are, one side of the
 // connecting line is consistently darker. The samples are taken close to the line, to avoid the markers that a ChArUco
 // board has in its white squares.
-func shareAnEdge(im *image.Gray, a, b mark) bool {
+func shareAnEdge(im *vision.Raster, a, b mark) bool {
 	const (
 		// Brightness is sampled on both sides of the line from a to b, at a distance of asideShare times the line's
 		// length.
@@ -143,23 +144,4 @@ func shareAnEdge(im *image.Gray, a, b mark) bool {
 }
 
 // greyAt returns the bilinearly interpolated grey value at p, which is clamped to the image.
-func greyAt(im *image.Gray, p complex128) float64 {
-	x := min(max(real(p)-0.5, 0), float64(im.Rect.Dx())-1.001)
-	y := min(max(imag(p)-0.5, 0), float64(im.Rect.Dy())-1.001)
-	pix := im.Pix[im.PixOffset(int(x), int(y)):]
-	x -= math.Floor(x)
-	y -= math.Floor(y)
-	upper := (1-x)*float64(pix[0]) + x*float64(pix[1])
-	lower := (1-x)*float64(pix[im.Stride]) + x*float64(pix[im.Stride+1])
-	return (1-y)*upper + y*lower
-}
-
-// halved downsamples the image by averaging blocks of 2 x 2 px.
-func halved(im *image.Gray) *image.Gray {
-	half := image.NewGray(image.Rectangle{Max: im.Rect.Max.Div(2)})
-	for i := range half.Pix {
-		p := im.Pix[im.PixOffset(i%half.Stride*2, i/half.Stride*2):]
-		half.Pix[i] = uint8((int(p[0]) + int(p[1]) + int(p[im.Stride]) + int(p[im.Stride+1]) + 2) / 4)
-	}
-	return half
-}
+func greyAt(im *vision.Raster, p complex128) float64 { return im.At(real(p), imag(p)) }

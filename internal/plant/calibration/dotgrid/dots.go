@@ -5,11 +5,13 @@ import (
 	"math"
 	"math/cmplx"
 	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
 // inkPixels returns a mask of the pixels that may belong to dots. These are the pixels that are clearly darker than
 // their surroundings, or clearly brighter if `bright` is set. The threshold is local, so the lighting need not be even.
-func inkPixels(im *image.Gray, bright bool) []bool {
+func inkPixels(im *image.Gray, bright bool) vision.Bitmap {
 	const (
 		darkShare, brightShare = 0.75, 1.2
 		// noise is a fixed margin, in grey levels, on top of darkShare and brightShare. Without it, sensor noise on a
@@ -27,7 +29,7 @@ func inkPixels(im *image.Gray, bright bool) []bool {
 		}
 	}
 	reach := max(min(size.X, size.Y)/10, 1)
-	ink := make([]bool, size.X*size.Y)
+	ink := vision.NewBitmap(size.X, size.Y)
 	for y := range size.Y {
 		for x := range size.X {
 			w := image.Rect(x-reach, y-reach, x+reach, y+reach).Intersect(im.Rect)
@@ -36,9 +38,9 @@ func inkPixels(im *image.Gray, bright bool) []bool {
 			sum := below[w.Max.X] - below[w.Min.X] - above[w.Max.X] + above[w.Min.X]
 			mean := float64(sum) / float64(w.Dx()*w.Dy())
 			if grey := float64(im.Pix[y*im.Stride+x]); bright {
-				ink[y*size.X+x] = grey > brightShare*mean+noise
+				ink.Set[y*size.X+x] = grey > brightShare*mean+noise
 			} else {
-				ink[y*size.X+x] = grey < darkShare*mean
+				ink.Set[y*size.X+x] = grey < darkShare*mean
 			}
 		}
 	}
@@ -48,26 +50,9 @@ func inkPixels(im *image.Gray, bright bool) []bool {
 // findDots returns the compact dark or bright blobs that lie entirely within the image.
 func findDots(im *image.Gray, bright bool) (dots []mark) {
 	const minArea, maxAspect = 9, 5
-	ink := inkPixels(im, bright)
-	width := im.Rect.Dx()
-	var open []image.Point
-	visit := func(p image.Point) {
-		if p.In(im.Rect) && ink[p.Y*width+p.X] {
-			ink[p.Y*width+p.X] = false
-			open = append(open, p)
-		}
-	}
-	for i := range ink {
-		var box image.Rectangle
-		area := 0
-		for visit(image.Pt(i%width, i/width)); len(open) > 0; area++ {
-			p := open[len(open)-1]
-			open = open[:len(open)-1]
-			box = box.Union(image.Rect(p.X, p.Y, p.X+1, p.Y+1))
-			for _, step := range [...]image.Point{{X: 1}, {X: -1}, {Y: 1}, {Y: -1}} {
-				visit(p.Add(step))
-			}
-		}
+	for _, blob := range inkPixels(im, bright).Region().Components() {
+		box := blob.Bounds()
+		area := int(blob.Area())
 		size := box.Size()
 		margin := size.Div(8).Add(image.Pt(2, 2))
 		around := image.Rectangle{Min: box.Min.Sub(margin), Max: box.Max.Add(margin)}

@@ -9,6 +9,9 @@ import (
 	"math/cmplx"
 	"slices"
 
+	"gonum.org/v1/gonum/floats"
+
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -78,7 +81,7 @@ func Calibrate(im *image.Gray, pitchMM float64) (*Fit, error) {
 	}
 	m := newModel(kept, size).fitted(halves[0])
 	errs := m.distances(halves[1])
-	if f.ErrorPx = math.Sqrt(product(errs, errs) / float64(len(errs))); !(f.ErrorPx <= MaxErrorPx) {
+	if f.ErrorPx = math.Sqrt(floats.Dot(errs, errs) / float64(len(errs))); !(f.ErrorPx <= MaxErrorPx) {
 		return nil, fmt.Errorf(
 			"%w: the error on points left out of the fit is %.2f px, and at most %g px is accepted: "+
 				"glue the target to a flat plate and focus on it, or use a lens with less distortion",
@@ -170,13 +173,6 @@ func (m model) distances(marks []mark) (lengths []float64) {
 	return lengths
 }
 
-func product(a, b []float64) (sum float64) {
-	for i := range a {
-		sum += a[i] * b[i]
-	}
-	return sum
-}
-
 const terms = len(model{}.Terms) + len(model{}.Oblong)
 
 // fitted returns a copy of m that is fitted to marks by Levenberg's method (damped least squares). For a lens without
@@ -199,10 +195,10 @@ func (m model) fitted(marks []mark) model {
 			}
 		}
 		next := m
-		for i, step := range leastSquares(slopes[:], errs, damping) {
+		for i, step := range vision.LeastSquares(slopes[:], errs, damping) {
 			next.move(i, -step)
 		}
-		if after := next.residuals(marks); product(after, after) < product(errs, errs) {
+		if after := next.residuals(marks); floats.Dot(after, after) < floats.Dot(errs, errs) {
 			m = next
 			errs = after
 			damping /= 4
@@ -211,33 +207,4 @@ func (m model) fitted(marks []mark) model {
 		}
 	}
 	return m
-}
-
-// leastSquares returns the coefficients of the linear combination of columns that best approximates the vector `want`.
-// It solves the damped normal equations by Gauss-Jordan elimination. No pivoting is needed, because the matrix is
-// positive definite.
-func leastSquares(columns [][]float64, want []float64, damping float64) []float64 {
-	var m [terms][terms + 1]float64
-	n := len(columns)
-	for i := range n {
-		for j := range i + 1 {
-			m[i][j] = product(columns[i], columns[j])
-			m[j][i] = m[i][j]
-		}
-		m[i][i] += damping
-		m[i][n] = product(columns[i], want)
-	}
-	for i := range n {
-		for j := range n {
-			factor := m[j][i] / m[i][i]
-			for k := i; j != i && k <= n; k++ {
-				m[j][k] -= factor * m[i][k]
-			}
-		}
-	}
-	x := make([]float64, n)
-	for i := range x {
-		x[i] = m[i][n] / m[i][i]
-	}
-	return x
 }

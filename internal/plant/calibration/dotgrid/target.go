@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/cmplx"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -32,7 +33,7 @@ func findTarget(im *image.Gray) (grid []mark, isChessboard bool, err error) {
 	}
 	// The gaps between large dots can look like chessboard corners, about two per dot. So require far more corners than
 	// dots before deciding that this is a chessboard.
-	corners := findChessboard(im)
+	corners := findChessboard(vision.FromGray(im))
 	switch {
 	case len(corners) >= max(minCorners, 4*len(dots)):
 		return corners, true, nil
