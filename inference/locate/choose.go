@@ -2,7 +2,6 @@ package locate
 
 import (
 	"errors"
-	"fmt"
 	"image"
 	"math"
 	"slices"
@@ -17,7 +16,8 @@ const minLead = 0.05
 var (
 	errAmbiguous = errors.New("it fits in two poses")
 	errFlipped   = errors.New("it lies flipped, or is the mirror image of the template")
-	errCutOff    = errors.New("it lies partly outside the frame: check the trigger and the guides")
+	errCutOff    = inspection.GuardErrorf(inspection.GuardCutOff,
+		"it lies partly outside the frame: check the trigger and the guides")
 )
 
 // choose picks the match that gives the part's position and angle. The matches must be sorted by score. It returns an
@@ -35,8 +35,9 @@ func (l *Locator) choose(matches []match, frame image.Point) (match, error) {
 		return m.score < l.spec.MinScore-minLead
 	})
 	if top < l.spec.MinScore || len(matches) == 0 {
-		return match{}, fmt.Errorf("nothing matches template %q (best score %.2f, min_score is %g): "+
-			"check that the part is there, whole and lit", l.key, top, l.spec.MinScore)
+		return match{}, inspection.GuardErrorf(inspection.GuardAbsent,
+			"nothing matches template %q (best score %.2f, min_score is %g): "+
+				"check that the part is there, whole and lit", l.key, top, l.spec.MinScore)
 	}
 	i := slices.IndexFunc(matches, func(m match) bool {
 		return m.score >= l.spec.MinScore && l.fault(m, frame) == nil
@@ -77,7 +78,8 @@ func (l *Locator) objection(best, other match, frame image.Point) error {
 		if other.score >= l.spec.MinScore && l.beyondWindow(l.centre(other), frame) <= 0 && l.whole(other, frame) {
 			a := l.centre(best)
 			b := l.centre(other)
-			return fmt.Errorf("%w, as two parts would: at (%.0f, %.0f) and at (%.0f, %.0f)",
+			return inspection.GuardErrorf(inspection.GuardTwoParts,
+				"%w, as two parts would: at (%.0f, %.0f) and at (%.0f, %.0f)",
 				errAmbiguous, a.X, a.Y, b.X, b.Y)
 		}
 	case l.excess(other, frame) > 0:
@@ -88,29 +90,10 @@ func (l *Locator) objection(best, other match, frame image.Point) error {
 	case !l.whole(other, frame):
 		return errCutOff
 	case !l.equivalent(best, other):
-		return fmt.Errorf("%w, %.0f degrees and %.0f px apart, with scores %.2f and %.2f", errAmbiguous,
+		return inspection.GuardErrorf(inspection.GuardAmbiguous,
+			"%w, %.0f degrees and %.0f px apart, with scores %.2f and %.2f", errAmbiguous,
 			turnBetween(best.angle, other.angle)*180/math.Pi, distance(l.centre(best), l.centre(other)),
 			best.score, other.score)
-	}
-	return nil
-}
-
-// fault checks a single match. It returns an error if the part is flipped, rotated or shifted too far, outside the
-// search window, or partly outside the frame.
-func (l *Locator) fault(m match, frame image.Point) error {
-	at := l.centre(m)
-	switch {
-	case m.mirrored:
-		return errFlipped
-	case l.beyondAngle(m) > 0:
-		return fmt.Errorf("it is turned by %.1f degrees, max_angle_deg is %g", l.pose(m).Angle, l.spec.MaxAngleDeg)
-	case l.spec.MaxShiftPx > 0 && l.shift(at, frame) > l.spec.MaxShiftPx:
-		return fmt.Errorf("it is shifted by %.1f px, max_shift_px is %g", l.shift(at, frame), l.spec.MaxShiftPx)
-	case l.beyondWindow(at, frame) > 0:
-		return fmt.Errorf("no part matches in the window, only one outside it at (%.0f, %.0f): "+
-			"check the part and the trigger, or correct reference.window", at.X, at.Y)
-	case !l.whole(m, frame):
-		return errCutOff
 	}
 	return nil
 }

@@ -1,10 +1,10 @@
 package locate
 
 import (
-	"fmt"
 	"math"
 
 	"github.com/assay-vision/assay/inference/vision"
+	"github.com/assay-vision/assay/inspection"
 )
 
 // Thresholds for a part's contrast, as fractions of the template's contrast.
@@ -37,8 +37,9 @@ func (l *Locator) searchAtAnyContrast(s *scratch, frame vision.Raster) ([]match,
 	case !found || contrast >= fullContrast:
 		return matches, nil
 	case contrast < leastContrast:
-		return nil, fmt.Errorf("its contrast is %.0f %% of the template's, and must be %.0f %%: "+
-			"check the light and the exposure", math.Floor(100*contrast), 100*leastContrast)
+		return nil, inspection.GuardErrorf(inspection.GuardFaint,
+			"its contrast is %.0f %% of the template's, and must be %.0f %%: "+
+				"check the light and the exposure", math.Floor(100*contrast), 100*leastContrast)
 	}
 	frame.Faded = 1 - contrast
 	return l.search(s, frame), nil

@@ -24,66 +24,51 @@ const faintStep = 0.3
 type endCheck struct {
 	*Locator
 	frame  *vision.Raster // frame is the camera image, downscaled by the same factor as the template.
-	colour *vision.Raster // colour is the camera image at full resolution, with its original channels.
+	levels vision.Pyramid
 	// Points are complex numbers, so multiplying rotates them. Template point p is at shift + p*turn in the frame.
 	shift, turn  complex128
 	gain, offset float64 // A grey value g of the template appears as offset + gain*g in the frame.
-	// scatter measures how deformed the part is: 80 % of its edges are within this distance of their expected
-	// positions.
-	scatter float64
+	// slack widens the tolerance for the ends of a deformed part, in pixels.
+	slack float64
 }
 
-// checkOutline returns an error that wraps ErrLength if a rigid part has a wrong end or a protrusion.
-func (l *Locator) checkOutline(frame vision.Pyramid, m match) error {
-	// The more a part is deformed, the more its outline may vary. A c.scatter of up to rigidScatter pixels is normal
-	// for a rigid part. Each pixel beyond that widens the tolerance by `play` pixels.
-	const rigidScatter, play = 0.3, 8
-	if l.ends.length == 0 {
-		return nil
-	}
-	c := l.newEndCheck(frame, m)
-	slack := play * max(c.scatter-rigidScatter, 0)
-	if err := c.checkEnds(slack); err != nil {
-		return err
-	}
-	pose := l.pose(m)
-	onPart := func(p inspection.Point) bool { return l.fence.zoneAt(pose.ToTemplate(p)) == zonePart }
-	// A soft limb swings sideways further than it stretches.
-	const swing = 2
-	return l.checkProtrusions(frame, pose, onPart, swing*slack*vision.ScaleOf(l.ends.level))
-}
-
-// checkEnds returns ErrLength if the part is too long or too short at one end. Such a part can still get a high match
-// score, because all its other edges match.
-//
-// The check expects material just inside each end, and none just outside. To avoid mistaking a wide rail for the part,
-// it counts only material that has background on both sides.
-func (c *endCheck) checkEnds(slack float64) error {
-	for _, e := range c.ends.all {
-		e.limit += slack
-		var long, short int
-		for _, r := range e.rays {
-			if c.goesOn(&e, r) {
-				long++
-			} else if c.stopsShort(&e, r) {
-				short++
-			}
-		}
-		at := times(c.inFrame(e.rays[len(e.rays)/2].at), vision.ScaleOf(c.ends.level))
-		switch {
-		// The part is too long if it continues past its expected end on a third of the scan lines. Do not require more,
-		// because a defect may hide some of the excess.
-		case 3*long >= len(e.rays):
-			return fmt.Errorf("%w, more than 2 %% too long at its end near (%.0f, %.0f): check the part; "+
-				"if the machine touches it there, add that place to reference.fixtures", ErrLength, real(at), imag(at))
-		// The part is too short if at least two thirds of the rays end early. If fewer do, the end is only chipped, and
-		// that is for the inspection tools to find.
-		case 3*short >= 2*len(e.rays):
-			return fmt.Errorf("%w, more than 2 %% too short at its end near (%.0f, %.0f): check the part; "+
-				"if the machine hides it there, add that place to reference.fixtures", ErrLength, real(at), imag(at))
-		}
+// checkTooLong refuses a part that continues past an end on a third of the scan lines. It does not require more,
+// because a defect may hide some of the excess. To avoid mistaking a wide rail for the part, it counts only material
+// that has background on both sides.
+func checkTooLong(s *sighting) error {
+	if at, found := s.faultyEnd(1, s.endCheck.goesOn); found {
+		return fmt.Errorf("%w, more than 2 %% too long at its end near (%.0f, %.0f): check the part; "+
+			"if the machine touches it there, add that place to reference.fixtures", ErrLength, at.X, at.Y)
 	}
 	return nil
+}
+
+// checkTooShort refuses a part if two thirds of the scan lines at an end stop early. If fewer do, the end is only
+// chipped, and that is for the inspection tools to find.
+func checkTooShort(s *sighting) error {
+	c := s.endCheck
+	if at, found := s.faultyEnd(2, func(e *end, r ray) bool { return c.stopsShort(e, r) && !c.goesOn(e, r) }); found {
+		return fmt.Errorf("%w, more than 2 %% too short at its end near (%.0f, %.0f): check the part; "+
+			"if the machine hides it there, add that place to reference.fixtures", ErrLength, at.X, at.Y)
+	}
+	return nil
+}
+
+// faultyEnd returns the position in the frame of the first end at which so many thirds of the scan lines are faulty.
+func (s *sighting) faultyEnd(thirds int, isFaulty func(*end, ray) bool) (at inspection.Point, found bool) {
+	for _, e := range s.ends.all {
+		e.limit += s.endCheck.slack
+		faulty := 0
+		for _, r := range e.rays {
+			if isFaulty(&e, r) {
+				faulty++
+			}
+		}
+		if 3*faulty >= thirds*len(e.rays) {
+			return s.pose.ToFrame(pointOf(times(e.rays[len(e.rays)/2].at, vision.ScaleOf(s.ends.level)))), true
+		}
+	}
+	return at, false
 }
 
 // newEndCheck prepares to check the length of a located part. It estimates how bright the frame is compared with the
@@ -94,7 +79,7 @@ func (l *Locator) newEndCheck(frame vision.Pyramid, m match) *endCheck {
 	c := &endCheck{
 		Locator: l,
 		frame:   &frame[s.level],
-		colour:  &frame[0],
+		levels:  frame,
 		shift:   times(complex(pose.X, pose.Y), 1/vision.ScaleOf(s.level)),
 		turn:    cmplx.Rect(1, m.angle),
 	}
@@ -112,7 +97,10 @@ func (l *Locator) newEndCheck(frame vision.Pyramid, m match) *endCheck {
 	}
 	if misses != nil {
 		c.offset = vision.Quantile(offsets, 0.5)
-		c.scatter = vision.Quantile(misses, 0.8)
+		// The more a part is deformed, the more its outline may vary. Most edges of a rigid part lie within
+		// rigidScatter pixels of their place. Each pixel beyond that widens the tolerance by `play` pixels.
+		const rigidScatter, play = 0.3, 8
+		c.slack = play * max(vision.Quantile(misses, 0.8)-rigidScatter, 0)
 	}
 	return c
 }
@@ -165,15 +153,11 @@ func (c *endCheck) goesOn(e *end, r ray) bool {
 // lacksTint reports whether the point p has the background's hue rather than the part's. This tells a shadow from the
 // part even if both have the same grey level. It is always false if the part and the background have similar hues.
 func (c *endCheck) lacksTint(e *end, r ray, p complex128) bool {
-	pixel := func(p complex128) inspection.Point {
-		p = times(c.inFrame(p), vision.ScaleOf(c.ends.level))
-		return inspection.Point{
-			X: min(max(real(p), 0), float64(c.colour.W-1)),
-			Y: min(max(imag(p), 0), float64(c.colour.H-1)),
-		}
+	pixel := func(p complex128) vision.Colour {
+		return c.levels.ColourAt(0, pointOf(times(c.inFrame(p), vision.ScaleOf(c.ends.level))))
 	}
-	tint := func(p complex128) float64 { return tintBetween(vision.Pyramid{*c.colour}, pixel(p), pixel(e.sides[0])) }
-	least := c.colour.Lowered(minTint)
+	tint := func(p complex128) float64 { return pixel(p).Tint(pixel(e.sides[0])) }
+	least := c.frame.Lowered(minTint)
 	return tint(r.at-times(e.way, e.limit)) > 2*least && tint(p) < least
 }
 
@@ -215,7 +199,7 @@ func (c *endCheck) stopsShort(e *end, r ray) bool {
 
 // onFixture reports whether p lies on a fixed piece of machinery.
 func (c *endCheck) onFixture(p complex128) bool {
-	return c.isFixture(pointOf(times(c.inFrame(p), vision.ScaleOf(c.ends.level))), c.colour.Bounds().Max)
+	return c.isFixture(pointOf(times(c.inFrame(p), vision.ScaleOf(c.ends.level))), c.levels[0].Bounds().Max)
 }
 
 // onRail reports whether p lies on a conveyor rail. It looks for a straight line of uniform grey through p that crosses
@@ -225,7 +209,7 @@ func (c *endCheck) onRail(p complex128, alike float64) bool {
 	const stride = 2
 	scale := vision.ScaleOf(c.ends.level)
 	grey := c.grey(p)
-	return crossesFrame(c.frame, c.inFrame(p), stride, func(q complex128) bool {
+	return vision.OnRail(c.frame.Bounds(), c.inFrame(p), stride, func(q complex128) bool {
 		return math.Abs(atPoint(c.frame, q)-grey) <= alike ||
 			c.body.near(pointOf(times((q-c.shift)/c.turn, scale)), scale)
 	})

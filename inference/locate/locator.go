@@ -1,7 +1,6 @@
 package locate
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"image"
@@ -18,6 +17,7 @@ import (
 // uses only Go memory, so it need not be closed.
 type Locator struct {
 	*shape
+	finder finder
 	key    string
 	spec   inspection.ReferenceSpec
 	bounds image.Rectangle // the template's bounds
@@ -39,6 +39,30 @@ type Locator struct {
 	blob     *blobModel
 	backdrop imaging.Backdrop
 	scratch  sync.Pool // scratch pools the *scratch buffers that searches use.
+}
+
+// finder is a method of finding a part's pose, by its edges or by its silhouette.
+type finder interface {
+	// locate returns the one part that poseGuards accepts. It also fails, with a guard's code, if the part is absent or
+	// faint, or if two parts or two poses fit equally well.
+	locate(s *scratch, frame vision.Raster) (*sighting, error)
+	// contents lists the parts and other objects in a good image. It returns false if no whole part is visible.
+	contents(s *scratch, frame vision.Raster) (contents, bool)
+}
+
+// sighting is what a finder has found in a frame, and what the guards judge.
+type sighting struct {
+	*Locator
+	frame  vision.Pyramid
+	match  match
+	pose   inspection.Pose
+	belt   *belt                       // belt has the frame's background, which is fitted once and serves all guards.
+	onPart func(inspection.Point) bool // onPart tells which points of the frame show the part.
+	slack  float64                     // slack is how far material may reach beyond the fence, in px.
+
+	endCheck   *endCheck   // Only edgeFinder sets endCheck, and only for a part with a visible outline.
+	silhouette *silhouette // Only silhouetteFinder sets silhouette.
+	endsAlike  bool        // endsAlike is true if the silhouette does not show which way round the part lies.
 }
 
 // scratch contains the reusable buffers for one search.
@@ -110,6 +134,7 @@ func newLocator(template vision.Raster, ref inspection.ReferenceSpec, key string
 		return l, l.learnSilhouette(template)
 	}
 	var err error
+	l.finder = edgeFinder{l}
 	levels := templatePyramid(template)
 	if l.shape, err = newShape(levels, patterns, onPart); err != nil {
 		return nil, err
@@ -173,32 +198,44 @@ func boundsOf(areas []inspection.Area) inspection.Box {
 func (l *Locator) Bounds() image.Rectangle { return l.bounds }
 
 // Locate returns the pose of the part in a frame, which must have been decoded at full scale. The error wraps
-// inspection.ErrNotLocated, and explains the cause to an operator: no match, two equally good poses, two parts, a
-// flipped part, a pose outside the allowed range, a mask partly outside the frame, too little contrast, a wrong size,
-// or another object nearby.
-//
-// The only other error wraps ErrLength, and comes with a valid pose.
+// either inspection.ErrNotLocated, or ErrLength, which comes with a valid pose. Its text explains the cause to an
+// operator, and inspection.GuardOf returns the code of the guard; guards.go lists them.
 func (l *Locator) Locate(frame *imaging.Image) (inspection.Pose, error) {
 	s, _ := l.scratch.Get().(*scratch)
 	defer l.scratch.Put(s)
 	// s goes back into a sync.Pool, so it must not keep a pointer to the frame's pixels.
 	defer func() { s.frame[0] = vision.Raster{} }()
-	if l.blob != nil {
-		return l.locateSilhouette(s, rasterOf(frame))
-	}
-	matches, err := l.searchAtAnyContrast(s, rasterOf(frame))
-	var best match
+	part, err := l.finder.locate(s, rasterOf(frame))
 	if err == nil {
-		best, err = l.choose(matches, image.Pt(frame.Width(), frame.Height()))
-	}
-	if err == nil {
-		best = l.polish(s.frame, best)
-		err = cmp.Or(l.checkSize(s.frame, best), l.checkAlone(l.beltAround(s.frame, best)))
+		err = firstRefusal(identityGuards, part)
 	}
 	if err != nil {
 		return inspection.Pose{}, fmt.Errorf("%w: %w", inspection.ErrNotLocated, err)
 	}
-	return l.pose(best), l.checkOutline(s.frame, best)
+	return part.pose, firstRefusal(shapeGuards, part)
+}
+
+// edgeFinder is the finder for inspection.AlignRigid.
+type edgeFinder struct{ *Locator }
+
+func (l edgeFinder) locate(s *scratch, frame vision.Raster) (*sighting, error) {
+	matches, err := l.searchAtAnyContrast(s, frame)
+	if err != nil {
+		return nil, err
+	}
+	m, err := l.choose(matches, frame.Bounds().Max)
+	if err != nil {
+		return nil, err
+	}
+	m = l.polish(s.frame, m)
+	part := &sighting{Locator: l.Locator, frame: s.frame, match: m, pose: l.pose(m), belt: l.beltAround(s.frame, m)}
+	part.onPart = func(p inspection.Point) bool { return l.fence.zoneAt(part.pose.ToTemplate(p)) == zonePart }
+	if l.ends.length > 0 {
+		const swing = 2 // A soft limb swings sideways further than it stretches.
+		part.endCheck = l.newEndCheck(s.frame, m)
+		part.slack = swing * part.endCheck.slack * vision.ScaleOf(l.ends.level)
+	}
+	return part, nil
 }
 
 // Limits of a search.
@@ -281,8 +318,9 @@ func (l *Locator) polish(frame vision.Pyramid, m match) match {
 func (l *Locator) Cut(dst, frame *imaging.Image, pose inspection.Pose, area image.Rectangle) error {
 	size := image.Pt(frame.Width(), frame.Height())
 	if l.blob == nil && len(l.mask) == 0 && !inFrame(inspection.BoxArea(inspection.BoxOf(area)), pose, size) {
-		return fmt.Errorf("%w: the area %v of template %q lies partly outside the frame: move the part or the "+
-			"camera; if that is only background, give the recipe a mask", inspection.ErrNotLocated, area, l.key)
+		return inspection.GuardErrorf(inspection.GuardAreaOutside,
+			"%w: the area %v of template %q lies partly outside the frame: move the part or the "+
+				"camera; if that is only background, give the recipe a mask", inspection.ErrNotLocated, area, l.key)
 	}
 	return dst.Warp(frame, area, pose, l.backdrop)
 }

@@ -23,11 +23,7 @@ type contents struct {
 	cells vision.Bitmap
 }
 
-// contentsOf finds the parts and other objects in a frame. It returns false if no complete part is visible.
-func (l *Locator) contentsOf(s *scratch, frame vision.Raster) (c contents, ok bool) {
-	if l.blob != nil {
-		return l.silhouetteContents(s, frame)
-	}
+func (l edgeFinder) contents(s *scratch, frame vision.Raster) (c contents, ok bool) {
 	var parts []match
 	for _, m := range l.search(s, frame) {
 		known := slices.ContainsFunc(parts, func(p match) bool { return l.samePart(p, m) })
@@ -50,9 +46,8 @@ func (l *Locator) contentsOf(s *scratch, frame vision.Raster) (c contents, ok bo
 	return c, true
 }
 
-// silhouetteContents implements contentsOf for inspection.AlignSilhouette. It takes the part that is nearest to the
-// middle of the frame, and counts its neighbours as other objects.
-func (l *Locator) silhouetteContents(s *scratch, frame vision.Raster) (c contents, ok bool) {
+// contents takes the part that is nearest to the middle of the frame, and counts its neighbours as other objects.
+func (l silhouetteFinder) contents(s *scratch, frame vision.Raster) (c contents, ok bool) {
 	part, err := l.findSilhouette(s, frame)
 	if err != nil {
 		return c, false
@@ -64,18 +59,14 @@ func (l *Locator) silhouetteContents(s *scratch, frame vision.Raster) (c content
 			centres = append(centres, other.Centroid(cell))
 		}
 	}
-	if nearest := slices.MinFunc(
-		centres,
-		byDistanceFrom(centreOf(inspection.BoxOf(frame.Bounds()))),
-	); nearest != part.centre {
-		if part, err = l.blob.find(
-			s.frame,
-			func(p inspection.Point) bool { return distance(p, nearest) < cell },
-		); err != nil {
+	nearest := slices.MinFunc(centres, byDistanceFrom(centreOf(inspection.BoxOf(frame.Bounds()))))
+	if nearest != part.centre {
+		isNearest := func(p inspection.Point) bool { return distance(p, nearest) < cell }
+		if part, err = l.blob.find(s.frame, isNearest); err != nil {
 			return c, false
 		}
 	}
-	b := l.beltBeside(s.frame, &part)
+	b := l.beltBeside(&part)
 	return contents{[]inspection.Point{part.centre}, b, b.objects(minObject), b.objectCells()}, true
 }
 
@@ -93,7 +84,7 @@ func (s *Sample) explainObjects(ctx context.Context, frame image.Rectangle, prop
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if c, ok := l.contentsOf(&memory, rasterOf(f)); ok && image.Pt(f.Width(), f.Height()) == frame.Max {
+		if c, ok := l.finder.contents(&memory, rasterOf(f)); ok && image.Pt(f.Width(), f.Height()) == frame.Max {
 			images = append(images, c)
 		}
 	}

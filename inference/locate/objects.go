@@ -1,9 +1,7 @@
 package locate
 
 import (
-	"cmp"
 	"fmt"
-	"image"
 	"math"
 	"slices"
 
@@ -79,17 +77,17 @@ func (b *body) near(p inspection.Point, limit float64) bool {
 	return b.within(p, limit/b.cell)
 }
 
-// belt is a downscaled frame that is searched for objects other than the located part. Its pixels are called cells.
-// Contrasts are measured relative to the part in the same frame, so exposure does not matter.
+// belt is a downscaled frame in even light, which is searched for objects other than the located part. Its pixels are
+// called cells. Contrasts are measured relative to the part in the same frame, so exposure does not matter.
 type belt struct {
 	vision.Raster
-	frame     vision.Pyramid
+	ground    *vision.Background
+	light     vision.Colour // light is the colour that the background has at the part, and all over the belt.
 	level     int
 	explained vision.Bitmap // explained marks the pixels that are covered by the part or by known machinery.
 	rim       []int         // rim lists the pixels in a thin ring of background around the part.
-	// histogram counts the grey values of the background, meaning everything but the part and known fixtures.
-	histogram [256]int
-	grey      float64 // grey value of the background
+	surface   vision.Colour // surface is the colour from which objects stand out: the background, or a carrier.
+	grey      float64       // grey value of the surface
 	// noise is how far a pixel may differ from the background's grey value and still count as background.
 	noise float64
 
@@ -102,24 +100,23 @@ type belt struct {
 	coloured [][]int
 }
 
-// newBelt returns a belt on which only the machinery is marked. The result shares pixel data with frame.
-func (l *Locator) newBelt(frame vision.Pyramid) *belt {
+// newBelt returns a belt on which only the machinery is marked.
+func (l *Locator) newBelt(ground *vision.Background, part inspection.Point) *belt {
 	cell := vision.ScaleOf(l.body.level)
-	b := &belt{Raster: frame[l.body.level], frame: frame, level: l.body.level, length: l.body.length / cell}
-	if b.Channels != 1 {
-		b.Raster = b.PaddedGrey(1)
-	}
+	b := &belt{ground: ground, light: ground.At(part), level: l.body.level, length: l.body.length / cell}
+	b.Raster = ground.Flatten(b.level, float64(b.light.Luma()))
 	b.explained = vision.NewBitmap(b.W, b.H)
-	if image.Pt(frame[0].W, frame[0].H) == l.bounds.Size() {
+	if ground.Frame[0].Bounds() == l.bounds {
 		copy(b.explained.Set, l.scenery.Set)
 	}
 	b.explained.FillAreas(l.fixtures, cell)
 	return b
 }
 
-// beltAround prepares the search for stray objects, by measuring a matched part and the background around it.
+// beltAround prepares the search for stray objects, by fitting the background around a matched part.
 func (l *Locator) beltAround(frame vision.Pyramid, m match) *belt {
-	b := l.newBelt(frame)
+	ignored := append(slices.Clip(l.fixtures), mapped(inspection.BoxArea(l.body.box), l.pose(m).ToFrame))
+	b := l.newBelt(new(vision.FitBackground(frame, l.body.level, ignored, false)), m.at)
 	cell := vision.ScaleOf(b.level)
 	around := mapped(inspection.BoxArea(grown(l.body.box, 2*cell)), l.pose(m).ToFrame).Bounds()
 	back := placement{from: m.at, to: l.pivot, flip: 1}
@@ -149,47 +146,35 @@ func (l *Locator) beltAround(frame vision.Pyramid, m match) *belt {
 	return b
 }
 
-// measureBelt estimates the grey level of the conveyor belt. It prefers the pixels just around the part, because the
-// rest of the frame may show machinery.
+// measureBelt chooses the surface from which objects must stand out. It prefers what lies just around the part, because
+// most of the frame may show machinery.
 //
 // A real belt extends to the frame's border. If few border pixels match, the pixels around the part probably show a
-// tray or a shadow, so the median of the whole background is used instead.
+// tray or a shadow, so the frame's background is used instead.
 func (b *belt) measureBelt() {
 	b.measureRim()
 	border := slices.DeleteFunc(vision.Border(b.W, b.H), func(i int) bool { return b.difference(i) > b.noise })
 	if float64(len(border)) < b.length/2 {
-		b.grey, b.noise = b.medianAndNoise(b.histogram[:])
+		b.setSurface(b.light, b.ground.Noise)
 	}
 }
 
-// measureRim estimates the background's grey value and noise from a ring of pixels around the part. It also fills
-// b.histogram.
+// measureRim takes the surface from a ring of pixels around the part.
 func (b *belt) measureRim() {
-	for i, v := range b.Pix {
-		if !b.explained.Set[i] {
-			b.histogram[v]++
-		}
+	points := make([]inspection.Point, len(b.rim))
+	for k, i := range b.rim {
+		points[k] = b.centreOf(i)
 	}
-	var around [256]int
-	for _, i := range b.rim {
-		around[b.Pix[i]]++
-	}
-	b.grey, b.noise = b.medianAndNoise(around[:])
+	b.setSurface(b.ground.Surface(b.level, points, b.light))
 }
 
-// medianAndNoise returns the median and the noise level of a histogram of grey values. Objects on the belt can skew one
-// side of the histogram, so the noise is estimated from whichever quartile is closer to the median.
-func (b *belt) medianAndNoise(histogram []int) (median, noise float64) {
-	sums := slices.Clone(histogram)
-	for v := 1; v < len(sums); v++ {
-		sums[v] += sums[v-1]
-	}
-	quartile := func(k int) float64 {
-		return float64(slices.IndexFunc(sums, func(sum int) bool { return 4*sum >= k*sums[len(sums)-1] }))
-	}
-	median = quartile(2)
-	return median, max(b.Lowered(minStrength), 2*min(median-quartile(1), quartile(3)-median))
+func (b *belt) setSurface(colour vision.Colour, noise int) {
+	b.surface = colour
+	b.grey = float64(colour.Luma())
+	b.noise = max(b.Lowered(minStrength), 2*float64(noise))
 }
+
+func (b *belt) colourOf(cell int) vision.Colour { return b.ground.Frame.ColourAt(0, b.centreOf(cell)) }
 
 func (b *belt) difference(cell int) float64 { return math.Abs(float64(b.Pix[cell]) - b.grey) }
 
@@ -203,15 +188,18 @@ func (b *belt) measurePart(covered []int) {
 	if len(b.part) == 0 {
 		return
 	}
-	slices.SortFunc(b.part, func(i, j int) int { return cmp.Compare(b.difference(i), b.difference(j)) })
-	typical := b.part[len(b.part)/2]
+	var differences vision.Histogram
+	for _, i := range b.part {
+		differences[int(b.difference(i))]++
+	}
+	median := float64(differences.Quantile(0.5))
+	typical := b.part[slices.IndexFunc(b.part, func(i int) bool { return b.difference(i) == median })]
 	b.contrast = float64(b.Pix[typical]) - b.grey
-	b.part = slices.DeleteFunc(b.part, func(i int) bool { return b.difference(i) < b.difference(typical)/3 })
+	b.part = slices.DeleteFunc(b.part, func(i int) bool { return b.difference(i) < median/3 })
 	b.area = max(b.area, float64(len(b.part)))
-	plain := b.centreOf(max(slices.Index(b.Pix, uint8(b.grey)), 0))
 	tint := 0.0
 	for _, i := range b.part {
-		tint += tintBetween(b.frame, b.centreOf(i), plain) / float64(len(b.part))
+		tint += b.colourOf(i).Tint(b.surface) / float64(len(b.part))
 	}
 	b.tinted = tint > b.Lowered(2*minTint)
 }
@@ -246,7 +234,8 @@ func (b *belt) objectsOn(carrier []int, share float64) [][]int {
 	for i, in := range off.Set {
 		off.Set[i] = !in && !b.explained.Set[i]
 	}
-	on := belt{Raster: b.Raster, frame: b.frame, level: b.level, rim: b.rim, length: b.length}
+	on := *b
+	on.tinted = false
 	// Ignore everything outside the carrier. Ignore its outermost pixels too, because they are blended with the
 	// conveyor belt.
 	on.explained = off.Dilate(1)
@@ -275,14 +264,20 @@ func (b *belt) objectsOn(carrier []int, share float64) [][]int {
 func isPartsStep(step float64) bool { return step > 0.65 && step < 1.5 }
 
 // segment finds the objects that stand out from the background. If the part lies on a carrier, such as a tray, the
-// carrier is returned separately. Several brightness thresholds are tried, so that uneven lighting cannot hide an
-// object.
+// carrier is returned separately. Several brightness thresholds are tried, because an object may be much paler than
+// the part, or may lie in a shadow.
 func (b *belt) segment(share float64) (objects [][]int, carrier []int) {
+	var histogram [256]int
+	for i, v := range b.Pix {
+		if !b.explained.Set[i] {
+			histogram[v]++
+		}
+	}
 	for _, step := range [...]float64{0.4, -0.4, 0.75, -0.75, 0.12, -0.12} {
 		sign := math.Copysign(1, step)
 		var differs [256]bool
 		count := 0
-		for v, n := range b.histogram {
+		for v, n := range &histogram {
 			if sign*(float64(v)-b.grey) > max(math.Abs(step*b.contrast), b.noise) {
 				differs[v] = true
 				count += n
@@ -314,31 +309,16 @@ func (b *belt) segment(share float64) (objects [][]int, carrier []int) {
 	return objects, carrier
 }
 
-// withoutRails returns a copy of the bitmap with the conveyor's guide rails, cleats and sides erased. It erases each
-// row or column that is filled from end to end and is longer than a part. Objects that merely touch a rail are kept.
+// withoutRails returns a copy of the bitmap without the rails that are longer than a part. A line that crosses the
+// located part is kept, because it may be a row of touching parts.
 func (b *belt) withoutRails(set vision.Bitmap) vision.Bitmap {
-	out := vision.Bitmap{W: b.W, H: b.H, Set: slices.Clone(set.Set)}
-	remove := func(first, stride, n int) {
-		end := first + n*stride
-		for i := first; i < end; i += stride {
-			if !set.Set[i] && !b.explained.Set[i] {
-				return
-			}
-		}
-		// Do not remove a row or column that crosses the located part. It may be a line of touching parts rather than a
-		// rail.
-		crosses := func(i int) bool { return i >= first && i < end && (i-first)%stride == 0 }
-		if float64(n) > b.length && !slices.ContainsFunc(b.part, crosses) {
-			for i := first; i < end; i += stride {
-				out.Set[i] = false
-			}
-		}
-	}
-	for y := range b.H {
-		remove(y*b.W, 1, b.W)
-	}
-	for x := range b.W {
-		remove(x, b.W, b.H)
+	part := b.bitmapOf(b.part)
+	out := set.Clone()
+	for _, p := range vision.Rails(b.Bounds(), max(b.length, float64(min(b.W, b.H))), func(x, y int) bool {
+		i := y*b.W + x
+		return set.Set[i] || b.explained.Set[i] && !part.Set[i]
+	}) {
+		out.Set[p.Y*b.W+p.X] = false
 	}
 	return out
 }
@@ -359,7 +339,7 @@ func (b *belt) carries(piece []int) bool {
 // checkAlone returns an error if another object lies in the area where the part is expected. That object might be the
 // part that triggered the camera, in which case the wrong part would be inspected.
 func (l *Locator) checkAlone(b *belt) error {
-	size := b.frame[0].Bounds().Max
+	size := b.ground.Frame[0].Bounds().Max
 	for _, cells := range b.objects(minObject) {
 		inside := 0.0
 		for _, i := range cells {
@@ -387,9 +367,4 @@ func (b *belt) objectCells() vision.Bitmap {
 // differsInHue reports whether c is more than a brighter or darker version of d.
 func differsInHue(c, d vision.Colour) bool {
 	return c.Tint(d) > minTint
-}
-
-// tintBetween returns the difference in hue between two points of a frame.
-func tintBetween(frame vision.Pyramid, p, q inspection.Point) float64 {
-	return frame.ColourAt(0, p).Tint(frame.ColourAt(0, q))
 }

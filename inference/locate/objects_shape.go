@@ -14,6 +14,9 @@ import (
 //   - Its contrast cannot be explained by lighting.
 //
 // The second test is skipped if the piece has the part's shape, because an upside-down part may have any colour.
+//
+// The outline is invisible along rails and the frame's border. What is visible must be long enough to speak for the
+// whole piece, and holes do not count. Otherwise a few specks would make an object of the patch of light around them.
 func (b *belt) isObject(piece []int, set vision.Bitmap) bool {
 	// An outline counts as sharp if it is at least `softest` times as sharp as the part's own outline.
 	const softest = 0.6
@@ -23,9 +26,10 @@ func (b *belt) isObject(piece []int, set vision.Bitmap) bool {
 	}
 	sharp := softest * vision.Quantile(own, 0.5)
 	alike := b.hasPartsShape(piece)
+	filled := b.bitmapOf(piece).CloseAndFill(0)
 	var outline, solid int
 	for inner, outer := range b.crossings(piece, set) {
-		if b.explained.Set[outer] {
+		if b.explained.Set[outer] || filled.Set[outer] {
 			continue
 		}
 		outline++
@@ -33,14 +37,12 @@ func (b *belt) isObject(piece []int, set vision.Bitmap) bool {
 			solid++
 		}
 	}
-	return solid > 0 && 2*solid >= outline
+	return 4*solid*solid >= len(piece) && 2*solid >= outline
 }
 
 func (b *belt) bitmapOf(cells []int) vision.Bitmap {
 	out := vision.NewBitmap(b.W, b.H)
-	for _, i := range cells {
-		out.Set[i] = true
-	}
+	out.Fill(cells)
 	return out
 }
 
@@ -107,7 +109,7 @@ func (b *belt) sharpness(inner, outer int) (share float64) {
 	for k := range profile {
 		x := from.X + (to.X-from.X)*float64(k)/samples
 		y := from.Y + (to.Y-from.Y)*float64(k)/samples
-		profile[k] = b.frame[level].At(x/vision.ScaleOf(level), y/vision.ScaleOf(level))
+		profile[k] = b.ground.Frame[level].At(x/vision.ScaleOf(level), y/vision.ScaleOf(level))
 		share = max(share, (profile[k]-profile[max(k-sixth, 0)])/step)
 	}
 	return min(share, 1)
@@ -121,7 +123,7 @@ func (b *belt) isSolid(inner, outer int, size float64) bool {
 	out := float64(b.Pix[outer])
 	step := (in - out) / b.contrast
 	switch {
-	case tintBetween(b.frame, b.centreOf(inner), b.centreOf(outer)) > b.Lowered(minTint):
+	case b.colourOf(inner).Tint(b.colourOf(outer)) > b.Lowered(minTint):
 		return true
 	case math.Abs(step) < 0.3:
 		return false

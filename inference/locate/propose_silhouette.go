@@ -241,7 +241,7 @@ func (s *blobSurvey) layout() layout {
 func (s *blobSurvey) template(lay layout) ([]byte, error) {
 	inner := []inspection.Area{inspection.BoxArea(grown(inspection.BoxOf(lay.bounds), -lay.margin))}
 	backdrop := imaging.Backdrop{Keep: distancesFrom(inner, lay.bounds.Dx(), lay.bounds.Dy()).fade(0.7 * lay.margin)}
-	for k, v := range s.blob.own.ground {
+	for k, v := range s.blob.own.ground.At(s.blob.own.centre) {
 		backdrop.RGB[k] = uint8(v)
 	}
 	upright := imaging.NewImage()

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"image"
 	"math"
-	"math/cmplx"
 	"slices"
 
 	"github.com/assay-vision/assay/inference/vision"
@@ -25,46 +24,48 @@ const sameShade = 0.35
 
 // protrusionCheck is the state of checkProtrusions. Its cells are those of Locator.fence.
 type protrusionCheck struct {
-	*Locator
-	frame  vision.Pyramid
+	*sighting
 	level  int
 	place  placement
-	onPart func(inspection.Point) bool
-	ground vision.Colour
+	ground vision.Colour // ground is the colour of the surface along the fence.
 	seen   map[image.Point]bool
 }
 
-// checkProtrusions returns an error that wraps ErrLength if material joins the part and crosses the fence, so that some
-// of the material is not inspected. onPart tells which points of the frame show the part. The material must reach
-// `slack` px beyond the fence.
+// checkProtrusions refuses material that joins the part and crosses the fence, so that some of it is not inspected.
 //
 // The check looks for the part's colours along the fence, and grows a region from each place that has one. A good frame
 // therefore costs only one walk along the fence.
-func (l *Locator) checkProtrusions(
-	frame vision.Pyramid, pose inspection.Pose, onPart func(inspection.Point) bool, slack float64,
-) error {
+func checkProtrusions(s *sighting) error {
 	const groundSamples = 100
-	f := &l.fence
-	c := protrusionCheck{Locator: l, frame: frame, onPart: onPart, seen: map[image.Point]bool{}}
-	c.level = min(vision.LevelFor(f.pitch, 1), l.body.level)
-	c.place = placement{to: inspection.Point{X: pose.X, Y: pose.Y}, flip: 1}
-	c.place.sin, c.place.cos = math.Sincos(pose.Angle * math.Pi / 180)
-	var around []vision.Colour
-	for i := 0; i < len(f.posts); i += len(f.posts)/groundSamples | 1 {
-		around = append(around, c.colourOf(f.posts[i]))
-	}
-	if len(around) == 0 {
+	f := &s.fence
+	if len(f.posts) == 0 {
 		return nil
 	}
-	c.ground = vision.MedianColour(around)
-	isOwn := c.ownShades(around)
+	c := protrusionCheck{sighting: s, seen: map[image.Point]bool{}}
+	c.level = min(vision.LevelFor(f.pitch, 1), s.body.level)
+	c.place = placement{to: inspection.Point{X: s.pose.X, Y: s.pose.Y}, flip: 1}
+	c.place.sin, c.place.cos = math.Sincos(s.pose.Angle * math.Pi / 180)
+	if s.silhouette != nil {
+		for _, p := range s.silhouette.outline {
+			if f.zoneAt(s.pose.ToTemplate(p)) == zoneFar {
+				return protrusionAt(p)
+			}
+		}
+	}
+	var around []inspection.Point
+	for i := 0; i < len(f.posts); i += len(f.posts)/groundSamples | 1 {
+		around = append(around, c.inFrame(f.posts[i]))
+	}
+	var noise int
+	c.ground, noise = s.belt.ground.Surface(c.level, around, s.belt.light)
+	isOwn := c.ownShades(noise)
 	for _, post := range f.posts {
 		// Beyond the frame, colourOf repeats the border, so a thin protrusion that leaves the frame is found too. Only
 		// a rigid part may touch the border itself.
-		if l.blob == nil && beyond(inspection.BoxOf(frame[0].Bounds()), c.inFrame(post)) > 0 {
+		if s.silhouette == nil && beyond(inspection.BoxOf(s.frame[0].Bounds()), c.inFrame(post)) > 0 {
 			continue
 		}
-		if shade := c.colourOf(post); !c.seen[post] && isOwn(shade) && c.protrudes(post, shade, slack) {
+		if shade := c.colourOf(post); !c.seen[post] && isOwn(shade) && c.protrudes(post, shade, s.slack) {
 			return protrusionAt(c.inFrame(post))
 		}
 	}
@@ -78,16 +79,15 @@ func (c *protrusionCheck) inFrame(cell image.Point) inspection.Point {
 }
 
 func (c *protrusionCheck) colourOf(cell image.Point) vision.Colour {
-	return c.frame.ColourAt(c.level, c.inFrame(cell))
+	return c.belt.ground.FlatColourAt(c.level, c.inFrame(cell), c.belt.light)
 }
 
 // ownShades returns a test for the colours that cover a fair share of the part, and that neither the background's
-// texture nor a shadow can explain. The argument contains samples of the background.
-func (c *protrusionCheck) ownShades(around []vision.Colour) func(vision.Colour) bool {
+// texture nor a shadow can explain. The argument is the texture's median difference from c.ground.
+func (c *protrusionCheck) ownShades(texture int) func(vision.Colour) bool {
 	const minShare, safety = 0.15, 3
 	byContrast := func(a, b vision.Colour) int { return a.Distance(c.ground) - b.Distance(c.ground) }
-	slices.SortFunc(around, byContrast)
-	noise := max(safety*around[len(around)/2].Distance(c.ground), minStrength)
+	noise := max(safety*texture, minStrength)
 	var shades []vision.Colour
 	for _, cell := range c.fence.shades {
 		if shade := c.colourOf(cell); shade.Distance(c.ground) > noise {
@@ -206,37 +206,14 @@ func (c *protrusionCheck) isRail(cells []image.Point, shade vision.Colour) bool 
 	const tries = 7
 	stride := 3 * c.fence.pitch
 	continues := func(q complex128) bool {
-		return c.deviation(c.frame.ColourAt(c.level, pointOf(q)), shade) < 0.5 ||
+		return c.deviation(c.belt.ground.FlatColourAt(c.level, pointOf(q), c.belt.light), shade) < 0.5 ||
 			slices.ContainsFunc(neighbourhood, func(step image.Point) bool {
 				return c.onPart(pointOf(q + times(complex(float64(step.X), float64(step.Y)), c.fence.pitch)))
 			})
 	}
 	for i := range tries {
 		p := c.inFrame(cells[(2*i+1)*len(cells)/(2*tries)])
-		if crossesFrame(&c.frame[0], complex(p.X, p.Y), stride, continues) {
-			return true
-		}
-	}
-	return false
-}
-
-// crossesFrame reports whether a straight line through p, in any direction, runs from border to border with `continues`
-// true at every step of `stride` px. A line that only cuts off a corner of the frame does not count.
-func crossesFrame(frame *vision.Raster, p complex128, stride float64, continues func(complex128) bool) bool {
-	const directions = 360
-	box := inspection.BoxOf(frame.Bounds())
-	toBorder := func(step complex128) (length float64) {
-		for q := p; beyond(box, pointOf(q)) < 0; q += step {
-			if !continues(q) {
-				return math.Inf(-1)
-			}
-			length += stride
-		}
-		return length
-	}
-	for k := range directions {
-		step := cmplx.Rect(stride, math.Pi*float64(k)/directions)
-		if toBorder(step)+toBorder(-step) >= min(box.W(), box.H()) {
+		if vision.OnRail(c.frame[0].Bounds(), complex(p.X, p.Y), stride, continues) {
 			return true
 		}
 	}

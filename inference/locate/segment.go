@@ -2,7 +2,6 @@ package locate
 
 import (
 	"cmp"
-	"errors"
 	"image"
 	"math"
 	"slices"
@@ -11,8 +10,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-var errNoSilhouette = errors.New("nothing of the part's size stands out from the background: " +
-	"check that the part is there and lit")
+var errNoSilhouette = inspection.GuardErrorf(inspection.GuardAbsent,
+	"nothing of the part's size stands out from the background: check that the part is there and lit")
 
 // segmenter separates a part from the background by thresholding. It finds the part in a strongly downscaled frame, and
 // then traces the part at a finer level of the pyramid. A segmenter is read-only.
@@ -33,9 +32,9 @@ type silhouette struct {
 	area, length     float64
 	axis, elongation float64 // see vision.Region.EllipticAxis
 	contrast         float64
-	ground           vision.Colour   // ground is the colour of the background at the part's position.
-	cutOff           bool            // cutOff is true if the silhouette touches the frame's border.
-	others           []vision.Region // others contains the further large objects, at the segmenter's coarse level.
+	ground           *vision.Background // ground is the frame's background. Its pixels are valid as long as the frame's.
+	cutOff           bool               // cutOff is true if the silhouette touches the frame's border.
+	others           []vision.Region    // others contains the further large objects, at the segmenter's coarse level.
 }
 
 func (s *silhouette) contains(p inspection.Point) bool {
@@ -64,9 +63,7 @@ func newSegmenter(im vision.Raster, threshold float64, accepts func(inspection.P
 	// Otsu's threshold gives a first estimate of the contrast, from which the final threshold follows.
 	cutoff, _, _ := vision.HistogramOf(differences.Pix).Otsu()
 	for range 3 {
-		for _, rail := range fullLines(differences, cutoff) {
-			erase(differences, rail)
-		}
+		eraseRails(differences, cutoff)
 		objects := slices.DeleteFunc(vision.Threshold(differences, cutoff).Components(), func(b vision.Region) bool {
 			return b.Area() < minCells || !b.Bounds().In(differences.Rect.Inset(1)) || !accepts(b.Centroid(scale))
 		})
@@ -84,7 +81,7 @@ func newSegmenter(im vision.Raster, threshold float64, accepts func(inspection.P
 	g.fine = min(vision.LevelFor(length, lengthCells), max(g.coarse-1, 0))
 	s := newSilhouette(part.FillUp(), level)
 	s.contrast = g.contrast
-	s.ground = ground.At(s.centre)
+	s.ground = &ground
 	return g, s, nil
 }
 
@@ -115,12 +112,11 @@ func (g *segmenter) find(frame vision.Pyramid, inWindow func(inspection.Point) b
 	expected := g.area / scale / scale
 	ground := vision.FitBackground(frame, g.fine, g.fixtures, expected > largeShare*float64(all.Dx()*all.Dy()))
 	differences := ground.Subtract(g.coarse, all, g.fixtures)
-	var rails []image.Rectangle
+	rails := vision.NewBitmap(all.Dx(), all.Dy())
 	for _, exposure := range [...]float64{1, 0.5} {
 		cutoff := g.cutoff(exposure * g.contrast)
-		for _, rail := range fullLines(differences, cutoff) {
-			erase(differences, rail)
-			rails = append(rails, scaled(rail.Inset(-1), 1<<(g.coarse-g.fine)))
+		for _, p := range eraseRails(differences, cutoff) {
+			rails.Set[p.Y*rails.W+p.X] = true
 		}
 		objects := slices.DeleteFunc(vision.Threshold(differences, cutoff).Components(), func(b vision.Region) bool {
 			size := b.Bounds().Size()
@@ -149,7 +145,7 @@ func likeness(a, b float64) float64 { return min(a, b) / max(a, b) }
 
 // trace segments an object of the coarse level again at the fine level. The threshold follows the object's own
 // contrast, so that the silhouette does not grow or shrink with the exposure.
-func (g *segmenter) trace(ground *vision.Background, rough vision.Region, rails []image.Rectangle) (silhouette, error) {
+func (g *segmenter) trace(ground *vision.Background, rough vision.Region, rails vision.Bitmap) (silhouette, error) {
 	factor := 1 << (g.coarse - g.fine)
 	all := ground.Frame[g.fine].Bounds()
 	overlap := func(b vision.Region) (pixels int) {
@@ -165,14 +161,16 @@ func (g *segmenter) trace(ground *vision.Background, rough vision.Region, rails 
 		area := scaled(rough.Bounds().Inset(-margin), factor).Intersect(all)
 		differences := ground.Subtract(g.fine, area, g.fixtures)
 		contrast := contrastIn(differences, rough, factor)
-		for _, line := range fullLines(differences, g.cutoff(contrast)) {
-			if slices.ContainsFunc(rails, line.In) {
-				erase(differences, line)
-			}
-		}
+		cutoff := g.cutoff(contrast)
+		// The area shows only a short piece of a rail, so the coarse level must have seen the rail there too.
+		erase(differences, vision.Rails(area, 0, func(x, y int) bool {
+			return differences.GrayAt(x, y).Y > cutoff && slices.ContainsFunc(neighbourhood, func(d image.Point) bool {
+				return rails.Has(x/factor+d.X, y/factor+d.Y)
+			})
+		}))
 		var part vision.Region
 		most := 0
-		for _, b := range vision.Threshold(differences, g.cutoff(contrast)).Components() {
+		for _, b := range vision.Threshold(differences, cutoff).Components() {
 			if n := overlap(b); n > most {
 				part = b
 				most = n
@@ -184,41 +182,27 @@ func (g *segmenter) trace(ground *vision.Background, rough vision.Region, rails 
 		if around := part.Bounds().Inset(-1); around.Intersect(all).In(area) {
 			s := newSilhouette(part.FillUp(), g.fine)
 			s.contrast = contrast
-			s.ground = ground.At(s.centre)
+			s.ground = ground
 			s.cutOff = !around.In(all)
 			return s, nil
 		}
 	}
 }
 
-func erase(im *image.Gray, r image.Rectangle) {
-	for y := r.Min.Y; y < r.Max.Y; y++ {
-		clear(im.Pix[im.PixOffset(r.Min.X, y):][:r.Dx()])
-	}
+// eraseRails sets the rails among the differences above the cutoff to 0, and returns their pixels.
+func eraseRails(differences *image.Gray, cutoff uint8) []image.Point {
+	size := differences.Rect.Size()
+	rails := vision.Rails(differences.Rect, float64(min(size.X, size.Y)), func(x, y int) bool {
+		return differences.Pix[differences.PixOffset(x, y)] > cutoff
+	})
+	erase(differences, rails)
+	return rails
 }
 
-// fullLines returns the rows and the columns in which all pixels exceed the threshold.
-func fullLines(im *image.Gray, threshold uint8) (lines []image.Rectangle) {
-	isFull := func(first, stride, n int) bool {
-		for i := range n {
-			if im.Pix[first+i*stride] <= threshold {
-				return false
-			}
-		}
-		return true
+func erase(im *image.Gray, pixels []image.Point) {
+	for _, p := range pixels {
+		im.Pix[im.PixOffset(p.X, p.Y)] = 0
 	}
-	size := im.Rect.Size()
-	for y := range size.Y {
-		if isFull(y*im.Stride, 1, size.X) {
-			lines = append(lines, image.Rect(0, y, size.X, y+1).Add(im.Rect.Min))
-		}
-	}
-	for x := range size.X {
-		if isFull(x, im.Stride, size.Y) {
-			lines = append(lines, image.Rect(x, 0, x+1, size.Y).Add(im.Rect.Min))
-		}
-	}
-	return lines
 }
 
 // contrastIn returns the mean of the higher half of the pixels that b covers. One pixel of b is factor x factor pixels

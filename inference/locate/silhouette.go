@@ -40,6 +40,8 @@ func (l *Locator) learnSilhouette(template vision.Raster) error {
 	}
 	g.fixtures = l.fixtures
 	levels := vision.Pyramid{}.Build(template, g.coarse)
+	own.ground.Frame = levels
+	l.finder = silhouetteFinder{l}
 	l.blob = &blobModel{segmenter: g, own: own}
 	l.blob.asymmetry = l.blob.asymmetryOf(levels, &own)
 	l.shape = &shape{pivot: own.centre, radius: own.length / 2, round: l.spec.Symmetry == inspection.Round}
@@ -56,7 +58,8 @@ func (l *Locator) learnSilhouette(template vision.Raster) error {
 	case l.spec.Symmetry < 2 && norm(l.blob.asymmetry) < minAsymmetry:
 		return errors.New("the two ends of the part look alike: set symmetry: 2, or align: rigid")
 	}
-	l.scenery = l.beltBeside(levels, &own).objectCells().Dilate(1)
+	l.scenery = l.beltBeside(&own).objectCells().Dilate(1)
+	l.blob.own.ground = nil // The caller frees the template's pixels.
 	l.fence = l.newFence(own.length, own.contains, nil)
 	return nil
 }
@@ -81,6 +84,7 @@ func (b *blobModel) asymmetryOf(frame vision.Pyramid, s *silhouette) []float64 {
 	const columns, rows, perColumn, perRow, features = 8, 2, 6, 12, 4
 	const width = 2 // the grid's width, in multiples of the part's usual width
 	var bins [columns * rows][features]float64
+	ground := s.ground.At(s.centre)
 	sin, cos := math.Sincos(s.axis)
 	for row := range rows * perRow {
 		for column := range columns * perColumn {
@@ -96,7 +100,7 @@ func (b *blobModel) asymmetryOf(frame vision.Pyramid, s *silhouette) []float64 {
 			// Light from one side shades a part across its axis, so all rows of a column share their colour.
 			for k, v := range frame.ColourAt(b.fine, p) {
 				for bin := column / perColumn; bin < len(bins); bin += columns {
-					bins[bin][1+k] += weight * float64(v-s.ground[k]) / s.contrast / rows
+					bins[bin][1+k] += weight * float64(v-ground[k]) / s.contrast / rows
 				}
 			}
 		}
@@ -149,36 +153,45 @@ func (l *Locator) findSilhouette(s *scratch, frame vision.Raster) (silhouette, e
 	return part, err
 }
 
-// locateSilhouette implements Locate for inspection.AlignSilhouette.
-func (l *Locator) locateSilhouette(s *scratch, frame vision.Raster) (inspection.Pose, error) {
+// silhouetteFinder is the finder for inspection.AlignSilhouette.
+type silhouetteFinder struct{ *Locator }
+
+func (l silhouetteFinder) locate(s *scratch, frame vision.Raster) (*sighting, error) {
 	part, err := l.findSilhouette(s, frame)
-	var m match
-	agreement := 1.0
-	if err == nil {
-		if !l.round && l.spec.Symmetry < 2 {
-			agreement = l.blob.agreement(s.frame, &part)
-		}
-		m = l.blob.match(&part, l.spec.Symmetry, agreement)
-		err = cmp.Or(l.fault(m, frame.Bounds().Max), l.checkAlone(l.beltBeside(s.frame, &part)))
-	}
 	if err != nil {
-		return inspection.Pose{}, fmt.Errorf("%w: %w", inspection.ErrNotLocated, err)
+		return nil, err
 	}
-	pose := l.pose(m)
-	err = cmp.Or(checkLimits("area", part.area, l.spec.AreaPx), checkLimits("length", part.length, l.spec.LengthPx))
-	switch {
-	case err != nil:
-		return pose, err
-	case math.Abs(agreement) < minAgreement:
-		return pose, fmt.Errorf("%w, its two ends cannot be told apart: check the part; "+
+	agreement := 1.0
+	if !l.round && l.spec.Symmetry < 2 {
+		agreement = l.blob.agreement(s.frame, &part)
+	}
+	m := l.blob.match(&part, l.spec.Symmetry, agreement)
+	return &sighting{
+		Locator: l.Locator, frame: s.frame, match: m, pose: l.pose(m), belt: l.beltBeside(&part),
+		onPart: part.contains, silhouette: &part, endsAlike: math.Abs(agreement) < minAgreement,
+	}, l.fault(m, frame.Bounds().Max)
+}
+
+func checkArea(s *sighting) error {
+	if s.silhouette == nil {
+		return nil
+	}
+	return checkLimits("area", s.silhouette.area, s.spec.AreaPx)
+}
+
+func checkLength(s *sighting) error {
+	if s.silhouette == nil {
+		return nil
+	}
+	return checkLimits("length", s.silhouette.length, s.spec.LengthPx)
+}
+
+func checkEndsDiffer(s *sighting) error {
+	if s.endsAlike {
+		return fmt.Errorf("%w, its two ends cannot be told apart: check the part; "+
 			"if it is good, set reference.symmetry to 2", errShape)
 	}
-	for _, p := range part.outline {
-		if l.fence.zoneAt(pose.ToTemplate(p)) == zoneFar {
-			return pose, protrusionAt(p)
-		}
-	}
-	return pose, l.checkProtrusions(s.frame, pose, part.contains, 0)
+	return nil
 }
 
 func checkLimits(name string, value float64, limits [2]float64) error {
@@ -190,9 +203,9 @@ func checkLimits(name string, value float64, limits [2]float64) error {
 }
 
 // beltBeside is like beltAround for a part that was located by its silhouette.
-func (l *Locator) beltBeside(frame vision.Pyramid, part *silhouette) *belt {
+func (l *Locator) beltBeside(part *silhouette) *belt {
 	const blur, rimWidth = 1.5, 1
-	b := l.newBelt(frame)
+	b := l.newBelt(part.ground, part.centre)
 	cell := vision.ScaleOf(b.level)
 	box := wholePixels(inspection.Area{Polygon: part.outline}.Bounds())
 	around := image.Rectangle{Min: box.Min.Div(1 << b.level), Max: box.Max.Div(1 << b.level)}
@@ -219,7 +232,7 @@ func (l *Locator) beltBeside(frame vision.Pyramid, part *silhouette) *belt {
 		var cells []int
 		for _, r := range other {
 			for x := r.X1; x < r.X2; x++ {
-				if differsInHue(frame.Colour(b.level, x, r.Y), part.ground) {
+				if differsInHue(b.ground.Frame.Colour(b.level, x, r.Y), b.light) {
 					cells = append(cells, r.Y*b.W+x)
 				}
 			}

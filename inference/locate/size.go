@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -30,16 +29,20 @@ func stretchesOf(b *body, hull []inspection.Point) []inspection.Point {
 	return []inspection.Point{{X: (to.X - from.X) / distance(from, to), Y: (to.Y - from.Y) / distance(from, to)}}
 }
 
-// checkSize returns an error if the matched part is too large or too small. A good match score does not rule that out:
-// a rod's sides match whatever its length. So checkSize fits all the edges again, this time letting the scale vary.
-func (l *Locator) checkSize(frame vision.Pyramid, m match) error {
+// checkScale returns an error if the matched part is too large or too small. A good match score does not rule that out:
+// a rod's sides match whatever its length. So checkScale fits all the edges again, this time letting the scale vary.
+func checkScale(part *sighting) error {
+	s := part.gauge
+	if s == nil {
+		return nil
+	}
 	// A fit finds only edges that are close to where it expects them, so try several initial sizes (0.06 is 6 %
 	// larger). Stop early at the score `sure`, which is reached only if the part's ends match as well as its sides.
 	guesses := [...]float64{0, 0.06, -0.06, 0.12, -0.12, 0.2}
-	sure := 1 - l.body.width/l.body.length/8
-	s := l.gauge
-	m.at = l.toFrame(m, s.pivot)
-	best := s.refine(frame, m, s.decisive)
+	sure := 1 - part.body.width/part.body.length/8
+	m := part.match
+	m.at = part.toFrame(m, s.pivot)
+	best := s.refine(part.frame, m, s.decisive)
 	for _, growth := range guesses {
 		if best.score >= sure {
 			break
@@ -47,13 +50,13 @@ func (l *Locator) checkSize(frame vision.Pyramid, m match) error {
 		fit := m
 		fit.growth = growth
 		for level := max(s.top, s.decisive); level >= s.decisive; level-- {
-			fit = s.refine(frame, fit, level)
+			fit = s.refine(part.frame, fit, level)
 		}
 		if fit.score > best.score {
 			best = fit
 		}
 	}
-	best = s.refine(frame, best, max(s.decisive-1, 0))
+	best = s.refine(part.frame, best, max(s.decisive-1, 0))
 	if math.Abs(best.growth) <= max(maxGrowth, edgeDrift/s.radius) {
 		return nil
 	}

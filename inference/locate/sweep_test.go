@@ -48,8 +48,8 @@ func encodedPixels(t testing.TB, p inspection.Pixels) inspection.Image {
 }
 
 // pinLocators returns both kinds of locator. The silhouette's limits are wide, so that they do not hide other guards.
-func pinLocators(t *testing.T) map[string]*Locator {
-	template := encodedPixels(t, drawPin(0, nothing, nothing))
+func pinLocators(t *testing.T, good inspection.Pixels) map[string]*Locator {
+	template := encodedPixels(t, good)
 	rigid := inspection.ReferenceSpec{
 		Templates: proposedTemplates(template.Data.Bytes()),
 		Align:     inspection.AlignRigid,
@@ -93,35 +93,45 @@ func pinSubject(l *Locator, solid image.Rectangle) tooltest.Subject {
 
 func TestSweepsOfWhatLiesOutsideTheCrop(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it locates about 350 frames")
+		t.Skip("it locates about 2,000 frames")
 	}
+	// Drawing takes much longer than locating, so each frame is drawn once for all scenes.
+	drawn := map[string]inspection.Pixels{}
 	sweep := func(name string, x, y, degrees, width float64, sizes ...float64) tooltest.Sweep {
 		return tooltest.Sweep{
 			Fault: name, Sizes: sizes, Beyond: sizes[0], Shades: []float64{pinGrey - 15, pinGrey + 20},
 			Draw: func(s tooltest.Step) inspection.Pixels {
-				return drawPin(7, s.Ground, stub(x, y, degrees, s.Size, width, s.Shade))
+				key := fmt.Sprint(name, s.Size, s.Shade, s.Ground(3, 5))
+				if drawn[key].Bytes == nil {
+					drawn[key] = drawPin(7, s.Ground, stub(x, y, degrees, s.Size, width, s.Shade))
+				}
+				return drawn[key]
 			},
 		}
 	}
 	notch := sweep("a notch in the belt's shade", 40, -13, 90, 10, 7, 15, 30)
 	notch.Shades = []float64{beltGrey, beltGrey - 25}
-	for name, l := range pinLocators(t) {
-		t.Run(name, func(t *testing.T) {
-			tooltest.RunSweeps(t, pinSubject(l, image.Rectangle{}),
-				sweep("a pip", 160, 0, 0, 4, 14, 40, 120),
-				sweep("an extra length at 45 degrees", 156, 6, 45, 10, 26, 50, 150),
-				sweep("an extra length at 90 degrees", 150, -12, -90, 12, 34, 60, 150),
-				sweep("a sprue on the head", -90, 28, 90, 5, 14, 40, 120),
-				sweep("a part that touches", -120, 42, 0, 30, 60, 150, 280),
-				sweep("a further object", -120, 65, 0, 30, 100, 200, 280),
-			)
-			tooltest.RunSweeps(t, pinSubject(l, image.Rect(180, 91, 340, 109)), notch)
-		})
+	scenes := tooltest.Scenes(pinGrey)
+	scenes["even light"] = func(grey, _, _, _, _ float64) float64 { return grey }
+	for name, scene := range scenes {
+		for kind, l := range pinLocators(t, scene.Apply(drawPin(0, nothing, nothing))) {
+			t.Run(kind+" with "+name, func(t *testing.T) {
+				tooltest.RunSweeps(t, pinSubject(l, image.Rectangle{}).In(scene),
+					sweep("a pip", 160, 0, 0, 4, 14, 40, 120),
+					sweep("an extra length at 45 degrees", 156, 6, 45, 10, 26, 50, 150),
+					sweep("an extra length at 90 degrees", 150, -12, -90, 12, 34, 60, 150),
+					sweep("a sprue on the head", -90, 28, 90, 5, 14, 40, 120),
+					sweep("a part that touches", -120, 42, 0, 30, 60, 150, 280),
+					sweep("a further object", -120, 65, 0, 30, 100, 200, 280),
+				)
+				tooltest.RunSweeps(t, pinSubject(l, image.Rect(180, 91, 340, 109)).In(scene), notch)
+			})
+		}
 	}
 }
 
 func TestLintShadowsAndRailsAreNoProtrusions(t *testing.T) {
-	for kind, l := range pinLocators(t) {
+	for kind, l := range pinLocators(t, drawPin(0, nothing, nothing)) {
 		for name, fault := range map[string]drawing{
 			"lint":                     stub(-90, 28, 60, 50, 1, pinGrey),
 			"a hard shadow":            stub(-86, 28, 90, 25, 50, 140),
@@ -131,6 +141,20 @@ func TestLintShadowsAndRailsAreNoProtrusions(t *testing.T) {
 		} {
 			_, err := l.Locate(decoded(t, encodedPixels(t, drawPin(0, nothing, fault)), imaging.Gray))
 			wantRefusal(t, kind+", "+name, err, "")
+		}
+	}
+}
+
+func TestAPinMayTouchARailAtAnyAngle(t *testing.T) {
+	for kind, l := range pinLocators(t, drawPin(0, nothing, nothing)) {
+		for _, angle := range []float64{-9, -4, -0.5, 1, 4, 12} {
+			for _, width := range []float64{10, 48} {
+				rail := stub(-300, 27+width/2, 0, 600, width, pinGrey)
+				for want, other := range map[string]drawing{"": nothing, further: stub(-60, -60, 0, 120, 30, pinGrey)} {
+					_, err := l.Locate(decoded(t, encodedPixels(t, drawPin(angle, nothing, both(rail, other))), imaging.Gray))
+					wantRefusal(t, fmt.Sprintf("%s, %v px at %v degrees", kind, width, angle), err, want)
+				}
+			}
 		}
 	}
 }

@@ -2,7 +2,6 @@ package vision
 
 import (
 	"image"
-	"iter"
 	"math"
 	"slices"
 
@@ -12,72 +11,135 @@ import (
 // Background models what a frame would show without the part: one colour, with a gradient and vignetting.
 type Background struct {
 	Frame Pyramid
-	// Flat is true if the fit has failed, so that the background is one colour.
-	Flat     bool
+	// Flat is true if the fit has failed, for example because the part fills the image. The background is then the
+	// median colour everywhere.
+	Flat bool
+	// Noise is the median difference between the visible background and the model, in grey values.
+	Noise    int
 	channels [3]shading
+	unit     float64 // unit scales pixels so that the frame reaches from about -1 to 1.
 }
 
-// FitBackground fits the background to a grid of samples by trimmed least squares, so that objects do not bias it. The
-// fit starts from the frame's border if fromBorder is set, which is needed if the part may cover much of the frame.
-func FitBackground(frame Pyramid, level int, fixtures []inspection.Area, fromBorder bool) Background {
+// shading models how one colour channel of the background varies across an image. Its coefficients are a constant, the
+// slopes in x and y, and the darkening towards the corners (vignetting).
+type shading [4]float64
+
+func (s *shading) at(terms *shading) float64 {
+	return s[0] + s[1]*terms[1] + s[2]*terms[2] + s[3]*terms[3]
+}
+
+// groundSample is a point of the grid to which the background is fitted.
+type groundSample struct {
+	terms    shading
+	colour   Colour
+	trusted  bool // Most of the trusted samples are assumed to show the background.
+	residual int
+}
+
+// darkest is the grey value below which a background says too little about the light to divide by it.
+const darkest = 32
+
+// FitBackground fits the background to a grid of samples outside the ignored areas. It uses trimmed least squares, so
+// that objects do not bias it. The fit starts from the frame's border if fromBorder is set, which is needed if the part
+// may cover much of the frame.
+func FitBackground(frame Pyramid, level int, ignored []inspection.Area, fromBorder bool) Background {
 	const side, rounds, leastLimit, safety = 16, 3, 8, 3
-	b := Background{Frame: frame}
-	var points []inspection.Point
-	var colours, first []Colour
-	var trusted []bool
+	b := Background{Frame: frame, unit: 4 / float64(frame[0].W+frame[0].H)}
+	samples := make([]groundSample, 0, side*side)
+	colours := make([]Colour, 0, side*side)
 	for i := range side * side {
 		x, y := i%side, i/side
 		p := inspection.Point{X: float64(x*(frame[0].W-1)) / (side - 1), Y: float64(y*(frame[0].H-1)) / (side - 1)}
-		if slices.ContainsFunc(fixtures, func(a inspection.Area) bool { return a.Contains(p) }) {
+		if slices.ContainsFunc(ignored, func(a inspection.Area) bool { return a.Contains(p) }) {
 			continue
 		}
-		points = append(points, p)
-		colours = append(colours, frame.ColourAt(level, p))
-		trusted = append(trusted, !fromBorder || x%(side-1) == 0 || y%(side-1) == 0)
-		if trusted[len(trusted)-1] {
-			first = append(first, colours[len(colours)-1])
+		s := groundSample{terms: b.terms(p), colour: frame.ColourAt(level, p)}
+		if s.trusted = !fromBorder || x%(side-1) == 0 || y%(side-1) == 0; s.trusted {
+			colours = append(colours, s.colour)
 		}
+		samples = append(samples, s)
 	}
-	if len(first) < side {
+	if len(colours) < side {
 		return FitBackground(frame, level, nil, fromBorder)
 	}
-	for k, v := range MedianColour(first) {
+	for k, v := range MedianColour(colours) {
 		b.channels[k][0] = float64(v)
 	}
-	residuals := make([]int, len(points))
+	b.measure(samples)
+	flat := b
+	flat.Flat = true
 	for round := range rounds {
-		var usual []int
-		for i, p := range points {
-			if residuals[i] = colours[i].Distance(b.At(p)); trusted[i] {
-				usual = append(usual, residuals[i])
-			}
-		}
-		slices.Sort(usual)
-		limit := max(leastLimit, safety*usual[len(usual)/2])
-		for k := range b.channels {
-			b.channels[k] = fitShading(func(yield func(shading, float64) bool) {
-				for i, p := range points {
-					if residuals[i] <= limit && (trusted[i] || round > 0) &&
-						!yield(b.terms(p), float64(colours[i][k])) {
-						return
-					}
-				}
-			})
-		}
+		b.refit(samples, max(leastLimit, safety*b.Noise), round > 0)
+		b.measure(samples)
+	}
+	if !b.holds(samples, flat.Noise) {
+		return flat
 	}
 	return b
 }
 
-func (b *Background) terms(p inspection.Point) shading { return shadingTerms(&b.Frame[0], p.X, p.Y) }
+// measure sets each sample's residual, and b.Noise.
+func (b *Background) measure(samples []groundSample) {
+	var residuals Histogram
+	for i := range samples {
+		s := &samples[i]
+		if s.residual = s.colour.Distance(b.colourOf(&s.terms)); s.trusted {
+			residuals[saturate(s.residual)]++
+		}
+	}
+	b.Noise = int(residuals.Quantile(upperMedian))
+}
 
-// At returns the background's colour at a point of the frame.
-func (b *Background) At(p inspection.Point) (c Colour) {
-	terms := b.terms(p)
+// refit fits all channels to the samples whose residual is within the limit. Untrusted samples count if `all` is set.
+func (b *Background) refit(samples []groundSample, limit int, all bool) {
+	const ridge = 1e-3
+	rows := [4][4 + 3]float64{{ridge}, {1: ridge}, {2: ridge}, {3: ridge}}
+	for i := range samples {
+		if s := &samples[i]; s.residual <= limit && (s.trusted || all) {
+			for row, term := range &s.terms {
+				rows[row][0] += term
+				for k, v := range &s.colour {
+					rows[row][1+k] += term * s.terms[1+k]
+					rows[row][4+k] += term * float64(v)
+				}
+			}
+		}
+	}
+	Solve(rows[0][:], rows[1][:], rows[2][:], rows[3][:])
+	for k := range b.channels {
+		b.channels[k] = shading{rows[0][4+k], rows[1][4+k], rows[2][4+k], rows[3][4+k]}
+	}
+}
+
+// holds reports whether the fit describes one surface in uneven light. It does not if it leaves large residuals, if one
+// colour explains the samples better, or if its brightness varies more than a lens or a lamp could explain.
+func (b *Background) holds(samples []groundSample, flatNoise int) bool {
+	// The strongly ribbed belt of the sweeps has a noise of 17. Their vignetting and slope together make a ratio of 2.
+	const maxNoise, maxRatio = 20, 4
+	low, high := math.MaxUint8, 0
+	for i := range samples {
+		grey := b.colourOf(&samples[i].terms).Luma()
+		low = min(low, grey)
+		high = max(high, grey)
+	}
+	return b.Noise <= min(maxNoise, 2*flatNoise+2) && high <= maxRatio*max(low, darkest)
+}
+
+func (b *Background) terms(p inspection.Point) shading {
+	x := (p.X - float64(b.Frame[0].W)/2) * b.unit
+	y := (p.Y - float64(b.Frame[0].H)/2) * b.unit
+	return shading{1, x, y, x*x + y*y}
+}
+
+func (b *Background) colourOf(terms *shading) (c Colour) {
 	for k := range c {
-		c[k] = min(max(int(b.channels[k].at(terms)+0.5), 0), math.MaxUint8)
+		c[k] = saturate(int(b.channels[k].at(terms) + 0.5))
 	}
 	return c
 }
+
+// At returns the background's colour at a point of the frame.
+func (b *Background) At(p inspection.Point) Colour { return b.colourOf(new(b.terms(p))) }
 
 // Subtract returns how much each pixel of an area differs from the background. The area is in pixels of the given
 // pyramid level. Pixels on fixtures get the value 0.
@@ -112,47 +174,74 @@ func (b *Background) Subtract(level int, area image.Rectangle, fixtures []inspec
 	return out
 }
 
+// relit returns a value that was seen on the background `from`, as it would be in the light that makes that background
+// `to`.
+func relit(value, from, to int) int {
+	return to + (value-from)*max(to, darkest)*reciprocals[uint8(from)]>>16
+}
+
+// reciprocals saves a division for each pixel. Its values are fixed-point numbers with 16 binary places.
+var reciprocals = func() (table [256]int) {
+	for v := range table {
+		table[v] = 1<<16/max(v, darkest) + 1
+	}
+	return table
+}()
+
 // Flatten returns a grey copy of a pyramid level in which the light is even (flat-field correction). Each pixel is
 // divided by the light at its place, so that the background has the given grey value everywhere.
 func (b *Background) Flatten(level int, grey float64) Raster {
-	out := b.Frame[level].PaddedGrey(1)
+	out := b.Frame[level]
+	if out.Pix = slices.Clone(out.Pix); out.Channels != 1 {
+		out = out.PaddedGrey(1)
+	}
+	var luma shading
+	for i := range luma {
+		luma[i] = (lumaRed*b.channels[0][i] + lumaGreen*b.channels[1][i] + lumaBlue*b.channels[2][i]) / 64
+	}
 	scale := ScaleOf(level)
-	for i, v := range out.Pix {
-		ground := b.At(inspection.Point{X: float64(i%out.W) * scale, Y: float64(i/out.W) * scale})
-		out.Pix[i] = uint8(min(float64(v)*grey/float64(max(ground.Luma(), 1))+0.5, math.MaxUint8))
+	dx := scale * b.unit
+	to := int(grey + 0.5)
+	for y := range out.H {
+		// Along a row the background is a parabola, which forward differences evaluate with two additions a pixel.
+		terms := b.terms(inspection.Point{X: scale / 2, Y: (float64(y) + 0.5) * scale})
+		ground := luma.at(&terms) + 0.5
+		slope := dx * (luma[1] + luma[3]*(2*terms[1]+dx))
+		bend := 2 * luma[3] * dx * dx
+		row := out.Pix[y*out.W:][:out.W]
+		for x, v := range row {
+			row[x] = uint8(saturate(relit(int(v), saturate(int(ground)), to)))
+			ground += slope
+			slope += bend
+		}
 	}
 	return out
 }
 
-// shading models how one colour channel of the background varies across an image. Its coefficients are a constant, the
-// slopes in x and y, and the darkening towards the corners (vignetting).
-type shading [4]float64
+func saturate(v int) int { return min(max(v, 0), math.MaxUint8) }
 
-func shadingTerms(im *Raster, x, y float64) shading {
-	x = (x - float64(im.W)/2) / float64(im.W+im.H) * 4
-	y = (y - float64(im.H)/2) / float64(im.W+im.H) * 4
-	return shading{1, x, y, x*x + y*y}
+// FlatColourAt is like Flatten for the colour at one point. The background gets the colour `to`.
+func (b *Background) FlatColourAt(level int, p inspection.Point, to Colour) Colour {
+	c := b.Frame.ColourAt(level, p)
+	p.X = min(max(p.X, 0), float64(b.Frame[0].W))
+	p.Y = min(max(p.Y, 0), float64(b.Frame[0].H))
+	for k, from := range b.At(p) {
+		c[k] = relit(c[k], from, to[k])
+	}
+	return c
 }
 
-func (s shading) at(terms shading) float64 {
-	return s[0] + s[1]*terms[1] + s[2]*terms[2] + s[3]*terms[3]
-}
-
-// fitShading fits a shading by least squares. Each sample consists of a pixel's shadingTerms and its value.
-func fitShading(samples iter.Seq2[shading, float64]) (s shading) {
-	const ridge = 1e-3
-	rows := [4][5]float64{{ridge}, {1: ridge}, {2: ridge}, {3: ridge}}
-	for terms, value := range samples {
-		for a, term := range terms {
-			for b, other := range terms {
-				rows[a][b] += term * other
-			}
-			rows[a][4] += term * value
-		}
+// Surface returns the median of FlatColourAt over some points, and the median difference from that colour. For points
+// around a part, the colour is near `to` unless the part lies on a carrier or in a shadow.
+func (b *Background) Surface(level int, points []inspection.Point, to Colour) (median Colour, noise int) {
+	colours := make([]Colour, len(points))
+	for i, p := range points {
+		colours[i] = b.FlatColourAt(level, p, to)
 	}
-	Solve(rows[0][:], rows[1][:], rows[2][:], rows[3][:])
-	for i := range s {
-		s[i] = rows[i][4]
+	median = MedianColour(colours)
+	var residuals Histogram
+	for _, c := range colours {
+		residuals[saturate(c.Distance(median))]++
 	}
-	return s
+	return median, int(residuals.Quantile(upperMedian))
 }

@@ -2,7 +2,6 @@ package vision
 
 import (
 	"math"
-	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -25,15 +24,17 @@ func (c Colour) Tint(d Colour) float64 {
 	return math.Sqrt((dot(c, c)*dot(d, d) - dot(c, d)*dot(c, d)) / max(dot(c, c), dot(d, d), 1))
 }
 
-// MedianColour returns the median of each channel. The slice must not be empty.
+// upperMedian makes Histogram.Quantile take the higher of two middle values, as Median does.
+const upperMedian = 0.5 + 1e-9
+
+// MedianColour returns the median of each channel, or black if there are no colours.
 func MedianColour(colours []Colour) (median Colour) {
-	values := make([]int, len(colours))
 	for k := range median {
-		for i, c := range colours {
-			values[i] = c[k]
+		var values Histogram
+		for i := range colours {
+			values[saturate(colours[i][k])]++
 		}
-		slices.Sort(values)
-		median[k] = values[len(values)/2]
+		median[k] = int(values.Quantile(upperMedian))
 	}
 	return median
 }
