@@ -52,7 +52,10 @@ func (w window) diff(other window) (count int, bounds image.Rectangle) {
 
 // region returns the pixels of copper, counted from the window's top left corner.
 func (w window) region() vision.Region {
-	return vision.Threshold(&image.Gray{Pix: w.copper, Stride: w.area.Dx(), Rect: w.area.Sub(w.area.Min)}, substratePixel)
+	return vision.Threshold(
+		&image.Gray{Pix: w.copper, Stride: w.area.Dx(), Rect: w.area.Sub(w.area.Min)},
+		substratePixel,
+	)
 }
 
 // conductors labels the 4-connected areas of copper. Labels begin at 1.

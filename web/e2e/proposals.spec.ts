@@ -67,6 +67,33 @@ test('a count asks what a tablet is, and shrinks to the part', async ({ node, pa
   await review.screenshot('editor-shrunk')
 })
 
+/** Runs in the page. Draws a dark strip with two holes, and returns the PNG in base64. */
+function drawStrip(): string {
+  const image = Object.assign(document.createElement('canvas'), { width: 480, height: 360 })
+  const pen = image.getContext('2d')!
+  pen.fillStyle = '#c8c8c8'
+  pen.fillRect(0, 0, image.width, image.height)
+  pen.fillStyle = '#282828'
+  pen.rect(0, 135, image.width, 90)
+  for (const x of [198, 282]) pen.roundRect(x - 27, 153, 54, 54, 27)
+  pen.fill('evenodd')
+  return image.toDataURL().split(',')[1]
+}
+
+test('a count asks before it counts holes', async ({ node, page, review }) => {
+  writeFileSync(node.path('strip.png'), await page.evaluate(drawStrip), 'base64')
+  await Journey.start(page, node.url)
+  await beginProduct(page, 'strip', node.path('strip.png'), /^A count/)
+  await expect(review.button('The holes')).toHaveAttribute('aria-pressed', 'false')
+  await review.screenshot('editor-only-holes')
+  await review.button('The holes').click()
+  await expectVerdict(page, 'PASS')
+  await expect(marks(page, 'object')).toHaveCount(2)
+  await panel(page).getByText('Advanced settings').click()
+  await expect(page.getByLabel('Correct uneven light')).toBeChecked()
+  await review.screenshot('editor-count-advanced')
+})
+
 test('a gauge asks which edge is the part’s, and shrinks to it', async ({ node, page, review }) => {
   const [template, moved] = [node.path('nest.png'), node.path('moved.png')]
   writeFileSync(template, await page.evaluate(drawBlister, { pockets: 1 }), 'base64')

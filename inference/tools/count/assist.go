@@ -87,27 +87,86 @@ const (
 // Propose suggests settings from a good part, assuming that the region's border shows the background. It never fixes
 // the threshold, because a fixed threshold loses objects when the light changes. If the image can be read in several
 // ways, it asks which outline is that of an object.
-func (checker) Propose(ctx context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
-	all, border := histogramsOf(good.SavedCrop)
-	threshold, darkMean, brightMean := all.Otsu()
-	if brightMean-darkMean < minContrast {
-		return nil, errors.New("nothing stands out from the background: draw the region closer around the objects")
+//
+// It corrects uneven light if the background can be fitted, and ignores rails only if nothing else can be proposed.
+func (c checker) Propose(ctx context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
+	refusal := errNoContrast
+	var open []inspection.Question
+	for _, wanted := range []correction{{shading: true}, {}, {shading: true, maxRailArea: maxArea}} {
+		crop, used := wanted.apply(good.SavedCrop)
+		all, border := histogramsOf(crop)
+		threshold, darkMean, brightMean := all.Otsu()
+		if used == (correction{}) && used != wanted || brightMean-darkMean < minContrast {
+			continue
+		}
+		// A strip with holes crosses the region too, but must not be taken for a rail.
+		if wanted.maxRailArea > 0 && (used.maxRailArea == 0 || open != nil) {
+			break
+		}
+		background := border.Quantile(0.5)
+		s := search{crop: crop, bright: background <= threshold, background: float64(background)}
+		switch readings := s.readings(ctx, all); {
+		case len(readings) > 0 && (readings[0].id != readHoles || c.wantsHoles(good.Interview)):
+			return used.addTo(s.propose(readings, good.Interview)), nil
+		case len(readings) > 0:
+			refusal = errOnlyHoles
+			open = []inspection.Question{s.question(readings)}
+		case errors.Is(refusal, errNoContrast):
+			refusal = errNoObjects
+		}
 	}
-	background := border.Quantile(0.5)
-	s := search{crop: good.SavedCrop, bright: background <= threshold, background: float64(background)}
-	readings := s.readings(ctx, all)
-	if len(readings) == 0 {
-		return nil, errors.New("the objects are neither round, nor separate and of one size: " +
-			"draw the region around whole objects of one kind, on an even background")
+	if good.Interview != nil {
+		good.Interview.Questions = append(good.Interview.Questions, open...)
 	}
-	q := inspection.Question{ID: "object", Kind: inspection.QuestionObject}
+	return nil, refusal
+}
+
+var (
+	errNoContrast = errors.New("nothing stands out from the background: draw the region closer around the objects")
+	errNoObjects  = errors.New("the objects are neither round, nor separate and of one size: " +
+		"draw the region around whole objects of one kind, on an even background")
+	errOnlyHoles = errors.New("only holes can be counted here: if you want to count holes, " +
+		"turn on \"Count only what the part encloses\" (enclosed: true) and propose again; " +
+		"otherwise draw the region around whole objects of one kind, on an even background")
+)
+
+const objectQuestion = "object"
+
+// wantsHoles reports whether the user has asked for holes, in an answer or with the key `enclosed`. Holes that are the
+// only reading may be objects on a patch of light, and a further object beside that patch would pass. Propose therefore
+// refuses, and leaves its question unanswered, until the user wants holes.
+func (c checker) wantsHoles(interview *inspection.Interview) bool {
+	return c.enclosed || interview != nil && interview.Answers[objectQuestion] == readHoles
+}
+
+// addTo writes the correction that a good part needed into a proposal.
+func (c correction) addTo(p inspection.Proposal) inspection.Proposal {
+	p["shading_correction"] = nil
+	p["max_rail_area_px"] = nil
+	if c.shading {
+		p["shading_correction"] = true
+	}
+	if c.maxRailArea > 0 {
+		p["max_rail_area_px"] = math.Ceil((1 + areaMargin) * c.maxRailArea)
+	}
+	return p
+}
+
+// question offers each reading as an option.
+func (s search) question(readings []reading) inspection.Question {
+	q := inspection.Question{ID: objectQuestion, Kind: inspection.QuestionObject}
 	for _, r := range readings {
 		q.Options = append(q.Options, inspection.QuestionOption{ID: r.id, Marks: r.checker.Sketch(s.crop, nil)})
 	}
-	chosen := readings[good.Interview.Ask(q)]
+	return q
+}
+
+// propose asks which of the readings is right, and returns the settings of that reading.
+func (s search) propose(readings []reading, interview *inspection.Interview) inspection.Proposal {
+	chosen := readings[interview.Ask(s.question(readings))]
 	p := chosen.checker.proposal(len(chosen.objects))
 	s.proposeAppearance(chosen.checker, p)
-	return p, nil
+	return p
 }
 
 func (c checker) proposal(count int) inspection.Proposal {

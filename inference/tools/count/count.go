@@ -50,6 +50,12 @@ type countKeys struct {
 	// Count only what the part encloses, such as its holes. Whatever reaches the region's border is ignored, so the
 	// region may include the background around the part. `object` and `grey` then describe the holes.
 	Enclosed bool `yaml:"enclosed"`
+	// Correct uneven light, such as dark corners or a slope, by fitting the background in each frame. All grey levels
+	// then refer to the light at the region's centre. If the fit fails, the frame is judged without the correction.
+	ShadingCorrection bool `yaml:"shading_correction"`
+	// Ignore straight rails that cross the whole region, as long as their total area is at most this large. Values:
+	// square px. Default: a rail is a blob like any other.
+	MaxRailAreaPx float64 `yaml:"max_rail_area_px"`
 	// The smallest object area that passes. Blobs below a fifth of this area are ignored as dust. Values: square px.
 	// Default: 80 % of the circle of `diameter_px`, and required without it.
 	MinAreaPx float64 `yaml:"min_area_px"`
@@ -108,11 +114,12 @@ type checker struct {
 	minArea, maxArea float64
 	// threshold is the highest grey value that counts as dark. If it is 0, Otsu's method chooses a value for each
 	// image.
-	threshold uint8
-	grey      levels
-	fillHoles bool
-	enclosed  bool
-	tones     palette // If tones is not nil, it replaces bright, threshold and grey.
+	threshold  uint8
+	grey       levels
+	fillHoles  bool
+	enclosed   bool
+	tones      palette // If tones is not nil, it replaces bright, threshold and grey.
+	correction correction
 	appearance
 }
 
@@ -139,6 +146,10 @@ func parse(tool recipe.Settings) inspection.Tool {
 		threshold: uint8(s.Number("threshold", 1, 254)),
 		fillHoles: s.Flag("fill_holes"),
 		enclosed:  s.Flag("enclosed"),
+		correction: correction{
+			shading:     s.Flag("shading_correction"),
+			maxRailArea: s.Number("max_rail_area_px", 1, maxArea),
+		},
 	}
 	if s.Has("tones") {
 		c.tones = parseTones(s)
@@ -255,6 +266,7 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 // visitBlobs measures each blob that is larger than dust, and passes it to visit. The callback must not keep the slice
 // of pixels.
 func (c checker) visitBlobs(crop *inspection.SavedCrop, visit func(b blob, pixels []int)) {
+	crop, _ = c.correction.apply(crop)
 	s := c.segment(crop.Luma, crop.Of)
 	add := func(pixels []int, material vision.Bitmap, fault string) {
 		if float64(len(pixels)) < dustShare*c.minArea {

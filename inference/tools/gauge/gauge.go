@@ -85,7 +85,13 @@ func (*checker) Load(inspection.NetworkRuntime) error { return nil }
 func (c *checker) newCaliper(crop inspection.Crop) caliper {
 	frame, pose := crop.Frame()
 	return caliper{
-		frame:       vision.Raster{Pix: frame.Bytes, W: frame.Width, H: frame.Height, Channels: frame.Channels, RGB: !frame.BGR},
+		frame: vision.Raster{
+			Pix:      frame.Bytes,
+			W:        frame.Width,
+			H:        frame.Height,
+			Channels: frame.Channels,
+			RGB:      !frame.BGR,
+		},
 		turn:        cmplx.Rect(1, degree*pose.Angle),
 		shift:       complex(pose.X, pose.Y),
 		cell:        complex(crop.Region().Offset.X, crop.Region().Offset.Y),

@@ -151,7 +151,10 @@ func (s *surface) usualRoughness() roughness {
 		largest[i] = r.largest
 		smallest[i] = r.smallest
 	}
-	return roughness{vision.Binned.QuantileInPlace(largest[:], 1.5/sections), vision.Binned.QuantileInPlace(smallest[:], 1.5/sections)}
+	return roughness{
+		vision.Binned.QuantileInPlace(largest[:], 1.5/sections),
+		vision.Binned.QuantileInPlace(smallest[:], 1.5/sections),
+	}
 }
 
 // roughnessOf measures a window that begins at the depth `from`, on every stride-th scan line from first to last.

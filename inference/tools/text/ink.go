@@ -173,7 +173,12 @@ func (m inkMap) findBand(read image.Rectangle) (band, strike image.Rectangle) {
 			strike = strike.Union(row)
 		}
 	}
-	return image.Rect(0, int(vision.Lower.Quantile(rows, 0.05)), len(m), int(vision.Lower.Quantile(rows, 0.95))+1), strike
+	return image.Rect(
+		0,
+		int(vision.Lower.Quantile(rows, 0.05)),
+		len(m),
+		int(vision.Lower.Quantile(rows, 0.95))+1,
+	), strike
 }
 
 // runs returns a rectangle for each sequence of columns in band for which meets(x) is true. Sequences that are at most

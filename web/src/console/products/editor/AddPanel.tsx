@@ -6,6 +6,7 @@ import { Reason } from '../try/TryResult.tsx'
 import { CheckCards } from './CheckCards.tsx'
 import { useEditing } from './context.ts'
 import { texts } from './i18n/index.ts'
+import { FirstQuestion } from './Questions.tsx'
 import { isLocator, modelOf, textAt, toolsOf } from './recipe.ts'
 import { cardsIn } from './toolKinds.ts'
 import { texts as printTexts } from './tools/text/i18n/index.ts'
@@ -63,6 +64,7 @@ export function AddPanel({ bench }: { bench: Bench }) {
       ) : (
         <p className="muted">{text.keyboardHint}</p>
       )}
+      <FirstQuestion bench={bench} />
       {added.error && (
         <Note tone={adding?.isDrawn ? 'warning' : 'neutral'}>
           <b>{adding?.isDrawn ? text.noProposal : text.notInWholeImage}</b>{' '}
@@ -73,7 +75,7 @@ export function AddPanel({ bench }: { bench: Bench }) {
         <button className="button-secondary" onClick={() => bench.open('add')}>
           {t.cancel}
         </button>
-        {added.error && (
+        {Boolean(added.error || added.value) && (
           <button className="button-secondary" onClick={addByHand}>
             {text.byHand}
           </button>

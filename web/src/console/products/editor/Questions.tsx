@@ -40,6 +40,20 @@ export function Questions({ bench, questions }: { bench: Bench; questions: Propo
   )
 }
 
+/** The question without whose answer the node proposes nothing for a new check. */
+export function FirstQuestion({ bench }: { bench: Bench }) {
+  const text = useTexts(texts).questions
+  const { added, answer } = bench.checks
+  const question = added.value
+  if (added.pending || !question) return null
+  return (
+    <div className="questions">
+      <b>{text.onlyHoles}</b>
+      <PictureChoice question={question} onChosen={(option) => answer({ [question.id]: option })} />
+    </div>
+  )
+}
+
 interface ChoiceProps {
   question: ProposalQuestion
   onChosen(option: string): void

@@ -8,7 +8,14 @@ import { useEditing } from './context.ts'
 import type { Edit } from './edits.ts'
 import { cellsOf, firstRepeat } from './grid.ts'
 import { setToolOrigin } from './origin.ts'
-import { answersTo, applyProposal, askProposal, type Answers, type Proposal } from './proposal.ts'
+import {
+  answersTo,
+  applyProposal,
+  askProposal,
+  NeedsAnswer,
+  type Answers,
+  type Proposal,
+} from './proposal.ts'
 import { addShape, addTool, boundsOf, boxOutline, cropsOf, listAt, modelOf } from './recipe.ts'
 import { parseRecipe, shapesOf, textAt, toTools } from './recipe.ts'
 import type { NewTool, Outline, Recipe, Shape } from './recipe.ts'
@@ -34,6 +41,7 @@ export function useChecks(onAdded: (id: string) => void) {
     outline?: Outline
     isDrawn?: boolean
     isGrid?: boolean
+    answers?: Answers
   }>()
   const [retaking, setRetaking] = useState<{ id: string; answers?: Answers }>()
   /** The questions of each proposal, by the JSON of the tool that it led to. They therefore follow Undo. */
@@ -97,6 +105,7 @@ export function useChecks(onAdded: (id: string) => void) {
     setAdding(undefined)
   }
 
+  /** Adds the check, or returns the question that must be answered first. */
   const add = async (signal: AbortSignal) => {
     const outline = adding!.outline!
     let firstRefusal: unknown
@@ -104,8 +113,10 @@ export function useChecks(onAdded: (id: string) => void) {
       const tool = preset.settings('', boundsOf(outline))
       if (!kindOf(tool)!.proposed) return insert(preset, outline)
       try {
-        return insert(preset, outline, await askProposal(template, tool, outline, signal))
+        const proposal = await askProposal(template, tool, outline, signal, adding!.answers)
+        return insert(preset, outline, proposal)
       } catch (refusal) {
+        if (refusal instanceof NeedsAnswer) return refusal.question
         firstRefusal ??= refusal
       }
     }
@@ -149,7 +160,9 @@ export function useChecks(onAdded: (id: string) => void) {
         outline: triesWhole ? boxOutline([0, 0, width, height]) : undefined,
       })
     },
-    place: (outline: Outline) => setAdding({ ...adding!, outline, isDrawn: true }),
+    place: (outline: Outline) =>
+      setAdding({ ...adding!, outline, isDrawn: true, answers: undefined }),
+    answer: (answers: Answers) => setAdding({ ...adding!, answers }),
     addByHand: () => insert(presetsOf(adding!.kind)[0], adding!.outline!),
     cancel() {
       setAdding(undefined)

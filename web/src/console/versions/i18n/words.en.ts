@@ -130,6 +130,8 @@ export const words = {
     object: 'object',
     grey: 'grey levels',
     diameter_px: 'diameter',
+    shading_correction: 'correct uneven light',
+    max_rail_area_px: 'largest area of rails',
     fill_holes: 'fill holes',
     min_area_px: 'smallest object',
     max_area_px: 'largest object',

@@ -128,6 +128,8 @@ export const words: typeof en = {
     object: '目标',
     grey: '灰度范围',
     diameter_px: '直径',
+    shading_correction: '校正不均匀光照',
+    max_rail_area_px: '导轨面积上限',
     fill_holes: '填充孔洞',
     min_area_px: '最小目标',
     max_area_px: '最大目标',

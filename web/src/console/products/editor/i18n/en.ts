@@ -240,6 +240,7 @@ export const en = {
     }),
     locale: 'en-GB',
     date: (day: string, format: string) => `A date: ${day} (${format})`,
+    onlyHoles: 'Only holes can be counted here. Choose them, or drag another box.',
     whichOrder: 'Day, month and year could be swapped. Is this the order that your printer uses?',
     done: 'Done, show the settings',
   },

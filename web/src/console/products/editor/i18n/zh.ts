@@ -219,6 +219,7 @@ export const zh: typeof en = {
     },
     locale: 'zh-CN',
     date: (day, format) => `日期：${day}（${format}）`,
+    onlyHoles: '此处只能对孔计数。请选择“孔”，或重新拖出方框。',
     whichOrder: '年、月、日的顺序可能互换。这是喷码机所用的顺序吗？',
     done: '完成，显示设置',
   },

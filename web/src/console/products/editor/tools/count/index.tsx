@@ -81,7 +81,9 @@ function Segmentation({ path }: ToolFormProps) {
           return <NumberSetting key={i} label={label} path={at('tones', i, 'grey')} required />
         })}
         <NumberSetting label={text.diameter} path={at('diameter_px')} before={pinAreas(path)} />
+        <NumberSetting label={text.maxRailArea} path={at('max_rail_area_px')} />
       </div>
+      <FlagSetting label={text.shadingCorrection} path={at('shading_correction')} />
       <FlagSetting label={text.fillHoles} path={at('fill_holes')} />
       <FlagSetting label={text.enclosed} path={at('enclosed')} />
       <Appearance at={at} />

@@ -22,6 +22,8 @@ export const en = {
     hole_share: ['Share of holes, from', 'Share of holes, to'],
   },
   enclosed: 'Count only what the part encloses, such as holes',
+  shadingCorrection: 'Correct uneven light',
+  maxRailArea: 'Ignore rails up to, px²',
   anyShape: 'Accept any shape',
   anyColour: 'Accept any colour',
   darkest: 'Darkest grey level',

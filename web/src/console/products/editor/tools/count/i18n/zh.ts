@@ -24,6 +24,8 @@ export const zh: typeof en = {
     hole_share: ['孔洞占比下限', '孔洞占比上限'],
   },
   enclosed: '只计数被工件包围的部分（如孔）',
+  shadingCorrection: '校正不均匀光照',
+  maxRailArea: '忽略导轨的面积上限（像素²）',
   anyShape: '接受任意形状',
   anyColour: '接受任意颜色',
   darkest: '最低灰度',
