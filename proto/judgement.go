@@ -197,6 +197,7 @@ func FromImageStats(f *inspection.ImageFacts) *assayv1.ImageStats {
 		ShiftX:    f.ShiftX,
 		ShiftY:    f.ShiftY,
 		Repeated:  f.Repeated,
+		Misshapen: f.Misshapen,
 		Pose:      fromOptional(f.Pose, FromPose),
 	}
 }
@@ -217,6 +218,7 @@ func ToImageStats(f *assayv1.ImageStats) *inspection.ImageFacts {
 		ShiftX:    f.ShiftX,
 		ShiftY:    f.ShiftY,
 		Repeated:  f.Repeated,
+		Misshapen: f.Misshapen,
 		Pose:      toOptional(f.Pose, toPose),
 	}
 }

@@ -6599,6 +6599,44 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Try image
+  /v1/part-box:
+    post:
+      tags:
+        - Trials
+      description: Returns the box of the part in one image, so that the editor can fit a region to the part. No recipe is needed.
+      operationId: findPart
+      requestBody:
+        content:
+          multipart/form-data:
+            schema:
+              $ref: '#/components/schemas/FindPartForm'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/FindPartResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Find part
   /v1/recipes/teach:
     post:
       tags:
@@ -11183,6 +11221,10 @@ components:
         reason:
           type: string
           description: The code of the reason for which the recipe refuses the image, as in Judgement.
+        cause:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: Says more exactly than `reason` why the recipe refuses the image, as in Judgement. `problem` contains the text.
       required:
         - item
         - outcome
@@ -12420,6 +12462,26 @@ components:
           type: string
           format: date-time
       description: A certificate that an OPC UA server trusts.
+    FindPartForm:
+      type: object
+      properties:
+        request:
+          $ref: '#/components/schemas/FindPartRequest'
+        image:
+          type: string
+          description: A JPEG or PNG file.
+          format: byte
+    FindPartRequest:
+      type: object
+      properties: {}
+      description: The image is uploaded beside this message.
+    FindPartResponse:
+      type: object
+      properties:
+        box:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: The part's bounding box, in pixels of the image. It is absent if no part stands out from the background on all sides.
     FindingKind:
       description: |-
         The kinds of problem that keep blocking a part, even if it passes a later inspection. The exception is a CALLED finding, which a retest can clear if the setting parts.max_retests allows it.
@@ -13406,6 +13468,9 @@ components:
             - $ref: '#/components/schemas/Pose'
           description: The part's position and rotation. It is set if the recipe locates the part, and the part was found.
           nullable: true
+        misshapen:
+          type: boolean
+          description: The located part has a wrong length, area or outline. This is set even if the judgement reports another cause, such as a dark image. Nodes up to version 0.3.0 do not set it.
       description: Measurements of the decoded image.
       required:
         - width
@@ -13418,6 +13483,7 @@ components:
         - shiftY
         - repeated
         - pose
+        - misshapen
     ImageUse:
       description: |-
         What an image is used for. The gate checks every bad image, whatever its use.
@@ -13836,7 +13902,7 @@ components:
         cause:
           allOf:
             - $ref: '#/components/schemas/Problem'
-          description: Says more exactly than `reason` why the recipe could not judge all of the image, for example TOO_DARK with the parameters "value" and "limit". It is also set if a defect fails the frame nevertheless. It is absent if the recipe did not run, and in records from before version 0.3.0. `detail` contains the text.
+          description: Says more exactly than `reason` why the recipe could not judge all of the image, for example TOO_DARK with the parameters "value" and "limit". It is also set if a defect fails the frame nevertheless. It is absent if the recipe did not run, and in records from before version 0.3.0. `detail` contains the text. For NOT_LOCATED and WRONG_SHAPE, the optional parameter "guard" names the locator's check that refused the image, for example LOCATE_FLIPPED.
       description: 'The outcome of one inspection of a frame: the verdict, and the findings that led to it.'
       required:
         - role
@@ -18016,6 +18082,9 @@ components:
         smallDefect:
           type: boolean
           description: True if a marked defect may be too small to detect. Its box is less than three pixels wide after the image is resized for the model.
+        guard:
+          type: string
+          description: The code of the locator's check that refused the image, such as LOCATE_FLIPPED. `detail` contains the text.
       description: A training image, compared with the others.
       required:
         - name
@@ -18032,6 +18101,7 @@ components:
         - guessOnBackground
         - doubtful
         - smallDefect
+        - guard
     SelectProductRequest:
       type: object
       properties:

@@ -251,6 +251,7 @@ var unauditedRoutes = map[string][]string{
 	"it only keeps scores, which no gate reads":  {"TestCollection"},
 	"it changes nothing": {
 		"POST /v1/recipes/check", "POST /v1/try", "PreviewReplay", "PreviewProductExport", "TryCollectionImage",
+		"POST /v1/part-box",
 		"POST /v1/models/{name}/import",
 		"ForwardWatch",
 		"FindUnrecorded", "FindTaughtImage", "SuggestAlarms",

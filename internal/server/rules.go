@@ -73,6 +73,7 @@ var listedRules = map[rule][]string{
 		"POST /v1/recipes/check",
 		"POST /v1/recipes/teach",
 		"POST /v1/try",
+		"POST /v1/part-box",
 		"POST /v1/products",
 		"GET /v1/sample/{kind}/{number}",
 		"PUT /v1/models/{name}/versions/{version}",

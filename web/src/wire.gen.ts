@@ -2494,6 +2494,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/part-box": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Find part
+         * @description Returns the box of the part in one image, so that the editor can fit a region to the part. No recipe is needed.
+         */
+        post: operations["findPart"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/recipes/teach": {
         parameters: {
             query?: never;
@@ -4716,6 +4736,8 @@ export interface components {
             part: string;
             /** @description The code of the reason for which the recipe refuses the image, as in Judgement. */
             reason: string;
+            /** @description Says more exactly than `reason` why the recipe refuses the image, as in Judgement. `problem` contains the text. */
+            cause?: components["schemas"]["Problem"];
         };
         /** @description How one version of a product does on the whole collection. */
         CollectionSummary: {
@@ -5374,6 +5396,20 @@ export interface components {
             /** Format: date-time */
             notAfter?: string;
         };
+        FindPartForm: {
+            request?: components["schemas"]["FindPartRequest"];
+            /**
+             * Format: byte
+             * @description A JPEG or PNG file.
+             */
+            image?: string;
+        };
+        /** @description The image is uploaded beside this message. */
+        FindPartRequest: Record<string, never>;
+        FindPartResponse: {
+            /** @description The part's bounding box, in pixels of the image. It is absent if no part stands out from the background on all sides. */
+            box?: components["schemas"]["Box"];
+        };
         /**
          * @description The kinds of problem that keep blocking a part, even if it passes a later inspection. The exception is a CALLED finding, which a retest can clear if the setting parts.max_retests allows it.
          *
@@ -5893,6 +5929,8 @@ export interface components {
             repeated: boolean;
             /** @description The part's position and rotation. It is set if the recipe locates the part, and the part was found. */
             pose: components["schemas"]["Pose"] | null;
+            /** @description The located part has a wrong length, area or outline. This is set even if the judgement reports another cause, such as a dark image. Nodes up to version 0.3.0 do not set it. */
+            misshapen: boolean;
         };
         /**
          * @description What an image is used for. The gate checks every bad image, whatever its use.
@@ -6139,7 +6177,7 @@ export interface components {
              * @description The probability of this frame being picked for random review, from 0 to 1. For example, at 0.01 each picked frame represents 100 frames.
              */
             spotCheckChance: number;
-            /** @description Says more exactly than `reason` why the recipe could not judge all of the image, for example TOO_DARK with the parameters "value" and "limit". It is also set if a defect fails the frame nevertheless. It is absent if the recipe did not run, and in records from before version 0.3.0. `detail` contains the text. */
+            /** @description Says more exactly than `reason` why the recipe could not judge all of the image, for example TOO_DARK with the parameters "value" and "limit". It is also set if a defect fails the frame nevertheless. It is absent if the recipe did not run, and in records from before version 0.3.0. `detail` contains the text. For NOT_LOCATED and WRONG_SHAPE, the optional parameter "guard" names the locator's check that refused the image, for example LOCATE_FLIPPED. */
             cause?: components["schemas"]["Problem"];
         };
         /** @description Key describes the holder and scope of an API key. */
@@ -8389,6 +8427,8 @@ export interface components {
             doubtful: boolean;
             /** @description True if a marked defect may be too small to detect. Its box is less than three pixels wide after the image is resized for the model. */
             smallDefect: boolean;
+            /** @description The code of the locator's check that refused the image, such as LOCATE_FLIPPED. `detail` contains the text. */
+            guard: string;
         };
         SelectProductRequest: {
             /** @description Both are required. */
@@ -9997,6 +10037,9 @@ export type ErrorRates = components['schemas']['ErrorRates'];
 export type ExchangeAssembliesRequest = components['schemas']['ExchangeAssembliesRequest'];
 export type ExchangeAssembliesResponse = components['schemas']['ExchangeAssembliesResponse'];
 export type ExpiringCertificate = components['schemas']['ExpiringCertificate'];
+export type FindPartForm = components['schemas']['FindPartForm'];
+export type FindPartRequest = components['schemas']['FindPartRequest'];
+export type FindPartResponse = components['schemas']['FindPartResponse'];
 export type FindingKind = components['schemas']['FindingKind'];
 export type FirstAdmin = components['schemas']['FirstAdmin'];
 export type ForgetCameraRequest = components['schemas']['ForgetCameraRequest'];
@@ -15549,6 +15592,39 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["TryImageResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    findPart: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "multipart/form-data": components["schemas"]["FindPartForm"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["FindPartResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];

@@ -117,6 +117,7 @@ export const imageStats = (overrides: Partial<ImageStats>): ImageStats => ({
   shiftX: 0,
   shiftY: 0,
   repeated: false,
+  misshapen: false,
   pose: null,
   ...overrides,
 })

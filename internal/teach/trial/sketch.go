@@ -14,8 +14,6 @@ import (
 
 // sketches returns overlays that show the recipe's author what each tool found in an image. If the request asks for a
 // proposal, the result contains suggested tool settings and open questions instead.
-//
-// The work runs on a separate low-priority thread, so that it never delays production frames.
 func (s *Service) sketches(
 	ctx context.Context,
 	r *inspection.Recipe,
@@ -23,9 +21,32 @@ func (s *Service) sketches(
 	seen *inspection.Trial,
 	request *assayv1.TryImageRequest,
 ) (all []*assayv1.RegionSketch, _ error) {
+	err := s.atLowPriority(ctx, func() error {
+		for _, g := range seen.Regions {
+			sketch := &assayv1.RegionSketch{Name: g.Crop.Of.Name, Refusal: g.Refusal}
+			tool, assists := r.Tools[g.Crop.Of.Tool].Checker.(inspection.Assistant)
+			switch {
+			case !assists || g.Output == nil || ctx.Err() != nil:
+			case request.GetPropose():
+				good := inspection.GoodPart{SavedCrop: g.Crop, PxPerMM: r.Scale(f.View), Time: f.LocalTime}
+				good.Interview = &inspection.Interview{Answers: request.GetAnswers()}
+				sketch.Proposal, sketch.Refusal = fromProposal(tool.Propose(ctx, good))
+				sketch.Questions = proto.MapSlice(good.Interview.Questions, fromQuestion)
+			default:
+				sketch.Marks = proto.MapSlice(tool.Sketch(g.Crop, g.Output), fromMark)
+			}
+			all = append(all, sketch)
+		}
+		return ctx.Err()
+	})
+	return all, err
+}
+
+// atLowPriority runs work on a separate low-priority thread, so that the work never delays production frames.
+func (s *Service) atLowPriority(ctx context.Context, work func() error) error {
 	leave, err := s.enter(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer leave()
 	done := make(chan error)
@@ -35,27 +56,9 @@ func (s *Service) sketches(
 		runtime.LockOSThread()
 		// Ignore the error. If the priority cannot be lowered, the engine has already logged a warning.
 		_ = imaging.LowerThreadPriority()
-		done <- inspection.CatchPanic(func() error {
-			for _, g := range seen.Regions {
-				sketch := &assayv1.RegionSketch{Name: g.Crop.Of.Name, Refusal: g.Refusal}
-				tool, assists := r.Tools[g.Crop.Of.Tool].Checker.(inspection.Assistant)
-				switch {
-				case !assists || g.Output == nil || ctx.Err() != nil:
-				case request.GetPropose():
-					good := inspection.GoodPart{SavedCrop: g.Crop, PxPerMM: r.Scale(f.View), Time: f.LocalTime}
-					good.Interview = &inspection.Interview{Answers: request.GetAnswers()}
-					sketch.Proposal, sketch.Refusal = fromProposal(tool.Propose(ctx, good))
-					sketch.Questions = proto.MapSlice(good.Interview.Questions, fromQuestion)
-				default:
-					sketch.Marks = proto.MapSlice(tool.Sketch(g.Crop, g.Output), fromMark)
-				}
-				all = append(all, sketch)
-			}
-			return ctx.Err()
-		})
+		done <- inspection.CatchPanic(work)
 	}()
-	err = <-done
-	return all, err
+	return <-done
 }
 
 func fromProposal(p inspection.Proposal, err error) (settings, refusal string) {

@@ -529,7 +529,9 @@ type CollectionImage struct {
 	// The id of the ScoredPart to which the image belongs. Images with one serial or the same bytes show one part.
 	Part string `protobuf:"bytes,7,opt,name=part,proto3" json:"part,omitempty"`
 	// The code of the reason for which the recipe refuses the image, as in Judgement.
-	Reason        string `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Says more exactly than `reason` why the recipe refuses the image, as in Judgement. `problem` contains the text.
+	Cause         *Problem `protobuf:"bytes,22,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -618,6 +620,13 @@ func (x *CollectionImage) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *CollectionImage) GetCause() *Problem {
+	if x != nil {
+		return x.Cause
+	}
+	return nil
 }
 
 type TestCollectionRequest struct {
@@ -1140,7 +1149,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x04good\x18\x02 \x01(\x05R\x04good\x12\x18\n" +
 	"\aflagged\x18\x03 \x01(\x05R\aflagged\x12\x10\n" +
 	"\x03bad\x18\x04 \x01(\x05R\x03bad\x12\x16\n" +
-	"\x06missed\x18\x05 \x01(\x05R\x06missed\"\xa2\x02\n" +
+	"\x06missed\x18\x05 \x01(\x05R\x06missed\"\xda\x02\n" +
 	"\x0fCollectionImage\x12&\n" +
 	"\x04item\x18\x01 \x01(\v2\x12.assay.v1.TestItemR\x04item\x12/\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x15.assay.v1.TestOutcomeR\aoutcome\x12+\n" +
@@ -1149,7 +1158,9 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x06source\x18\x05 \x01(\x0e2\x15.assay.v1.ScoreSourceR\x06source\x12\x18\n" +
 	"\aproblem\x18\x06 \x01(\tR\aproblem\x12\x12\n" +
 	"\x04part\x18\a \x01(\tR\x04part\x12\x16\n" +
-	"\x06reason\x18\b \x01(\tR\x06reason\"U\n" +
+	"\x06reason\x18\b \x01(\tR\x06reason\x12,\n" +
+	"\x05cause\x18\x16 \x01(\v2\x11.assay.v1.ProblemH\x00R\x05cause\x88\x01\x01B\b\n" +
+	"\x06_cause\"U\n" +
 	"\x15TestCollectionRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
 	"\x05draft\x18\x02 \x01(\tR\x05draft\x12\x0e\n" +
@@ -1236,9 +1247,10 @@ var file_assay_v1_collections_proto_goTypes = []any{
 	(ScoreSource)(0),                   // 17: assay.v1.ScoreSource
 	(*TestItem)(nil),                   // 18: assay.v1.TestItem
 	(Verdict)(0),                       // 19: assay.v1.Verdict
-	(*TeachToolResponse)(nil),          // 20: assay.v1.TeachToolResponse
-	(*GetScoresResponse)(nil),          // 21: assay.v1.GetScoresResponse
-	(*TryImageResponse)(nil),           // 22: assay.v1.TryImageResponse
+	(*Problem)(nil),                    // 20: assay.v1.Problem
+	(*TeachToolResponse)(nil),          // 21: assay.v1.TeachToolResponse
+	(*GetScoresResponse)(nil),          // 22: assay.v1.GetScoresResponse
+	(*TryImageResponse)(nil),           // 23: assay.v1.TryImageResponse
 }
 var file_assay_v1_collections_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.GetCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
@@ -1252,25 +1264,26 @@ var file_assay_v1_collections_proto_depIdxs = []int32{
 	1,  // 8: assay.v1.CollectionImage.outcome:type_name -> assay.v1.TestOutcome
 	19, // 9: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
 	17, // 10: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
-	4,  // 11: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
-	20, // 12: assay.v1.TeachCollectionResponse.taught:type_name -> assay.v1.TeachToolResponse
-	2,  // 13: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
-	7,  // 14: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
-	9,  // 15: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
-	10, // 16: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
-	11, // 17: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
-	13, // 18: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
-	3,  // 19: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
-	8,  // 20: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
-	21, // 21: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
-	22, // 22: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
-	12, // 23: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
-	14, // 24: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
-	19, // [19:25] is the sub-list for method output_type
-	13, // [13:19] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	20, // 11: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
+	4,  // 12: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
+	21, // 13: assay.v1.TeachCollectionResponse.taught:type_name -> assay.v1.TeachToolResponse
+	2,  // 14: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
+	7,  // 15: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
+	9,  // 16: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
+	10, // 17: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
+	11, // 18: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
+	13, // 19: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
+	3,  // 20: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
+	8,  // 21: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
+	22, // 22: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
+	23, // 23: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
+	12, // 24: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
+	14, // 25: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
+	20, // [20:26] is the sub-list for method output_type
+	14, // [14:20] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_collections_proto_init() }
@@ -1283,6 +1296,7 @@ func file_assay_v1_collections_proto_init() {
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_trials_proto_init()
 	file_assay_v1_types_proto_init()
+	file_assay_v1_collections_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

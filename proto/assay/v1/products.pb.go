@@ -2501,7 +2501,9 @@ type ScreenedImage struct {
 	Doubtful bool `protobuf:"varint,13,opt,name=doubtful,proto3" json:"doubtful,omitempty"`
 	// True if a marked defect may be too small to detect. Its box is less than three pixels wide after the image is
 	// resized for the model.
-	SmallDefect   bool `protobuf:"varint,14,opt,name=small_defect,json=smallDefect,proto3" json:"small_defect,omitempty"`
+	SmallDefect bool `protobuf:"varint,14,opt,name=small_defect,json=smallDefect,proto3" json:"small_defect,omitempty"`
+	// The code of the locator's check that refused the image, such as LOCATE_FLIPPED. `detail` contains the text.
+	Guard         string `protobuf:"bytes,22,opt,name=guard,proto3" json:"guard,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2632,6 +2634,13 @@ func (x *ScreenedImage) GetSmallDefect() bool {
 		return x.SmallDefect
 	}
 	return false
+}
+
+func (x *ScreenedImage) GetGuard() string {
+	if x != nil {
+		return x.Guard
+	}
+	return ""
 }
 
 type FindTaughtImageRequest struct {
@@ -3014,7 +3023,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x15CancelTeachingRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\"\x18\n" +
-	"\x16CancelTeachingResponse\"\xc4\x03\n" +
+	"\x16CancelTeachingResponse\"\xda\x03\n" +
 	"\rScreenedImage\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\alearned\x18\x02 \x01(\bR\alearned\x12\x14\n" +
@@ -3030,7 +3039,8 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x05guess\x18\v \x01(\v2\r.assay.v1.BoxR\x05guess\x12.\n" +
 	"\x13guess_on_background\x18\f \x01(\bR\x11guessOnBackground\x12\x1a\n" +
 	"\bdoubtful\x18\r \x01(\bR\bdoubtful\x12!\n" +
-	"\fsmall_defect\x18\x0e \x01(\bR\vsmallDefect\"(\n" +
+	"\fsmall_defect\x18\x0e \x01(\bR\vsmallDefect\x12\x14\n" +
+	"\x05guard\x18\x16 \x01(\tR\x05guard\"(\n" +
 	"\x16FindTaughtImageRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"y\n" +
 	"\x13TaughtImageResponse\x12\x10\n" +

@@ -500,6 +500,88 @@ func (x *TryImageResponse) GetSketches() []*RegionSketch {
 	return nil
 }
 
+// The image is uploaded beside this message.
+type FindPartRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FindPartRequest) Reset() {
+	*x = FindPartRequest{}
+	mi := &file_assay_v1_trials_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FindPartRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FindPartRequest) ProtoMessage() {}
+
+func (x *FindPartRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FindPartRequest.ProtoReflect.Descriptor instead.
+func (*FindPartRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{6}
+}
+
+type FindPartResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The part's bounding box, in pixels of the image. It is absent if no part stands out from the background on all sides.
+	Box           *Box `protobuf:"bytes,1,opt,name=box,proto3,oneof" json:"box,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FindPartResponse) Reset() {
+	*x = FindPartResponse{}
+	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FindPartResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FindPartResponse) ProtoMessage() {}
+
+func (x *FindPartResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FindPartResponse.ProtoReflect.Descriptor instead.
+func (*FindPartResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *FindPartResponse) GetBox() *Box {
+	if x != nil {
+		return x.Box
+	}
+	return nil
+}
+
 // Shows the recipe's author what a tool found in one region of a test image.
 type RegionSketch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -520,7 +602,7 @@ type RegionSketch struct {
 
 func (x *RegionSketch) Reset() {
 	*x = RegionSketch{}
-	mi := &file_assay_v1_trials_proto_msgTypes[6]
+	mi := &file_assay_v1_trials_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -532,7 +614,7 @@ func (x *RegionSketch) String() string {
 func (*RegionSketch) ProtoMessage() {}
 
 func (x *RegionSketch) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[6]
+	mi := &file_assay_v1_trials_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -545,7 +627,7 @@ func (x *RegionSketch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegionSketch.ProtoReflect.Descriptor instead.
 func (*RegionSketch) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RegionSketch) GetName() string {
@@ -602,7 +684,7 @@ type ProposalQuestion struct {
 
 func (x *ProposalQuestion) Reset() {
 	*x = ProposalQuestion{}
-	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	mi := &file_assay_v1_trials_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -614,7 +696,7 @@ func (x *ProposalQuestion) String() string {
 func (*ProposalQuestion) ProtoMessage() {}
 
 func (x *ProposalQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	mi := &file_assay_v1_trials_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -627,7 +709,7 @@ func (x *ProposalQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalQuestion.ProtoReflect.Descriptor instead.
 func (*ProposalQuestion) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ProposalQuestion) GetId() string {
@@ -680,7 +762,7 @@ type ProposalOption struct {
 
 func (x *ProposalOption) Reset() {
 	*x = ProposalOption{}
-	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	mi := &file_assay_v1_trials_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -692,7 +774,7 @@ func (x *ProposalOption) String() string {
 func (*ProposalOption) ProtoMessage() {}
 
 func (x *ProposalOption) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	mi := &file_assay_v1_trials_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -705,7 +787,7 @@ func (x *ProposalOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalOption.ProtoReflect.Descriptor instead.
 func (*ProposalOption) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ProposalOption) GetId() string {
@@ -747,7 +829,7 @@ type SketchMark struct {
 
 func (x *SketchMark) Reset() {
 	*x = SketchMark{}
-	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	mi := &file_assay_v1_trials_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -759,7 +841,7 @@ func (x *SketchMark) String() string {
 func (*SketchMark) ProtoMessage() {}
 
 func (x *SketchMark) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	mi := &file_assay_v1_trials_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -772,7 +854,7 @@ func (x *SketchMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SketchMark.ProtoReflect.Descriptor instead.
 func (*SketchMark) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SketchMark) GetRole() string {
@@ -835,7 +917,7 @@ type TeachToolRequest struct {
 
 func (x *TeachToolRequest) Reset() {
 	*x = TeachToolRequest{}
-	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	mi := &file_assay_v1_trials_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -847,7 +929,7 @@ func (x *TeachToolRequest) String() string {
 func (*TeachToolRequest) ProtoMessage() {}
 
 func (x *TeachToolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	mi := &file_assay_v1_trials_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -860,7 +942,7 @@ func (x *TeachToolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachToolRequest.ProtoReflect.Descriptor instead.
 func (*TeachToolRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TeachToolRequest) GetEdited() *EditedRecipe {
@@ -978,7 +1060,7 @@ type TeachToolResponse struct {
 
 func (x *TeachToolResponse) Reset() {
 	*x = TeachToolResponse{}
-	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	mi := &file_assay_v1_trials_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -990,7 +1072,7 @@ func (x *TeachToolResponse) String() string {
 func (*TeachToolResponse) ProtoMessage() {}
 
 func (x *TeachToolResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	mi := &file_assay_v1_trials_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1003,7 +1085,7 @@ func (x *TeachToolResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachToolResponse.ProtoReflect.Descriptor instead.
 func (*TeachToolResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TeachToolResponse) GetModel() *ModelRef {
@@ -1077,7 +1159,11 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\aregions\x18\x02 \x03(\v2\x10.assay.v1.RegionR\aregions\x121\n" +
 	"\x06budget\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06budget\x12(\n" +
 	"\x06optics\x18\x04 \x01(\v2\x10.assay.v1.OpticsR\x06optics\x122\n" +
-	"\bsketches\x18\x05 \x03(\v2\x16.assay.v1.RegionSketchR\bsketches\"\xbe\x01\n" +
+	"\bsketches\x18\x05 \x03(\v2\x16.assay.v1.RegionSketchR\bsketches\"\x11\n" +
+	"\x0fFindPartRequest\"@\n" +
+	"\x10FindPartResponse\x12$\n" +
+	"\x03box\x18\x01 \x01(\v2\r.assay.v1.BoxH\x00R\x03box\x88\x01\x01B\x06\n" +
+	"\x04_box\"\xbe\x01\n" +
 	"\fRegionSketch\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12*\n" +
 	"\x05marks\x18\x02 \x03(\v2\x14.assay.v1.SketchMarkR\x05marks\x12\x18\n" +
@@ -1134,7 +1220,7 @@ func file_assay_v1_trials_proto_rawDescGZIP() []byte {
 	return file_assay_v1_trials_proto_rawDescData
 }
 
-var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_assay_v1_trials_proto_goTypes = []any{
 	(*EditedRecipe)(nil),        // 0: assay.v1.EditedRecipe
 	(*CheckRecipeRequest)(nil),  // 1: assay.v1.CheckRecipeRequest
@@ -1142,52 +1228,56 @@ var file_assay_v1_trials_proto_goTypes = []any{
 	(*RecipeProblem)(nil),       // 3: assay.v1.RecipeProblem
 	(*TryImageRequest)(nil),     // 4: assay.v1.TryImageRequest
 	(*TryImageResponse)(nil),    // 5: assay.v1.TryImageResponse
-	(*RegionSketch)(nil),        // 6: assay.v1.RegionSketch
-	(*ProposalQuestion)(nil),    // 7: assay.v1.ProposalQuestion
-	(*ProposalOption)(nil),      // 8: assay.v1.ProposalOption
-	(*SketchMark)(nil),          // 9: assay.v1.SketchMark
-	(*TeachToolRequest)(nil),    // 10: assay.v1.TeachToolRequest
-	(*TeachToolResponse)(nil),   // 11: assay.v1.TeachToolResponse
-	nil,                         // 12: assay.v1.TryImageRequest.AnswersEntry
-	(*TemplateFile)(nil),        // 13: assay.v1.TemplateFile
-	(*Optics)(nil),              // 14: assay.v1.Optics
-	(*Judgement)(nil),           // 15: assay.v1.Judgement
-	(*Region)(nil),              // 16: assay.v1.Region
-	(*durationpb.Duration)(nil), // 17: google.protobuf.Duration
-	(*Point)(nil),               // 18: assay.v1.Point
-	(*SampleLabel)(nil),         // 19: assay.v1.SampleLabel
-	(*ModelRef)(nil),            // 20: assay.v1.ModelRef
-	(*ScreenedImage)(nil),       // 21: assay.v1.ScreenedImage
-	(*TeachingReport)(nil),      // 22: assay.v1.TeachingReport
+	(*FindPartRequest)(nil),     // 6: assay.v1.FindPartRequest
+	(*FindPartResponse)(nil),    // 7: assay.v1.FindPartResponse
+	(*RegionSketch)(nil),        // 8: assay.v1.RegionSketch
+	(*ProposalQuestion)(nil),    // 9: assay.v1.ProposalQuestion
+	(*ProposalOption)(nil),      // 10: assay.v1.ProposalOption
+	(*SketchMark)(nil),          // 11: assay.v1.SketchMark
+	(*TeachToolRequest)(nil),    // 12: assay.v1.TeachToolRequest
+	(*TeachToolResponse)(nil),   // 13: assay.v1.TeachToolResponse
+	nil,                         // 14: assay.v1.TryImageRequest.AnswersEntry
+	(*TemplateFile)(nil),        // 15: assay.v1.TemplateFile
+	(*Optics)(nil),              // 16: assay.v1.Optics
+	(*Judgement)(nil),           // 17: assay.v1.Judgement
+	(*Region)(nil),              // 18: assay.v1.Region
+	(*durationpb.Duration)(nil), // 19: google.protobuf.Duration
+	(*Box)(nil),                 // 20: assay.v1.Box
+	(*Point)(nil),               // 21: assay.v1.Point
+	(*SampleLabel)(nil),         // 22: assay.v1.SampleLabel
+	(*ModelRef)(nil),            // 23: assay.v1.ModelRef
+	(*ScreenedImage)(nil),       // 24: assay.v1.ScreenedImage
+	(*TeachingReport)(nil),      // 25: assay.v1.TeachingReport
 }
 var file_assay_v1_trials_proto_depIdxs = []int32{
-	13, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
+	15, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
 	0,  // 1: assay.v1.CheckRecipeRequest.edited:type_name -> assay.v1.EditedRecipe
 	3,  // 2: assay.v1.CheckRecipeResponse.problems:type_name -> assay.v1.RecipeProblem
 	0,  // 3: assay.v1.TryImageRequest.edited:type_name -> assay.v1.EditedRecipe
-	14, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
-	12, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
-	15, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
-	16, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
-	17, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
-	14, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
-	6,  // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
-	9,  // 11: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
-	7,  // 12: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
-	8,  // 13: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
-	9,  // 14: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
-	18, // 15: assay.v1.SketchMark.points:type_name -> assay.v1.Point
-	0,  // 16: assay.v1.TeachToolRequest.edited:type_name -> assay.v1.EditedRecipe
-	19, // 17: assay.v1.TeachToolRequest.labels:type_name -> assay.v1.SampleLabel
-	17, // 18: assay.v1.TeachToolRequest.cycle_time:type_name -> google.protobuf.Duration
-	20, // 19: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
-	21, // 20: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
-	22, // 21: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
-	22, // [22:22] is the sub-list for method output_type
-	22, // [22:22] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	16, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
+	14, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
+	17, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
+	18, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
+	19, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
+	16, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
+	8,  // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
+	20, // 11: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
+	11, // 12: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
+	9,  // 13: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
+	10, // 14: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
+	11, // 15: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
+	21, // 16: assay.v1.SketchMark.points:type_name -> assay.v1.Point
+	0,  // 17: assay.v1.TeachToolRequest.edited:type_name -> assay.v1.EditedRecipe
+	22, // 18: assay.v1.TeachToolRequest.labels:type_name -> assay.v1.SampleLabel
+	19, // 19: assay.v1.TeachToolRequest.cycle_time:type_name -> google.protobuf.Duration
+	23, // 20: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
+	24, // 21: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
+	25, // 22: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
+	23, // [23:23] is the sub-list for method output_type
+	23, // [23:23] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_trials_proto_init() }
@@ -1199,13 +1289,14 @@ func file_assay_v1_trials_proto_init() {
 	file_assay_v1_products_proto_init()
 	file_assay_v1_recipes_proto_init()
 	file_assay_v1_types_proto_init()
+	file_assay_v1_trials_proto_msgTypes[7].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_trials_proto_rawDesc), len(file_assay_v1_trials_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1540,7 +1540,10 @@ type ImageStats struct {
 	// The image is identical to the same camera's previous frame.
 	Repeated bool `protobuf:"varint,9,opt,name=repeated,proto3" json:"repeated,omitempty"`
 	// The part's position and rotation. It is set if the recipe locates the part, and the part was found.
-	Pose          *Pose `protobuf:"bytes,10,opt,name=pose,proto3" json:"pose,omitempty"`
+	Pose *Pose `protobuf:"bytes,10,opt,name=pose,proto3" json:"pose,omitempty"`
+	// The located part has a wrong length, area or outline. This is set even if the judgement reports another cause, such
+	// as a dark image. Nodes up to version 0.3.0 do not set it.
+	Misshapen     bool `protobuf:"varint,11,opt,name=misshapen,proto3" json:"misshapen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1643,6 +1646,13 @@ func (x *ImageStats) GetPose() *Pose {
 		return x.Pose
 	}
 	return nil
+}
+
+func (x *ImageStats) GetMisshapen() bool {
+	if x != nil {
+		return x.Misshapen
+	}
+	return false
 }
 
 // The time that a frame spent in each stage on the judging node.
@@ -1905,7 +1915,8 @@ type Judgement struct {
 	SpotCheckChance float64 `protobuf:"fixed64,16,opt,name=spot_check_chance,json=spotCheckChance,proto3" json:"spot_check_chance,omitempty"`
 	// Says more exactly than `reason` why the recipe could not judge all of the image, for example TOO_DARK with the
 	// parameters "value" and "limit". It is also set if a defect fails the frame nevertheless. It is absent if the recipe
-	// did not run, and in records from before version 0.3.0. `detail` contains the text.
+	// did not run, and in records from before version 0.3.0. `detail` contains the text. For NOT_LOCATED and WRONG_SHAPE,
+	// the optional parameter "guard" names the locator's check that refused the image, for example LOCATE_FLIPPED.
 	Cause         *Problem `protobuf:"bytes,22,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2494,7 +2505,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x03png\x18\x01 \x01(\fR\x03png\x12!\n" +
 	"\x04area\x18\x02 \x01(\v2\r.assay.v1.BoxR\x04area\x12\x10\n" +
 	"\x03low\x18\x03 \x01(\x01R\x03low\x12\x12\n" +
-	"\x04high\x18\x04 \x01(\x01R\x04high\"\x94\x02\n" +
+	"\x04high\x18\x04 \x01(\x01R\x04high\"\xb2\x02\n" +
 	"\n" +
 	"ImageStats\x12\x14\n" +
 	"\x05width\x18\x01 \x01(\x05R\x05width\x12\x16\n" +
@@ -2507,7 +2518,8 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\ashift_y\x18\b \x01(\x01R\x06shiftY\x12\x1a\n" +
 	"\brepeated\x18\t \x01(\bR\brepeated\x12\"\n" +
 	"\x04pose\x18\n" +
-	" \x01(\v2\x0e.assay.v1.PoseR\x04pose\"\xcc\x03\n" +
+	" \x01(\v2\x0e.assay.v1.PoseR\x04pose\x12\x1c\n" +
+	"\tmisshapen\x18\v \x01(\bR\tmisshapen\"\xcc\x03\n" +
 	"\aTimings\x123\n" +
 	"\areceive\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\areceive\x12/\n" +
 	"\x05queue\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x05queue\x121\n" +

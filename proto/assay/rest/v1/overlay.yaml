@@ -474,6 +474,11 @@ operations:
       content:
         application/json: null
         multipart/form-data: { schema: { $ref: "#/components/schemas/TryImageForm" } }
+  findPart:
+    requestBody:
+      content:
+        application/json: null
+        multipart/form-data: { schema: { $ref: "#/components/schemas/FindPartForm" } }
   teachTool:
     requestBody:
       content:

@@ -8,14 +8,21 @@ import { texts as printTexts } from './tools/text/i18n/index.ts'
 /** The name of a card. */
 export type CheckKind = string
 
-export function CheckCards({ onChosen }: { onChosen(kind: CheckKind): void }) {
+export function CheckCards({
+  except,
+  onChosen,
+}: {
+  except?: CheckKind
+  onChosen(kind: CheckKind): void
+}) {
   const { language } = useApp()
   const { loaded, installed } = useAddon('text')
   const obstacleTo = (kind: CheckKind) =>
     kind === 'print' && loaded && !installed ? printTexts[language].notInstalled : undefined
+  const cards = cardsIn(language).filter(({ name }) => name !== except)
   return (
     <div className="check-cards">
-      {cardsIn(language).map(({ name, picture, title, example }) => (
+      {cards.map(({ name, picture, title, example }) => (
         <button key={name} type="button" onClick={() => onChosen(name)}>
           <svg viewBox="0 0 96 56" aria-hidden="true">
             {Object.entries(picture).map(([role, path]) => (

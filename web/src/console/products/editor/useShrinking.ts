@@ -2,6 +2,7 @@
 // frame, and no part could be judged.
 import { useEffect, useRef, useState } from 'react'
 import type { Point, Size } from '../../../viewer/geometry.ts'
+import { partCorners } from '../try/api.ts'
 import { useEditing } from './context.ts'
 import { tryAlone } from './proposal.ts'
 import { boundsOf, boxOutline, parseRecipe, setOutline, shapesOf } from './recipe.ts'
@@ -15,32 +16,6 @@ const leastMargin = 16
 function isWhole(shape: Shape, { width, height }: Size): boolean {
   const [left, top, right, bottom] = boundsOf(shape)
   return Math.max(left, top, width - right, height - bottom) <= 0.01 * width
-}
-
-/** Returns the points of an image that differ clearly from the median colour of its border. */
-function foregroundOf(bitmap: ImageBitmap): Point[] {
-  const side = 128
-  const pen = new OffscreenCanvas(side, side).getContext('2d')!
-  pen.imageSmoothingQuality = 'high'
-  pen.drawImage(bitmap, 0, 0, side, side)
-  const { data } = pen.getImageData(0, 0, side, side)
-  const cells = Array.from({ length: side * side }, (_, i) => ({
-    x: i % side,
-    y: Math.floor(i / side),
-    colour: [...data.subarray(4 * i, 4 * i + 3)],
-  }))
-  const border = cells.filter(({ x, y }) => x % (side - 1) === 0 || y % (side - 1) === 0)
-  const median = (values: number[]) => values.toSorted((a, b) => a - b)[values.length >> 1]
-  const background = [0, 1, 2].map((k) => median(border.map(({ colour }) => colour[k])))
-  const contrast = ({ colour }: (typeof cells)[0]) =>
-    Math.max(...colour.map((value, k) => Math.abs(value - background[k])))
-  const threshold = Math.max(20, 1.2 * Math.max(...border.map(contrast)))
-  return cells
-    .filter((cell) => contrast(cell) > threshold)
-    .map(({ x, y }) => ({
-      x: ((x + 0.5) * bitmap.width) / side,
-      y: ((y + 0.5) * bitmap.height) / side,
-    }))
 }
 
 /** Returns a box around points, with a margin that leaves the part at least half of its room to move. */
@@ -86,7 +61,8 @@ export function useShrinking(): { shrunk: string[]; whole: string[] } {
     const boxes = boxesOf(recipe, of(region, 'tool'), 'en')
     const found = [...marks.flatMap((it) => it.points), ...boxes.flatMap((it) => it.corners)]
     const mask = shapes.filter(({ kind }) => kind === 'mask').flatMap(({ corners }) => corners)
-    const part = [found, mask].find((points) => points.length > 0) ?? foregroundOf(bitmap!)
+    const part =
+      [found, mask].find((points) => points.length > 0) ?? (await partCorners(template.image!.file))
     const box = boxAround(part, share ?? 0, bitmap!)
     if (!box) return
     changeText((yaml) => {

@@ -73,3 +73,14 @@ export async function tryImage(
   const sent = 'file' in image ? { file: await opaque(image.file) } : image
   return longCall('POST /v1/try', { body: toForm(request, templates, [sent]), signal })
 }
+
+/** Asks the node for two opposite corners of the part's box. There are none if no part stands out. */
+export async function partCorners(file: File) {
+  const { box } = await longCall('POST /v1/part-box', { body: toForm({}, [], [{ file }]) })
+  return box
+    ? [
+        { x: box.x1, y: box.y1 },
+        { x: box.x2, y: box.y2 },
+      ]
+    : []
+}
