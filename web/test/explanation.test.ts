@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
-import { causeOf, describeCause, describeDefect } from '../src/details/explanation.ts'
+import { causeLabel, causeOf, describeCause, describeDefect } from '../src/details/explanation.ts'
 import { textsFor } from '../src/i18n/index.ts'
+import { guards } from '../src/problems/i18n/guards.en.ts'
+import { remedyOf } from '../src/problems/remedies.ts'
 import type { Defect, Judgement } from '../src/wire.gen.ts'
 import { defect, judgement, result } from './fixtures.ts'
 
@@ -14,6 +16,9 @@ test.each<[Partial<Judgement>, RegExp]>([
   ],
   [{ cause: problem('NO_CLEAR_EDGE', { region: 'bore' }) }, /^bore: No clear edge/],
   [{ cause: problem('OF_A_LATER_VERSION'), detail: 'its text' }, /^its text$/],
+  [{ cause: problem('NOT_LOCATED', { guard: 'LOCATE_FLIPPED' }) }, /Turn it over/],
+  [{ cause: problem('NOT_LOCATED', { guard: 'OF_A_LATER_VERSION' }) }, /was not located/],
+  [{ cause: problem('NOT_LOCATED') }, /was not located/],
   [{ reason: 'DEADLINE' }, /not judged in time/],
   [{ detail: 'the part has a wrong length: 4 px' }, /wrong length or shape/],
   [{ reason: 'DEFECT' }, /^none$/],
@@ -21,6 +26,19 @@ test.each<[Partial<Judgement>, RegExp]>([
 ])('the cause of %j', (fields, want) => {
   const cause = causeOf(result('a', 0, 0, { judgements: [judgement([], fields)] }))
   expect(cause ? describeCause(cause, t, 'en') : 'none').toMatch(want)
+})
+
+test.each(['en', 'zh'] as const)('each guard has its own sentence and label in %s', (language) => {
+  const words = textsFor(language)
+  const causes = ['', ...Object.keys(guards)].map((guard) => problem('NOT_LOCATED', { guard }))
+  expect(new Set(causes.map((it) => describeCause(it, words, language))).size).toBe(causes.length)
+  expect(new Set(causes.map((it) => causeLabel(it, words))).size).toBe(causes.length)
+})
+
+test('the link follows the guard', () => {
+  const placeOf = (guard: string) =>
+    remedyOf(problem('NOT_LOCATED', { guard, recipe: 'lid', station: 'L/S' }))?.place
+  expect(['LOCATE_CUT_OFF', 'LOCATE_AMBIGUOUS'].map(placeOf)).toEqual(['station', 'checks'])
 })
 
 test('a defect names its check, its value and the limit that it has crossed', () => {

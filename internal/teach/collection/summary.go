@@ -145,6 +145,7 @@ func fromImage(im image) *assayv1.CollectionImage {
 	if j := im.kept.Draft; j != nil && j.Verdict == inspection.Undetermined {
 		m.Problem = j.Detail
 		m.Reason = string(j.Reason)
+		m.Cause = proto.FromProblem(j.Cause)
 	}
 	return m
 }

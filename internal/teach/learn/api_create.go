@@ -266,6 +266,7 @@ func fromScreenedImage(im worker.ScreenedImage) *assayv1.ScreenedImage {
 		Score:        im.Score,
 		Warnings:     proto.MapSlice(im.Warnings, proto.EnumByName[assayv1.ImageWarning, worker.ImageWarning]),
 		Detail:       im.Detail,
+		Guard:        string(im.Guard),
 		Heatmap:      im.Heat,
 		HeatmapWidth: int32(im.HeatWidth),
 		Image:        int32(im.Image),

@@ -1,6 +1,6 @@
 // Explains a verdict to an operator.
 import { builtInLabel, regionLabel, type Language, type Texts } from '../i18n/index.ts'
-import { describeProblem, type Problem } from '../problems/sentence.ts'
+import { describeProblem, finestCode, type Problem } from '../problems/sentence.ts'
 import { counts, isSpotCheck, type CalledDefect, type ReviewItem } from '../state/item.ts'
 import type { Judgement, Result, ToolValue, WrongCount } from '../wire.gen.ts'
 import { formatExpected, formatFailure } from './values.ts'
@@ -34,9 +34,11 @@ export function causeOf({
   return cause && { ...cause, params: { ...subjects, ...cause.params } }
 }
 
-/** A few words for the code of a cause or a reason, such as "Image too dark". An unknown code stays as it is. */
-export const causeLabel = (code: string, t: Texts) =>
-  Object.hasOwn(t.causes, code) ? t.causes[code as keyof Texts['causes']] : code
+/** A few words for a cause or a reason, such as "Image too dark". An unknown code stays as it is. */
+export function causeLabel(cause: Problem, t: Texts) {
+  const code = finestCode(cause)
+  return Object.hasOwn(t.causes, code) ? t.causes[code as keyof Texts['causes']] : code
+}
 
 /** Puts the name of a check's region before a text, if there is a region. */
 export const inRegion = (region: string | undefined, text: string, t: Texts) =>
@@ -92,7 +94,7 @@ function explainDefects(defects: CalledDefect[], t: Texts): string {
 export function explainVerdict(item: ReviewItem, t: Texts): string {
   if (item.defects.length > 0) return explainDefects(item.defects, t)
   const cause = causeOf(item.result)
-  if (cause) return t.inCheck(causeLabel(cause.code ?? '', t), t.checkPart)
+  if (cause) return t.inCheck(causeLabel(cause, t), t.checkPart)
   if (!item.result.judgements.some(({ verdict }) => verdict === 'VERDICT_PASS')) return t.checkPart
   return isSpotCheck(item) ? t.spotCheckHint : t.allPassed
 }

@@ -1,7 +1,8 @@
+import type { guards } from '../problems/i18n/guards.en.ts'
 import type { reasons } from '../problems/i18n/reasons.en.ts'
 
 /** A short label for each reason of a verdict, for lists and charts. */
-export const causes: Record<keyof typeof reasons, string> = {
+export const causes: Record<keyof typeof reasons | keyof typeof guards, string> = {
   IMAGE_SIZE: 'Wrong image size',
   SIZE_NOT_STATED: 'Image size not stated',
   TOO_DARK: 'Image too dark',
@@ -12,6 +13,24 @@ export const causes: Record<keyof typeof reasons, string> = {
   UNKNOWN_VIEW: 'Unknown view',
   NOT_LOCATED: 'Part not located',
   WRONG_SHAPE: 'Wrong length or shape',
+  LOCATE_ABSENT: 'No part found',
+  LOCATE_FAINT: 'Part too faint',
+  LOCATE_FLIPPED: 'Part flipped',
+  LOCATE_TURNED: 'Part turned too far',
+  LOCATE_SHIFTED: 'Part out of position',
+  LOCATE_OUTSIDE_WINDOW: 'Part outside the search window',
+  LOCATE_CUT_OFF: 'Part cut off',
+  LOCATE_AREA_OUTSIDE: 'Inspected area beyond the image',
+  LOCATE_TWO_PARTS: 'Two parts in view',
+  LOCATE_AMBIGUOUS: 'Part fits in two poses',
+  LOCATE_SCALE: 'Part of another size',
+  LOCATE_FURTHER_OBJECT: 'Another object in view',
+  SHAPE_TOO_LONG: 'Part too long',
+  SHAPE_TOO_SHORT: 'Part too short',
+  SHAPE_AREA: 'Part’s area out of limits',
+  SHAPE_LENGTH: 'Part’s length out of limits',
+  SHAPE_ENDS_ALIKE: 'Part’s ends look alike',
+  SHAPE_PROTRUSION: 'Something sticks out',
   REGION_OUTSIDE: 'Region beyond the image',
   CHECK_REFUSED: 'Check without a result',
   REGION_TOO_SMALL: 'Region too small',

@@ -17,7 +17,7 @@ export function useLossLabel(recipes: Recipe[]) {
     const [kind] = reason.split(':')
     const name = reason.slice(kind.length + 1)
     if (kind === 'value' || kind === 'defect') return classLabel(name)
-    if (kind === 'not_judged') return t.losses.notJudged(causeLabel(name, t))
+    if (kind === 'not_judged') return t.losses.notJudged(causeLabel({ code: name }, t))
     if (kind === 'missing_view') return t.losses.missingView(name)
     return Object.hasOwn(t.losses.kinds, kind) ? t.losses.kinds[kind] : reason
   }

@@ -3,6 +3,7 @@ import { ChevronLeft } from 'lucide-react'
 import { call, nonEmpty } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
 import { href, navigate, type Params } from '../app/route.ts'
+import { causeLabel, causeOf, describeCause } from '../details/explanation.ts'
 import { toReviewItem } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
 import { usePolled } from '../ui/hooks.ts'
@@ -74,7 +75,8 @@ export function LostParts({ params }: { params: Params }) {
 }
 
 function LostPart({ result, time }: { result: Result; time: string }) {
-  const { t } = useApp()
+  const { t, language } = useApp()
+  const cause = causeOf(result)
   const item = toReviewItem(result)
   const { line, station } = result.key
   const serial = result.frame?.serial
@@ -88,6 +90,9 @@ function LostPart({ result, time }: { result: Result; time: string }) {
         )}
         <b>{serial || t.noSerial}</b>
         <VerdictBadge verdict={item.verdict} />
+        {cause?.params?.guard && (
+          <span title={describeCause(cause, t, language)}>{causeLabel(cause, t)}</span>
+        )}
         <small className="muted">{`${station} · ${time}`}</small>
       </a>
     </li>

@@ -2,7 +2,7 @@
 import { href, path } from '../app/route.ts'
 import type { en } from './i18n/en.ts'
 import type { Params } from './i18n/sentences.ts'
-import type { Problem } from './sentence.ts'
+import { finestCode, type Problem } from './sentence.ts'
 
 type Place = keyof typeof en.links
 type KeysOf<T> = T extends unknown ? keyof T : never
@@ -105,6 +105,20 @@ const remedies: Partial<Record<Code, Place>> = {
   SHIFTED: 'station',
   UNKNOWN_VIEW: 'station',
   NOT_LOCATED: 'station',
+  LOCATE_ABSENT: 'station',
+  LOCATE_FAINT: 'station',
+  LOCATE_TURNED: 'checks',
+  LOCATE_SHIFTED: 'checks',
+  LOCATE_OUTSIDE_WINDOW: 'checks',
+  LOCATE_CUT_OFF: 'station',
+  LOCATE_AREA_OUTSIDE: 'checks',
+  LOCATE_TWO_PARTS: 'station',
+  LOCATE_AMBIGUOUS: 'checks',
+  LOCATE_SCALE: 'station',
+  LOCATE_FURTHER_OBJECT: 'station',
+  SHAPE_AREA: 'checks',
+  SHAPE_LENGTH: 'checks',
+  SHAPE_ENDS_ALIKE: 'checks',
   REGION_OUTSIDE: 'checks',
   CHECK_REFUSED: 'checks',
   REGION_TOO_SMALL: 'checks',
@@ -175,8 +189,9 @@ const remedies: Partial<Record<Code, Place>> = {
 }
 
 /** The place at which a problem is mended, and the link to it. */
-export function remedyOf({ code = '', params = {} }: Problem) {
+export function remedyOf(problem: Problem) {
+  const code = finestCode(problem)
   const place = Object.hasOwn(remedies, code) ? remedies[code as Code] : undefined
-  const href = place && places[place](params)
+  const href = place && places[place](problem.params ?? {})
   return place && href ? { place, href } : undefined
 }

@@ -10,13 +10,21 @@ export interface Problem {
   text?: string
 }
 
+/** The code of the locator's guard, if the problem names one that the page knows. Otherwise the problem's own code. */
+export function finestCode({ code = '', params }: Problem): string {
+  const guard = params?.guard ?? ''
+  return Object.hasOwn(texts.en.sentences.guards, guard) ? guard : code
+}
+
 const timeParams = ['at', 'since', 'until']
 
 /**
  * The sentence for a problem. It is undefined if the page does not know the code, or if the node did
  * not send a parameter that the sentence reads. A sentence tests for an optional one with `in`.
  */
-export function sentenceOf({ code = '', params = {} }: Problem, language: Language) {
+export function sentenceOf(problem: Problem, language: Language) {
+  const code = finestCode(problem)
+  const { params = {} } = problem
   const groups: Sentences[] = Object.values(texts[language].sentences)
   const sentence = groups.find((group) => Object.hasOwn(group, code))?.[code]
   if (typeof sentence !== 'function') return sentence

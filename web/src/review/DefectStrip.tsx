@@ -12,7 +12,7 @@ export function DefectStrip({ item, defectIndex }: { item: ReviewItem; defectInd
     const cause = causeOf(item.result)
     return (
       <div className="defect-strip">
-        <p className="muted">{cause?.code ? causeLabel(cause.code, t) : t.noDefects}</p>
+        <p className="muted">{cause?.code ? causeLabel(cause, t) : t.noDefects}</p>
       </div>
     )
   }

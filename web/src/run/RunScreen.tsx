@@ -136,7 +136,7 @@ export function RunScreen(place: Place) {
       return distinct(defects.map((defect) => defectText(item, defect)))
     }
     if (!cause) return item.verdict === 'REVIEW' ? t.lists.held : explainClean(item, t)
-    return isBrief ? causeLabel(cause.code ?? '', t) : describeCause(cause, t, language)
+    return isBrief ? causeLabel(cause, t) : describeCause(cause, t, language)
   }
   const explainAnswer = () => {
     if (!part) return last.value ? t.run.noNode : (last.error ?? t.loading)

@@ -23,7 +23,12 @@ const (
 func screen(m *teach.Model, set trainingSet) map[string]ScreenedImage {
 	byName := map[string]ScreenedImage{}
 	for name, reason := range set.skipped {
-		byName[name] = ScreenedImage{Name: name, Warnings: []ImageWarning{WarnUnusable}, Detail: reason}
+		byName[name] = ScreenedImage{
+			Name:     name,
+			Warnings: []ImageWarning{WarnUnusable},
+			Detail:   reason,
+			Guard:    set.guards[name],
+		}
 	}
 	var resized []*image.NRGBA
 	for _, p := range m.Images {
@@ -115,6 +120,8 @@ type ScreenedImage struct {
 	Defective bool
 	Misjudged bool           // Misjudged is true if the model flags this good image, or misses this bad part.
 	Guess     inspection.Box // Guess is where the model locates a bad part's defect, in pixels of the frame.
+
+	Guard inspection.ProblemCode // Guard is set if one of the locator's guards has refused the image.
 
 	GuessOnBackground bool // GuessOnBackground is true if the box in Guess lies mostly outside the part.
 	Doubtful          bool // Doubtful is true if the image's score suggests that its label is wrong.

@@ -159,6 +159,8 @@ type trainingSet struct {
 	good    []string // keys of the new good images
 	sizes   map[string]inspection.Size
 	skipped map[string]string
+	// guards contains the code of the locator's guard for each skipped image that the locator has refused.
+	guards map[string]inspection.ProblemCode
 }
 
 // addImages adds both the inherited and the new images to req.
@@ -168,6 +170,7 @@ func (t *TrainTask) addImages(ctx context.Context, cfg teach.Config, req *teach.
 		origins: origins,
 		sizes:   map[string]inspection.Size{},
 		skipped: map[string]string{},
+		guards:  map[string]inspection.ProblemCode{},
 	}
 	var good []Example
 	for _, e := range t.New {
@@ -175,7 +178,7 @@ func (t *TrainTask) addImages(ctx context.Context, cfg teach.Config, req *teach.
 			good = append(good, e)
 			set.good = append(set.good, e.Key())
 		} else if im, boxes, err := t.cut(ctx, e, images); err != nil {
-			set.skipped[e.Key()] = err.Error()
+			set.skip(e.Key(), err)
 		} else {
 			defects = append(defects, teach.DefectImage{
 				Name:  e.Key(),
@@ -298,8 +301,13 @@ func (t *TrainTask) chooseThreshold(
 
 func (s trainingSet) noteSkipped(m *teach.Model) {
 	for _, skipped := range m.Skipped {
-		s.skipped[skipped.Name] = skipped.Err.Error()
+		s.skip(skipped.Name, skipped.Err)
 	}
+}
+
+func (s trainingSet) skip(name string, why error) {
+	s.skipped[name] = why.Error()
+	s.guards[name] = inspection.GuardOf(why)
 }
 
 func keptOutliers(m *teach.Model) (names []string) {

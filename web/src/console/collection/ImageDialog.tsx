@@ -1,6 +1,7 @@
 import { useMemo, useState } from 'react'
 import { longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { CauseText } from '../../details/Reasons.tsx'
 import { Dialog } from '../../ui/Dialog.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import type { Box } from '../../wire.gen.ts'
@@ -128,7 +129,11 @@ export function ImageDialog({ tour, onTour }: { tour: Tour; onTour(tour?: Tour):
       </div>
       {problem && (
         <Note tone="warning">
-          <Reason>{problem}</Reason>
+          {entry.cause ? (
+            <CauseText cause={{ ...entry.cause, text: problem }} withoutLink />
+          ) : (
+            <Reason>{problem}</Reason>
+          )}
         </Note>
       )}
       {hasImage(item) && <Picture key={item.id} entry={entry} marks={marks} />}

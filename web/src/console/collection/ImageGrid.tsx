@@ -1,5 +1,6 @@
 import { useState, type ReactNode } from 'react'
 import { shortName } from '../../api/enums.ts'
+import { CauseText } from '../../details/Reasons.tsx'
 import { QueuedImage } from '../../ui/QueuedImage.tsx'
 import { Status } from '../ui/layout.tsx'
 import { Button } from '../versions/parts.tsx'
@@ -36,8 +37,12 @@ function Tile({ entry, onOpen }: { entry: Entry; onOpen(): void }) {
         <span className="muted">{source === 'SCORE_SOURCE_HELD_OUT' ? text.heldOut : use}</span>
       )}
       {(problem || item.missing) && (
-        <span className="problem" lang="en">
-          {problem || item.missing}
+        <span className="problem">
+          {entry.cause ? (
+            <CauseText cause={{ ...entry.cause, text: problem }} withoutLink />
+          ) : (
+            <span lang="en">{problem || item.missing}</span>
+          )}
         </span>
       )}
     </button>

@@ -1,5 +1,6 @@
 import { useEffect, useRef } from 'react'
 import { shortName } from '../../api/enums.ts'
+import { ProblemText } from '../../problems/ProblemText.tsx'
 import type { Box, Point, ScreenedImage } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
@@ -73,7 +74,11 @@ export function Caption({ sample, screened }: { sample: Sample; screened?: Scree
           {text.warning[shortName(warning, 'IMAGE_WARNING_')]}
         </span>
       ))}
-      {screened?.detail && <span lang="en">{screened.detail}</span>}
+      {screened?.guard ? (
+        <ProblemText problem={{ code: screened.guard, text: screened.detail }} withoutLink />
+      ) : (
+        screened?.detail && <span lang="en">{screened.detail}</span>
+      )}
     </>
   )
 }

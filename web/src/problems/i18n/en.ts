@@ -1,10 +1,11 @@
+import { guards } from './guards.en.ts'
 import { objections } from './objections.en.ts'
 import { reasons } from './reasons.en.ts'
 import { refusals } from './refusals.en.ts'
 import { warnings } from './warnings.en.ts'
 
 export const en = {
-  sentences: { warnings, objections, reasons, refusals },
+  sentences: { warnings, objections, reasons, guards, refusals },
   original: 'Technical message',
   elsewhere: (n: number) => `Warnings that are shown on a station or product: ${n}`,
   /** The labels of the links in remedies.ts. */

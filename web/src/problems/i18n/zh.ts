@@ -1,11 +1,12 @@
 import type { en } from './en.ts'
+import { guards } from './guards.zh.ts'
 import { objections } from './objections.zh.ts'
 import { reasons } from './reasons.zh.ts'
 import { refusals } from './refusals.zh.ts'
 import { warnings } from './warnings.zh.ts'
 
 export const zh: typeof en = {
-  sentences: { warnings, objections, reasons, refusals },
+  sentences: { warnings, objections, reasons, guards, refusals },
   original: '技术信息（英文）',
   elsewhere: (n) => `显示在工位或产品上的警告：${n}`,
   links: {
