@@ -1,7 +1,6 @@
 package locate
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"image"
@@ -10,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -17,6 +17,7 @@ import (
 // uses only Go memory, so it need not be closed.
 type Locator struct {
 	*shape
+	finder finder
 	key    string
 	spec   inspection.ReferenceSpec
 	bounds image.Rectangle // the template's bounds
@@ -29,7 +30,7 @@ type Locator struct {
 	fixtures []inspection.Area // fixtures lists the areas that show fixed machinery, in frame pixels.
 	// scenery marks the objects around the part in the template, which are assumed to be fixed machinery. They are
 	// ignored when they appear in a frame, provided that the frame has the template's size.
-	scenery bitmap
+	scenery vision.Bitmap
 	body    body
 	gauge   *shape // gauge contains edges from the whole part, and is used to measure the part's size.
 	ends    ends
@@ -40,9 +41,33 @@ type Locator struct {
 	scratch  sync.Pool // scratch pools the *scratch buffers that searches use.
 }
 
+// finder is a method of finding a part's pose, by its edges or by its silhouette.
+type finder interface {
+	// locate returns the one part that poseGuards accepts. It also fails, with a guard's code, if the part is absent or
+	// faint, or if two parts or two poses fit equally well.
+	locate(s *scratch, frame vision.Raster) (*sighting, error)
+	// contents lists the parts and other objects in a good image. It returns false if no whole part is visible.
+	contents(s *scratch, frame vision.Raster) (contents, bool)
+}
+
+// sighting is what a finder has found in a frame, and what the guards judge.
+type sighting struct {
+	*Locator
+	frame  vision.Pyramid
+	match  match
+	pose   inspection.Pose
+	belt   *belt                       // belt has the frame's background, which is fitted once and serves all guards.
+	onPart func(inspection.Point) bool // onPart tells which points of the frame show the part.
+	slack  float64                     // slack is how far material may reach beyond the fence, in px.
+
+	endCheck   *endCheck   // Only edgeFinder sets endCheck, and only for a part with a visible outline.
+	silhouette *silhouette // Only silhouetteFinder sets silhouette.
+	endsAlike  bool        // endsAlike is true if the silhouette does not show which way round the part lies.
+}
+
 // scratch contains the reusable buffers for one search.
 type scratch struct {
-	frame  pyramid
+	frame  vision.Pyramid
 	ballot ballot
 }
 
@@ -76,12 +101,12 @@ func New(w *imaging.Worker, ref inspection.ReferenceSpec, key string, regions ..
 }
 
 // newLocator builds a Locator from a decoded colour template.
-func newLocator(template raster, ref inspection.ReferenceSpec, key string) (*Locator, error) {
+func newLocator(template vision.Raster, ref inspection.ReferenceSpec, key string) (*Locator, error) {
 	ref.Templates = nil
 	l := &Locator{
 		key:      key,
 		spec:     ref,
-		bounds:   image.Rect(0, 0, template.w, template.h),
+		bounds:   image.Rect(0, 0, template.W, template.H),
 		mask:     areasOf(ref.Mask, key),
 		window:   areasOf(ref.Window, key),
 		fixtures: areasOf(ref.Fixtures, key),
@@ -97,10 +122,10 @@ func newLocator(template raster, ref inspection.ReferenceSpec, key string) (*Loc
 		part := boundsOf(l.mask)
 		if part.X1 < 0 || part.Y1 < 0 || part.X2 > l.part.X2 || part.Y2 > l.part.Y2 {
 			return nil, fmt.Errorf("the mask reaches outside it: keep the mask within %d x %d px",
-				template.w, template.h)
+				template.W, template.H)
 		}
 		l.part = part
-		distances := distancesFrom(l.mask, template.w, template.h)
+		distances := distancesFrom(l.mask, template.W, template.H)
 		onPart = distances.within
 		l.backdrop.Keep = distances.fade(ref.MaskMarginPx)
 	}
@@ -109,6 +134,7 @@ func newLocator(template raster, ref inspection.ReferenceSpec, key string) (*Loc
 		return l, l.learnSilhouette(template)
 	}
 	var err error
+	l.finder = edgeFinder{l}
 	levels := templatePyramid(template)
 	if l.shape, err = newShape(levels, patterns, onPart); err != nil {
 		return nil, err
@@ -130,7 +156,7 @@ func newLocator(template raster, ref inspection.ReferenceSpec, key string) (*Loc
 
 // findItself tests the locator by searching for the part in its own template. If that fails, it retries with less
 // downscaling, because downscaling can erase thin, repeated lines.
-func (l *Locator) findItself(template raster) error {
+func (l *Locator) findItself(template vision.Raster) error {
 	s := new(scratch)
 	// l.window is where to search in a camera frame, but the part may lie elsewhere in the template. Point the window
 	// at l.part until this function returns.
@@ -144,8 +170,8 @@ func (l *Locator) findItself(template raster) error {
 		case errors.Is(err, errAmbiguous):
 			return fmt.Errorf("%w: add a pattern on a feature that tells them apart, narrow max_angle_deg or "+
 				"max_shift_px, or state the part's symmetry", err)
-		case err == nil && distance(m.at, l.pivot)+l.radius*turnBetween(m.angle, 0) < samePose*scaleOf(l.top):
-			l.scenery = l.beltAround(s.frame, m).objectCells().dilated(1)
+		case err == nil && distance(m.at, l.pivot)+l.radius*turnBetween(m.angle, 0) < samePose*vision.ScaleOf(l.top):
+			l.scenery = l.beltAround(s.frame, m).objectCells().Dilate(1)
 			return nil
 		case l.chooseVoters(l.top-1) != nil:
 			return errors.New("its patterns do not find the part in it: put them on an outline, a hole or a print")
@@ -172,32 +198,44 @@ func boundsOf(areas []inspection.Area) inspection.Box {
 func (l *Locator) Bounds() image.Rectangle { return l.bounds }
 
 // Locate returns the pose of the part in a frame, which must have been decoded at full scale. The error wraps
-// inspection.ErrNotLocated, and explains the cause to an operator: no match, two equally good poses, two parts, a
-// flipped part, a pose outside the allowed range, a mask partly outside the frame, too little contrast, a wrong size,
-// or another object nearby.
-//
-// The only other error wraps ErrLength, and comes with a valid pose.
+// either inspection.ErrNotLocated, or ErrLength, which comes with a valid pose. Its text explains the cause to an
+// operator, and inspection.GuardOf returns the code of the guard; guards.go lists them.
 func (l *Locator) Locate(frame *imaging.Image) (inspection.Pose, error) {
 	s, _ := l.scratch.Get().(*scratch)
 	defer l.scratch.Put(s)
 	// s goes back into a sync.Pool, so it must not keep a pointer to the frame's pixels.
-	defer func() { s.frame[0] = raster{} }()
-	if l.blob != nil {
-		return l.locateSilhouette(s, rasterOf(frame))
-	}
-	matches, err := l.searchAtAnyContrast(s, rasterOf(frame))
-	var best match
+	defer func() { s.frame[0] = vision.Raster{} }()
+	part, err := l.finder.locate(s, rasterOf(frame))
 	if err == nil {
-		best, err = l.choose(matches, image.Pt(frame.Width(), frame.Height()))
-	}
-	if err == nil {
-		best = l.polish(s.frame, best)
-		err = cmp.Or(l.checkSize(s.frame, best), l.checkAlone(l.beltAround(s.frame, best)))
+		err = firstRefusal(identityGuards, part)
 	}
 	if err != nil {
 		return inspection.Pose{}, fmt.Errorf("%w: %w", inspection.ErrNotLocated, err)
 	}
-	return l.pose(best), l.checkOutline(s.frame, best)
+	return part.pose, firstRefusal(shapeGuards, part)
+}
+
+// edgeFinder is the finder for inspection.AlignRigid.
+type edgeFinder struct{ *Locator }
+
+func (l edgeFinder) locate(s *scratch, frame vision.Raster) (*sighting, error) {
+	matches, err := l.searchAtAnyContrast(s, frame)
+	if err != nil {
+		return nil, err
+	}
+	m, err := l.choose(matches, frame.Bounds().Max)
+	if err != nil {
+		return nil, err
+	}
+	m = l.polish(s.frame, m)
+	part := &sighting{Locator: l.Locator, frame: s.frame, match: m, pose: l.pose(m), belt: l.beltAround(s.frame, m)}
+	part.onPart = func(p inspection.Point) bool { return l.fence.zoneAt(part.pose.ToTemplate(p)) == zonePart }
+	if l.ends.length > 0 {
+		const swing = 2 // A soft limb swings sideways further than it stretches.
+		part.endCheck = l.newEndCheck(s.frame, m)
+		part.slack = swing * part.endCheck.slack * vision.ScaleOf(l.ends.level)
+	}
+	return part, nil
 }
 
 // Limits of a search.
@@ -215,17 +253,17 @@ const (
 
 // search returns the candidate matches in a frame, best first. It includes matches with a position or angle that the
 // recipe does not allow. The frame's image pyramid is left in s.frame.
-func (l *Locator) search(s *scratch, frame raster) []match {
+func (l *Locator) search(s *scratch, frame vision.Raster) []match {
 	coarsest := max(l.coarsest(), l.gauge.coarsest(), l.body.level)
-	s.frame = s.frame.build(frame, coarsest)
-	if r := s.frame[coarsest]; r.w < 2 || r.h < 2 {
+	s.frame = s.frame.Build(frame, coarsest)
+	if r := s.frame[coarsest]; r.W < 2 || r.H < 2 {
 		return nil
 	}
 	floor := coarseShare * l.spec.MinScore
-	size := image.Pt(frame.w, frame.h)
+	size := image.Pt(frame.W, frame.H)
 	var inRange, others []match
 	for _, m := range s.ballot.run(l.shape, &s.frame[l.top], floor) {
-		if l.excess(m, size) <= samePose*scaleOf(l.top) {
+		if l.excess(m, size) <= samePose*vision.ScaleOf(l.top) {
 			inRange = append(inRange, m)
 		} else {
 			others = append(others, m)
@@ -261,7 +299,7 @@ func (l *Locator) promising(matches []match, floor float64) []match {
 
 // polish makes the position and angle of a match precise, by refitting it at increasing resolutions up to full size.
 // The score is not changed.
-func (l *Locator) polish(frame pyramid, m match) match {
+func (l *Locator) polish(frame vision.Pyramid, m match) match {
 	score := m.score
 	for level := min(l.decisive, l.top) - 1; level >= 0; level-- {
 		m = l.refine(frame, m, level)
@@ -280,8 +318,9 @@ func (l *Locator) polish(frame pyramid, m match) match {
 func (l *Locator) Cut(dst, frame *imaging.Image, pose inspection.Pose, area image.Rectangle) error {
 	size := image.Pt(frame.Width(), frame.Height())
 	if l.blob == nil && len(l.mask) == 0 && !inFrame(inspection.BoxArea(inspection.BoxOf(area)), pose, size) {
-		return fmt.Errorf("%w: the area %v of template %q lies partly outside the frame: move the part or the "+
-			"camera; if that is only background, give the recipe a mask", inspection.ErrNotLocated, area, l.key)
+		return inspection.GuardErrorf(inspection.GuardAreaOutside,
+			"%w: the area %v of template %q lies partly outside the frame: move the part or the "+
+				"camera; if that is only background, give the recipe a mask", inspection.ErrNotLocated, area, l.key)
 	}
 	return dst.Warp(frame, area, pose, l.backdrop)
 }
@@ -315,4 +354,8 @@ func inFrame(a inspection.Area, pose inspection.Pose, frame image.Point) bool {
 		p = pose.ToFrame(p)
 		return !(p.X >= -slack && p.Y >= -slack && p.X <= float64(frame.X)+slack && p.Y <= float64(frame.Y)+slack)
 	})
+}
+
+func rasterOf(p *imaging.Image) vision.Raster {
+	return vision.Raster{Pix: p.Bytes(), W: p.Width(), H: p.Height(), Channels: p.Channels(), RGB: p.IsRGB()}
 }

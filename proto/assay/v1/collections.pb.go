@@ -558,7 +558,9 @@ type CollectionImage struct {
 	// The id of the ScoredPart to which the image belongs. Images with one serial or the same bytes show one part.
 	Part string `protobuf:"bytes,7,opt,name=part,proto3" json:"part,omitempty"`
 	// The code of the reason for which the recipe refuses the image, as in Judgement.
-	Reason        string `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Says more exactly than `reason` why the recipe refuses the image, as in Judgement. `problem` contains the text.
+	Cause         *Problem `protobuf:"bytes,22,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -647,6 +649,13 @@ func (x *CollectionImage) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *CollectionImage) GetCause() *Problem {
+	if x != nil {
+		return x.Cause
+	}
+	return nil
 }
 
 type TestCollectionRequest struct {
@@ -1425,7 +1434,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x04good\x18\x02 \x01(\x05R\x04good\x12\x18\n" +
 	"\aflagged\x18\x03 \x01(\x05R\aflagged\x12\x10\n" +
 	"\x03bad\x18\x04 \x01(\x05R\x03bad\x12\x16\n" +
-	"\x06missed\x18\x05 \x01(\x05R\x06missed\"\xa2\x02\n" +
+	"\x06missed\x18\x05 \x01(\x05R\x06missed\"\xda\x02\n" +
 	"\x0fCollectionImage\x12&\n" +
 	"\x04item\x18\x01 \x01(\v2\x12.assay.v1.TestItemR\x04item\x12/\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x15.assay.v1.TestOutcomeR\aoutcome\x12+\n" +
@@ -1434,7 +1443,9 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x06source\x18\x05 \x01(\x0e2\x15.assay.v1.ScoreSourceR\x06source\x12\x18\n" +
 	"\aproblem\x18\x06 \x01(\tR\aproblem\x12\x12\n" +
 	"\x04part\x18\a \x01(\tR\x04part\x12\x16\n" +
-	"\x06reason\x18\b \x01(\tR\x06reason\"U\n" +
+	"\x06reason\x18\b \x01(\tR\x06reason\x12,\n" +
+	"\x05cause\x18\x16 \x01(\v2\x11.assay.v1.ProblemH\x00R\x05cause\x88\x01\x01B\b\n" +
+	"\x06_cause\"U\n" +
 	"\x15TestCollectionRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
 	"\x05draft\x18\x02 \x01(\tR\x05draft\x12\x0e\n" +
@@ -1564,28 +1575,29 @@ var file_assay_v1_collections_proto_depIdxs = []int32{
 	1,  // 9: assay.v1.CollectionImage.outcome:type_name -> assay.v1.TestOutcome
 	23, // 10: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
 	21, // 11: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
-	4,  // 12: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
-	24, // 13: assay.v1.TeachCollectionResponse.taught:type_name -> assay.v1.TeachToolResponse
-	15, // 14: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
-	2,  // 15: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
-	7,  // 16: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
-	9,  // 17: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
-	10, // 18: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
-	11, // 19: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
-	13, // 20: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
-	16, // 21: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
-	3,  // 22: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
-	8,  // 23: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
-	25, // 24: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
-	26, // 25: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
-	12, // 26: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
-	14, // 27: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
-	17, // 28: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
-	22, // [22:29] is the sub-list for method output_type
-	15, // [15:22] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	20, // 12: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
+	4,  // 13: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
+	24, // 14: assay.v1.TeachCollectionResponse.taught:type_name -> assay.v1.TeachToolResponse
+	15, // 15: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
+	2,  // 16: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
+	7,  // 17: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
+	9,  // 18: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
+	10, // 19: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
+	11, // 20: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
+	13, // 21: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
+	16, // 22: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
+	3,  // 23: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
+	8,  // 24: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
+	25, // 25: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
+	26, // 26: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
+	12, // 27: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
+	14, // 28: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
+	17, // 29: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
+	23, // [23:30] is the sub-list for method output_type
+	16, // [16:23] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_collections_proto_init() }
@@ -1598,6 +1610,7 @@ func file_assay_v1_collections_proto_init() {
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_trials_proto_init()
 	file_assay_v1_types_proto_init()
+	file_assay_v1_collections_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

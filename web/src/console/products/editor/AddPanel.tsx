@@ -6,12 +6,15 @@ import { Reason } from '../try/TryResult.tsx'
 import { CheckCards } from './CheckCards.tsx'
 import { useEditing } from './context.ts'
 import { texts } from './i18n/index.ts'
+import { FirstQuestion } from './Questions.tsx'
 import { isLocator, modelOf, textAt, toolsOf } from './recipe.ts'
+import { cardsIn } from './toolKinds.ts'
+import { texts as printTexts } from './tools/text/i18n/index.ts'
 import type { Bench } from './useBench.ts'
 
 /** Asks what a new check is for, and then where it looks. */
 export function AddPanel({ bench }: { bench: Bench }) {
-  const { t } = useApp()
+  const { t, language } = useApp()
   const text = useTexts(texts)
   const { recipe, template } = useEditing()
   const { adding, added, begin, addByHand } = bench.checks
@@ -53,8 +56,8 @@ export function AddPanel({ bench }: { bench: Bench }) {
   if (bench.checks.lacksTextModel) {
     return (
       <>
-        <h2>{text.cards.print.title}</h2>
-        <p className="instruction">{text.print.needsModel}</p>
+        <h2>{printTexts[language].cards.print.title}</h2>
+        <p className="instruction">{printTexts[language].needsModel}</p>
         <div className="button-row">
           <button className="button-secondary" onClick={() => bench.open('add')}>
             {t.cancel}
@@ -64,7 +67,7 @@ export function AddPanel({ bench }: { bench: Bench }) {
       </>
     )
   }
-  const card = adding && text.cards[adding.kind]
+  const card = cardsIn(language).find(({ name }) => name === adding?.kind)
   const where = adding?.isGrid ? text.repeat.firstPlace : card?.where
   return (
     <>
@@ -77,6 +80,7 @@ export function AddPanel({ bench }: { bench: Bench }) {
       ) : (
         <p className="muted">{text.keyboardHint}</p>
       )}
+      <FirstQuestion bench={bench} />
       {added.error && (
         <Note tone={adding?.isDrawn ? 'warning' : 'neutral'}>
           <b>{adding?.isDrawn ? text.noProposal : text.notInWholeImage}</b>{' '}
@@ -87,7 +91,7 @@ export function AddPanel({ bench }: { bench: Bench }) {
         <button className="button-secondary" onClick={() => bench.open('add')}>
           {t.cancel}
         </button>
-        {added.error && (
+        {Boolean(added.error || added.value) && (
           <button className="button-secondary" onClick={addByHand}>
             {text.byHand}
           </button>
