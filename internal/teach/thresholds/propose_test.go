@@ -36,7 +36,7 @@ func TestProposalFromLabelledImages(t *testing.T) {
 		var parts []Part
 		add := func(scores []float64, label inspection.Truth) {
 			for _, score := range scores {
-				im := NewScorer(r).Score("", &l.judge(candidates{at("a", score, 0)}).Judgements[0], nil)
+				im := NewScorer(r).Score("", l.judge(candidates{at("a", score, 0)}).Judgements[0], nil)
 				id := fmt.Sprint("part-", len(parts))
 				parts = append(parts, Part{ID: id, Truth: label, Source: c.source, Images: []Image{im}})
 			}
