@@ -209,6 +209,27 @@ test('a rule needs a replay and a second person, and a viewer only looks', async
   expect((await activeRecipe(review, node)).revision?.author).toBe('bob')
 })
 
+test('an edit under a rule asks for a reason, which the release shows', async ({ node, page, review }) => {
+  await edit(node, (yaml) => `${yaml}release: {max_escapes: 9, max_false_calls: 50%}\n`, '--reason=A rule')
+  await openAs(review, node, 'ann', `products/${recipe}/images`)
+  const { serial } = readBoards(node).find(({ defects }) => defects.length === 0)!
+  await page.getByRole('button', { name: serial }).first().click()
+  await review.button('Label as bad').click()
+  const prompt = page.getByRole('dialog', { name: 'Give a reason' })
+  await prompt.getByLabel('Reason').fill('A hairline crack')
+  await review.screenshot('versions-exclusion-reason')
+  await prompt.getByRole('button', { name: 'Change the images' }).click()
+  await expect(prompt).toBeHidden()
+
+  await expect(edit(node, (yaml) => yaml.replace('0.49', '0.48'), '--reason=Stricter')).rejects.toThrow()
+  await node.addUser('ada', '--role=admin')
+  await openAs(review, node, 'ada', `products/${recipe}/revisions`)
+  await page.getByRole('table', { name: 'Drafts' }).getByRole('link').click()
+  await page.getByRole('button', { name: /^Override/ }).click()
+  await expect(review.dialog).toContainText(/ann took 1 image out .* Reason: A hairline crack/)
+  await review.screenshot('versions-exclusion-release')
+})
+
 test('test images are added and removed, and models are uploaded', async ({
   node,
   page,

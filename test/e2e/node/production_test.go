@@ -3,6 +3,7 @@ package node_test
 import (
 	"fmt"
 	"image"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -102,5 +103,58 @@ func TestRunScreenFollowsTheNewestImage(t *testing.T) {
 		if got.GetOk() != step.ok || got.GetFrame().GetFrame().GetSerial() != step.shown || got.GetFault() {
 			t.Errorf("%s: got %v, want the image of %q, and OK: %v", step.name, &got, step.shown, step.ok)
 		}
+	}
+}
+
+// The frames of a burst have almost the same capture time, and the estimates of that time vary with the time in transit.
+func TestRunScreenShowsTheLastPartOfABurst(t *testing.T) {
+	t.Parallel()
+	for _, source := range []string{"folder", "stream"} {
+		t.Run(source, func(t *testing.T) {
+			n := testutil.NewNode(t)
+			n.WriteRecipe("boards.yaml", "name: boards\nbudget: 1h\nimage: {size: [64, 64]}\n"+
+				"regions: [{name: all, tool: light, box: [0, 0, 64, 64]}]\ntools: {light: {brightness: {min: 100}}}\n")
+			n.Start().WaitReady()
+			dir := t.TempDir()
+			send := func(serial string, im *image.Gray, _ time.Time) {
+				testutil.WriteFile(t, filepath.Join(dir, serial+".pgm"), append([]byte("P5 64 64 255\n"), im.Pix...))
+			}
+			if source == "folder" {
+				testutil.StartProcess(t, n.AssayCommand("stream", "--watch", dir, "--recipe=boards", "--budget=10m",
+					"--line=line-1", "--station=aoi", "--quiet"))
+			} else {
+				stream := n.NewCamera("cam-1")
+				send = func(serial string, im *image.Gray, taken time.Time) {
+					f := inspection.Frame{Serial: serial, CapturedAt: taken, Age: time.Since(taken)}
+					f.Image = codetest.Raw(im)
+					n.Send(stream, f)
+				}
+			}
+			const size = 8
+			for burst, endsGood := range []bool{false, true, false, true} {
+				taken := time.Now()
+				var serial string
+				for i := range size {
+					im := image.NewGray(image.Rect(0, 0, 64, 64))
+					grey := map[bool]byte{false: 30, true: 180}[endsGood == (i == size-1)]
+					for k := range im.Pix {
+						im.Pix[k] = grey + byte(k%(7+size*burst+i))
+					}
+					serial = fmt.Sprintf("S%d-%d", burst, i)
+					send(serial, im, taken)
+				}
+				testutil.WaitFor(t, "the burst is recorded", func() bool {
+					return len(n.ListResults(inspection.Query{})) == size*(burst+1)
+				})
+				var got assayv1.LastPart
+				testutil.WaitFor(t, "the station is ready", func() bool {
+					n.MustCall("GET", "/v1/stations/last-part?line=line-1&station=aoi", "", &got)
+					return !got.GetFault()
+				})
+				if got.GetSerial() != serial || got.GetOk() != endsGood {
+					t.Errorf("got %s with OK: %t, want %s with OK: %t", got.GetSerial(), got.GetOk(), serial, endsGood)
+				}
+			}
+		})
 	}
 }
