@@ -209,8 +209,16 @@ test('a rule needs a replay and a second person, and a viewer only looks', async
   expect((await activeRecipe(review, node)).revision?.author).toBe('bob')
 })
 
-test('an edit under a rule asks for a reason, which the release shows', async ({ node, page, review }) => {
-  await edit(node, (yaml) => `${yaml}release: {max_escapes: 9, max_false_calls: 50%}\n`, '--reason=A rule')
+test('an edit under a rule asks for a reason, which the release shows', async ({
+  node,
+  page,
+  review,
+}) => {
+  await edit(
+    node,
+    (yaml) => `${yaml}release: {max_escapes: 9, max_false_calls: 50%}\n`,
+    '--reason=A rule',
+  )
   await openAs(review, node, 'ann', `products/${recipe}/images`)
   const { serial } = readBoards(node).find(({ defects }) => defects.length === 0)!
   await page.getByRole('button', { name: serial }).first().click()
@@ -221,7 +229,9 @@ test('an edit under a rule asks for a reason, which the release shows', async ({
   await prompt.getByRole('button', { name: 'Change the images' }).click()
   await expect(prompt).toBeHidden()
 
-  await expect(edit(node, (yaml) => yaml.replace('0.49', '0.48'), '--reason=Stricter')).rejects.toThrow()
+  await expect(
+    edit(node, (yaml) => yaml.replace('0.49', '0.48'), '--reason=Stricter'),
+  ).rejects.toThrow()
   await node.addUser('ada', '--role=admin')
   await openAs(review, node, 'ada', `products/${recipe}/revisions`)
   await page.getByRole('table', { name: 'Drafts' }).getByRole('link').click()

@@ -222,6 +222,14 @@ func (*serviceFixture) Open(context.Context, inspection.ResultID) (io.ReadSeekCl
 	return nil, inspection.ImageInfo{}, inspection.ErrNotFound
 }
 
+func (p *serviceFixture) JudgedBad(context.Context, ...inspection.ResultID) (map[inspection.ResultID]bool, error) {
+	return nil, nil
+}
+
+func (p *serviceFixture) ShowBadParts(context.Context, []inspection.TestItem) (map[string]bool, error) {
+	return nil, nil
+}
+
 func (p *serviceFixture) Items(
 	_ context.Context,
 	name string,

@@ -58,6 +58,7 @@ func (l line) postFile(path, field string, file []byte, want int) []byte {
 	l.t.Helper()
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
+	check(form.WriteField("by", "eve"))
 	must(must(form.CreateFormFile(field, "upload")).Write(file))
 	check(form.Close())
 	req := must(http.NewRequestWithContext(l.Context(), http.MethodPost, "http://"+l.HTTPAddr()+path, &body))

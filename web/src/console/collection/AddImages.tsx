@@ -86,12 +86,16 @@ export function AddImages({ recipe, canTeach }: { recipe: Recipe; canTeach: bool
         body: { results, by },
       })
       const body = { items: results, ...actions[label].change, ...actions[use].change, by, reason }
-      const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', { path: { name }, body })
-if (leftOut.length > 0) throw new Error(text.leftOut(leftOut.join(', ')))
+      const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', {
+        path: { name },
+        body,
+      })
+      if (leftOut.length > 0) throw new Error(text.leftOut(leftOut.join(', ')))
       return
     }
     const body = new FormData()
-    for (const [field, value] of Object.entries({ ...shows, use, by, reason })) body.set(field, value)
+    for (const [field, value] of Object.entries({ ...shows, use, by, reason }))
+      body.set(field, value)
     for (const it of images) {
       if ('file' in it) body.append(label === 'bad' ? 'defect' : 'good', it.file)
     }
@@ -120,7 +124,11 @@ if (leftOut.length > 0) throw new Error(text.leftOut(leftOut.join(', ')))
                   label={text.inputs[use][label]}
                   prompt={text.parts[label]}
                   onChosen={(images) =>
-                    request.run((work) => prompt.attempt((reason) => add(images, use, label, reason, work).finally(reload)))
+                    request.run((work) =>
+                      prompt.attempt((reason) =>
+                        add(images, use, label, reason, work).finally(reload),
+                      ),
+                    )
                   }
                 />
               ))}

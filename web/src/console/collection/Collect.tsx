@@ -73,25 +73,29 @@ export function Collected({ summary }: { summary: CollectionSummary }) {
     (!summary.problem && entries.some(({ outcome }) => outcome === 'TEST_OUTCOME_PENDING'))
   const send = async (shown: Entry[], reason: string) => {
     setLeftOut([])
-      for (const isReserved of [false, true]) {
-        const items = shown
-          .filter(({ item }) => hasImage(item) && isReserved === (item.use === 'IMAGE_USE_TESTING'))
-          .map(({ item }) => item.id)
-        const teaches = !isReserved && summary.taughtTools.length > 0
-        const body = {
-          items,
-          ...actions.good.change,
-          ...(teaches && actions.teaching.change),
-          by: user.by,
- reason,
-        }
-        if (items.length > 0) {
-          const done = await longCall('POST /v1/testsets/{name}/items/update', { path: { name }, body })
-setLeftOut((names) => [...names, ...done.leftOut])
-        }
+    for (const isReserved of [false, true]) {
+      const items = shown
+        .filter(({ item }) => hasImage(item) && isReserved === (item.use === 'IMAGE_USE_TESTING'))
+        .map(({ item }) => item.id)
+      const teaches = !isReserved && summary.taughtTools.length > 0
+      const body = {
+        items,
+        ...actions.good.change,
+        ...(teaches && actions.teaching.change),
+        by: user.by,
+        reason,
       }
-}
-  const confirm = (shown: Entry[]) => request.run(() => prompt.attempt((reason) => send(shown, reason).finally(set.reload)))
+      if (items.length > 0) {
+        const done = await longCall('POST /v1/testsets/{name}/items/update', {
+          path: { name },
+          body,
+        })
+        setLeftOut((names) => [...names, ...done.leftOut])
+      }
+    }
+  }
+  const confirm = (shown: Entry[]) =>
+    request.run(() => prompt.attempt((reason) => send(shown, reason).finally(set.reload)))
   return (
     <Card title={text.toConfirm(entries.length)}>
       {summary.toCollect > 0 && (
