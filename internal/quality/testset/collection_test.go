@@ -173,7 +173,10 @@ func TestExclusionsNeedAReasonAndAreNamedOnce(t *testing.T) {
 			c.Set = set
 			item := inspection.TestItem{Kind: inspection.TestGood, File: serial, Serial: serial, Use: use}
 			_, err := p.AddItems(p.t.Context(), c, []inspection.TestItem{item}, func(int) (inspection.Image, error) {
-				return inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte(serial))}, nil
+				return inspection.Image{
+					Format: inspection.FormatPNG,
+					Data:   inspection.NewBuffer(nil, []byte(serial)),
+				}, nil
 			})
 			return err
 		}
@@ -207,7 +210,8 @@ func TestExclusionsNeedAReasonAndAreNamedOnce(t *testing.T) {
 			}
 			p.check(c.edit(testset.Change{Set: own, By: "eve", Reason: c.name}))
 			got, err := p.Exclusions(admin, "next", own)
-			if err != nil || len(got) != 1 || got[0].Reason != c.name || !slices.Equal(got[0].Images, []string{c.image}) {
+			if err != nil || len(got) != 1 || got[0].Reason != c.name ||
+				!slices.Equal(got[0].Images, []string{c.image}) {
 				p.t.Fatalf("%s: got %+v, %v; want one exclusion of %s", c.name, got, err, c.image)
 			}
 			p.check(p.MarkNamed(admin, "next", got[0].Entry))

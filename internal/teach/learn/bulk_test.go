@@ -13,7 +13,12 @@ func TestBulkDecisionsAreNotLabels(t *testing.T) {
 		f := newFrame(r, nil)
 		isScrapped := kinds[len(kinds)-1] == inspection.JudgedBad
 		if isScrapped && f.label != disputed || !isScrapped && (f.label != undecided || f.usable) {
-			t.Errorf("%v, the last in bulk: got label %d, usable %t; want it kept from training", kinds, f.label, f.usable)
+			t.Errorf(
+				"%v, the last in bulk: got label %d, usable %t; want it kept from training",
+				kinds,
+				f.label,
+				f.usable,
+			)
 		}
 	}
 }

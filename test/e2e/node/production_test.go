@@ -3,13 +3,17 @@ package node_test
 import (
 	"fmt"
 	"image"
+	"log/slog"
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inference/tools/code/codetest"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -106,7 +110,21 @@ func TestRunScreenFollowsTheNewestImage(t *testing.T) {
 	}
 }
 
-// The frames of a burst have almost the same capture time, and the estimates of that time vary with the time in transit.
+// watchFolder sends the files that appear in dir one after the other, as a product's folder does, until the test ends.
+func watchFolder(t *testing.T, stream *camera.Stream, dir string) {
+	watch, err := files.NewWatch(files.WatchConfig{Dir: dir, Paced: true}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var running sync.WaitGroup
+	running.Go(func() {
+		defer watch.Close()
+		stream.Run(t.Context(), watch, func(camera.Acquisition, camera.Outcome) error { return nil })
+	})
+	t.Cleanup(running.Wait)
+}
+
+// The frames of a burst have almost the same capture time, and its estimate varies with the time in transit.
 func TestRunScreenShowsTheLastPartOfABurst(t *testing.T) {
 	t.Parallel()
 	for _, source := range []string{"folder", "stream"} {
@@ -116,23 +134,25 @@ func TestRunScreenShowsTheLastPartOfABurst(t *testing.T) {
 				"regions: [{name: all, tool: light, box: [0, 0, 64, 64]}]\ntools: {light: {brightness: {min: 100}}}\n")
 			n.Start().WaitReady()
 			dir := t.TempDir()
-			send := func(serial string, im *image.Gray, _ time.Time) {
+			send := func(serial string, im *image.Gray) {
 				testutil.WriteFile(t, filepath.Join(dir, serial+".pgm"), append([]byte("P5 64 64 255\n"), im.Pix...))
 			}
+			stream := n.NewCamera("cam-1")
 			if source == "folder" {
-				testutil.StartProcess(t, n.AssayCommand("stream", "--watch", dir, "--recipe=boards", "--budget=10m",
-					"--line=line-1", "--station=aoi", "--quiet"))
+				watchFolder(t, stream, dir)
 			} else {
-				stream := n.NewCamera("cam-1")
-				send = func(serial string, im *image.Gray, taken time.Time) {
-					f := inspection.Frame{Serial: serial, CapturedAt: taken, Age: time.Since(taken)}
-					f.Image = codetest.Raw(im)
-					n.Send(stream, f)
+				// The growing age has the same effect as a time in transit that shrinks with each frame.
+				var age time.Duration
+				send = func(serial string, im *image.Gray) {
+					age += 100 * time.Millisecond
+					n.Send(
+						stream,
+						inspection.Frame{Serial: serial, CapturedAt: time.Now(), Age: age, Image: codetest.Raw(im)},
+					)
 				}
 			}
 			const size = 8
 			for burst, endsGood := range []bool{false, true, false, true} {
-				taken := time.Now()
 				var serial string
 				for i := range size {
 					im := image.NewGray(image.Rect(0, 0, 64, 64))
@@ -141,7 +161,7 @@ func TestRunScreenShowsTheLastPartOfABurst(t *testing.T) {
 						im.Pix[k] = grey + byte(k%(7+size*burst+i))
 					}
 					serial = fmt.Sprintf("S%d-%d", burst, i)
-					send(serial, im, taken)
+					send(serial, im)
 				}
 				testutil.WaitFor(t, "the burst is recorded", func() bool {
 					return len(n.ListResults(inspection.Query{})) == size*(burst+1)

@@ -31,7 +31,11 @@ func TestScrappedPartIsTaughtAsGoodOnNoPath(t *testing.T) {
 	_, err := l.create(goodCovers(3), "name=other", "result="+string(scrapped))
 	wantError(t, err, "an operator found a defect")
 	l.addCovers("teaching", "good", parts.MissingPlate, 20)
-	testutil.WantText(t, l.MustAssay("collection", "teach", "cover"), "an operator has judged the part bad: good/20.jpg")
+	testutil.WantText(
+		t,
+		l.MustAssay("collection", "teach", "cover"),
+		"an operator has judged the part bad: good/20.jpg",
+	)
 }
 
 func TestNextReleaseNamesAnExclusion(t *testing.T) {
@@ -51,7 +55,16 @@ func TestNextReleaseNamesAnExclusion(t *testing.T) {
 		_, errs, _ := n.Assay("collection", "threshold", "boards", "--review-at", threshold, "--reason", "stricter")
 		id := regexp.MustCompile(`assay replay ([0-9a-f]{12})`).FindStringSubmatch(errs)[1]
 		_, checked := n.Get("/v1/drafts/" + id + "/check")
-		released := testutil.MustAssay(t, "recipes", "release", id, "--addr", n.ControlAddr(), "--override", "--reason=go")
+		released := testutil.MustAssay(
+			t,
+			"recipes",
+			"release",
+			id,
+			"--addr",
+			n.ControlAddr(),
+			"--override",
+			"--reason=go",
+		)
 		audited := testutil.MustAssay(t, "audit", "--addr", n.ControlAddr(), "--action=recipe", "--limit=1", "--json")
 		for _, text := range []string{checked, released, audited} {
 			if strings.Contains(text, reason) != (i == 0) {

@@ -94,8 +94,9 @@ export function AddImages({ recipe, canTeach }: { recipe: Recipe; canTeach: bool
       return
     }
     const body = new FormData()
-    for (const [field, value] of Object.entries({ ...shows, use, by, reason }))
+    for (const [field, value] of Object.entries({ ...shows, use, by, reason })) {
       body.set(field, value)
+    }
     for (const it of images) {
       if ('file' in it) body.append(label === 'bad' ? 'defect' : 'good', it.file)
     }

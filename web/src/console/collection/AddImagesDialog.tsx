@@ -42,8 +42,9 @@ export function AddImagesDialog({ recipe, user, set, onAdded, onClose }: Props) 
       })
     }
     const body = new FormData()
-    for (const [field, value] of Object.entries({ ...shows, by: user.by, reason }))
+    for (const [field, value] of Object.entries({ ...shows, by: user.by, reason })) {
       body.set(field, value)
+    }
     for (const [field, all] of Object.entries(files)) all.forEach((it) => body.append(field, it))
     return longCall('POST /v1/testsets/{name}/files', { path: { name }, body, ...work })
   }
