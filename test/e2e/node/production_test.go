@@ -3,12 +3,17 @@ package node_test
 import (
 	"fmt"
 	"image"
+	"log/slog"
+	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inference/tools/code/codetest"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -102,5 +107,74 @@ func TestRunScreenFollowsTheNewestImage(t *testing.T) {
 		if got.GetOk() != step.ok || got.GetFrame().GetFrame().GetSerial() != step.shown || got.GetFault() {
 			t.Errorf("%s: got %v, want the image of %q, and OK: %v", step.name, &got, step.shown, step.ok)
 		}
+	}
+}
+
+// watchFolder sends the files that appear in dir one after the other, as a product's folder does, until the test ends.
+func watchFolder(t *testing.T, stream *camera.Stream, dir string) {
+	watch, err := files.NewWatch(files.WatchConfig{Dir: dir, Paced: true}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var running sync.WaitGroup
+	running.Go(func() {
+		defer watch.Close()
+		stream.Run(t.Context(), watch, func(camera.Acquisition, camera.Outcome) error { return nil })
+	})
+	t.Cleanup(running.Wait)
+}
+
+// The frames of a burst have almost the same capture time, and its estimate varies with the time in transit.
+func TestRunScreenShowsTheLastPartOfABurst(t *testing.T) {
+	t.Parallel()
+	for _, source := range []string{"folder", "stream"} {
+		t.Run(source, func(t *testing.T) {
+			n := testutil.NewNode(t)
+			n.WriteRecipe("boards.yaml", "name: boards\nbudget: 1h\nimage: {size: [64, 64]}\n"+
+				"regions: [{name: all, tool: light, box: [0, 0, 64, 64]}]\ntools: {light: {brightness: {min: 100}}}\n")
+			n.Start().WaitReady()
+			dir := t.TempDir()
+			send := func(serial string, im *image.Gray) {
+				testutil.WriteFile(t, filepath.Join(dir, serial+".pgm"), append([]byte("P5 64 64 255\n"), im.Pix...))
+			}
+			stream := n.NewCamera("cam-1")
+			if source == "folder" {
+				watchFolder(t, stream, dir)
+			} else {
+				// The growing age has the same effect as a time in transit that shrinks with each frame.
+				var age time.Duration
+				send = func(serial string, im *image.Gray) {
+					age += 100 * time.Millisecond
+					n.Send(
+						stream,
+						inspection.Frame{Serial: serial, CapturedAt: time.Now(), Age: age, Image: codetest.Raw(im)},
+					)
+				}
+			}
+			const size = 8
+			for burst, endsGood := range []bool{false, true, false, true} {
+				var serial string
+				for i := range size {
+					im := image.NewGray(image.Rect(0, 0, 64, 64))
+					grey := map[bool]byte{false: 30, true: 180}[endsGood == (i == size-1)]
+					for k := range im.Pix {
+						im.Pix[k] = grey + byte(k%(7+size*burst+i))
+					}
+					serial = fmt.Sprintf("S%d-%d", burst, i)
+					send(serial, im)
+				}
+				testutil.WaitFor(t, "the burst is recorded", func() bool {
+					return len(n.ListResults(inspection.Query{})) == size*(burst+1)
+				})
+				var got assayv1.LastPart
+				testutil.WaitFor(t, "the station is ready", func() bool {
+					n.MustCall("GET", "/v1/stations/last-part?line=line-1&station=aoi", "", &got)
+					return !got.GetFault()
+				})
+				if got.GetSerial() != serial || got.GetOk() != endsGood {
+					t.Errorf("got %s with OK: %t, want %s with OK: %t", got.GetSerial(), got.GetOk(), serial, endsGood)
+				}
+			}
+		})
 	}
 }
