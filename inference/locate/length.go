@@ -15,7 +15,7 @@ import (
 // returned with this error is valid, so inspection can continue and identify the defect, such as a broken leg.
 var ErrLength = errors.New(inspection.WrongLength)
 
-// faintStep is the smallest difference in grey value that the length check treats as real. It is a fraction of the
+// faintStep is the smallest difference in grey value that the guards treat as real. It is a fraction of the
 // contrast between the part and the background.
 const faintStep = 0.3
 

@@ -309,12 +309,13 @@ func (b *belt) segment(share float64) (objects [][]int, carrier []int) {
 	return objects, carrier
 }
 
-// withoutRails returns a copy of the bitmap without the rails that are longer than a part. A line that crosses the
-// located part is kept, because it may be a row of touching parts.
+// withoutRails returns a copy of the bitmap without the rails, which are as long as a part or as the frame. A line that
+// crosses the located part is kept, because it may be a row of touching parts.
 func (b *belt) withoutRails(set vision.Bitmap) vision.Bitmap {
 	part := b.bitmapOf(b.part)
 	out := set.Clone()
-	for _, p := range vision.Rails(b.Bounds(), max(b.length, float64(min(b.W, b.H))), func(x, y int) bool {
+	minLength := min(max(b.length, float64(min(b.W, b.H))), float64(max(b.W, b.H)))
+	for _, p := range vision.Rails(b.Bounds(), minLength, func(x, y int) bool {
 		i := y*b.W + x
 		return set.Set[i] || b.explained.Set[i] && !part.Set[i]
 	}) {

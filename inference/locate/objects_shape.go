@@ -25,11 +25,11 @@ func (b *belt) isObject(piece []int, set vision.Bitmap) bool {
 		own = append(own, b.sharpness(inner, outer))
 	}
 	sharp := softest * vision.Quantile(own, 0.5)
-	alike := b.hasPartsShape(piece)
-	filled := b.bitmapOf(piece).CloseAndFill(0)
+	alike := likeness(float64(len(piece)), float64(len(b.part))) > 0.5 && b.hasPartsShape(piece)
+	filled := b.bitmapOf(piece).Region().FillUp()
 	var outline, solid int
 	for inner, outer := range b.crossings(piece, set) {
-		if b.explained.Set[outer] || filled.Set[outer] {
+		if b.explained.Set[outer] || filled.Has(outer%b.W, outer/b.W) {
 			continue
 		}
 		outline++
@@ -123,9 +123,12 @@ func (b *belt) isSolid(inner, outer int, size float64) bool {
 	out := float64(b.Pix[outer])
 	step := (in - out) / b.contrast
 	switch {
+	// If the inside looks like the belt, then the outline is that of something else, such as a rail or a speck.
+	case b.difference(inner) < faintStep*math.Abs(b.contrast) && b.colourOf(inner).Tint(b.surface) <= b.Lowered(minTint):
+		return false
 	case b.colourOf(inner).Tint(b.colourOf(outer)) > b.Lowered(minTint):
 		return true
-	case math.Abs(step) < 0.3:
+	case math.Abs(step) < faintStep:
 		return false
 	// An area that is brighter than its surroundings is no shadow. If it is small, it is an object. If it is large, it
 	// may be just lit background surrounded by shadow.
