@@ -83,10 +83,7 @@ func (s *survey) occupied(g grid) vision.Bitmap {
 		}
 		median.Pix = append(median.Pix, uint8(vision.Quantile(values, 0.5)))
 	}
-	out := vision.NewBitmap(g.side, g.side)
-	for i := range out.Set {
-		out.Set[i] = float64(votes[i]) >= minShare*float64(layers)
-	}
+	out := vision.BitmapOf(g.side, g.side, func(i int) bool { return float64(votes[i]) >= minShare*float64(layers) })
 	// Extend the part's mask, `out`, with strong edges in the median image. Ignore edges that border the mask: they are
 	// only its blurred outline, and could make the mask too wide for the frame.
 	const blur = 2 // width of a blurred edge, in grid cells
@@ -146,11 +143,9 @@ func withoutSoftShadow(mask vision.Bitmap, median *vision.Raster) vision.Bitmap 
 		isFaint := math.Abs(median.Grey(i)-ground) < contrast/2
 		smooth.Set[i] = !in || isFaint && math.Hypot(median.Sobel(i%mask.W, i/mask.W)) < minStrength
 	}
-	out := vision.Bitmap{W: mask.W, H: mask.H, Set: slices.Clone(mask.Set)}
-	for _, i := range smooth.FloodFill(0, make([]bool, len(mask.Set))) {
-		out.Set[i] = false
-	}
-	return out
+	reached := vision.NewBitmap(mask.W, mask.H)
+	smooth.FloodFill(0, reached.Set)
+	return mask.Difference(reached)
 }
 
 // aroundMask finds the area that the part covers, and returns a template layout that fits this area with a small
@@ -217,13 +212,10 @@ func (s *survey) upright(outlines []inspection.Area) (turn inspection.Pose, box 
 			return b
 		}
 		axis := p.ToTemplate(s.axis)
-		w := max(axis.X-b.X1, b.X2-axis.X)
-		h := max(axis.Y-b.Y1, b.Y2-axis.Y)
-		if s.equal != 2 {
-			w = max(w, h)
-			h = w
+		if b = centredOn(axis, b); s.equal == 2 {
+			return b
 		}
-		return inspection.Box{X1: axis.X - w, Y1: axis.Y - h, X2: axis.X + w, Y2: axis.Y + h}
+		return boxAround(axis, max(b.W(), b.H())/2, max(b.W(), b.H())/2)
 	}
 	box = boxAt(turn)
 	limit := worthwhile * box.W() * box.H()
@@ -276,12 +268,7 @@ func (s *survey) commonArea() (layout, error) {
 		h = w
 	}
 	for share := 1.0; share >= least; share -= 0.01 {
-		box := inspection.Box{
-			X1: centre.X - share*w,
-			Y1: centre.Y - share*h,
-			X2: centre.X + share*w,
-			Y2: centre.Y + share*h,
-		}
+		box := boxAround(centre, share*w, share*h)
 		leavesFrame := func(sight sight) bool {
 			f := s.sample.frames[sight.image]
 			return !inFrame(inspection.BoxArea(box), s.poseOf(sight, 0), image.Pt(f.Width(), f.Height()))

@@ -34,9 +34,7 @@ func (l edgeFinder) contents(s *scratch, frame vision.Raster) (c contents, ok bo
 		c.parts = append(c.parts, l.centre(m))
 		b := l.beltAround(s.frame, m)
 		c.belt = cmp.Or(c.belt, b)
-		for i, on := range b.explained.Set {
-			c.belt.explained.Set[i] = c.belt.explained.Set[i] || on
-		}
+		c.belt.explained = c.belt.explained.Union(b.explained)
 	}
 	if c.belt == nil {
 		return c, false

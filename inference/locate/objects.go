@@ -54,16 +54,11 @@ func newBody(template vision.Raster, mask []inspection.Area, s *shape) body {
 		}
 	}
 	b.fills = len(mask) == 0 && slices.ContainsFunc(vision.Border(all.W, all.H), func(i int) bool { return all.Set[i] })
-	var cells []int
-	for i, in := range all.Set {
-		if in {
-			cells = append(cells, i)
-		}
-	}
+	cells := all.Region()
 	b.distances = distancesOf(all)
-	b.box = inspection.BoxOf(scaled(all.BoundsOf(cells), factor))
+	b.box = inspection.BoxOf(scaled(cells.Bounds(), factor))
 	b.length = max(math.Hypot(b.box.W(), b.box.H()), 1)
-	area := float64(len(cells)) * b.cell * b.cell
+	area := cells.Area() * b.cell * b.cell
 	b.width = area / b.length
 	b.level = min(vision.LevelFor(math.Sqrt(area), bodyCells), vision.LevelFor(b.width, bodyWidthCells))
 	return b
@@ -146,15 +141,14 @@ func (l *Locator) beltAround(frame vision.Pyramid, m match) *belt {
 	return b
 }
 
-// measureBelt chooses the surface from which objects must stand out. It prefers what lies just around the part, because
-// most of the frame may show machinery.
-//
-// A real belt extends to the frame's border. If few border pixels match, the pixels around the part probably show a
-// tray or a shadow, so the frame's background is used instead.
+// measureBelt chooses the surface from which objects must stand out. That is the frame's background, unless the part
+// lies on a clearly different surface that extends to the frame's border, such as a narrow belt between wide sides. A
+// tray does not reach the border, and the part's own soft shadow is too uneven to differ clearly.
 func (b *belt) measureBelt() {
 	b.measureRim()
+	isOther := b.ground.Flat || math.Abs(b.grey-float64(b.light.Luma())) > 2*b.noise
 	border := slices.DeleteFunc(vision.Border(b.W, b.H), func(i int) bool { return b.difference(i) > b.noise })
-	if float64(len(border)) < b.length/2 {
+	if !isOther || float64(len(border)) < b.length/2 {
 		b.setSurface(b.light, b.ground.Noise)
 	}
 }
@@ -174,7 +168,9 @@ func (b *belt) setSurface(colour vision.Colour, noise int) {
 	b.noise = max(b.Lowered(minStrength), 2*float64(noise))
 }
 
-func (b *belt) colourOf(cell int) vision.Colour { return b.ground.Frame.ColourAt(0, b.centreOf(cell)) }
+func (b *belt) colourOf(cell int) vision.Colour {
+	return b.ground.Frame.ColourAt(0, b.centreOf(cell))
+}
 
 func (b *belt) difference(cell int) float64 { return math.Abs(float64(b.Pix[cell]) - b.grey) }
 
@@ -230,18 +226,12 @@ func (b *belt) objects(share float64) [][]int {
 // To avoid reporting the carrier's own pockets and walls, it accepts only objects that are about as bright as the part,
 // and no longer.
 func (b *belt) objectsOn(carrier []int, share float64) [][]int {
-	off := b.bitmapOf(carrier)
-	for i, in := range off.Set {
-		off.Set[i] = !in && !b.explained.Set[i]
-	}
+	off := b.bitmapOf(carrier).Union(b.explained).Complement()
 	on := *b
 	on.tinted = false
 	// Ignore everything outside the carrier. Ignore its outermost pixels too, because they are blended with the
 	// conveyor belt.
-	on.explained = off.Dilate(1)
-	for i, known := range b.explained.Set {
-		on.explained.Set[i] = on.explained.Set[i] || known
-	}
+	on.explained = off.Dilate(1).Union(b.explained)
 	on.measureRim()
 	on.measurePart(slices.Clone(b.part))
 	// If most of the part looks like the carrier, then what we took for a carrier is really a piece of the part itself.
@@ -286,10 +276,7 @@ func (b *belt) segment(share float64) (objects [][]int, carrier []int) {
 		if float64(count) < share*b.area {
 			continue
 		}
-		set := vision.NewBitmap(b.W, b.H)
-		for i, v := range b.Pix {
-			set.Set[i] = differs[v] && !b.explained.Set[i]
-		}
+		set := vision.BitmapOf(b.W, b.H, func(i int) bool { return differs[b.Pix[i]] && !b.explained.Set[i] })
 		for _, piece := range b.withoutRails(set).Components() {
 			size := set.BoundsOf(piece).Size()
 			// To ignore long thin streaks, scale the minimum area with the piece's length. A piece twice as long as the
@@ -327,14 +314,7 @@ func (b *belt) withoutRails(set vision.Bitmap) vision.Bitmap {
 // carries reports whether the pixels in `piece` surround more than two thirds of the part's rim. Such a piece is either
 // a carrier, such as a tray, or belongs to the part although the template does not show it.
 func (b *belt) carries(piece []int) bool {
-	cells := b.bitmapOf(piece)
-	around := 0
-	for _, i := range b.rim {
-		if cells.Set[i] {
-			around++
-		}
-	}
-	return 3*around > 2*len(b.rim)
+	return 3*len(slices.DeleteFunc(slices.Clone(b.rim), b.bitmapOf(piece).HasIndex)) < len(b.rim)
 }
 
 // checkAlone returns an error if another object lies in the area where the part is expected. That object might be the

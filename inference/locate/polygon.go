@@ -72,11 +72,7 @@ func apartOnALine(a, b, c, d inspection.Point) bool {
 
 // mapped returns a copy of the area with the function `to` applied to each corner.
 func mapped(a inspection.Area, to func(inspection.Point) inspection.Point) inspection.Area {
-	out := inspection.Area{Template: a.Template, Polygon: make([]inspection.Point, len(a.Polygon))}
-	for i, p := range a.Polygon {
-		out.Polygon[i] = to(p)
-	}
-	return out
+	return inspection.Area{Template: a.Template, Polygon: inspection.Polygon(a.Polygon).Map(to)}
 }
 
 // then composes two transforms. The result applies `inner` first and `outer` second.

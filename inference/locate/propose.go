@@ -80,9 +80,8 @@ func (s *Sample) Propose(ctx context.Context, always bool) (Proposal, error) {
 	part := grown(frame, -min(frame.W(), frame.H())/5)
 	switch {
 	case free:
-		b := grown(s.thumbnails[seed].bounds(), 2)
-		cell := float64(s.cell)
-		part = inspection.Box{X1: b.X1 * cell, Y1: b.Y1 * cell, X2: b.X2 * cell, Y2: b.Y2 * cell}
+		t := &s.thumbnails[seed]
+		part = inspection.BoxOf(scaled(t.foreground.BoundsOf(t.part).Inset(-2), s.cell))
 	case !always:
 		return Proposal{}, err
 	}
@@ -137,8 +136,7 @@ func (s *survey) proposal(ctx context.Context, lay layout) (Proposal, error) {
 	for _, key := range s.keys {
 		// Each key is a square around a feature that reveals the part's orientation. To keep the square axis-aligned in
 		// the template, map only its centre, and rebuild the square there.
-		at := lay.toSeed.ToTemplate(centreOf(key))
-		box := grown(inspection.Box{X1: at.X, Y1: at.Y, X2: at.X, Y2: at.Y}, key.W()/2)
+		box := boxAround(lay.toSeed.ToTemplate(centreOf(key)), key.W()/2, key.W()/2)
 		ref.Patterns = append(ref.Patterns,
 			inspection.BoxArea(inspection.BoxOf(wholePixels(box).Intersect(lay.bounds))))
 	}

@@ -11,6 +11,8 @@ import (
 	"math"
 	"slices"
 
+	"gonum.org/v1/gonum/floats"
+
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
@@ -113,13 +115,10 @@ func (s *Sample) bestBlobSurvey(ctx context.Context) (best *blobSurvey, firstErr
 
 func newBlobSurvey(sample *Sample, threshold float64) (*blobSurvey, error) {
 	const candidates = 7
+	anywhere := func(inspection.Point) bool { return true }
 	var seeds []*blobSurvey
 	for i, frame := range sample.frames[:min(len(sample.frames), candidates)] {
-		if g, own, err := newSegmenter(
-			rasterOf(frame),
-			threshold,
-			func(inspection.Point) bool { return true },
-		); err == nil {
+		if g, own, err := newSegmenter(rasterOf(frame), threshold, anywhere); err == nil {
 			l := &Locator{blob: &blobModel{segmenter: g, own: own}, shape: &shape{pivot: own.centre}}
 			seeds = append(seeds, &blobSurvey{Locator: l, sample: sample, seed: i})
 		}
@@ -182,7 +181,7 @@ func (s *blobSurvey) symmetry() int {
 	switch {
 	case slices.Min(s.values(func(p *blobSight) float64 { return p.elongation })) < minElongation+0.1:
 		return inspection.Round
-	case norm(s.blob.asymmetry) < 2*minAsymmetry,
+	case floats.Norm(s.blob.asymmetry, 2) < 2*minAsymmetry,
 		vision.Quantile(s.values(func(p *blobSight) float64 { return math.Abs(p.agreement) }), 0.02) < 3*minAgreement:
 		return 2
 	}
@@ -195,9 +194,7 @@ func (s *blobSurvey) poseOf(p *blobSight) inspection.Pose {
 }
 
 func meanAndDeviation(values []float64) (mean, deviation float64) {
-	for _, v := range values {
-		mean += v / float64(len(values))
-	}
+	mean = floats.Sum(values) / float64(len(values))
 	for _, v := range values {
 		deviation += (v - mean) * (v - mean) / float64(len(values)-1)
 	}
@@ -322,10 +319,7 @@ func (s *blobSurvey) edgeShare(count func(p *blobSight, points []inspection.Poin
 		}
 		part = part.Dilate(blur)
 		least := max(1.5*minStrength, safety*vision.Quantile(texture, 0.5))
-		edges := vision.NewBitmap(grey.W, grey.H)
-		for i, strength := range strengths {
-			edges.Set[i] = strength > least
-		}
+		edges := vision.BitmapOf(grey.W, grey.H, func(i int) bool { return strengths[i] > least })
 		var all, counted int
 		for _, piece := range edges.Components() {
 			points := make([]inspection.Point, len(piece))

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"gonum.org/v1/gonum/floats"
+
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
@@ -90,19 +92,12 @@ func (s *Sample) Spinning() bool {
 		shares = append(shares, share)
 		offsets = append(offsets, distance(centre, inspection.Point{X: w / 2, Y: h / 2})/w)
 		if len(previous) == len(marks) {
-			alike = append(alike, dot(marks, previous)/math.Sqrt(dot(marks, marks)*dot(previous, previous)+1))
+			alike = append(alike, floats.Dot(marks, previous)/math.Sqrt(floats.Dot(marks, marks)*floats.Dot(previous, previous)+1))
 		}
 		previous = marks
 	}
 	return len(alike) > 0 && vision.Quantile(shares, 0.5) >= minRingShare && vision.Quantile(offsets, 0.5) <= maxOffCentre &&
 		vision.Quantile(alike, 0.5) <= maxAlike
-}
-
-func dot(a, b []float64) (sum float64) {
-	for i, v := range a {
-		sum += v * b[i]
-	}
-	return sum
 }
 
 var errNoBackground = errors.New("the part does not stand out from a plain background on all sides")

@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"image"
 	"math"
-	"slices"
+
+	"gonum.org/v1/gonum/floats"
 
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
@@ -55,7 +56,7 @@ func (l *Locator) learnSilhouette(template vision.Raster) error {
 		return errors.New(
 			"the part is not oblong, so its silhouette has no angle: set symmetry: round, or align: rigid",
 		)
-	case l.spec.Symmetry < 2 && norm(l.blob.asymmetry) < minAsymmetry:
+	case l.spec.Symmetry < 2 && floats.Norm(l.blob.asymmetry, 2) < minAsymmetry:
 		return errors.New("the two ends of the part look alike: set symmetry: 2, or align: rigid")
 	}
 	l.scenery = l.beltBeside(&own).objectCells().Dilate(1)
@@ -70,12 +71,13 @@ func limitsAround(middle, tolerance float64) [2]float64 {
 
 // centredOn returns the smallest box that has the given centre and contains b.
 func centredOn(centre inspection.Point, b inspection.Box) inspection.Box {
-	w := max(centre.X-b.X1, b.X2-centre.X)
-	h := max(centre.Y-b.Y1, b.Y2-centre.Y)
-	return inspection.Box{X1: centre.X - w, Y1: centre.Y - h, X2: centre.X + w, Y2: centre.Y + h}
+	return boxAround(centre, max(centre.X-b.X1, b.X2-centre.X), max(centre.Y-b.Y1, b.Y2-centre.Y))
 }
 
-func norm(v []float64) float64 { return math.Sqrt(dot(v, v)) }
+// boxAround returns the box that reaches w px to either side of the centre, and h px up and down.
+func boxAround(centre inspection.Point, w, h float64) inspection.Box {
+	return inspection.Box{X1: centre.X - w, Y1: centre.Y - h, X2: centre.X + w, Y2: centre.Y + h}
+}
 
 // asymmetryOf describes how a part changes in a half turn. It lays a coarse grid along the principal axis, sums the
 // coverage and the colour in each bin, and subtracts the opposite bin. So the shape tells a screw's head from its tip,
@@ -107,7 +109,7 @@ func (b *blobModel) asymmetryOf(frame vision.Pyramid, s *silhouette) []float64 {
 	}
 	energy := 1.0
 	for _, bin := range bins {
-		energy += dot(bin[:], bin[:])
+		energy += floats.Dot(bin[:], bin[:])
 	}
 	var asymmetry []float64
 	for i, bin := range bins[:len(bins)/2] {
@@ -122,8 +124,8 @@ func (b *blobModel) asymmetryOf(frame vision.Pyramid, s *silhouette) []float64 {
 // points to the other end. The result is near 0 if the ends look alike, or unlike those of the template.
 func (b *blobModel) agreement(frame vision.Pyramid, s *silhouette) float64 {
 	a := b.asymmetryOf(frame, s)
-	own := max(norm(b.asymmetry), minAsymmetry)
-	return dot(a, b.asymmetry) / own / max(norm(a), own)
+	own := max(floats.Norm(b.asymmetry, 2), minAsymmetry)
+	return floats.Dot(a, b.asymmetry) / own / max(floats.Norm(a, 2), own)
 }
 
 // match returns the pose of a silhouette whose result of blobModel.agreement is given.
@@ -210,11 +212,8 @@ func (l *Locator) beltBeside(part *silhouette) *belt {
 	box := wholePixels(inspection.Area{Polygon: part.outline}.Bounds())
 	around := image.Rectangle{Min: box.Min.Div(1 << b.level), Max: box.Max.Div(1 << b.level)}
 	around = around.Inset(-4).Intersect(b.Bounds())
-	on := vision.NewBitmap(around.Dx(), around.Dy())
-	inBelt := func(i int) int { return (around.Min.Y+i/on.W)*b.W + around.Min.X + i%on.W }
-	for i := range on.Set {
-		on.Set[i] = part.contains(b.centreOf(inBelt(i)))
-	}
+	inBelt := func(i int) int { return (around.Min.Y+i/around.Dx())*b.W + around.Min.X + i%around.Dx() }
+	on := vision.BitmapOf(around.Dx(), around.Dy(), func(i int) bool { return part.contains(b.centreOf(inBelt(i))) })
 	var covered []int
 	for i, d := range on.DistanceTransform() {
 		if d == 0 {
@@ -232,12 +231,12 @@ func (l *Locator) beltBeside(part *silhouette) *belt {
 		var cells []int
 		for _, r := range other {
 			for x := r.X1; x < r.X2; x++ {
-				if differsInHue(b.ground.Frame.Colour(b.level, x, r.Y), b.light) {
-					cells = append(cells, r.Y*b.W+x)
+				i := r.Y*b.W + x
+				if !b.explained.Set[i] && differsInHue(b.ground.Frame.Colour(b.level, x, r.Y), b.light) {
+					cells = append(cells, i)
 				}
 			}
 		}
-		cells = slices.DeleteFunc(cells, func(i int) bool { return b.explained.Set[i] })
 		// As in belt.segment, a long streak needs a larger area to count.
 		lengths := max(vision.Diameter(other.RunEnds(cell))/l.body.length, 1)
 		if float64(len(cells))*cell*cell >= minObject*l.blob.area*lengths {

@@ -21,7 +21,7 @@ type thumbnail struct {
 
 // newThumbnail shrinks a colour image by an integer factor, and separates the part from the background.
 func newThumbnail(frame vision.Raster, factor int) thumbnail {
-	small := frame.Shrink(factor)
+	small := frame.Shrink(float64(min(factor, frame.W)), float64(min(factor, frame.H)))
 	t := thumbnail{colour: small, grey: small.PaddedGrey(1), foreground: foregroundOf(small).CloseAndFill(1)}
 	rails := vision.NewBitmap(small.W, small.H)
 	for _, p := range vision.Rails(small.Bounds(), float64(min(small.W, small.H)), t.foreground.Has) {
@@ -30,11 +30,7 @@ func newThumbnail(frame vision.Raster, factor int) thumbnail {
 	if pieces := t.foreground.Difference(rails).Components(); len(pieces) > 0 {
 		t.part = pieces[0]
 	}
-	for _, i := range t.part {
-		x := i % small.W
-		y := i / small.W
-		t.touches = t.touches || x == 0 || y == 0 || x == small.W-1 || y == small.H-1
-	}
+	t.touches = !t.foreground.BoundsOf(t.part).In(small.Bounds().Inset(1))
 	return t
 }
 
@@ -51,16 +47,7 @@ func foregroundOf(im vision.Raster) vision.Bitmap {
 		border[differences[i]]++
 	}
 	limit := max(leastDifference, safety*int(border.Quantile(borderShare)))
-	out := vision.NewBitmap(im.W, im.H)
-	for i, d := range differences {
-		out.Set[i] = int(d) > limit
-	}
-	return out
-}
-
-// bounds returns the box around the part, in px of the thumbnail.
-func (t *thumbnail) bounds() inspection.Box {
-	return inspection.Area{Polygon: t.foreground.Contour(t.part[0])}.Bounds()
+	return vision.BitmapOf(im.W, im.H, func(i int) bool { return int(differences[i]) > limit })
 }
 
 // rings measures how much the image looks like a set of concentric circles. It returns:

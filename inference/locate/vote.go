@@ -108,18 +108,14 @@ func (b *ballot) collect(s *shape, frame *vision.Raster) {
 // strongly textured background.
 func texture(r *vision.Raster) float64 {
 	const few = 4096
-	var histogram [256]int
+	var histogram vision.Histogram
 	for y := range r.H {
 		for x := range r.W {
 			gx, gy := r.Sobel(x, y)
 			histogram[min(int(math.Sqrt(gx*gx+gy*gy)), len(histogram)-1)]++
 		}
 	}
-	level := len(histogram) - 1
-	for n := histogram[level]; level > 0 && n <= few; n += histogram[level] {
-		level--
-	}
-	return float64(level + 1)
+	return float64(histogram.Quantile(1-(few+0.5)/float64(r.W*r.H))) + 1
 }
 
 // isFlank reports whether the pixel at (x, y) is only the blurred side of a stronger edge. That is the case if a

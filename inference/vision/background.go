@@ -72,7 +72,10 @@ func FitBackground(frame Pyramid, level int, ignored []inspection.Area, fromBord
 		b.refit(samples, max(leastLimit, safety*b.Noise), round > 0)
 		b.measure(samples)
 	}
-	if !b.holds(samples, flat.Noise) {
+	// The fit has failed if one colour explains the samples better, or if it leaves more than a belt's texture without
+	// being much better. The strongly ribbed belt of the sweeps has a noise of 17, and a photographed baking tray 16.
+	const maxTexture = 20
+	if b.Noise > 2*flat.Noise+2 || b.Noise > max(maxTexture, flat.Noise*2/3) {
 		return flat
 	}
 	return b
@@ -109,20 +112,6 @@ func (b *Background) refit(samples []groundSample, limit int, all bool) {
 	for k := range b.channels {
 		b.channels[k] = shading{rows[0][4+k], rows[1][4+k], rows[2][4+k], rows[3][4+k]}
 	}
-}
-
-// holds reports whether the fit describes one surface in uneven light. It does not if it leaves large residuals, if one
-// colour explains the samples better, or if its brightness varies more than a lens or a lamp could explain.
-func (b *Background) holds(samples []groundSample, flatNoise int) bool {
-	// The strongly ribbed belt of the sweeps has a noise of 17. Their vignetting and slope together make a ratio of 2.
-	const maxNoise, maxRatio = 20, 4
-	low, high := math.MaxUint8, 0
-	for i := range samples {
-		grey := b.colourOf(&samples[i].terms).Luma()
-		low = min(low, grey)
-		high = max(high, grey)
-	}
-	return b.Noise <= min(maxNoise, 2*flatNoise+2) && high <= maxRatio*max(low, darkest)
 }
 
 func (b *Background) terms(p inspection.Point) shading {
@@ -166,9 +155,7 @@ func (b *Background) Subtract(level int, area image.Rectangle, fixtures []inspec
 	}
 	for _, a := range fixtures {
 		for span := range shrunk(a, scale).Spans(area) {
-			for y := span.Min.Y; y < span.Max.Y; y++ {
-				clear(out.Pix[out.PixOffset(span.Min.X, y):][:span.Dx()])
-			}
+			clear(out.Pix[out.PixOffset(span.Min.X, span.Min.Y):][:span.Dx()])
 		}
 	}
 	return out

@@ -3,54 +3,44 @@ package vision
 import (
 	"image"
 	"iter"
-	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 )
 
-// fill adds the pixels whose centres are inside a polygon.
-func (b Bitmap) fill(polygon []inspection.Point) {
-	var crossings []float64
-	for row := range b.H {
-		y := float64(row) + 0.5
-		crossings = crossings[:0]
-		for i, p := range polygon {
-			if q := polygon[(i+1)%len(polygon)]; (p.Y > y) != (q.Y > y) {
-				crossings = append(crossings, p.X+(y-p.Y)/(q.Y-p.Y)*(q.X-p.X))
-			}
-		}
-		slices.Sort(crossings)
-		for pair := range slices.Chunk(crossings, 2) {
-			for x := max(int(math.Round(pair[0])), 0); x < min(int(math.Round(pair[1])), b.W); x++ {
-				b.Set[row*b.W+x] = true
-			}
-		}
+// BitmapOf returns a bitmap of w x h pixels, in which the pixel with index i is set if isSet(i) is true.
+func BitmapOf(w, h int, isSet func(i int) bool) Bitmap {
+	b := NewBitmap(w, h)
+	for i := range b.Set {
+		b.Set[i] = isSet(i)
 	}
+	return b
+}
+
+// Union returns the pixels that are in b or in other, which must have the same size.
+func (b Bitmap) Union(other Bitmap) Bitmap {
+	return BitmapOf(b.W, b.H, func(i int) bool { return b.Set[i] || other.Set[i] })
 }
 
 // FillAreas adds the pixels inside the areas to the bitmap. The areas are first scaled down by the factor `cell`.
 func (b Bitmap) FillAreas(areas []inspection.Area, cell float64) {
 	for _, a := range areas {
-		b.fill(shrunk(a, cell).Polygon)
+		for span := range shrunk(a, cell).Spans(image.Rect(0, 0, b.W, b.H)) {
+			for x := span.Min.X; x < span.Max.X; x++ {
+				b.Set[span.Min.Y*b.W+x] = true
+			}
+		}
 	}
 }
 
 // CloseAndFill returns a copy of b with all holes filled, and with gaps of up to 2*radius pixels bridged.
-func (b Bitmap) CloseAndFill(radius float32) Bitmap {
-	gaps := NewBitmap(b.W, b.H)
-	for i, d := range b.DistanceTransform() {
-		gaps.Set[i] = d > radius
-	}
+func (b Bitmap) CloseAndFill(radius float64) Bitmap {
+	gaps := b.Dilate(radius).Complement()
 	outside := NewBitmap(b.W, b.H)
 	for _, i := range Border(b.W, b.H) {
 		gaps.FloodFill(i, outside.Set)
 	}
-	out := NewBitmap(b.W, b.H)
-	for i, d := range outside.DistanceTransform() {
-		out.Set[i] = d > radius || b.Set[i]
-	}
-	return out
+	return outside.Complement().Erode(radius)
 }
 
 // Neighbours returns the indices of a pixel's four neighbours. A neighbour outside the image is replaced by the pixel

@@ -5,15 +5,22 @@ import (
 	"math"
 )
 
-// ResizeArea resizes an image like OpenCV's resize with INTER_AREA. Each pixel of the result is the mean of an area of
+// Shrink resizes an image like OpenCV's resize with INTER_AREA. Each pixel of the result is the mean of an area of
 // stepX x stepY pixels, which need not be whole numbers. A remainder at the right or the bottom is left out.
-func ResizeArea(im *image.Gray, stepX, stepY float64) *image.Gray {
-	return filter(im, areaTaps(im.Rect.Dx(), stepX), areaTaps(im.Rect.Dy(), stepY))
+func (r *Raster) Shrink(stepX, stepY float64) Raster {
+	return r.filter(areaTaps(r.W, stepX), areaTaps(r.H, stepY))
 }
+
+// ResizeArea is Raster.Shrink for a grey image.
+func ResizeArea(im *image.Gray, stepX, stepY float64) *image.Gray {
+	return toGray(FromGray(im).Shrink(stepX, stepY))
+}
+
+func toGray(r Raster) *image.Gray { return &image.Gray{Pix: r.Pix, Stride: r.W, Rect: r.Bounds()} }
 
 // GaussianBlur returns a copy of the image that is blurred with a standard deviation of sigma pixels.
 func GaussianBlur(im *image.Gray, sigma float64) *image.Gray {
-	return filter(im, gaussianTaps(im.Rect.Dx(), sigma), gaussianTaps(im.Rect.Dy(), sigma))
+	return toGray(FromGray(im).filter(gaussianTaps(im.Rect.Dx(), sigma), gaussianTaps(im.Rect.Dy(), sigma)))
 }
 
 // taps contains the filter weights for one output pixel. weights[k] applies to source pixel first+k.
@@ -60,23 +67,25 @@ func gaussianTaps(n int, sigma float64) []taps {
 }
 
 // filter applies a separable filter. The result is len(across) pixels wide and len(down) pixels high.
-func filter(im *image.Gray, across, down []taps) *image.Gray {
-	out := image.NewGray(image.Rect(0, 0, len(across), len(down)))
-	sums := make([]float32, im.Rect.Dx())
+func (r *Raster) filter(across, down []taps) Raster {
+	n := r.Channels
+	out := Raster{Pix: make([]byte, len(across)*len(down)*n), W: len(across), H: len(down), Channels: n, RGB: r.RGB}
+	sums := make([]float32, r.W*n)
 	for y, vertical := range down {
 		clear(sums)
 		for k, weight := range vertical.weights {
-			for x, v := range im.Pix[(vertical.first+k)*im.Stride:][:len(sums)] {
+			for x, v := range r.Pix[(vertical.first+k)*len(sums):][:len(sums)] {
 				sums[x] += weight * float32(v)
 			}
 		}
-		pixels := out.Pix[y*out.Stride:]
-		for x, horizontal := range across {
-			var sum float32
-			for k, weight := range horizontal.weights {
-				sum += weight * sums[horizontal.first+k]
+		for c := range n {
+			for x, horizontal := range across {
+				var sum float32
+				for k, weight := range horizontal.weights {
+					sum += weight * sums[(horizontal.first+k)*n+c]
+				}
+				out.Pix[(y*out.W+x)*n+c] = byte(min(sum+0.5, 255))
 			}
-			pixels[x] = byte(min(sum+0.5, 255))
 		}
 	}
 	return out

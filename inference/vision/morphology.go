@@ -33,20 +33,12 @@ func (b Bitmap) Fill(pixels []int) {
 
 // Difference returns the pixels of b that are not in other, which must have the same size.
 func (b Bitmap) Difference(other Bitmap) Bitmap {
-	rest := b.Clone()
-	for i, v := range other.Set {
-		rest.Set[i] = rest.Set[i] && !v
-	}
-	return rest
+	return BitmapOf(b.W, b.H, func(i int) bool { return b.Set[i] && !other.Set[i] })
 }
 
 // Complement returns the pixels that are not in b.
 func (b Bitmap) Complement() Bitmap {
-	out := NewBitmap(b.W, b.H)
-	for i, v := range b.Set {
-		out.Set[i] = !v
-	}
-	return out
+	return BitmapOf(b.W, b.H, func(i int) bool { return !b.Set[i] })
 }
 
 // BoundsOf returns the bounding rectangle of the pixels with the given indices.

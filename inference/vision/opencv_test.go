@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"gocv.io/x/gocv"
+	"gonum.org/v1/gonum/floats"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -139,8 +140,8 @@ func TestShrinkingMatchesOpenCV(t *testing.T) {
 			return out
 		}
 		r.wantImage("Pyramid", greysOf(Pyramid{}.Build(*r.raster, 1)[1]), resized(r.mat, w/2, h/2), 0)
-		r.wantImage("Shrink", greysOf(r.raster.Shrink(3)), resized(r.mat, w/3, h/3), 0)
-		r.wantImage("Resize", greysOf(r.raster.Resize(w/2, h/3)), resized(r.mat, w/2, h/3), 1)
+		r.wantImage("Shrink", greysOf(r.raster.Shrink(3, 3)), resized(r.mat, w/3, h/3), 0)
+		r.wantImage("Shrink unevenly", greysOf(r.raster.Shrink(2, 3)), resized(r.mat, w/2, h/3), 1)
 		small := ResizeArea(r.grey, float64(w)/16, float64(h)/8)
 		r.wantImage("ResizeArea", greysOf(*FromGray(small)), resized(r.mat, 16, 8), 1)
 

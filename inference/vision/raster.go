@@ -108,47 +108,6 @@ func (r *Raster) PaddedGrey(n int) Raster {
 	return out
 }
 
-// Shrink returns a copy that is smaller by a whole factor, like OpenCV's resize with INTER_AREA. Rows and columns that
-// do not fill a block are left out.
-func (r *Raster) Shrink(factor int) Raster {
-	w := max(r.W/factor, 1)
-	h := max(r.H/factor, 1)
-	return r.blockMeans(w, h, min(w*factor, r.W), min(h*factor, r.H))
-}
-
-// Resize returns a copy of w x h pixels, each of which is the mean of the whole pixels that it covers.
-func (r *Raster) Resize(w, h int) Raster { return r.blockMeans(w, h, r.W, r.H) }
-
-// Raster divides the first columns and rows of r into w x h blocks. It works with any number of channels.
-func (r *Raster) blockMeans(w, h, columns, rows int) Raster {
-	n := r.Channels
-	out := Raster{Pix: make([]byte, 0, w*h*n), W: w, H: h, Channels: n, RGB: r.RGB}
-	sums := make([]int, columns*n)
-	for y := range h {
-		top := y * rows / h
-		bottom := max((y+1)*rows/h, top+1)
-		clear(sums)
-		for row := top; row < bottom; row++ {
-			for i, v := range r.Pix[row*r.W*n:][:len(sums)] {
-				sums[i] += int(v)
-			}
-		}
-		for x := range w {
-			left := x * columns / w
-			right := max((x+1)*columns/w, left+1)
-			pixels := (right - left) * (bottom - top)
-			for k := range n {
-				sum := pixels / 2
-				for column := left; column < right; column++ {
-					sum += sums[column*n+k]
-				}
-				out.Pix = append(out.Pix, uint8(sum/pixels))
-			}
-		}
-	}
-	return out
-}
-
 // Pyramid is an image pyramid. Level 0 is the original image, and each further level is a grey copy at half the
 // previous size.
 type Pyramid []Raster

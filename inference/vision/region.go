@@ -176,7 +176,7 @@ func (b Region) RunEnds(scale float64) []inspection.Point {
 
 // Diameter returns the largest distance between two of the points, which is known as the maximum Feret diameter.
 func Diameter(points []inspection.Point) (length float64) {
-	hull := inspection.ConvexHull(slices.Clone(points))
+	hull := inspection.ConvexHull(points)
 	for i, p := range hull {
 		for _, q := range hull[:i] {
 			length = max(length, math.Hypot(p.X-q.X, p.Y-q.Y))

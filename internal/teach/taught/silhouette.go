@@ -14,8 +14,7 @@ const (
 	gridSide = 64
 	// minEdge is the smallest difference in a colour channel (0..255) that counts as an edge.
 	minEdge = 10
-	// edgeOverGround is the minimum ratio of an edge's gradient to the background's gradient. The background's gradient
-	// is the median along the image's border.
+	// edgeOverGround is the minimum ratio of an edge's gradient to the background's gradient.
 	edgeOverGround = 4
 	// minEdgeCells is the smallest number of connected edge pixels, in the shrunken image, that can belong to a part.
 	// Smaller groups are ignored as specks.
@@ -29,39 +28,41 @@ const (
 type Silhouette struct {
 	// Hull is the convex hull of the detected edges, in coordinates normalised to 0..1. It is nil if there are no
 	// edges.
-	Hull inspection.Polygon
-	// ground measures the background's texture, as the median gradient along the image's border.
-	ground float64
-	cells  [][3]float64 // cells contains the RGB pixels of the shrunken image, row by row.
+	Hull  inspection.Polygon
+ground float64 // ground is the background's texture: the median gradient where vision.Background fits.
+	cells vision.Raster // cells is the shrunken image.
 }
 
 // SilhouetteOf finds the part in an image of any size.
 func SilhouetteOf(im *image.NRGBA) Silhouette {
-	s := Silhouette{cells: shrink(im)}
-	gradients := make([]float64, len(s.cells))
-	var border []float64
-	for i := range gradients {
-		x := i % gridSide
-		y := i / gridSide
-		for c := range 3 {
-			dx := s.cells[cellAt(x+1, y)][c] - s.cells[cellAt(x-1, y)][c]
-			dy := s.cells[cellAt(x, y+1)][c] - s.cells[cellAt(x, y-1)][c]
-			gradients[i] = max(gradients[i], math.Hypot(dx, dy))
-		}
-		if min(x, y, gridSide-1-x, gridSide-1-y) == 1 {
-			border = append(border, gradients[i])
+	full := vision.Raster{W: im.Rect.Dx(), H: im.Rect.Dy(), Channels: 3, RGB: true}
+	for i := range full.W * full.H {
+		full.Pix = append(full.Pix, im.Pix[i/full.W*im.Stride+i%full.W*4:][:3]...)
+	}
+	small := vision.Pyramid{full.Shrink(float64(full.W)/gridSide, float64(full.H)/gridSide)}
+	ground := vision.FitBackground(small, 0, nil, true)
+	at := func(x, y int) vision.Colour { return small.ColourAt(0, inspection.Point{X: float64(x), Y: float64(y)}) }
+	gradient := func(i int) float64 {
+		x, y := i%gridSide, i/gridSide
+		return math.Hypot(float64(at(x+1, y).Distance(at(x-1, y))), float64(at(x, y+1).Distance(at(x, y-1))))
+	}
+	onGround := []float64{0}
+	for i, difference := range ground.Subtract(0, small[0].Bounds(), nil).Pix {
+		if int(difference) <= 2*ground.Noise+1 {
+			onGround = append(onGround, gradient(i))
 		}
 	}
-	s.ground = vision.Median(border)
+	s := Silhouette{cells: small[0], ground: vision.Median(onGround)}
 	level := max(minEdge, edgeOverGround*s.ground)
-	var edges []inspection.Point
-	for i := range gradients {
-		if group := takeConnected(gradients, level, i); len(group) >= minEdgeCells && !alongBorder(group) {
-			edges = append(edges, group...)
+	isEdge := vision.BitmapOf(gridSide, gridSide, func(i int) bool { return gradient(i) >= level })
+	for _, edge := range isEdge.Region().Components8() {
+		var ends inspection.Polygon
+		for _, run := range edge {
+			ends = append(ends, cellCentre(run.Y*gridSide+run.X1), cellCentre(run.Y*gridSide+run.X2-1))
 		}
-	}
-	if len(edges) > 0 {
-		s.Hull = inspection.ConvexHull(edges)
+		if edge.Area() >= minEdgeCells && !alongBorder(ends) {
+			s.Hull = inspection.ConvexHull(append(ends, s.Hull...))
+		}
 	}
 	return s
 }
@@ -75,51 +76,13 @@ func alongBorder(edges inspection.Polygon) bool {
 	return hugs(b.X1, b.X2) || hugs(b.Y1, b.Y2)
 }
 
-// takeConnected flood-fills from start over the cells whose value is at least level. It sets those values to 0, and
-// returns the cells' centres.
-func takeConnected(values []float64, level float64, start int) (centres []inspection.Point) {
-	for queue := []int{start}; len(queue) > 0; queue = queue[1:] {
-		if i := queue[0]; values[i] >= level {
-			values[i] = 0
-			centres = append(centres, cellCentre(i))
-			for neighbour := range 9 {
-				queue = append(queue, cellAt(i%gridSide+neighbour%3-1, i/gridSide+neighbour/3-1))
-			}
-		}
-	}
-	return centres
-}
-
-// cellAt returns the index of a cell, clamping the coordinates to the grid.
-func cellAt(x, y int) int { return min(max(y, 0), gridSide-1)*gridSide + min(max(x, 0), gridSide-1) }
-
 func cellCentre(i int) inspection.Point {
 	row := i / gridSide
 	return inspection.Point{X: (float64(i%gridSide) + 0.5) / gridSide, Y: (float64(row) + 0.5) / gridSide}
 }
 
-func shrink(im *image.NRGBA) [][3]float64 {
-	cells := make([][3]float64, gridSide*gridSide)
-	span := func(cell, side int) (from, to int) {
-		from = cell * side / gridSide
-		return from, max((cell+1)*side/gridSide, from+1)
-	}
-	for i := range cells {
-		left, right := span(i%gridSide, im.Rect.Dx())
-		top, bottom := span(i/gridSide, im.Rect.Dy())
-		for y := top; y < bottom; y++ {
-			for x := left; x < right; x++ {
-				for c := range 3 {
-					cells[i][c] += float64(im.Pix[im.PixOffset(x, y)+c]) / float64((right-left)*(bottom-top))
-				}
-			}
-		}
-	}
-	return cells
-}
-
 // OnBackground reports whether the images show parts against a background, rather than a surface that fills the image.
-// Most outlines must have a similar area, and the images' borders must be mostly smooth. This keeps surface texture,
+// Most outlines must have a similar area, and the background must be mostly smooth. This keeps surface texture,
 // such as a screw's thread, from being mistaken for an outline.
 func OnBackground(all []Silhouette) bool {
 	const minArea, maxArea, maxSpread = 0.02, 0.85, 1.6
@@ -161,7 +124,7 @@ func ProposeOutline(all []Silhouette) inspection.Polygon {
 			continue
 		}
 		for k, s := range all {
-			greys[k] = (s.cells[i][0] + s.cells[i][1] + s.cells[i][2]) / 3
+			greys[k] = s.cells.Grey(i)
 		}
 		_, deviation := Spread(greys)
 		deviations = append(deviations, deviation)
