@@ -138,8 +138,7 @@ func (l *Locator) shift(centre inspection.Point, frame image.Point) float64 {
 // toFrame maps a point from the template to the frame. It also handles mirrored matches.
 func (l *Locator) toFrame(m match, p inspection.Point) inspection.Point {
 	place := l.place(m, 0)
-	e := place.apply(edge{x: p.X, y: p.Y})
-	return inspection.Point{X: e.x, Y: e.y}
+	return place.point(p)
 }
 
 // centre returns the part's centre in the frame.
@@ -150,13 +149,8 @@ func (l *Locator) whole(m match, frame image.Point) bool {
 	if l.blob != nil { // Only the silhouette must be in view, which findSilhouette checks.
 		return true
 	}
-	for _, a := range l.mask {
-		seen := mapped(a, func(p inspection.Point) inspection.Point { return l.toFrame(m, p) })
-		if !inFrame(seen, inspection.Pose{}, frame) {
-			return false
-		}
-	}
-	return true
+	place := l.place(m, 0)
+	return !slices.ContainsFunc(l.mask, func(a inspection.Area) bool { return !inFrame(a, place.point, frame) })
 }
 
 // samePart reports whether two matches overlap too much to be separate parts. The test is whether the centre of b lies

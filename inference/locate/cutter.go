@@ -179,22 +179,8 @@ func (c *Cutter) locator(key string) (*Locator, error) {
 }
 
 func encodePNG(r vision.Raster, level png.CompressionLevel) ([]byte, error) {
-	bounds := image.Rect(0, 0, r.W, r.H)
-	var im image.Image = &image.Gray{Pix: r.Pix, Stride: r.W, Rect: bounds}
-	if r.Channels == 3 {
-		colour := image.NewNRGBA(bounds)
-		for i := range r.W * r.H {
-			p := colour.Pix[4*i:][:4]
-			copy(p, r.Pix[3*i:][:3])
-			if !r.RGB {
-				p[0], p[2] = p[2], p[0]
-			}
-			p[3] = math.MaxUint8
-		}
-		im = colour
-	}
 	var data bytes.Buffer
-	if err := (&png.Encoder{CompressionLevel: level}).Encode(&data, im); err != nil {
+	if err := (&png.Encoder{CompressionLevel: level}).Encode(&data, r.Image()); err != nil {
 		return nil, fmt.Errorf("encode a crop: %w", err)
 	}
 	return data.Bytes(), nil

@@ -144,12 +144,9 @@ func (s *ends) silhouette(area vision.Bitmap) (part vision.Bitmap, outline []ins
 func (s *ends) withoutShadows(all vision.Bitmap, length int) vision.Bitmap {
 	// longestShadow is how far a shadow can extend from the part, as a fraction of the part's length.
 	const longestShadow = 0.1
-	solid := vision.NewBitmap(all.W, all.H)
-	doubtful := vision.NewBitmap(all.W, all.H)
-	for i, in := range all.Set {
-		doubtful.Set[i] = in && mayBeShadow(s.template.Grey(i), s.ground, s.typical)
-		solid.Set[i] = in && !doubtful.Set[i]
-	}
+	isShadow := func(i int) bool { return all.Set[i] && mayBeShadow(s.template.Grey(i), s.ground, s.typical) }
+	doubtful := vision.BitmapOf(all.W, all.H, isShadow)
+	solid := all.Difference(doubtful)
 	for i, d := range solid.DistanceTransform() {
 		if d > longestShadow*float32(length) {
 			doubtful.FloodFill(i, solid.Set)
@@ -192,8 +189,7 @@ func axesOf(outline, hull []inspection.Point) (axes []complex128) {
 			axes = append(axes, axis)
 		}
 	}
-	half := len(outline) / 2
-	sides := sidesOf(append(thin(outline[:half+1], straightness), thin(outline[half:], straightness)...))
+	sides := sidesOf(thinHalves(outline, len(outline)/2, straightness))
 	slices.SortStableFunc(sides, func(a, b complex128) int { return int(cmplx.Abs(b)) - int(cmplx.Abs(a)) })
 	for _, side := range sides {
 		if cmplx.Abs(side) >= minSide*float64(len(outline)) {

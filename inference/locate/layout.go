@@ -246,7 +246,7 @@ func (s *survey) clutter(g grid, mask distances, margin float64) float64 {
 			all++
 			p := pose.ToTemplate(inspection.Point{X: float64(i%t.grey.W) * g.cell, Y: float64(i/t.grey.W) * g.cell})
 			p = inspection.Point{X: (p.X - g.origin.X) / g.cell, Y: (p.Y - g.origin.Y) / g.cell}
-			if !mask.within(p, margin/g.cell) {
+			if mask.to(p) > margin/g.cell {
 				beyond++
 			}
 		}
@@ -271,7 +271,7 @@ func (s *survey) commonArea() (layout, error) {
 		box := boxAround(centre, share*w, share*h)
 		leavesFrame := func(sight sight) bool {
 			f := s.sample.frames[sight.image]
-			return !inFrame(inspection.BoxArea(box), s.poseOf(sight, 0), image.Pt(f.Width(), f.Height()))
+			return !inFrame(inspection.BoxArea(box), s.poseOf(sight, 0).ToFrame, image.Pt(f.Width(), f.Height()))
 		}
 		if slices.ContainsFunc(s.sights, leavesFrame) {
 			continue

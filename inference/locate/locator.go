@@ -126,7 +126,7 @@ func newLocator(template vision.Raster, ref inspection.ReferenceSpec, key string
 		}
 		l.part = part
 		distances := distancesFrom(l.mask, template.W, template.H)
-		onPart = distances.within
+		onPart = func(p inspection.Point, limit float64) bool { return distances.to(p) <= limit }
 		l.backdrop.Keep = distances.fade(ref.MaskMarginPx)
 	}
 	l.backdrop.RGB = surroundings(template, l.backdrop.Keep)
@@ -317,7 +317,7 @@ func (l *Locator) polish(frame vision.Pyramid, m match) match {
 // A silhouette is known to lie within the frame, so the rest of its crop gets the background colour instead.
 func (l *Locator) Cut(dst, frame *imaging.Image, pose inspection.Pose, area image.Rectangle) error {
 	size := image.Pt(frame.Width(), frame.Height())
-	if l.blob == nil && len(l.mask) == 0 && !inFrame(inspection.BoxArea(inspection.BoxOf(area)), pose, size) {
+	if l.blob == nil && len(l.mask) == 0 && !inFrame(inspection.BoxArea(inspection.BoxOf(area)), pose.ToFrame, size) {
 		return inspection.GuardErrorf(inspection.GuardAreaOutside,
 			"%w: the area %v of template %q lies partly outside the frame: move the part or the "+
 				"camera; if that is only background, give the recipe a mask", inspection.ErrNotLocated, area, l.key)
@@ -348,10 +348,10 @@ func (l *Locator) Masked(w *imaging.Worker, t inspection.Template) (inspection.T
 }
 
 // inFrame reports whether an area of the template lies within the frame at the given pose, allowing for rounding.
-func inFrame(a inspection.Area, pose inspection.Pose, frame image.Point) bool {
+func inFrame(a inspection.Area, toFrame func(inspection.Point) inspection.Point, frame image.Point) bool {
 	const slack = 1 // tolerance for rounding, in pixels
 	return !slices.ContainsFunc(a.Polygon, func(p inspection.Point) bool {
-		p = pose.ToFrame(p)
+		p = toFrame(p)
 		return !(p.X >= -slack && p.Y >= -slack && p.X <= float64(frame.X)+slack && p.Y <= float64(frame.Y)+slack)
 	})
 }

@@ -3,7 +3,6 @@ package locate
 import (
 	"image"
 	"math"
-	"slices"
 
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
@@ -25,11 +24,9 @@ func distancesFrom(mask []inspection.Area, w, h int) distances {
 
 func distancesOf(b vision.Bitmap) distances { return distances{b.W, b.H, b.DistanceTransform()} }
 
-// within reports whether the distance stored for point p is at most `limit` pixels.
-func (d distances) within(p inspection.Point, limit float64) bool {
-	x := min(max(int(p.X), 0), d.w-1)
-	y := min(max(int(p.Y), 0), d.h-1)
-	return float64(d.at[y*d.w+x]) <= limit
+// to returns the distance that is stored for the point p, or for the nearest pixel of the map.
+func (d distances) to(p inspection.Point) float64 {
+	return float64(d.at[min(max(int(p.Y), 0), d.h-1)*d.w+min(max(int(p.X), 0), d.w-1)])
 }
 
 // fade converts the distance map to an alpha mask with a soft edge. The mask is opaque up to a distance of margin/2,
@@ -47,31 +44,21 @@ func (d distances) fade(margin float64) *image.Alpha {
 // surroundings returns the template's background colour. It averages the pixels at which the alpha mask `keep` is
 // partly transparent, which form a ring around the part. If there are none, it averages the image's border.
 func surroundings(template vision.Raster, keep *image.Alpha) (rgb [3]uint8) {
-	var sum [3]int
-	n := 0
-	add := func(i int) {
-		for k := range sum {
-			sum[k] += int(template.Pix[3*i+k])
-		}
-		n++
-	}
-	if keep != nil {
-		for i, share := range keep.Pix {
-			if share > 0 && share < math.MaxUint8 {
-				add(i)
-			}
+	var ring []int
+	for i := 0; keep != nil && i < len(keep.Pix); i++ {
+		if keep.Pix[i] > 0 && keep.Pix[i] < math.MaxUint8 {
+			ring = append(ring, i)
 		}
 	}
-	if n == 0 {
-		for _, i := range vision.Border(template.W, template.H) {
-			add(i)
+	if ring == nil {
+		ring = vision.Border(template.W, template.H)
+	}
+	for k := range rgb {
+		sum := len(ring) / 2
+		for _, i := range ring {
+			sum += vision.Pyramid{template}.Colour(0, i%template.W, i/template.W)[k]
 		}
-	}
-	for k := range sum {
-		rgb[k] = uint8((sum[k] + n/2) / n)
-	}
-	if !template.RGB {
-		slices.Reverse(rgb[:])
+		rgb[k] = uint8(sum / len(ring))
 	}
 	return rgb
 }

@@ -43,31 +43,30 @@ type placement struct {
 	flip     float64 // -1 if mirrored, else 1
 }
 
-func (s *shape) place(m match, level int) placement {
-	scale := vision.ScaleOf(level)
-	p := placement{
-		from: inspection.Point{X: s.pivot.X / scale, Y: s.pivot.Y / scale},
-		to:   inspection.Point{X: m.at.X / scale, Y: m.at.Y / scale},
-		flip: 1,
-	}
-	p.sin, p.cos = math.Sincos(m.angle)
-	if m.mirrored {
+func newPlacement(from, to inspection.Point, angle float64, mirrored bool) placement {
+	p := placement{from: from, to: to, flip: 1}
+	p.sin, p.cos = math.Sincos(angle)
+	if mirrored {
 		p.flip = -1
 	}
 	return p
 }
 
+func (s *shape) place(m match, level int) placement {
+	scale := vision.ScaleOf(level)
+	from := inspection.Point{X: s.pivot.X / scale, Y: s.pivot.Y / scale}
+	return newPlacement(from, inspection.Point{X: m.at.X / scale, Y: m.at.Y / scale}, m.angle, m.mirrored)
+}
+
+func (p *placement) point(q inspection.Point) inspection.Point {
+	x, y := (q.X-p.from.X)*p.flip, q.Y-p.from.Y
+	return inspection.Point{X: p.to.X + p.cos*x - p.sin*y, Y: p.to.Y + p.sin*x + p.cos*y}
+}
+
 func (p *placement) apply(e edge) edge {
-	x := (e.x - p.from.X) * p.flip
-	y := e.y - p.from.Y
+	at := p.point(inspection.Point{X: e.x, Y: e.y})
 	nx := e.nx * p.flip
-	return edge{
-		x:        p.to.X + p.cos*x - p.sin*y,
-		y:        p.to.Y + p.sin*x + p.cos*y,
-		nx:       p.cos*nx - p.sin*e.ny,
-		ny:       p.sin*nx + p.cos*e.ny,
-		strength: e.strength,
-	}
+	return edge{x: at.X, y: at.Y, nx: p.cos*nx - p.sin*e.ny, ny: p.sin*nx + p.cos*e.ny, strength: e.strength}
 }
 
 // Two matches less than samePose pixels apart, at the current pyramid level, are duplicates. Distinct edges that face

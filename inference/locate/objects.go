@@ -2,6 +2,7 @@ package locate
 
 import (
 	"fmt"
+	"image"
 	"math"
 	"slices"
 
@@ -64,13 +65,15 @@ func newBody(template vision.Raster, mask []inspection.Area, s *shape) body {
 	return b
 }
 
-// near reports whether p, in template coordinates, is within `limit` pixels of the part.
-func (b *body) near(p inspection.Point, limit float64) bool {
-	limit -= max(beyond(b.box, p), 0)
+// distanceTo returns roughly how many pixels p, in template coordinates, is away from the part.
+func (b *body) distanceTo(p inspection.Point) float64 {
+	outside := max(beyond(b.box, p), 0)
 	p.X = min(max(p.X, b.box.X1), b.box.X2-1) / b.cell
 	p.Y = min(max(p.Y, b.box.Y1), b.box.Y2-1) / b.cell
-	return b.within(p, limit/b.cell)
+	return outside + b.cell*b.to(p)
 }
+
+func (b *body) near(p inspection.Point, limit float64) bool { return b.distanceTo(p) <= limit }
 
 // belt is a downscaled frame in even light, which is searched for objects other than the located part. Its pixels are
 // called cells. Contrasts are measured relative to the part in the same frame, so exposure does not matter.
@@ -95,8 +98,11 @@ type belt struct {
 	coloured [][]int
 }
 
-// newBelt returns a belt on which only the machinery is marked.
-func (l *Locator) newBelt(ground *vision.Background, part inspection.Point) *belt {
+// newBelt prepares the search for stray objects, by measuring a part and the background around it. For each cell in
+// `around`, ringOf returns 0 on the part, 1 on its blurred outline, 2 on the rim beyond that, and more further out.
+func (l *Locator) newBelt(
+	ground *vision.Background, part inspection.Point, around image.Rectangle, ringOf func(x, y int) int,
+) *belt {
 	cell := vision.ScaleOf(l.body.level)
 	b := &belt{ground: ground, light: ground.At(part), level: l.body.level, length: l.body.length / cell}
 	b.Raster = ground.Flatten(b.level, float64(b.light.Luma()))
@@ -105,40 +111,44 @@ func (l *Locator) newBelt(ground *vision.Background, part inspection.Point) *bel
 		copy(b.explained.Set, l.scenery.Set)
 	}
 	b.explained.FillAreas(l.fixtures, cell)
-	return b
-}
-
-// beltAround prepares the search for stray objects, by fitting the background around a matched part.
-func (l *Locator) beltAround(frame vision.Pyramid, m match) *belt {
-	ignored := append(slices.Clip(l.fixtures), mapped(inspection.BoxArea(l.body.box), l.pose(m).ToFrame))
-	b := l.newBelt(new(vision.FitBackground(frame, l.body.level, ignored, false)), m.at)
-	cell := vision.ScaleOf(b.level)
-	around := mapped(inspection.BoxArea(grown(l.body.box, 2*cell)), l.pose(m).ToFrame).Bounds()
-	back := placement{from: m.at, to: l.pivot, flip: 1}
-	back.sin, back.cos = math.Sincos(-m.angle)
 	var covered []int
-	for y := max(int(around.Y1/cell), 0); y < min(int(around.Y2/cell)+1, b.H); y++ {
-		for x := max(int(around.X1/cell), 0); x < min(int(around.X2/cell)+1, b.W); x++ {
-			i := y*b.W + x
-			e := back.apply(edge{x: (float64(x) + 0.5) * cell, y: (float64(y) + 0.5) * cell})
-			switch p := (inspection.Point{X: e.x, Y: e.y}); {
-			case l.body.near(p, 0):
+	for y := max(around.Min.Y, 0); y < min(around.Max.Y, b.H); y++ {
+		for x := max(around.Min.X, 0); x < min(around.Max.X, b.W); x++ {
+			switch i := y*b.W + x; ringOf(x, y) {
+			case 0:
 				covered = append(covered, i)
+			case 1:
 				b.explained.Set[i] = true
-			case !l.body.near(p, 2*cell):
-			case l.body.near(p, cell):
-				b.explained.Set[i] = true
-			default:
+			case 2:
 				b.rim = append(b.rim, i)
 			}
 		}
 	}
+	b.explained.Fill(covered)
 	b.measureBelt()
 	b.measurePart(covered)
 	if l.body.fills {
 		b.area = float64(len(covered))
 	}
 	return b
+}
+
+// cellsAround returns the cells of the belt that a polygon of the frame touches, with room for the rim.
+func (l *Locator) cellsAround(polygon inspection.Polygon) image.Rectangle {
+	box := wholePixels(polygon.Bounds())
+	return image.Rectangle{Min: box.Min.Div(1 << l.body.level), Max: box.Max.Div(1 << l.body.level)}.Inset(-4)
+}
+
+// beltAround fits the background around a part that was matched by its edges, and returns the part's belt.
+func (l *Locator) beltAround(frame vision.Pyramid, m match) *belt {
+	box := mapped(inspection.BoxArea(l.body.box), l.pose(m).ToFrame)
+	ground := vision.FitBackground(frame, l.body.level, append(slices.Clip(l.fixtures), box), false)
+	cell := vision.ScaleOf(l.body.level)
+	back := newPlacement(m.at, l.pivot, -m.angle, false)
+	return l.newBelt(&ground, m.at, l.cellsAround(box.Polygon), func(x, y int) int {
+		p := back.point(inspection.Point{X: (float64(x) + 0.5) * cell, Y: (float64(y) + 0.5) * cell})
+		return int(math.Ceil(min(l.body.distanceTo(p)/cell, 3)))
+	})
 }
 
 // measureBelt chooses the surface from which objects must stand out. That is the frame's background, unless the part
@@ -343,9 +353,4 @@ func (l *Locator) checkAlone(b *belt) error {
 // below minObject could exceed it under different lighting.
 func (b *belt) objectCells() vision.Bitmap {
 	return b.bitmapOf(slices.Concat(b.objects(minObject / 2)...))
-}
-
-// differsInHue reports whether c is more than a brighter or darker version of d.
-func differsInHue(c, d vision.Colour) bool {
-	return c.Tint(d) > minTint
 }

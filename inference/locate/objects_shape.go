@@ -75,14 +75,12 @@ func (b *belt) hasPartsShape(piece []int) bool {
 	const angles, minIoU = 72, 0.75
 	set := b.bitmapOf(piece)
 	cell := vision.ScaleOf(b.level)
-	place := placement{from: b.centreOf(b.part...), to: b.centreOf(piece...)}
+	from, to := b.centreOf(b.part...), b.centreOf(piece...)
 	for k := range 2 * angles {
-		place.flip = float64(1 - k/angles*2)
-		place.sin, place.cos = math.Sincos(2 * math.Pi * float64(k) / angles)
+		place := newPlacement(from, to, 2*math.Pi*float64(k)/angles, k >= angles)
 		common := 0
 		for _, i := range b.part {
-			p := b.centreOf(i)
-			if e := place.apply(edge{x: p.X, y: p.Y}); set.Has(int(e.x/cell), int(e.y/cell)) {
+			if p := place.point(b.centreOf(i)); set.Has(int(p.X/cell), int(p.Y/cell)) {
 				common++
 			}
 		}

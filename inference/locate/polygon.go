@@ -6,11 +6,8 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
 )
-
-// side tells on which side of the line from a to b the point p lies. It returns the cross product (b-a) x (p-a), which
-// is positive on the right when y points down.
-func side(a, b, p inspection.Point) float64 { return (b.X-a.X)*(p.Y-a.Y) - (b.Y-a.Y)*(p.X-a.X) }
 
 // simplify approximates a polygon with fewer corners, staying within about `tolerance` pixels. The corners have integer
 // coordinates. Recipes do not allow self-intersecting polygons, so such a result is replaced by the convex hull.
@@ -20,8 +17,7 @@ func simplify(polygon []inspection.Point, tolerance float64) []inspection.Point 
 		ring[i] = inspection.Point{X: math.Round(p.X), Y: math.Round(p.Y)}
 	}
 	ring = append(ring, ring[0])
-	half := len(ring) / 2
-	if out := append(thin(ring[:half+1], tolerance), thin(ring[half:], tolerance)...); isSimple(out) {
+	if out := thinHalves(ring, len(ring)/2, tolerance); len(out) >= 3 && recipe.PolygonProblem(out) == "" {
 		return out
 	}
 	return inspection.ConvexHull(ring)
@@ -34,7 +30,7 @@ func thin(line []inspection.Point, tolerance float64) []inspection.Point {
 	furthest := 0
 	limit := tolerance * distance(first, last)
 	for i, p := range line {
-		if d := math.Abs(side(first, last, p)); d > limit {
+		if d := math.Abs((last.X-first.X)*(p.Y-first.Y) - (last.Y-first.Y)*(p.X-first.X)); d > limit {
 			furthest = i
 			limit = d
 		}
@@ -42,32 +38,11 @@ func thin(line []inspection.Point, tolerance float64) []inspection.Point {
 	if furthest == 0 {
 		return []inspection.Point{first}
 	}
-	return append(thin(line[:furthest+1], tolerance), thin(line[furthest:], tolerance)...)
+	return thinHalves(line, furthest, tolerance)
 }
 
-// isSimple reports whether a polygon is non-degenerate and does not intersect itself.
-func isSimple(polygon []inspection.Point) bool {
-	n := len(polygon)
-	for i, a := range polygon {
-		b := polygon[(i+1)%n]
-		if side(a, b, polygon[(i+2)%n]) == 0 {
-			return false
-		}
-		for j := i + 2; j < n && (j+1)%n != i; j++ {
-			c := polygon[j]
-			d := polygon[(j+1)%n]
-			if side(a, b, c)*side(a, b, d) <= 0 && side(c, d, a)*side(c, d, b) <= 0 && !apartOnALine(a, b, c, d) {
-				return false
-			}
-		}
-	}
-	return true
-}
-
-// apartOnALine reports whether the boxes around the segments ab and cd are disjoint.
-func apartOnALine(a, b, c, d inspection.Point) bool {
-	return max(a.X, b.X) < min(c.X, d.X) || max(c.X, d.X) < min(a.X, b.X) ||
-		max(a.Y, b.Y) < min(c.Y, d.Y) || max(c.Y, d.Y) < min(a.Y, b.Y)
+func thinHalves(line []inspection.Point, split int, tolerance float64) []inspection.Point {
+	return append(thin(line[:split+1], tolerance), thin(line[split:], tolerance)...)
 }
 
 // mapped returns a copy of the area with the function `to` applied to each corner.

@@ -213,15 +213,9 @@ func (s *survey) median(lay layout) (vision.Raster, error) {
 	}
 	values := make([]byte, len(layers))
 	for i := range out.Pix {
-		for k, layer := range layers {
-			switch {
-			case isGrey:
-				values[k] = layer.Pix[3*i]
-			case layer.RGB:
-				values[k] = layer.Pix[i]
-			default:
-				values[k] = layer.Pix[i+2-i%3*2]
-			}
+		pixel := i / out.Channels
+		for k := range layers {
+			values[k] = uint8(vision.Pyramid(layers[k:]).Colour(0, pixel%out.W, pixel/out.W)[i%out.Channels])
 		}
 		slices.Sort(values)
 		out.Pix[i] = values[len(values)/2]

@@ -3,7 +3,6 @@ package locate
 import (
 	"fmt"
 	"image"
-	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inference/vision"
@@ -43,8 +42,7 @@ func checkProtrusions(s *sighting) error {
 	}
 	c := protrusionCheck{sighting: s, seen: map[image.Point]bool{}}
 	c.level = min(vision.LevelFor(f.pitch, 1), s.body.level)
-	c.place = placement{to: inspection.Point{X: s.pose.X, Y: s.pose.Y}, flip: 1}
-	c.place.sin, c.place.cos = math.Sincos(s.pose.Angle * math.Pi / 180)
+	c.place = s.place(s.match, 0)
 	if s.silhouette != nil {
 		for _, p := range s.silhouette.outline {
 			if f.zoneAt(s.pose.ToTemplate(p)) == zoneFar {
@@ -73,9 +71,7 @@ func checkProtrusions(s *sighting) error {
 }
 
 func (c *protrusionCheck) inFrame(cell image.Point) inspection.Point {
-	p := c.fence.point(cell)
-	e := c.place.apply(edge{x: p.X, y: p.Y})
-	return inspection.Point{X: e.x, Y: e.y}
+	return c.place.point(c.fence.point(cell))
 }
 
 func (c *protrusionCheck) colourOf(cell image.Point) vision.Colour {
@@ -101,7 +97,7 @@ func (c *protrusionCheck) ownShades(texture int) func(vision.Colour) bool {
 	typical := shades[len(shades)/2]
 	least := max(noise, typical.Distance(c.ground)/4)
 	return func(shade vision.Colour) bool {
-		if shade.Distance(c.ground) <= least || !differsInHue(shade, c.ground) &&
+		if shade.Distance(c.ground) <= least || shade.Tint(c.ground) <= minTint &&
 			mayBeShadow(float64(shade.Luma()), float64(c.ground.Luma()), float64(typical.Luma())) {
 			return false
 		}

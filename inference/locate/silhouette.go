@@ -206,33 +206,21 @@ func checkLimits(name string, value float64, limits [2]float64) error {
 
 // beltBeside is like beltAround for a part that was located by its silhouette.
 func (l *Locator) beltBeside(part *silhouette) *belt {
-	const blur, rimWidth = 1.5, 1
-	b := l.newBelt(part.ground, part.centre)
-	cell := vision.ScaleOf(b.level)
-	box := wholePixels(inspection.Area{Polygon: part.outline}.Bounds())
-	around := image.Rectangle{Min: box.Min.Div(1 << b.level), Max: box.Max.Div(1 << b.level)}
-	around = around.Inset(-4).Intersect(b.Bounds())
-	inBelt := func(i int) int { return (around.Min.Y+i/around.Dx())*b.W + around.Min.X + i%around.Dx() }
-	on := vision.BitmapOf(around.Dx(), around.Dy(), func(i int) bool { return part.contains(b.centreOf(inBelt(i))) })
-	var covered []int
-	for i, d := range on.DistanceTransform() {
-		if d == 0 {
-			covered = append(covered, inBelt(i))
-		}
-		if d <= blur {
-			b.explained.Set[inBelt(i)] = true
-		} else if d <= blur+rimWidth {
-			b.rim = append(b.rim, inBelt(i))
-		}
-	}
-	b.measureBelt()
-	b.measurePart(covered)
+	cell := vision.ScaleOf(l.body.level)
+	around := l.cellsAround(part.outline)
+	toPart := vision.BitmapOf(around.Dx(), around.Dy(), func(i int) bool {
+		at := around.Min.Add(image.Pt(i%around.Dx(), i/around.Dx()))
+		return part.contains(inspection.Point{X: (float64(at.X) + 0.5) * cell, Y: (float64(at.Y) + 0.5) * cell})
+	}).DistanceTransform()
+	b := l.newBelt(part.ground, part.centre, around, func(x, y int) int {
+		return int(min(toPart[(y-around.Min.Y)*around.Dx()+x-around.Min.X], 3) + 0.5)
+	})
 	for _, other := range part.others {
 		var cells []int
 		for _, r := range other {
 			for x := r.X1; x < r.X2; x++ {
 				i := r.Y*b.W + x
-				if !b.explained.Set[i] && differsInHue(b.ground.Frame.Colour(b.level, x, r.Y), b.light) {
+				if !b.explained.Set[i] && b.ground.Frame.Colour(b.level, x, r.Y).Tint(b.light) > minTint {
 					cells = append(cells, i)
 				}
 			}

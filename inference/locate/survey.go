@@ -100,13 +100,8 @@ func mostOf(passed, all int, otherwise string) error {
 // lead returns the index of the highest score, and its margin over the runner-up.
 func lead(scores []float64) (best int, by float64) {
 	best = slices.Index(scores, slices.Max(scores))
-	by = scores[best]
-	for i, score := range scores {
-		if i != best {
-			by = min(by, scores[best]-score)
-		}
-	}
-	return best, by
+	others := slices.Concat([]float64{0}, scores[:best], scores[best+1:])
+	return best, scores[best] - slices.Max(others)
 }
 
 // lead measures how clearly the part is located, as the gap between the best and second-best match scores in an image.

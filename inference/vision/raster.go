@@ -23,6 +23,22 @@ func (r *Raster) Lowered(threshold float64) float64 { return threshold * (1 - r.
 // Bounds returns the rectangle of all pixels.
 func (r *Raster) Bounds() image.Rectangle { return image.Rect(0, 0, r.W, r.H) }
 
+// Image converts the raster for the standard library's encoders. A grey image shares the raster's memory.
+func (r *Raster) Image() image.Image {
+	if r.Channels == 1 {
+		return toGray(*r)
+	}
+	im := image.NewRGBA(r.Bounds())
+	for i := range r.W * r.H {
+		p := im.Pix[4*i:][:4]
+		if copy(p, r.Pix[3*i:][:3]); !r.RGB {
+			p[0], p[2] = p[2], p[0]
+		}
+		p[3] = math.MaxUint8
+	}
+	return im
+}
+
 // These weights convert a colour to grey, following ITU-R BT.601. They add up to 64.
 const lumaRed, lumaGreen, lumaBlue = 19, 38, 7
 

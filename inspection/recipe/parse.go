@@ -318,7 +318,7 @@ func (d *recipeParser) polygon(n *yaml.Node, field string) []inspection.Point {
 	if len(d.errs) > before || n.Kind != yaml.SequenceNode {
 		return nil
 	}
-	if problem := polygonProblem(points); problem != "" {
+	if problem := PolygonProblem(points); problem != "" {
 		d.fail(n, field, "write the corners in order around the region, each once", "%s", problem)
 	}
 	return points

@@ -669,7 +669,7 @@ func validRecipe(t *testing.T, r *inspection.Recipe) {
 		}
 	}
 	for _, g := range r.Regions {
-		if len(g.Polygon) < 3 || polygonProblem(g.Polygon) != "" {
+		if len(g.Polygon) < 3 || PolygonProblem(g.Polygon) != "" {
 			t.Fatalf("region %+v", g)
 		}
 	}

@@ -8,12 +8,12 @@ const maxCoordinate = 1 << 20
 // maxPoints bounds a polygon's vertices, because the self-intersection test is quadratic.
 const maxPoints = 1000
 
-// polygonProblem says why a polygon is invalid, or returns "" if it has an area and does not intersect itself. ps must
+// PolygonProblem says why a polygon is invalid, or returns "" if it has an area and does not intersect itself. ps must
 // have at least three points.
 //
 // Only non-adjacent edges are compared. That is enough, because an edge that doubles back along its neighbour also
 // makes two non-adjacent edges touch.
-func polygonProblem(ps []inspection.Point) string {
+func PolygonProblem(ps []inspection.Point) string {
 	n := len(ps)
 	for i := range n {
 		if ps[i] == ps[(i+1)%n] {

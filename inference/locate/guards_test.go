@@ -1,0 +1,122 @@
+//go:build gocv_specific_modules
+
+package locate
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/tools/tooltest"
+	"github.com/assay-vision/assay/inspection"
+)
+
+func TestEachGuardRefusesWithItsOwnCode(t *testing.T) {
+	type spec = inspection.ReferenceSpec
+	here := inspection.Pose{X: 120, Y: 100}
+	part := keyed(plate)
+	rigid := reference(t, part)
+	with := func(change func(*spec)) spec {
+		ref := rigid
+		change(&ref)
+		return ref
+	}
+	blob := proposeSilhouette(t, sampleOf(t, varying(pear, nil, 1)...), false)
+	pin, longer := staged(t, headedPin, 150, 40, 0)
+	faint := sceneOf(part, here)
+	faint.gain = 0.1
+	atBorder := inspection.Pose{X: 62, Y: 100, Angle: 30}
+	for want, c := range map[inspection.ProblemCode]struct {
+		ref   spec
+		scene scene
+	}{
+		"":                            {rigid, sceneOf(part, here)},
+		inspection.GuardAbsent:        {rigid, sceneOf(part)},
+		inspection.GuardFaint:         {rigid, faint},
+		inspection.GuardFlipped:       {rigid, sceneOf(flipped(part), here)},
+		inspection.GuardTurned:        {with(func(r *spec) { r.MaxAngleDeg = 20 }), sceneOf(part, atBorder)},
+		inspection.GuardShifted:       {with(func(r *spec) { r.MaxShiftPx = 20 }), besideAPlate(nil)},
+		inspection.GuardOutsideWindow: {with(func(r *spec) { r.Window = frameAreas(0, 0, 9, 9) }), sceneOf(part, here)},
+		inspection.GuardCutOff:        {rigid, sceneOf(part, atBorder)},
+		inspection.GuardAreaOutside:   {with(func(r *spec) { r.Mask = nil }), sceneOf(part, inspection.Pose{X: 66, Y: 99})},
+		inspection.GuardTwoParts:      {rigid, besideAPlate(func(x, y float64) float64 { return part(x-260, y-90) })},
+		inspection.GuardAmbiguous:     {with(func(r *spec) { r.MinScore = 0.4 }), sceneOf(plate, here)},
+		inspection.GuardScale:         {rigid, sceneOf(resized(part, 1.03, 1.03), here)},
+		inspection.GuardFurtherObject: {rigid, besideAPlate(block(200, 50, 260, 100, 180))},
+		inspection.GuardTooLong:       {pin, longer(16)},
+		inspection.GuardTooShort:      {pin, longer(-20)},
+		inspection.GuardArea:          {blob, sceneOf(resized(pear, 1, 0.7), here)},
+		inspection.GuardLength:        {blob, sceneOf(resized(pear, 0.88, 1.1), here)},
+		inspection.GuardEndsAlike:     {blob, sceneOf(capsule(180, 180), here)},
+		inspection.GuardProtrusion:    {rigid, sceneOf(both(part, block(20, 36, 26, 60, 180)), here)},
+	} {
+		frame := c.scene.image(t)
+		_, err := locatorOf(t, c.ref).Locate(decoded(t, frame, imaging.Gray))
+		if err == nil {
+			_, _, err = cutterFor(t, c.ref).Crops(frame, "")
+		}
+		keepsPose := strings.HasPrefix(string(want), "SHAPE_")
+		if got := inspection.GuardOf(err); got != want || errors.Is(err, ErrLength) != keepsPose {
+			t.Errorf("got %q (%v), want %q", got, err, want)
+		}
+	}
+}
+
+func TestAProposalRefusesAFragmentInUnevenLightAndBesideARail(t *testing.T) {
+	const grey = 140
+	for _, name := range []string{"vignetting of 40 percent", "a slanted rail"} {
+		draw := func(shift float64, fragment drawing) inspection.Image {
+			return encodedPixels(t, tooltest.Scenes(grey)[name].Apply(tooltest.Render(320, 200, func(x, y float64) float64 {
+				return cmp.Or(fragment(x, y), grey*inBox(x-shift, y-shift/2, 120, 80, 180, 116), 200)
+			})))
+		}
+		sample := sampleOf(t)
+		for shift := range 3 {
+			if err := sample.Add(draw(float64(5*shift), nothing)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		rigid, err := sample.Propose(t.Context(), true)
+		if err != nil || rigid.Reference.Mask == nil {
+			t.Fatalf("%s: got %v and the mask %v", name, err, rigid.Reference.Mask)
+		}
+		for _, ref := range []inspection.ReferenceSpec{rigid.Reference, proposeSilhouette(t, sample, true)} {
+			for want, fragment := range map[string]drawing{"": nothing, further: block(265, 140, 305, 176, grey)} {
+				_, err := locatorOf(t, ref).Locate(decoded(t, draw(7, fragment), imaging.Gray))
+				wantRefusal(t, fmt.Sprint(name, ", ", ref.Align), err, want)
+			}
+		}
+	}
+}
+
+// A photographed screw lies in its own wide, soft shadow. The lit belt then stands out from the screw's surroundings,
+// and the only sharp outlines in it are those of the specks.
+func TestSpecksMakeNoObjectOfTheLightAroundThem(t *testing.T) {
+	draw := func(specks []inspection.Pose, radius float64) inspection.Image {
+		return encodedPixels(t, tooltest.Render(240, 200, func(x, y float64) float64 {
+			isSpeck := func(p inspection.Pose) bool { return math.Hypot(x-3*(p.X-80), y-5*(p.Y-80)) < radius }
+			u, v := 0.8*(x-120)+0.6*(y-100), 0.8*(y-100)-0.6*(x-120)
+			away := math.Hypot(max(math.Abs(u)-85, 0), v) - 12
+			if away < 0 || away > 30 && slices.ContainsFunc(specks, isSpeck) {
+				return 80
+			}
+			return min(175+away, 205)
+		}))
+	}
+	l := locatorOf(t, inspection.ReferenceSpec{
+		Templates: proposedTemplates(draw(nil, 0).Data.Bytes()),
+		Align:     inspection.AlignSilhouette,
+		Search:    inspection.Search{MaxAngleDeg: 180, Symmetry: 2, SilhouetteThreshold: 0.5},
+	})
+	for seed := range uint64(8) {
+		_, err := l.Locate(decoded(t, draw(randomPoses(25, seed), 4), imaging.Gray))
+		wantRefusal(t, "specks", err, "")
+	}
+	_, err := l.Locate(decoded(t, draw([]inspection.Pose{{X: 145, Y: 88}}, 25), imaging.Gray))
+	wantRefusal(t, "a large disc", err, further)
+}
