@@ -7,6 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -69,10 +72,11 @@ func TestEachGuardRefusesWithItsOwnCode(t *testing.T) {
 
 func TestAProposalRefusesAFragmentInUnevenLightAndBesideARail(t *testing.T) {
 	const grey = 140
+	chip := func(x, y float64) float64 { return min(2*disc(2*(x-265), 2*(y-150)), grey) }
 	for _, name := range []string{"vignetting of 40 percent", "a slanted rail"} {
 		draw := func(shift float64, fragment drawing) inspection.Image {
-			return encodedPixels(t, tooltest.Scenes(grey)[name].Apply(tooltest.Render(320, 200, func(x, y float64) float64 {
-				return cmp.Or(fragment(x, y), grey*inBox(x-shift, y-shift/2, 120, 80, 180, 116), 200)
+			return encodedPixels(t, tooltest.Scenes(0)[name].Apply(tooltest.Render(320, 240, func(x, y float64) float64 {
+				return cmp.Or(fragment(x, y), grey*inBox(x-shift, y-shift/2, 100, 100, 180, 150), 200)
 			})))
 		}
 		sample := sampleOf(t)
@@ -86,7 +90,7 @@ func TestAProposalRefusesAFragmentInUnevenLightAndBesideARail(t *testing.T) {
 			t.Fatalf("%s: got %v and the mask %v", name, err, rigid.Reference.Mask)
 		}
 		for _, ref := range []inspection.ReferenceSpec{rigid.Reference, proposeSilhouette(t, sample, true)} {
-			for want, fragment := range map[string]drawing{"": nothing, further: block(265, 140, 305, 176, grey)} {
+			for want, fragment := range map[string]drawing{"": nothing, further: chip} {
 				_, err := locatorOf(t, ref).Locate(decoded(t, draw(7, fragment), imaging.Gray))
 				wantRefusal(t, fmt.Sprint(name, ", ", ref.Align), err, want)
 			}
@@ -105,7 +109,7 @@ func TestSpecksMakeNoObjectOfTheLightAroundThem(t *testing.T) {
 			if away < 0 || away > 30 && slices.ContainsFunc(specks, isSpeck) {
 				return 80
 			}
-			return min(175+away, 205)
+			return min(175+away, 205, 172+x/2)
 		}))
 	}
 	l := locatorOf(t, inspection.ReferenceSpec{
@@ -119,4 +123,45 @@ func TestSpecksMakeNoObjectOfTheLightAroundThem(t *testing.T) {
 	}
 	_, err := l.Locate(decoded(t, draw([]inspection.Pose{{X: 145, Y: 88}}, 25), imaging.Gray))
 	wantRefusal(t, "a large disc", err, further)
+}
+
+func TestSpecksFarFromAPhotographedScrewStopNoPart(t *testing.T) {
+	files, _ := filepath.Glob(filepath.Join(os.Getenv("INSPECTION_DATA"), "teach/screw/test/good/*.jpg"))
+	if len(files) < 40 {
+		t.Skip("the photographs of screws are not here: set INSPECTION_DATA")
+	}
+	var l *Locator
+	random := rand.New(rand.NewPCG(1, 2))
+	for _, file := range files[:40] {
+		data, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if l == nil {
+			l = locatorOf(t, inspection.ReferenceSpec{
+				Templates: map[string]inspection.Template{"top": {Format: inspection.FormatJPEG, Data: data}},
+				Align:     inspection.AlignSilhouette,
+				Search:    inspection.Search{MaxAngleDeg: 180, SilhouetteThreshold: 0.5},
+			})
+		}
+		frame := decoded(t, inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)}, imaging.Gray)
+		part, err := l.findSilhouette(new(scratch), rasterOf(frame))
+		if err != nil {
+			t.Fatal(err)
+		}
+		const side = 13
+		for specks := 0; specks < 10; {
+			x, y := random.IntN(frame.Width()-side), random.IntN(frame.Height()-side)
+			at := inspection.Point{X: float64(x), Y: float64(y)}
+			if distance(at, slices.MinFunc(part.outline, byDistanceFrom(at))) > 150 {
+				specks++
+				for i := range side * side {
+					frame.Bytes()[(y+i/side)*frame.Width()+x+i%side] = 65
+				}
+			}
+		}
+		if _, err := l.Locate(frame); errors.Is(err, inspection.ErrNotLocated) {
+			t.Errorf("%s: %v", filepath.Base(file), err)
+		}
+	}
 }

@@ -58,11 +58,16 @@ func newSegmenter(im vision.Raster, threshold float64, accepts func(inspection.P
 	frame := vision.Pyramid{}.Build(im, level)
 	ground := vision.FitBackground(frame, level, nil, true)
 	differences := ground.Subtract(level, frame[level].Bounds(), nil)
+	original := slices.Clone(differences.Pix)
 	g := segmenter{threshold: threshold}
 	var part vision.Region
 	// Otsu's threshold gives a first estimate of the contrast, from which the final threshold follows.
 	cutoff, _, _ := vision.HistogramOf(differences.Pix).Otsu()
+	// A rail may stand out much more than the part, so the estimate is repeated without the rails.
+	eraseRails(differences, cutoff)
+	cutoff, _, _ = vision.HistogramOf(differences.Pix).Otsu()
 	for range 3 {
+		copy(differences.Pix, original)
 		eraseRails(differences, cutoff)
 		objects := slices.DeleteFunc(vision.Threshold(differences, cutoff).Components(), func(b vision.Region) bool {
 			return b.Area() < minCells || !b.Bounds().In(differences.Rect.Inset(1)) || !accepts(b.Centroid(scale))

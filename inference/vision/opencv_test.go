@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"gocv.io/x/gocv"
-	"gonum.org/v1/gonum/floats"
 
 	"github.com/assay-vision/assay/inspection"
 )
