@@ -76,6 +76,15 @@ linters:
           deny:
             - pkg: github.com/assay-vision/assay/cluster
             - pkg: github.com/assay-vision/assay/proto
+        # The primitives of vision are pure Go, and know nothing of their callers.
+        vision:
+          files:
+            - "${base-path}/inference/vision/**"
+            - "!$test"
+          allow:
+            - $gostd
+            - github.com/assay-vision/assay/inspection$
+            - gonum.org/v1/gonum
         # The cluster runs no model.
         cluster:
           files:

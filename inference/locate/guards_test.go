@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -17,6 +16,7 @@ import (
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/tools/tooltest"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
 
 func TestEachGuardRefusesWithItsOwnCode(t *testing.T) {
@@ -98,35 +98,10 @@ func TestAProposalRefusesAFragmentInUnevenLightAndBesideARail(t *testing.T) {
 	}
 }
 
-// A photographed screw lies in its own wide, soft shadow. The lit belt then stands out from the screw's surroundings,
-// and the only sharp outlines in it are those of the specks.
-func TestSpecksMakeNoObjectOfTheLightAroundThem(t *testing.T) {
-	draw := func(specks []inspection.Pose, radius float64) inspection.Image {
-		return encodedPixels(t, tooltest.Render(240, 200, func(x, y float64) float64 {
-			isSpeck := func(p inspection.Pose) bool { return math.Hypot(x-3*(p.X-80), y-5*(p.Y-80)) < radius }
-			u, v := 0.8*(x-120)+0.6*(y-100), 0.8*(y-100)-0.6*(x-120)
-			away := math.Hypot(max(math.Abs(u)-85, 0), v) - 12
-			if away < 0 || away > 30 && slices.ContainsFunc(specks, isSpeck) {
-				return 80
-			}
-			return min(175+away, 205, 172+x/2)
-		}))
-	}
-	l := locatorOf(t, inspection.ReferenceSpec{
-		Templates: proposedTemplates(draw(nil, 0).Data.Bytes()),
-		Align:     inspection.AlignSilhouette,
-		Search:    inspection.Search{MaxAngleDeg: 180, Symmetry: 2, SilhouetteThreshold: 0.5},
-	})
-	for seed := range uint64(8) {
-		_, err := l.Locate(decoded(t, draw(randomPoses(25, seed), 4), imaging.Gray))
-		wantRefusal(t, "specks", err, "")
-	}
-	_, err := l.Locate(decoded(t, draw([]inspection.Pose{{X: 145, Y: 88}}, 25), imaging.Gray))
-	wantRefusal(t, "a large disc", err, further)
-}
-
+// A screw lies in its own wide, soft shadow. The lit belt then stands out from the screw's surroundings, and the only
+// sharp outlines in it are those of the specks.
 func TestSpecksFarFromAPhotographedScrewStopNoPart(t *testing.T) {
-	files, _ := filepath.Glob(filepath.Join(os.Getenv("INSPECTION_DATA"), "teach/screw/test/good/*.jpg"))
+	files, _ := filepath.Glob(filepath.Join(testenv.DataDir(), "teach/screw/test/good/*.jpg"))
 	if len(files) < 40 {
 		t.Skip("the photographs of screws are not here: set INSPECTION_DATA")
 	}

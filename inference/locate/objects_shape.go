@@ -18,13 +18,14 @@ import (
 // The outline is invisible along rails and the frame's border. What is visible must be long enough to speak for the
 // whole piece, and holes do not count. Otherwise a few specks would make an object of the patch of light around them.
 func (b *belt) isObject(piece []int, set vision.Bitmap) bool {
-	// An outline counts as sharp if it is at least `softest` times as sharp as the part's own outline.
-	const softest = 0.6
+	// An outline counts as sharp if it is at least `softest` times as sharp as the part's own outline. The part's
+	// sharpness is capped, because in drawn scenes a curved edge seems half as sharp as an edge along a row of pixels.
+	const softest, sharpest = 0.6, 0.8
 	own := []float64{0}
 	for inner, outer := range b.crossings(b.part, b.bitmapOf(b.part)) {
 		own = append(own, b.sharpness(inner, outer))
 	}
-	sharp := softest * vision.Quantile(own, 0.5)
+	sharp := softest * min(vision.Median(own), sharpest)
 	alike := likeness(float64(len(piece)), float64(len(b.part))) > 0.5 && b.hasPartsShape(piece)
 	filled := b.bitmapOf(piece).Region().FillUp()
 	var outline, solid int
