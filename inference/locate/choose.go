@@ -137,8 +137,7 @@ func (l *Locator) shift(centre inspection.Point, frame image.Point) float64 {
 
 // toFrame maps a point from the template to the frame. It also handles mirrored matches.
 func (l *Locator) toFrame(m match, p inspection.Point) inspection.Point {
-	place := l.place(m, 0)
-	return place.point(p)
+	return new(l.place(m, 0)).point(p)
 }
 
 // centre returns the part's centre in the frame.

@@ -63,8 +63,7 @@ func (l *Locator) findEnds(levels vision.Pyramid) ends {
 	part, outline := s.silhouette(area)
 	// Without an outline, the part's length cannot be checked. Nor can it if the recipe has no mask and the shape runs
 	// off the template, because that shape may be a rail or a PCB track rather than the part.
-	isOnPart := func(i int) bool { return part.Set[i] }
-	if outline == nil || l.body.fills && slices.ContainsFunc(vision.Border(part.W, part.H), isOnPart) {
+	if outline == nil || l.body.fills && slices.ContainsFunc(vision.Border(part.W, part.H), part.HasIndex) {
 		return s
 	}
 	hull := inspection.ConvexHull(outline)
@@ -122,18 +121,14 @@ func (s *ends) silhouette(area vision.Bitmap) (part vision.Bitmap, outline []ins
 		return part, nil
 	}
 	s.typical = vision.Quantile(greys, 0.5)
-	all := vision.NewBitmap(area.W, area.H)
-	for _, i := range inside {
-		all.Set[i] = !isGround(s.template.Grey(i))
-	}
+	all := area.Only(slices.DeleteFunc(slices.Clone(inside), func(i int) bool { return isGround(s.template.Grey(i)) }))
 	span := func(r image.Rectangle) int { return max(r.Dx(), r.Dy()) }
 	all = s.withoutShadows(all, span(all.BoundsOf(inside))).CloseAndFill(1)
 	piece := all.Components()[0]
 	if 2*len(piece) < len(greys) || 2*span(all.BoundsOf(piece)) < span(all.BoundsOf(inside)) {
 		return part, nil
 	}
-	part = vision.NewBitmap(area.W, area.H)
-	all.FloodFill(piece[0], part.Set)
+	part = all.Only(piece)
 	return part, part.Contour(piece[0])
 }
 

@@ -87,11 +87,10 @@ func (l *Locator) newFence(length float64, onPart func(inspection.Point) bool, r
 }
 
 // assignZones sets f.zones and f.posts from the cells that show the part, that are inspected, and where the template's
-// border cuts the part. Material may stick out from the part by `limit` cells. The bitmap `inside` is modified.
+// border cuts the part. Material may stick out from the part by `limit` cells.
 func (f *fence) assignZones(part, inside, open vision.Bitmap, limit float32) {
-	for i, d := range part.DistanceTransform() {
-		inside.Set[i] = inside.Set[i] || d <= limit
-	}
+	toPart := part.DistanceTransform()
+	inside = vision.BitmapOf(f.w, f.h, func(i int) bool { return inside.Set[i] || toPart[i] <= limit })
 	toOpen := open.DistanceTransform()
 	f.zones = make([]zone, len(part.Set))
 	// The holes of the part are inside the fence too, because the machine may be visible through them.

@@ -71,7 +71,11 @@ func checkFlipped(c candidate) error {
 
 func checkAngle(c candidate) error {
 	if c.beyondAngle(c.match) > 0 {
-		return fmt.Errorf("it is turned by %.1f degrees, max_angle_deg is %g", c.pose(c.match).Angle, c.spec.MaxAngleDeg)
+		return fmt.Errorf(
+			"it is turned by %.1f degrees, max_angle_deg is %g",
+			c.pose(c.match).Angle,
+			c.spec.MaxAngleDeg,
+		)
 	}
 	return nil
 }

@@ -75,9 +75,12 @@ func TestAProposalRefusesAFragmentInUnevenLightAndBesideARail(t *testing.T) {
 	chip := func(x, y float64) float64 { return min(2*disc(2*(x-265), 2*(y-150)), grey) }
 	for _, name := range []string{"vignetting of 40 percent", "a slanted rail"} {
 		draw := func(shift float64, fragment drawing) inspection.Image {
-			return encodedPixels(t, tooltest.Scenes(0)[name].Apply(tooltest.Render(320, 240, func(x, y float64) float64 {
-				return cmp.Or(fragment(x, y), grey*inBox(x-shift, y-shift/2, 100, 100, 180, 150), 200)
-			})))
+			return encodedPixels(
+				t,
+				tooltest.Scenes(0)[name].Apply(tooltest.Render(320, 240, func(x, y float64) float64 {
+					return cmp.Or(fragment(x, y), grey*inBox(x-shift, y-shift/2, 100, 100, 180, 150), 200)
+				})),
+			)
 		}
 		sample := sampleOf(t)
 		for shift := range 3 {
@@ -101,7 +104,7 @@ func TestAProposalRefusesAFragmentInUnevenLightAndBesideARail(t *testing.T) {
 // A screw lies in its own wide, soft shadow. The lit belt then stands out from the screw's surroundings, and the only
 // sharp outlines in it are those of the specks.
 func TestSpecksFarFromAPhotographedScrewStopNoPart(t *testing.T) {
-	files, _ := filepath.Glob(filepath.Join(testenv.DataDir(), "teach/screw/test/good/*.jpg"))
+	files, _ := filepath.Glob(filepath.Join(testenv.DataDir(t), "teach/screw/test/good/*.jpg"))
 	if len(files) < 40 {
 		t.Skip("the photographs of screws are not here: set INSPECTION_DATA")
 	}
@@ -119,7 +122,11 @@ func TestSpecksFarFromAPhotographedScrewStopNoPart(t *testing.T) {
 				Search:    inspection.Search{MaxAngleDeg: 180, SilhouetteThreshold: 0.5},
 			})
 		}
-		frame := decoded(t, inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)}, imaging.Gray)
+		frame := decoded(
+			t,
+			inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)},
+			imaging.Gray,
+		)
 		part, err := l.findSilhouette(new(scratch), rasterOf(frame))
 		if err != nil {
 			t.Fatal(err)

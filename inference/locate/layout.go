@@ -143,9 +143,7 @@ func withoutSoftShadow(mask vision.Bitmap, median *vision.Raster) vision.Bitmap 
 		isFaint := math.Abs(median.Grey(i)-ground) < contrast/2
 		smooth.Set[i] = !in || isFaint && math.Hypot(median.Sobel(i%mask.W, i/mask.W)) < minStrength
 	}
-	reached := vision.NewBitmap(mask.W, mask.H)
-	smooth.FloodFill(0, reached.Set)
-	return mask.Difference(reached)
+	return mask.Difference(mask.Only(smooth.FloodFill(0, make([]bool, len(mask.Set)))))
 }
 
 // aroundMask finds the area that the part covers, and returns a template layout that fits this area with a small

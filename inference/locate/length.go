@@ -58,12 +58,7 @@ func checkTooShort(s *sighting) error {
 func (s *sighting) faultyEnd(thirds int, isFaulty func(*end, ray) bool) (at inspection.Point, found bool) {
 	for _, e := range s.ends.all {
 		e.limit += s.endCheck.slack
-		faulty := 0
-		for _, r := range e.rays {
-			if isFaulty(&e, r) {
-				faulty++
-			}
-		}
+		faulty := countFunc(e.rays, func(r ray) bool { return isFaulty(&e, r) })
 		if 3*faulty >= thirds*len(e.rays) {
 			return s.pose.ToFrame(pointOf(times(e.rays[len(e.rays)/2].at, vision.ScaleOf(s.ends.level)))), true
 		}

@@ -184,12 +184,7 @@ func (s *shape) score(frame vision.Pyramid, m match) float64 {
 	for _, p := range s.patterns {
 		place := s.place(m, p.level)
 		tolerance := s.tolerance(p.level)
-		found := 0
-		for _, e := range p.edges[p.level] {
-			if finds(&frame[p.level], e, &place, tolerance) {
-				found++
-			}
-		}
+		found := countFunc(p.edges[p.level], func(e edge) bool { return finds(&frame[p.level], e, &place, tolerance) })
 		sum += float64(found) / float64(len(p.edges[p.level]))
 	}
 	return sum / float64(len(s.patterns))

@@ -145,12 +145,8 @@ func (l *Locator) containsTwo(box inspection.Box, pitches []inspection.Point, im
 	if float64(len(pitches)) <= max(2*worstShare*float64(images), 1) {
 		return max(box.W(), box.H()) >= min(l.part.W(), l.part.H())
 	}
-	fit := 0
-	for _, p := range pitches {
-		if math.Abs(p.X) <= box.W() && math.Abs(p.Y) <= box.H() {
-			fit++
-		}
-	}
+	reach := boxAround(inspection.Point{}, box.W(), box.H())
+	fit := countFunc(pitches, func(p inspection.Point) bool { return beyond(reach, p) <= 0 })
 	return 2*fit >= len(pitches)
 }
 
@@ -160,15 +156,8 @@ func fixedCells(images []contents) vision.Bitmap {
 	common := vision.NewBitmap(images[0].cells.W, images[0].cells.H)
 	shares := make([]float64, len(common.Set))
 	for i := range shares {
-		var shown, visible float64
-		for _, c := range images {
-			if c.cells.Set[i] {
-				shown++
-			}
-			if !c.belt.explained.Set[i] {
-				visible++
-			}
-		}
+		shown := float64(countFunc(images, func(c contents) bool { return c.cells.Set[i] }))
+		visible := float64(countFunc(images, func(c contents) bool { return !c.belt.explained.Set[i] }))
 		// shares[i] is how often the pixel shows an object when the inspected part does not cover it.
 		//
 		// The divisor has a lower bound, which reduces the share for pixels that the part often covers. An object in
@@ -229,14 +218,10 @@ func (t *thumbnail) beside(part inspection.Point) vision.Bitmap {
 	own := slices.MinFunc(large, func(a, b []int) int { return cmp.Compare(off(a), off(b)) })
 	for _, piece := range pieces {
 		if piece[0] != own[0] && (float64(len(piece)) > alike*float64(len(own)) || !f.BoundsOf(piece).In(inner)) {
-			f.FloodFill(piece[0], out.Set)
+			out.Fill(piece)
 		}
 	}
-	out = out.Dilate(blur)
-	for _, i := range own {
-		out.Set[i] = false
-	}
-	return out
+	return out.Dilate(blur).Difference(f.Only(own))
 }
 
 // cover returns a few rectangles that together enclose the pixels tightly. It starts from the bounding box and halves

@@ -236,7 +236,7 @@ func (b *belt) objects(share float64) [][]int {
 // To avoid reporting the carrier's own pockets and walls, it accepts only objects that are about as bright as the part,
 // and no longer.
 func (b *belt) objectsOn(carrier []int, share float64) [][]int {
-	off := b.bitmapOf(carrier).Union(b.explained).Complement()
+	off := b.explained.Only(carrier).Union(b.explained).Complement()
 	on := *b
 	on.tinted = false
 	// Ignore everything outside the carrier. Ignore its outermost pixels too, because they are blended with the
@@ -309,7 +309,7 @@ func (b *belt) segment(share float64) (objects [][]int, carrier []int) {
 // withoutRails returns a copy of the bitmap without the rails, which are as long as a part or as the frame. A line that
 // crosses the located part is kept, because it may be a row of touching parts.
 func (b *belt) withoutRails(set vision.Bitmap) vision.Bitmap {
-	part := b.bitmapOf(b.part)
+	part := b.explained.Only(b.part)
 	out := set.Clone()
 	minLength := min(max(b.length, float64(min(b.W, b.H))), float64(max(b.W, b.H)))
 	for _, p := range vision.Rails(b.Bounds(), minLength, func(x, y int) bool {
@@ -324,7 +324,7 @@ func (b *belt) withoutRails(set vision.Bitmap) vision.Bitmap {
 // carries reports whether the pixels in `piece` surround more than two thirds of the part's rim. Such a piece is either
 // a carrier, such as a tray, or belongs to the part although the template does not show it.
 func (b *belt) carries(piece []int) bool {
-	return 3*len(slices.DeleteFunc(slices.Clone(b.rim), b.bitmapOf(piece).HasIndex)) < len(b.rim)
+	return 3*countFunc(b.rim, b.explained.Only(piece).HasIndex) > 2*len(b.rim)
 }
 
 // checkAlone returns an error if another object lies in the area where the part is expected. That object might be the
@@ -332,12 +332,7 @@ func (b *belt) carries(piece []int) bool {
 func (l *Locator) checkAlone(b *belt) error {
 	size := b.ground.Frame[0].Bounds().Max
 	for _, cells := range b.objects(minObject) {
-		inside := 0.0
-		for _, i := range cells {
-			if l.beyondWindow(b.centreOf(i), size) <= 0 {
-				inside++
-			}
-		}
+		inside := float64(countFunc(cells, func(i int) bool { return l.beyondWindow(b.centreOf(i), size) <= 0 }))
 		// The stray object is an error if its centre, or a large piece of it, lies in the search window. The second
 		// test is for touching objects, which merge into one shape whose centre may be outside the window.
 		if at := b.centreOf(cells...); inside > 0 && l.beyondWindow(at, size) <= 0 || inside > b.area/2 {
@@ -352,5 +347,5 @@ func (l *Locator) checkAlone(b *belt) error {
 // objectCells returns a bitmap of all objects other than the part. The minimum size is halved, because an object just
 // below minObject could exceed it under different lighting.
 func (b *belt) objectCells() vision.Bitmap {
-	return b.bitmapOf(slices.Concat(b.objects(minObject / 2)...))
+	return b.explained.Only(slices.Concat(b.objects(minObject / 2)...))
 }

@@ -22,12 +22,12 @@ func (b *belt) isObject(piece []int, set vision.Bitmap) bool {
 	// sharpness is capped, because in drawn scenes a curved edge seems half as sharp as an edge along a row of pixels.
 	const softest, sharpest = 0.6, 0.8
 	own := []float64{0}
-	for inner, outer := range b.crossings(b.part, b.bitmapOf(b.part)) {
+	for inner, outer := range b.crossings(b.part, b.explained.Only(b.part)) {
 		own = append(own, b.sharpness(inner, outer))
 	}
 	sharp := softest * min(vision.Median(own), sharpest)
 	alike := likeness(float64(len(piece)), float64(len(b.part))) > 0.5 && b.hasPartsShape(piece)
-	filled := b.bitmapOf(piece).Region().FillUp()
+	filled := b.explained.Only(piece).Region().FillUp()
 	var outline, solid int
 	for inner, outer := range b.crossings(piece, set) {
 		if b.explained.Set[outer] || filled.Has(outer%b.W, outer/b.W) {
@@ -39,12 +39,6 @@ func (b *belt) isObject(piece []int, set vision.Bitmap) bool {
 		}
 	}
 	return 4*solid*solid >= len(piece) && 2*solid >= outline
-}
-
-func (b *belt) bitmapOf(cells []int) vision.Bitmap {
-	out := vision.NewBitmap(b.W, b.H)
-	out.Fill(cells)
-	return out
 }
 
 // crossings yields pairs of pixel indices that straddle the outline of `piece`, one inside and one outside. Pixels that
@@ -74,17 +68,15 @@ func (b *belt) crossings(piece []int, set vision.Bitmap) iter.Seq2[int, int] {
 // mirroring.
 func (b *belt) hasPartsShape(piece []int) bool {
 	const angles, minIoU = 72, 0.75
-	set := b.bitmapOf(piece)
+	set := b.explained.Only(piece)
 	cell := vision.ScaleOf(b.level)
 	from, to := b.centreOf(b.part...), b.centreOf(piece...)
 	for k := range 2 * angles {
 		place := newPlacement(from, to, 2*math.Pi*float64(k)/angles, k >= angles)
-		common := 0
-		for _, i := range b.part {
-			if p := place.point(b.centreOf(i)); set.Has(int(p.X/cell), int(p.Y/cell)) {
-				common++
-			}
-		}
+		common := countFunc(b.part, func(i int) bool {
+			p := place.point(b.centreOf(i))
+			return set.Has(int(p.X/cell), int(p.Y/cell))
+		})
 		if float64(common) >= minIoU*float64(len(piece)+len(b.part)-common) {
 			return true
 		}

@@ -81,6 +81,16 @@ func wholePixels(b inspection.Box) image.Rectangle {
 	return image.Rect(int(math.Floor(b.X1)), int(math.Floor(b.Y1)), int(math.Ceil(b.X2)), int(math.Ceil(b.Y2)))
 }
 
+// countFunc returns how many of the values pass the test.
+func countFunc[T any](values []T, test func(T) bool) (n int) {
+	for _, v := range values {
+		if test(v) {
+			n++
+		}
+	}
+	return n
+}
+
 func anyContains(areas []inspection.Area, p inspection.Point) bool {
 	return slices.ContainsFunc(areas, func(a inspection.Area) bool { return a.Contains(p) })
 }

@@ -128,7 +128,10 @@ func newBlobSurvey(sample *Sample, threshold float64) (*blobSurvey, error) {
 	}
 	slices.SortStableFunc(seeds, func(a, b *blobSurvey) int { return cmp.Compare(a.blob.area, b.blob.area) })
 	s := seeds[len(seeds)/2]
-	s.blob.asymmetry = s.blob.asymmetryOf(vision.Pyramid{}.Build(rasterOf(sample.frames[s.seed]), s.blob.fine), &s.blob.own)
+	s.blob.asymmetry = s.blob.asymmetryOf(
+		vision.Pyramid{}.Build(rasterOf(sample.frames[s.seed]), s.blob.fine),
+		&s.blob.own,
+	)
 	for i, frame := range sample.frames {
 		s.add(frame, i)
 	}
@@ -195,10 +198,8 @@ func (s *blobSurvey) poseOf(p *blobSight) inspection.Pose {
 
 func meanAndDeviation(values []float64) (mean, deviation float64) {
 	mean = floats.Sum(values) / float64(len(values))
-	for _, v := range values {
-		deviation += (v - mean) * (v - mean) / float64(len(values)-1)
-	}
-	return mean, math.Sqrt(deviation)
+	means := slices.Repeat([]float64{mean}, len(values))
+	return mean, floats.Distance(values, means, 2) / math.Sqrt(float64(len(values)-1))
 }
 
 // limits returns limits that hold all good parts with room to spare, but never two parts.

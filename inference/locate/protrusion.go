@@ -101,13 +101,8 @@ func (c *protrusionCheck) ownShades(texture int) func(vision.Colour) bool {
 			mayBeShadow(float64(shade.Luma()), float64(c.ground.Luma()), float64(typical.Luma())) {
 			return false
 		}
-		alike := 0.0
-		for _, own := range shades {
-			if c.deviation(shade, own) < sameShade {
-				alike++
-			}
-		}
-		return alike >= minShare*float64(len(shades))
+		alike := countFunc(shades, func(own vision.Colour) bool { return c.deviation(shade, own) < sameShade })
+		return float64(alike) >= minShare*float64(len(shades))
 	}
 }
 
@@ -175,7 +170,9 @@ func (c *protrusionCheck) protrudes(post image.Point, shade vision.Colour, slack
 }
 
 // neighbourhood contains the steps to a cell's eight neighbours.
-var neighbourhood = append([]image.Point{{X: 1, Y: 1}, {X: 1, Y: -1}, {X: -1, Y: 1}, {X: -1, Y: -1}}, vision.Headings[:]...)
+var neighbourhood = append(
+	[]image.Point{{X: 1, Y: 1}, {X: 1, Y: -1}, {X: -1, Y: 1}, {X: -1, Y: -1}},
+	vision.Headings[:]...)
 
 // bridges reports whether the part lies two steps from a cell, with no background on the way.
 func (c *protrusionCheck) bridges(cell, step image.Point, shade vision.Colour) bool {

@@ -92,11 +92,15 @@ func (s *Sample) Spinning() bool {
 		shares = append(shares, share)
 		offsets = append(offsets, distance(centre, inspection.Point{X: w / 2, Y: h / 2})/w)
 		if len(previous) == len(marks) {
-			alike = append(alike, floats.Dot(marks, previous)/math.Sqrt(floats.Dot(marks, marks)*floats.Dot(previous, previous)+1))
+			alike = append(
+				alike,
+				floats.Dot(marks, previous)/math.Sqrt(floats.Dot(marks, marks)*floats.Dot(previous, previous)+1),
+			)
 		}
 		previous = marks
 	}
-	return len(alike) > 0 && vision.Quantile(shares, 0.5) >= minRingShare && vision.Quantile(offsets, 0.5) <= maxOffCentre &&
+	return len(alike) > 0 && vision.Quantile(shares, 0.5) >= minRingShare &&
+		vision.Quantile(offsets, 0.5) <= maxOffCentre &&
 		vision.Quantile(alike, 0.5) <= maxAlike
 }
 

@@ -47,13 +47,20 @@ func (g *segmenter) cutoff(contrast float64) uint8 {
 
 // newSegmenter returns a segmenter for the largest object that lies wholly within an image, and that object's
 // silhouette. Only objects whose centroid `accepts` returns true for are considered.
-func newSegmenter(im vision.Raster, threshold float64, accepts func(inspection.Point) bool) (segmenter, silhouette, error) {
+func newSegmenter(
+	im vision.Raster,
+	threshold float64,
+	accepts func(inspection.Point) bool,
+) (segmenter, silhouette, error) {
 	const (
 		minCells    = 40 // minCells is the area of the smallest usable part in the thumbnail.
 		lengthCells = 80 // At the fine level, the part is at least lengthCells pixels long.
 		strokeCells = 3  // At the coarse level, the part's strokes are at least strokeCells pixels wide.
 	)
-	level := min(vision.LevelFor(float64(max(im.W, im.H)), thumbnailSide), vision.LevelFor(float64(min(im.W, im.H)), minCells))
+	level := min(
+		vision.LevelFor(float64(max(im.W, im.H)), thumbnailSide),
+		vision.LevelFor(float64(min(im.W, im.H)), minCells),
+	)
 	scale := vision.ScaleOf(level)
 	frame := vision.Pyramid{}.Build(im, level)
 	ground := vision.FitBackground(frame, level, nil, true)
@@ -64,11 +71,11 @@ func newSegmenter(im vision.Raster, threshold float64, accepts func(inspection.P
 	// Otsu's threshold gives a first estimate of the contrast, from which the final threshold follows.
 	cutoff, _, _ := vision.HistogramOf(differences.Pix).Otsu()
 	// A rail may stand out much more than the part, so the estimate is repeated without the rails.
-	eraseRails(differences, cutoff)
+	eraseRails(differences, cutoff, nil)
 	cutoff, _, _ = vision.HistogramOf(differences.Pix).Otsu()
 	for range 3 {
 		copy(differences.Pix, original)
-		eraseRails(differences, cutoff)
+		eraseRails(differences, cutoff, nil)
 		objects := slices.DeleteFunc(vision.Threshold(differences, cutoff).Components(), func(b vision.Region) bool {
 			return b.Area() < minCells || !b.Bounds().In(differences.Rect.Inset(1)) || !accepts(b.Centroid(scale))
 		})
@@ -120,7 +127,7 @@ func (g *segmenter) find(frame vision.Pyramid, inWindow func(inspection.Point) b
 	rails := vision.NewBitmap(all.Dx(), all.Dy())
 	for _, exposure := range [...]float64{1, 0.5} {
 		cutoff := g.cutoff(exposure * g.contrast)
-		for _, p := range eraseRails(differences, cutoff) {
+		for _, p := range eraseRails(differences, cutoff, nil) {
 			rails.Set[p.Y*rails.W+p.X] = true
 		}
 		objects := slices.DeleteFunc(vision.Threshold(differences, cutoff).Components(), func(b vision.Region) bool {
@@ -167,12 +174,10 @@ func (g *segmenter) trace(ground *vision.Background, rough vision.Region, rails 
 		differences := ground.Subtract(g.fine, area, g.fixtures)
 		contrast := contrastIn(differences, rough, factor)
 		cutoff := g.cutoff(contrast)
-		// The area shows only a short piece of a rail, so the coarse level must have seen the rail there too.
-		erase(differences, vision.Rails(area, 0, func(x, y int) bool {
-			return differences.GrayAt(x, y).Y > cutoff && slices.ContainsFunc(neighbourhood, func(d image.Point) bool {
-				return rails.Has(x/factor+d.X, y/factor+d.Y)
-			})
-		}))
+		eraseRails(differences, cutoff, func(x, y int) bool {
+			isRail := func(d image.Point) bool { return rails.Has(x/factor+d.X, y/factor+d.Y) }
+			return slices.ContainsFunc(neighbourhood, isRail)
+		})
 		var part vision.Region
 		most := 0
 		for _, b := range vision.Threshold(differences, cutoff).Components() {
@@ -194,20 +199,20 @@ func (g *segmenter) trace(ground *vision.Background, rough vision.Region, rails 
 	}
 }
 
-// eraseRails sets the rails among the differences above the cutoff to 0, and returns their pixels.
-func eraseRails(differences *image.Gray, cutoff uint8) []image.Point {
-	size := differences.Rect.Size()
-	rails := vision.Rails(differences.Rect, float64(min(size.X, size.Y)), func(x, y int) bool {
-		return differences.Pix[differences.PixOffset(x, y)] > cutoff
-	})
-	erase(differences, rails)
-	return rails
-}
-
-func erase(im *image.Gray, pixels []image.Point) {
-	for _, p := range pixels {
-		im.Pix[im.PixOffset(p.X, p.Y)] = 0
+// eraseRails sets the rails among the differences above the cutoff to 0, and returns their pixels. If the differences
+// cover only a small area of the frame, a rail may be short, and `known` tells where the whole frame shows one.
+func eraseRails(differences *image.Gray, cutoff uint8, known func(x, y int) bool) []image.Point {
+	minLength := 0
+	if known == nil {
+		minLength = min(differences.Rect.Dx(), differences.Rect.Dy())
 	}
+	rails := vision.Rails(differences.Rect, float64(minLength), func(x, y int) bool {
+		return differences.Pix[differences.PixOffset(x, y)] > cutoff && (known == nil || known(x, y))
+	})
+	for _, p := range rails {
+		differences.Pix[differences.PixOffset(p.X, p.Y)] = 0
+	}
+	return rails
 }
 
 // contrastIn returns the mean of the higher half of the pixels that b covers. One pixel of b is factor x factor pixels

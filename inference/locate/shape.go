@@ -80,7 +80,11 @@ func edgesOf(p vision.Pyramid, a inspection.Area, level int, onPart func(inspect
 
 // newShape extracts the edge points from the given areas of a template. It fails if an area has too few edges to be
 // matched.
-func newShape(levels vision.Pyramid, areas []inspection.Area, onPart func(inspection.Point, float64) bool) (*shape, error) {
+func newShape(
+	levels vision.Pyramid,
+	areas []inspection.Area,
+	onPart func(inspection.Point, float64) bool,
+) (*shape, error) {
 	s := &shape{}
 	var points inspection.Area
 	for i, a := range areas {
@@ -111,7 +115,11 @@ func newShape(levels vision.Pyramid, areas []inspection.Area, onPart func(inspec
 	for i := range s.patterns {
 		p := &s.patterns[i]
 		b := areas[i].Bounds()
-		p.level = min(vision.LevelFor(s.radius, scoreRadius), vision.LevelFor(max(b.W(), b.H()), patternSide), len(levels)-1)
+		p.level = min(
+			vision.LevelFor(s.radius, scoreRadius),
+			vision.LevelFor(max(b.W(), b.H()), patternSide),
+			len(levels)-1,
+		)
 		for p.level > 0 && !enough(p.edges[p.level]) {
 			p.level--
 		}
@@ -144,11 +152,7 @@ func (s *shape) chooseVoters(top int) error {
 
 // coarsest returns the most strongly downscaled level of the image pyramid that a search for this shape needs.
 func (s *shape) coarsest() int {
-	level := s.top
-	for _, p := range s.patterns {
-		level = max(level, p.level)
-	}
-	return level
+	return max(s.top, slices.MaxFunc(s.patterns, func(a, b pattern) int { return a.level - b.level }).level)
 }
 
 // tolerance returns how far an edge may be from its expected position, in pixels of the given pyramid level. The result

@@ -109,11 +109,8 @@ func lead(scores []float64) (best int, by float64) {
 func (s *survey) lead() float64 {
 	var leads []float64
 	for _, sight := range s.sights {
-		by := sight.poses[0].score
-		if len(sight.poses) > 1 {
-			by -= sight.poses[1].score
-		}
-		leads = append(leads, by)
+		poses := append(slices.Clip(sight.poses), match{})
+		leads = append(leads, poses[0].score-poses[1].score)
 	}
 	return vision.Quantile(leads, worstShare)
 }
@@ -173,11 +170,7 @@ func (s *survey) with(ev evidence, key inspection.Box) (scores [][]float64, by f
 		own := make([]float64, len(sight.poses))
 		joint := make([]float64, len(sight.poses))
 		for k, found := range ev.found[i] {
-			for _, e := range inside {
-				if found[e] {
-					own[k] += 1 / float64(len(inside))
-				}
-			}
+			own[k] = float64(countFunc(inside, func(e int) bool { return found[e] })) / float64(len(inside))
 			joint[k] = (patterns*sight.poses[k].score + own[k]) / (patterns + 1)
 		}
 		best, by := lead(joint)
@@ -342,5 +335,6 @@ func (s *survey) moves() bool {
 		}
 		shifts = append(shifts, distance(a.ToFrame(at), b.ToFrame(at)))
 	}
-	return s.equal != inspection.Round && vision.Quantile(turns, 0.75) > maxTurn || vision.Quantile(shifts, 0.75) > maxShift*s.radius
+	return s.equal != inspection.Round && vision.Quantile(turns, 0.75) > maxTurn ||
+		vision.Quantile(shifts, 0.75) > maxShift*s.radius
 }

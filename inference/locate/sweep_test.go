@@ -151,7 +151,9 @@ func TestAPinMayTouchARailAtAnyAngle(t *testing.T) {
 			for _, width := range []float64{10, 48} {
 				rail := stub(-300, 27+width/2, 0, 600, width, pinGrey)
 				for want, other := range map[string]drawing{"": nothing, further: stub(-60, -60, 0, 120, 30, pinGrey)} {
-					_, err := l.Locate(decoded(t, encodedPixels(t, drawPin(angle, nothing, both(rail, other))), imaging.Gray))
+					_, err := l.Locate(
+						decoded(t, encodedPixels(t, drawPin(angle, nothing, both(rail, other))), imaging.Gray),
+					)
 					wantRefusal(t, fmt.Sprintf("%s, %v px at %v degrees", kind, width, angle), err, want)
 				}
 			}

@@ -40,7 +40,8 @@ func newThumbnail(frame vision.Raster, factor int) thumbnail {
 // never be inspected.
 func foregroundOf(im vision.Raster) vision.Bitmap {
 	const leastDifference, borderShare, safety = 12, 0.75, 3
-	ground := vision.FitBackground(vision.Pyramid{im}, 0, nil, true)
+	inside := inspection.BoxArea(grown(inspection.BoxOf(im.Bounds()), -1.5))
+	ground := vision.FitBackground(vision.Pyramid{im}, 0, []inspection.Area{inside}, true)
 	differences := ground.Subtract(0, im.Bounds(), nil).Pix
 	var border vision.Histogram
 	for _, i := range vision.Border(im.W, im.H) {

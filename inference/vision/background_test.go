@@ -63,7 +63,12 @@ func TestARailIsFoundAtAnyAngleWithoutTheObjectThatTouchesIt(t *testing.T) {
 			}
 			left := rest.Region().Area()
 			if (left < 1260) != isRail || left < 1130 || OnRail(bounds, 80+60i+15i*turn, 2, on) != isRail {
-				t.Errorf("%v degrees, rail %t: %v px are left, of which the object has about 1215", degrees, isRail, left)
+				t.Errorf(
+					"%v degrees, rail %t: %v px are left, of which the object has about 1215",
+					degrees,
+					isRail,
+					left,
+				)
 			}
 		}
 	}

@@ -17,6 +17,13 @@ func BitmapOf(w, h int, isSet func(i int) bool) Bitmap {
 	return b
 }
 
+// Only returns a bitmap of b's size in which only the pixels with the given indices are set.
+func (b Bitmap) Only(pixels []int) Bitmap {
+	out := NewBitmap(b.W, b.H)
+	out.Fill(pixels)
+	return out
+}
+
 // Union returns the pixels that are in b or in other, which must have the same size.
 func (b Bitmap) Union(other Bitmap) Bitmap {
 	return BitmapOf(b.W, b.H, func(i int) bool { return b.Set[i] || other.Set[i] })

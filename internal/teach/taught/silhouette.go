@@ -28,9 +28,9 @@ const (
 type Silhouette struct {
 	// Hull is the convex hull of the detected edges, in coordinates normalised to 0..1. It is nil if there are no
 	// edges.
-	Hull  inspection.Polygon
-ground float64 // ground is the background's texture: the median gradient where vision.Background fits.
-	cells vision.Raster // cells is the shrunken image.
+	Hull   inspection.Polygon
+	ground float64       // ground is the background's texture: the median gradient where vision.Background fits.
+	cells  vision.Raster // cells is the shrunken image.
 }
 
 // SilhouetteOf finds the part in an image of any size.
@@ -129,7 +129,8 @@ func ProposeOutline(all []Silhouette) inspection.Polygon {
 		_, deviation := Spread(greys)
 		deviations = append(deviations, deviation)
 	}
-	if float64(len(deviations)) < minBackground*gridSide*gridSide || vision.Linear.Quantile(deviations, 0.75) < minVariation {
+	if float64(len(deviations)) < minBackground*gridSide*gridSide ||
+		vision.Linear.Quantile(deviations, 0.75) < minVariation {
 		return nil
 	}
 	return outline
