@@ -1,6 +1,7 @@
 package locate
 
 import (
+	"cmp"
 	"image"
 	"math"
 	"math/cmplx"
@@ -106,9 +107,7 @@ func (s *ends) silhouette(area vision.Bitmap) (part vision.Bitmap, outline []ins
 		return part, nil
 	}
 	if ring == nil { // The area fills the template, so sample the background at the template's border instead.
-		for _, i := range vision.Border(area.W, area.H) {
-			ring = append(ring, s.template.Grey(i))
-		}
+		ring = valuesOf(vision.Border(area.W, area.H), s.template.Grey)
 	}
 	s.ground = vision.Quantile(ring, 0.5)
 	swing := func(v []float64) float64 {
@@ -191,14 +190,11 @@ func axesOf(outline, hull []inspection.Point) (axes []complex128) {
 			add(unit(side))
 		}
 	}
-	var best complex128
-	least := math.Inf(1)
-	for _, side := range sidesOf(hull) {
-		if box := boundsAlong(hull, unit(side)); box.W()*box.H() < least {
-			least = box.W() * box.H()
-			best = unit(side)
-		}
+	area := func(side complex128) float64 {
+		box := boundsAlong(hull, unit(side))
+		return box.W() * box.H()
 	}
+	best := unit(slices.MinFunc(sidesOf(hull), func(a, b complex128) int { return cmp.Compare(area(a), area(b)) }))
 	add(best)
 	add(best * 1i)
 	return axes

@@ -7,6 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"gonum.org/v1/gonum/floats"
+
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -167,10 +169,7 @@ func fixedCells(images []contents) vision.Bitmap {
 	}
 	for _, piece := range common.Components() {
 		const steady = 0.85
-		mean := 0.0
-		for _, i := range piece {
-			mean += shares[i] / float64(len(piece))
-		}
+		mean := floats.Sum(valuesOf(piece, func(i int) float64 { return shares[i] })) / float64(len(piece))
 		for _, i := range piece {
 			common.Set[i] = mean >= steady
 		}

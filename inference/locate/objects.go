@@ -165,10 +165,7 @@ func (b *belt) measureBelt() {
 
 // measureRim takes the surface from a ring of pixels around the part.
 func (b *belt) measureRim() {
-	points := make([]inspection.Point, len(b.rim))
-	for k, i := range b.rim {
-		points[k] = b.centreOf(i)
-	}
+	points := valuesOf(b.rim, func(i int) inspection.Point { return b.centreOf(i) })
 	b.setSurface(b.ground.Surface(b.level, points, b.light))
 }
 
@@ -194,10 +191,7 @@ func (b *belt) measurePart(covered []int) {
 	if len(b.part) == 0 {
 		return
 	}
-	var differences vision.Histogram
-	for _, i := range b.part {
-		differences[int(b.difference(i))]++
-	}
+	differences := vision.HistogramOf(valuesOf(b.part, func(i int) uint8 { return uint8(b.difference(i)) }))
 	median := float64(differences.Quantile(0.5))
 	typical := b.part[slices.IndexFunc(b.part, func(i int) bool { return b.difference(i) == median })]
 	b.contrast = float64(b.Pix[typical]) - b.grey

@@ -89,7 +89,8 @@ func (b *belt) hasPartsShape(piece []int) bool {
 // pixels are nearly equal.
 func (b *belt) sharpness(inner, outer int) (share float64) {
 	const samples, sixth = 12, 2
-	step := float64(b.Pix[inner]) - float64(b.Pix[outer])
+	seen := &b.ground.Frame[b.level] // The profile is not flattened, so neither may the step be.
+	step := seen.Grey(inner) - seen.Grey(outer)
 	if math.Abs(step) < b.Lowered(minStrength) {
 		return 0
 	}

@@ -81,6 +81,15 @@ func wholePixels(b inspection.Box) image.Rectangle {
 	return image.Rect(int(math.Floor(b.X1)), int(math.Floor(b.Y1)), int(math.Ceil(b.X2)), int(math.Ceil(b.Y2)))
 }
 
+// valuesOf returns the result of a function for each item.
+func valuesOf[T, V any](items []T, of func(T) V) []V {
+	values := make([]V, len(items))
+	for i, item := range items {
+		values[i] = of(item)
+	}
+	return values
+}
+
 // countFunc returns how many of the values pass the test.
 func countFunc[T any](values []T, test func(T) bool) (n int) {
 	for _, v := range values {

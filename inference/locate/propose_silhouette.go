@@ -145,15 +145,8 @@ func (s *blobSurvey) add(frame *imaging.Image, index int) {
 	}
 }
 
-func (s *blobSurvey) values(of func(*blobSight) float64) (values []float64) {
-	for i := range s.parts {
-		values = append(values, of(&s.parts[i]))
-	}
-	return values
-}
-
-func areaOf(p *blobSight) float64   { return p.area }
-func lengthOf(p *blobSight) float64 { return p.length }
+func areaOf(p blobSight) float64   { return p.area }
+func lengthOf(p blobSight) float64 { return p.length }
 
 // dropOutliers removes the silhouettes that cannot be one good part, such as two parts that touch, so that they do not
 // widen the limits. It fails unless nearly all of the images remain.
@@ -162,8 +155,8 @@ func (s *blobSurvey) dropOutliers(images int) error {
 	if err := nearlyAll(len(s.parts), images, errNoBackground.Error()); err != nil {
 		return err
 	}
-	area := vision.Quantile(s.values(areaOf), 0.5)
-	length := vision.Quantile(s.values(lengthOf), 0.5)
+	area := vision.Quantile(valuesOf(s.parts, areaOf), 0.5)
+	length := vision.Quantile(valuesOf(s.parts, lengthOf), 0.5)
 	s.parts = slices.DeleteFunc(s.parts, func(p blobSight) bool {
 		return min(likeness(p.area, area), likeness(p.length, length)) < minLikeness
 	})
@@ -182,10 +175,10 @@ func nearlyAll(passed, all int, otherwise string) error {
 // line vary more than the sample.
 func (s *blobSurvey) symmetry() int {
 	switch {
-	case slices.Min(s.values(func(p *blobSight) float64 { return p.elongation })) < minElongation+0.1:
+	case slices.Min(valuesOf(s.parts, func(p blobSight) float64 { return p.elongation })) < minElongation+0.1:
 		return inspection.Round
 	case floats.Norm(s.blob.asymmetry, 2) < 2*minAsymmetry,
-		vision.Quantile(s.values(func(p *blobSight) float64 { return math.Abs(p.agreement) }), 0.02) < 3*minAgreement:
+		vision.Quantile(valuesOf(s.parts, func(p blobSight) float64 { return math.Abs(p.agreement) }), 0.02) < 3*minAgreement:
 		return 2
 	}
 	return 0
@@ -203,9 +196,9 @@ func meanAndDeviation(values []float64) (mean, deviation float64) {
 }
 
 // limits returns limits that hold all good parts with room to spare, but never two parts.
-func (s *blobSurvey) limits(of func(*blobSight) float64, leastTolerance float64) [2]float64 {
+func (s *blobSurvey) limits(of func(blobSight) float64, leastTolerance float64) [2]float64 {
 	const deviations, room, mostTolerance = 5, 1.2, 0.6
-	values := s.values(of)
+	values := valuesOf(s.parts, of)
 	mean, deviation := meanAndDeviation(values)
 	seen := max(slices.Max(values)-mean, mean-slices.Min(values))
 	return limitsAround(mean, min(max(deviations*deviation, room*seen, leastTolerance*mean), mostTolerance*mean))
@@ -226,7 +219,7 @@ func (s *blobSurvey) layout() layout {
 	if s.spec.Symmetry != 0 {
 		box = centredOn(inspection.Point{}, box)
 	}
-	length, deviation := meanAndDeviation(s.values(lengthOf))
+	length, deviation := meanAndDeviation(valuesOf(s.parts, lengthOf))
 	lay := layout{margin: max(cropMargin*length, deviation, 4)}
 	crop := wholePixels(grown(box, lay.margin))
 	lay.bounds = image.Rectangle{Max: crop.Size()}
@@ -290,7 +283,7 @@ func (s *blobSurvey) proposal(ctx context.Context, always bool) (p Proposal, err
 
 // moves reports whether the part's position varies by a good share of its length.
 func (s *blobSurvey) moves() bool {
-	shifts := s.values(func(p *blobSight) float64 { return distance(p.centre, s.blob.own.centre) })
+	shifts := valuesOf(s.parts, func(p blobSight) float64 { return distance(p.centre, s.blob.own.centre) })
 	return vision.Quantile(shifts, 0.75) > s.blob.own.length/4
 }
 
@@ -323,14 +316,8 @@ func (s *blobSurvey) edgeShare(count func(p *blobSight, points []inspection.Poin
 		edges := vision.BitmapOf(grey.W, grey.H, func(i int) bool { return strengths[i] > least })
 		var all, counted int
 		for _, piece := range edges.Components() {
-			points := make([]inspection.Point, len(piece))
-			on := make([]bool, len(piece))
-			for k, i := range piece {
-				points[k] = inFrame(i)
-				on[k] = part.Set[i]
-			}
 			all += len(piece)
-			counted += count(&p, points, on)
+			counted += count(&p, valuesOf(piece, inFrame), valuesOf(piece, part.HasIndex))
 		}
 		shares = append(shares, float64(counted)/float64(max(all, 1)))
 	}

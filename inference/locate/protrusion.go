@@ -84,12 +84,8 @@ func (c *protrusionCheck) ownShades(texture int) func(vision.Colour) bool {
 	const minShare, safety = 0.15, 3
 	byContrast := func(a, b vision.Colour) int { return a.Distance(c.ground) - b.Distance(c.ground) }
 	noise := max(safety*texture, minStrength)
-	var shades []vision.Colour
-	for _, cell := range c.fence.shades {
-		if shade := c.colourOf(cell); shade.Distance(c.ground) > noise {
-			shades = append(shades, shade)
-		}
-	}
+	shades := valuesOf(c.fence.shades, c.colourOf)
+	shades = slices.DeleteFunc(shades, func(shade vision.Colour) bool { return shade.Distance(c.ground) <= noise })
 	if len(shades) == 0 {
 		return func(vision.Colour) bool { return false }
 	}

@@ -116,10 +116,7 @@ func (s *Sample) seed() (int, error) {
 		// move.
 		maxShare = 0.7
 	)
-	var areas []float64
-	for _, t := range s.thumbnails {
-		areas = append(areas, float64(len(t.part)))
-	}
+	areas := valuesOf(s.thumbnails, func(t thumbnail) float64 { return float64(len(t.part)) })
 	usual := vision.Quantile(areas, 0.5)
 	i := slices.IndexFunc(s.thumbnails, func(t thumbnail) bool {
 		return !t.touches && math.Abs(float64(len(t.part))-usual) <= maxAreaDifference*usual

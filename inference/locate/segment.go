@@ -178,17 +178,11 @@ func (g *segmenter) trace(ground *vision.Background, rough vision.Region, rails 
 			isRail := func(d image.Point) bool { return rails.Has(x/factor+d.X, y/factor+d.Y) }
 			return slices.ContainsFunc(neighbourhood, isRail)
 		})
-		var part vision.Region
-		most := 0
-		for _, b := range vision.Threshold(differences, cutoff).Components() {
-			if n := overlap(b); n > most {
-				part = b
-				most = n
-			}
-		}
-		if part == nil {
+		pieces := vision.Threshold(differences, cutoff).Components()
+		if pieces = slices.DeleteFunc(pieces, func(b vision.Region) bool { return overlap(b) == 0 }); len(pieces) == 0 {
 			return silhouette{}, errNoSilhouette
 		}
+		part := slices.MaxFunc(pieces, func(a, b vision.Region) int { return overlap(a) - overlap(b) })
 		if around := part.Bounds().Inset(-1); around.Intersect(all).In(area) {
 			s := newSilhouette(part.FillUp(), g.fine)
 			s.contrast = contrast

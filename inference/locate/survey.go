@@ -138,11 +138,8 @@ func (s *survey) evidence() evidence {
 		var byPose [][]bool
 		for _, m := range sight.poses {
 			place := s.place(m, level)
-			found := make([]bool, len(edges))
-			for i, e := range edges {
-				found[i] = finds(&s.memory.frame[level], e, &place, reach)
-			}
-			byPose = append(byPose, found)
+			isFound := func(e edge) bool { return finds(&s.memory.frame[level], e, &place, reach) }
+			byPose = append(byPose, valuesOf(edges, isFound))
 		}
 		ev.found = append(ev.found, byPose)
 	}

@@ -43,10 +43,7 @@ func foregroundOf(im vision.Raster) vision.Bitmap {
 	inside := inspection.BoxArea(grown(inspection.BoxOf(im.Bounds()), -1.5))
 	ground := vision.FitBackground(vision.Pyramid{im}, 0, []inspection.Area{inside}, true)
 	differences := ground.Subtract(0, im.Bounds(), nil).Pix
-	var border vision.Histogram
-	for _, i := range vision.Border(im.W, im.H) {
-		border[differences[i]]++
-	}
+	border := vision.HistogramOf(valuesOf(vision.Border(im.W, im.H), func(i int) uint8 { return differences[i] }))
 	limit := max(leastDifference, safety*int(border.Quantile(borderShare)))
 	return vision.BitmapOf(im.W, im.H, func(i int) bool { return int(differences[i]) > limit })
 }
