@@ -157,7 +157,7 @@ func (d *anomaly) answer(s *mapScratch, in anomalyOutputs) (Answer, error) {
 }
 
 func (d *anomaly) regions(s *mapScratch, value, classes []float32, imageScore float64) (Answer, error) {
-	regions := s.labeller.find(s.w, s.h, s.class, value)
+	regions := s.findRegions(value)
 	classOf := s.regionClasses(len(regions), classes)
 	var accepted, undersized []scoredRegion
 	for i, r := range regions {
@@ -194,7 +194,7 @@ func (s *mapScratch) regionClasses(regions int, classes []float32) func(region i
 	}
 	peaks := slices.Repeat([]int{-1}, 1+regions)
 	for cell, v := range s.value {
-		for _, at := range [...]int{0, 1 + int(s.labeller.labels[cell])} {
+		for _, at := range [...]int{0, 1 + int(s.labels[cell])} {
 			if s.inFrame(cell) && (peaks[at] < 0 || v > s.value[peaks[at]]) {
 				peaks[at] = cell
 			}

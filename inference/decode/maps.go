@@ -75,8 +75,8 @@ type mapScratch struct {
 	class          []int32
 	value          []float32
 	planes         []float32 // buffer for mapDecoder.planar
-	labeller       componentLabeller
-	runs           []span // runs contains the vertical pixel ranges found by the last call to findRuns.
+	labels         []int32   // labels gives the index of each cell's region, or -1 for the background.
+	runs           []span    // runs contains the vertical pixel ranges found by the last call to findRuns.
 }
 
 // getScratch returns working memory for a score grid of w x h cells. The error wraps inspection.ErrInvalid if the grid
@@ -181,7 +181,7 @@ func (s *mapScratch) mask(number int, r region) *inspection.Mask {
 func (s *mapScratch) findRuns(number int, r region, left, right int) {
 	s.runs = s.runs[:0]
 	for y := r.y1; y < r.y2; y++ {
-		if !slices.Contains(s.labeller.labels[y*s.w+left:y*s.w+right], int32(number)) {
+		if !slices.Contains(s.labels[y*s.w+left:y*s.w+right], int32(number)) {
 			continue
 		}
 		if last := len(s.runs) - 1; last >= 0 && s.runs[last].to >= s.rows[y].from {

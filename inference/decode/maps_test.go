@@ -330,7 +330,7 @@ func floodFill(w, h int, class []int32) []int {
 }
 
 func TestLabellerMatchesFloodFill(t *testing.T) {
-	var l componentLabeller // Reuse one labeller, to check that no state leaks from one map to the next.
+	var l mapScratch // Reuse the memory, to check that no state leaks from one map to the next.
 	rapid.Check(t, func(t *rapid.T) {
 		w := rapid.IntRange(1, 12).Draw(t, "w")
 		h := rapid.IntRange(1, 12).Draw(t, "h")
@@ -340,7 +340,10 @@ func TestLabellerMatchesFloodFill(t *testing.T) {
 			value[i] = float32(i * 31 % 17)
 		}
 		want := floodFill(w, h, class)
-		got := l.find(w, h, class, value)
+		l.w = w
+		l.h = h
+		l.class = class
+		got := l.findRegions(value)
 		for i, n := range want {
 			if int(l.labels[i]) != n {
 				t.Fatalf("cell %d of %dx%d is of region %d, want %d:\n%v", i, w, h, l.labels[i], n, class)

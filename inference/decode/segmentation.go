@@ -83,7 +83,7 @@ func (d *segmentation) Decode(outs []Output, sample int, p inspection.Placement)
 
 // find returns a detection for each connected region of one class in s.class.
 func (d *segmentation) find(s *mapScratch) (Answer, error) {
-	regions := s.labeller.find(s.w, s.h, s.class, s.value)
+	regions := s.findRegions(s.value)
 	var accepted, undersized []scoredRegion
 	for i, r := range regions {
 		mean := r.sum / float64(r.cells)

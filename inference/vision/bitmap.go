@@ -41,14 +41,7 @@ func (b Bitmap) FillAreas(areas []inspection.Area, cell float64) {
 }
 
 // CloseAndFill returns a copy of b with all holes filled, and with gaps of up to 2*radius pixels bridged.
-func (b Bitmap) CloseAndFill(radius float64) Bitmap {
-	gaps := b.Dilate(radius).Complement()
-	outside := NewBitmap(b.W, b.H)
-	for _, i := range Border(b.W, b.H) {
-		gaps.FloodFill(i, outside.Set)
-	}
-	return outside.Complement().Erode(radius)
-}
+func (b Bitmap) CloseAndFill(radius float64) Bitmap { return b.Dilate(radius).FillUp().Erode(radius) }
 
 // Neighbours returns the indices of a pixel's four neighbours. A neighbour outside the image is replaced by the pixel
 // itself.

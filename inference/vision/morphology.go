@@ -127,3 +127,12 @@ func (b Bitmap) DistanceTransform() []float32 {
 	}
 	return d
 }
+
+// FillUp returns a copy of b in which all holes are filled. Background that reaches the image's border is no hole.
+func (b Bitmap) FillUp() Bitmap {
+	out := NewBitmap(b.W, b.H)
+	if region := b.Region(); region != nil {
+		Paint(out.Set, b.W, region.FillUp(), true)
+	}
+	return out
+}

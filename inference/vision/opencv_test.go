@@ -228,14 +228,17 @@ func TestComponentsMatchOpenCV(t *testing.T) {
 			gocv.ConnectedComponentsWithParams(r.binary, &want, connectivity, gocv.MatTypeCV32S, gocv.CCL_WU)
 			r.wantImage(what, func(x, y int) float64 { return float64(got[y*w+x]) }, want, 0)
 		}
-		labels, _ := Label(r.bitmap.Region().Components8(), w, h)
-		wantLabels("Components8", 8, labels)
-		labels, sizes := Label(r.bitmap.Region().Components(), w, h)
-		wantLabels("Components", 4, labels)
+		labels := make([]int32, w*h)
+		region := r.bitmap.Region()
+		for connectivity, components := range map[int][]Region{4: region.Components(), 8: region.Components8()} {
+			for i, component := range components {
+				Paint(labels, w, component, int32(i+1))
+			}
+			wantLabels("Components", connectivity, labels)
+		}
 		clear(labels)
 		var count int32
 		for pixels := range r.bitmap.Blobs() {
-			r.wantNear("the size", float64(sizes[count]), float64(len(pixels)), 0)
 			count++
 			for _, i := range pixels {
 				labels[i] = count

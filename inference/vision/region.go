@@ -71,19 +71,13 @@ func (b Region) components(reach int) (all []Region) {
 	return all
 }
 
-// Label paints regions into a row-major label image of w x h pixels, in which regions[i] has the label i+1 and the
-// background has 0. It also returns the area of each region.
-func Label(regions []Region, w, h int) (labels []int32, areas []int) {
-	labels = make([]int32, w*h)
-	for i, region := range regions {
-		areas = append(areas, int(region.Area()))
-		for _, r := range region {
-			for x := r.X1; x < r.X2; x++ {
-				labels[r.Y*w+x] = int32(i + 1)
-			}
+// Paint sets the pixels of a region to a value, in a row-major image that is w pixels wide.
+func Paint[T any](pixels []T, w int, region Region, value T) {
+	for _, r := range region {
+		for x := r.X1; x < r.X2; x++ {
+			pixels[r.Y*w+x] = value
 		}
 	}
-	return labels, areas
 }
 
 // Complement returns the pixels of the rectangle that are not in b. The rectangle must contain b.

@@ -18,15 +18,12 @@ func FromGray(im *image.Gray) *Raster {
 }
 
 // Profile samples a straight line. It sets out[i] to `gain` times the value that At gives for the point from + i*step,
-// where points are written as complex numbers. Inside a grey image it uses fixed-point numbers for speed, because
+// where points are written as complex numbers. For a grey image it uses fixed-point numbers for speed, because
 // sampling takes much of a gauge's time.
 func (r *Raster) Profile(out []float64, from, step complex128, gain float64) {
 	const fractionBits = 24
 	const onePx = 1 << fractionBits
-	isInside := func(p complex128) bool {
-		return real(p) > 1.5 && imag(p) > 1.5 && real(p) < float64(r.W)-1.5 && imag(p) < float64(r.H)-1.5
-	}
-	if r.Channels != 1 || !isInside(from) || !isInside(from+complex(float64(len(out)), 0)*step) {
+	if r.Channels != 1 || min(r.W, r.H) < 2 {
 		for i := range out {
 			out[i] = gain * r.At(real(from)+float64(i)*real(step), imag(from)+float64(i)*imag(step))
 		}
@@ -39,12 +36,19 @@ func (r *Raster) Profile(out []float64, from, step complex128, gain float64) {
 	dy := int64(imag(step) * onePx)
 	pixels := r.Pix
 	pitch := int64(r.W)
+	lastX := (pitch-1)*onePx - 1
+	lastY := int64(r.H-1)*onePx - 1
 	gain /= onePx * onePx
 	for i := range out {
-		first := y>>fractionBits*pitch + x>>fractionBits
-		upper := mix(int64(pixels[first]), int64(pixels[first+1]), x)
-		lower := mix(int64(pixels[first+pitch]), int64(pixels[first+pitch+1]), x)
-		out[i] = gain * float64(mix(upper, lower, y))
+		u, v := x, y
+		if u|v|(lastX-u)|(lastY-v) < 0 { // The point lies outside the image.
+			u = min(max(u, 0), lastX)
+			v = min(max(v, 0), lastY)
+		}
+		first := v>>fractionBits*pitch + u>>fractionBits
+		upper := mix(int64(pixels[first]), int64(pixels[first+1]), u)
+		lower := mix(int64(pixels[first+pitch]), int64(pixels[first+pitch+1]), u)
+		out[i] = gain * float64(mix(upper, lower, v))
 		x += dx
 		y += dy
 	}

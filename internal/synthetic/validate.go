@@ -1,5 +1,11 @@
 package synthetic
 
+import (
+	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
+)
+
 // matchesClass reports whether drawing `stroke` really produced a defect of the given class. For example, a Short must
 // join two conductors. The stroke is also tried slightly thinner or thicker, to rule out borderline defects that camera
 // noise could turn into another class.
@@ -34,27 +40,13 @@ func (b *board) splitsConductor(before, after window, copper int, stroke []shape
 	if c, _ := before.draw(substratePixel, -unit*3/2, stroke).countComponents(); c != copper+1 {
 		return false
 	}
-	labels, _ := before.conductors()
-	piece := int32(0)
-	for i, v := range before.copper {
-		if v == after.copper[i] {
-			continue
-		}
-		if piece != 0 && labels[i] != piece {
-			return false
-		}
-		piece = labels[i]
-	}
-	left, sizes := after.conductors()
-	if len(sizes) != copper+1 {
-		return false
-	}
-	for i, label := range left {
-		if label != 0 && labels[i] == piece && sizes[label-1] < 40 {
-			return false
-		}
-	}
-	return true
+	left := after.region().Components()
+	// A conductor that the defect has not touched is the same before and after.
+	cut := slices.DeleteFunc(before.region().Components(), func(conductor vision.Region) bool {
+		return slices.ContainsFunc(left, func(piece vision.Region) bool { return slices.Equal(piece, conductor) })
+	})
+	isTooSmall := func(piece vision.Region) bool { return cut[0].Has(piece[0].X1, piece[0].Y) && piece.Area() < 40 }
+	return len(cut) == 1 && len(left) == copper+1 && !slices.ContainsFunc(left, isTooSmall)
 }
 
 // joinsConductors reports whether the drawn defect (stroke) connects two different conductors. The connection must

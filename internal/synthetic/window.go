@@ -52,15 +52,8 @@ func (w window) diff(other window) (count int, bounds image.Rectangle) {
 
 // region returns the pixels of copper, counted from the window's top left corner.
 func (w window) region() vision.Region {
-	return vision.Threshold(
-		&image.Gray{Pix: w.copper, Stride: w.area.Dx(), Rect: w.area.Sub(w.area.Min)},
-		substratePixel,
-	)
-}
-
-// conductors labels the 4-connected areas of copper. Labels begin at 1.
-func (w window) conductors() (labels []int32, sizes []int) {
-	return vision.Label(w.region().Components(), w.area.Dx(), w.area.Dy())
+	im := &image.Gray{Pix: w.copper, Stride: w.area.Dx(), Rect: w.area.Sub(w.area.Min)}
+	return vision.Threshold(im, substratePixel)
 }
 
 // countComponents is the number of connected areas of copper and of substrate.

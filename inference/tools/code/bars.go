@@ -5,6 +5,8 @@ import (
 	"iter"
 	"math"
 	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
 )
 
 const (
@@ -134,25 +136,15 @@ func scanLines(im *image.Gray, degrees float64) *image.Gray {
 	length := w*math.Abs(cos) + h*math.Abs(sin)
 	breadth := w*math.Abs(sin) + h*math.Abs(cos)
 	out := newGray(int(length), int(breadth/scanPitch))
-
-	const one = 1 << 16 // positions are fixed-point numbers
-	lastX := int64(im.Rect.Dx()-1)*one - 1
-	lastY := int64(im.Rect.Dy()-1)*one - 1
-	stepX, stepY := int64(cos*one), int64(sin*one)
+	source := vision.FromGray(im)
+	along := complex(cos, sin)
+	levels := make([]float64, out.Rect.Dx())
 	for line := range out.Rect.Dy() {
-		across := float64(line*scanPitch) - breadth/2
-		x := int64((w/2 - length/2*cos - across*sin) * one)
-		y := int64((h/2 - length/2*sin + across*cos) * one)
+		from := complex(w+1, h+1)/2 + along*complex(-length/2, float64(line*scanPitch)-breadth/2)
+		source.Profile(levels, from, along, 1)
 		pixels := row(out, line)
-		for i := range pixels {
-			cx, cy := min(max(x, 0), lastX), min(max(y, 0), lastY)
-			fx, fy := cx&(one-1), cy&(one-1)
-			p := im.Pix[int(cy>>16)*im.Stride+int(cx>>16):]
-			upper := int64(p[0])*(one-fx) + int64(p[1])*fx
-			lower := int64(p[im.Stride])*(one-fx) + int64(p[im.Stride+1])*fx
-			pixels[i] = byte((upper*(one-fy) + lower*fy + one*one/2) >> 32)
-			x += stepX
-			y += stepY
+		for i, v := range levels {
+			pixels[i] = byte(v + 0.5)
 		}
 	}
 	return out

@@ -249,7 +249,7 @@ func (s search) run(ctx context.Context, c checker) reading {
 		c.minArea = area / 2
 		return s.fit(c)
 	}
-	fillEnclosedHoles(solid)
+	solid = solid.FillUp()
 	filled, filledArea := typicalBlob(solid)
 	// Try several object radii:
 	//   - The radius measured with holes filled suits rings and shiny objects.

@@ -29,24 +29,15 @@ func (c correction) apply(crop *inspection.SavedCrop) (_ *inspection.SavedCrop, 
 	centre := background.At(inspection.Point{X: float64(whole.Dx()) / 2, Y: float64(whole.Dy()) / 2}).Luma()
 	luma := background.Frame[0]
 	used.shading = c.shading && !background.Flat
-	flattens := used.shading && !isNearlyEven(&background, centre)
-	if flattens {
+	// Rails are painted over in one grey level, which suits only a flat background.
+	if c.maxRailArea > 0 || used.shading && !isNearlyEven(&background, centre) {
 		luma = background.Flatten(0, float64(centre))
 	}
 	if c.maxRailArea > 0 {
 		// If there is more rail than the recipe expects, something else lies across the region, and must be seen.
 		if rails := railsOn(&background); rails.Area() <= c.maxRailArea {
 			used.maxRailArea = rails.Area()
-			luma.Pix = slices.Clone(luma.Pix)
-			for _, run := range rails {
-				for x := run.X1; x < run.X2; x++ {
-					grey := centre
-					if !flattens {
-						grey = background.At(inspection.Point{X: float64(x), Y: float64(run.Y)}).Luma()
-					}
-					luma.Pix[run.Y*luma.W+x] = uint8(grey)
-				}
-			}
+			vision.Paint(luma.Pix, luma.W, rails, uint8(centre))
 		}
 	}
 	corrected := *crop

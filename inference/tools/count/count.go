@@ -53,8 +53,8 @@ type countKeys struct {
 	// Correct uneven light, such as dark corners or a slope, by fitting the background in each frame. All grey levels
 	// then refer to the light at the region's centre. If the fit fails, the frame is judged without the correction.
 	ShadingCorrection bool `yaml:"shading_correction"`
-	// Ignore straight rails that cross the whole region, as long as their total area is at most this large. Values:
-	// square px. Default: a rail is a blob like any other.
+	// Ignore straight rails that cross the whole region, as long as their total area is at most this large. This key
+	// implies `shading_correction`. Values: square px. Default: a rail is a blob like any other.
 	MaxRailAreaPx float64 `yaml:"max_rail_area_px"`
 	// The smallest object area that passes. Blobs below a fifth of this area are ignored as dust. Values: square px.
 	// Default: 80 % of the circle of `diameter_px`, and required without it.
@@ -305,7 +305,7 @@ func (c checker) separate(m vision.Bitmap) (candidates, rest [][]int) {
 		return roundObjects(m, c.radius)
 	}
 	if c.fillHoles {
-		fillEnclosedHoles(m)
+		m = m.FillUp()
 	}
 	return blobs(m), nil
 }

@@ -92,14 +92,6 @@ func isEnclosed(m vision.Bitmap, hole []int) bool {
 	return m.BoundsOf(hole).In(image.Rect(0, 0, m.W, m.H).Inset(1))
 }
 
-func fillEnclosedHoles(m vision.Bitmap) {
-	for hole := range m.Complement().Blobs() {
-		if isEnclosed(m, hole) {
-			m.Fill(hole)
-		}
-	}
-}
-
 // core is what is left of a round object after erosion.
 type core struct {
 	centre complex128

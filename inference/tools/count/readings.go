@@ -166,7 +166,7 @@ func (s search) palettes() (whole, inner palette) {
 		}
 	}
 	solid := checker{tones: found, grey: anyGrey}.segment(s.crop.Luma, s.crop.Of).foreground
-	fillEnclosedHoles(solid)
+	solid = solid.FillUp()
 	var area, outline vision.Histogram
 	for at, depth := range depths(solid) {
 		if depth < edgeWidth {

@@ -71,9 +71,7 @@ func (c checker) segment(grey *image.Gray, region inspection.Region) scene {
 	if c.enclosed {
 		material := vision.NewBitmap(m.W, m.H)
 		pixels(func(at int, _ uint8) { material.Set[at] = !m.Set[at] })
-		m = material.Clone()
-		fillEnclosedHoles(m)
-		m = m.Difference(material)
+		m = material.FillUp().Difference(material)
 	}
 	s.foreground = m
 	s.material = m
@@ -87,17 +85,13 @@ func (c checker) segment(grey *image.Gray, region inspection.Region) scene {
 // materialOf returns the foreground pixels that look like the objects being counted. It removes wide patches whose grey
 // level is outside c.grey. Narrow ones are kept, because they may be texture, blurred edges or markings.
 func (c checker) materialOf(s scene) vision.Bitmap {
-	matching := s.foreground.Clone()
-	for at, v := range s.smooth {
-		matching.Set[at] = matching.Set[at] && c.grey.contains(v)
-	}
+	matching := vision.BitmapOf(s.foreground.W, s.foreground.H, func(at int) bool {
+		return s.foreground.Set[at] && c.grey.contains(s.smooth[at])
+	})
 	// Fill narrow markings, such as a screw's slot, with a morphological closing. Erode first, so that specks of noise
 	// are not joined together.
 	mark := markRadius * c.smallestRadius()
-	withMarks := matching.Erode(edgeWidth).Dilate(edgeWidth + mark).Erode(mark)
-	for at, matches := range matching.Set {
-		withMarks.Set[at] = withMarks.Set[at] || matches
-	}
+	withMarks := matching.Erode(edgeWidth).Dilate(edgeWidth + mark).Erode(mark).Union(matching)
 	other := s.foreground.Difference(withMarks.Dilate(edgeWidth)).Difference(c.withSlopes(s, matching))
 	near := s.foreground.Difference(other)
 	return near.Difference(s.interior.Difference(near).Dilate(edgeWidth))

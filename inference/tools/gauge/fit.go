@@ -76,28 +76,21 @@ func makeParallel(a, b *edge) {
 	b.normal = -a.normal
 }
 
-// plane accumulates the sums for a least-squares fit of the plane `z = dot(gradient, v) + constant`.
-type plane struct {
-	n, z, xx, xy, yy float64
-	v, vz            point
-}
+// plane accumulates the normal equations for a least-squares fit of the plane `z = dot(gradient, v) + constant`.
+type plane [3][4]float64
 
 func (p *plane) add(v point, z float64) {
-	p.n++
-	p.z += z
-	p.v += v
-	p.vz += scaled(v, z)
-	p.xx += real(v) * real(v)
-	p.xy += real(v) * imag(v)
-	p.yy += imag(v) * imag(v)
+	for i, term := range [...]float64{real(v), imag(v), 1} {
+		p[i][0] += term * real(v)
+		p[i][1] += term * imag(v)
+		p[i][2] += term
+		p[i][3] += term * z
+	}
 }
 
 func (p *plane) solve() (gradient point, constant float64) {
-	x := []float64{p.xx, p.xy, real(p.v), real(p.vz)}
-	y := []float64{p.xy, p.yy, imag(p.v), imag(p.vz)}
-	one := []float64{real(p.v), imag(p.v), p.n, p.z}
-	vision.Solve(x, y, one)
-	return complex(x[3], y[3]), one[3]
+	vision.Solve(p[0][:], p[1][:], p[2][:])
+	return complex(p[0][3], p[1][3]), p[2][3]
 }
 
 // fitCircle fits a circle algebraically (Kåsa 1976). The result is exact for three points, but biased for a partial

@@ -90,12 +90,12 @@ func (h *Histogram) bin(score float64) int {
 // Add adds one image's pixels. scores and mask are in row-major order with the given width. mask marks the anomalous
 // pixels, and may be nil.
 func (h *Histogram) Add(scores []float64, mask []bool, width int) {
-	var region []int32
-	var sizes []int
+	weights := make([]float64, len(mask))
 	if len(mask) > 0 {
-		defects := vision.Bitmap{W: width, H: len(mask) / width, Set: mask}
-		region, sizes = vision.Label(defects.Region().Components8(), defects.W, defects.H)
-		h.defects += len(sizes)
+		for _, defect := range (vision.Bitmap{W: width, H: len(mask) / width, Set: mask}).Region().Components8() {
+			vision.Paint(weights, width, defect, 1/defect.Area())
+			h.defects++
+		}
 	}
 	for i, s := range scores {
 		l := h.bin(s)
@@ -104,7 +104,7 @@ func (h *Histogram) Add(scores []float64, mask []bool, width int) {
 			continue
 		}
 		h.anomalous[l]++
-		h.regions[l] += 1 / float64(sizes[region[i]-1])
+		h.regions[l] += weights[i]
 	}
 }
 

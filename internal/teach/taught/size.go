@@ -78,24 +78,12 @@ func (s Size) PeakBox(values []float64, image inspection.Size) inspection.Box {
 	level := (peak + vision.Median(values)) / 2
 	w := float64(image.Width) / float64(s.columns())
 	h := float64(image.Height) / float64(s.rows())
-	box := inspection.Box{X1: math.Inf(1), Y1: math.Inf(1)}
-	seen := make([]bool, len(values))
-	var fill func(x, y int)
-	fill = func(x, y int) {
-		at := y*s.columns() + x
-		if x < 0 || y < 0 || x >= s.columns() || y >= s.rows() || seen[at] || values[at] < level {
-			return
-		}
-		seen[at] = true
-		box.X1 = min(box.X1, float64(x)*w)
-		box.Y1 = min(box.Y1, float64(y)*h)
-		box.X2 = max(box.X2, float64(x+1)*w)
-		box.Y2 = max(box.Y2, float64(y+1)*h)
-		for neighbour := range 9 {
-			fill(x+neighbour%3-1, y+neighbour/3-1)
+	at := slices.Index(values, peak)
+	high := vision.BitmapOf(s.columns(), s.rows(), func(i int) bool { return values[i] >= level })
+	for _, patches := range high.Region().Components8() {
+		if b := inspection.BoxOf(patches.Bounds()); patches.Has(at%high.W, at/high.W) {
+			return inspection.Box{X1: b.X1 * w, Y1: b.Y1 * h, X2: b.X2 * w, Y2: b.Y2 * h}
 		}
 	}
-	at := slices.Index(values, peak)
-	fill(at%s.columns(), at/s.columns())
-	return box
+	return inspection.Box{}
 }
