@@ -1,6 +1,7 @@
 package locate
 
 import (
+	"cmp"
 	"image"
 	"math"
 	"math/cmplx"
@@ -63,8 +64,7 @@ func (l *Locator) findEnds(levels vision.Pyramid) ends {
 	part, outline := s.silhouette(area)
 	// Without an outline, the part's length cannot be checked. Nor can it if the recipe has no mask and the shape runs
 	// off the template, because that shape may be a rail or a PCB track rather than the part.
-	isOnPart := func(i int) bool { return part.Set[i] }
-	if outline == nil || l.body.fills && slices.ContainsFunc(vision.Border(part.W, part.H), isOnPart) {
+	if outline == nil || l.body.fills && slices.ContainsFunc(vision.Border(part.W, part.H), part.HasIndex) {
 		return s
 	}
 	hull := inspection.ConvexHull(outline)
@@ -107,9 +107,7 @@ func (s *ends) silhouette(area vision.Bitmap) (part vision.Bitmap, outline []ins
 		return part, nil
 	}
 	if ring == nil { // The area fills the template, so sample the background at the template's border instead.
-		for _, i := range vision.Border(area.W, area.H) {
-			ring = append(ring, s.template.Grey(i))
-		}
+		ring = valuesOf(vision.Border(area.W, area.H), s.template.Grey)
 	}
 	s.ground = vision.Quantile(ring, 0.5)
 	swing := func(v []float64) float64 {
@@ -122,18 +120,14 @@ func (s *ends) silhouette(area vision.Bitmap) (part vision.Bitmap, outline []ins
 		return part, nil
 	}
 	s.typical = vision.Quantile(greys, 0.5)
-	all := vision.NewBitmap(area.W, area.H)
-	for _, i := range inside {
-		all.Set[i] = !isGround(s.template.Grey(i))
-	}
+	all := area.Only(slices.DeleteFunc(slices.Clone(inside), func(i int) bool { return isGround(s.template.Grey(i)) }))
 	span := func(r image.Rectangle) int { return max(r.Dx(), r.Dy()) }
 	all = s.withoutShadows(all, span(all.BoundsOf(inside))).CloseAndFill(1)
 	piece := all.Components()[0]
 	if 2*len(piece) < len(greys) || 2*span(all.BoundsOf(piece)) < span(all.BoundsOf(inside)) {
 		return part, nil
 	}
-	part = vision.NewBitmap(area.W, area.H)
-	all.FloodFill(piece[0], part.Set)
+	part = all.Only(piece)
 	return part, part.Contour(piece[0])
 }
 
@@ -144,12 +138,9 @@ func (s *ends) silhouette(area vision.Bitmap) (part vision.Bitmap, outline []ins
 func (s *ends) withoutShadows(all vision.Bitmap, length int) vision.Bitmap {
 	// longestShadow is how far a shadow can extend from the part, as a fraction of the part's length.
 	const longestShadow = 0.1
-	solid := vision.NewBitmap(all.W, all.H)
-	doubtful := vision.NewBitmap(all.W, all.H)
-	for i, in := range all.Set {
-		doubtful.Set[i] = in && mayBeShadow(s.template.Grey(i), s.ground, s.typical)
-		solid.Set[i] = in && !doubtful.Set[i]
-	}
+	isShadow := func(i int) bool { return all.Set[i] && mayBeShadow(s.template.Grey(i), s.ground, s.typical) }
+	doubtful := vision.BitmapOf(all.W, all.H, isShadow)
+	solid := all.Difference(doubtful)
 	for i, d := range solid.DistanceTransform() {
 		if d > longestShadow*float32(length) {
 			doubtful.FloodFill(i, solid.Set)
@@ -192,22 +183,18 @@ func axesOf(outline, hull []inspection.Point) (axes []complex128) {
 			axes = append(axes, axis)
 		}
 	}
-	half := len(outline) / 2
-	sides := sidesOf(append(thin(outline[:half+1], straightness), thin(outline[half:], straightness)...))
+	sides := sidesOf(thinHalves(outline, len(outline)/2, straightness))
 	slices.SortStableFunc(sides, func(a, b complex128) int { return int(cmplx.Abs(b)) - int(cmplx.Abs(a)) })
 	for _, side := range sides {
 		if cmplx.Abs(side) >= minSide*float64(len(outline)) {
 			add(unit(side))
 		}
 	}
-	var best complex128
-	least := math.Inf(1)
-	for _, side := range sidesOf(hull) {
-		if box := boundsAlong(hull, unit(side)); box.W()*box.H() < least {
-			least = box.W() * box.H()
-			best = unit(side)
-		}
+	area := func(side complex128) float64 {
+		box := boundsAlong(hull, unit(side))
+		return box.W() * box.H()
 	}
+	best := unit(slices.MinFunc(sidesOf(hull), func(a, b complex128) int { return cmp.Compare(area(a), area(b)) }))
 	add(best)
 	add(best * 1i)
 	return axes

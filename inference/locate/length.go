@@ -15,7 +15,7 @@ import (
 // returned with this error is valid, so inspection can continue and identify the defect, such as a broken leg.
 var ErrLength = errors.New(inspection.WrongLength)
 
-// faintStep is the smallest difference in grey value that the length check treats as real. It is a fraction of the
+// faintStep is the smallest difference in grey value that the guards treat as real. It is a fraction of the
 // contrast between the part and the background.
 const faintStep = 0.3
 
@@ -58,12 +58,7 @@ func checkTooShort(s *sighting) error {
 func (s *sighting) faultyEnd(thirds int, isFaulty func(*end, ray) bool) (at inspection.Point, found bool) {
 	for _, e := range s.ends.all {
 		e.limit += s.endCheck.slack
-		faulty := 0
-		for _, r := range e.rays {
-			if isFaulty(&e, r) {
-				faulty++
-			}
-		}
+		faulty := countFunc(e.rays, func(r ray) bool { return isFaulty(&e, r) })
 		if 3*faulty >= thirds*len(e.rays) {
 			return s.pose.ToFrame(pointOf(times(e.rays[len(e.rays)/2].at, vision.ScaleOf(s.ends.level)))), true
 		}

@@ -7,6 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"gonum.org/v1/gonum/floats"
+
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -34,9 +36,7 @@ func (l edgeFinder) contents(s *scratch, frame vision.Raster) (c contents, ok bo
 		c.parts = append(c.parts, l.centre(m))
 		b := l.beltAround(s.frame, m)
 		c.belt = cmp.Or(c.belt, b)
-		for i, on := range b.explained.Set {
-			c.belt.explained.Set[i] = c.belt.explained.Set[i] || on
-		}
+		c.belt.explained = c.belt.explained.Union(b.explained)
 	}
 	if c.belt == nil {
 		return c, false
@@ -147,12 +147,8 @@ func (l *Locator) containsTwo(box inspection.Box, pitches []inspection.Point, im
 	if float64(len(pitches)) <= max(2*worstShare*float64(images), 1) {
 		return max(box.W(), box.H()) >= min(l.part.W(), l.part.H())
 	}
-	fit := 0
-	for _, p := range pitches {
-		if math.Abs(p.X) <= box.W() && math.Abs(p.Y) <= box.H() {
-			fit++
-		}
-	}
+	reach := boxAround(inspection.Point{}, box.W(), box.H())
+	fit := countFunc(pitches, func(p inspection.Point) bool { return beyond(reach, p) <= 0 })
 	return 2*fit >= len(pitches)
 }
 
@@ -162,15 +158,8 @@ func fixedCells(images []contents) vision.Bitmap {
 	common := vision.NewBitmap(images[0].cells.W, images[0].cells.H)
 	shares := make([]float64, len(common.Set))
 	for i := range shares {
-		var shown, visible float64
-		for _, c := range images {
-			if c.cells.Set[i] {
-				shown++
-			}
-			if !c.belt.explained.Set[i] {
-				visible++
-			}
-		}
+		shown := float64(countFunc(images, func(c contents) bool { return c.cells.Set[i] }))
+		visible := float64(countFunc(images, func(c contents) bool { return !c.belt.explained.Set[i] }))
 		// shares[i] is how often the pixel shows an object when the inspected part does not cover it.
 		//
 		// The divisor has a lower bound, which reduces the share for pixels that the part often covers. An object in
@@ -180,10 +169,7 @@ func fixedCells(images []contents) vision.Bitmap {
 	}
 	for _, piece := range common.Components() {
 		const steady = 0.85
-		mean := 0.0
-		for _, i := range piece {
-			mean += shares[i] / float64(len(piece))
-		}
+		mean := floats.Sum(valuesOf(piece, func(i int) float64 { return shares[i] })) / float64(len(piece))
 		for _, i := range piece {
 			common.Set[i] = mean >= steady
 		}
@@ -231,14 +217,10 @@ func (t *thumbnail) beside(part inspection.Point) vision.Bitmap {
 	own := slices.MinFunc(large, func(a, b []int) int { return cmp.Compare(off(a), off(b)) })
 	for _, piece := range pieces {
 		if piece[0] != own[0] && (float64(len(piece)) > alike*float64(len(own)) || !f.BoundsOf(piece).In(inner)) {
-			f.FloodFill(piece[0], out.Set)
+			out.Fill(piece)
 		}
 	}
-	out = out.Dilate(blur)
-	for _, i := range own {
-		out.Set[i] = false
-	}
-	return out
+	return out.Dilate(blur).Difference(f.Only(own))
 }
 
 // cover returns a few rectangles that together enclose the pixels tightly. It starts from the bounding box and halves

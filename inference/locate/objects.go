@@ -2,6 +2,7 @@ package locate
 
 import (
 	"fmt"
+	"image"
 	"math"
 	"slices"
 
@@ -54,28 +55,25 @@ func newBody(template vision.Raster, mask []inspection.Area, s *shape) body {
 		}
 	}
 	b.fills = len(mask) == 0 && slices.ContainsFunc(vision.Border(all.W, all.H), func(i int) bool { return all.Set[i] })
-	var cells []int
-	for i, in := range all.Set {
-		if in {
-			cells = append(cells, i)
-		}
-	}
+	cells := all.Region()
 	b.distances = distancesOf(all)
-	b.box = inspection.BoxOf(scaled(all.BoundsOf(cells), factor))
+	b.box = inspection.BoxOf(scaled(cells.Bounds(), factor))
 	b.length = max(math.Hypot(b.box.W(), b.box.H()), 1)
-	area := float64(len(cells)) * b.cell * b.cell
+	area := cells.Area() * b.cell * b.cell
 	b.width = area / b.length
 	b.level = min(vision.LevelFor(math.Sqrt(area), bodyCells), vision.LevelFor(b.width, bodyWidthCells))
 	return b
 }
 
-// near reports whether p, in template coordinates, is within `limit` pixels of the part.
-func (b *body) near(p inspection.Point, limit float64) bool {
-	limit -= max(beyond(b.box, p), 0)
+// distanceTo returns roughly how many pixels p, in template coordinates, is away from the part.
+func (b *body) distanceTo(p inspection.Point) float64 {
+	outside := max(beyond(b.box, p), 0)
 	p.X = min(max(p.X, b.box.X1), b.box.X2-1) / b.cell
 	p.Y = min(max(p.Y, b.box.Y1), b.box.Y2-1) / b.cell
-	return b.within(p, limit/b.cell)
+	return outside + b.cell*b.to(p)
 }
+
+func (b *body) near(p inspection.Point, limit float64) bool { return b.distanceTo(p) <= limit }
 
 // belt is a downscaled frame in even light, which is searched for objects other than the located part. Its pixels are
 // called cells. Contrasts are measured relative to the part in the same frame, so exposure does not matter.
@@ -100,8 +98,11 @@ type belt struct {
 	coloured [][]int
 }
 
-// newBelt returns a belt on which only the machinery is marked.
-func (l *Locator) newBelt(ground *vision.Background, part inspection.Point) *belt {
+// newBelt prepares the search for stray objects, by measuring a part and the background around it. For each cell in
+// `around`, ringOf returns 0 on the part, 1 on its blurred outline, 2 on the rim beyond that, and more further out.
+func (l *Locator) newBelt(
+	ground *vision.Background, part inspection.Point, around image.Rectangle, ringOf func(x, y int) int,
+) *belt {
 	cell := vision.ScaleOf(l.body.level)
 	b := &belt{ground: ground, light: ground.At(part), level: l.body.level, length: l.body.length / cell}
 	b.Raster = ground.Flatten(b.level, float64(b.light.Luma()))
@@ -110,34 +111,20 @@ func (l *Locator) newBelt(ground *vision.Background, part inspection.Point) *bel
 		copy(b.explained.Set, l.scenery.Set)
 	}
 	b.explained.FillAreas(l.fixtures, cell)
-	return b
-}
-
-// beltAround prepares the search for stray objects, by fitting the background around a matched part.
-func (l *Locator) beltAround(frame vision.Pyramid, m match) *belt {
-	ignored := append(slices.Clip(l.fixtures), mapped(inspection.BoxArea(l.body.box), l.pose(m).ToFrame))
-	b := l.newBelt(new(vision.FitBackground(frame, l.body.level, ignored, false)), m.at)
-	cell := vision.ScaleOf(b.level)
-	around := mapped(inspection.BoxArea(grown(l.body.box, 2*cell)), l.pose(m).ToFrame).Bounds()
-	back := placement{from: m.at, to: l.pivot, flip: 1}
-	back.sin, back.cos = math.Sincos(-m.angle)
 	var covered []int
-	for y := max(int(around.Y1/cell), 0); y < min(int(around.Y2/cell)+1, b.H); y++ {
-		for x := max(int(around.X1/cell), 0); x < min(int(around.X2/cell)+1, b.W); x++ {
-			i := y*b.W + x
-			e := back.apply(edge{x: (float64(x) + 0.5) * cell, y: (float64(y) + 0.5) * cell})
-			switch p := (inspection.Point{X: e.x, Y: e.y}); {
-			case l.body.near(p, 0):
+	for y := max(around.Min.Y, 0); y < min(around.Max.Y, b.H); y++ {
+		for x := max(around.Min.X, 0); x < min(around.Max.X, b.W); x++ {
+			switch i := y*b.W + x; ringOf(x, y) {
+			case 0:
 				covered = append(covered, i)
+			case 1:
 				b.explained.Set[i] = true
-			case !l.body.near(p, 2*cell):
-			case l.body.near(p, cell):
-				b.explained.Set[i] = true
-			default:
+			case 2:
 				b.rim = append(b.rim, i)
 			}
 		}
 	}
+	b.explained.Fill(covered)
 	b.measureBelt()
 	b.measurePart(covered)
 	if l.body.fills {
@@ -146,25 +133,39 @@ func (l *Locator) beltAround(frame vision.Pyramid, m match) *belt {
 	return b
 }
 
-// measureBelt chooses the surface from which objects must stand out. It prefers what lies just around the part, because
-// most of the frame may show machinery.
-//
-// A real belt extends to the frame's border. If few border pixels match, the pixels around the part probably show a
-// tray or a shadow, so the frame's background is used instead.
+// cellsAround returns the cells of the belt that a polygon of the frame touches, with room for the rim.
+func (l *Locator) cellsAround(polygon inspection.Polygon) image.Rectangle {
+	box := wholePixels(polygon.Bounds())
+	return image.Rectangle{Min: box.Min.Div(1 << l.body.level), Max: box.Max.Div(1 << l.body.level)}.Inset(-4)
+}
+
+// beltAround fits the background around a part that was matched by its edges, and returns the part's belt.
+func (l *Locator) beltAround(frame vision.Pyramid, m match) *belt {
+	box := mapped(inspection.BoxArea(l.body.box), l.pose(m).ToFrame)
+	ground := vision.FitBackground(frame, l.body.level, append(slices.Clip(l.fixtures), box), false)
+	cell := vision.ScaleOf(l.body.level)
+	back := newPlacement(m.at, l.pivot, -m.angle, false)
+	return l.newBelt(&ground, m.at, l.cellsAround(box.Polygon), func(x, y int) int {
+		p := back.point(inspection.Point{X: (float64(x) + 0.5) * cell, Y: (float64(y) + 0.5) * cell})
+		return int(math.Ceil(min(l.body.distanceTo(p)/cell, 3)))
+	})
+}
+
+// measureBelt chooses the surface from which objects must stand out. That is the frame's background, unless the part
+// lies on a clearly different surface that extends to the frame's border, such as a narrow belt between wide sides. A
+// tray does not reach the border, and the part's own soft shadow is too uneven to differ clearly.
 func (b *belt) measureBelt() {
 	b.measureRim()
+	isOther := b.ground.Flat || math.Abs(b.grey-float64(b.light.Luma())) > 2*b.noise
 	border := slices.DeleteFunc(vision.Border(b.W, b.H), func(i int) bool { return b.difference(i) > b.noise })
-	if float64(len(border)) < b.length/2 {
+	if !isOther || float64(len(border)) < b.length/2 {
 		b.setSurface(b.light, b.ground.Noise)
 	}
 }
 
 // measureRim takes the surface from a ring of pixels around the part.
 func (b *belt) measureRim() {
-	points := make([]inspection.Point, len(b.rim))
-	for k, i := range b.rim {
-		points[k] = b.centreOf(i)
-	}
+	points := valuesOf(b.rim, func(i int) inspection.Point { return b.centreOf(i) })
 	b.setSurface(b.ground.Surface(b.level, points, b.light))
 }
 
@@ -174,7 +175,9 @@ func (b *belt) setSurface(colour vision.Colour, noise int) {
 	b.noise = max(b.Lowered(minStrength), 2*float64(noise))
 }
 
-func (b *belt) colourOf(cell int) vision.Colour { return b.ground.Frame.ColourAt(0, b.centreOf(cell)) }
+func (b *belt) colourOf(cell int) vision.Colour {
+	return b.ground.Frame.ColourAt(0, b.centreOf(cell))
+}
 
 func (b *belt) difference(cell int) float64 { return math.Abs(float64(b.Pix[cell]) - b.grey) }
 
@@ -188,10 +191,7 @@ func (b *belt) measurePart(covered []int) {
 	if len(b.part) == 0 {
 		return
 	}
-	var differences vision.Histogram
-	for _, i := range b.part {
-		differences[int(b.difference(i))]++
-	}
+	differences := vision.HistogramOf(valuesOf(b.part, func(i int) uint8 { return uint8(b.difference(i)) }))
 	median := float64(differences.Quantile(0.5))
 	typical := b.part[slices.IndexFunc(b.part, func(i int) bool { return b.difference(i) == median })]
 	b.contrast = float64(b.Pix[typical]) - b.grey
@@ -230,18 +230,12 @@ func (b *belt) objects(share float64) [][]int {
 // To avoid reporting the carrier's own pockets and walls, it accepts only objects that are about as bright as the part,
 // and no longer.
 func (b *belt) objectsOn(carrier []int, share float64) [][]int {
-	off := b.bitmapOf(carrier)
-	for i, in := range off.Set {
-		off.Set[i] = !in && !b.explained.Set[i]
-	}
+	off := b.explained.Only(carrier).Union(b.explained).Complement()
 	on := *b
 	on.tinted = false
 	// Ignore everything outside the carrier. Ignore its outermost pixels too, because they are blended with the
 	// conveyor belt.
-	on.explained = off.Dilate(1)
-	for i, known := range b.explained.Set {
-		on.explained.Set[i] = on.explained.Set[i] || known
-	}
+	on.explained = off.Dilate(1).Union(b.explained)
 	on.measureRim()
 	on.measurePart(slices.Clone(b.part))
 	// If most of the part looks like the carrier, then what we took for a carrier is really a piece of the part itself.
@@ -286,10 +280,7 @@ func (b *belt) segment(share float64) (objects [][]int, carrier []int) {
 		if float64(count) < share*b.area {
 			continue
 		}
-		set := vision.NewBitmap(b.W, b.H)
-		for i, v := range b.Pix {
-			set.Set[i] = differs[v] && !b.explained.Set[i]
-		}
+		set := vision.BitmapOf(b.W, b.H, func(i int) bool { return differs[b.Pix[i]] && !b.explained.Set[i] })
 		for _, piece := range b.withoutRails(set).Components() {
 			size := set.BoundsOf(piece).Size()
 			// To ignore long thin streaks, scale the minimum area with the piece's length. A piece twice as long as the
@@ -309,12 +300,13 @@ func (b *belt) segment(share float64) (objects [][]int, carrier []int) {
 	return objects, carrier
 }
 
-// withoutRails returns a copy of the bitmap without the rails that are longer than a part. A line that crosses the
-// located part is kept, because it may be a row of touching parts.
+// withoutRails returns a copy of the bitmap without the rails, which are as long as a part or as the frame. A line that
+// crosses the located part is kept, because it may be a row of touching parts.
 func (b *belt) withoutRails(set vision.Bitmap) vision.Bitmap {
-	part := b.bitmapOf(b.part)
+	part := b.explained.Only(b.part)
 	out := set.Clone()
-	for _, p := range vision.Rails(b.Bounds(), max(b.length, float64(min(b.W, b.H))), func(x, y int) bool {
+	minLength := min(max(b.length, float64(min(b.W, b.H))), float64(max(b.W, b.H)))
+	for _, p := range vision.Rails(b.Bounds(), minLength, func(x, y int) bool {
 		i := y*b.W + x
 		return set.Set[i] || b.explained.Set[i] && !part.Set[i]
 	}) {
@@ -326,14 +318,7 @@ func (b *belt) withoutRails(set vision.Bitmap) vision.Bitmap {
 // carries reports whether the pixels in `piece` surround more than two thirds of the part's rim. Such a piece is either
 // a carrier, such as a tray, or belongs to the part although the template does not show it.
 func (b *belt) carries(piece []int) bool {
-	cells := b.bitmapOf(piece)
-	around := 0
-	for _, i := range b.rim {
-		if cells.Set[i] {
-			around++
-		}
-	}
-	return 3*around > 2*len(b.rim)
+	return 3*countFunc(b.rim, b.explained.Only(piece).HasIndex) > 2*len(b.rim)
 }
 
 // checkAlone returns an error if another object lies in the area where the part is expected. That object might be the
@@ -341,12 +326,7 @@ func (b *belt) carries(piece []int) bool {
 func (l *Locator) checkAlone(b *belt) error {
 	size := b.ground.Frame[0].Bounds().Max
 	for _, cells := range b.objects(minObject) {
-		inside := 0.0
-		for _, i := range cells {
-			if l.beyondWindow(b.centreOf(i), size) <= 0 {
-				inside++
-			}
-		}
+		inside := float64(countFunc(cells, func(i int) bool { return l.beyondWindow(b.centreOf(i), size) <= 0 }))
 		// The stray object is an error if its centre, or a large piece of it, lies in the search window. The second
 		// test is for touching objects, which merge into one shape whose centre may be outside the window.
 		if at := b.centreOf(cells...); inside > 0 && l.beyondWindow(at, size) <= 0 || inside > b.area/2 {
@@ -361,10 +341,5 @@ func (l *Locator) checkAlone(b *belt) error {
 // objectCells returns a bitmap of all objects other than the part. The minimum size is halved, because an object just
 // below minObject could exceed it under different lighting.
 func (b *belt) objectCells() vision.Bitmap {
-	return b.bitmapOf(slices.Concat(b.objects(minObject / 2)...))
-}
-
-// differsInHue reports whether c is more than a brighter or darker version of d.
-func differsInHue(c, d vision.Colour) bool {
-	return c.Tint(d) > minTint
+	return b.explained.Only(slices.Concat(b.objects(minObject / 2)...))
 }

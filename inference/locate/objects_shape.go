@@ -18,18 +18,19 @@ import (
 // The outline is invisible along rails and the frame's border. What is visible must be long enough to speak for the
 // whole piece, and holes do not count. Otherwise a few specks would make an object of the patch of light around them.
 func (b *belt) isObject(piece []int, set vision.Bitmap) bool {
-	// An outline counts as sharp if it is at least `softest` times as sharp as the part's own outline.
-	const softest = 0.6
+	// An outline counts as sharp if it is at least `softest` times as sharp as the part's own outline. The part's
+	// sharpness is capped, because in drawn scenes a curved edge seems half as sharp as an edge along a row of pixels.
+	const softest, sharpest = 0.6, 0.8
 	own := []float64{0}
-	for inner, outer := range b.crossings(b.part, b.bitmapOf(b.part)) {
+	for inner, outer := range b.crossings(b.part, b.explained.Only(b.part)) {
 		own = append(own, b.sharpness(inner, outer))
 	}
-	sharp := softest * vision.Quantile(own, 0.5)
-	alike := b.hasPartsShape(piece)
-	filled := b.bitmapOf(piece).CloseAndFill(0)
+	sharp := softest * min(vision.Median(own), sharpest)
+	alike := likeness(float64(len(piece)), float64(len(b.part))) > 0.5 && b.hasPartsShape(piece)
+	filled := b.explained.Only(piece).Region().FillUp()
 	var outline, solid int
 	for inner, outer := range b.crossings(piece, set) {
-		if b.explained.Set[outer] || filled.Set[outer] {
+		if b.explained.Set[outer] || filled.Has(outer%b.W, outer/b.W) {
 			continue
 		}
 		outline++
@@ -38,12 +39,6 @@ func (b *belt) isObject(piece []int, set vision.Bitmap) bool {
 		}
 	}
 	return 4*solid*solid >= len(piece) && 2*solid >= outline
-}
-
-func (b *belt) bitmapOf(cells []int) vision.Bitmap {
-	out := vision.NewBitmap(b.W, b.H)
-	out.Fill(cells)
-	return out
 }
 
 // crossings yields pairs of pixel indices that straddle the outline of `piece`, one inside and one outside. Pixels that
@@ -73,19 +68,15 @@ func (b *belt) crossings(piece []int, set vision.Bitmap) iter.Seq2[int, int] {
 // mirroring.
 func (b *belt) hasPartsShape(piece []int) bool {
 	const angles, minIoU = 72, 0.75
-	set := b.bitmapOf(piece)
+	set := b.explained.Only(piece)
 	cell := vision.ScaleOf(b.level)
-	place := placement{from: b.centreOf(b.part...), to: b.centreOf(piece...)}
+	from, to := b.centreOf(b.part...), b.centreOf(piece...)
 	for k := range 2 * angles {
-		place.flip = float64(1 - k/angles*2)
-		place.sin, place.cos = math.Sincos(2 * math.Pi * float64(k) / angles)
-		common := 0
-		for _, i := range b.part {
-			p := b.centreOf(i)
-			if e := place.apply(edge{x: p.X, y: p.Y}); set.Has(int(e.x/cell), int(e.y/cell)) {
-				common++
-			}
-		}
+		place := newPlacement(from, to, 2*math.Pi*float64(k)/angles, k >= angles)
+		common := countFunc(b.part, func(i int) bool {
+			p := place.point(b.centreOf(i))
+			return set.Has(int(p.X/cell), int(p.Y/cell))
+		})
 		if float64(common) >= minIoU*float64(len(piece)+len(b.part)-common) {
 			return true
 		}
@@ -98,7 +89,8 @@ func (b *belt) hasPartsShape(piece []int) bool {
 // pixels are nearly equal.
 func (b *belt) sharpness(inner, outer int) (share float64) {
 	const samples, sixth = 12, 2
-	step := float64(b.Pix[inner]) - float64(b.Pix[outer])
+	seen := &b.ground.Frame[b.level] // The profile is not flattened, so neither may the step be.
+	step := seen.Grey(inner) - seen.Grey(outer)
 	if math.Abs(step) < b.Lowered(minStrength) {
 		return 0
 	}
@@ -123,9 +115,12 @@ func (b *belt) isSolid(inner, outer int, size float64) bool {
 	out := float64(b.Pix[outer])
 	step := (in - out) / b.contrast
 	switch {
+	// If the inside looks like the belt, then the outline is that of something else, such as a rail or a speck.
+	case b.difference(inner) < faintStep*math.Abs(b.contrast) && b.colourOf(inner).Tint(b.surface) <= b.Lowered(minTint):
+		return false
 	case b.colourOf(inner).Tint(b.colourOf(outer)) > b.Lowered(minTint):
 		return true
-	case math.Abs(step) < 0.3:
+	case math.Abs(step) < faintStep:
 		return false
 	// An area that is brighter than its surroundings is no shadow. If it is small, it is an object. If it is large, it
 	// may be just lit background surrounded by shadow.

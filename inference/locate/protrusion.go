@@ -3,7 +3,6 @@ package locate
 import (
 	"fmt"
 	"image"
-	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inference/vision"
@@ -43,8 +42,7 @@ func checkProtrusions(s *sighting) error {
 	}
 	c := protrusionCheck{sighting: s, seen: map[image.Point]bool{}}
 	c.level = min(vision.LevelFor(f.pitch, 1), s.body.level)
-	c.place = placement{to: inspection.Point{X: s.pose.X, Y: s.pose.Y}, flip: 1}
-	c.place.sin, c.place.cos = math.Sincos(s.pose.Angle * math.Pi / 180)
+	c.place = s.place(s.match, 0)
 	if s.silhouette != nil {
 		for _, p := range s.silhouette.outline {
 			if f.zoneAt(s.pose.ToTemplate(p)) == zoneFar {
@@ -73,9 +71,7 @@ func checkProtrusions(s *sighting) error {
 }
 
 func (c *protrusionCheck) inFrame(cell image.Point) inspection.Point {
-	p := c.fence.point(cell)
-	e := c.place.apply(edge{x: p.X, y: p.Y})
-	return inspection.Point{X: e.x, Y: e.y}
+	return c.place.point(c.fence.point(cell))
 }
 
 func (c *protrusionCheck) colourOf(cell image.Point) vision.Colour {
@@ -88,12 +84,8 @@ func (c *protrusionCheck) ownShades(texture int) func(vision.Colour) bool {
 	const minShare, safety = 0.15, 3
 	byContrast := func(a, b vision.Colour) int { return a.Distance(c.ground) - b.Distance(c.ground) }
 	noise := max(safety*texture, minStrength)
-	var shades []vision.Colour
-	for _, cell := range c.fence.shades {
-		if shade := c.colourOf(cell); shade.Distance(c.ground) > noise {
-			shades = append(shades, shade)
-		}
-	}
+	shades := valuesOf(c.fence.shades, c.colourOf)
+	shades = slices.DeleteFunc(shades, func(shade vision.Colour) bool { return shade.Distance(c.ground) <= noise })
 	if len(shades) == 0 {
 		return func(vision.Colour) bool { return false }
 	}
@@ -101,17 +93,12 @@ func (c *protrusionCheck) ownShades(texture int) func(vision.Colour) bool {
 	typical := shades[len(shades)/2]
 	least := max(noise, typical.Distance(c.ground)/4)
 	return func(shade vision.Colour) bool {
-		if shade.Distance(c.ground) <= least || !differsInHue(shade, c.ground) &&
+		if shade.Distance(c.ground) <= least || shade.Tint(c.ground) <= minTint &&
 			mayBeShadow(float64(shade.Luma()), float64(c.ground.Luma()), float64(typical.Luma())) {
 			return false
 		}
-		alike := 0.0
-		for _, own := range shades {
-			if c.deviation(shade, own) < sameShade {
-				alike++
-			}
-		}
-		return alike >= minShare*float64(len(shades))
+		alike := countFunc(shades, func(own vision.Colour) bool { return c.deviation(shade, own) < sameShade })
+		return float64(alike) >= minShare*float64(len(shades))
 	}
 }
 
@@ -179,7 +166,9 @@ func (c *protrusionCheck) protrudes(post image.Point, shade vision.Colour, slack
 }
 
 // neighbourhood contains the steps to a cell's eight neighbours.
-var neighbourhood = append([]image.Point{{X: 1, Y: 1}, {X: 1, Y: -1}, {X: -1, Y: 1}, {X: -1, Y: -1}}, vision.Headings[:]...)
+var neighbourhood = append(
+	[]image.Point{{X: 1, Y: 1}, {X: 1, Y: -1}, {X: -1, Y: 1}, {X: -1, Y: -1}},
+	vision.Headings[:]...)
 
 // bridges reports whether the part lies two steps from a cell, with no background on the way.
 func (c *protrusionCheck) bridges(cell, step image.Point, shade vision.Colour) bool {

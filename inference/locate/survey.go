@@ -100,13 +100,8 @@ func mostOf(passed, all int, otherwise string) error {
 // lead returns the index of the highest score, and its margin over the runner-up.
 func lead(scores []float64) (best int, by float64) {
 	best = slices.Index(scores, slices.Max(scores))
-	by = scores[best]
-	for i, score := range scores {
-		if i != best {
-			by = min(by, scores[best]-score)
-		}
-	}
-	return best, by
+	others := slices.Concat([]float64{0}, scores[:best], scores[best+1:])
+	return best, scores[best] - slices.Max(others)
 }
 
 // lead measures how clearly the part is located, as the gap between the best and second-best match scores in an image.
@@ -114,11 +109,8 @@ func lead(scores []float64) (best int, by float64) {
 func (s *survey) lead() float64 {
 	var leads []float64
 	for _, sight := range s.sights {
-		by := sight.poses[0].score
-		if len(sight.poses) > 1 {
-			by -= sight.poses[1].score
-		}
-		leads = append(leads, by)
+		poses := append(slices.Clip(sight.poses), match{})
+		leads = append(leads, poses[0].score-poses[1].score)
 	}
 	return vision.Quantile(leads, worstShare)
 }
@@ -146,11 +138,8 @@ func (s *survey) evidence() evidence {
 		var byPose [][]bool
 		for _, m := range sight.poses {
 			place := s.place(m, level)
-			found := make([]bool, len(edges))
-			for i, e := range edges {
-				found[i] = finds(&s.memory.frame[level], e, &place, reach)
-			}
-			byPose = append(byPose, found)
+			isFound := func(e edge) bool { return finds(&s.memory.frame[level], e, &place, reach) }
+			byPose = append(byPose, valuesOf(edges, isFound))
 		}
 		ev.found = append(ev.found, byPose)
 	}
@@ -178,11 +167,7 @@ func (s *survey) with(ev evidence, key inspection.Box) (scores [][]float64, by f
 		own := make([]float64, len(sight.poses))
 		joint := make([]float64, len(sight.poses))
 		for k, found := range ev.found[i] {
-			for _, e := range inside {
-				if found[e] {
-					own[k] += 1 / float64(len(inside))
-				}
-			}
+			own[k] = float64(countFunc(inside, func(e int) bool { return found[e] })) / float64(len(inside))
 			joint[k] = (patterns*sight.poses[k].score + own[k]) / (patterns + 1)
 		}
 		best, by := lead(joint)
@@ -347,5 +332,6 @@ func (s *survey) moves() bool {
 		}
 		shifts = append(shifts, distance(a.ToFrame(at), b.ToFrame(at)))
 	}
-	return s.equal != inspection.Round && vision.Quantile(turns, 0.75) > maxTurn || vision.Quantile(shifts, 0.75) > maxShift*s.radius
+	return s.equal != inspection.Round && vision.Quantile(turns, 0.75) > maxTurn ||
+		vision.Quantile(shifts, 0.75) > maxShift*s.radius
 }

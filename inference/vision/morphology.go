@@ -33,20 +33,12 @@ func (b Bitmap) Fill(pixels []int) {
 
 // Difference returns the pixels of b that are not in other, which must have the same size.
 func (b Bitmap) Difference(other Bitmap) Bitmap {
-	rest := b.Clone()
-	for i, v := range other.Set {
-		rest.Set[i] = rest.Set[i] && !v
-	}
-	return rest
+	return BitmapOf(b.W, b.H, func(i int) bool { return b.Set[i] && !other.Set[i] })
 }
 
 // Complement returns the pixels that are not in b.
 func (b Bitmap) Complement() Bitmap {
-	out := NewBitmap(b.W, b.H)
-	for i, v := range b.Set {
-		out.Set[i] = !v
-	}
-	return out
+	return BitmapOf(b.W, b.H, func(i int) bool { return !b.Set[i] })
 }
 
 // BoundsOf returns the bounding rectangle of the pixels with the given indices.
@@ -134,4 +126,13 @@ func (b Bitmap) DistanceTransform() []float32 {
 		slices.Reverse(d)
 	}
 	return d
+}
+
+// FillUp returns a copy of b in which all holes are filled. Background that reaches the image's border is no hole.
+func (b Bitmap) FillUp() Bitmap {
+	out := NewBitmap(b.W, b.H)
+	if region := b.Region(); region != nil {
+		Paint(out.Set, b.W, region.FillUp(), true)
+	}
+	return out
 }

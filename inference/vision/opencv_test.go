@@ -139,8 +139,8 @@ func TestShrinkingMatchesOpenCV(t *testing.T) {
 			return out
 		}
 		r.wantImage("Pyramid", greysOf(Pyramid{}.Build(*r.raster, 1)[1]), resized(r.mat, w/2, h/2), 0)
-		r.wantImage("Shrink", greysOf(r.raster.Shrink(3)), resized(r.mat, w/3, h/3), 0)
-		r.wantImage("Resize", greysOf(r.raster.Resize(w/2, h/3)), resized(r.mat, w/2, h/3), 1)
+		r.wantImage("Shrink", greysOf(r.raster.Shrink(3, 3)), resized(r.mat, w/3, h/3), 0)
+		r.wantImage("Shrink unevenly", greysOf(r.raster.Shrink(2, 3)), resized(r.mat, w/2, h/3), 1)
 		small := ResizeArea(r.grey, float64(w)/16, float64(h)/8)
 		r.wantImage("ResizeArea", greysOf(*FromGray(small)), resized(r.mat, 16, 8), 1)
 
@@ -228,14 +228,17 @@ func TestComponentsMatchOpenCV(t *testing.T) {
 			gocv.ConnectedComponentsWithParams(r.binary, &want, connectivity, gocv.MatTypeCV32S, gocv.CCL_WU)
 			r.wantImage(what, func(x, y int) float64 { return float64(got[y*w+x]) }, want, 0)
 		}
-		labels, _ := Label(r.bitmap.Region().Components8(), w, h)
-		wantLabels("Components8", 8, labels)
-		labels, sizes := Label(r.bitmap.Region().Components(), w, h)
-		wantLabels("Components", 4, labels)
+		labels := make([]int32, w*h)
+		region := r.bitmap.Region()
+		for connectivity, components := range map[int][]Region{4: region.Components(), 8: region.Components8()} {
+			for i, component := range components {
+				Paint(labels, w, component, int32(i+1))
+			}
+			wantLabels("Components", connectivity, labels)
+		}
 		clear(labels)
 		var count int32
 		for pixels := range r.bitmap.Blobs() {
-			r.wantNear("the size", float64(sizes[count]), float64(len(pixels)), 0)
 			count++
 			for _, i := range pixels {
 				labels[i] = count

@@ -5,6 +5,8 @@ import (
 	"image"
 	"math"
 	"slices"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // Raster is a view of an 8-bit image with no padding between rows. In floating-point coordinates, the centre of the
@@ -22,6 +24,22 @@ func (r *Raster) Lowered(threshold float64) float64 { return threshold * (1 - r.
 
 // Bounds returns the rectangle of all pixels.
 func (r *Raster) Bounds() image.Rectangle { return image.Rect(0, 0, r.W, r.H) }
+
+// Image converts the raster for the standard library's encoders. A grey image shares the raster's memory.
+func (r *Raster) Image() image.Image {
+	if r.Channels == 1 {
+		return toGray(*r)
+	}
+	im := image.NewRGBA(r.Bounds())
+	for i := range r.W * r.H {
+		p := im.Pix[4*i:][:4]
+		if copy(p, r.Pix[3*i:][:3]); !r.RGB {
+			p[0], p[2] = p[2], p[0]
+		}
+		p[3] = math.MaxUint8
+	}
+	return im
+}
 
 // These weights convert a colour to grey, following ITU-R BT.601. They add up to 64.
 const lumaRed, lumaGreen, lumaBlue = 19, 38, 7
@@ -103,47 +121,6 @@ func (r *Raster) PaddedGrey(n int) Raster {
 	for y := range out.H {
 		for x := range out.W {
 			out.Pix[y*out.W+x] = uint8(r.Grey(min(y, r.H-1)*r.W+min(x, r.W-1)) + 0.5)
-		}
-	}
-	return out
-}
-
-// Shrink returns a copy that is smaller by a whole factor, like OpenCV's resize with INTER_AREA. Rows and columns that
-// do not fill a block are left out.
-func (r *Raster) Shrink(factor int) Raster {
-	w := max(r.W/factor, 1)
-	h := max(r.H/factor, 1)
-	return r.blockMeans(w, h, min(w*factor, r.W), min(h*factor, r.H))
-}
-
-// Resize returns a copy of w x h pixels, each of which is the mean of the whole pixels that it covers.
-func (r *Raster) Resize(w, h int) Raster { return r.blockMeans(w, h, r.W, r.H) }
-
-// Raster divides the first columns and rows of r into w x h blocks. It works with any number of channels.
-func (r *Raster) blockMeans(w, h, columns, rows int) Raster {
-	n := r.Channels
-	out := Raster{Pix: make([]byte, 0, w*h*n), W: w, H: h, Channels: n, RGB: r.RGB}
-	sums := make([]int, columns*n)
-	for y := range h {
-		top := y * rows / h
-		bottom := max((y+1)*rows/h, top+1)
-		clear(sums)
-		for row := top; row < bottom; row++ {
-			for i, v := range r.Pix[row*r.W*n:][:len(sums)] {
-				sums[i] += int(v)
-			}
-		}
-		for x := range w {
-			left := x * columns / w
-			right := max((x+1)*columns/w, left+1)
-			pixels := (right - left) * (bottom - top)
-			for k := range n {
-				sum := pixels / 2
-				for column := left; column < right; column++ {
-					sum += sums[column*n+k]
-				}
-				out.Pix = append(out.Pix, uint8(sum/pixels))
-			}
 		}
 	}
 	return out
@@ -234,4 +211,69 @@ func halveColourRow(out, upper, lower []byte, first, third uint64) (x int) {
 		out[x] = uint8((sum + 1<<55) >> 56)
 	}
 	return x
+}
+
+// Colour contains red, green and blue on a scale of 0 to 255. The channels of a grey pixel are equal.
+type Colour [3]int
+
+// Distance returns the largest difference in any channel.
+func (c Colour) Distance(d Colour) int {
+	return max(c[0]-d[0], d[0]-c[0], c[1]-d[1], d[1]-c[1], c[2]-d[2], d[2]-c[2])
+}
+
+// Luma returns the grey value.
+func (c Colour) Luma() int { return (lumaRed*c[0] + lumaGreen*c[1] + lumaBlue*c[2]) / 64 }
+
+// Tint returns the difference between two colours, ignoring brightness. It is their distance in RGB space after the
+// brighter colour has been dimmed to best match the darker colour.
+func (c Colour) Tint(d Colour) float64 {
+	dot := func(a, b Colour) float64 { return float64(a[0]*b[0] + a[1]*b[1] + a[2]*b[2]) }
+	return math.Sqrt((dot(c, c)*dot(d, d) - dot(c, d)*dot(c, d)) / max(dot(c, c), dot(d, d), 1))
+}
+
+// upperMedian makes Histogram.Quantile take the higher of two middle values, as Median does.
+const upperMedian = 0.5 + 1e-9
+
+// MedianColour returns the median of each channel, or black if there are no colours.
+func MedianColour(colours []Colour) (median Colour) {
+	for k := range median {
+		var values Histogram
+		for i := range colours {
+			values[saturate(colours[i][k])]++
+		}
+		median[k] = int(values.Quantile(upperMedian))
+	}
+	return median
+}
+
+// Colour returns the colour of a pixel at a level of the pyramid. The downscaled levels are grey, so the hue comes from
+// four pixels of the full image. That is much faster than a colour pyramid.
+func (p Pyramid) Colour(level, x, y int) Colour {
+	full := &p[0]
+	if full.Channels == 1 {
+		grey := int(p[level].Pix[y*p[level].W+x])
+		return Colour{grey, grey, grey}
+	}
+	side := 1 << level
+	right := side / 2 * 3
+	upper := full.Pix[3*((y*side+side/4)*full.W+x*side+side/4):]
+	lower := upper[right*full.W:]
+	mean := func(k int) int {
+		return (int(upper[k]) + int(upper[right+k]) + int(lower[k]) + int(lower[right+k])) >> 2
+	}
+	r, g, b := mean(0), mean(1), mean(2)
+	if !full.RGB {
+		r, b = b, r
+	}
+	lift := 0
+	if level > 0 {
+		lift = int(p[level].Pix[y*p[level].W+x]) - (lumaRed*r+lumaGreen*g+lumaBlue*b)>>6
+	}
+	return Colour{r + lift, g + lift, b + lift}
+}
+
+// ColourAt is like Colour for a point in full-resolution coordinates. A point outside the image gets the colour of the
+// nearest border.
+func (p Pyramid) ColourAt(level int, at inspection.Point) Colour {
+	return p.Colour(level, min(max(int(at.X)>>level, 0), p[level].W-1), min(max(int(at.Y)>>level, 0), p[level].H-1))
 }
