@@ -19559,18 +19559,24 @@ components:
           type: array
           items:
             type: string
-          description: About images that were left out or could not be added to the test set, and about changes of reject_at.
+          description: About images that were left out or could not be added to the test set.
         changes:
           type: array
           items:
             $ref: '#/components/schemas/RuleChange'
           description: The thresholds that the recipe needs with the new version, because each version scores on its own scale.
+        rejectNotes:
+          type: array
+          items:
+            $ref: '#/components/schemas/Problem'
+          description: What becomes of the verdict FAIL with those thresholds.
       required:
         - model
         - crops
         - report
         - notes
         - changes
+        - rejectNotes
     TeachingCandidate:
       type: object
       properties:

@@ -9257,10 +9257,12 @@ export interface components {
             crops: components["schemas"]["ScreenedImage"][];
             /** @description Absent after a dry run. */
             report: components["schemas"]["TeachingReport"] | null;
-            /** @description About images that were left out or could not be added to the test set, and about changes of reject_at. */
+            /** @description About images that were left out or could not be added to the test set. */
             notes: string[];
             /** @description The thresholds that the recipe needs with the new version, because each version scores on its own scale. */
             changes: components["schemas"]["RuleChange"][];
+            /** @description What becomes of the verdict FAIL with those thresholds. */
+            rejectNotes: components["schemas"]["Problem"][];
         };
         /** @description A combination of model type (grade) and input size that was considered for a new model. */
         TeachingCandidate: {

@@ -203,7 +203,8 @@ func teachAndCompare(ctx context.Context, a *cli.App, c client, req *assayv1.Tea
 		}
 	}
 	printed := proto.MapSlice(tested.GetSummary().GetNotes(), (*assayv1.Problem).GetText)
-	for _, note := range resp.GetTaught().GetNotes() {
+	rejectNotes := proto.MapSlice(resp.GetTaught().GetRejectNotes(), (*assayv1.Problem).GetText)
+	for _, note := range append(rejectNotes, resp.GetTaught().GetNotes()...) {
 		if !slices.Contains(printed, note) {
 			fmt.Fprintln(a.Out, cli.OneLine(note))
 		}

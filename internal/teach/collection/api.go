@@ -211,15 +211,6 @@ func (d Deps) saveTaught(
 		}
 	}
 	saved, err := d.Catalog.Amend(ctx, v, change)
-	if err != nil {
-		return nil, err
-	}
-	next, err := d.Catalog.Version(ctx, v.Recipe.Name, saved.ID)
-	if err != nil {
-		return nil, err
-	}
-	notes, err := d.Learner.RejectNotes(ctx, draft.Effect{Draft: next.ResolvedRecipe, Active: v.ResolvedRecipe})
-	made.Notes = slices.Concat(made.Notes, inspection.ProblemTexts(notes))
 	return &assayv1.TeachCollectionResponse{Draft: saved.ID, Taught: trial.FromTaughtTool(made)}, err
 }
 

@@ -39,10 +39,6 @@ func (s handlers) WidenLimits(
 		if err != nil {
 			return nil, err
 		}
-		if tested.problem != "" {
-			return nil, fmt.Errorf("%w: the test of the images has stopped (%s): try again in five minutes",
-				inspection.ErrNotReady, tested.problem)
-		}
 		offer, text, err := s.deps.offerLimits(ctx, tested, r.GetKeep())
 		if err != nil || r.GetAccept() == "" {
 			return offer, err
@@ -59,8 +55,8 @@ func (s handlers) WidenLimits(
 	})
 }
 
-// offerLimits returns the limits that would admit the refused good images, with their price, and the recipe's text with
-// those limits.
+// offerLimits returns the limits that would admit the refused good images, with the bad images that would then
+// pass. It also returns the recipe's text with those limits.
 func (d Deps) offerLimits(
 	ctx context.Context,
 	tested result,
@@ -133,6 +129,7 @@ func (d Deps) measureRefused(ctx context.Context, tested result) (refused []refu
 			case errors.Is(err, inspection.ErrNotLocated), errors.Is(err, locate.ErrLength):
 			case err != nil:
 				return nil, fmt.Errorf("image %s: %w", im.item.Name(), err)
+			case area.Value > maxSizeRatio*area.Limits[0]: // These may be two parts that only the length refuses.
 			default:
 				all = imageMeasurements(r.Image, *j.Facts)
 				all = append(all, sizeMeasurement(areaPx, area), sizeMeasurement(lengthPx, length))

@@ -173,6 +173,11 @@ func (r *result) score(kept replay.Scores) {
 		im.Image = thresholds.Image{Verdict: inspection.Undetermined, Score: inspection.NoScore}
 		im.setSource(learned)
 		if j := im.kept.Draft; j != nil {
+			// A held-out score knows no mask and no minimum size, so it must not hide that a station passes a bad image.
+			isBad := im.item.Kind.Truth() == inspection.TruthDefective
+			if isBad && scorer.Score(im.item.Frame.View, *j, nil).Verdict == inspection.Pass {
+				im.heldOut = nil
+			}
 			im.verdict = scorer.Score(im.item.Frame.View, *j, im.heldOut).Verdict
 			im.Image = scorer.Score(im.item.Frame.View, im.kept.WithoutOtherCalls(*j), im.heldOut)
 		}

@@ -82,12 +82,12 @@ func (im *image) setSource(learned map[string][]learnedCrop) {
 // good regions, so a good crop is no contradiction if all the marked defects lie elsewhere.
 func (im *image) contradicts(crops []learnedCrop) bool {
 	taughtBad := slices.ContainsFunc(crops, func(c learnedCrop) bool { return c.bad })
-	if isGood := im.item.Kind.Truth() == inspection.TruthGood; isGood || taughtBad {
-		return isGood && taughtBad
+	if im.item.Kind.Truth() == inspection.TruthGood {
+		return taughtBad
 	}
 	return slices.ContainsFunc(crops, func(c learnedCrop) bool {
-		if c.heldOut.Region == "" || len(im.item.Boxes) == 0 {
-			return true
+		if c.bad || c.heldOut.Region == "" || len(im.item.Boxes) == 0 {
+			return !taughtBad
 		}
 		return im.kept.Draft != nil && slices.ContainsFunc(im.kept.Draft.Regions, func(g inspection.RegionResult) bool {
 			isInside := func(defect inspection.Box) bool { return g.Box.Overlap(defect) > 0 }

@@ -2,6 +2,7 @@ package collection
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -24,16 +25,20 @@ func (d Deps) scoreMore(by string) scoreSource {
 	}
 }
 
-// evaluateLabelled is like evaluate, but runs the automatic test until every labelled image has a result, or until the
-// test has failed.
+// evaluateLabelled is like evaluate, but runs the automatic test until every labelled image has a result. The error
+// wraps inspection.ErrNotReady if that test has failed.
 func (d Deps) evaluateLabelled(ctx context.Context, r request, by string) (result, error) {
 	isMissing := func(im image) bool {
 		return im.kept.State == replay.ImageOpen && im.item.Kind != inspection.TestUndecided
 	}
 	for {
 		out, err := d.evaluate(ctx, r, d.scoreMore(by))
-		if err != nil || out.problem != "" || !slices.ContainsFunc(out.images, isMissing) {
+		if err != nil || !slices.ContainsFunc(out.images, isMissing) {
 			return out, err
+		}
+		if out.problem != "" {
+			return out, fmt.Errorf("%w: the test of the product's images has stopped (%s): try again in five minutes",
+				inspection.ErrNotReady, out.problem)
 		}
 		if !syncutil.Sleep(ctx, pollEvery) {
 			return out, ctx.Err()

@@ -197,15 +197,18 @@ func itemSample(it inspection.TestItem, id string) frame {
 	return f
 }
 
-// thresholdsFor returns the changes that recipe r needs for the newly taught version `ref`. The thresholds of an earlier
-// version do not fit, because each version has its own scale.
-func (s *Service) thresholdsFor(r *inspection.Recipe, ref inspection.ModelRef) ([]inspection.RuleChange, error) {
-	m, err := s.deps.Models.Get(ref.Name, ref.Version)
+// addThresholds sets out.Changes and out.RejectNotes for recipe r. The thresholds of an earlier version do not fit the
+// newly taught out.Model, because each version has its own scale.
+func (s *Service) addThresholds(ctx context.Context, r *inspection.Recipe, out *TaughtProduct) error {
+	m, err := s.deps.Models.Get(out.Model.Name, out.Model.Version)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	p := product{model: m, recipes: map[string]*inspection.Recipe{r.Name: r}}
-	return p.ruleChanges(rejectAt(validationOf(m)), len(m.Manifest.Labels) > 1), nil
+	aboveGood := rejectAt(validationOf(m))
+	out.Changes = p.ruleChanges(aboveGood, len(m.Manifest.Labels) > 1)
+	out.RejectNotes, err = s.describeRejects(ctx, m, p.newRules(aboveGood, false))
+	return err
 }
 
 // validationOf returns the held-out scores from a version's manifest, with the images' files as their names.

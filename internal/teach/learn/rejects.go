@@ -27,31 +27,55 @@ func (s *Service) RejectNotes(ctx context.Context, e draft.Effect) (notes []insp
 			continue // The release itself reports a model that is missing.
 		}
 		before := e.Active.Recipe.Tool(tool).Classes
+		var changes []inspection.RuleChange
 		for _, class := range slices.Sorted(maps.Keys(before)) {
-			was := before[class].RejectAt
-			now, known := r.Tool(tool).Rule(class)
-			key := inspection.ClassKey(tool, class)
-			var note inspection.Problem
-			switch {
-			case !known || now.Ignore || before[class].Ignore:
-			case now.RejectAt == now.ReviewAt:
-				if note, err = s.failedShare(ctx, m, key, now.RejectAt); err != nil {
-					return nil, err
-				}
-			case was == now.RejectAt || was == inspection.NeverReject:
-			case now.RejectAt == inspection.NeverReject:
-				note = inspection.Problemf("REJECT_AT_REMOVED",
-					"class %s loses reject_at %g, because the new model scores on another scale. Its defects get "+
-						"REVIEW instead of FAIL until you set reject_at with 'assay collection threshold'", key, was).
-					With("was", was)
-			default:
-				note = inspection.Problemf("REJECT_AT_MOVED",
-					"class %s gets reject_at %g instead of %g, because the new model scores on another scale",
-					key, now.RejectAt, was).With("was", was).With("now", now.RejectAt)
+			if now, known := r.Tool(tool).Rule(class); known && !now.Ignore && !before[class].Ignore {
+				changes = append(changes, inspection.RuleChange{
+					Recipe: r.Name,
+					Class:  inspection.ClassKey(tool, class),
+					From:   inspection.Thresholds{RejectAt: before[class].RejectAt},
+					To:     inspection.Thresholds{ReviewAt: now.ReviewAt, RejectAt: now.RejectAt},
+				})
 			}
-			if !note.IsZero() {
-				notes = append(notes, note.Prefixed("recipe "+r.Name+": ").With("recipe", r.Name).With("class", key))
+		}
+		more, err := s.describeRejects(ctx, m, changes)
+		if err != nil {
+			return nil, err
+		}
+		notes = append(notes, more...)
+	}
+	return notes, nil
+}
+
+// describeRejects returns the notes of RejectNotes for the rules that apply to the new version m.
+func (s *Service) describeRejects(
+	ctx context.Context,
+	m *models.Model,
+	rules []inspection.RuleChange,
+) (notes []inspection.Problem, err error) {
+	for _, c := range rules {
+		var note inspection.Problem
+		switch was, now := c.From.RejectAt, c.To.RejectAt; {
+		case now == c.To.ReviewAt:
+			if note, err = s.failedShare(ctx, m, c.Class, now); err != nil {
+				return nil, err
 			}
+		case was == now || was == inspection.NeverReject:
+		case now == inspection.NeverReject:
+			note = inspection.Problemf("REJECT_AT_REMOVED",
+				"class %s loses reject_at %g, because the new model scores on another scale. Its defects get "+
+					"REVIEW instead of FAIL until you set reject_at with 'assay collection threshold'", c.Class, was).
+				With("was", was)
+		default:
+			note = inspection.Problemf("REJECT_AT_MOVED",
+				"class %s gets reject_at %g instead of %g, because the new model scores on another scale",
+				c.Class, now, was).With("was", was).With("now", now)
+		}
+		if !note.IsZero() {
+			notes = append(
+				notes,
+				note.Prefixed("recipe "+c.Recipe+": ").With("recipe", c.Recipe).With("class", c.Class),
+			)
 		}
 	}
 	return notes, nil

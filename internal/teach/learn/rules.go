@@ -53,6 +53,16 @@ func (p product) lifted() float64 {
 //
 // Tiled recipes keep their thresholds, because training cannot choose thresholds for them.
 func (p product) ruleChanges(rejectAt float64, namesClasses bool) (changes []inspection.RuleChange) {
+	for _, c := range p.newRules(rejectAt, namesClasses) {
+		if c.From != c.To || c.Widen {
+			changes = append(changes, c)
+		}
+	}
+	return changes
+}
+
+// newRules is like ruleChanges, but also lists the rules that stay as they are.
+func (p product) newRules(rejectAt float64, namesClasses bool) (changes []inspection.RuleChange) {
 	for _, name := range p.recipeNames() {
 		rules := p.rules(p.recipes[name])
 		for _, key := range slices.Sorted(maps.Keys(rules)) {
@@ -75,7 +85,7 @@ func (p product) ruleChanges(rejectAt float64, namesClasses bool) (changes []ins
 			if p.tiled() {
 				c.To = c.From
 			}
-			if !rule.Ignore && (c.From != c.To || c.Widen) {
+			if !rule.Ignore {
 				changes = append(changes, c)
 			}
 		}

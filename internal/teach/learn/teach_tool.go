@@ -43,7 +43,7 @@ func (s *Service) TeachTool(
 	})
 	out.Notes = append(out.Notes, leftOut...)
 	if err == nil && !req.DryRun {
-		out.Changes, err = s.thresholdsFor(r, out.Model)
+		err = s.addThresholds(ctx, r, &out)
 	}
 	if err != nil || !req.AddToTestSet || req.DryRun {
 		return out, err

@@ -198,6 +198,8 @@ type TaughtProduct struct {
 	Notes  []string               // remaining steps for the user
 	// Changes has the thresholds that the recipe needs with the new version. Only TeachTool sets it.
 	Changes []inspection.RuleChange
+	// RejectNotes says what becomes of the verdict FAIL with those thresholds. See Service.RejectNotes.
+	RejectNotes []inspection.Problem
 	// Hidden is set if more than half of the image is excluded from inspection, which the user has to confirm with
 	// AcceptHidden. Its value is the excluded fraction.
 	Hidden float64

@@ -192,7 +192,7 @@ func (l labelledParts) addTo(e *evidence, r *rescorer, class string) {
 	e.samples = slices.DeleteFunc(e.samples, func(s sample) bool { return l.inCollection[s.ID] })
 	for _, p := range l.counted() {
 		scored := r.scoredPart(class, p)
-		e.samples = append(e.samples, sample{ScoredPart: scored, weakest: scored.DefectScore})
+		e.samples = append(e.samples, sample{ScoredPart: scored, weakest: scored.DefectScore, selected: p.Selected})
 		if scored.Truth == inspection.TruthDefective && p.Source != SourceRecorded {
 			e.chosen = append(e.chosen, scored.DefectScore)
 		}

@@ -55,7 +55,7 @@ func MatchShare(r *inspection.Recipe, report ScoreReport, collection []Part, c C
 		switch isGood := p.Truth == inspection.TruthGood; {
 		case !isGood && p.Truth != inspection.TruthUndecided:
 		case inCollection && byID[p.ID].Selected:
-			// The passed parts of that time are not in the report, so this false call would overstate the share.
+			// The report lacks the passed parts that were made with this false call, so it would overstate the share.
 		case inCollection:
 			// A file without a serial shows only one of the views in which a part can be flagged.
 			one.parts = min(float64(len(byID[p.ID].Images))/float64(max(len(r.Views), 1)), 1)
@@ -70,12 +70,17 @@ func MatchShare(r *inspection.Recipe, report ScoreReport, collection []Part, c C
 			passed.add(one, 1)
 		}
 	}
+	ordinary := good
 	if good.add(cleared, 1); good.parts < teach.MinLineParts {
 		good.add(waiting, 1)
 		good.add(passed, 1)
 		matched.Undecided = int(waiting.parts)
 	} else if cleared.parts > 0 {
 		good.add(passed, cleared.parts/(cleared.parts+waiting.parts))
+	}
+	// Passed parts that nobody has confirmed must not loosen a share that enough confirmed parts show by themselves.
+	if ordinary.parts >= teach.MinLineParts && ordinary.flagged/ordinary.parts > good.flagged/good.parts {
+		good = ordinary
 	}
 	if good.parts == 0 {
 		return matched

@@ -26,6 +26,10 @@ func TestSavedShareIsWhatTheThresholdFlagsAmongGoodParts(t *testing.T) {
 			and(group{800, SourceLine, undecided, low}, group{200, SourceLine, undecided, high}),
 			MatchedShare{Share: 0.1, Parts: 100},
 		},
+		"nor does a line with one cleared call": {
+			and(group{999, SourceLine, undecided, low}, group{1, SourceLine, good, high}),
+			MatchedShare{Share: 0.1, Parts: 100},
+		},
 		"bad parts and false calls of an earlier time do not count": {
 			and(group{30, SourceLine, bad, high}, group{30, SourceChosen, bad, high}, group{70, SourceRecorded, good, high}),
 			MatchedShare{Share: 0.1, Parts: 100},

@@ -41,9 +41,19 @@ func (s *Service) summarize(r *rescorer, class string, e evidence, weakest *insp
 	out.Current.rateEscapes(e.rated)
 	to, ok := propose(e.samples, current, r.recipe.ReportAt)
 	if s.isTaught(r.recipe, class) {
-		byShare, hasShare := proposeByShare(r.recipe, len(r.classes), out)
-		to.ReviewAt = fitToChosen(r, out, e.chosen, byShare, to.ReviewAt)
+		// A share of the good parts cannot be measured on parts that were selected for their high scores.
+		fair := ClassScores{Class: class, Current: out.Current, WeakestConfirmed: weakest}
+		for _, one := range e.samples {
+			if !one.selected {
+				fair.Parts = append(fair.Parts, one.ScoredPart)
+			}
+		}
+		byShare, hasShare := proposeByShare(r.recipe, len(r.classes), fair)
+		to.ReviewAt = fitToChosen(r, fair, e.chosen, byShare, to.ReviewAt)
 		to.RejectAt = max(to.RejectAt, to.ReviewAt)
+		if current.RejectAt == current.ReviewAt { // Such a line has nobody who reviews.
+			to.RejectAt = to.ReviewAt
+		}
 		ok = ok || hasShare
 	}
 	// A collection of only bad parts cannot show how many good parts a threshold would stop.

@@ -246,7 +246,8 @@ func overlap(a, b inspection.Box) bool {
 type sample struct {
 	inspection.ScoredPart
 	// weakest is the lowest score among the part's confirmed defects. If there are none, it equals DefectScore.
-	weakest float64
+	weakest  float64
+	selected bool // see Part.Selected
 }
 
 func (r *rescorer) sample(class string, run trace.Run, found inspection.Truth, frames []frame) sample {

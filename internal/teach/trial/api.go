@@ -246,11 +246,12 @@ func FromTaughtTool(taught learn.TaughtProduct) *assayv1.TeachToolResponse {
 		crop.HeatmapWidth = 0
 	}
 	return &assayv1.TeachToolResponse{
-		Model:   all.GetModel(),
-		Crops:   all.GetImages(),
-		Report:  all.GetReport(),
-		Notes:   all.GetNotes(),
-		Changes: proto.MapSlice(taught.Changes, learn.FromRuleChange),
+		Model:       all.GetModel(),
+		Crops:       all.GetImages(),
+		Report:      all.GetReport(),
+		Notes:       all.GetNotes(),
+		Changes:     proto.MapSlice(taught.Changes, learn.FromRuleChange),
+		RejectNotes: proto.MapSlice(taught.RejectNotes, proto.FromProblem),
 	}
 }
 

@@ -1070,10 +1070,12 @@ type TeachToolResponse struct {
 	Crops []*ScreenedImage `protobuf:"bytes,2,rep,name=crops,proto3" json:"crops,omitempty"`
 	// Absent after a dry run.
 	Report *TeachingReport `protobuf:"bytes,3,opt,name=report,proto3" json:"report,omitempty"`
-	// About images that were left out or could not be added to the test set, and about changes of reject_at.
+	// About images that were left out or could not be added to the test set.
 	Notes []string `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
 	// The thresholds that the recipe needs with the new version, because each version scores on its own scale.
-	Changes       []*RuleChange `protobuf:"bytes,5,rep,name=changes,proto3" json:"changes,omitempty"`
+	Changes []*RuleChange `protobuf:"bytes,5,rep,name=changes,proto3" json:"changes,omitempty"`
+	// What becomes of the verdict FAIL with those thresholds.
+	RejectNotes   []*Problem `protobuf:"bytes,6,rep,name=reject_notes,json=rejectNotes,proto3" json:"reject_notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1139,6 +1141,13 @@ func (x *TeachToolResponse) GetNotes() []string {
 func (x *TeachToolResponse) GetChanges() []*RuleChange {
 	if x != nil {
 		return x.Changes
+	}
+	return nil
+}
+
+func (x *TeachToolResponse) GetRejectNotes() []*Problem {
+	if x != nil {
+		return x.RejectNotes
 	}
 	return nil
 }
@@ -1230,13 +1239,14 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\adry_run\x18\v \x01(\bR\x06dryRun\x12\x10\n" +
 	"\x03job\x18\f \x01(\tR\x03job\x12%\n" +
 	"\x0fadd_to_test_set\x18\r \x01(\bR\faddToTestSet\x12'\n" +
-	"\x0ffrom_collection\x18\x0e \x01(\bR\x0efromCollection\"\xe4\x01\n" +
+	"\x0ffrom_collection\x18\x0e \x01(\bR\x0efromCollection\"\x9a\x02\n" +
 	"\x11TeachToolResponse\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12-\n" +
 	"\x05crops\x18\x02 \x03(\v2\x17.assay.v1.ScreenedImageR\x05crops\x120\n" +
 	"\x06report\x18\x03 \x01(\v2\x18.assay.v1.TeachingReportR\x06report\x12\x14\n" +
 	"\x05notes\x18\x04 \x03(\tR\x05notes\x12.\n" +
-	"\achanges\x18\x05 \x03(\v2\x14.assay.v1.RuleChangeR\achangesB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\achanges\x18\x05 \x03(\v2\x14.assay.v1.RuleChangeR\achanges\x124\n" +
+	"\freject_notes\x18\x06 \x03(\v2\x11.assay.v1.ProblemR\vrejectNotesB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_trials_proto_rawDescOnce sync.Once
@@ -1279,6 +1289,7 @@ var file_assay_v1_trials_proto_goTypes = []any{
 	(*ScreenedImage)(nil),       // 24: assay.v1.ScreenedImage
 	(*TeachingReport)(nil),      // 25: assay.v1.TeachingReport
 	(*RuleChange)(nil),          // 26: assay.v1.RuleChange
+	(*Problem)(nil),             // 27: assay.v1.Problem
 }
 var file_assay_v1_trials_proto_depIdxs = []int32{
 	15, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
@@ -1305,11 +1316,12 @@ var file_assay_v1_trials_proto_depIdxs = []int32{
 	24, // 21: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
 	25, // 22: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
 	26, // 23: assay.v1.TeachToolResponse.changes:type_name -> assay.v1.RuleChange
-	24, // [24:24] is the sub-list for method output_type
-	24, // [24:24] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	27, // 24: assay.v1.TeachToolResponse.reject_notes:type_name -> assay.v1.Problem
+	25, // [25:25] is the sub-list for method output_type
+	25, // [25:25] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_trials_proto_init() }

@@ -2,7 +2,7 @@ import { useState } from 'react'
 import { apiURL, call, longCall } from '../../api/routes.ts'
 import { ProblemText } from '../../problems/ProblemText.tsx'
 import { useRequest } from '../../ui/hooks.ts'
-import type { CollectionSummary, Recipe } from '../../wire.gen.ts'
+import type { CollectionSummary, Recipe, TeachCollectionResponse } from '../../wire.gen.ts'
 import { Reason } from '../products/try/TryResult.tsx'
 import { newJobID } from '../teach/useTeaching.ts'
 import { ErrorText, Note } from '../ui/layout.tsx'
@@ -27,15 +27,15 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
   const request = useRequest()
   const stopping = useRequest()
   const [job, setJob] = useState({ id: '', model: '' })
-  const [taught, setTaught] = useState<{ draft: string; notes: string[] }>()
+  const [taught, setTaught] = useState<TeachCollectionResponse>()
   const path = { name: job.model }
   const { done = 0, total = 0 } =
     useResource(request.busy ? apiURL('/v1/products/{name}/progress', { path }) : undefined, 1000)
       .value ?? {}
   const { taughtTools: tools, relabelled, refusedGood } = summary
-  const notes = (taught && taught.draft === draft ? taught.notes : []).filter(
-    (note) => !summary.notes.some((it) => it.text === note),
-  )
+  const { notes = [], rejectNotes = [] } = taught && taught.draft === draft ? taught.taught : {}
+  // The summary compares the draft with the active version, so it does not know what an earlier draft had set.
+  const problems = summary.notes.length > 0 ? summary.notes : rejectNotes
   const unmarked = entries.filter(
     ({ item }) => filters.bad(item) && isForTeaching(item) && item.boxes.length === 0,
   )
@@ -50,7 +50,7 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
         body,
         signal,
       })
-      setTaught({ draft: response.draft, notes: response.taught?.notes ?? [] })
+      setTaught(response)
       onTaught(response.draft)
     })
   const stop = () =>
@@ -82,9 +82,9 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
         {refusedGood > 0 && tools.length > 0 && !draft && (
           <Note tone="warning">{text.refusedGood(refusedGood)}</Note>
         )}
-        {summary.notes.length + notes.length > 0 && (
+        {problems.length + notes.length > 0 && (
           <Note tone="warning">
-            {summary.notes.map((problem) => (
+            {problems.map((problem) => (
               <p key={problem.text}>
                 <ProblemText problem={problem} />
               </p>

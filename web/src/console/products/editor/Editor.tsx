@@ -31,7 +31,7 @@ import { Workbench } from './Workbench.tsx'
 /** The node is asked when the recipe has not changed for so long. Milliseconds. */
 const typingPause = 300
 
-/** So many of the collection's images are judged before the first edit. A look at a product must not cost the line much. */
+/** How many of the collection's images are judged before the first edit. The limit spares the line's CPU time. */
 const firstGlance = 8
 
 interface Props {

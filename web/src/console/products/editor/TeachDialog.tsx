@@ -1,9 +1,10 @@
 import { useEffect, useRef, useState } from 'react'
 import { apiURL, call, longCall } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
+import { ProblemText } from '../../../problems/ProblemText.tsx'
 import { Dialog } from '../../../ui/Dialog.tsx'
 import type { Work } from '../../../ui/hooks.ts'
-import type { ModelRef, TeachToolRequest } from '../../../wire.gen.ts'
+import type { ModelRef, Problem, TeachToolRequest } from '../../../wire.gen.ts'
 import { filters, isForTeaching } from '../../collection/images.ts'
 import { StripActions } from '../../collection/StripActions.tsx'
 import type { Lesson } from '../../teach/api.ts'
@@ -79,6 +80,7 @@ function Form({ tool, shownKey, collected, onClose }: Props & { collected: numbe
   const [wantsCollection, setFromCollection] = useState(true)
   const fromCollection = wantsCollection && collected > 0
   const [raisedBudget, setRaisedBudget] = useState(0)
+  const [rejectNotes, setRejectNotes] = useState<Problem[]>([])
   const [notes, setNotes] = useState<string[]>([])
 
   const withShare = (yaml: string, percent: number) =>
@@ -115,15 +117,16 @@ function Form({ tool, shownKey, collected, onClose }: Props & { collected: numbe
         model: version,
         report,
         crops: images,
-        changes,
+        ...taught
       } = await post(lesson, { dryRun }, work)
       if (version && report) {
         const isTooShort = millisecondsOf(textAt(recipe, ['budget'])) < 2000 / report.partsPerSecond
         const budget = isTooShort ? Math.round(millisecondsOf(report.budget)) : 0
+        if (!isNew) setRejectNotes(taught.rejectNotes)
         if (budget) setRaisedBudget(budget)
         change((now) => {
           const yaml = withShare(
-            withRuleChanges(now.yaml, isNew ? [] : changes),
+            withRuleChanges(now.yaml, isNew ? [] : taught.changes),
             lesson.reviewPercent,
           )
           return {
@@ -185,6 +188,11 @@ function Form({ tool, shownKey, collected, onClose }: Props & { collected: numbe
     >
       <Outcome teaching={teaching} pxPerMm={template.scale} />
       {raisedBudget > 0 && <Note tone="warning">{text.budgetRaised(raisedBudget)}</Note>}
+      {rejectNotes.map((problem) => (
+        <Note key={problem.text} tone="warning">
+          <ProblemText problem={problem} />
+        </Note>
+      ))}
       {leftOut.length > 0 && (
         <>
           <p>{text.leftOut}</p>
