@@ -1,7 +1,6 @@
 package inspection
 
 import (
-	"bytes"
 	"math"
 	"slices"
 )
@@ -23,23 +22,6 @@ type RuleChange struct {
 	To     Thresholds `json:"to"`
 	// Widen means that the rule is renamed to "*", so that it covers all classes of the new model version.
 	Widen bool `json:"widen,omitempty"`
-}
-
-// ImageFile is an uploaded JPEG or PNG. Read may be called more than once.
-type ImageFile struct {
-	Name string
-	Read func() ([]byte, error)
-}
-
-// Image reads the file. Anything that is not a PNG is assumed to be a JPEG, and other formats fail later in the
-// decoder.
-func (f ImageFile) Image() (Image, error) {
-	data, err := f.Read()
-	im := Image{Format: FormatJPEG, Data: NewBuffer(nil, data)}
-	if bytes.HasPrefix(data, []byte("\x89PNG")) {
-		im.Format = FormatPNG
-	}
-	return im, err
 }
 
 // Excludes reports whether the recipe always ignores everything inside b, a box in a frame of the given size. This
