@@ -1,6 +1,7 @@
 // The images that this browser tab has added to a product's filmstrip. They wait here until the node knows the product,
 // and then join its collection (ADR 0146). Like the unsaved edits, they outlast every view.
 import { useSyncExternalStore } from 'react'
+import { RefusedError } from '../../api/http.ts'
 import { longCall } from '../../api/routes.ts'
 import type { TestItem } from '../../wire.gen.ts'
 import type { FrameFacts, TestImage } from '../products/try/api.ts'
@@ -118,6 +119,14 @@ async function send(name: string, batch: Addition[], by: string) {
   return (await longCall('POST /v1/testsets/{name}/files', { path: { name }, body })).addition!
 }
 
+/** A refusal is final, so its images must not hold up the queue. Any other error is thrown again. */
+function asRejected(batch: Addition[], error: unknown): { items: string[]; rejected: string[] } {
+  if (!(error instanceof RefusedError)) throw error
+  const nameOf = (image: TestImage) =>
+    'file' in image ? image.file.name : (image.name ?? image.result)
+  return { items: [], rejected: batch.map(({ image }) => `${nameOf(image)}: ${error.message}`) }
+}
+
 /** Sends the images that are due. The node must have the product, or a draft of it. */
 export async function uploadImages(product: string, by: string): Promise<void> {
   if (additionsOf(product).isUploading) return
@@ -125,7 +134,9 @@ export async function uploadImages(product: string, by: string): Promise<void> {
   try {
     while (additionsOf(product).all.some(isDue)) {
       const batch = nextBatch(additionsOf(product).all.filter(isDue))
-      const { items, rejected } = await send(product, batch, by)
+      const { items, rejected } = await send(product, batch, by).catch((error) =>
+        asRejected(batch, error),
+      )
       for (const [i, { image }] of batch.entries()) {
         // The image stays the same object, so that it keeps its verdict and stays selected.
         if (items[i]) image.stored = { testSet: product, item: items[i] }
