@@ -165,6 +165,28 @@ func TestScrappedPartsAreNotConfirmedAsGood(t *testing.T) {
 	})
 }
 
+func TestFileOfAScrappedPartIsRecognisedWithoutAnItem(t *testing.T) {
+	onBothDatabases(t, func(p *plant) {
+		var scrapped, cleared string
+		p.inspect(1, inspection.Pass, 100, func(e *inspection.Entry) { scrapped = e.Image.XXH128 })
+		p.inspect(2, inspection.Pass, 101, func(e *inspection.Entry) { cleared = e.Image.XXH128 })
+		p.scrap("bulk", 1)
+		p.decide(2, inspection.JudgedGood)
+		for _, c := range []struct {
+			recipe, sum string
+			want        bool
+		}{{own, scrapped, true}, {own, cleared, false}, {"other", scrapped, false}} {
+			file := inspection.TestItem{ID: "file"}
+			file.Frame.Recipe = c.recipe
+			file.Image.XXH128 = c.sum
+			got, err := p.ShowBadParts(p.t.Context(), []inspection.TestItem{file})
+			if err != nil || got[file.ID] != c.want {
+				p.t.Errorf("%+v: got %v, %v", c, got, err)
+			}
+		}
+	})
+}
+
 func TestExclusionsNeedAReasonAndAreNamedOnce(t *testing.T) {
 	onBothDatabases(t, func(p *plant) {
 		admin := inspection.WithActor(p.t.Context(), inspection.Actor{Name: "anna", Role: inspection.RoleAdmin})

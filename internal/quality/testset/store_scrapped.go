@@ -13,6 +13,10 @@ import (
 	"github.com/assay-vision/assay/internal/store"
 )
 
+// maxSearchedResults is how many of the newest decided results are compared with a file. The search needs a limit,
+// because the checksums of results have no index.
+const maxSearchedResults = 20_000
+
 // JudgedBad asks truth.MayTeachAsGood about the part of each result, with all frames of the result's run. The returned
 // map is true for the results that must not be taught as good. Results that the database no longer has are ignored.
 func (s *Service) JudgedBad(ctx context.Context, ids ...inspection.ResultID) (map[inspection.ResultID]bool, error) {
@@ -46,15 +50,20 @@ func (s *Service) JudgedBad(ctx context.Context, ids ...inspection.ResultID) (ma
 // ShowBadParts is like JudgedBad, but returns the IDs of those `items` that show a part that was judged bad. These
 // include copies of a result's image, for example a file that was downloaded and then added.
 func (s *Service) ShowBadParts(ctx context.Context, items []inspection.TestItem) (map[string]bool, error) {
+	originals, err := s.originalsOf(ctx, items)
+	if err != nil {
+		return nil, err
+	}
+	known := slices.Concat(items, originals)
 	var results []inspection.ResultID
-	for _, it := range items {
+	for _, it := range known {
 		if it.Result != "" {
 			results = append(results, it.Result)
 		}
 	}
 	judgedBad, err := s.JudgedBad(ctx, results...)
 	images := map[string]bool{}
-	for _, it := range items {
+	for _, it := range known {
 		if judgedBad[it.Result] && it.Image.XXH128 != "" {
 			images[it.Image.XXH128] = true
 		}
@@ -64,6 +73,48 @@ func (s *Service) ShowBadParts(ctx context.Context, items []inspection.TestItem)
 		bad[it.ID] = judgedBad[it.Result] || images[it.Image.XXH128]
 	}
 	return bad, err
+}
+
+// originalsOf finds the decided results of the items' recipes that have the same bytes as a file among the items. It
+// sets only Result and Image.XXH128.
+func (s *Service) originalsOf(ctx context.Context, items []inspection.TestItem) (all []inspection.TestItem, _ error) {
+	var sums, recipes []string
+	for _, it := range items {
+		if it.Result == "" && it.Image.XXH128 != "" && it.Frame.Recipe != "" {
+			sums = append(sums, it.Image.XXH128)
+			recipes = append(recipes, it.Frame.Recipe)
+		}
+	}
+	if len(sums) == 0 {
+		return nil, nil
+	}
+	columns := func(it *inspection.TestItem) []store.Column {
+		return []store.Column{{"id", &it.Result}, {"image_xxh128", &it.Image.XXH128}}
+	}
+	db := s.store.DB()
+	from := `(SELECT id, recipe, image_xxh128 FROM results WHERE reviewed = 1 AND simulated = $1
+		ORDER BY received DESC LIMIT $2) newest WHERE ` +
+		db.Dialect.InStrings("recipe", "$3") + " AND " + db.Dialect.InStrings("image_xxh128", "$4")
+	recipes = slices.Compact(recipes)
+	for simulated := range 2 { // The index results_reviewed begins with this column.
+		found, err := store.ReadAll(
+			ctx,
+			db.Queries,
+			store.SelectRows(
+				columns,
+				from,
+				simulated,
+				maxSearchedResults,
+				store.JSONList(recipes),
+				store.JSONList(sums),
+			),
+		)
+		if err != nil {
+			return nil, fmt.Errorf("store: find the results that files are copies of: %w", err)
+		}
+		all = append(all, found...)
+	}
+	return all, nil
 }
 
 // confirmable returns those of the ids whose items may get the label good, and the names of the others. Only items

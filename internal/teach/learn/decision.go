@@ -37,6 +37,8 @@ type frame struct {
 	usable bool
 	// reserved is true if an engineer has reserved the part for testing, so that it must not be learned.
 	reserved bool
+	// judgedBad is true for an uploaded copy of the image of a part that an operator has judged bad.
+	judgedBad bool
 	// falseCall is true for a good image that is in the collection because a model had flagged it.
 	falseCall bool
 	operators []string

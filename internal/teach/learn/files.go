@@ -25,6 +25,7 @@ func (s *Service) withFiles(
 		if err != nil {
 			return nil, nil, err
 		}
+		checksums := models.Checksums(im.Data.Bytes())
 		f := frame{
 			Frame: worker.Frame{
 				ID:     inspection.ResultID(fmt.Sprintf("file %d, %s", i+1, file.Name)),
@@ -34,7 +35,7 @@ func (s *Service) withFiles(
 			usable: true,
 			// An uploaded file has no serial, so use its hash as the part's key. If the same image also exists as a
 			// production frame, the two then count as one part.
-			part: models.ImageKeys(models.Checksums(im.Data.Bytes())),
+			part: models.ImageKeys(checksums),
 		}
 		f.file = cmp.Or(file.Name, string(f.ID))
 		f.item = &inspection.TestItem{ID: string(f.ID), Kind: inspection.TestGood, File: f.file}
@@ -42,6 +43,7 @@ func (s *Service) withFiles(
 		if f.item.Image, err = s.deps.TestSets.Keep(ctx, im); err != nil {
 			return nil, nil, err
 		}
+		f.item.Image.XXH128 = checksums.XXH128
 		if file.Defective {
 			f.item.Kind = inspection.TestDefect
 			f.label = defective

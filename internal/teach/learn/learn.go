@@ -36,7 +36,7 @@ func (s *Service) Learn(ctx context.Context, req Request) (none Report, _ error)
 	if err != nil {
 		return none, err
 	}
-	p := newPlan(r.base, r.frames)
+	p := newPlanWithout(r.bad, r.base, r.frames)
 	earlier, earlierReport, err := s.proposal(ctx, r.product)
 	if err != nil {
 		return none, err
@@ -77,6 +77,7 @@ type round struct {
 	base   models.Training
 	frames []frame // frames with dispositions, followed by the uploaded files
 	images worker.Source
+	bad    badImages
 
 	grade    taught.Grade
 	regraded bool
@@ -112,14 +113,22 @@ func (s *Service) newRound(ctx context.Context, req Request) (r round, err error
 	if files, r.images, err = s.withFiles(ctx, r.product, req.Files); err != nil {
 		return r, err
 	}
+	if err := s.markBadCopies(ctx, files, r.recipeNames()); err != nil {
+		return r, err
+	}
 	r.frames = append(r.frames, files...)
+	if r.bad, err = s.applyBadLabels(ctx, r.product, r.base, r.frames); err != nil {
+		return r, err
+	}
 	reserved, err := s.markReserved(ctx, r.frames, r.recipeNames()...)
 	r.base.Images = slices.DeleteFunc(slices.Clone(r.base.Images), func(im models.TrainingImage) bool {
-		return hasAny(reserved, TrainingKeys(im))
+		// A contradicted image is left for the plan, which counts its removal as a correction.
+		return hasAny(reserved, TrainingKeys(im)) && !r.bad.contradicts(im)
 	})
-	isGood := func(im models.TrainingImage) bool { return !im.Defective() }
-	if len(reserved) > 0 && !slices.ContainsFunc(r.base.Images, isGood) {
-		err = refusal("all good images of the active version are reserved for testing: teach again from the collection")
+	isGood := func(im models.TrainingImage) bool { return !im.Defective() && !r.bad.contradicts(im) }
+	if len(reserved)+len(r.bad.all) > 0 && !slices.ContainsFunc(r.base.Images, isGood) {
+		err = refusal("all good images of the active version are reserved for testing or labelled bad: " +
+			"teach again from the collection")
 	}
 	return r, err
 }

@@ -48,6 +48,11 @@ type plan struct {
 // images, and from frames, which must be sorted oldest first. An image in base is not dropped just because the database
 // no longer has its frame or its label.
 func newPlan(base models.Training, frames []frame) *plan {
+	return newPlanWithout(badImages{}, base, frames)
+}
+
+// newPlanWithout is like newPlan, but also retracts the good training images that a collection calls bad.
+func newPlanWithout(bad badImages, base models.Training, frames []frame) *plan {
 	p := &plan{parts: partGroups{}, suspect: map[place]bool{}}
 	for _, im := range base.Images {
 		p.partOfImage(im)
@@ -69,7 +74,7 @@ func newPlan(base models.Training, frames []frame) *plan {
 		trained[part] = true
 		f, known := byKey[keyOf(im)]
 		known = known && !lostDecision(f, im)
-		if known && !supports(f, im) || !im.Defective() && p.suspect[place{part, im.Region}] {
+		if known && !supports(f, im) || !im.Defective() && p.suspect[place{part, im.Region}] || bad.contradicts(im) {
 			p.retracted++
 			if !im.Defective() {
 				p.contradicted = append(p.contradicted, im)
@@ -166,7 +171,7 @@ func (p *plan) selectEligible(frames []frame, learned map[string]bool) {
 		case f.label == undecided, f.presumed, learned[f.Key()]:
 		case f.reserved:
 			p.reserved++
-		case f.label != defective && p.suspect[place{p.partOf(f), f.Region}]:
+		case f.label != defective && (f.judgedBad || p.suspect[place{p.partOf(f), f.Region}]):
 			p.disputed++
 			if f.file != "" {
 				p.disputedFiles = append(p.disputedFiles, f.file)

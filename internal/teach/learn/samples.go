@@ -46,7 +46,8 @@ func labelsOf(req NewProduct) ([]SampleLabel, error) {
 }
 
 // samples converts a request's images to frames, uploaded files first. It also returns a Source that loads the images.
-// An uploaded file uses its name as its ID, and takes View and Reference from the argument `like`.
+// An uploaded file uses its name as its ID, and takes View and Reference from the argument `like`. A good file
+// is refused if it shows a part that was judged bad under like.Recipe.
 func (s *Service) samples(
 	ctx context.Context,
 	req NewProduct,
@@ -65,6 +66,7 @@ func (s *Service) samples(
 		}
 		return key
 	}
+	var goodFiles []inspection.TestItem
 	for i, file := range req.Files {
 		asResult := inspection.Result{Frame: inspection.Frame{Serial: labels[i].Serial}}
 		if im, err := file.Image(); err == nil {
@@ -82,8 +84,13 @@ func (s *Service) samples(
 		}
 		if labels[i].Defective {
 			f.label = defective
+		} else {
+			goodFiles = append(goodFiles, inspection.TestItem{ID: key, Frame: like, Image: asResult.Image})
 		}
 		frames = append(frames, f)
+	}
+	if err := s.refuseBadCopies(ctx, goodFiles); err != nil {
+		return nil, nil, err
 	}
 	for _, id := range req.Results {
 		f, err := s.recordedSample(ctx, id, labels[len(frames)])

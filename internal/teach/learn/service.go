@@ -199,7 +199,11 @@ func (s *Service) Products(ctx context.Context) ([]Product, error) {
 		if err != nil {
 			return nil, err
 		}
-		pl := newPlan(base, frames)
+		bad, err := s.applyBadLabels(ctx, p, base, frames)
+		if err != nil {
+			return nil, err
+		}
+		pl := newPlanWithout(bad, base, frames)
 		out := Product{
 			Model:        p.model.Ref,
 			Recipes:      p.recipeNames(),

@@ -138,7 +138,11 @@ func (s *Service) checkTraining(ctx context.Context, p product, t models.Trainin
 	if err != nil {
 		return err
 	}
-	if n := newPlan(t, frames).retracted; n > 0 {
+	bad, err := s.applyBadLabels(ctx, p, t, frames)
+	if err != nil {
+		return err
+	}
+	if n := newPlanWithout(bad, t, frames).retracted; n > 0 {
 		return refusal("the decisions on %d of its training images were withdrawn or contradicted: learn again", n)
 	}
 	reserved, err := s.markReserved(ctx, nil, p.recipeNames()...)

@@ -280,5 +280,6 @@ func (s *Service) Teach(
 			"name one whose model has no @VERSION", inspection.ErrInvalid, tool)
 	}
 	req.Name = model.Name
+	files.Recipe = resolved.Recipe.Name
 	return s.deps.Teacher.TeachTool(ctx, resolved.Recipe, req, files)
 }
