@@ -262,8 +262,9 @@ func isPartsStep(step float64) bool { return step > 0.65 && step < 1.5 }
 // the part, or may lie in a shadow.
 func (b *belt) segment(share float64) (objects [][]int, carrier []int) {
 	var histogram [256]int
+	low, high := int(b.grey)-int(b.noise), int(b.grey)+int(b.noise)
 	for i, v := range b.Pix {
-		if !b.explained.Set[i] {
+		if (int(v) < low || int(v) > high) && !b.explained.Set[i] {
 			histogram[v]++
 		}
 	}

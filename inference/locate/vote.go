@@ -28,12 +28,13 @@ type ballot struct {
 	votes []uint8 // votes contains the vote count for each pixel of the area below.
 	// area is the rectangle that `votes` covers: the bounding box of the edge pixels, plus enough margin to contain
 	// every vote.
-	area  image.Rectangle
-	peaks []match
+	area    image.Rectangle
+	peaks   []match
+	normals []float64 // normals has the angle of each voter's normal, which saves an arc tangent for each turn.
 }
 
-func directionOf(x, y float64) int {
-	return int(math.Atan2(y, x)*directions/(2*math.Pi)+directions+0.5) % directions
+func directionOf(angle float64) int {
+	return int(angle*directions/(2*math.Pi)+directions+0.5) % directions
 }
 
 // run returns rough candidate matches for the shape s in the frame. It tries all angles, with and without mirroring.
@@ -43,6 +44,7 @@ func (b *ballot) run(s *shape, frame *vision.Raster, share float64) []match {
 	radius := s.radius / vision.ScaleOf(s.top)
 	b.collect(s, frame)
 	b.peaks = b.peaks[:0]
+	b.normals = valuesOf(s.voters, func(e edge) float64 { return math.Atan2(e.ny, e.nx) })
 	need := min(max(int(share*float64(len(s.voters))), 1), maxVoters)
 	if s.round {
 		b.count(s, match{}, need)
@@ -64,13 +66,11 @@ func (b *ballot) collect(s *shape, frame *vision.Raster) {
 	if frame.Channels != 1 {
 		frame = new(frame.PaddedGrey(1))
 	}
-	var strengths []float64
+	strengths := valuesOf(s.voters, func(e edge) float64 { return e.strength })
 	far := 0.0
 	place := s.place(match{}, s.top)
 	for _, e := range s.voters {
-		strengths = append(strengths, e.strength)
-		e = place.apply(e)
-		far = max(far, math.Hypot(e.x, e.y))
+		far = max(far, distance(inspection.Point{X: e.x, Y: e.y}, place.from))
 	}
 	// The minimum edge strength is based on the template's lower quartile. If it were based on the template's weakest
 	// edge, background texture would count as edges.
@@ -85,7 +85,7 @@ func (b *ballot) collect(s *shape, frame *vision.Raster) {
 	for y := range frame.H {
 		for x := range frame.W {
 			if gx, gy := frame.Sobel(x, y); gx*gx+gy*gy >= least*least && !isFlank(frame, x, y, gx, gy) {
-				d := directionOf(gx, gy)
+				d := directionOf(math.Atan2(gy, gx))
 				b.edges[d] = append(b.edges[d], int32(y*frame.W+x))
 				b.area = b.area.Union(image.Rect(x, y, x+1, y+1))
 			}
@@ -140,10 +140,10 @@ func (b *ballot) count(s *shape, m match, need int) {
 	stride := b.area.Dx()
 	clear(votes)
 	place := s.place(m, s.top)
-	for _, e := range s.voters {
-		e = place.apply(e)
-		offset := int32(int(math.Round(e.y))*stride + int(math.Round(e.x)))
-		own := directionOf(e.nx, e.ny)
+	for i, e := range s.voters {
+		p := place.point(inspection.Point{X: e.x, Y: e.y})
+		offset := int32(int(math.Round(p.Y))*stride + int(math.Round(p.X)))
+		own := directionOf(m.angle + math.Pi/2 + place.flip*(b.normals[i]-math.Pi/2))
 		for d := own - directionSlop; d <= own+directionSlop; d++ {
 			for _, at := range b.edges[(d+directions)%directions] {
 				votes[at-offset]++

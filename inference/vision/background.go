@@ -210,10 +210,12 @@ func saturate(v int) int { return min(max(v, 0), math.MaxUint8) }
 // FlatColourAt is like Flatten for the colour at one point. The background gets the colour `to`.
 func (b *Background) FlatColourAt(level int, p inspection.Point, to Colour) Colour {
 	c := b.Frame.ColourAt(level, p)
-	p.X = min(max(p.X, 0), float64(b.Frame[0].W))
-	p.Y = min(max(p.Y, 0), float64(b.Frame[0].H))
-	for k, from := range b.At(p) {
-		c[k] = relit(c[k], from, to[k])
+	// The model is not extrapolated beyond the frame. Integers are clamped much faster than floating-point numbers.
+	p.X = float64(min(max(int(p.X), 0), b.Frame[0].W))
+	p.Y = float64(min(max(int(p.Y), 0), b.Frame[0].H))
+	terms := b.terms(p)
+	for k := range c {
+		c[k] = relit(c[k], saturate(int(b.channels[k].at(&terms)+0.5)), to[k])
 	}
 	return c
 }
