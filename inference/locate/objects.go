@@ -268,6 +268,7 @@ func (b *belt) segment(share float64) (objects [][]int, carrier []int) {
 			histogram[v]++
 		}
 	}
+	var tried []float64 // Thresholds of one sign that select equally many pixels select the same pixels.
 	for _, step := range [...]float64{0.4, -0.4, 0.75, -0.75, 0.12, -0.12} {
 		sign := math.Copysign(1, step)
 		var differs [256]bool
@@ -278,9 +279,10 @@ func (b *belt) segment(share float64) (objects [][]int, carrier []int) {
 				count += n
 			}
 		}
-		if float64(count) < share*b.area {
+		if float64(count) < share*b.area || slices.Contains(tried, sign*float64(count)) {
 			continue
 		}
+		tried = append(tried, sign*float64(count))
 		set := vision.BitmapOf(b.W, b.H, func(i int) bool { return differs[b.Pix[i]] && !b.explained.Set[i] })
 		for _, piece := range b.withoutRails(set).Components() {
 			size := set.BoundsOf(piece).Size()
