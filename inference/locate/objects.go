@@ -284,7 +284,7 @@ func (b *belt) segment(share float64) (objects [][]int, carrier []int) {
 		}
 		tried = append(tried, sign*float64(count))
 		set := vision.BitmapOf(b.W, b.H, func(i int) bool { return differs[b.Pix[i]] && !b.explained.Set[i] })
-		for _, piece := range b.withoutRails(set).Components() {
+		for _, piece := range b.withoutRails(set, step < 0).Components() {
 			size := set.BoundsOf(piece).Size()
 			// To ignore long thin streaks, scale the minimum area with the piece's length. A piece twice as long as the
 			// part needs twice the area.
@@ -305,13 +305,15 @@ func (b *belt) segment(share float64) (objects [][]int, carrier []int) {
 
 // withoutRails returns a copy of the bitmap without the rails, which are as long as a part or as the frame. A line that
 // crosses the located part is kept, because it may be a row of touching parts.
-func (b *belt) withoutRails(set vision.Bitmap) vision.Bitmap {
+func (b *belt) withoutRails(set vision.Bitmap, dark bool) vision.Bitmap {
 	part := b.explained.Only(b.part)
 	out := set.Clone()
 	minLength := min(max(b.length, float64(min(b.W, b.H))), float64(max(b.W, b.H)))
 	for _, p := range vision.Rails(b.Bounds(), minLength, func(x, y int) bool {
 		i := y*b.W + x
-		return set.Set[i] || b.explained.Set[i] && !part.Set[i]
+		// The fit may have taken the ends of a wide, dark rail for vignetting.
+		isBlack := dark && b.ground.Frame[b.level].Grey(i) < deepestShadow*b.grey
+		return set.Set[i] || (b.explained.Set[i] || isBlack) && !part.Set[i]
 	}) {
 		out.Set[p.Y*b.W+p.X] = false
 	}

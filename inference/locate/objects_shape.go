@@ -18,14 +18,17 @@ import (
 // The outline is invisible along rails and the frame's border. What is visible must be long enough to speak for the
 // whole piece, and holes do not count. Otherwise a few specks would make an object of the patch of light around them.
 func (b *belt) isObject(piece []int, set vision.Bitmap) bool {
-	// An outline counts as sharp if it is at least `softest` times as sharp as the part's own outline. The part's
-	// sharpness is capped, because in drawn scenes a curved edge seems half as sharp as an edge along a row of pixels.
-	const softest, sharpest = 0.6, 0.8
+	// An outline counts as sharp if it is at least `softest` times as sharp as the part's own outline. Around a small
+	// part, sharpness is measured within one pixel, where a curved edge seems half as sharp as a level one.
+	softest := 0.6
+	if b.level < 2 {
+		softest = 0.48
+	}
 	own := []float64{0}
 	for inner, outer := range b.crossings(b.part, b.explained.Only(b.part)) {
 		own = append(own, b.sharpness(inner, outer))
 	}
-	sharp := softest * min(vision.Median(own), sharpest)
+	sharp := softest * vision.Median(own)
 	alike := likeness(float64(len(piece)), float64(len(b.part))) > 0.5 && b.hasPartsShape(piece)
 	filled := b.explained.Only(piece).Region().FillUp()
 	var outline, solid int

@@ -122,8 +122,8 @@ func texture(r *vision.Raster) float64 {
 // neighbour's gradient is more than twice (gx, gy).
 func isFlank(r *vision.Raster, x, y int, gx, gy float64) bool {
 	square := gx*gx + gy*gy
-	dx := int(math.Round(gx / math.Sqrt(square)))
-	dy := int(math.Round(gy / math.Sqrt(square)))
+	dx := int(gx/math.Sqrt(square)+1.5) - 1
+	dy := int(gy/math.Sqrt(square)+1.5) - 1
 	for _, way := range [...]int{-1, 1} {
 		ox, oy := r.Sobel(min(max(x+way*dx, 0), r.W-1), min(max(y+way*dy, 0), r.H-1))
 		if ox*gx+oy*gy > 2*square {
@@ -142,7 +142,7 @@ func (b *ballot) count(s *shape, m match, need int) {
 	place := s.place(m, s.top)
 	for i, e := range s.voters {
 		p := place.point(inspection.Point{X: e.x, Y: e.y})
-		offset := int32(int(math.Round(p.Y))*stride + int(math.Round(p.X)))
+		offset := int32(int(math.Floor(p.Y+0.5))*stride + int(math.Floor(p.X+0.5)))
 		own := directionOf(m.angle + math.Pi/2 + place.flip*(b.normals[i]-math.Pi/2))
 		for d := own - directionSlop; d <= own+directionSlop; d++ {
 			for _, at := range b.edges[(d+directions)%directions] {
