@@ -16403,7 +16403,7 @@ components:
           description: The possible answers. The first one is strict, and applies until the question is answered.
         chosen:
           type: string
-          description: The id of the option that the proposal follows.
+          description: The id of the option that the proposal follows. It is empty if nothing is proposed until the question is answered.
       description: Something that a tool cannot tell from one image, such as whether a printed number is the lot.
       required:
         - id

@@ -7458,7 +7458,7 @@ export interface components {
             subject: string;
             /** @description The possible answers. The first one is strict, and applies until the question is answered. */
             options: components["schemas"]["ProposalOption"][];
-            /** @description The id of the option that the proposal follows. */
+            /** @description The id of the option that the proposal follows. It is empty if nothing is proposed until the question is answered. */
             chosen: string;
         };
         PushModelResponse: {

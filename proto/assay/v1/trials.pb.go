@@ -694,7 +694,7 @@ type ProposalQuestion struct {
 	Subject string `protobuf:"bytes,3,opt,name=subject,proto3" json:"subject,omitempty"`
 	// The possible answers. The first one is strict, and applies until the question is answered.
 	Options []*ProposalOption `protobuf:"bytes,4,rep,name=options,proto3" json:"options,omitempty"`
-	// The id of the option that the proposal follows.
+	// The id of the option that the proposal follows. It is empty if nothing is proposed until the question is answered.
 	Chosen        string `protobuf:"bytes,5,opt,name=chosen,proto3" json:"chosen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

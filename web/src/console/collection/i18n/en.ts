@@ -125,8 +125,8 @@ export const en = {
       'image.max_mean': 'Highest brightness',
       'image.min_contrast': 'Lowest contrast',
       'image.min_sharpness': 'Lowest sharpness',
-      'reference.area_px': 'Area of the part in pixels',
-      'reference.length_px': 'Length of the part in pixels',
+      'reference.area_px': 'Area of the part, px',
+      'reference.length_px': 'Length of the part, px',
     }),
     change: (name: string, from: string, to: string, n: number) =>
       `${name}: ${from} → ${to}, for ${count(n, 'image')}`,
