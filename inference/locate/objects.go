@@ -303,15 +303,14 @@ func (b *belt) segment(share float64) (objects [][]int, carrier []int) {
 	return objects, carrier
 }
 
-// withoutRails returns a copy of the bitmap without the rails, which are as long as a part or as the frame. A line that
+// withoutRails returns a copy of the bitmap without the rails, which are at least as long as a part. A line that
 // crosses the located part is kept, because it may be a row of touching parts.
 func (b *belt) withoutRails(set vision.Bitmap, dark bool) vision.Bitmap {
 	part := b.explained.Only(b.part)
 	out := set.Clone()
-	minLength := min(max(b.length, float64(min(b.W, b.H))), float64(max(b.W, b.H)))
-	for _, p := range vision.Rails(b.Bounds(), minLength, func(x, y int) bool {
+	for _, p := range vision.Rails(b.Bounds(), max(b.length, float64(min(b.W, b.H))), func(x, y int) bool {
 		i := y*b.W + x
-		// The fit may have taken the ends of a wide, dark rail for vignetting.
+		// The fit may have taken the ends of a wide, dark rail for vignetting, so very dark pixels count as rail too.
 		isBlack := dark && b.ground.Frame[b.level].Grey(i) < deepestShadow*b.grey
 		return set.Set[i] || (b.explained.Set[i] || isBlack) && !part.Set[i]
 	}) {

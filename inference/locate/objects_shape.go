@@ -92,7 +92,7 @@ func (b *belt) hasPartsShape(piece []int) bool {
 // pixels are nearly equal.
 func (b *belt) sharpness(inner, outer int) (share float64) {
 	const samples, sixth = 12, 2
-	seen := &b.ground.Frame[b.level] // The profile is not flattened, so neither may the step be.
+	seen := &b.ground.Frame[b.level] // The step is measured in the uncorrected frame, like the profile.
 	step := seen.Grey(inner) - seen.Grey(outer)
 	if math.Abs(step) < b.Lowered(minStrength) {
 		return 0

@@ -10,7 +10,7 @@ import (
 )
 
 // errShape is ErrLength for faults other than a long or short end. Its text starts like that of ErrLength, because
-// nodes of version 0.2.0 recognise a misshapen part by those words.
+// nodes up to version 0.3.0 recognise a misshapen part by those words.
 var errShape = fmt.Errorf("%w or shape", ErrLength)
 
 func protrusionAt(p inspection.Point) error {

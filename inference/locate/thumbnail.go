@@ -16,7 +16,7 @@ type thumbnail struct {
 	foreground   vision.Bitmap // the pixels that differ from the background
 	// part lists the pixels of the largest connected foreground area without a rail. It is nil if there is none.
 	part    []int
-	touches bool // the part touches the image's border
+	touches bool // the part touches a rail or the image's border
 }
 
 // newThumbnail shrinks a colour image by an integer factor, and separates the part from the background.
@@ -25,12 +25,13 @@ func newThumbnail(frame vision.Raster, factor int) thumbnail {
 	t := thumbnail{colour: small, grey: small.PaddedGrey(1), foreground: foregroundOf(small).CloseAndFill(1)}
 	rails := vision.NewBitmap(small.W, small.H)
 	for _, p := range vision.Rails(small.Bounds(), float64(min(small.W, small.H)), t.foreground.Has) {
-		t.foreground.FloodFill(p.Y*small.W+p.X, rails.Set)
+		rails.Set[p.Y*small.W+p.X] = true
 	}
-	if pieces := t.foreground.Difference(rails).Components(); len(pieces) > 0 {
+	if pieces := t.foreground.Difference(rails.Dilate(2)).Components(); len(pieces) > 0 {
 		t.part = pieces[0]
 	}
-	t.touches = !t.foreground.BoundsOf(t.part).In(small.Bounds().Inset(1))
+	isOnRail := countFunc(t.part, rails.Dilate(3).HasIndex) > 0
+	t.touches = isOnRail || !t.foreground.BoundsOf(t.part).In(small.Bounds().Inset(1))
 	return t
 }
 

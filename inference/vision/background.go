@@ -11,8 +11,8 @@ import (
 // Background models what a frame would show without the part: one colour, with a gradient and vignetting.
 type Background struct {
 	Frame Pyramid
-	// Flat is true if the fit has failed, for example because the part fills the image. The background is then the
-	// median colour everywhere.
+	// Flat is true if the fit has failed, for example because a textured part fills the image. The background is
+	// then the median colour everywhere.
 	Flat bool
 	// Noise is the median difference between the visible background and the model, in grey values.
 	Noise    int
@@ -72,8 +72,8 @@ func FitBackground(frame Pyramid, level int, ignored []inspection.Area, fromBord
 		b.refit(samples, max(leastLimit, safety*b.Noise), round > 0)
 		b.measure(samples)
 	}
-	// The fit has failed if one colour explains the samples better, or if it leaves more than a belt's texture without
-	// being much better. The strongly ribbed belt of the sweeps has a noise of 17, and a photographed baking tray 16.
+	// The fit has failed if one colour explains the samples better, or if the noise exceeds both a belt's texture and
+	// two thirds of that colour's noise. The ribbed belt of the sweeps has a noise of 17, and a photographed tray 16.
 	const maxTexture = 20
 	if b.Noise > 2*flat.Noise+2 || b.Noise > max(maxTexture, flat.Noise*2/3) {
 		return flat
@@ -95,8 +95,8 @@ func (b *Background) measure(samples []groundSample) {
 
 // refit fits all channels to the samples whose residual is within the limit. Untrusted samples count if `all` is set.
 func (b *Background) refit(samples []groundSample, limit int, all bool) {
-	const ridge = 1e-3
-	rows := [4][4 + 3]float64{{ridge}, {1: ridge}, {2: ridge}, {3: ridge}}
+	const ridge = 1e-3 // The constant has no ridge, so that samples along a single border give no slope across it.
+	rows := [4][4 + 3]float64{{}, {1: ridge}, {2: ridge}, {3: ridge}}
 	for i := range samples {
 		if s := &samples[i]; s.residual <= limit && (s.trusted || all) {
 			for row, term := range &s.terms {

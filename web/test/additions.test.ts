@@ -1,9 +1,13 @@
-import { expect, test, vi } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
+import {
+  addImages,
+  additionsOf,
+  changeImages,
+  isDue,
+  uploadImages,
+} from '../src/console/collection/additions.ts'
 
-vi.mock('react', () => ({ useSyncExternalStore: (_: unknown, read: () => unknown) => read() }))
-vi.stubGlobal('addEventListener', () => {})
-const { addImages, changeImages, isDue, uploadImages, useAdditions } =
-  await import('../src/console/collection/additions.ts')
+afterEach(() => void vi.unstubAllGlobals())
 
 /** Uploads two frames, of which the first gets an error with this status. */
 async function upload(product: string, status: number) {
@@ -16,7 +20,7 @@ async function upload(product: string, status: number) {
   addImages(product, images, {})
   changeImages(product, images, 'good')
   await uploadImages(product, 'eve')
-  return useAdditions(product)
+  return additionsOf(product)
 }
 
 test('a refused frame is named, and the next one is uploaded', async () => {

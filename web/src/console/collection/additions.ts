@@ -34,7 +34,7 @@ const none: Additions = { all: [], uploads: 0, rejected: [] }
 const byProduct = new Map<string, Additions>()
 const listeners = new Set<() => void>()
 
-const additionsOf = (product: string) => byProduct.get(product) ?? none
+export const additionsOf = (product: string) => byProduct.get(product) ?? none
 
 function update(product: string, to: (now: Additions) => Partial<Additions>): void {
   byProduct.set(product, { ...additionsOf(product), ...to(additionsOf(product)) })
@@ -42,6 +42,8 @@ function update(product: string, to: (now: Additions) => Partial<Additions>): vo
 }
 
 function subscribe(listener: () => void) {
+  // This listener is added only once, and stays because an upload goes on after the editor is closed.
+  addEventListener('beforeunload', warnOfPendingUploads)
   listeners.add(listener)
   return () => void listeners.delete(listener)
 }
@@ -49,9 +51,9 @@ function subscribe(listener: () => void) {
 export const useAdditions = (product: string) =>
   useSyncExternalStore(subscribe, () => additionsOf(product))
 
-addEventListener('beforeunload', (event) => {
+function warnOfPendingUploads(event: Event) {
   if ([...byProduct.values()].some((it) => it.isUploading || it.error)) event.preventDefault()
-})
+}
 
 /** A camera's frame joins only with a label, because it may have been taken just to try an exposure. */
 export const isDue = ({ image, item, joinedAt }: Addition) =>
