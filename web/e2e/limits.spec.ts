@@ -68,7 +68,7 @@ test('teaching again offers wider limits, and says what will fail', async ({
   await widen.click()
   await expect(widen).toBeHidden()
   await expectTested(review, 13)
-  await expect(page.getByText(/Not judged: 0|No image is misjudged/)).toBeVisible()
+  await expect(page.getByText('Good images that are refused')).toBeHidden()
 
   await page
     .getByLabel(/^Select .*000|^Select .*001/)
