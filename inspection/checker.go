@@ -61,6 +61,10 @@ type Marking struct {
 // ClassLotOrDate is the defect class for printed text that is correct except for its lot or date.
 const ClassLotOrDate = "wrong_lot_or_date"
 
+// ClassEdgeNotFound is the defect class for an edge that a gauge's calipers did not find, such as the level of an empty
+// bottle. Nothing was measured, so dismissing this defect as a false call leaves the frame UNDETERMINED.
+const ClassEdgeNotFound = "edge_not_found"
+
 // Crop gives a tool access to the image of one region. The image covers Region.Rect at the frame's resolution, with any
 // shift or rotation of the part undone.
 type Crop interface {
@@ -125,6 +129,9 @@ type ToolResult struct {
 	Undetermined string
 	// Cause is the code for Undetermined, from which the page writes its own sentence. Refuse sets both fields.
 	Cause ProblemCode
+	// NeedsUsableImage discards the values and defects if the image as a whole is refused, for example because it is
+	// too dark. A tool sets it if a failed lamp would otherwise look like a missing feature of the part.
+	NeedsUsableImage bool
 	// Edges and Warning are for display only and do not affect the verdict. See RegionResult.
 	Edges   []Edge
 	Warning string

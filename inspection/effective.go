@@ -31,6 +31,7 @@ import (
 // A false call lowers a judgement to the verdict of its remaining defects. These rules apply:
 //   - A judgement that failed for too many defects is lowered only if all of them are false calls.
 //   - Only a judgement with SourceModel can become PASS. A judgement with SourceRule stays at least UNDETERMINED.
+//   - A false call on ClassEdgeNotFound leaves at least UNDETERMINED, because the part has not been measured.
 //   - Fallback verdicts, a camera's announcements and UNDETERMINED are never lowered.
 //   - An announced REVIEW or FAIL with SourceModel is lowered together with the judgement that it repeats.
 //   - A false call on a defect that is not in js has no effect.
@@ -190,6 +191,9 @@ func effectiveWithoutFalseCalls(index int, j Judgement, falseCalls map[defectRef
 		all = Strictest(all, d.Verdict)
 		if _, ok := falseCalls[defectRef{index, d.ID}]; ok {
 			dismissed++
+			if d.Class == ClassEdgeNotFound {
+				rest = Strictest(rest, Undetermined)
+			}
 		} else {
 			rest = Strictest(rest, d.Verdict)
 		}

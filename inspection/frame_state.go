@@ -72,13 +72,16 @@ func (r *Result) State() FrameState {
 func callsDefect(js []Judgement, review reviewState) bool {
 	for i, j := range js {
 		verdict := effectiveWithoutFalseCalls(i, j, review.falseCalls).Verdict
-		// A part with the wrong length (Misshapen) gets UNDETERMINED even if it has defects that need review. Those
-		// defects must still count, or a second run could clear them without a review.
+		// A part with the wrong length (Misshapen) gets UNDETERMINED even if it has defects that need review. So
+		// does a part whose ClassEdgeNotFound was dismissed. Those defects must still count, or a second run could
+		// clear them without a review.
+		lacksEdge := slices.ContainsFunc(j.Defects, func(d Defect) bool { return d.Class == ClassEdgeNotFound })
 		stands := func(d Defect) bool {
 			_, isFalse := review.falseCalls[defectRef{i, d.ID}]
 			return d.Called && !isFalse
 		}
-		isCalled := verdict == Fail || verdict == Review || j.Misshapen() && slices.ContainsFunc(j.Defects, stands)
+		isCalled := verdict == Fail || verdict == Review ||
+			(j.Misshapen() || lacksEdge) && slices.ContainsFunc(j.Defects, stands)
 		if j.judgesItsPart() && isCalled {
 			return true
 		}

@@ -61,6 +61,7 @@ func (c *evaluation) evaluateTools(o Observation) {
 				counted = append(counted, part.called...)
 				part.completeOutput(*scored)
 			}
+			part.discardIfUnusable(result, imageIsSound)
 			part.evaluateResult(result, o.Stated)
 		}
 		c.merge(part)
@@ -74,6 +75,13 @@ func (c *evaluation) evaluateTools(o Observation) {
 	c.lighting = commonLighting(c.recipe, regions, o.Regions)
 	c.checkMaxCounts(counted)
 	c.suppressOverlaps(0)
+}
+
+// discardIfUnusable applies ToolResult.NeedsUsableImage to the region that c evaluates.
+func (c *evaluation) discardIfUnusable(result ToolResult, imageIsSound bool) {
+	if result.NeedsUsableImage && !imageIsSound {
+		c.invalidateGeometry()
+	}
 }
 
 // merge adds one region's evaluation to the frame's evaluation.

@@ -115,4 +115,13 @@ const (
 	MarkSeenColour MarkRole = "seen_colour"
 	// MarkTaughtColour is a swatch of the target colour. Label is the colour as #rrggbb, and there are no points.
 	MarkTaughtColour MarkRole = "taught_colour"
+	// MarkScans shows the direction in which edges are searched. Each pair of points is the start and end of an arrow.
+	MarkScans MarkRole = "scans"
+	// MarkPixels shows the pixels that a tool has selected. Each pair of points gives two opposite corners of a box.
+	MarkPixels MarkRole = "pixels"
+	// MarkProfile is a curve for a chart, and is not drawn on the image. X is the distance along a caliper in px, and Y
+	// is the grey level. Label is the X of the chosen edge, or empty if the caliper has found none.
+	MarkProfile MarkRole = "profile"
+	// MarkContrast is like the MarkProfile before it, but Y is the edge contrast. Label is the threshold.
+	MarkContrast MarkRole = "contrast"
 )

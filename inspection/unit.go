@@ -108,15 +108,20 @@ func (r *Recipe) concernsAllUnits(d Defect) bool {
 // verdict as if an operator had dismissed the defects in all other units.
 func (r *Recipe) unitVerdict(f Result, unit string) Verdict {
 	ds := ActiveDispositions(f.Dispositions)
+	js := slices.Clone(f.Judgements)
 	for i, j := range f.Judgements {
-		for _, d := range j.Defects {
+		for k, d := range j.Defects {
 			isLocal := j.Kind.Counts() && !r.concernsAllUnits(d)
 			if isLocal && r.inOtherUnitsOnly(f.Frame.View, unit, j.Facts.templateShape(d)) {
 				ds = append(ds, Disposition{Kind: FalseCall, Judgement: i, DefectID: d.ID})
+				if d.Class == ClassEdgeNotFound { // Only the other unit is unmeasured, so dismiss an ordinary defect.
+					js[i].Defects = slices.Clone(js[i].Defects)
+					js[i].Defects[k].Class = ClassMissing
+				}
 			}
 		}
 	}
-	return Effective(f.Judgements, f.Announced, ds).Verdict
+	return Effective(js, f.Announced, ds).Verdict
 }
 
 func (r *Recipe) unitClasses(f Result, unit string) (classes []string) {

@@ -18555,7 +18555,7 @@ components:
       properties:
         role:
           type: string
-          description: 'What the shape represents. "edge_points" and "stray_points" are sets of separate points. "value" is the point at which the measurement named in `label` was taken. Three roles are outlines: "object" is labelled with a number, "text" with the text that was read, and "rejected" with a reason code. "seen_colour" and "taught_colour" have no points, only a label of the form #rrggbb.'
+          description: 'What the shape represents. "edge_points" and "stray_points" are sets of separate points. "value" is the point at which the measurement named in `label` was taken. Three roles are outlines: "object" is labelled with a number, "text" with the text that was read, and "rejected" with a reason code. "seen_colour" and "taught_colour" have no points, only a label of the form #rrggbb. Two roles have pairs of points: each pair of "scans" is an arrow, and each pair of "pixels" spans a selected box. "profile" and "contrast" are the curves of a chart, whose x is the distance along a caliper and whose y is in grey levels. The label of "profile" is the x of the chosen edge, and the label of "contrast" is the threshold.'
         points:
           type: array
           items:
@@ -20294,7 +20294,7 @@ components:
           type: object
           additionalProperties:
             type: string
-          description: 'With `propose`: the answers to the questions of an earlier response. Each key is the id of a question, and its value is the id of an option. The answers apply to every region, and an answer that fits no question has no effect.'
+          description: 'With `propose`: the answers to the questions of an earlier response. Each key is the id of a question, and its value is the id of an option. The answers apply to every region, and an answer that fits no question has no effect. For the area of a colour, the key "colour" takes a point of the image as "X,Y", whose colour is then proposed.'
     TryImageResponse:
       type: object
       properties:

@@ -8686,7 +8686,7 @@ export interface components {
         Simulated: "SIMULATED_EXCLUDE" | "SIMULATED_ONLY" | "SIMULATED_INCLUDE";
         /** @description One shape to draw over the image. Clients should skip shapes with an unknown `role`. */
         SketchMark: {
-            /** @description What the shape represents. "edge_points" and "stray_points" are sets of separate points. "value" is the point at which the measurement named in `label` was taken. Three roles are outlines: "object" is labelled with a number, "text" with the text that was read, and "rejected" with a reason code. "seen_colour" and "taught_colour" have no points, only a label of the form #rrggbb. */
+            /** @description What the shape represents. "edge_points" and "stray_points" are sets of separate points. "value" is the point at which the measurement named in `label` was taken. Three roles are outlines: "object" is labelled with a number, "text" with the text that was read, and "rejected" with a reason code. "seen_colour" and "taught_colour" have no points, only a label of the form #rrggbb. Two roles have pairs of points: each pair of "scans" is an arrow, and each pair of "pixels" spans a selected box. "profile" and "contrast" are the curves of a chart, whose x is the distance along a caliper and whose y is in grey levels. The label of "profile" is the x of the chosen edge, and the label of "contrast" is the threshold. */
             role: string;
             /** @description In px of the image. */
             points: components["schemas"]["Point"][];
@@ -9692,7 +9692,7 @@ export interface components {
             /** @description The id of an image in the test set `test_set`, which is judged instead of a result or an upload. What the image's frame has stated, such as its view and its camera, takes precedence over the fields of this request. */
             item?: string;
             testSet?: string;
-            /** @description With `propose`: the answers to the questions of an earlier response. Each key is the id of a question, and its value is the id of an option. The answers apply to every region, and an answer that fits no question has no effect. */
+            /** @description With `propose`: the answers to the questions of an earlier response. Each key is the id of a question, and its value is the id of an option. The answers apply to every region, and an answer that fits no question has no effect. For the area of a colour, the key "colour" takes a point of the image as "X,Y", whose colour is then proposed. */
             answers?: {
                 [key: string]: string;
             };

@@ -310,6 +310,7 @@ type TryImageRequest struct {
 	TestSet string `protobuf:"bytes,12,opt,name=test_set,json=testSet,proto3" json:"test_set,omitempty"`
 	// With `propose`: the answers to the questions of an earlier response. Each key is the id of a question, and its value
 	// is the id of an option. The answers apply to every region, and an answer that fits no question has no effect.
+	// For the area of a colour, the key "colour" takes a point of the image as "X,Y", whose colour is then proposed.
 	Answers       map[string]string `protobuf:"bytes,20,rep,name=answers,proto3" json:"answers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -837,6 +838,9 @@ type SketchMark struct {
 	// Three roles are outlines: "object" is labelled with a number, "text" with the text that was read, and "rejected"
 	// with a reason code.
 	// "seen_colour" and "taught_colour" have no points, only a label of the form #rrggbb.
+	// Two roles have pairs of points: each pair of "scans" is an arrow, and each pair of "pixels" spans a selected box.
+	// "profile" and "contrast" are the curves of a chart, whose x is the distance along a caliper and whose y is in grey
+	// levels. The label of "profile" is the x of the chosen edge, and the label of "contrast" is the threshold.
 	Role string `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
 	// In px of the image.
 	Points        []*Point `protobuf:"bytes,2,rep,name=points,proto3" json:"points,omitempty"`
