@@ -19,33 +19,10 @@ func CheckRecipe(r *inspection.Recipe, m *models.Model) error {
 	fail := func(format string, args ...any) {
 		errs = append(errs, fmt.Errorf(format, args...))
 	}
-	labels := m.Manifest.Labels
-	var withoutRule []string
-	for _, label := range labels {
-		if _, ok := r.Rule(label); !ok {
-			withoutRule = append(withoutRule, label)
-		}
-	}
-	if len(withoutRule) > 0 {
-		fail("classes: no rule for %s, which the model can name: add one for each, or \"*\" for all others",
-			strings.Join(withoutRule, ", "))
-	}
-	for _, class := range slices.Sorted(maps.Keys(r.Classes)) {
-		switch expect := r.Classes[class].Expect; {
-		case class == "*", slices.Contains(labels, class):
-		case expect != nil && m.Manifest.Task == models.TaskAnomaly:
-			errs = append(errs, checkGoodAppearance(r, class)...)
-		default:
-			fail("classes.%s: the model has no such label; it has %s", class, strings.Join(labels, ", "))
-		}
-	}
-	if floor := m.Manifest.Output.ScoreFloor; r.ReportAt < floor {
-		fail(
-			"report_at: %g is below the model's score_floor %g, under which nothing is decoded: "+
-				"raise it, or lower score_floor in a new version of the model",
-			r.ReportAt,
-			floor,
-		)
+	if r.Sorter != nil || m.Manifest.Sorts() {
+		errs = checkSorter(r.Sorter, m.Manifest)
+	} else {
+		errs = checkClassRules(r, m)
 	}
 	if err := m.Manifest.Cells.Check(r); err != nil {
 		errs = append(errs, err)
@@ -85,6 +62,68 @@ func CheckRecipe(r *inspection.Recipe, m *models.Model) error {
 			inspection.ErrInvalid, r.Name, m.Ref.Name, m.Ref.Version, errors.Join(errs...))
 	}
 	return nil
+}
+
+// checkClassRules checks the recipe's classes and report_at against the model's labels and scores.
+func checkClassRules(r *inspection.Recipe, m *models.Model) (errs []error) {
+	fail := func(format string, args ...any) {
+		errs = append(errs, fmt.Errorf(format, args...))
+	}
+	labels := m.Manifest.Labels
+	var withoutRule []string
+	for _, label := range labels {
+		if _, ok := r.Rule(label); !ok {
+			withoutRule = append(withoutRule, label)
+		}
+	}
+	if len(withoutRule) > 0 {
+		fail("classes: no rule for %s, which the model can name: add one for each, or \"*\" for all others",
+			strings.Join(withoutRule, ", "))
+	}
+	for _, class := range slices.Sorted(maps.Keys(r.Classes)) {
+		switch expect := r.Classes[class].Expect; {
+		case class == "*", slices.Contains(labels, class):
+		case expect != nil && m.Manifest.Task == models.TaskAnomaly:
+			errs = append(errs, checkGoodAppearance(r, class)...)
+		default:
+			fail("classes.%s: the model has no such label; it has %s", class, strings.Join(labels, ", "))
+		}
+	}
+	if floor := m.Manifest.Output.ScoreFloor; r.ReportAt < floor {
+		fail(
+			"report_at: %g is below the model's score_floor %g, under which nothing is decoded: "+
+				"raise it, or lower score_floor in a new version of the model",
+			r.ReportAt,
+			floor,
+		)
+	}
+	return errs
+}
+
+// checkSorter ensures that a taught classifier runs only under a Sorter, because a rule in `classes` could ignore the
+// answer "unsure". The model may have classes that the recipe lacks, since those never pass.
+func checkSorter(s *inspection.Sorter, m models.Manifest) (errs []error) {
+	if s == nil {
+		return []error{errors.New("classes: the model is a taught classifier, whose unsure answers must not pass: " +
+			"list its classes under sort instead")}
+	}
+	if !m.Sorts() {
+		return []error{errors.New("sort: the model is not a taught classifier: " +
+			"teach one, or give this model's labels rules under classes")}
+	}
+	taught := inspection.Sorter{Classes: m.SortClasses()}
+	for _, class := range s.Classes {
+		if other, known := taught.ByName(class.Name); known && other.Number != class.Number {
+			errs = append(errs, fmt.Errorf(
+				"sort: class %s has number %d, but was taught as number %d: correct the number, or teach again",
+				class.Name, class.Number, other.Number))
+		} else if !slices.Contains(m.ClassNumbers, class.Number) {
+			errs = append(errs, fmt.Errorf(
+				"sort: the model was not taught class %s (number %d): teach again, or remove the class",
+				class.Name, class.Number))
+		}
+	}
+	return errs
 }
 
 // checkTop1Thresholds rejects thresholds that are too low for a classifier that reports only its best class. For

@@ -249,6 +249,7 @@ func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err erro
 		TruncationScore: s.answer.TruncatedAt,
 		Lighting:        s.lighting,
 		Distributions:   s.distributions,
+		Sorted:          s.answer.Sorted,
 	}
 	scores := s.answer.Heatmap
 	if s.locator != nil {

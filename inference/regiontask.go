@@ -267,6 +267,7 @@ func (t *regionTask) Read(outs []decode.Output, at int, start, end time.Time) (e
 	o := &t.output
 	o.Candidates = t.answer.Candidates
 	o.Distributions = [][]inspection.Candidate{t.answer.Distribution}
+	o.Sorted = t.answer.Sorted
 	o.AnomalyLabels = anomalyLabels(&t.model.source.Manifest)
 	o.CrossClassIoU = t.model.agnosticIoU
 	o.TruncationScore = t.answer.TruncatedAt

@@ -70,7 +70,7 @@ func (r *Recipe) expected(o Observation, regions []Region) (lot string, m Markin
 		if tool.Identity == (IdentityRule{}) {
 			continue
 		}
-		if read := tool.judge(o.Regions[g.Name], o.Stated).Reading; read != nil {
+		if read := tool.judge(g, o.Regions[g.Name], o.Stated).Reading; read != nil {
 			m.Serial = cmp.Or(m.Serial, read.Serial)
 			lot = cmp.Or(lot, read.Lot)
 		}

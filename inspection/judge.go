@@ -41,6 +41,8 @@ import (
 //	a defect is called                                   FAIL, REVIEW  DEFECT
 //	a count, barcode or measurement is wrong             FAIL          DEFECT, at its position or whole region
 //	a classifier's good classes score too low            REVIEW        DEFECT, with the likeliest other class
+//	a Sorter's class may not pass in its region          FAIL          DEFECT
+//	a Sorter's answer is unsure                          REVIEW, FAIL  DEFECT
 //	more defects are called than allowed                 FAIL          COUNT, even if one alone gives FAIL
 //	none of these                                        PASS
 //
@@ -93,9 +95,12 @@ func (r *Recipe) Judge(o Observation) Ruling {
 	if !c.checkSize(o) {
 		c.invalidateGeometry()
 	}
-	if len(r.Tools) > 0 {
+	switch {
+	case len(r.Tools) > 0:
 		c.evaluateTools(o)
-	} else {
+	case r.Sorter != nil:
+		c.sortWholeImage(o)
+	default:
 		c.evaluateCandidates(o)
 		c.checkMaxCounts(c.called)
 		c.completeOutput(o)

@@ -54,7 +54,7 @@ func (c *evaluation) evaluateTools(o Observation) {
 		case !output.Completed:
 			part.refuse(ReasonModelOutput, "tool %s did not finish", g.Tool)
 		default:
-			result := part.tool.judge(output, o.Stated)
+			result := part.tool.judge(*g, output, o.Stated)
 			if scored := result.Scored; scored != nil {
 				part.checkInput(scored.InputMismatch)
 				part.evaluateCandidates(*scored)

@@ -266,6 +266,8 @@ type Observation struct {
 	// Distributions contains a softmax classifier's score for every class, however low. There is one list for each
 	// tile, or a single list if the frame is not tiled. For other models, the lists are missing or empty.
 	Distributions [][]Candidate
+	// Sorted is the answer of a taught classifier. It is zero for other kinds of model.
+	Sorted SortAnswer
 	// AnomalyLabels lists the classes that an anomaly model can report. It is nil for other kinds of model.
 	//
 	// A recipe may expect an object whose class is not in this list, such as "screw". The model cannot report that

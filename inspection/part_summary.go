@@ -183,5 +183,5 @@ func (r *Recipe) HasValues() bool {
 			return true
 		}
 	}
-	return false
+	return r.Sorter != nil
 }

@@ -26,6 +26,8 @@ type Tool struct {
 	Origins []string
 
 	Model ModelSelector // the model that runs on each crop, if any
+	// Sorter is set instead of Classes if the model is a taught classifier.
+	Sorter *Sorter
 	// Classes contains the rules that decide which of the model's detections are defects, as in Recipe.Classes.
 	Classes  map[string]ClassRule
 	Identity IdentityRule // Identity says how to use a serial or lot that the tool reads from the image.
@@ -51,19 +53,22 @@ func (t *Tool) GobDecode(data []byte) error {
 
 // judge returns the tool's result for one region. The argument `stated` contains the serial and lot numbers from the
 // frame's metadata.
-func (t Tool) judge(o Observation, stated Identity) ToolResult {
+func (t Tool) judge(g Region, o Observation, stated Identity) ToolResult {
 	if t.Checker == nil || !o.Completed {
 		return ToolResult{}
+	}
+	if t.Sorter != nil {
+		return t.Sorter.judge(g, o.Sorted)
 	}
 	o.Stated = stated
 	return t.Checker.Judge(o)
 }
 
 // IsScored reports whether defect d is judged by comparing its score with a threshold. It returns false for a wrong
-// count, a barcode fault or an out-of-limits measurement.
+// count, a barcode fault, an out-of-limits measurement or a Sorter's answer.
 func (r *Recipe) IsScored(d Defect) bool {
 	t, known := r.Tools[d.Tool]
-	return d.Count == nil && (!known || len(t.Classes) > 0)
+	return d.Count == nil && r.Sorter == nil && (!known || len(t.Classes) > 0)
 }
 
 // IsAuxiliary reports whether defect d was found by a side check, and so says nothing about whether the recipe's models
@@ -193,7 +198,7 @@ func (r *Recipe) ModelTools() []string {
 // Tool returns a tool by its name. The name "" stands for the recipe's own model and classes.
 func (r *Recipe) Tool(name string) Tool {
 	if name == "" {
-		return Tool{Model: r.Model, Classes: r.Classes}
+		return Tool{Model: r.Model, Classes: r.Classes, Sorter: r.Sorter}
 	}
 	return r.Tools[name]
 }
@@ -242,6 +247,7 @@ func (r *Recipe) ForTool(name string) *Recipe {
 	one := *r
 	one.Model = r.Tools[name].Model
 	one.Classes = r.Tools[name].Classes
+	one.Sorter = r.Tools[name].Sorter
 	one.Tools = nil
 	one.Regions = slices.DeleteFunc(slices.Clone(r.Regions), func(g Region) bool {
 		return g.Tool != "" && g.Tool != name

@@ -345,6 +345,7 @@ func (d *manifestParser) validateOutput(m *Manifest) {
 	d.validateStrides(m, l.strides)
 	d.validateLayoutFields(m, l.fields)
 	d.validateDenseOutput(m, l.fields)
+	d.validateClassNumbers(m)
 }
 
 func (d *manifestParser) validateTensors(out *Output, l decoderLayout) {

@@ -47,6 +47,8 @@ type Training struct {
 	// The results of cross-validation, at the score threshold that was used in training. Assay writes `#+` before this
 	// key, so that Assay 0.1.0 ignores the line as a comment.
 	HeldOut HeldOut `yaml:"held_out,omitempty,flow"`
+	// The pairs of classes that a taught classifier could not tell apart in cross-validation.
+	Confused [][]string `yaml:"confused,omitempty,flow"`
 	// The digest of the earlier version that this version was trained from and compared with.
 	BaseDigest string `yaml:"base_digest,omitempty"`
 	// The frames that operators had already reviewed, but that were left out of this training. Values: result ids.
@@ -89,8 +91,10 @@ type TrainingImage struct {
 	Defects []Corners `yaml:"defects,omitempty,flow"`
 	// Whether the part is bad. Any box in `defects` implies this.
 	Bad bool `yaml:"bad,omitempty"`
-	// The defect's class. Default: unnamed.
+	// The defect's class, or the class of a classifier's example. Default: unnamed.
 	Class string `yaml:"class,omitempty"`
+	// A taught classifier's answer for this image in cross-validation. Values: a label.
+	HeldOutClass string `yaml:"held_out_class,omitempty"`
 	// Whether this version passes the image although the part is bad.
 	Missed bool `yaml:"missed,omitempty"`
 	// Whether this bad part is a fair test of the model. That is so if it was among the first version's training

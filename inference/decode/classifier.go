@@ -13,6 +13,8 @@ import (
 type classifier struct {
 	baseDecoder
 	binary bool // binary is true for a two-class model that outputs only the score of the second class.
+	// numbers contains the numbers of a taught classifier's classes. The score for "unsure" follows their scores.
+	numbers []int
 }
 
 var _ Decoder = (*classifier)(nil)
@@ -34,6 +36,10 @@ func (d *classifier) Decode(outs []Output, sample int, p inspection.Placement) (
 		scores[0] = 1 - scores[1]
 	}
 	var answer Answer
+	if n := len(d.numbers); n > 0 {
+		best := slices.Index(scores, slices.Max(scores[:n]))
+		answer.Sorted = inspection.SortAnswer{Number: d.numbers[best], Clear: scores[n] < models.UnsureAt}
+	}
 	softmax := d.binary || d.isSoftmax(scores)
 	for class, s := range scores {
 		candidate := inspection.Candidate{

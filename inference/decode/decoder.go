@@ -45,6 +45,8 @@ type Answer struct {
 	Heatmap     *Map // nil if the model outputs no heatmap
 	// Distribution lists every class of a softmax classifier with its score, however low. It is nil for other models.
 	Distribution []inspection.Candidate
+	// Sorted is the answer of a taught classifier. It is zero for other models.
+	Sorted inspection.SortAnswer
 }
 
 // Best returns the candidates that survive class-agnostic non-maximum suppression.
@@ -126,7 +128,7 @@ func New(m models.Manifest) (Decoder, error) {
 		if m.Output.IsTop1() {
 			return &top1{baseDecoder: b}, nil
 		}
-		return &classifier{baseDecoder: b, binary: m.Output.Binary}, nil
+		return &classifier{baseDecoder: b, binary: m.Output.Binary, numbers: m.ClassNumbers}, nil
 	case models.DecoderSegmentation:
 		return newSegmentation(b, m), nil
 	case models.DecoderAnomaly:

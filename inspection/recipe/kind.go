@@ -193,8 +193,10 @@ func (s Settings) Limits(lo, hi float64) (lower, upper *float64) {
 // Model reads the required "model" key.
 func (s Settings) Model() inspection.ModelSelector { return s.parser.model(s.object) }
 
-// Classes reads the required "classes" key.
-func (s Settings) Classes() map[string]inspection.ClassRule { return s.parser.classes(s.object) }
+// Rules reads either the key "classes", or the keys "sort" and "unsure". The result for the other choice is nil.
+func (s Settings) Rules() (map[string]inspection.ClassRule, *inspection.Sorter) {
+	return s.parser.rules(s.object)
+}
 
 // Identity reads the "sets" and "matches" keys, which say whether a tool supplies or checks the part's identity. The
 // value of each key may be "serial", "lot" or a list of both.

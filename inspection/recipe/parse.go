@@ -276,6 +276,7 @@ func (d *recipeParser) regions() {
 			d.checkView(o.at("view"), o.name("view"), g.View)
 		}
 		d.regionTool(o, &g)
+		g.Demand = d.demand(o, g.Tool)
 		g.Polygon = d.outline(o)
 		cells := d.cells(o, g)
 		d.checkCells(cells, func(cell inspection.Region) {

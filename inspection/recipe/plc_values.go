@@ -35,9 +35,15 @@ func (d *recipeParser) plcValue(o object) inspection.ValueRef {
 		return ref
 	}
 	var measuring []string
-	for _, g := range d.recipe.Regions {
+	regions := d.recipe.Regions
+	if d.recipe.Sorter != nil {
+		regions = []inspection.Region{{Name: inspection.WholeImage}}
+	}
+	for _, g := range regions {
 		tool, measures := d.recipe.Tools[g.Tool].Checker.(inspection.Measurer)
-		if !measures {
+		if sorter := d.recipe.Tool(g.Tool).Sorter; sorter != nil {
+			tool = sorter
+		} else if !measures {
 			continue
 		}
 		if g.Name != ref.Region {

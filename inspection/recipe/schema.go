@@ -55,8 +55,14 @@ type Schema struct {
 	Imported bool `yaml:"imported"`
 	// Areas of the image that are included, excluded or checked by a tool. Default: the whole image is inspected.
 	Regions []regionKeys `yaml:"regions"`
-	// A rule for each label of the model; `"*"` covers every other label. Required unless there are `tools`.
+	// A rule for each label of the model; `"*"` covers every other label. Required without `tools` or `sort`.
 	Classes map[string]classKeys `yaml:"classes"`
+	// The classes of a taught classifier, which gives the image exactly one class. This key takes the place of
+	// `classes`. The answer is recorded under a region named `image`. Values: 2 to 20 classes.
+	Sort []sortClassKeys `yaml:"sort"`
+	// With `sort`, the verdict if two classes are close, or if the image is unlike the examples of its class. Values:
+	// `REVIEW`, `FAIL`. Default: `REVIEW`.
+	Unsure string `yaml:"unsure"`
 	// Named tools, used instead of `model` and `classes`. The keys of a tool depend on its kind. At most 256 regions
 	// may have a tool. Default: one tool on the whole image.
 	Tools map[string]toolKeys `yaml:"tools"`
@@ -219,6 +225,9 @@ type regionKeys struct {
 	Kind string `yaml:"kind"`
 	// The name of the tool in `tools` that checks the region.
 	Tool string `yaml:"tool"`
+	// If the tool has `sort`, the name of the only class that passes in this region. Default: every class that has
+	// `pass: true`.
+	Demand string `yaml:"demand"`
 	// For a multi-unit part, the unit to which the region belongs, such as one board of a panel.
 	Unit string `yaml:"unit"`
 	// The region as a rectangle, `[left, top, right, bottom]`. Values: px of the frame. Required without `polygon`.
@@ -242,6 +251,15 @@ type repeatKeys struct {
 	// Divides the region's box into equal cells that overlap by at least this much. Values: px, from 0 to half of a
 	// cell. Required without `pitch_px`.
 	OverlapPx int `yaml:"overlap_px"`
+}
+
+type sortClassKeys struct {
+	// The name that is recorded for the class. It can be changed without teaching the model again. Required.
+	Name string `yaml:"name"`
+	// The number by which the model and a PLC know the class. Values: 1 to 32767. Required.
+	Number int `yaml:"number"`
+	// Whether the class passes. A region's `demand` overrides this key. Default: `false`.
+	Pass bool `yaml:"pass"`
 }
 
 type classKeys struct {
@@ -299,7 +317,7 @@ type toolKeys struct {
 type plcValueKeys struct {
 	// The region in which the value is measured. For a repeated region, name one cell, such as `pocket-r2c3`. Required.
 	Region string `yaml:"region"`
-	// The name of a number that the region's tool measures, such as `diameter` or `count`. Required.
+	// The name of a number that the region's tool measures, such as `diameter` or `class_number`. Required.
 	Value string `yaml:"value"`
 	// The view (side of the part) on which the value is measured. Set this key if the region applies to several of the
 	// recipe's `views`. Default: the region's view.

@@ -19,10 +19,11 @@ const maxToolRegions = 256
 func (d *recipeParser) tools() {
 	if !d.root.has("tools") {
 		d.recipe.Model = d.model(d.root)
-		d.recipe.Classes = d.classes(d.root)
+		d.recipe.Classes, d.recipe.Sorter = d.rules(d.root)
+		d.checkWholeImageSorter()
 		return
 	}
-	for _, key := range []string{"model", "classes"} {
+	for _, key := range []string{"model", "classes", "sort", "unsure"} {
 		if d.root.has(key) {
 			d.fail(d.root.at(key), key, "move it into a tool", "the recipe has tools as well")
 		}

@@ -14,12 +14,18 @@ func init() {
 type toolKeys struct {
 	// The model, written as `name` or `name@version` like the top-level `model`. Required.
 	Model string `yaml:"model"`
-	// The rules for the model's labels, in the same format as the top-level `classes`. Required.
+	// The rules for the model's labels, in the same format as the top-level `classes`. Required without `sort`.
 	Classes map[string]any `yaml:"classes"`
+	// The classes of a taught classifier, in the same format as the top-level `sort`. Each region gets exactly one class.
+	Sort []any `yaml:"sort"`
+	// With `sort`, the verdict for an unsure answer. Values: `REVIEW`, `FAIL`. Default: `REVIEW`.
+	Unsure string `yaml:"unsure"`
 }
 
 func parse(s recipe.Settings) inspection.Tool {
-	return inspection.Tool{Checker: Checker{}, Model: s.Model(), Classes: s.Classes()}
+	t := inspection.Tool{Checker: Checker{}, Model: s.Model()}
+	t.Classes, t.Sorter = s.Rules()
+	return t
 }
 
 // Checker passes a model's detections on unchanged, to be judged by the recipe's rules for each defect class.

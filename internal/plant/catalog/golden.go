@@ -18,7 +18,8 @@ func (c *Catalog) WithoutGoldenDefect() []inspection.ModelRef {
 			refs = append(refs, u.ref)
 		}
 		m, err := c.models.Get(u.ref.Name, u.ref.Version)
-		if err == nil && detectsGoldenDefect(u.tool, m.Manifest.Golden) {
+		// A taught classifier's golden set has an example of every class.
+		if err == nil && (m.Manifest.Sorts() || detectsGoldenDefect(u.tool, m.Manifest.Golden)) {
 			detecting[u.ref] = true
 		}
 	}
