@@ -14,8 +14,12 @@ func (d Defect) ValueName() string {
 }
 
 // Kind returns the defect's class. For an out-of-limits measurement, the class does not say what was measured, so Kind
-// appends the names of the region and the measurement, as in "above_limit rim/diameter".
+// appends the names of the region and the measurement, as in "above_limit rim/diameter". For a missing edge, Kind
+// appends the region, as in "edge_not_found level".
 func (d Defect) Kind() string {
+	if d.Class == ClassEdgeNotFound && d.Region != "" {
+		return d.Class + " " + d.Region
+	}
 	if d.Value == nil {
 		return d.Class
 	}

@@ -323,6 +323,7 @@ func (c *evaluation) defectAt(class string, place Box) Defect {
 
 // call adds d to the sorted list of defects that count against the part, and records the explanation.
 func (c *evaluation) call(d Defect, note string) {
+	d.Code = cmp.Or(d.Code, c.tool.Faults[c.tool.FaultOf(d)].Code)
 	at, _ := slices.BinarySearchFunc(c.called, d, compareDefects)
 	c.called = slices.Insert(c.called, at, d)
 	c.notes = append(c.notes, note)

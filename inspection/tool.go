@@ -24,6 +24,8 @@ type Tool struct {
 	// Origins lists where the tool's constants were measured. Each entry is OriginFile or a camera's full name. The
 	// list is empty if the recipe does not say.
 	Origins []string
+	// Faults contains the plant's names for the faults that the tool finds. It may be nil.
+	Faults map[Fault]FaultName
 
 	Model ModelSelector // the model that runs on each crop, if any
 	// Sorter is set instead of Classes if the model is a taught classifier.

@@ -6648,6 +6648,44 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Try image
+  /v1/recipes/limits:
+    post:
+      tags:
+        - Trials
+      description: Proposes the limits that an edited recipe marks as proposed, from the readings of good images. Nothing is saved.
+      operationId: proposeLimits
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ProposeLimitsForm'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ProposeLimitsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Propose limits
   /v1/part-box:
     post:
       tags:
@@ -12641,6 +12679,21 @@ components:
           type: string
           format: date-time
       description: A certificate that an OPC UA server trusts.
+    FaultName:
+      type: object
+      properties:
+        code:
+          type: string
+          description: The plant's defect code.
+        labels:
+          type: object
+          additionalProperties:
+            type: string
+          description: 'Display names, by language tag: en, zh-CN.'
+      description: What the plant calls one of a tool's faults.
+      required:
+        - code
+        - labels
     FindPartForm:
       type: object
       properties:
@@ -14367,6 +14420,52 @@ components:
         - reviewShare
         - lineParts
         - inReview
+    LimitOutlier:
+      type: object
+      properties:
+        image:
+          type: integer
+          description: The index of the image.
+          format: int32
+        reading:
+          allOf:
+            - $ref: '#/components/schemas/LimitReading'
+          nullable: true
+        low:
+          type: number
+          description: The lowest reading of the other images.
+          format: double
+        high:
+          type: number
+          description: The highest reading of the other images.
+          format: double
+      description: A reading that lies far from those of the other good images.
+      required:
+        - image
+        - reading
+        - low
+        - high
+    LimitReading:
+      type: object
+      properties:
+        tool:
+          type: string
+        name:
+          type: string
+          description: The name of a recorded value, or of another number that has limits, such as grey_outside.
+        number:
+          type: number
+          format: double
+        room:
+          type: number
+          description: The least distance that a limit should keep from this number.
+          format: double
+      description: One number that a tool has measured in an image.
+      required:
+        - tool
+        - name
+        - number
+        - room
     LineEvent:
       type: object
       properties:
@@ -15080,6 +15179,20 @@ components:
         - width
         - height
         - counts
+    MeasuredImage:
+      type: object
+      properties:
+        readings:
+          type: array
+          items:
+            $ref: '#/components/schemas/LimitReading'
+        cleared:
+          type: boolean
+          description: The image is good only because an operator cleared its calls, so it is left out unless it is included.
+        included:
+          type: boolean
+          description: The image counts even if it is cleared or an outlier.
+      description: The readings of one good image.
     Member:
       type: object
       properties:
@@ -16411,6 +16524,81 @@ components:
         - subject
         - options
         - chosen
+    ProposeLimitsForm:
+      type: object
+      properties:
+        request:
+          $ref: '#/components/schemas/ProposeLimitsRequest'
+        template:
+          type: array
+          items:
+            type: string
+            format: byte
+          description: New templates, as files named KEY.png or KEY.jpg.
+    ProposeLimitsRequest:
+      type: object
+      properties:
+        edited:
+          $ref: '#/components/schemas/EditedRecipe'
+        images:
+          type: array
+          items:
+            $ref: '#/components/schemas/MeasuredImage'
+          description: The good images, as POST /v1/try has measured them with the same recipe.
+    ProposeLimitsResponse:
+      type: object
+      properties:
+        tools:
+          type: array
+          items:
+            $ref: '#/components/schemas/ProposedLimits'
+          description: One entry for each tool that has a limit which is marked as proposed.
+        outliers:
+          type: array
+          items:
+            $ref: '#/components/schemas/LimitOutlier'
+          description: The gross outliers, whether they are included or not.
+      required:
+        - tools
+        - outliers
+    ProposedLimits:
+      type: object
+      properties:
+        tool:
+          type: string
+        settings:
+          type: object
+          additionalProperties:
+            type: number
+            format: double
+          description: The new values, by their keys below the tool's kind. Dots separate nested keys and list indices, as in grey_inside.0.
+        images:
+          type: array
+          items:
+            type: integer
+            format: int32
+          description: The indices of the images from which the values come.
+        tooFew:
+          type: boolean
+          description: A limit stays as it is, because fewer than five images have a reading for it.
+        conflicts:
+          type: boolean
+          description: A limit stays as it is, because its new value would contradict another limit.
+        takesConstants:
+          type: boolean
+          description: Some of the new values hold only for one camera, so the tool needs the origins of the images.
+        keepsConstants:
+          type: boolean
+          description: The tool has other constants too, so it must also keep its present origins.
+      description: The new limits of one tool.
+      required:
+        - tool
+        - settings
+        - images
+        - tooFew
+        - conflicts
+        - takesConstants
+        - keepsConstants
     PushModelResponse:
       type: object
       properties:
@@ -20187,6 +20375,16 @@ components:
         setsSerial:
           type: boolean
           description: True if the tool reads the part's serial from the image.
+        faults:
+          type: object
+          additionalProperties:
+            $ref: '#/components/schemas/FaultName'
+          description: The plant's names for the tool's faults. The keys "too_low" and "too_high" name the classes below_limit and above_limit of `named_values`. The key "not_found" names the classes edge_not_found and code_unread.
+        namedValues:
+          type: array
+          items:
+            type: string
+          description: The values to which the names for "too_low" and "too_high" apply.
       description: One of a recipe's checks, such as a model or a code reader. It is applied to every region that names it.
       required:
         - modelSelector
@@ -20195,6 +20393,8 @@ components:
         - kind
         - bit
         - setsSerial
+        - faults
+        - namedValues
     ToolValue:
       type: object
       properties:
@@ -20295,6 +20495,9 @@ components:
           additionalProperties:
             type: string
           description: 'With `propose`: the answers to the questions of an earlier response. Each key is the id of a question, and its value is the id of an option. The answers apply to every region, and an answer that fits no question has no effect. For the area of a colour, the key "colour" takes a point of the image as "X,Y", whose colour is then proposed.'
+        readings:
+          type: boolean
+          description: Also return the readings from which limits can be proposed.
     TryImageResponse:
       type: object
       properties:
@@ -20322,12 +20525,24 @@ components:
           items:
             $ref: '#/components/schemas/RegionSketch'
           description: The drawings or suggested settings for each region that has a tool. They are returned only if the request sets `sketch` or `propose`.
+        readings:
+          type: array
+          items:
+            $ref: '#/components/schemas/LimitReading'
+          description: The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has none.
+        tools:
+          type: object
+          additionalProperties:
+            $ref: '#/components/schemas/Tool'
+          description: The recipe's tools, so that the client can show the names of their faults.
       required:
         - judgement
         - regions
         - budget
         - optics
         - sketches
+        - readings
+        - tools
     UnconfirmedImage:
       type: object
       properties:

@@ -78,6 +78,7 @@ func (d *recipeParser) tool(n *yaml.Node, path string) inspection.Tool {
 	t := kind.Parse(s)
 	t.Kind = kind.Name
 	t.Origins = d.toolOrigins(o)
+	t.Faults = d.faults(o, t)
 	t.Bit = o.integer("bit", 0, inspection.LastToolBit, noBit, "write one of the 32 bits of a PLC's double word")
 	return t
 }

@@ -309,9 +309,28 @@ type toolKeys struct {
 	// px. Every other camera needs a known part. Write a list if these constants come from different places. Values:
 	// `file`, or a camera as `LINE/STATION/CAMERA`. Default: the constants belong to the first camera that uses them.
 	Origin any `yaml:"origin"`
-	// The values that the recipe editor proposed from the template. The editor marks a setting as proposed while it
+	// The values that the recipe editor proposed from good images. The editor marks a setting as proposed while it
 	// still has the value listed here. This key does not affect verdicts. Values: `key: value` lines. Default: none.
 	Proposed any `yaml:"proposed"`
+	// The plant's [names for the tool's faults](../how-to/limits.md#name-the-faults). They do not affect verdicts or
+	// defect classes. A tool with a model names its classes instead. Default: the built-in names.
+	Faults faultsKeys `yaml:"faults"`
+}
+
+type faultsKeys struct {
+	// The tool's main value, such as a diameter or a count, is below its lower limit.
+	TooLow faultKeys `yaml:"too_low"`
+	// The tool's main value is above its upper limit.
+	TooHigh faultKeys `yaml:"too_high"`
+	// The tool has found no edge to measure (`edge_not_found`), or no barcode to read (`code_unread`).
+	NotFound faultKeys `yaml:"not_found"`
+}
+
+type faultKeys struct {
+	// Display names by language tag, as in `{en: Cap missing, zh-CN: 缺盖}`. Default: the built-in name.
+	Label map[string]string `yaml:"label"`
+	// The plant's defect code, which is recorded with each such defect.
+	Code string `yaml:"code"`
 }
 
 type plcValueKeys struct {

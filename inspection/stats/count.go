@@ -126,7 +126,8 @@ type Defect struct {
 	Class, Code string
 	Box         inspection.Box // Box is the defect's position in the image, or zero if the position is unknown.
 	Outcome     Outcome
-	// Failed identifies the measured value that was outside its limits. It is zero for other kinds of defect.
+	// Failed identifies the measured value that was outside its limits. For a missing edge it has only the region,
+	// and for other kinds of defect it is zero.
 	Failed inspection.Characteristic
 }
 
@@ -139,7 +140,7 @@ func Defects(r *inspection.Result) (all []Defect) {
 		var failed inspection.Characteristic
 		// Note which measurement failed, except for results from Assay 0.1.0 (ValueDerived). Their defects were counted
 		// without a measurement, so naming one now would make a review update the wrong counter.
-		if d.Value != nil && !d.ValueDerived && class == d.Class {
+		if (d.Value != nil || d.Class == inspection.ClassEdgeNotFound) && !d.ValueDerived && class == d.Class {
 			failed = d.Characteristic()
 		}
 		switch {

@@ -17,7 +17,7 @@ type Loss string
 // The kinds of Loss.
 const (
 	LossValue       Loss = "value"        // A value is out of its limits. The name is the inspection.Defect.Kind.
-	LossDefect      Loss = "defect"       // The name is the class of the called defect.
+	LossDefect      Loss = "defect"       // The name is the inspection.Defect.Kind of the called defect.
 	LossLate        Loss = "late"         // A frame got no verdict in time.
 	LossNotJudged   Loss = "not_judged"   // The name is the inspection.Judgement.CauseCode.
 	LossMissingView Loss = "missing_view" // The name is the first required view that has no frame.
@@ -102,7 +102,7 @@ func judgementLoss(j inspection.Judgement) Loss {
 	case called[0].Value != nil:
 		return LossValue.named(called[0].Kind())
 	}
-	return LossDefect.named(called[0].Class)
+	return LossDefect.named(called[0].Kind())
 }
 
 // RunLoss returns the reason under which a run counts. `overruled` is as in [CountPart], and ofFrames is the

@@ -154,7 +154,7 @@ const codeSeparator = "\t"
 // They share a column because new key columns would break the upserts of nodes that still run Assay 0.1.0, and a
 // separate table would add a row to each commit (ADR 0117).
 func packCode(d stats.Defect) string {
-	if d.Failed.Value == "" {
+	if d.Failed == (inspection.Characteristic{}) {
 		return keyText(d.Code)
 	}
 	return keyText(d.Code) + codeSeparator + keyText(d.Failed.Region) + codeSeparator + keyText(d.Failed.Value)
@@ -173,7 +173,7 @@ func unpackCodes(rows []stats.Sum) {
 	}
 	for i := range rows {
 		s := &rows[i]
-		if !inspection.IsLimitClass(s.Class) {
+		if !inspection.IsLimitClass(s.Class) && s.Class != inspection.ClassEdgeNotFound {
 			continue
 		}
 		var failed string

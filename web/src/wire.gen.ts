@@ -2514,6 +2514,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/recipes/limits": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Propose limits
+         * @description Proposes the limits that an edited recipe marks as proposed, from the readings of good images. Nothing is saved.
+         */
+        post: operations["proposeLimits"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/part-box": {
         parameters: {
             query?: never;
@@ -5479,6 +5499,15 @@ export interface components {
             /** Format: date-time */
             notAfter?: string;
         };
+        /** @description What the plant calls one of a tool's faults. */
+        FaultName: {
+            /** @description The plant's defect code. */
+            code: string;
+            /** @description Display names, by language tag: en, zh-CN. */
+            labels: {
+                [key: string]: string;
+            };
+        };
         FindPartForm: {
             request?: components["schemas"]["FindPartRequest"];
             /**
@@ -6406,6 +6435,38 @@ export interface components {
              */
             inReview: number;
         };
+        /** @description A reading that lies far from those of the other good images. */
+        LimitOutlier: {
+            /**
+             * Format: int32
+             * @description The index of the image.
+             */
+            image: number;
+            reading: components["schemas"]["LimitReading"] | null;
+            /**
+             * Format: double
+             * @description The lowest reading of the other images.
+             */
+            low: number;
+            /**
+             * Format: double
+             * @description The highest reading of the other images.
+             */
+            high: number;
+        };
+        /** @description One number that a tool has measured in an image. */
+        LimitReading: {
+            tool: string;
+            /** @description The name of a recorded value, or of another number that has limits, such as grey_outside. */
+            name: string;
+            /** Format: double */
+            number: number;
+            /**
+             * Format: double
+             * @description The least distance that a limit should keep from this number.
+             */
+            room: number;
+        };
         LineEvent: {
             /** @description release, job_order, camera (changed settings), camera_fault, light (changed lighting) or failed_check. */
             kind: string;
@@ -6721,6 +6782,14 @@ export interface components {
             /** Format: int32 */
             height: number;
             counts: string;
+        };
+        /** @description The readings of one good image. */
+        MeasuredImage: {
+            readings?: components["schemas"]["LimitReading"][];
+            /** @description The image is good only because an operator cleared its calls, so it is left out unless it is included. */
+            cleared?: boolean;
+            /** @description The image counts even if it is cleared or an outlier. */
+            included?: boolean;
         };
         /** @description A node of the cluster. */
         Member: {
@@ -7460,6 +7529,40 @@ export interface components {
             options: components["schemas"]["ProposalOption"][];
             /** @description The id of the option that the proposal follows. It is empty if nothing is proposed until the question is answered. */
             chosen: string;
+        };
+        ProposeLimitsForm: {
+            request?: components["schemas"]["ProposeLimitsRequest"];
+            /** @description New templates, as files named KEY.png or KEY.jpg. */
+            template?: string[];
+        };
+        ProposeLimitsRequest: {
+            edited?: components["schemas"]["EditedRecipe"];
+            /** @description The good images, as POST /v1/try has measured them with the same recipe. */
+            images?: components["schemas"]["MeasuredImage"][];
+        };
+        ProposeLimitsResponse: {
+            /** @description One entry for each tool that has a limit which is marked as proposed. */
+            tools: components["schemas"]["ProposedLimits"][];
+            /** @description The gross outliers, whether they are included or not. */
+            outliers: components["schemas"]["LimitOutlier"][];
+        };
+        /** @description The new limits of one tool. */
+        ProposedLimits: {
+            tool: string;
+            /** @description The new values, by their keys below the tool's kind. Dots separate nested keys and list indices, as in grey_inside.0. */
+            settings: {
+                [key: string]: number;
+            };
+            /** @description The indices of the images from which the values come. */
+            images: number[];
+            /** @description A limit stays as it is, because fewer than five images have a reading for it. */
+            tooFew: boolean;
+            /** @description A limit stays as it is, because its new value would contradict another limit. */
+            conflicts: boolean;
+            /** @description Some of the new values hold only for one camera, so the tool needs the origins of the images. */
+            takesConstants: boolean;
+            /** @description The tool has other constants too, so it must also keep its present origins. */
+            keepsConstants: boolean;
         };
         PushModelResponse: {
             /** @description The uploaded model's name, version and digest, as they will appear in results. */
@@ -9625,6 +9728,12 @@ export interface components {
             bit: number;
             /** @description True if the tool reads the part's serial from the image. */
             setsSerial: boolean;
+            /** @description The plant's names for the tool's faults. The keys "too_low" and "too_high" name the classes below_limit and above_limit of `named_values`. The key "not_found" names the classes edge_not_found and code_unread. */
+            faults: {
+                [key: string]: components["schemas"]["FaultName"];
+            };
+            /** @description The values to which the names for "too_low" and "too_high" apply. */
+            namedValues: string[];
         };
         /** @description A value that a tool measured or read. It is either a number with a unit and limits, or a text. A number outside its limits is also reported as a defect, with the class below_limit or above_limit. */
         ToolValue: {
@@ -9696,6 +9805,8 @@ export interface components {
             answers?: {
                 [key: string]: string;
             };
+            /** @description Also return the readings from which limits can be proposed. */
+            readings?: boolean;
         };
         TryImageResponse: {
             /** @description The result that the image would get in production if there were no time limit. Any heatmap includes its PNG data. */
@@ -9711,6 +9822,12 @@ export interface components {
             optics: components["schemas"]["Optics"] | null;
             /** @description The drawings or suggested settings for each region that has a tool. They are returned only if the request sets `sketch` or `propose`. */
             sketches: components["schemas"]["RegionSketch"][];
+            /** @description The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has none. */
+            readings: components["schemas"]["LimitReading"][];
+            /** @description The recipe's tools, so that the client can show the names of their faults. */
+            tools: {
+                [key: string]: components["schemas"]["Tool"];
+            };
         };
         /** @description An image for which some of the recipe's tools still need checking against a known good part. Only the latest image of each camera and view is listed. */
         UnconfirmedImage: {
@@ -10185,6 +10302,7 @@ export type ErrorRates = components['schemas']['ErrorRates'];
 export type ExchangeAssembliesRequest = components['schemas']['ExchangeAssembliesRequest'];
 export type ExchangeAssembliesResponse = components['schemas']['ExchangeAssembliesResponse'];
 export type ExpiringCertificate = components['schemas']['ExpiringCertificate'];
+export type FaultName = components['schemas']['FaultName'];
 export type FindPartForm = components['schemas']['FindPartForm'];
 export type FindPartRequest = components['schemas']['FindPartRequest'];
 export type FindPartResponse = components['schemas']['FindPartResponse'];
@@ -10251,6 +10369,8 @@ export type LearnRequest = components['schemas']['LearnRequest'];
 export type LearnResponse = components['schemas']['LearnResponse'];
 export type LearningOutcome = components['schemas']['LearningOutcome'];
 export type LearningReport = components['schemas']['LearningReport'];
+export type LimitOutlier = components['schemas']['LimitOutlier'];
+export type LimitReading = components['schemas']['LimitReading'];
 export type LineEvent = components['schemas']['LineEvent'];
 export type LineRates = components['schemas']['LineRates'];
 export type ListAccountsResponse = components['schemas']['ListAccountsResponse'];
@@ -10300,6 +10420,7 @@ export type LoginRequest = components['schemas']['LoginRequest'];
 export type Lot = components['schemas']['Lot'];
 export type LotRevision = components['schemas']['LotRevision'];
 export type Mask = components['schemas']['Mask'];
+export type MeasuredImage = components['schemas']['MeasuredImage'];
 export type Member = components['schemas']['Member'];
 export type Memory = components['schemas']['Memory'];
 export type MemoryCost = components['schemas']['MemoryCost'];
@@ -10341,6 +10462,10 @@ export type ProfileModelResponse = components['schemas']['ProfileModelResponse']
 export type ProfilePoint = components['schemas']['ProfilePoint'];
 export type ProposalOption = components['schemas']['ProposalOption'];
 export type ProposalQuestion = components['schemas']['ProposalQuestion'];
+export type ProposeLimitsForm = components['schemas']['ProposeLimitsForm'];
+export type ProposeLimitsRequest = components['schemas']['ProposeLimitsRequest'];
+export type ProposeLimitsResponse = components['schemas']['ProposeLimitsResponse'];
+export type ProposedLimits = components['schemas']['ProposedLimits'];
 export type PushModelResponse = components['schemas']['PushModelResponse'];
 export type QueueStatus = components['schemas']['QueueStatus'];
 export type Rate = components['schemas']['Rate'];
@@ -15786,6 +15911,39 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["TryImageResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    proposeLimits: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ProposeLimitsForm"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ProposeLimitsResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];

@@ -167,12 +167,18 @@ func rangeOf(objects []blob, value func(blob) float64) levels {
 	return r
 }
 
+// shapeMargins are the fractions by which proposed limits lie beyond the good objects, for each of shapeKeys.
+var shapeMargins = [...]float64{0.12, 0.1, 0.25}
+
+// pixelShare returns one pixel as a fraction of an object's width. Small or thin objects need it as a further margin.
+func (c checker) pixelShare(b blob) float64 { return 1 / math.Sqrt(c.minArea/b.shape[0]) }
+
 // proposeAppearance adds each feature in which the objects of a good part are alike to a proposal.
 func (s search) proposeAppearance(c checker, p inspection.Proposal) {
 	everything := levels{-1, maxFeature}
 	c.appearance = appearance{shape: [...]levels{everything, everything, everything}, maxDeltaE: math.Inf(1)}
 	objects := s.objects(c)
-	margins := [...]float64{0.12, 0.1, 0.25}
+	margins := shapeMargins
 	// A single object does not show whether all objects are alike, unless it is a perfect disc. Cookies, for example,
 	// vary from round to oval.
 	const discFrom = 0.96
@@ -180,8 +186,7 @@ func (s search) proposeAppearance(c checker, p inspection.Proposal) {
 		margins = [...]float64{0.5, 0.5, 0.5}
 	}
 	for i, margin := range margins {
-		// Allow for one pixel on the object's width, which matters for small or thin objects.
-		margin += 1 / math.Sqrt(c.minArea/objects[0].shape[0])
+		margin += c.pixelShare(objects[0])
 		seen := rangeOf(objects, func(b blob) float64 { return b.shape[i] })
 		p[shapeKeys[i]] = anyValue
 		if seen.low > 0 && seen.high <= (1+margin)*seen.low {

@@ -34,8 +34,8 @@ func parseGrey(s recipe.Settings) (ranges [2]greyRange) {
 	return ranges
 }
 
-// proposeGrey adds the grey levels beside the given edges of a good part to p.
-func proposeGrey(p inspection.Proposal, edges ...*edge) {
+// greyRoom returns how far the proposed limits lie from the grey level on one side of a good edge.
+func (e *edge) greyRoom(side int) float64 {
 	const (
 		lightMargin = 0.25 // The light may vary by this fraction.
 		noiseMargin = 5
@@ -43,10 +43,15 @@ func proposeGrey(p inspection.Proposal, edges ...*edge) {
 		// depends mostly on the light that spills over from the bright side.
 		glareShare = 0.15
 	)
+	return max(lightMargin*e.grey[side]+noiseMargin, glareShare*e.contrast())
+}
+
+// proposeGrey adds the grey levels beside the given edges of a good part to p.
+func proposeGrey(p inspection.Proposal, edges ...*edge) {
 	for side, key := range greyKeys {
 		all := greyRange{low: math.MaxUint8}
 		for _, e := range edges {
-			spread := max(lightMargin*e.grey[side]+noiseMargin, glareShare*e.contrast())
+			spread := e.greyRoom(side)
 			all.low = min(all.low, e.grey[side]-spread)
 			all.high = max(all.high, e.grey[side]+spread)
 		}

@@ -103,10 +103,17 @@ func (c *checker) Propose(ctx context.Context, good inspection.GoodPart) (inspec
 func (c *checker) measureGoodPart(good inspection.GoodPart) (measurement, error) {
 	output, err := c.Run(good)
 	m, _ := output.(measurement)
-	for _, e := range m.traced { // The good part must pass with its rough patches too.
-		m.deviation = max(m.deviation, e.roughPatches(&m.view).spreadAround(0))
-	}
+	m.deviation = m.deviationWithPatches()
 	return m, err
+}
+
+// deviationWithPatches returns the smallest max_deviation with which the part passes, with its rough patches too.
+func (m *measurement) deviationWithPatches() float64 {
+	deviation := m.deviation
+	for _, e := range m.traced {
+		deviation = max(deviation, e.roughPatches(&m.view).spreadAround(0))
+	}
+	return deviation
 }
 
 func (c *checker) hasBoxes() bool { return c.measure == distance || c.measure == angle }

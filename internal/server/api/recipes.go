@@ -145,9 +145,19 @@ func fromTools(st inspection.RecipeStatus) map[string]*assayv1.Tool {
 			Classes:       fromClasses(t.Classes),
 			Bit:           uint32(t.Bit),
 			SetsSerial:    t.Identity.Serial == inspection.IdentitySets,
+			Faults:        fromFaults(t.Faults),
+			NamedValues:   t.NamedValues(),
 		}
 	}
 	return tools
+}
+
+func fromFaults(names map[inspection.Fault]inspection.FaultName) map[string]*assayv1.FaultName {
+	out := map[string]*assayv1.FaultName{}
+	for fault, name := range names {
+		out[string(fault)] = &assayv1.FaultName{Code: name.Code, Labels: name.Labels}
+	}
+	return out
 }
 
 func fromClasses(rules map[string]inspection.ClassRule) map[string]*assayv1.ClassRule {

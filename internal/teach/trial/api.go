@@ -31,6 +31,7 @@ func (s *Service) mount(host *api.Host) {
 	slow := func(pattern string, next http.Handler) { h.HTTP.Handle(pattern, httpjson.LongRunning(h.Errors, next)) }
 	slow("POST /v1/recipes/check", api.WithForm(h.Errors, 0, h.check))
 	slow("POST /v1/try", api.WithForm(h.Errors, h.MaxImageBytes, h.try))
+	slow("POST /v1/recipes/limits", api.WithForm(h.Errors, 0, h.proposeLimits))
 	slow("POST /v1/part-box", api.WithForm(h.Errors, h.MaxImageBytes, h.findPart))
 	slow("POST /v1/recipes/teach", api.WithForm(h.Errors, h.MaxImageBytes, h.teach))
 	slow("POST /v1/images/png", http.HandlerFunc(h.handleConvert))
@@ -149,7 +150,7 @@ func (s *Service) Answer(
 	frame *inspection.Frame,
 ) (*assayv1.TryImageResponse, error) {
 	var seen *inspection.Trial
-	if m.GetSketch() || m.GetPropose() {
+	if m.GetSketch() || m.GetPropose() || m.GetReadings() {
 		seen = &inspection.Trial{Colour: m.GetPropose()}
 	}
 	j, judgedBy, err := s.Try(ctx, edited, frame, inspection.ResultID(m.GetResult()), seen)
@@ -165,10 +166,14 @@ func (s *Service) Answer(
 	resp := &assayv1.TryImageResponse{
 		Judgement: proto.FromJudgement(j),
 		Regions:   shown.GetRegions(),
+		Tools:     shown.GetTools(),
 		Budget:    shown.GetBudget(),
 		Optics:    proto.FromOptics(frame.Optics()),
 	}
-	if seen != nil {
+	if m.GetReadings() {
+		resp.Readings = proto.MapSlice(readingsOf(judgedBy, j, seen), fromReading)
+	}
+	if m.GetSketch() || m.GetPropose() {
 		resp.Sketches, err = s.sketches(ctx, judgedBy, frame, seen, m)
 	}
 	return resp, err

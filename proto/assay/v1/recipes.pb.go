@@ -255,7 +255,12 @@ type Tool struct {
 	// The index of the bit that represents this tool in PartFindings.failed_tools, from 0 to 31.
 	Bit uint32 `protobuf:"varint,5,opt,name=bit,proto3" json:"bit,omitempty"`
 	// True if the tool reads the part's serial from the image.
-	SetsSerial    bool `protobuf:"varint,6,opt,name=sets_serial,json=setsSerial,proto3" json:"sets_serial,omitempty"`
+	SetsSerial bool `protobuf:"varint,6,opt,name=sets_serial,json=setsSerial,proto3" json:"sets_serial,omitempty"`
+	// The plant's names for the tool's faults. The keys "too_low" and "too_high" name the classes below_limit and
+	// above_limit of `named_values`. The key "not_found" names the classes edge_not_found and code_unread.
+	Faults map[string]*FaultName `protobuf:"bytes,30,rep,name=faults,proto3" json:"faults,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The values to which the names for "too_low" and "too_high" apply.
+	NamedValues   []string `protobuf:"bytes,31,rep,name=named_values,json=namedValues,proto3" json:"named_values,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -332,6 +337,75 @@ func (x *Tool) GetSetsSerial() bool {
 	return false
 }
 
+func (x *Tool) GetFaults() map[string]*FaultName {
+	if x != nil {
+		return x.Faults
+	}
+	return nil
+}
+
+func (x *Tool) GetNamedValues() []string {
+	if x != nil {
+		return x.NamedValues
+	}
+	return nil
+}
+
+// What the plant calls one of a tool's faults.
+type FaultName struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The plant's defect code.
+	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	// Display names, by language tag: en, zh-CN.
+	Labels        map[string]string `protobuf:"bytes,2,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FaultName) Reset() {
+	*x = FaultName{}
+	mi := &file_assay_v1_recipes_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FaultName) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FaultName) ProtoMessage() {}
+
+func (x *FaultName) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_recipes_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FaultName.ProtoReflect.Descriptor instead.
+func (*FaultName) Descriptor() ([]byte, []int) {
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *FaultName) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *FaultName) GetLabels() map[string]string {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
 // Thresholds and severity for one class of a model.
 type ClassRule struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -363,7 +437,7 @@ type ClassRule struct {
 
 func (x *ClassRule) Reset() {
 	*x = ClassRule{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[2]
+	mi := &file_assay_v1_recipes_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -375,7 +449,7 @@ func (x *ClassRule) String() string {
 func (*ClassRule) ProtoMessage() {}
 
 func (x *ClassRule) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[2]
+	mi := &file_assay_v1_recipes_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -388,7 +462,7 @@ func (x *ClassRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassRule.ProtoReflect.Descriptor instead.
 func (*ClassRule) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ClassRule) GetIgnore() bool {
@@ -489,7 +563,7 @@ type Region struct {
 
 func (x *Region) Reset() {
 	*x = Region{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[3]
+	mi := &file_assay_v1_recipes_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -501,7 +575,7 @@ func (x *Region) String() string {
 func (*Region) ProtoMessage() {}
 
 func (x *Region) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[3]
+	mi := &file_assay_v1_recipes_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -514,7 +588,7 @@ func (x *Region) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Region.ProtoReflect.Descriptor instead.
 func (*Region) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Region) GetName() string {
@@ -567,7 +641,7 @@ type ListRecipesRequest struct {
 
 func (x *ListRecipesRequest) Reset() {
 	*x = ListRecipesRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[4]
+	mi := &file_assay_v1_recipes_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -579,7 +653,7 @@ func (x *ListRecipesRequest) String() string {
 func (*ListRecipesRequest) ProtoMessage() {}
 
 func (x *ListRecipesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[4]
+	mi := &file_assay_v1_recipes_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -592,7 +666,7 @@ func (x *ListRecipesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipesRequest.ProtoReflect.Descriptor instead.
 func (*ListRecipesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{5}
 }
 
 type ListRecipesResponse struct {
@@ -608,7 +682,7 @@ type ListRecipesResponse struct {
 
 func (x *ListRecipesResponse) Reset() {
 	*x = ListRecipesResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[5]
+	mi := &file_assay_v1_recipes_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -620,7 +694,7 @@ func (x *ListRecipesResponse) String() string {
 func (*ListRecipesResponse) ProtoMessage() {}
 
 func (x *ListRecipesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[5]
+	mi := &file_assay_v1_recipes_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -633,7 +707,7 @@ func (x *ListRecipesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipesResponse.ProtoReflect.Descriptor instead.
 func (*ListRecipesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListRecipesResponse) GetRecipes() []*Recipe {
@@ -668,7 +742,7 @@ type GetRecipeRequest struct {
 
 func (x *GetRecipeRequest) Reset() {
 	*x = GetRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[6]
+	mi := &file_assay_v1_recipes_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -680,7 +754,7 @@ func (x *GetRecipeRequest) String() string {
 func (*GetRecipeRequest) ProtoMessage() {}
 
 func (x *GetRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[6]
+	mi := &file_assay_v1_recipes_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -693,7 +767,7 @@ func (x *GetRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRecipeRequest.ProtoReflect.Descriptor instead.
 func (*GetRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetRecipeRequest) GetName() string {
@@ -722,7 +796,7 @@ type GetRecipeResponse struct {
 
 func (x *GetRecipeResponse) Reset() {
 	*x = GetRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[7]
+	mi := &file_assay_v1_recipes_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -734,7 +808,7 @@ func (x *GetRecipeResponse) String() string {
 func (*GetRecipeResponse) ProtoMessage() {}
 
 func (x *GetRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[7]
+	mi := &file_assay_v1_recipes_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -747,7 +821,7 @@ func (x *GetRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRecipeResponse.ProtoReflect.Descriptor instead.
 func (*GetRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetRecipeResponse) GetRecipe() *Recipe {
@@ -786,7 +860,7 @@ type TemplateFile struct {
 
 func (x *TemplateFile) Reset() {
 	*x = TemplateFile{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[8]
+	mi := &file_assay_v1_recipes_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -798,7 +872,7 @@ func (x *TemplateFile) String() string {
 func (*TemplateFile) ProtoMessage() {}
 
 func (x *TemplateFile) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[8]
+	mi := &file_assay_v1_recipes_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -811,7 +885,7 @@ func (x *TemplateFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TemplateFile.ProtoReflect.Descriptor instead.
 func (*TemplateFile) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *TemplateFile) GetName() string {
@@ -845,7 +919,7 @@ type ListRecipeRevisionsRequest struct {
 
 func (x *ListRecipeRevisionsRequest) Reset() {
 	*x = ListRecipeRevisionsRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[9]
+	mi := &file_assay_v1_recipes_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -857,7 +931,7 @@ func (x *ListRecipeRevisionsRequest) String() string {
 func (*ListRecipeRevisionsRequest) ProtoMessage() {}
 
 func (x *ListRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[9]
+	mi := &file_assay_v1_recipes_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -870,7 +944,7 @@ func (x *ListRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipeRevisionsRequest.ProtoReflect.Descriptor instead.
 func (*ListRecipeRevisionsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListRecipeRevisionsRequest) GetName() string {
@@ -888,7 +962,7 @@ type ListAllRecipeRevisionsRequest struct {
 
 func (x *ListAllRecipeRevisionsRequest) Reset() {
 	*x = ListAllRecipeRevisionsRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[10]
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -900,7 +974,7 @@ func (x *ListAllRecipeRevisionsRequest) String() string {
 func (*ListAllRecipeRevisionsRequest) ProtoMessage() {}
 
 func (x *ListAllRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[10]
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -913,7 +987,7 @@ func (x *ListAllRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAllRecipeRevisionsRequest.ProtoReflect.Descriptor instead.
 func (*ListAllRecipeRevisionsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{11}
 }
 
 type ListRecipeRevisionsResponse struct {
@@ -926,7 +1000,7 @@ type ListRecipeRevisionsResponse struct {
 
 func (x *ListRecipeRevisionsResponse) Reset() {
 	*x = ListRecipeRevisionsResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -938,7 +1012,7 @@ func (x *ListRecipeRevisionsResponse) String() string {
 func (*ListRecipeRevisionsResponse) ProtoMessage() {}
 
 func (x *ListRecipeRevisionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -951,7 +1025,7 @@ func (x *ListRecipeRevisionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipeRevisionsResponse.ProtoReflect.Descriptor instead.
 func (*ListRecipeRevisionsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListRecipeRevisionsResponse) GetRevisions() []*Revision {
@@ -972,7 +1046,7 @@ type ExportRecipeRequest struct {
 
 func (x *ExportRecipeRequest) Reset() {
 	*x = ExportRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -984,7 +1058,7 @@ func (x *ExportRecipeRequest) String() string {
 func (*ExportRecipeRequest) ProtoMessage() {}
 
 func (x *ExportRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -997,7 +1071,7 @@ func (x *ExportRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecipeRequest.ProtoReflect.Descriptor instead.
 func (*ExportRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ExportRecipeRequest) GetName() string {
@@ -1027,7 +1101,7 @@ type ExportRecipeResponse struct {
 
 func (x *ExportRecipeResponse) Reset() {
 	*x = ExportRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1039,7 +1113,7 @@ func (x *ExportRecipeResponse) String() string {
 func (*ExportRecipeResponse) ProtoMessage() {}
 
 func (x *ExportRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1052,7 +1126,7 @@ func (x *ExportRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecipeResponse.ProtoReflect.Descriptor instead.
 func (*ExportRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ExportRecipeResponse) GetRevision() *Revision {
@@ -1097,7 +1171,7 @@ type ApplyRecipeRequest struct {
 
 func (x *ApplyRecipeRequest) Reset() {
 	*x = ApplyRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1109,7 +1183,7 @@ func (x *ApplyRecipeRequest) String() string {
 func (*ApplyRecipeRequest) ProtoMessage() {}
 
 func (x *ApplyRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1122,7 +1196,7 @@ func (x *ApplyRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRecipeRequest.ProtoReflect.Descriptor instead.
 func (*ApplyRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ApplyRecipeRequest) GetYaml() string {
@@ -1179,7 +1253,7 @@ type ApplyRecipeResponse struct {
 
 func (x *ApplyRecipeResponse) Reset() {
 	*x = ApplyRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1191,7 +1265,7 @@ func (x *ApplyRecipeResponse) String() string {
 func (*ApplyRecipeResponse) ProtoMessage() {}
 
 func (x *ApplyRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1204,7 +1278,7 @@ func (x *ApplyRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRecipeResponse.ProtoReflect.Descriptor instead.
 func (*ApplyRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ApplyRecipeResponse) GetRevision() *Revision {
@@ -1241,7 +1315,7 @@ type RollbackRecipeRequest struct {
 
 func (x *RollbackRecipeRequest) Reset() {
 	*x = RollbackRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1253,7 +1327,7 @@ func (x *RollbackRecipeRequest) String() string {
 func (*RollbackRecipeRequest) ProtoMessage() {}
 
 func (x *RollbackRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1266,7 +1340,7 @@ func (x *RollbackRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRecipeRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RollbackRecipeRequest) GetName() string {
@@ -1323,7 +1397,7 @@ type RollbackRecipeResponse struct {
 
 func (x *RollbackRecipeResponse) Reset() {
 	*x = RollbackRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[17]
+	mi := &file_assay_v1_recipes_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1335,7 +1409,7 @@ func (x *RollbackRecipeResponse) String() string {
 func (*RollbackRecipeResponse) ProtoMessage() {}
 
 func (x *RollbackRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[17]
+	mi := &file_assay_v1_recipes_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1348,7 +1422,7 @@ func (x *RollbackRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRecipeResponse.ProtoReflect.Descriptor instead.
 func (*RollbackRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RollbackRecipeResponse) GetRevision() *Revision {
@@ -1383,7 +1457,7 @@ type RetireRecipeRequest struct {
 
 func (x *RetireRecipeRequest) Reset() {
 	*x = RetireRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[18]
+	mi := &file_assay_v1_recipes_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1395,7 +1469,7 @@ func (x *RetireRecipeRequest) String() string {
 func (*RetireRecipeRequest) ProtoMessage() {}
 
 func (x *RetireRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[18]
+	mi := &file_assay_v1_recipes_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1408,7 +1482,7 @@ func (x *RetireRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireRecipeRequest.ProtoReflect.Descriptor instead.
 func (*RetireRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RetireRecipeRequest) GetName() string {
@@ -1458,7 +1532,7 @@ type RetireRecipeResponse struct {
 
 func (x *RetireRecipeResponse) Reset() {
 	*x = RetireRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[19]
+	mi := &file_assay_v1_recipes_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1470,7 +1544,7 @@ func (x *RetireRecipeResponse) String() string {
 func (*RetireRecipeResponse) ProtoMessage() {}
 
 func (x *RetireRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[19]
+	mi := &file_assay_v1_recipes_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1483,7 +1557,7 @@ func (x *RetireRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireRecipeResponse.ProtoReflect.Descriptor instead.
 func (*RetireRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RetireRecipeResponse) GetRevision() *Revision {
@@ -1542,7 +1616,7 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\v2\x0e.assay.v1.ToolR\x05value:\x028\x01\x1a7\n" +
 	"\tNounEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa6\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xcd\x03\n" +
 	"\x04Tool\x12%\n" +
 	"\x0emodel_selector\x18\x01 \x01(\tR\rmodelSelector\x12(\n" +
 	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x125\n" +
@@ -1550,10 +1624,21 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x04kind\x18\x04 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03bit\x18\x05 \x01(\rR\x03bit\x12\x1f\n" +
 	"\vsets_serial\x18\x06 \x01(\bR\n" +
-	"setsSerial\x1aO\n" +
+	"setsSerial\x122\n" +
+	"\x06faults\x18\x1e \x03(\v2\x1a.assay.v1.Tool.FaultsEntryR\x06faults\x12!\n" +
+	"\fnamed_values\x18\x1f \x03(\tR\vnamedValues\x1aO\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
-	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.ClassRuleR\x05value:\x028\x01\"\xab\x03\n" +
+	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.ClassRuleR\x05value:\x028\x01\x1aN\n" +
+	"\vFaultsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
+	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.FaultNameR\x05value:\x028\x01\"\x93\x01\n" +
+	"\tFaultName\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x127\n" +
+	"\x06labels\x18\x02 \x03(\v2\x1f.assay.v1.FaultName.LabelsEntryR\x06labels\x1a9\n" +
+	"\vLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xab\x03\n" +
 	"\tClassRule\x12\x16\n" +
 	"\x06ignore\x18\x01 \x01(\bR\x06ignore\x12\x1b\n" +
 	"\treview_at\x18\x02 \x01(\x01R\breviewAt\x12\x1b\n" +
@@ -1657,95 +1742,101 @@ func file_assay_v1_recipes_proto_rawDescGZIP() []byte {
 	return file_assay_v1_recipes_proto_rawDescData
 }
 
-var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_assay_v1_recipes_proto_goTypes = []any{
 	(*Recipe)(nil),                        // 0: assay.v1.Recipe
 	(*Tool)(nil),                          // 1: assay.v1.Tool
-	(*ClassRule)(nil),                     // 2: assay.v1.ClassRule
-	(*Region)(nil),                        // 3: assay.v1.Region
-	(*ListRecipesRequest)(nil),            // 4: assay.v1.ListRecipesRequest
-	(*ListRecipesResponse)(nil),           // 5: assay.v1.ListRecipesResponse
-	(*GetRecipeRequest)(nil),              // 6: assay.v1.GetRecipeRequest
-	(*GetRecipeResponse)(nil),             // 7: assay.v1.GetRecipeResponse
-	(*TemplateFile)(nil),                  // 8: assay.v1.TemplateFile
-	(*ListRecipeRevisionsRequest)(nil),    // 9: assay.v1.ListRecipeRevisionsRequest
-	(*ListAllRecipeRevisionsRequest)(nil), // 10: assay.v1.ListAllRecipeRevisionsRequest
-	(*ListRecipeRevisionsResponse)(nil),   // 11: assay.v1.ListRecipeRevisionsResponse
-	(*ExportRecipeRequest)(nil),           // 12: assay.v1.ExportRecipeRequest
-	(*ExportRecipeResponse)(nil),          // 13: assay.v1.ExportRecipeResponse
-	(*ApplyRecipeRequest)(nil),            // 14: assay.v1.ApplyRecipeRequest
-	(*ApplyRecipeResponse)(nil),           // 15: assay.v1.ApplyRecipeResponse
-	(*RollbackRecipeRequest)(nil),         // 16: assay.v1.RollbackRecipeRequest
-	(*RollbackRecipeResponse)(nil),        // 17: assay.v1.RollbackRecipeResponse
-	(*RetireRecipeRequest)(nil),           // 18: assay.v1.RetireRecipeRequest
-	(*RetireRecipeResponse)(nil),          // 19: assay.v1.RetireRecipeResponse
-	nil,                                   // 20: assay.v1.Recipe.ClassesEntry
-	nil,                                   // 21: assay.v1.Recipe.PxPerMmEntry
-	nil,                                   // 22: assay.v1.Recipe.ToolsEntry
-	nil,                                   // 23: assay.v1.Recipe.NounEntry
-	nil,                                   // 24: assay.v1.Tool.ClassesEntry
-	nil,                                   // 25: assay.v1.ClassRule.LabelsEntry
-	(*RecipeRef)(nil),                     // 26: assay.v1.RecipeRef
-	(*ModelRef)(nil),                      // 27: assay.v1.ModelRef
-	(Verdict)(0),                          // 28: assay.v1.Verdict
-	(*durationpb.Duration)(nil),           // 29: google.protobuf.Duration
-	(*Problem)(nil),                       // 30: assay.v1.Problem
-	(*Revision)(nil),                      // 31: assay.v1.Revision
-	(*CountRange)(nil),                    // 32: assay.v1.CountRange
-	(*Point)(nil),                         // 33: assay.v1.Point
+	(*FaultName)(nil),                     // 2: assay.v1.FaultName
+	(*ClassRule)(nil),                     // 3: assay.v1.ClassRule
+	(*Region)(nil),                        // 4: assay.v1.Region
+	(*ListRecipesRequest)(nil),            // 5: assay.v1.ListRecipesRequest
+	(*ListRecipesResponse)(nil),           // 6: assay.v1.ListRecipesResponse
+	(*GetRecipeRequest)(nil),              // 7: assay.v1.GetRecipeRequest
+	(*GetRecipeResponse)(nil),             // 8: assay.v1.GetRecipeResponse
+	(*TemplateFile)(nil),                  // 9: assay.v1.TemplateFile
+	(*ListRecipeRevisionsRequest)(nil),    // 10: assay.v1.ListRecipeRevisionsRequest
+	(*ListAllRecipeRevisionsRequest)(nil), // 11: assay.v1.ListAllRecipeRevisionsRequest
+	(*ListRecipeRevisionsResponse)(nil),   // 12: assay.v1.ListRecipeRevisionsResponse
+	(*ExportRecipeRequest)(nil),           // 13: assay.v1.ExportRecipeRequest
+	(*ExportRecipeResponse)(nil),          // 14: assay.v1.ExportRecipeResponse
+	(*ApplyRecipeRequest)(nil),            // 15: assay.v1.ApplyRecipeRequest
+	(*ApplyRecipeResponse)(nil),           // 16: assay.v1.ApplyRecipeResponse
+	(*RollbackRecipeRequest)(nil),         // 17: assay.v1.RollbackRecipeRequest
+	(*RollbackRecipeResponse)(nil),        // 18: assay.v1.RollbackRecipeResponse
+	(*RetireRecipeRequest)(nil),           // 19: assay.v1.RetireRecipeRequest
+	(*RetireRecipeResponse)(nil),          // 20: assay.v1.RetireRecipeResponse
+	nil,                                   // 21: assay.v1.Recipe.ClassesEntry
+	nil,                                   // 22: assay.v1.Recipe.PxPerMmEntry
+	nil,                                   // 23: assay.v1.Recipe.ToolsEntry
+	nil,                                   // 24: assay.v1.Recipe.NounEntry
+	nil,                                   // 25: assay.v1.Tool.ClassesEntry
+	nil,                                   // 26: assay.v1.Tool.FaultsEntry
+	nil,                                   // 27: assay.v1.FaultName.LabelsEntry
+	nil,                                   // 28: assay.v1.ClassRule.LabelsEntry
+	(*RecipeRef)(nil),                     // 29: assay.v1.RecipeRef
+	(*ModelRef)(nil),                      // 30: assay.v1.ModelRef
+	(Verdict)(0),                          // 31: assay.v1.Verdict
+	(*durationpb.Duration)(nil),           // 32: google.protobuf.Duration
+	(*Problem)(nil),                       // 33: assay.v1.Problem
+	(*Revision)(nil),                      // 34: assay.v1.Revision
+	(*CountRange)(nil),                    // 35: assay.v1.CountRange
+	(*Point)(nil),                         // 36: assay.v1.Point
 }
 var file_assay_v1_recipes_proto_depIdxs = []int32{
-	26, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
-	27, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
-	28, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
-	29, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
-	30, // 4: assay.v1.Recipe.problems:type_name -> assay.v1.Problem
-	31, // 5: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
-	20, // 6: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
-	21, // 7: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
-	3,  // 8: assay.v1.Recipe.regions:type_name -> assay.v1.Region
-	22, // 9: assay.v1.Recipe.tools:type_name -> assay.v1.Recipe.ToolsEntry
-	23, // 10: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
-	27, // 11: assay.v1.Tool.model:type_name -> assay.v1.ModelRef
-	24, // 12: assay.v1.Tool.classes:type_name -> assay.v1.Tool.ClassesEntry
-	25, // 13: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
-	32, // 14: assay.v1.ClassRule.expect:type_name -> assay.v1.CountRange
-	33, // 15: assay.v1.Region.polygon:type_name -> assay.v1.Point
-	0,  // 16: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
-	30, // 17: assay.v1.ListRecipesResponse.coded_problems:type_name -> assay.v1.Problem
-	0,  // 18: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
-	8,  // 19: assay.v1.GetRecipeResponse.templates:type_name -> assay.v1.TemplateFile
-	31, // 20: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
-	31, // 21: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
-	8,  // 22: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
-	8,  // 23: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
-	31, // 24: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
-	31, // 25: assay.v1.RollbackRecipeResponse.revision:type_name -> assay.v1.Revision
-	31, // 26: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
-	2,  // 27: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	1,  // 28: assay.v1.Recipe.ToolsEntry.value:type_name -> assay.v1.Tool
-	2,  // 29: assay.v1.Tool.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	4,  // 30: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
-	6,  // 31: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
-	9,  // 32: assay.v1.RecipeService.ListRecipeRevisions:input_type -> assay.v1.ListRecipeRevisionsRequest
-	10, // 33: assay.v1.RecipeService.ListAllRecipeRevisions:input_type -> assay.v1.ListAllRecipeRevisionsRequest
-	12, // 34: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
-	14, // 35: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
-	16, // 36: assay.v1.RecipeService.RollbackRecipe:input_type -> assay.v1.RollbackRecipeRequest
-	18, // 37: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
-	5,  // 38: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
-	7,  // 39: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
-	11, // 40: assay.v1.RecipeService.ListRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
-	11, // 41: assay.v1.RecipeService.ListAllRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
-	13, // 42: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
-	15, // 43: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
-	17, // 44: assay.v1.RecipeService.RollbackRecipe:output_type -> assay.v1.RollbackRecipeResponse
-	19, // 45: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
-	38, // [38:46] is the sub-list for method output_type
-	30, // [30:38] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	29, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
+	30, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
+	31, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
+	32, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
+	33, // 4: assay.v1.Recipe.problems:type_name -> assay.v1.Problem
+	34, // 5: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
+	21, // 6: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
+	22, // 7: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
+	4,  // 8: assay.v1.Recipe.regions:type_name -> assay.v1.Region
+	23, // 9: assay.v1.Recipe.tools:type_name -> assay.v1.Recipe.ToolsEntry
+	24, // 10: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
+	30, // 11: assay.v1.Tool.model:type_name -> assay.v1.ModelRef
+	25, // 12: assay.v1.Tool.classes:type_name -> assay.v1.Tool.ClassesEntry
+	26, // 13: assay.v1.Tool.faults:type_name -> assay.v1.Tool.FaultsEntry
+	27, // 14: assay.v1.FaultName.labels:type_name -> assay.v1.FaultName.LabelsEntry
+	28, // 15: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
+	35, // 16: assay.v1.ClassRule.expect:type_name -> assay.v1.CountRange
+	36, // 17: assay.v1.Region.polygon:type_name -> assay.v1.Point
+	0,  // 18: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
+	33, // 19: assay.v1.ListRecipesResponse.coded_problems:type_name -> assay.v1.Problem
+	0,  // 20: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
+	9,  // 21: assay.v1.GetRecipeResponse.templates:type_name -> assay.v1.TemplateFile
+	34, // 22: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
+	34, // 23: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
+	9,  // 24: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
+	9,  // 25: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
+	34, // 26: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
+	34, // 27: assay.v1.RollbackRecipeResponse.revision:type_name -> assay.v1.Revision
+	34, // 28: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
+	3,  // 29: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	1,  // 30: assay.v1.Recipe.ToolsEntry.value:type_name -> assay.v1.Tool
+	3,  // 31: assay.v1.Tool.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	2,  // 32: assay.v1.Tool.FaultsEntry.value:type_name -> assay.v1.FaultName
+	5,  // 33: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
+	7,  // 34: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
+	10, // 35: assay.v1.RecipeService.ListRecipeRevisions:input_type -> assay.v1.ListRecipeRevisionsRequest
+	11, // 36: assay.v1.RecipeService.ListAllRecipeRevisions:input_type -> assay.v1.ListAllRecipeRevisionsRequest
+	13, // 37: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
+	15, // 38: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
+	17, // 39: assay.v1.RecipeService.RollbackRecipe:input_type -> assay.v1.RollbackRecipeRequest
+	19, // 40: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
+	6,  // 41: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
+	8,  // 42: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
+	12, // 43: assay.v1.RecipeService.ListRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
+	12, // 44: assay.v1.RecipeService.ListAllRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
+	14, // 45: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
+	16, // 46: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
+	18, // 47: assay.v1.RecipeService.RollbackRecipe:output_type -> assay.v1.RollbackRecipeResponse
+	20, // 48: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
+	41, // [41:49] is the sub-list for method output_type
+	33, // [33:41] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_recipes_proto_init() }
@@ -1762,7 +1853,7 @@ func file_assay_v1_recipes_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_recipes_proto_rawDesc), len(file_assay_v1_recipes_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   26,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -311,7 +311,9 @@ type TryImageRequest struct {
 	// With `propose`: the answers to the questions of an earlier response. Each key is the id of a question, and its value
 	// is the id of an option. The answers apply to every region, and an answer that fits no question has no effect.
 	// For the area of a colour, the key "colour" takes a point of the image as "X,Y", whose colour is then proposed.
-	Answers       map[string]string `protobuf:"bytes,20,rep,name=answers,proto3" json:"answers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Answers map[string]string `protobuf:"bytes,20,rep,name=answers,proto3" json:"answers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Also return the readings from which limits can be proposed.
+	Readings      bool `protobuf:"varint,30,opt,name=readings,proto3" json:"readings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -437,6 +439,13 @@ func (x *TryImageRequest) GetAnswers() map[string]string {
 	return nil
 }
 
+func (x *TryImageRequest) GetReadings() bool {
+	if x != nil {
+		return x.Readings
+	}
+	return false
+}
+
 type TryImageResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The result that the image would get in production if there were no time limit. Any heatmap includes its PNG data.
@@ -449,7 +458,11 @@ type TryImageResponse struct {
 	Optics *Optics `protobuf:"bytes,4,opt,name=optics,proto3" json:"optics,omitempty"`
 	// The drawings or suggested settings for each region that has a tool. They are returned only if the request sets
 	// `sketch` or `propose`.
-	Sketches      []*RegionSketch `protobuf:"bytes,5,rep,name=sketches,proto3" json:"sketches,omitempty"`
+	Sketches []*RegionSketch `protobuf:"bytes,5,rep,name=sketches,proto3" json:"sketches,omitempty"`
+	// The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has none.
+	Readings []*LimitReading `protobuf:"bytes,30,rep,name=readings,proto3" json:"readings,omitempty"`
+	// The recipe's tools, so that the client can show the names of their faults.
+	Tools         map[string]*Tool `protobuf:"bytes,31,rep,name=tools,proto3" json:"tools,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -519,6 +532,432 @@ func (x *TryImageResponse) GetSketches() []*RegionSketch {
 	return nil
 }
 
+func (x *TryImageResponse) GetReadings() []*LimitReading {
+	if x != nil {
+		return x.Readings
+	}
+	return nil
+}
+
+func (x *TryImageResponse) GetTools() map[string]*Tool {
+	if x != nil {
+		return x.Tools
+	}
+	return nil
+}
+
+// One number that a tool has measured in an image.
+type LimitReading struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Tool  string                 `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
+	// The name of a recorded value, or of another number that has limits, such as grey_outside.
+	Name   string  `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Number float64 `protobuf:"fixed64,3,opt,name=number,proto3" json:"number,omitempty"`
+	// The least distance that a limit should keep from this number.
+	Room          float64 `protobuf:"fixed64,4,opt,name=room,proto3" json:"room,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LimitReading) Reset() {
+	*x = LimitReading{}
+	mi := &file_assay_v1_trials_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LimitReading) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LimitReading) ProtoMessage() {}
+
+func (x *LimitReading) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LimitReading.ProtoReflect.Descriptor instead.
+func (*LimitReading) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *LimitReading) GetTool() string {
+	if x != nil {
+		return x.Tool
+	}
+	return ""
+}
+
+func (x *LimitReading) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *LimitReading) GetNumber() float64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *LimitReading) GetRoom() float64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+// The readings of one good image.
+type MeasuredImage struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Readings []*LimitReading        `protobuf:"bytes,1,rep,name=readings,proto3" json:"readings,omitempty"`
+	// The image is good only because an operator cleared its calls, so it is left out unless it is included.
+	Cleared bool `protobuf:"varint,2,opt,name=cleared,proto3" json:"cleared,omitempty"`
+	// The image counts even if it is cleared or an outlier.
+	Included      bool `protobuf:"varint,3,opt,name=included,proto3" json:"included,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MeasuredImage) Reset() {
+	*x = MeasuredImage{}
+	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MeasuredImage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MeasuredImage) ProtoMessage() {}
+
+func (x *MeasuredImage) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MeasuredImage.ProtoReflect.Descriptor instead.
+func (*MeasuredImage) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *MeasuredImage) GetReadings() []*LimitReading {
+	if x != nil {
+		return x.Readings
+	}
+	return nil
+}
+
+func (x *MeasuredImage) GetCleared() bool {
+	if x != nil {
+		return x.Cleared
+	}
+	return false
+}
+
+func (x *MeasuredImage) GetIncluded() bool {
+	if x != nil {
+		return x.Included
+	}
+	return false
+}
+
+type ProposeLimitsRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Edited *EditedRecipe          `protobuf:"bytes,1,opt,name=edited,proto3" json:"edited,omitempty"`
+	// The good images, as POST /v1/try has measured them with the same recipe.
+	Images        []*MeasuredImage `protobuf:"bytes,2,rep,name=images,proto3" json:"images,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProposeLimitsRequest) Reset() {
+	*x = ProposeLimitsRequest{}
+	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProposeLimitsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProposeLimitsRequest) ProtoMessage() {}
+
+func (x *ProposeLimitsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProposeLimitsRequest.ProtoReflect.Descriptor instead.
+func (*ProposeLimitsRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *ProposeLimitsRequest) GetEdited() *EditedRecipe {
+	if x != nil {
+		return x.Edited
+	}
+	return nil
+}
+
+func (x *ProposeLimitsRequest) GetImages() []*MeasuredImage {
+	if x != nil {
+		return x.Images
+	}
+	return nil
+}
+
+type ProposeLimitsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One entry for each tool that has a limit which is marked as proposed.
+	Tools []*ProposedLimits `protobuf:"bytes,1,rep,name=tools,proto3" json:"tools,omitempty"`
+	// The gross outliers, whether they are included or not.
+	Outliers      []*LimitOutlier `protobuf:"bytes,2,rep,name=outliers,proto3" json:"outliers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProposeLimitsResponse) Reset() {
+	*x = ProposeLimitsResponse{}
+	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProposeLimitsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProposeLimitsResponse) ProtoMessage() {}
+
+func (x *ProposeLimitsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProposeLimitsResponse.ProtoReflect.Descriptor instead.
+func (*ProposeLimitsResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ProposeLimitsResponse) GetTools() []*ProposedLimits {
+	if x != nil {
+		return x.Tools
+	}
+	return nil
+}
+
+func (x *ProposeLimitsResponse) GetOutliers() []*LimitOutlier {
+	if x != nil {
+		return x.Outliers
+	}
+	return nil
+}
+
+// The new limits of one tool.
+type ProposedLimits struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Tool  string                 `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
+	// The new values, by their keys below the tool's kind. Dots separate nested keys and list indices, as in grey_inside.0.
+	Settings map[string]float64 `protobuf:"bytes,2,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
+	// The indices of the images from which the values come.
+	Images []int32 `protobuf:"varint,3,rep,packed,name=images,proto3" json:"images,omitempty"`
+	// A limit stays as it is, because fewer than five images have a reading for it.
+	TooFew bool `protobuf:"varint,4,opt,name=too_few,json=tooFew,proto3" json:"too_few,omitempty"`
+	// A limit stays as it is, because its new value would contradict another limit.
+	Conflicts bool `protobuf:"varint,5,opt,name=conflicts,proto3" json:"conflicts,omitempty"`
+	// Some of the new values hold only for one camera, so the tool needs the origins of the images.
+	TakesConstants bool `protobuf:"varint,6,opt,name=takes_constants,json=takesConstants,proto3" json:"takes_constants,omitempty"`
+	// The tool has other constants too, so it must also keep its present origins.
+	KeepsConstants bool `protobuf:"varint,7,opt,name=keeps_constants,json=keepsConstants,proto3" json:"keeps_constants,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *ProposedLimits) Reset() {
+	*x = ProposedLimits{}
+	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProposedLimits) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProposedLimits) ProtoMessage() {}
+
+func (x *ProposedLimits) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProposedLimits.ProtoReflect.Descriptor instead.
+func (*ProposedLimits) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *ProposedLimits) GetTool() string {
+	if x != nil {
+		return x.Tool
+	}
+	return ""
+}
+
+func (x *ProposedLimits) GetSettings() map[string]float64 {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *ProposedLimits) GetImages() []int32 {
+	if x != nil {
+		return x.Images
+	}
+	return nil
+}
+
+func (x *ProposedLimits) GetTooFew() bool {
+	if x != nil {
+		return x.TooFew
+	}
+	return false
+}
+
+func (x *ProposedLimits) GetConflicts() bool {
+	if x != nil {
+		return x.Conflicts
+	}
+	return false
+}
+
+func (x *ProposedLimits) GetTakesConstants() bool {
+	if x != nil {
+		return x.TakesConstants
+	}
+	return false
+}
+
+func (x *ProposedLimits) GetKeepsConstants() bool {
+	if x != nil {
+		return x.KeepsConstants
+	}
+	return false
+}
+
+// A reading that lies far from those of the other good images.
+type LimitOutlier struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The index of the image.
+	Image   int32         `protobuf:"varint,1,opt,name=image,proto3" json:"image,omitempty"`
+	Reading *LimitReading `protobuf:"bytes,2,opt,name=reading,proto3" json:"reading,omitempty"`
+	// The lowest reading of the other images.
+	Low float64 `protobuf:"fixed64,3,opt,name=low,proto3" json:"low,omitempty"`
+	// The highest reading of the other images.
+	High          float64 `protobuf:"fixed64,4,opt,name=high,proto3" json:"high,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LimitOutlier) Reset() {
+	*x = LimitOutlier{}
+	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LimitOutlier) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LimitOutlier) ProtoMessage() {}
+
+func (x *LimitOutlier) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LimitOutlier.ProtoReflect.Descriptor instead.
+func (*LimitOutlier) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *LimitOutlier) GetImage() int32 {
+	if x != nil {
+		return x.Image
+	}
+	return 0
+}
+
+func (x *LimitOutlier) GetReading() *LimitReading {
+	if x != nil {
+		return x.Reading
+	}
+	return nil
+}
+
+func (x *LimitOutlier) GetLow() float64 {
+	if x != nil {
+		return x.Low
+	}
+	return 0
+}
+
+func (x *LimitOutlier) GetHigh() float64 {
+	if x != nil {
+		return x.High
+	}
+	return 0
+}
+
 // The image is uploaded beside this message.
 type FindPartRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -528,7 +967,7 @@ type FindPartRequest struct {
 
 func (x *FindPartRequest) Reset() {
 	*x = FindPartRequest{}
-	mi := &file_assay_v1_trials_proto_msgTypes[6]
+	mi := &file_assay_v1_trials_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -540,7 +979,7 @@ func (x *FindPartRequest) String() string {
 func (*FindPartRequest) ProtoMessage() {}
 
 func (x *FindPartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[6]
+	mi := &file_assay_v1_trials_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -553,7 +992,7 @@ func (x *FindPartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindPartRequest.ProtoReflect.Descriptor instead.
 func (*FindPartRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{12}
 }
 
 type FindPartResponse struct {
@@ -566,7 +1005,7 @@ type FindPartResponse struct {
 
 func (x *FindPartResponse) Reset() {
 	*x = FindPartResponse{}
-	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	mi := &file_assay_v1_trials_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -578,7 +1017,7 @@ func (x *FindPartResponse) String() string {
 func (*FindPartResponse) ProtoMessage() {}
 
 func (x *FindPartResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	mi := &file_assay_v1_trials_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -591,7 +1030,7 @@ func (x *FindPartResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindPartResponse.ProtoReflect.Descriptor instead.
 func (*FindPartResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *FindPartResponse) GetBox() *Box {
@@ -621,7 +1060,7 @@ type RegionSketch struct {
 
 func (x *RegionSketch) Reset() {
 	*x = RegionSketch{}
-	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	mi := &file_assay_v1_trials_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -633,7 +1072,7 @@ func (x *RegionSketch) String() string {
 func (*RegionSketch) ProtoMessage() {}
 
 func (x *RegionSketch) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	mi := &file_assay_v1_trials_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -646,7 +1085,7 @@ func (x *RegionSketch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegionSketch.ProtoReflect.Descriptor instead.
 func (*RegionSketch) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RegionSketch) GetName() string {
@@ -703,7 +1142,7 @@ type ProposalQuestion struct {
 
 func (x *ProposalQuestion) Reset() {
 	*x = ProposalQuestion{}
-	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	mi := &file_assay_v1_trials_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -715,7 +1154,7 @@ func (x *ProposalQuestion) String() string {
 func (*ProposalQuestion) ProtoMessage() {}
 
 func (x *ProposalQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	mi := &file_assay_v1_trials_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -728,7 +1167,7 @@ func (x *ProposalQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalQuestion.ProtoReflect.Descriptor instead.
 func (*ProposalQuestion) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ProposalQuestion) GetId() string {
@@ -781,7 +1220,7 @@ type ProposalOption struct {
 
 func (x *ProposalOption) Reset() {
 	*x = ProposalOption{}
-	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	mi := &file_assay_v1_trials_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -793,7 +1232,7 @@ func (x *ProposalOption) String() string {
 func (*ProposalOption) ProtoMessage() {}
 
 func (x *ProposalOption) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	mi := &file_assay_v1_trials_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -806,7 +1245,7 @@ func (x *ProposalOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalOption.ProtoReflect.Descriptor instead.
 func (*ProposalOption) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ProposalOption) GetId() string {
@@ -851,7 +1290,7 @@ type SketchMark struct {
 
 func (x *SketchMark) Reset() {
 	*x = SketchMark{}
-	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	mi := &file_assay_v1_trials_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -863,7 +1302,7 @@ func (x *SketchMark) String() string {
 func (*SketchMark) ProtoMessage() {}
 
 func (x *SketchMark) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	mi := &file_assay_v1_trials_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -876,7 +1315,7 @@ func (x *SketchMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SketchMark.ProtoReflect.Descriptor instead.
 func (*SketchMark) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SketchMark) GetRole() string {
@@ -939,7 +1378,7 @@ type TeachToolRequest struct {
 
 func (x *TeachToolRequest) Reset() {
 	*x = TeachToolRequest{}
-	mi := &file_assay_v1_trials_proto_msgTypes[12]
+	mi := &file_assay_v1_trials_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -951,7 +1390,7 @@ func (x *TeachToolRequest) String() string {
 func (*TeachToolRequest) ProtoMessage() {}
 
 func (x *TeachToolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[12]
+	mi := &file_assay_v1_trials_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -964,7 +1403,7 @@ func (x *TeachToolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachToolRequest.ProtoReflect.Descriptor instead.
 func (*TeachToolRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *TeachToolRequest) GetEdited() *EditedRecipe {
@@ -1086,7 +1525,7 @@ type TeachToolResponse struct {
 
 func (x *TeachToolResponse) Reset() {
 	*x = TeachToolResponse{}
-	mi := &file_assay_v1_trials_proto_msgTypes[13]
+	mi := &file_assay_v1_trials_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1098,7 +1537,7 @@ func (x *TeachToolResponse) String() string {
 func (*TeachToolResponse) ProtoMessage() {}
 
 func (x *TeachToolResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[13]
+	mi := &file_assay_v1_trials_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1111,7 +1550,7 @@ func (x *TeachToolResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachToolResponse.ProtoReflect.Descriptor instead.
 func (*TeachToolResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *TeachToolResponse) GetModel() *ModelRef {
@@ -1177,7 +1616,7 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x06column\x18\x02 \x01(\x05R\x06column\x12\x14\n" +
 	"\x05field\x18\x03 \x01(\tR\x05field\x12\x18\n" +
 	"\aproblem\x18\x04 \x01(\tR\aproblem\x12\x16\n" +
-	"\x06remedy\x18\x05 \x01(\tR\x06remedy\"\xd6\x03\n" +
+	"\x06remedy\x18\x05 \x01(\tR\x06remedy\"\xf2\x03\n" +
 	"\x0fTryImageRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12.\n" +
 	"\x06edited\x18\x02 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12\x16\n" +
@@ -1192,16 +1631,54 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	" \x01(\v2\x10.assay.v1.OpticsR\x06optics\x12\x12\n" +
 	"\x04item\x18\v \x01(\tR\x04item\x12\x19\n" +
 	"\btest_set\x18\f \x01(\tR\atestSet\x12@\n" +
-	"\aanswers\x18\x14 \x03(\v2&.assay.v1.TryImageRequest.AnswersEntryR\aanswers\x1a:\n" +
+	"\aanswers\x18\x14 \x03(\v2&.assay.v1.TryImageRequest.AnswersEntryR\aanswers\x12\x1a\n" +
+	"\breadings\x18\x1e \x01(\bR\breadings\x1a:\n" +
 	"\fAnswersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x82\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbd\x03\n" +
 	"\x10TryImageResponse\x121\n" +
 	"\tjudgement\x18\x01 \x01(\v2\x13.assay.v1.JudgementR\tjudgement\x12*\n" +
 	"\aregions\x18\x02 \x03(\v2\x10.assay.v1.RegionR\aregions\x121\n" +
 	"\x06budget\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06budget\x12(\n" +
 	"\x06optics\x18\x04 \x01(\v2\x10.assay.v1.OpticsR\x06optics\x122\n" +
-	"\bsketches\x18\x05 \x03(\v2\x16.assay.v1.RegionSketchR\bsketches\"\x11\n" +
+	"\bsketches\x18\x05 \x03(\v2\x16.assay.v1.RegionSketchR\bsketches\x122\n" +
+	"\breadings\x18\x1e \x03(\v2\x16.assay.v1.LimitReadingR\breadings\x12;\n" +
+	"\x05tools\x18\x1f \x03(\v2%.assay.v1.TryImageResponse.ToolsEntryR\x05tools\x1aH\n" +
+	"\n" +
+	"ToolsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12$\n" +
+	"\x05value\x18\x02 \x01(\v2\x0e.assay.v1.ToolR\x05value:\x028\x01\"b\n" +
+	"\fLimitReading\x12\x12\n" +
+	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
+	"\x06number\x18\x03 \x01(\x01R\x06number\x12\x12\n" +
+	"\x04room\x18\x04 \x01(\x01R\x04room\"y\n" +
+	"\rMeasuredImage\x122\n" +
+	"\breadings\x18\x01 \x03(\v2\x16.assay.v1.LimitReadingR\breadings\x12\x18\n" +
+	"\acleared\x18\x02 \x01(\bR\acleared\x12\x1a\n" +
+	"\bincluded\x18\x03 \x01(\bR\bincluded\"w\n" +
+	"\x14ProposeLimitsRequest\x12.\n" +
+	"\x06edited\x18\x01 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12/\n" +
+	"\x06images\x18\x02 \x03(\v2\x17.assay.v1.MeasuredImageR\x06images\"{\n" +
+	"\x15ProposeLimitsResponse\x12.\n" +
+	"\x05tools\x18\x01 \x03(\v2\x18.assay.v1.ProposedLimitsR\x05tools\x122\n" +
+	"\boutliers\x18\x02 \x03(\v2\x16.assay.v1.LimitOutlierR\boutliers\"\xc6\x02\n" +
+	"\x0eProposedLimits\x12\x12\n" +
+	"\x04tool\x18\x01 \x01(\tR\x04tool\x12B\n" +
+	"\bsettings\x18\x02 \x03(\v2&.assay.v1.ProposedLimits.SettingsEntryR\bsettings\x12\x16\n" +
+	"\x06images\x18\x03 \x03(\x05R\x06images\x12\x17\n" +
+	"\atoo_few\x18\x04 \x01(\bR\x06tooFew\x12\x1c\n" +
+	"\tconflicts\x18\x05 \x01(\bR\tconflicts\x12'\n" +
+	"\x0ftakes_constants\x18\x06 \x01(\bR\x0etakesConstants\x12'\n" +
+	"\x0fkeeps_constants\x18\a \x01(\bR\x0ekeepsConstants\x1a;\n" +
+	"\rSettingsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"|\n" +
+	"\fLimitOutlier\x12\x14\n" +
+	"\x05image\x18\x01 \x01(\x05R\x05image\x120\n" +
+	"\areading\x18\x02 \x01(\v2\x16.assay.v1.LimitReadingR\areading\x12\x10\n" +
+	"\x03low\x18\x03 \x01(\x01R\x03low\x12\x12\n" +
+	"\x04high\x18\x04 \x01(\x01R\x04high\"\x11\n" +
 	"\x0fFindPartRequest\"@\n" +
 	"\x10FindPartResponse\x12$\n" +
 	"\x03box\x18\x01 \x01(\v2\r.assay.v1.BoxH\x00R\x03box\x88\x01\x01B\x06\n" +
@@ -1264,68 +1741,87 @@ func file_assay_v1_trials_proto_rawDescGZIP() []byte {
 	return file_assay_v1_trials_proto_rawDescData
 }
 
-var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_assay_v1_trials_proto_goTypes = []any{
-	(*EditedRecipe)(nil),        // 0: assay.v1.EditedRecipe
-	(*CheckRecipeRequest)(nil),  // 1: assay.v1.CheckRecipeRequest
-	(*CheckRecipeResponse)(nil), // 2: assay.v1.CheckRecipeResponse
-	(*RecipeProblem)(nil),       // 3: assay.v1.RecipeProblem
-	(*TryImageRequest)(nil),     // 4: assay.v1.TryImageRequest
-	(*TryImageResponse)(nil),    // 5: assay.v1.TryImageResponse
-	(*FindPartRequest)(nil),     // 6: assay.v1.FindPartRequest
-	(*FindPartResponse)(nil),    // 7: assay.v1.FindPartResponse
-	(*RegionSketch)(nil),        // 8: assay.v1.RegionSketch
-	(*ProposalQuestion)(nil),    // 9: assay.v1.ProposalQuestion
-	(*ProposalOption)(nil),      // 10: assay.v1.ProposalOption
-	(*SketchMark)(nil),          // 11: assay.v1.SketchMark
-	(*TeachToolRequest)(nil),    // 12: assay.v1.TeachToolRequest
-	(*TeachToolResponse)(nil),   // 13: assay.v1.TeachToolResponse
-	nil,                         // 14: assay.v1.TryImageRequest.AnswersEntry
-	(*TemplateFile)(nil),        // 15: assay.v1.TemplateFile
-	(*Optics)(nil),              // 16: assay.v1.Optics
-	(*Judgement)(nil),           // 17: assay.v1.Judgement
-	(*Region)(nil),              // 18: assay.v1.Region
-	(*durationpb.Duration)(nil), // 19: google.protobuf.Duration
-	(*Box)(nil),                 // 20: assay.v1.Box
-	(*Point)(nil),               // 21: assay.v1.Point
-	(*SampleLabel)(nil),         // 22: assay.v1.SampleLabel
-	(*ModelRef)(nil),            // 23: assay.v1.ModelRef
-	(*ScreenedImage)(nil),       // 24: assay.v1.ScreenedImage
-	(*TeachingReport)(nil),      // 25: assay.v1.TeachingReport
-	(*RuleChange)(nil),          // 26: assay.v1.RuleChange
-	(*Problem)(nil),             // 27: assay.v1.Problem
+	(*EditedRecipe)(nil),          // 0: assay.v1.EditedRecipe
+	(*CheckRecipeRequest)(nil),    // 1: assay.v1.CheckRecipeRequest
+	(*CheckRecipeResponse)(nil),   // 2: assay.v1.CheckRecipeResponse
+	(*RecipeProblem)(nil),         // 3: assay.v1.RecipeProblem
+	(*TryImageRequest)(nil),       // 4: assay.v1.TryImageRequest
+	(*TryImageResponse)(nil),      // 5: assay.v1.TryImageResponse
+	(*LimitReading)(nil),          // 6: assay.v1.LimitReading
+	(*MeasuredImage)(nil),         // 7: assay.v1.MeasuredImage
+	(*ProposeLimitsRequest)(nil),  // 8: assay.v1.ProposeLimitsRequest
+	(*ProposeLimitsResponse)(nil), // 9: assay.v1.ProposeLimitsResponse
+	(*ProposedLimits)(nil),        // 10: assay.v1.ProposedLimits
+	(*LimitOutlier)(nil),          // 11: assay.v1.LimitOutlier
+	(*FindPartRequest)(nil),       // 12: assay.v1.FindPartRequest
+	(*FindPartResponse)(nil),      // 13: assay.v1.FindPartResponse
+	(*RegionSketch)(nil),          // 14: assay.v1.RegionSketch
+	(*ProposalQuestion)(nil),      // 15: assay.v1.ProposalQuestion
+	(*ProposalOption)(nil),        // 16: assay.v1.ProposalOption
+	(*SketchMark)(nil),            // 17: assay.v1.SketchMark
+	(*TeachToolRequest)(nil),      // 18: assay.v1.TeachToolRequest
+	(*TeachToolResponse)(nil),     // 19: assay.v1.TeachToolResponse
+	nil,                           // 20: assay.v1.TryImageRequest.AnswersEntry
+	nil,                           // 21: assay.v1.TryImageResponse.ToolsEntry
+	nil,                           // 22: assay.v1.ProposedLimits.SettingsEntry
+	(*TemplateFile)(nil),          // 23: assay.v1.TemplateFile
+	(*Optics)(nil),                // 24: assay.v1.Optics
+	(*Judgement)(nil),             // 25: assay.v1.Judgement
+	(*Region)(nil),                // 26: assay.v1.Region
+	(*durationpb.Duration)(nil),   // 27: google.protobuf.Duration
+	(*Box)(nil),                   // 28: assay.v1.Box
+	(*Point)(nil),                 // 29: assay.v1.Point
+	(*SampleLabel)(nil),           // 30: assay.v1.SampleLabel
+	(*ModelRef)(nil),              // 31: assay.v1.ModelRef
+	(*ScreenedImage)(nil),         // 32: assay.v1.ScreenedImage
+	(*TeachingReport)(nil),        // 33: assay.v1.TeachingReport
+	(*RuleChange)(nil),            // 34: assay.v1.RuleChange
+	(*Problem)(nil),               // 35: assay.v1.Problem
+	(*Tool)(nil),                  // 36: assay.v1.Tool
 }
 var file_assay_v1_trials_proto_depIdxs = []int32{
-	15, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
+	23, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
 	0,  // 1: assay.v1.CheckRecipeRequest.edited:type_name -> assay.v1.EditedRecipe
 	3,  // 2: assay.v1.CheckRecipeResponse.problems:type_name -> assay.v1.RecipeProblem
 	0,  // 3: assay.v1.TryImageRequest.edited:type_name -> assay.v1.EditedRecipe
-	16, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
-	14, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
-	17, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
-	18, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
-	19, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
-	16, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
-	8,  // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
-	20, // 11: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
-	11, // 12: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
-	9,  // 13: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
-	10, // 14: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
-	11, // 15: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
-	21, // 16: assay.v1.SketchMark.points:type_name -> assay.v1.Point
-	0,  // 17: assay.v1.TeachToolRequest.edited:type_name -> assay.v1.EditedRecipe
-	22, // 18: assay.v1.TeachToolRequest.labels:type_name -> assay.v1.SampleLabel
-	19, // 19: assay.v1.TeachToolRequest.cycle_time:type_name -> google.protobuf.Duration
-	23, // 20: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
-	24, // 21: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
-	25, // 22: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
-	26, // 23: assay.v1.TeachToolResponse.changes:type_name -> assay.v1.RuleChange
-	27, // 24: assay.v1.TeachToolResponse.reject_notes:type_name -> assay.v1.Problem
-	25, // [25:25] is the sub-list for method output_type
-	25, // [25:25] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	24, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
+	20, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
+	25, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
+	26, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
+	27, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
+	24, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
+	14, // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
+	6,  // 11: assay.v1.TryImageResponse.readings:type_name -> assay.v1.LimitReading
+	21, // 12: assay.v1.TryImageResponse.tools:type_name -> assay.v1.TryImageResponse.ToolsEntry
+	6,  // 13: assay.v1.MeasuredImage.readings:type_name -> assay.v1.LimitReading
+	0,  // 14: assay.v1.ProposeLimitsRequest.edited:type_name -> assay.v1.EditedRecipe
+	7,  // 15: assay.v1.ProposeLimitsRequest.images:type_name -> assay.v1.MeasuredImage
+	10, // 16: assay.v1.ProposeLimitsResponse.tools:type_name -> assay.v1.ProposedLimits
+	11, // 17: assay.v1.ProposeLimitsResponse.outliers:type_name -> assay.v1.LimitOutlier
+	22, // 18: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
+	6,  // 19: assay.v1.LimitOutlier.reading:type_name -> assay.v1.LimitReading
+	28, // 20: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
+	17, // 21: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
+	15, // 22: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
+	16, // 23: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
+	17, // 24: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
+	29, // 25: assay.v1.SketchMark.points:type_name -> assay.v1.Point
+	0,  // 26: assay.v1.TeachToolRequest.edited:type_name -> assay.v1.EditedRecipe
+	30, // 27: assay.v1.TeachToolRequest.labels:type_name -> assay.v1.SampleLabel
+	27, // 28: assay.v1.TeachToolRequest.cycle_time:type_name -> google.protobuf.Duration
+	31, // 29: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
+	32, // 30: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
+	33, // 31: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
+	34, // 32: assay.v1.TeachToolResponse.changes:type_name -> assay.v1.RuleChange
+	35, // 33: assay.v1.TeachToolResponse.reject_notes:type_name -> assay.v1.Problem
+	36, // 34: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
+	35, // [35:35] is the sub-list for method output_type
+	35, // [35:35] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_trials_proto_init() }
@@ -1337,14 +1833,14 @@ func file_assay_v1_trials_proto_init() {
 	file_assay_v1_products_proto_init()
 	file_assay_v1_recipes_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_trials_proto_msgTypes[7].OneofWrappers = []any{}
+	file_assay_v1_trials_proto_msgTypes[13].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_trials_proto_rawDesc), len(file_assay_v1_trials_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   15,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,52 @@
+package inspection
+
+import "slices"
+
+// Fault is a way in which a tool fails a part, and to which a recipe can give the plant's own name. See ADR 0152.
+type Fault string
+
+// The faults, as a recipe writes them.
+const (
+	FaultTooLow   Fault = "too_low"   // One of Tool.NamedValues is below its lower limit.
+	FaultTooHigh  Fault = "too_high"  // One of Tool.NamedValues is above its upper limit.
+	FaultNotFound Fault = "not_found" // The tool has found no edge to measure, or no barcode to read.
+)
+
+// FaultName is what a plant calls a Fault. It changes neither the defect's class nor the verdict.
+type FaultName struct {
+	Code   string            // Code is the plant's defect code, which is recorded as Defect.Code.
+	Labels map[string]string // Labels maps a language tag to a display name, such as "Cap missing".
+}
+
+// LimitSharer is a Measurer that applies the limits of its main value to further values. For example, a gauge applies
+// the limits of a diameter to each two-point size too.
+type LimitSharer interface {
+	// ValuesWithMainLimits returns the names of the main value and of those further values.
+	ValuesWithMainLimits() []string
+}
+
+// NamedValues returns the values to which the names for FaultTooLow and FaultTooHigh apply. Unless the tool is a
+// LimitSharer, this is only its first number, because a burr must not be called "Diameter too large".
+func (t Tool) NamedValues() []string {
+	switch checker := t.Checker.(type) {
+	case LimitSharer:
+		return checker.ValuesWithMainLimits()
+	case Measurer:
+		names := checker.NumberNames()
+		return names[:min(len(names), 1)]
+	}
+	return nil
+}
+
+// FaultOf returns the Fault that one of the tool's defects stands for, or "" if a recipe cannot name that defect.
+func (t Tool) FaultOf(d Defect) Fault {
+	switch {
+	case d.Class == ClassEdgeNotFound, d.Class == ClassCodeUnread:
+		return FaultNotFound
+	case !IsLimitClass(d.Class) || !slices.Contains(t.NamedValues(), d.ValueName()):
+		return ""
+	case d.Class == ClassBelowLimit:
+		return FaultTooLow
+	}
+	return FaultTooHigh
+}
