@@ -74,6 +74,7 @@ type TestItem struct {
 	Class   string
 	Boxes   []Box // the confirmed and missed defects, in frame pixels; may be empty
 	Decided DecidedCalls
+	Classes []ClassLabel // the classes that an engineer has given to regions, sorted by region
 
 	Use ImageUse
 	// Serial identifies the physical part, and may be empty. Unlike Frame.Serial, it may have been read from the image.
@@ -85,6 +86,17 @@ type TestItem struct {
 	Pinned bool
 	By     string // who added the item or last decided on it
 	At     time.Time
+}
+
+// ClassLabel is the class that an engineer has given to one region of a test image (ADR 0154).
+type ClassLabel struct {
+	Region string `json:"region"`
+	// Crop is where the region lay, as in RegionResult. It finds the region again after the region was renamed.
+	Crop   Box    `json:"crop"`
+	Number int    `json:"number"` // Number identifies the class, also after the class was renamed.
+	Name   string `json:"name"`   // Name is the name that the class had when the region was labelled.
+	// Fails is true if the class could not pass in this region when the region was labelled.
+	Fails bool `json:"fails,omitempty"`
 }
 
 // Name returns the file's name, or the result's id.

@@ -7385,7 +7385,7 @@ paths:
     post:
       tags:
         - TestSets
-      description: Changes the label, the boxes or the use of images atomically. It changes no result and no verdict. Calling a bad image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad, and an admin if the recipe has a release rule. Under such a rule, every change that takes an image out of one of its counts needs a reason. The label GOOD is refused with FAILED_PRECONDITION if an operator has judged the part bad, alone or in bulk. If that image has no label and others can be confirmed, it is only left out.
+      description: Changes the label, classes, boxes or use of images atomically. It changes no result and no verdict. Calling a bad image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad, and an admin if the recipe has a release rule. Under such a rule, every change that takes an image out of one of its counts needs a reason. The label GOOD is refused with FAILED_PRECONDITION if an operator has judged the part bad, alone or in bulk. If that image has no label and others can be confirmed, it is only left out.
       operationId: updateTestItems
       parameters:
         - name: name
@@ -11137,6 +11137,9 @@ components:
         checkCameras:
           type: boolean
           description: Also fill in stopped_cameras, which needs a query of the recent results.
+        classNumbersOf:
+          type: string
+          description: The name of a recipe for which to fill in last_class_number. If it is set, `edited` may be left out.
     CheckRecipeResponse:
       type: object
       properties:
@@ -11155,11 +11158,16 @@ components:
           items:
             type: string
           description: The cameras, as LINE/STATION/CAMERA, that would pass no part with this recipe until a known part confirms them.
+        lastClassNumber:
+          type: integer
+          description: The highest class number in any revision of the recipe `class_numbers_of`, or in its collection. Give a new class a higher number, because no number may be used again.
+          format: int32
       description: The result of validating a recipe. The recipe is usable if `problems` and `missing_models` are empty.
       required:
         - problems
         - missingModels
         - stoppedCameras
+        - lastClassNumber
     CheckUserRequest:
       type: object
       properties:
@@ -11239,6 +11247,91 @@ components:
         - granted
         - claim
         - result
+    ClassExample:
+      type: object
+      properties:
+        item:
+          type: string
+          description: The id of the image in the collection. It is empty for an image that came with the request.
+        image:
+          type: integer
+          description: The index of an image that came with the request. Uploaded files are counted first, and then recorded frames.
+          format: int32
+        region:
+          type: string
+        label:
+          type: string
+          description: The name of the class that an engineer gave.
+        answer:
+          type: string
+          description: The name of the class that a model gave without having learned this part. It is empty if that model was unsure.
+      description: One region of an image from which a classifier was taught.
+      required:
+        - item
+        - image
+        - region
+        - label
+        - answer
+    ClassLabel:
+      type: object
+      properties:
+        region:
+          type: string
+        crop:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: Where the region lay, as in RegionResult. If the region is renamed, the label applies to the region in its place.
+          nullable: true
+        number:
+          type: integer
+          description: The number that identifies the class.
+          format: int32
+        name:
+          type: string
+          description: The name that the class had when the region was labelled.
+        fails:
+          type: boolean
+          description: True if the class could not pass in this region when it was labelled. The image is then bad.
+      description: The class that an engineer has given to one region of an image.
+      required:
+        - region
+        - crop
+        - number
+        - name
+        - fails
+    ClassPair:
+      type: object
+      properties:
+        first:
+          type: string
+        second:
+          type: string
+      description: The names of two classes.
+      required:
+        - first
+        - second
+    ClassReport:
+      type: object
+      properties:
+        classes:
+          type: array
+          items:
+            type: string
+          description: The names of the classes.
+        examples:
+          type: array
+          items:
+            $ref: '#/components/schemas/ClassExample'
+        confused:
+          type: array
+          items:
+            $ref: '#/components/schemas/ClassPair'
+          description: The pairs of classes that the model cannot tell apart reliably.
+      description: The cross-validation of a classifier. Counting the examples by `label` and `answer` gives the confusion matrix.
+      required:
+        - classes
+        - examples
+        - confused
     ClassRule:
       type: object
       properties:
@@ -11416,6 +11509,11 @@ components:
           allOf:
             - $ref: '#/components/schemas/Problem'
           description: Says more exactly than `reason` why the recipe refuses the image, as in Judgement. `problem` contains the text.
+        misclassified:
+          type: array
+          items:
+            type: string
+          description: The regions that get another class than an engineer has given them. Such an image may still have the right verdict.
       required:
         - item
         - outcome
@@ -11425,6 +11523,7 @@ components:
         - problem
         - part
         - reason
+        - misclassified
     CollectionSummary:
       type: object
       properties:
@@ -13571,6 +13670,16 @@ components:
         - name
         - role
         - lines
+    ImageClasses:
+      type: object
+      properties:
+        regions:
+          type: object
+          additionalProperties:
+            type: integer
+            format: int32
+          description: The number of each region's class, by the region's name. A region without an entry is not taught.
+      description: The classes of one training image.
     ImageFormat:
       description: |-
         How image bytes are encoded.
@@ -15589,6 +15698,7 @@ components:
         - `OBJECTION_CAUSE_UNSAFE_TOOL`: The settings of a tool could let a defective part pass. The text names the tool and the remedy.
         - `OBJECTION_CAUSE_UNTRIED_SETTINGS`: The change has new camera settings that are untested. An image taken with them must first pass in the recipe editor.
         - `OBJECTION_CAUSE_CAMERA_NOT_SETTABLE`: The change states camera settings, but a connected camera that runs the recipe cannot be set.
+        - `OBJECTION_CAUSE_CHANGES_CLASSES`: A region that gets its labelled class now would get another class.
       enum:
         - OBJECTION_CAUSE_UNSPECIFIED
         - OBJECTION_CAUSE_NO_REPORT
@@ -15607,6 +15717,7 @@ components:
         - OBJECTION_CAUSE_UNSAFE_TOOL
         - OBJECTION_CAUSE_UNTRIED_SETTINGS
         - OBJECTION_CAUSE_CAMERA_NOT_SETTABLE
+        - OBJECTION_CAUSE_CHANGES_CLASSES
       type: string
     Optics:
       type: object
@@ -19725,6 +19836,11 @@ components:
         fromCollection:
           type: boolean
           description: Also teach from the images that the recipe's collection has for teaching. Their indices follow those of `results`.
+        classes:
+          type: array
+          items:
+            $ref: '#/components/schemas/ImageClasses'
+          description: For a classifier, the classes of the uploaded images and of `results`, with one entry for each image in that order.
     TeachToolResponse:
       type: object
       properties:
@@ -19758,6 +19874,10 @@ components:
           items:
             $ref: '#/components/schemas/Problem'
           description: What becomes of the verdict FAIL with those thresholds.
+        classes:
+          allOf:
+            - $ref: '#/components/schemas/ClassReport'
+          description: The result of teaching a classifier. `crops` is then empty, and `report` has only the speed and `fallback`.
       required:
         - model
         - crops
@@ -20067,6 +20187,11 @@ components:
           description: Images with one serial, or with the same bytes, have the same use.
           allOf:
             - $ref: '#/components/schemas/ImageUse'
+        classes:
+          type: array
+          items:
+            $ref: '#/components/schemas/ClassLabel'
+          description: The classes that an engineer has given to the image's regions.
       required:
         - id
         - kind
@@ -20085,6 +20210,7 @@ components:
         - by
         - at
         - use
+        - classes
     TestKind:
       description: |-
         Why an image is in a test set.
@@ -20664,6 +20790,15 @@ components:
           description: The requester's name. With a credential, its name is recorded instead.
         reason:
           type: string
+        classes:
+          type: object
+          additionalProperties:
+            type: integer
+            format: int32
+          description: The number of the new class for each named region. The number 0 removes a region's class. An image becomes bad if a class may not pass in its region, and an unlabelled image becomes good once all its regions have a class that may pass. Changing or removing a class follows the same rules as removing a box. Do not combine this with `truth`.
+        yaml:
+          type: string
+          description: The text of an edited recipe that defines those regions and classes. By default, the active revision defines them.
     UpdateTestItemsResponse:
       type: object
       properties:

@@ -83,6 +83,11 @@ func FromRevision(rev inspection.ConfigRevision) (*inspection.Recipe, error) {
 	return r, nil
 }
 
+// ParseRules parses a recipe without its templates. The result tells the recipe's regions and rules, but cannot judge.
+func ParseRules(source string, yaml []byte) (*inspection.Recipe, error) {
+	return read(source, yaml).finish(yaml)
+}
+
 // TemplateOf converts an attachment of a recipe revision to a template.
 func TemplateOf(a inspection.Attachment) inspection.Template {
 	return inspection.Template{

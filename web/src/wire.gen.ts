@@ -2849,7 +2849,7 @@ export interface paths {
         put?: never;
         /**
          * Update test items
-         * @description Changes the label, the boxes or the use of images atomically. It changes no result and no verdict. Calling a bad image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad, and an admin if the recipe has a release rule. Under such a rule, every change that takes an image out of one of its counts needs a reason. The label GOOD is refused with FAILED_PRECONDITION if an operator has judged the part bad, alone or in bulk. If that image has no label and others can be confirmed, it is only left out.
+         * @description Changes the label, classes, boxes or use of images atomically. It changes no result and no verdict. Calling a bad image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad, and an admin if the recipe has a release rule. Under such a rule, every change that takes an image out of one of its counts needs a reason. The label GOOD is refused with FAILED_PRECONDITION if an operator has judged the part bad, alone or in bulk. If that image has no label and others can be confirmed, it is only left out.
          */
         post: operations["updateTestItems"];
         delete?: never;
@@ -4666,6 +4666,8 @@ export interface components {
             edited?: components["schemas"]["EditedRecipe"];
             /** @description Also fill in stopped_cameras, which needs a query of the recent results. */
             checkCameras?: boolean;
+            /** @description The name of a recipe for which to fill in last_class_number. If it is set, `edited` may be left out. */
+            classNumbersOf?: string;
         };
         /** @description The result of validating a recipe. The recipe is usable if `problems` and `missing_models` are empty. */
         CheckRecipeResponse: {
@@ -4675,6 +4677,11 @@ export interface components {
             missingModels: string[];
             /** @description The cameras, as LINE/STATION/CAMERA, that would pass no part with this recipe until a known part confirms them. */
             stoppedCameras: string[];
+            /**
+             * Format: int32
+             * @description The highest class number in any revision of the recipe `class_numbers_of`, or in its collection. Give a new class a higher number, because no number may be used again.
+             */
+            lastClassNumber: number;
         };
         CheckUserRequest: {
             /** @description The name of an account or a key. */
@@ -4713,6 +4720,49 @@ export interface components {
             claim: components["schemas"]["Claim"];
             /** @description The result's current state. Someone may have decided it since it was listed. */
             result: components["schemas"]["Result"];
+        };
+        /** @description One region of an image from which a classifier was taught. */
+        ClassExample: {
+            /** @description The id of the image in the collection. It is empty for an image that came with the request. */
+            item: string;
+            /**
+             * Format: int32
+             * @description The index of an image that came with the request. Uploaded files are counted first, and then recorded frames.
+             */
+            image: number;
+            region: string;
+            /** @description The name of the class that an engineer gave. */
+            label: string;
+            /** @description The name of the class that a model gave without having learned this part. It is empty if that model was unsure. */
+            answer: string;
+        };
+        /** @description The class that an engineer has given to one region of an image. */
+        ClassLabel: {
+            region: string;
+            /** @description Where the region lay, as in RegionResult. If the region is renamed, the label applies to the region in its place. */
+            crop: components["schemas"]["Box"] | null;
+            /**
+             * Format: int32
+             * @description The number that identifies the class.
+             */
+            number: number;
+            /** @description The name that the class had when the region was labelled. */
+            name: string;
+            /** @description True if the class could not pass in this region when it was labelled. The image is then bad. */
+            fails: boolean;
+        };
+        /** @description The names of two classes. */
+        ClassPair: {
+            first: string;
+            second: string;
+        };
+        /** @description The cross-validation of a classifier. Counting the examples by `label` and `answer` gives the confusion matrix. */
+        ClassReport: {
+            /** @description The names of the classes. */
+            classes: string[];
+            examples: components["schemas"]["ClassExample"][];
+            /** @description The pairs of classes that the model cannot tell apart reliably. */
+            confused: components["schemas"]["ClassPair"][];
         };
         /** @description Thresholds and severity for one class of a model. */
         ClassRule: {
@@ -4820,6 +4870,8 @@ export interface components {
             reason: string;
             /** @description Says more exactly than `reason` why the recipe refuses the image, as in Judgement. `problem` contains the text. */
             cause?: components["schemas"]["Problem"];
+            /** @description The regions that get another class than an engineer has given them. Such an image may still have the right verdict. */
+            misclassified: string[];
         };
         /** @description How one version of a product does on the whole collection. */
         CollectionSummary: {
@@ -5959,6 +6011,13 @@ export interface components {
             /** @description The logout URL for a single sign-on user. Omitted if none is configured. */
             logoutUrl?: string;
         };
+        /** @description The classes of one training image. */
+        ImageClasses: {
+            /** @description The number of each region's class, by the region's name. A region without an entry is not taught. */
+            regions?: {
+                [key: string]: number;
+            };
+        };
         /**
          * @description How image bytes are encoded.
          *
@@ -7005,9 +7064,10 @@ export interface components {
          *     - `OBJECTION_CAUSE_UNSAFE_TOOL`: The settings of a tool could let a defective part pass. The text names the tool and the remedy.
          *     - `OBJECTION_CAUSE_UNTRIED_SETTINGS`: The change has new camera settings that are untested. An image taken with them must first pass in the recipe editor.
          *     - `OBJECTION_CAUSE_CAMERA_NOT_SETTABLE`: The change states camera settings, but a connected camera that runs the recipe cannot be set.
+         *     - `OBJECTION_CAUSE_CHANGES_CLASSES`: A region that gets its labelled class now would get another class.
          * @enum {string}
          */
-        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE";
+        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE" | "OBJECTION_CAUSE_CHANGES_CLASSES";
         /** @description The camera, sensor settings and calibration that determine an image's scale. */
         Optics: {
             /** @description LINE/STATION/CAMERA. */
@@ -9352,6 +9412,8 @@ export interface components {
             addToTestSet?: boolean;
             /** @description Also teach from the images that the recipe's collection has for teaching. Their indices follow those of `results`. */
             fromCollection?: boolean;
+            /** @description For a classifier, the classes of the uploaded images and of `results`, with one entry for each image in that order. */
+            classes?: components["schemas"]["ImageClasses"][];
         };
         TeachToolResponse: {
             /** @description The new model version, or absent after a dry run. The version is not active yet. To use it, list it in EditedRecipe.models and in the draft that you save. */
@@ -9366,6 +9428,8 @@ export interface components {
             changes: components["schemas"]["RuleChange"][];
             /** @description What becomes of the verdict FAIL with those thresholds. */
             rejectNotes: components["schemas"]["Problem"][];
+            /** @description The result of teaching a classifier. `crops` is then empty, and `report` has only the speed and `fallback`. */
+            classes?: components["schemas"]["ClassReport"];
         };
         /** @description A combination of model type (grade) and input size that was considered for a new model. */
         TeachingCandidate: {
@@ -9555,6 +9619,8 @@ export interface components {
             at: string | null;
             /** @description Images with one serial, or with the same bytes, have the same use. */
             use: components["schemas"]["ImageUse"];
+            /** @description The classes that an engineer has given to the image's regions. */
+            classes: components["schemas"]["ClassLabel"][];
         };
         /**
          * @description Why an image is in a test set.
@@ -9886,6 +9952,12 @@ export interface components {
             /** @description The requester's name. With a credential, its name is recorded instead. */
             by?: string;
             reason?: string;
+            /** @description The number of the new class for each named region. The number 0 removes a region's class. An image becomes bad if a class may not pass in its region, and an unlabelled image becomes good once all its regions have a class that may pass. Changing or removing a class follows the same rules as removing a box. Do not combine this with `truth`. */
+            classes?: {
+                [key: string]: number;
+            };
+            /** @description The text of an edited recipe that defines those regions and classes. By default, the active revision defines them. */
+            yaml?: string;
         };
         UpdateTestItemsResponse: {
             /**
@@ -10245,6 +10317,10 @@ export type CheckUserResponse = components['schemas']['CheckUserResponse'];
 export type Claim = components['schemas']['Claim'];
 export type ClaimRequest = components['schemas']['ClaimRequest'];
 export type ClaimResponse = components['schemas']['ClaimResponse'];
+export type ClassExample = components['schemas']['ClassExample'];
+export type ClassLabel = components['schemas']['ClassLabel'];
+export type ClassPair = components['schemas']['ClassPair'];
+export type ClassReport = components['schemas']['ClassReport'];
 export type ClassRule = components['schemas']['ClassRule'];
 export type ClassScores = components['schemas']['ClassScores'];
 export type CodeReading = components['schemas']['CodeReading'];
@@ -10342,6 +10418,7 @@ export type HandshakeSlot = components['schemas']['HandshakeSlot'];
 export type Heatmap = components['schemas']['Heatmap'];
 export type HeldOutParts = components['schemas']['HeldOutParts'];
 export type Identity = components['schemas']['Identity'];
+export type ImageClasses = components['schemas']['ImageClasses'];
 export type ImageFormat = components['schemas']['ImageFormat'];
 export type ImageInfo = components['schemas']['ImageInfo'];
 export type ImageLabel = components['schemas']['ImageLabel'];

@@ -178,6 +178,7 @@ const (
 	ObjectionUntriedSettings ObjectionCause = "untried_settings"
 
 	ObjectionCameraNotSettable ObjectionCause = "camera_not_settable"
+	ObjectionChangesClasses    ObjectionCause = "changes_classes"
 )
 
 // Objection is one reason why a draft may not become active.

@@ -560,7 +560,9 @@ type CollectionImage struct {
 	// The code of the reason for which the recipe refuses the image, as in Judgement.
 	Reason string `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Says more exactly than `reason` why the recipe refuses the image, as in Judgement. `problem` contains the text.
-	Cause         *Problem `protobuf:"bytes,22,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
+	Cause *Problem `protobuf:"bytes,22,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
+	// The regions that get another class than an engineer has given them. Such an image may still have the right verdict.
+	Misclassified []string `protobuf:"bytes,40,rep,name=misclassified,proto3" json:"misclassified,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -654,6 +656,13 @@ func (x *CollectionImage) GetReason() string {
 func (x *CollectionImage) GetCause() *Problem {
 	if x != nil {
 		return x.Cause
+	}
+	return nil
+}
+
+func (x *CollectionImage) GetMisclassified() []string {
+	if x != nil {
+		return x.Misclassified
 	}
 	return nil
 }
@@ -1434,7 +1443,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x04good\x18\x02 \x01(\x05R\x04good\x12\x18\n" +
 	"\aflagged\x18\x03 \x01(\x05R\aflagged\x12\x10\n" +
 	"\x03bad\x18\x04 \x01(\x05R\x03bad\x12\x16\n" +
-	"\x06missed\x18\x05 \x01(\x05R\x06missed\"\xda\x02\n" +
+	"\x06missed\x18\x05 \x01(\x05R\x06missed\"\x80\x03\n" +
 	"\x0fCollectionImage\x12&\n" +
 	"\x04item\x18\x01 \x01(\v2\x12.assay.v1.TestItemR\x04item\x12/\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x15.assay.v1.TestOutcomeR\aoutcome\x12+\n" +
@@ -1444,7 +1453,8 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\aproblem\x18\x06 \x01(\tR\aproblem\x12\x12\n" +
 	"\x04part\x18\a \x01(\tR\x04part\x12\x16\n" +
 	"\x06reason\x18\b \x01(\tR\x06reason\x12,\n" +
-	"\x05cause\x18\x16 \x01(\v2\x11.assay.v1.ProblemH\x00R\x05cause\x88\x01\x01B\b\n" +
+	"\x05cause\x18\x16 \x01(\v2\x11.assay.v1.ProblemH\x00R\x05cause\x88\x01\x01\x12$\n" +
+	"\rmisclassified\x18( \x03(\tR\rmisclassifiedB\b\n" +
 	"\x06_cause\"U\n" +
 	"\x15TestCollectionRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +

@@ -114,6 +114,8 @@ const (
 	ObjectionCause_OBJECTION_CAUSE_UNTRIED_SETTINGS ObjectionCause = 15
 	// The change states camera settings, but a connected camera that runs the recipe cannot be set.
 	ObjectionCause_OBJECTION_CAUSE_CAMERA_NOT_SETTABLE ObjectionCause = 20
+	// A region that gets its labelled class now would get another class.
+	ObjectionCause_OBJECTION_CAUSE_CHANGES_CLASSES ObjectionCause = 40
 )
 
 // Enum value maps for ObjectionCause.
@@ -136,6 +138,7 @@ var (
 		14: "OBJECTION_CAUSE_UNSAFE_TOOL",
 		15: "OBJECTION_CAUSE_UNTRIED_SETTINGS",
 		20: "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE",
+		40: "OBJECTION_CAUSE_CHANGES_CLASSES",
 	}
 	ObjectionCause_value = map[string]int32{
 		"OBJECTION_CAUSE_UNSPECIFIED":         0,
@@ -155,6 +158,7 @@ var (
 		"OBJECTION_CAUSE_UNSAFE_TOOL":         14,
 		"OBJECTION_CAUSE_UNTRIED_SETTINGS":    15,
 		"OBJECTION_CAUSE_CAMERA_NOT_SETTABLE": 20,
+		"OBJECTION_CAUSE_CHANGES_CLASSES":     40,
 	}
 )
 
@@ -1867,7 +1871,7 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x17DRAFT_STATE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10DRAFT_STATE_OPEN\x10\x01\x12\x18\n" +
 	"\x14DRAFT_STATE_RELEASED\x10\x02\x12\x19\n" +
-	"\x15DRAFT_STATE_DISCARDED\x10\x03*\xd9\x04\n" +
+	"\x15DRAFT_STATE_DISCARDED\x10\x03*\xfe\x04\n" +
 	"\x0eObjectionCause\x12\x1f\n" +
 	"\x1bOBJECTION_CAUSE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19OBJECTION_CAUSE_NO_REPORT\x10\x01\x12\x1b\n" +
@@ -1886,7 +1890,8 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x1fOBJECTION_CAUSE_DROPS_TEST_SETS\x10\r\x12\x1f\n" +
 	"\x1bOBJECTION_CAUSE_UNSAFE_TOOL\x10\x0e\x12$\n" +
 	" OBJECTION_CAUSE_UNTRIED_SETTINGS\x10\x0f\x12'\n" +
-	"#OBJECTION_CAUSE_CAMERA_NOT_SETTABLE\x10\x142\x91\a\n" +
+	"#OBJECTION_CAUSE_CAMERA_NOT_SETTABLE\x10\x14\x12#\n" +
+	"\x1fOBJECTION_CAUSE_CHANGES_CLASSES\x10(2\x91\a\n" +
 	"\fDraftService\x12N\n" +
 	"\tSaveDraft\x12\x1a.assay.v1.SaveDraftRequest\x1a\x1b.assay.v1.SaveDraftResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12c\n" +
 	"\n" +

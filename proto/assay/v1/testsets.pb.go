@@ -364,7 +364,9 @@ type TestItem struct {
 	By string                 `protobuf:"bytes,15,opt,name=by,proto3" json:"by,omitempty"`
 	At *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=at,proto3" json:"at,omitempty"`
 	// Images with one serial, or with the same bytes, have the same use.
-	Use           ImageUse `protobuf:"varint,17,opt,name=use,proto3,enum=assay.v1.ImageUse" json:"use,omitempty"`
+	Use ImageUse `protobuf:"varint,17,opt,name=use,proto3,enum=assay.v1.ImageUse" json:"use,omitempty"`
+	// The classes that an engineer has given to the image's regions.
+	Classes       []*ClassLabel `protobuf:"bytes,40,rep,name=classes,proto3" json:"classes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -518,6 +520,94 @@ func (x *TestItem) GetUse() ImageUse {
 	return ImageUse_IMAGE_USE_UNSPECIFIED
 }
 
+func (x *TestItem) GetClasses() []*ClassLabel {
+	if x != nil {
+		return x.Classes
+	}
+	return nil
+}
+
+// The class that an engineer has given to one region of an image.
+type ClassLabel struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Region string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
+	// Where the region lay, as in RegionResult. If the region is renamed, the label applies to the region in its place.
+	Crop *Box `protobuf:"bytes,2,opt,name=crop,proto3" json:"crop,omitempty"`
+	// The number that identifies the class.
+	Number int32 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"`
+	// The name that the class had when the region was labelled.
+	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	// True if the class could not pass in this region when it was labelled. The image is then bad.
+	Fails         bool `protobuf:"varint,5,opt,name=fails,proto3" json:"fails,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClassLabel) Reset() {
+	*x = ClassLabel{}
+	mi := &file_assay_v1_testsets_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClassLabel) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClassLabel) ProtoMessage() {}
+
+func (x *ClassLabel) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_testsets_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClassLabel.ProtoReflect.Descriptor instead.
+func (*ClassLabel) Descriptor() ([]byte, []int) {
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ClassLabel) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *ClassLabel) GetCrop() *Box {
+	if x != nil {
+		return x.Crop
+	}
+	return nil
+}
+
+func (x *ClassLabel) GetNumber() int32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *ClassLabel) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ClassLabel) GetFails() bool {
+	if x != nil {
+		return x.Fails
+	}
+	return false
+}
+
 type ListTestSetsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty: all recipes.
@@ -528,7 +618,7 @@ type ListTestSetsRequest struct {
 
 func (x *ListTestSetsRequest) Reset() {
 	*x = ListTestSetsRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[3]
+	mi := &file_assay_v1_testsets_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -540,7 +630,7 @@ func (x *ListTestSetsRequest) String() string {
 func (*ListTestSetsRequest) ProtoMessage() {}
 
 func (x *ListTestSetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[3]
+	mi := &file_assay_v1_testsets_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -553,7 +643,7 @@ func (x *ListTestSetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTestSetsRequest.ProtoReflect.Descriptor instead.
 func (*ListTestSetsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ListTestSetsRequest) GetRecipe() string {
@@ -572,7 +662,7 @@ type ListTestSetsResponse struct {
 
 func (x *ListTestSetsResponse) Reset() {
 	*x = ListTestSetsResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[4]
+	mi := &file_assay_v1_testsets_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -584,7 +674,7 @@ func (x *ListTestSetsResponse) String() string {
 func (*ListTestSetsResponse) ProtoMessage() {}
 
 func (x *ListTestSetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[4]
+	mi := &file_assay_v1_testsets_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -597,7 +687,7 @@ func (x *ListTestSetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTestSetsResponse.ProtoReflect.Descriptor instead.
 func (*ListTestSetsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ListTestSetsResponse) GetSets() []*TestSet {
@@ -623,7 +713,7 @@ type GetTestSetRequest struct {
 
 func (x *GetTestSetRequest) Reset() {
 	*x = GetTestSetRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[5]
+	mi := &file_assay_v1_testsets_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -635,7 +725,7 @@ func (x *GetTestSetRequest) String() string {
 func (*GetTestSetRequest) ProtoMessage() {}
 
 func (x *GetTestSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[5]
+	mi := &file_assay_v1_testsets_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -648,7 +738,7 @@ func (x *GetTestSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTestSetRequest.ProtoReflect.Descriptor instead.
 func (*GetTestSetRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *GetTestSetRequest) GetName() string {
@@ -698,7 +788,7 @@ type GetTestSetResponse struct {
 
 func (x *GetTestSetResponse) Reset() {
 	*x = GetTestSetResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[6]
+	mi := &file_assay_v1_testsets_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -710,7 +800,7 @@ func (x *GetTestSetResponse) String() string {
 func (*GetTestSetResponse) ProtoMessage() {}
 
 func (x *GetTestSetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[6]
+	mi := &file_assay_v1_testsets_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -723,7 +813,7 @@ func (x *GetTestSetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTestSetResponse.ProtoReflect.Descriptor instead.
 func (*GetTestSetResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetTestSetResponse) GetSet() *TestSet {
@@ -771,7 +861,7 @@ type TestSetAddition struct {
 
 func (x *TestSetAddition) Reset() {
 	*x = TestSetAddition{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[7]
+	mi := &file_assay_v1_testsets_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -783,7 +873,7 @@ func (x *TestSetAddition) String() string {
 func (*TestSetAddition) ProtoMessage() {}
 
 func (x *TestSetAddition) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[7]
+	mi := &file_assay_v1_testsets_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -796,7 +886,7 @@ func (x *TestSetAddition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestSetAddition.ProtoReflect.Descriptor instead.
 func (*TestSetAddition) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *TestSetAddition) GetAdded() int32 {
@@ -873,7 +963,7 @@ type AddTestResultsRequest struct {
 
 func (x *AddTestResultsRequest) Reset() {
 	*x = AddTestResultsRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[8]
+	mi := &file_assay_v1_testsets_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -885,7 +975,7 @@ func (x *AddTestResultsRequest) String() string {
 func (*AddTestResultsRequest) ProtoMessage() {}
 
 func (x *AddTestResultsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[8]
+	mi := &file_assay_v1_testsets_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -898,7 +988,7 @@ func (x *AddTestResultsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTestResultsRequest.ProtoReflect.Descriptor instead.
 func (*AddTestResultsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *AddTestResultsRequest) GetName() string {
@@ -945,7 +1035,7 @@ type AddTestResultsResponse struct {
 
 func (x *AddTestResultsResponse) Reset() {
 	*x = AddTestResultsResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[9]
+	mi := &file_assay_v1_testsets_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -957,7 +1047,7 @@ func (x *AddTestResultsResponse) String() string {
 func (*AddTestResultsResponse) ProtoMessage() {}
 
 func (x *AddTestResultsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[9]
+	mi := &file_assay_v1_testsets_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -970,7 +1060,7 @@ func (x *AddTestResultsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTestResultsResponse.ProtoReflect.Descriptor instead.
 func (*AddTestResultsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *AddTestResultsResponse) GetAddition() *TestSetAddition {
@@ -995,7 +1085,7 @@ type AddTestFilesRequest struct {
 
 func (x *AddTestFilesRequest) Reset() {
 	*x = AddTestFilesRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[10]
+	mi := &file_assay_v1_testsets_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1007,7 +1097,7 @@ func (x *AddTestFilesRequest) String() string {
 func (*AddTestFilesRequest) ProtoMessage() {}
 
 func (x *AddTestFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[10]
+	mi := &file_assay_v1_testsets_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1020,7 +1110,7 @@ func (x *AddTestFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTestFilesRequest.ProtoReflect.Descriptor instead.
 func (*AddTestFilesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *AddTestFilesRequest) GetMessage() isAddTestFilesRequest_Message {
@@ -1095,7 +1185,7 @@ type TestFilesHeader struct {
 
 func (x *TestFilesHeader) Reset() {
 	*x = TestFilesHeader{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[11]
+	mi := &file_assay_v1_testsets_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1107,7 +1197,7 @@ func (x *TestFilesHeader) String() string {
 func (*TestFilesHeader) ProtoMessage() {}
 
 func (x *TestFilesHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[11]
+	mi := &file_assay_v1_testsets_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1120,7 +1210,7 @@ func (x *TestFilesHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestFilesHeader.ProtoReflect.Descriptor instead.
 func (*TestFilesHeader) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TestFilesHeader) GetName() string {
@@ -1174,7 +1264,7 @@ type AddTestFilesResponse struct {
 
 func (x *AddTestFilesResponse) Reset() {
 	*x = AddTestFilesResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[12]
+	mi := &file_assay_v1_testsets_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1186,7 +1276,7 @@ func (x *AddTestFilesResponse) String() string {
 func (*AddTestFilesResponse) ProtoMessage() {}
 
 func (x *AddTestFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[12]
+	mi := &file_assay_v1_testsets_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1199,7 +1289,7 @@ func (x *AddTestFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTestFilesResponse.ProtoReflect.Descriptor instead.
 func (*AddTestFilesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AddTestFilesResponse) GetAddition() *TestSetAddition {
@@ -1223,7 +1313,7 @@ type RemoveTestItemsRequest struct {
 
 func (x *RemoveTestItemsRequest) Reset() {
 	*x = RemoveTestItemsRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[13]
+	mi := &file_assay_v1_testsets_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1235,7 +1325,7 @@ func (x *RemoveTestItemsRequest) String() string {
 func (*RemoveTestItemsRequest) ProtoMessage() {}
 
 func (x *RemoveTestItemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[13]
+	mi := &file_assay_v1_testsets_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1248,7 +1338,7 @@ func (x *RemoveTestItemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTestItemsRequest.ProtoReflect.Descriptor instead.
 func (*RemoveTestItemsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RemoveTestItemsRequest) GetName() string {
@@ -1288,7 +1378,7 @@ type RemoveTestItemsResponse struct {
 
 func (x *RemoveTestItemsResponse) Reset() {
 	*x = RemoveTestItemsResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[14]
+	mi := &file_assay_v1_testsets_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1300,7 +1390,7 @@ func (x *RemoveTestItemsResponse) String() string {
 func (*RemoveTestItemsResponse) ProtoMessage() {}
 
 func (x *RemoveTestItemsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[14]
+	mi := &file_assay_v1_testsets_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1313,7 +1403,7 @@ func (x *RemoveTestItemsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTestItemsResponse.ProtoReflect.Descriptor instead.
 func (*RemoveTestItemsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RemoveTestItemsResponse) GetRemoved() int32 {
@@ -1335,7 +1425,7 @@ type RemoveTestSetRequest struct {
 
 func (x *RemoveTestSetRequest) Reset() {
 	*x = RemoveTestSetRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[15]
+	mi := &file_assay_v1_testsets_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1347,7 +1437,7 @@ func (x *RemoveTestSetRequest) String() string {
 func (*RemoveTestSetRequest) ProtoMessage() {}
 
 func (x *RemoveTestSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[15]
+	mi := &file_assay_v1_testsets_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1360,7 +1450,7 @@ func (x *RemoveTestSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTestSetRequest.ProtoReflect.Descriptor instead.
 func (*RemoveTestSetRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RemoveTestSetRequest) GetName() string {
@@ -1393,7 +1483,7 @@ type RemoveTestSetResponse struct {
 
 func (x *RemoveTestSetResponse) Reset() {
 	*x = RemoveTestSetResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[16]
+	mi := &file_assay_v1_testsets_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1405,7 +1495,7 @@ func (x *RemoveTestSetResponse) String() string {
 func (*RemoveTestSetResponse) ProtoMessage() {}
 
 func (x *RemoveTestSetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[16]
+	mi := &file_assay_v1_testsets_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1418,7 +1508,7 @@ func (x *RemoveTestSetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTestSetResponse.ProtoReflect.Descriptor instead.
 func (*RemoveTestSetResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RemoveTestSetResponse) GetRemoved() int32 {
@@ -1442,15 +1532,21 @@ type UpdateTestItemsRequest struct {
 	// Up to 32 boxes around the defects, in pixels of the image.
 	Boxes []*Box `protobuf:"bytes,6,rep,name=boxes,proto3" json:"boxes,omitempty"`
 	// The requester's name. With a credential, its name is recorded instead.
-	By            string `protobuf:"bytes,7,opt,name=by,proto3" json:"by,omitempty"`
-	Reason        string `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
+	By     string `protobuf:"bytes,7,opt,name=by,proto3" json:"by,omitempty"`
+	Reason string `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The number of the new class for each named region. The number 0 removes a region's class. An image becomes bad if a
+	// class may not pass in its region, and an unlabelled image becomes good once all its regions have a class that may
+	// pass. Changing or removing a class follows the same rules as removing a box. Do not combine this with `truth`.
+	Classes map[string]int32 `protobuf:"bytes,40,rep,name=classes,proto3" json:"classes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// The text of an edited recipe that defines those regions and classes. By default, the active revision defines them.
+	Yaml          string `protobuf:"bytes,41,opt,name=yaml,proto3" json:"yaml,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UpdateTestItemsRequest) Reset() {
 	*x = UpdateTestItemsRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[17]
+	mi := &file_assay_v1_testsets_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1462,7 +1558,7 @@ func (x *UpdateTestItemsRequest) String() string {
 func (*UpdateTestItemsRequest) ProtoMessage() {}
 
 func (x *UpdateTestItemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[17]
+	mi := &file_assay_v1_testsets_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1475,7 +1571,7 @@ func (x *UpdateTestItemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTestItemsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateTestItemsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *UpdateTestItemsRequest) GetName() string {
@@ -1534,6 +1630,20 @@ func (x *UpdateTestItemsRequest) GetReason() string {
 	return ""
 }
 
+func (x *UpdateTestItemsRequest) GetClasses() map[string]int32 {
+	if x != nil {
+		return x.Classes
+	}
+	return nil
+}
+
+func (x *UpdateTestItemsRequest) GetYaml() string {
+	if x != nil {
+		return x.Yaml
+	}
+	return ""
+}
+
 type UpdateTestItemsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of images that have changed.
@@ -1546,7 +1656,7 @@ type UpdateTestItemsResponse struct {
 
 func (x *UpdateTestItemsResponse) Reset() {
 	*x = UpdateTestItemsResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[18]
+	mi := &file_assay_v1_testsets_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1558,7 +1668,7 @@ func (x *UpdateTestItemsResponse) String() string {
 func (*UpdateTestItemsResponse) ProtoMessage() {}
 
 func (x *UpdateTestItemsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[18]
+	mi := &file_assay_v1_testsets_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1571,7 +1681,7 @@ func (x *UpdateTestItemsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTestItemsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateTestItemsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UpdateTestItemsResponse) GetUpdated() int32 {
@@ -1610,7 +1720,7 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x05bytes\x18\x06 \x01(\x03R\x05bytes\x12.\n" +
 	"\adropped\x18\a \x01(\v2\x14.assay.v1.TestCountsR\adropped\x12\x16\n" +
 	"\x06digest\x18\b \x01(\tR\x06digest\x12#\n" +
-	"\rdefect_digest\x18\t \x01(\tR\fdefectDigest\"\xea\x03\n" +
+	"\rdefect_digest\x18\t \x01(\tR\fdefectDigest\"\x9a\x04\n" +
 	"\bTestItem\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12&\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x12.assay.v1.TestKindR\x04kind\x12\x16\n" +
@@ -1629,7 +1739,15 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x06pinned\x18\x0e \x01(\bR\x06pinned\x12\x0e\n" +
 	"\x02by\x18\x0f \x01(\tR\x02by\x12*\n" +
 	"\x02at\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12$\n" +
-	"\x03use\x18\x11 \x01(\x0e2\x12.assay.v1.ImageUseR\x03use\"-\n" +
+	"\x03use\x18\x11 \x01(\x0e2\x12.assay.v1.ImageUseR\x03use\x12.\n" +
+	"\aclasses\x18( \x03(\v2\x14.assay.v1.ClassLabelR\aclasses\"\x89\x01\n" +
+	"\n" +
+	"ClassLabel\x12\x16\n" +
+	"\x06region\x18\x01 \x01(\tR\x06region\x12!\n" +
+	"\x04crop\x18\x02 \x01(\v2\r.assay.v1.BoxR\x04crop\x12\x16\n" +
+	"\x06number\x18\x03 \x01(\x05R\x06number\x12\x12\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\x12\x14\n" +
+	"\x05fails\x18\x05 \x01(\bR\x05fails\"-\n" +
 	"\x13ListTestSetsRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\"=\n" +
 	"\x14ListTestSetsResponse\x12%\n" +
@@ -1688,7 +1806,7 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\"1\n" +
 	"\x15RemoveTestSetResponse\x12\x18\n" +
-	"\aremoved\x18\x01 \x01(\x05R\aremoved\"\xf9\x01\n" +
+	"\aremoved\x18\x01 \x01(\x05R\aremoved\"\x92\x03\n" +
 	"\x16UpdateTestItemsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05items\x18\x02 \x03(\tR\x05items\x12%\n" +
@@ -1697,7 +1815,12 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\tset_boxes\x18\x05 \x01(\bR\bsetBoxes\x12#\n" +
 	"\x05boxes\x18\x06 \x03(\v2\r.assay.v1.BoxR\x05boxes\x12\x0e\n" +
 	"\x02by\x18\a \x01(\tR\x02by\x12\x16\n" +
-	"\x06reason\x18\b \x01(\tR\x06reason\"N\n" +
+	"\x06reason\x18\b \x01(\tR\x06reason\x12G\n" +
+	"\aclasses\x18( \x03(\v2-.assay.v1.UpdateTestItemsRequest.ClassesEntryR\aclasses\x12\x12\n" +
+	"\x04yaml\x18) \x01(\tR\x04yaml\x1a:\n" +
+	"\fClassesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"N\n" +
 	"\x17UpdateTestItemsResponse\x12\x18\n" +
 	"\aupdated\x18\x01 \x01(\x05R\aupdated\x12\x19\n" +
 	"\bleft_out\x18\x02 \x03(\tR\aleftOut*\x98\x01\n" +
@@ -1735,78 +1858,83 @@ func file_assay_v1_testsets_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_testsets_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_testsets_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_assay_v1_testsets_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_assay_v1_testsets_proto_goTypes = []any{
 	(TestKind)(0),                   // 0: assay.v1.TestKind
 	(ImageUse)(0),                   // 1: assay.v1.ImageUse
 	(*TestCounts)(nil),              // 2: assay.v1.TestCounts
 	(*TestSet)(nil),                 // 3: assay.v1.TestSet
 	(*TestItem)(nil),                // 4: assay.v1.TestItem
-	(*ListTestSetsRequest)(nil),     // 5: assay.v1.ListTestSetsRequest
-	(*ListTestSetsResponse)(nil),    // 6: assay.v1.ListTestSetsResponse
-	(*GetTestSetRequest)(nil),       // 7: assay.v1.GetTestSetRequest
-	(*GetTestSetResponse)(nil),      // 8: assay.v1.GetTestSetResponse
-	(*TestSetAddition)(nil),         // 9: assay.v1.TestSetAddition
-	(*AddTestResultsRequest)(nil),   // 10: assay.v1.AddTestResultsRequest
-	(*AddTestResultsResponse)(nil),  // 11: assay.v1.AddTestResultsResponse
-	(*AddTestFilesRequest)(nil),     // 12: assay.v1.AddTestFilesRequest
-	(*TestFilesHeader)(nil),         // 13: assay.v1.TestFilesHeader
-	(*AddTestFilesResponse)(nil),    // 14: assay.v1.AddTestFilesResponse
-	(*RemoveTestItemsRequest)(nil),  // 15: assay.v1.RemoveTestItemsRequest
-	(*RemoveTestItemsResponse)(nil), // 16: assay.v1.RemoveTestItemsResponse
-	(*RemoveTestSetRequest)(nil),    // 17: assay.v1.RemoveTestSetRequest
-	(*RemoveTestSetResponse)(nil),   // 18: assay.v1.RemoveTestSetResponse
-	(*UpdateTestItemsRequest)(nil),  // 19: assay.v1.UpdateTestItemsRequest
-	(*UpdateTestItemsResponse)(nil), // 20: assay.v1.UpdateTestItemsResponse
-	(*FrameKey)(nil),                // 21: assay.v1.FrameKey
-	(*ImageInfo)(nil),               // 22: assay.v1.ImageInfo
-	(*Box)(nil),                     // 23: assay.v1.Box
-	(*timestamppb.Timestamp)(nil),   // 24: google.protobuf.Timestamp
-	(*ResultFilter)(nil),            // 25: assay.v1.ResultFilter
-	(*LabelledFile)(nil),            // 26: assay.v1.LabelledFile
-	(Truth)(0),                      // 27: assay.v1.Truth
+	(*ClassLabel)(nil),              // 5: assay.v1.ClassLabel
+	(*ListTestSetsRequest)(nil),     // 6: assay.v1.ListTestSetsRequest
+	(*ListTestSetsResponse)(nil),    // 7: assay.v1.ListTestSetsResponse
+	(*GetTestSetRequest)(nil),       // 8: assay.v1.GetTestSetRequest
+	(*GetTestSetResponse)(nil),      // 9: assay.v1.GetTestSetResponse
+	(*TestSetAddition)(nil),         // 10: assay.v1.TestSetAddition
+	(*AddTestResultsRequest)(nil),   // 11: assay.v1.AddTestResultsRequest
+	(*AddTestResultsResponse)(nil),  // 12: assay.v1.AddTestResultsResponse
+	(*AddTestFilesRequest)(nil),     // 13: assay.v1.AddTestFilesRequest
+	(*TestFilesHeader)(nil),         // 14: assay.v1.TestFilesHeader
+	(*AddTestFilesResponse)(nil),    // 15: assay.v1.AddTestFilesResponse
+	(*RemoveTestItemsRequest)(nil),  // 16: assay.v1.RemoveTestItemsRequest
+	(*RemoveTestItemsResponse)(nil), // 17: assay.v1.RemoveTestItemsResponse
+	(*RemoveTestSetRequest)(nil),    // 18: assay.v1.RemoveTestSetRequest
+	(*RemoveTestSetResponse)(nil),   // 19: assay.v1.RemoveTestSetResponse
+	(*UpdateTestItemsRequest)(nil),  // 20: assay.v1.UpdateTestItemsRequest
+	(*UpdateTestItemsResponse)(nil), // 21: assay.v1.UpdateTestItemsResponse
+	nil,                             // 22: assay.v1.UpdateTestItemsRequest.ClassesEntry
+	(*FrameKey)(nil),                // 23: assay.v1.FrameKey
+	(*ImageInfo)(nil),               // 24: assay.v1.ImageInfo
+	(*Box)(nil),                     // 25: assay.v1.Box
+	(*timestamppb.Timestamp)(nil),   // 26: google.protobuf.Timestamp
+	(*ResultFilter)(nil),            // 27: assay.v1.ResultFilter
+	(*LabelledFile)(nil),            // 28: assay.v1.LabelledFile
+	(Truth)(0),                      // 29: assay.v1.Truth
 }
 var file_assay_v1_testsets_proto_depIdxs = []int32{
 	2,  // 0: assay.v1.TestSet.counts:type_name -> assay.v1.TestCounts
 	2,  // 1: assay.v1.TestSet.dropped:type_name -> assay.v1.TestCounts
 	0,  // 2: assay.v1.TestItem.kind:type_name -> assay.v1.TestKind
-	21, // 3: assay.v1.TestItem.key:type_name -> assay.v1.FrameKey
-	22, // 4: assay.v1.TestItem.image:type_name -> assay.v1.ImageInfo
-	23, // 5: assay.v1.TestItem.boxes:type_name -> assay.v1.Box
-	24, // 6: assay.v1.TestItem.at:type_name -> google.protobuf.Timestamp
+	23, // 3: assay.v1.TestItem.key:type_name -> assay.v1.FrameKey
+	24, // 4: assay.v1.TestItem.image:type_name -> assay.v1.ImageInfo
+	25, // 5: assay.v1.TestItem.boxes:type_name -> assay.v1.Box
+	26, // 6: assay.v1.TestItem.at:type_name -> google.protobuf.Timestamp
 	1,  // 7: assay.v1.TestItem.use:type_name -> assay.v1.ImageUse
-	3,  // 8: assay.v1.ListTestSetsResponse.sets:type_name -> assay.v1.TestSet
-	3,  // 9: assay.v1.GetTestSetResponse.set:type_name -> assay.v1.TestSet
-	4,  // 10: assay.v1.GetTestSetResponse.items:type_name -> assay.v1.TestItem
-	3,  // 11: assay.v1.TestSetAddition.set:type_name -> assay.v1.TestSet
-	25, // 12: assay.v1.AddTestResultsRequest.filter:type_name -> assay.v1.ResultFilter
-	9,  // 13: assay.v1.AddTestResultsResponse.addition:type_name -> assay.v1.TestSetAddition
-	13, // 14: assay.v1.AddTestFilesRequest.header:type_name -> assay.v1.TestFilesHeader
-	26, // 15: assay.v1.AddTestFilesRequest.file:type_name -> assay.v1.LabelledFile
-	1,  // 16: assay.v1.TestFilesHeader.use:type_name -> assay.v1.ImageUse
-	9,  // 17: assay.v1.AddTestFilesResponse.addition:type_name -> assay.v1.TestSetAddition
-	27, // 18: assay.v1.UpdateTestItemsRequest.truth:type_name -> assay.v1.Truth
-	1,  // 19: assay.v1.UpdateTestItemsRequest.use:type_name -> assay.v1.ImageUse
-	23, // 20: assay.v1.UpdateTestItemsRequest.boxes:type_name -> assay.v1.Box
-	5,  // 21: assay.v1.TestSetService.ListTestSets:input_type -> assay.v1.ListTestSetsRequest
-	7,  // 22: assay.v1.TestSetService.GetTestSet:input_type -> assay.v1.GetTestSetRequest
-	10, // 23: assay.v1.TestSetService.AddTestResults:input_type -> assay.v1.AddTestResultsRequest
-	12, // 24: assay.v1.TestSetService.AddTestFiles:input_type -> assay.v1.AddTestFilesRequest
-	15, // 25: assay.v1.TestSetService.RemoveTestItems:input_type -> assay.v1.RemoveTestItemsRequest
-	17, // 26: assay.v1.TestSetService.RemoveTestSet:input_type -> assay.v1.RemoveTestSetRequest
-	19, // 27: assay.v1.TestSetService.UpdateTestItems:input_type -> assay.v1.UpdateTestItemsRequest
-	6,  // 28: assay.v1.TestSetService.ListTestSets:output_type -> assay.v1.ListTestSetsResponse
-	8,  // 29: assay.v1.TestSetService.GetTestSet:output_type -> assay.v1.GetTestSetResponse
-	11, // 30: assay.v1.TestSetService.AddTestResults:output_type -> assay.v1.AddTestResultsResponse
-	14, // 31: assay.v1.TestSetService.AddTestFiles:output_type -> assay.v1.AddTestFilesResponse
-	16, // 32: assay.v1.TestSetService.RemoveTestItems:output_type -> assay.v1.RemoveTestItemsResponse
-	18, // 33: assay.v1.TestSetService.RemoveTestSet:output_type -> assay.v1.RemoveTestSetResponse
-	20, // 34: assay.v1.TestSetService.UpdateTestItems:output_type -> assay.v1.UpdateTestItemsResponse
-	28, // [28:35] is the sub-list for method output_type
-	21, // [21:28] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	5,  // 8: assay.v1.TestItem.classes:type_name -> assay.v1.ClassLabel
+	25, // 9: assay.v1.ClassLabel.crop:type_name -> assay.v1.Box
+	3,  // 10: assay.v1.ListTestSetsResponse.sets:type_name -> assay.v1.TestSet
+	3,  // 11: assay.v1.GetTestSetResponse.set:type_name -> assay.v1.TestSet
+	4,  // 12: assay.v1.GetTestSetResponse.items:type_name -> assay.v1.TestItem
+	3,  // 13: assay.v1.TestSetAddition.set:type_name -> assay.v1.TestSet
+	27, // 14: assay.v1.AddTestResultsRequest.filter:type_name -> assay.v1.ResultFilter
+	10, // 15: assay.v1.AddTestResultsResponse.addition:type_name -> assay.v1.TestSetAddition
+	14, // 16: assay.v1.AddTestFilesRequest.header:type_name -> assay.v1.TestFilesHeader
+	28, // 17: assay.v1.AddTestFilesRequest.file:type_name -> assay.v1.LabelledFile
+	1,  // 18: assay.v1.TestFilesHeader.use:type_name -> assay.v1.ImageUse
+	10, // 19: assay.v1.AddTestFilesResponse.addition:type_name -> assay.v1.TestSetAddition
+	29, // 20: assay.v1.UpdateTestItemsRequest.truth:type_name -> assay.v1.Truth
+	1,  // 21: assay.v1.UpdateTestItemsRequest.use:type_name -> assay.v1.ImageUse
+	25, // 22: assay.v1.UpdateTestItemsRequest.boxes:type_name -> assay.v1.Box
+	22, // 23: assay.v1.UpdateTestItemsRequest.classes:type_name -> assay.v1.UpdateTestItemsRequest.ClassesEntry
+	6,  // 24: assay.v1.TestSetService.ListTestSets:input_type -> assay.v1.ListTestSetsRequest
+	8,  // 25: assay.v1.TestSetService.GetTestSet:input_type -> assay.v1.GetTestSetRequest
+	11, // 26: assay.v1.TestSetService.AddTestResults:input_type -> assay.v1.AddTestResultsRequest
+	13, // 27: assay.v1.TestSetService.AddTestFiles:input_type -> assay.v1.AddTestFilesRequest
+	16, // 28: assay.v1.TestSetService.RemoveTestItems:input_type -> assay.v1.RemoveTestItemsRequest
+	18, // 29: assay.v1.TestSetService.RemoveTestSet:input_type -> assay.v1.RemoveTestSetRequest
+	20, // 30: assay.v1.TestSetService.UpdateTestItems:input_type -> assay.v1.UpdateTestItemsRequest
+	7,  // 31: assay.v1.TestSetService.ListTestSets:output_type -> assay.v1.ListTestSetsResponse
+	9,  // 32: assay.v1.TestSetService.GetTestSet:output_type -> assay.v1.GetTestSetResponse
+	12, // 33: assay.v1.TestSetService.AddTestResults:output_type -> assay.v1.AddTestResultsResponse
+	15, // 34: assay.v1.TestSetService.AddTestFiles:output_type -> assay.v1.AddTestFilesResponse
+	17, // 35: assay.v1.TestSetService.RemoveTestItems:output_type -> assay.v1.RemoveTestItemsResponse
+	19, // 36: assay.v1.TestSetService.RemoveTestSet:output_type -> assay.v1.RemoveTestSetResponse
+	21, // 37: assay.v1.TestSetService.UpdateTestItems:output_type -> assay.v1.UpdateTestItemsResponse
+	31, // [31:38] is the sub-list for method output_type
+	24, // [24:31] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_testsets_proto_init() }
@@ -1819,7 +1947,7 @@ func file_assay_v1_testsets_proto_init() {
 	file_assay_v1_results_proto_init()
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_testsets_proto_msgTypes[10].OneofWrappers = []any{
+	file_assay_v1_testsets_proto_msgTypes[11].OneofWrappers = []any{
 		(*AddTestFilesRequest_Header)(nil),
 		(*AddTestFilesRequest_File)(nil),
 		(*AddTestFilesRequest_Chunk)(nil),
@@ -1830,7 +1958,7 @@ func file_assay_v1_testsets_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_testsets_proto_rawDesc), len(file_assay_v1_testsets_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   19,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -50,7 +50,7 @@ type TestSetServiceClient interface {
 	// Removes all images from a test set. A reason is required if any of them shows a defect, or counts for a
 	// release rule.
 	RemoveTestSet(ctx context.Context, in *RemoveTestSetRequest, opts ...grpc.CallOption) (*RemoveTestSetResponse, error)
-	// Changes the label, the boxes or the use of images atomically. It changes no result and no verdict. Calling a bad
+	// Changes the label, classes, boxes or use of images atomically. It changes no result and no verdict. Calling a bad
 	// image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad,
 	// and an admin if the recipe has a release rule. Under such a rule, every change that takes an image out of one of
 	// its counts needs a reason. The label GOOD is refused with FAILED_PRECONDITION if an operator has judged the part
@@ -161,7 +161,7 @@ type TestSetServiceServer interface {
 	// Removes all images from a test set. A reason is required if any of them shows a defect, or counts for a
 	// release rule.
 	RemoveTestSet(context.Context, *RemoveTestSetRequest) (*RemoveTestSetResponse, error)
-	// Changes the label, the boxes or the use of images atomically. It changes no result and no verdict. Calling a bad
+	// Changes the label, classes, boxes or use of images atomically. It changes no result and no verdict. Calling a bad
 	// image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad,
 	// and an admin if the recipe has a release rule. Under such a rule, every change that takes an image out of one of
 	// its counts needs a reason. The label GOOD is refused with FAILED_PRECONDITION if an operator has judged the part

@@ -90,9 +90,11 @@ type CheckRecipeRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Edited *EditedRecipe          `protobuf:"bytes,1,opt,name=edited,proto3" json:"edited,omitempty"`
 	// Also fill in stopped_cameras, which needs a query of the recent results.
-	CheckCameras  bool `protobuf:"varint,2,opt,name=check_cameras,json=checkCameras,proto3" json:"check_cameras,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	CheckCameras bool `protobuf:"varint,2,opt,name=check_cameras,json=checkCameras,proto3" json:"check_cameras,omitempty"`
+	// The name of a recipe for which to fill in last_class_number. If it is set, `edited` may be left out.
+	ClassNumbersOf string `protobuf:"bytes,40,opt,name=class_numbers_of,json=classNumbersOf,proto3" json:"class_numbers_of,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *CheckRecipeRequest) Reset() {
@@ -139,6 +141,13 @@ func (x *CheckRecipeRequest) GetCheckCameras() bool {
 	return false
 }
 
+func (x *CheckRecipeRequest) GetClassNumbersOf() string {
+	if x != nil {
+		return x.ClassNumbersOf
+	}
+	return ""
+}
+
 // The result of validating a recipe. The recipe is usable if `problems` and `missing_models` are empty.
 type CheckRecipeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -148,8 +157,11 @@ type CheckRecipeResponse struct {
 	MissingModels []string `protobuf:"bytes,2,rep,name=missing_models,json=missingModels,proto3" json:"missing_models,omitempty"`
 	// The cameras, as LINE/STATION/CAMERA, that would pass no part with this recipe until a known part confirms them.
 	StoppedCameras []string `protobuf:"bytes,3,rep,name=stopped_cameras,json=stoppedCameras,proto3" json:"stopped_cameras,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The highest class number in any revision of the recipe `class_numbers_of`, or in its collection. Give a new class a
+	// higher number, because no number may be used again.
+	LastClassNumber int32 `protobuf:"varint,40,opt,name=last_class_number,json=lastClassNumber,proto3" json:"last_class_number,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *CheckRecipeResponse) Reset() {
@@ -201,6 +213,13 @@ func (x *CheckRecipeResponse) GetStoppedCameras() []string {
 		return x.StoppedCameras
 	}
 	return nil
+}
+
+func (x *CheckRecipeResponse) GetLastClassNumber() int32 {
+	if x != nil {
+		return x.LastClassNumber
+	}
+	return 0
 }
 
 // An error that makes a recipe unusable.
@@ -1372,8 +1391,10 @@ type TeachToolRequest struct {
 	AddToTestSet bool `protobuf:"varint,13,opt,name=add_to_test_set,json=addToTestSet,proto3" json:"add_to_test_set,omitempty"`
 	// Also teach from the images that the recipe's collection has for teaching. Their indices follow those of `results`.
 	FromCollection bool `protobuf:"varint,14,opt,name=from_collection,json=fromCollection,proto3" json:"from_collection,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// For a classifier, the classes of the uploaded images and of `results`, with one entry for each image in that order.
+	Classes       []*ImageClasses `protobuf:"bytes,40,rep,name=classes,proto3" json:"classes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TeachToolRequest) Reset() {
@@ -1504,6 +1525,13 @@ func (x *TeachToolRequest) GetFromCollection() bool {
 	return false
 }
 
+func (x *TeachToolRequest) GetClasses() []*ImageClasses {
+	if x != nil {
+		return x.Classes
+	}
+	return nil
+}
+
 type TeachToolResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The new model version, or absent after a dry run. The version is not active yet. To use it, list it in
@@ -1518,7 +1546,9 @@ type TeachToolResponse struct {
 	// The thresholds that the recipe needs with the new version, because each version scores on its own scale.
 	Changes []*RuleChange `protobuf:"bytes,5,rep,name=changes,proto3" json:"changes,omitempty"`
 	// What becomes of the verdict FAIL with those thresholds.
-	RejectNotes   []*Problem `protobuf:"bytes,6,rep,name=reject_notes,json=rejectNotes,proto3" json:"reject_notes,omitempty"`
+	RejectNotes []*Problem `protobuf:"bytes,6,rep,name=reject_notes,json=rejectNotes,proto3" json:"reject_notes,omitempty"`
+	// The result of teaching a classifier. `crops` is then empty, and `report` has only the speed and `fallback`.
+	Classes       *ClassReport `protobuf:"bytes,40,opt,name=classes,proto3,oneof" json:"classes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1595,6 +1625,256 @@ func (x *TeachToolResponse) GetRejectNotes() []*Problem {
 	return nil
 }
 
+func (x *TeachToolResponse) GetClasses() *ClassReport {
+	if x != nil {
+		return x.Classes
+	}
+	return nil
+}
+
+// The classes of one training image.
+type ImageClasses struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of each region's class, by the region's name. A region without an entry is not taught.
+	Regions       map[string]int32 `protobuf:"bytes,1,rep,name=regions,proto3" json:"regions,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImageClasses) Reset() {
+	*x = ImageClasses{}
+	mi := &file_assay_v1_trials_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImageClasses) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImageClasses) ProtoMessage() {}
+
+func (x *ImageClasses) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImageClasses.ProtoReflect.Descriptor instead.
+func (*ImageClasses) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *ImageClasses) GetRegions() map[string]int32 {
+	if x != nil {
+		return x.Regions
+	}
+	return nil
+}
+
+// The cross-validation of a classifier. Counting the examples by `label` and `answer` gives the confusion matrix.
+type ClassReport struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The names of the classes.
+	Classes  []string        `protobuf:"bytes,1,rep,name=classes,proto3" json:"classes,omitempty"`
+	Examples []*ClassExample `protobuf:"bytes,2,rep,name=examples,proto3" json:"examples,omitempty"`
+	// The pairs of classes that the model cannot tell apart reliably.
+	Confused      []*ClassPair `protobuf:"bytes,3,rep,name=confused,proto3" json:"confused,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClassReport) Reset() {
+	*x = ClassReport{}
+	mi := &file_assay_v1_trials_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClassReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClassReport) ProtoMessage() {}
+
+func (x *ClassReport) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClassReport.ProtoReflect.Descriptor instead.
+func (*ClassReport) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *ClassReport) GetClasses() []string {
+	if x != nil {
+		return x.Classes
+	}
+	return nil
+}
+
+func (x *ClassReport) GetExamples() []*ClassExample {
+	if x != nil {
+		return x.Examples
+	}
+	return nil
+}
+
+func (x *ClassReport) GetConfused() []*ClassPair {
+	if x != nil {
+		return x.Confused
+	}
+	return nil
+}
+
+// One region of an image from which a classifier was taught.
+type ClassExample struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The id of the image in the collection. It is empty for an image that came with the request.
+	Item string `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`
+	// The index of an image that came with the request. Uploaded files are counted first, and then recorded frames.
+	Image  int32  `protobuf:"varint,2,opt,name=image,proto3" json:"image,omitempty"`
+	Region string `protobuf:"bytes,3,opt,name=region,proto3" json:"region,omitempty"`
+	// The name of the class that an engineer gave.
+	Label string `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
+	// The name of the class that a model gave without having learned this part. It is empty if that model was unsure.
+	Answer        string `protobuf:"bytes,5,opt,name=answer,proto3" json:"answer,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClassExample) Reset() {
+	*x = ClassExample{}
+	mi := &file_assay_v1_trials_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClassExample) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClassExample) ProtoMessage() {}
+
+func (x *ClassExample) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClassExample.ProtoReflect.Descriptor instead.
+func (*ClassExample) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *ClassExample) GetItem() string {
+	if x != nil {
+		return x.Item
+	}
+	return ""
+}
+
+func (x *ClassExample) GetImage() int32 {
+	if x != nil {
+		return x.Image
+	}
+	return 0
+}
+
+func (x *ClassExample) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *ClassExample) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *ClassExample) GetAnswer() string {
+	if x != nil {
+		return x.Answer
+	}
+	return ""
+}
+
+// The names of two classes.
+type ClassPair struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	First         string                 `protobuf:"bytes,1,opt,name=first,proto3" json:"first,omitempty"`
+	Second        string                 `protobuf:"bytes,2,opt,name=second,proto3" json:"second,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClassPair) Reset() {
+	*x = ClassPair{}
+	mi := &file_assay_v1_trials_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClassPair) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClassPair) ProtoMessage() {}
+
+func (x *ClassPair) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClassPair.ProtoReflect.Descriptor instead.
+func (*ClassPair) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *ClassPair) GetFirst() string {
+	if x != nil {
+		return x.First
+	}
+	return ""
+}
+
+func (x *ClassPair) GetSecond() string {
+	if x != nil {
+		return x.Second
+	}
+	return ""
+}
+
 var File_assay_v1_trials_proto protoreflect.FileDescriptor
 
 const file_assay_v1_trials_proto_rawDesc = "" +
@@ -1603,14 +1883,16 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\fEditedRecipe\x12\x12\n" +
 	"\x04yaml\x18\x01 \x01(\tR\x04yaml\x124\n" +
 	"\ttemplates\x18\x02 \x03(\v2\x16.assay.v1.TemplateFileR\ttemplates\x12\x16\n" +
-	"\x06models\x18\x03 \x03(\tR\x06models\"i\n" +
+	"\x06models\x18\x03 \x03(\tR\x06models\"\x93\x01\n" +
 	"\x12CheckRecipeRequest\x12.\n" +
 	"\x06edited\x18\x01 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12#\n" +
-	"\rcheck_cameras\x18\x02 \x01(\bR\fcheckCameras\"\x9a\x01\n" +
+	"\rcheck_cameras\x18\x02 \x01(\bR\fcheckCameras\x12(\n" +
+	"\x10class_numbers_of\x18( \x01(\tR\x0eclassNumbersOf\"\xc6\x01\n" +
 	"\x13CheckRecipeResponse\x123\n" +
 	"\bproblems\x18\x01 \x03(\v2\x17.assay.v1.RecipeProblemR\bproblems\x12%\n" +
 	"\x0emissing_models\x18\x02 \x03(\tR\rmissingModels\x12'\n" +
-	"\x0fstopped_cameras\x18\x03 \x03(\tR\x0estoppedCameras\"\x83\x01\n" +
+	"\x0fstopped_cameras\x18\x03 \x03(\tR\x0estoppedCameras\x12*\n" +
+	"\x11last_class_number\x18( \x01(\x05R\x0flastClassNumber\"\x83\x01\n" +
 	"\rRecipeProblem\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\x05R\x04line\x12\x16\n" +
 	"\x06column\x18\x02 \x01(\x05R\x06column\x12\x14\n" +
@@ -1703,7 +1985,7 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"SketchMark\x12\x12\n" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12'\n" +
 	"\x06points\x18\x02 \x03(\v2\x0f.assay.v1.PointR\x06points\x12\x14\n" +
-	"\x05label\x18\x03 \x01(\tR\x05label\"\xc0\x03\n" +
+	"\x05label\x18\x03 \x01(\tR\x05label\"\xf2\x03\n" +
 	"\x10TeachToolRequest\x12.\n" +
 	"\x06edited\x18\x01 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x18\n" +
@@ -1720,14 +2002,36 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\adry_run\x18\v \x01(\bR\x06dryRun\x12\x10\n" +
 	"\x03job\x18\f \x01(\tR\x03job\x12%\n" +
 	"\x0fadd_to_test_set\x18\r \x01(\bR\faddToTestSet\x12'\n" +
-	"\x0ffrom_collection\x18\x0e \x01(\bR\x0efromCollection\"\x9a\x02\n" +
+	"\x0ffrom_collection\x18\x0e \x01(\bR\x0efromCollection\x120\n" +
+	"\aclasses\x18( \x03(\v2\x16.assay.v1.ImageClassesR\aclasses\"\xdc\x02\n" +
 	"\x11TeachToolResponse\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12-\n" +
 	"\x05crops\x18\x02 \x03(\v2\x17.assay.v1.ScreenedImageR\x05crops\x120\n" +
 	"\x06report\x18\x03 \x01(\v2\x18.assay.v1.TeachingReportR\x06report\x12\x14\n" +
 	"\x05notes\x18\x04 \x03(\tR\x05notes\x12.\n" +
 	"\achanges\x18\x05 \x03(\v2\x14.assay.v1.RuleChangeR\achanges\x124\n" +
-	"\freject_notes\x18\x06 \x03(\v2\x11.assay.v1.ProblemR\vrejectNotesB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\freject_notes\x18\x06 \x03(\v2\x11.assay.v1.ProblemR\vrejectNotes\x124\n" +
+	"\aclasses\x18( \x01(\v2\x15.assay.v1.ClassReportH\x00R\aclasses\x88\x01\x01B\n" +
+	"\n" +
+	"\b_classes\"\x89\x01\n" +
+	"\fImageClasses\x12=\n" +
+	"\aregions\x18\x01 \x03(\v2#.assay.v1.ImageClasses.RegionsEntryR\aregions\x1a:\n" +
+	"\fRegionsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\x8c\x01\n" +
+	"\vClassReport\x12\x18\n" +
+	"\aclasses\x18\x01 \x03(\tR\aclasses\x122\n" +
+	"\bexamples\x18\x02 \x03(\v2\x16.assay.v1.ClassExampleR\bexamples\x12/\n" +
+	"\bconfused\x18\x03 \x03(\v2\x13.assay.v1.ClassPairR\bconfused\"~\n" +
+	"\fClassExample\x12\x12\n" +
+	"\x04item\x18\x01 \x01(\tR\x04item\x12\x14\n" +
+	"\x05image\x18\x02 \x01(\x05R\x05image\x12\x16\n" +
+	"\x06region\x18\x03 \x01(\tR\x06region\x12\x14\n" +
+	"\x05label\x18\x04 \x01(\tR\x05label\x12\x16\n" +
+	"\x06answer\x18\x05 \x01(\tR\x06answer\"9\n" +
+	"\tClassPair\x12\x14\n" +
+	"\x05first\x18\x01 \x01(\tR\x05first\x12\x16\n" +
+	"\x06second\x18\x02 \x01(\tR\x06secondB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_trials_proto_rawDescOnce sync.Once
@@ -1741,7 +2045,7 @@ func file_assay_v1_trials_proto_rawDescGZIP() []byte {
 	return file_assay_v1_trials_proto_rawDescData
 }
 
-var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_assay_v1_trials_proto_goTypes = []any{
 	(*EditedRecipe)(nil),          // 0: assay.v1.EditedRecipe
 	(*CheckRecipeRequest)(nil),    // 1: assay.v1.CheckRecipeRequest
@@ -1763,65 +2067,75 @@ var file_assay_v1_trials_proto_goTypes = []any{
 	(*SketchMark)(nil),            // 17: assay.v1.SketchMark
 	(*TeachToolRequest)(nil),      // 18: assay.v1.TeachToolRequest
 	(*TeachToolResponse)(nil),     // 19: assay.v1.TeachToolResponse
-	nil,                           // 20: assay.v1.TryImageRequest.AnswersEntry
-	nil,                           // 21: assay.v1.TryImageResponse.ToolsEntry
-	nil,                           // 22: assay.v1.ProposedLimits.SettingsEntry
-	(*TemplateFile)(nil),          // 23: assay.v1.TemplateFile
-	(*Optics)(nil),                // 24: assay.v1.Optics
-	(*Judgement)(nil),             // 25: assay.v1.Judgement
-	(*Region)(nil),                // 26: assay.v1.Region
-	(*durationpb.Duration)(nil),   // 27: google.protobuf.Duration
-	(*Box)(nil),                   // 28: assay.v1.Box
-	(*Point)(nil),                 // 29: assay.v1.Point
-	(*SampleLabel)(nil),           // 30: assay.v1.SampleLabel
-	(*ModelRef)(nil),              // 31: assay.v1.ModelRef
-	(*ScreenedImage)(nil),         // 32: assay.v1.ScreenedImage
-	(*TeachingReport)(nil),        // 33: assay.v1.TeachingReport
-	(*RuleChange)(nil),            // 34: assay.v1.RuleChange
-	(*Problem)(nil),               // 35: assay.v1.Problem
-	(*Tool)(nil),                  // 36: assay.v1.Tool
+	(*ImageClasses)(nil),          // 20: assay.v1.ImageClasses
+	(*ClassReport)(nil),           // 21: assay.v1.ClassReport
+	(*ClassExample)(nil),          // 22: assay.v1.ClassExample
+	(*ClassPair)(nil),             // 23: assay.v1.ClassPair
+	nil,                           // 24: assay.v1.TryImageRequest.AnswersEntry
+	nil,                           // 25: assay.v1.TryImageResponse.ToolsEntry
+	nil,                           // 26: assay.v1.ProposedLimits.SettingsEntry
+	nil,                           // 27: assay.v1.ImageClasses.RegionsEntry
+	(*TemplateFile)(nil),          // 28: assay.v1.TemplateFile
+	(*Optics)(nil),                // 29: assay.v1.Optics
+	(*Judgement)(nil),             // 30: assay.v1.Judgement
+	(*Region)(nil),                // 31: assay.v1.Region
+	(*durationpb.Duration)(nil),   // 32: google.protobuf.Duration
+	(*Box)(nil),                   // 33: assay.v1.Box
+	(*Point)(nil),                 // 34: assay.v1.Point
+	(*SampleLabel)(nil),           // 35: assay.v1.SampleLabel
+	(*ModelRef)(nil),              // 36: assay.v1.ModelRef
+	(*ScreenedImage)(nil),         // 37: assay.v1.ScreenedImage
+	(*TeachingReport)(nil),        // 38: assay.v1.TeachingReport
+	(*RuleChange)(nil),            // 39: assay.v1.RuleChange
+	(*Problem)(nil),               // 40: assay.v1.Problem
+	(*Tool)(nil),                  // 41: assay.v1.Tool
 }
 var file_assay_v1_trials_proto_depIdxs = []int32{
-	23, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
+	28, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
 	0,  // 1: assay.v1.CheckRecipeRequest.edited:type_name -> assay.v1.EditedRecipe
 	3,  // 2: assay.v1.CheckRecipeResponse.problems:type_name -> assay.v1.RecipeProblem
 	0,  // 3: assay.v1.TryImageRequest.edited:type_name -> assay.v1.EditedRecipe
-	24, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
-	20, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
-	25, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
-	26, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
-	27, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
-	24, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
+	29, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
+	24, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
+	30, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
+	31, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
+	32, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
+	29, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
 	14, // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
 	6,  // 11: assay.v1.TryImageResponse.readings:type_name -> assay.v1.LimitReading
-	21, // 12: assay.v1.TryImageResponse.tools:type_name -> assay.v1.TryImageResponse.ToolsEntry
+	25, // 12: assay.v1.TryImageResponse.tools:type_name -> assay.v1.TryImageResponse.ToolsEntry
 	6,  // 13: assay.v1.MeasuredImage.readings:type_name -> assay.v1.LimitReading
 	0,  // 14: assay.v1.ProposeLimitsRequest.edited:type_name -> assay.v1.EditedRecipe
 	7,  // 15: assay.v1.ProposeLimitsRequest.images:type_name -> assay.v1.MeasuredImage
 	10, // 16: assay.v1.ProposeLimitsResponse.tools:type_name -> assay.v1.ProposedLimits
 	11, // 17: assay.v1.ProposeLimitsResponse.outliers:type_name -> assay.v1.LimitOutlier
-	22, // 18: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
+	26, // 18: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
 	6,  // 19: assay.v1.LimitOutlier.reading:type_name -> assay.v1.LimitReading
-	28, // 20: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
+	33, // 20: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
 	17, // 21: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
 	15, // 22: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
 	16, // 23: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
 	17, // 24: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
-	29, // 25: assay.v1.SketchMark.points:type_name -> assay.v1.Point
+	34, // 25: assay.v1.SketchMark.points:type_name -> assay.v1.Point
 	0,  // 26: assay.v1.TeachToolRequest.edited:type_name -> assay.v1.EditedRecipe
-	30, // 27: assay.v1.TeachToolRequest.labels:type_name -> assay.v1.SampleLabel
-	27, // 28: assay.v1.TeachToolRequest.cycle_time:type_name -> google.protobuf.Duration
-	31, // 29: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
-	32, // 30: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
-	33, // 31: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
-	34, // 32: assay.v1.TeachToolResponse.changes:type_name -> assay.v1.RuleChange
-	35, // 33: assay.v1.TeachToolResponse.reject_notes:type_name -> assay.v1.Problem
-	36, // 34: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
-	35, // [35:35] is the sub-list for method output_type
-	35, // [35:35] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	35, // 27: assay.v1.TeachToolRequest.labels:type_name -> assay.v1.SampleLabel
+	32, // 28: assay.v1.TeachToolRequest.cycle_time:type_name -> google.protobuf.Duration
+	20, // 29: assay.v1.TeachToolRequest.classes:type_name -> assay.v1.ImageClasses
+	36, // 30: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
+	37, // 31: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
+	38, // 32: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
+	39, // 33: assay.v1.TeachToolResponse.changes:type_name -> assay.v1.RuleChange
+	40, // 34: assay.v1.TeachToolResponse.reject_notes:type_name -> assay.v1.Problem
+	21, // 35: assay.v1.TeachToolResponse.classes:type_name -> assay.v1.ClassReport
+	27, // 36: assay.v1.ImageClasses.regions:type_name -> assay.v1.ImageClasses.RegionsEntry
+	22, // 37: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
+	23, // 38: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
+	41, // 39: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
+	40, // [40:40] is the sub-list for method output_type
+	40, // [40:40] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_trials_proto_init() }
@@ -1834,13 +2148,14 @@ func file_assay_v1_trials_proto_init() {
 	file_assay_v1_recipes_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_trials_proto_msgTypes[13].OneofWrappers = []any{}
+	file_assay_v1_trials_proto_msgTypes[19].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_trials_proto_rawDesc), len(file_assay_v1_trials_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   23,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
