@@ -146,13 +146,32 @@ type Search struct {
 	// AreaPx and LengthPx are the lower and upper limits of the silhouette's area and of its largest diameter, in frame
 	// pixels. The zero value selects limits around the template's silhouette.
 	AreaPx, LengthPx [2]float64
+	// PaintBackground gives the background's colour to everything beyond a margin around each frame's silhouette. Only
+	// surface models get these painted pixels; see Recipe.PaintsFor.
+	PaintBackground bool
 }
 
 func (s Search) equal(other Search) bool {
 	return s.MaxAngleDeg == other.MaxAngleDeg && s.MinScore == other.MinScore && s.Symmetry == other.Symmetry &&
 		s.MaskMarginPx == other.MaskMarginPx && s.SilhouetteThreshold == other.SilhouetteThreshold &&
-		s.AreaPx == other.AreaPx && s.LengthPx == other.LengthPx &&
+		s.AreaPx == other.AreaPx && s.LengthPx == other.LengthPx && s.PaintBackground == other.PaintBackground &&
 		slices.EqualFunc(s.Window, other.Window, Area.equal) &&
 		slices.EqualFunc(s.Fixtures, other.Fixtures, Area.equal) &&
 		slices.EqualFunc(s.Patterns, other.Patterns, Area.equal) && slices.EqualFunc(s.Mask, other.Mask, Area.equal)
+}
+
+// PaintsFor reports whether the named tool's model sees a painted background, provided that it is an anomaly model. The
+// name is empty for a recipe without tools. A model that checks whether a component is present is no surface model, and
+// sees the original pixels, because the component may lie beside the silhouette.
+func (r *Recipe) PaintsFor(tool string) bool {
+	if !r.Reference.PaintBackground {
+		return false
+	}
+	t := r.Tool(tool)
+	for _, rule := range t.Classes {
+		if rule.Expect != nil {
+			return false
+		}
+	}
+	return len(t.Classes) > 0
 }

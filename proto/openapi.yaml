@@ -12084,6 +12084,15 @@ components:
         align:
           type: string
           description: 'How the parts are located and cut out: rigid, silhouette, none for the whole image, or auto. Default: auto.'
+        whole_crop:
+          type: boolean
+          description: Let the model see the whole crop around a silhouette, instead of painting the background over.
+        any_angle:
+          type: boolean
+          description: Accept a located part at any angle, even if all good parts point the same way.
+        box:
+          type: string
+          description: Inspect only this box of each image, as left,top,right,bottom in whole px. It is for parts that cannot be located.
       description: A multipart form.
       required:
         - name
@@ -19753,6 +19762,9 @@ components:
         job:
           type: string
           description: An idempotency key, as in TeachToolRequest.
+        wholeCrop:
+          type: boolean
+          description: 'For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the background over. If it is absent, the background is painted unless the recipe has `paint_background: false`.'
         by:
           type: string
           description: The requester's name. With a credential, its name is recorded instead.
@@ -19997,11 +20009,18 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/Point'
-          description: The outline of what is inspected in one good image, in pixels of that image. It is empty if `align` is none.
+          description: The outline of what is inspected in one good image, in pixels of that image. It is empty for a whole image.
         inspectedImage:
           type: integer
           description: The index of that image in the request.
           format: int32
+        backgroundPainted:
+          type: boolean
+          description: True if the model sees only the part, because the background around its silhouette is painted over. To keep the background, repeat the request with `whole_crop`.
+        maxAngleDeg:
+          type: number
+          description: How far a new product's parts may be turned, in degrees, if all good parts point the same way. Otherwise it is 0. To allow any angle, repeat the request with `any_angle`.
+          format: double
       description: The cross-validation results of a new model. Each part is scored by a model that was not trained on it. A score of 0.5 or more flags the part.
       required:
         - badParts
@@ -20023,6 +20042,8 @@ components:
         - align
         - inspected
         - inspectedImage
+        - backgroundPainted
+        - maxAngleDeg
     TemplateFile:
       type: object
       properties:

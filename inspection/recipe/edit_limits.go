@@ -14,14 +14,31 @@ import (
 // "image.min_mean" takes one number, and "reference.area_px" takes two. Like SetThresholds, it patches the text. It
 // returns ErrLayout unless the result is a valid recipe in which nothing else has changed.
 func SetLimit(text []byte, key string, numbers ...float64) ([]byte, error) {
+	var written []string
+	for _, number := range numbers {
+		written = append(written, strconv.FormatFloat(number, 'f', -1, 64))
+	}
+	return setScalars(text, key, written...)
+}
+
+// SetFlag is like SetLimit for a key that is true or false.
+func SetFlag(text []byte, key string, value bool) ([]byte, error) {
+	return setScalars(text, key, strconv.FormatBool(value))
+}
+
+// HasKey reports whether a recipe's YAML states a key of a section, such as "reference.area_px".
+func HasKey(text []byte, key string) bool {
+	sectionName, name, _ := strings.Cut(key, ".")
+	_, section := child((&reader{}).document(text), sectionName)
+	_, value := child(section, name)
+	return value != nil
+}
+
+func setScalars(text []byte, key string, written ...string) ([]byte, error) {
 	body, _ := bytes.CutPrefix(text, []byte("\ufeff"))
 	e := editor{text: string(body), newline: "\n"}
 	if strings.Contains(e.text, "\r\n") {
 		e.newline = "\r\n"
-	}
-	var written []string
-	for _, number := range numbers {
-		written = append(written, strconv.FormatFloat(number, 'f', -1, 64))
 	}
 	sectionName, name, _ := strings.Cut(key, ".")
 	setting := name + ": " + written[0]

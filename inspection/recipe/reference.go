@@ -25,7 +25,7 @@ const (
 var (
 	locatorKeys    = []string{"max_angle_deg", "symmetry", "mask", "mask_margin_px", "window", "fixtures"}
 	rigidKeys      = []string{"min_score", "patterns"}
-	silhouetteKeys = []string{"silhouette_threshold", "area_px", "length_px"}
+	silhouetteKeys = []string{"silhouette_threshold", "area_px", "length_px", "paint_background"}
 )
 
 func (d *recipeParser) reference() {
@@ -89,6 +89,7 @@ func (d *recipeParser) silhouette() {
 	spec.SilhouetteThreshold = d.ref.number("silhouette_threshold", 0.05, 0.9, DefaultSilhouetteThreshold)
 	spec.AreaPx = d.silhouetteLimits("area_px")
 	spec.LengthPx = d.silhouetteLimits("length_px")
+	spec.PaintBackground = d.ref.flag("paint_background")
 	d.locator()
 	d.refuseKeys(rigidKeys, inspection.AlignRigid, "no edges are matched")
 	if spec.Symmetry > 2 {

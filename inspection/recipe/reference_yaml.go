@@ -26,7 +26,7 @@ func ReferenceYAML(ref inspection.ReferenceSpec, folder string) string {
 	line("teach again after a change of template or mask", "reference:")
 	fmt.Fprintf(&text, "  folder: %s\n", strconv.Quote(folder))
 	line("the part is located, and cut out upright", "  align: %s", ref.Align)
-	line("a part that is turned further cannot pass", "  max_angle_deg: %g", ref.MaxAngleDeg)
+	line("a part that is turned further cannot pass; 180 allows any angle", "  max_angle_deg: %g", ref.MaxAngleDeg)
 	if ref.MaxShiftPx > 0 {
 		line("from the centre of the frame", "  max_shift_px: %g", ref.MaxShiftPx)
 	}
@@ -34,6 +34,7 @@ func ReferenceYAML(ref inspection.ReferenceSpec, folder string) string {
 		line("share of the patterns' edges that must be found", "  min_score: %g", ref.MinScore)
 	} else {
 		line("share of the part's contrast that separates it", "  silhouette_threshold: %g", ref.SilhouetteThreshold)
+		line("if true, the surface model sees only the part", "  paint_background: %t", ref.PaintBackground)
 	}
 	limits := func(key string, px [2]float64) {
 		if px[1] > 0 {

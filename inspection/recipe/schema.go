@@ -178,6 +178,10 @@ type referenceKeys struct {
 	// The limits of the silhouette's largest diameter, `[least, most]`. Values: px of the frame. Default: within 6 % of
 	// the template's.
 	LengthPx []float64 `yaml:"length_px"`
+	// Hide the belt from surface models. Everything beyond a small margin around each frame's silhouette gets the
+	// colour of that frame's background, unless it touches the part and has a sharp outline. Other tools see the
+	// original pixels. Teach the model again after a change. Assay 0.3.0 refuses this key.
+	PaintBackground bool `yaml:"paint_background"`
 }
 
 type areaKeys struct {

@@ -5176,6 +5176,12 @@ export interface components {
             outline?: string[];
             /** @description How the parts are located and cut out: rigid, silhouette, none for the whole image, or auto. Default: auto. */
             align?: string;
+            /** @description Let the model see the whole crop around a silhouette, instead of painting the background over. */
+            whole_crop?: boolean;
+            /** @description Accept a located part at any angle, even if all good parts point the same way. */
+            any_angle?: boolean;
+            /** @description Inspect only this box of each image, as left,top,right,bottom in whole px. It is for parts that cannot be located. */
+            box?: string;
         };
         /** @description The response of POST /v1/products. The request is a multipart form. */
         CreateProductResponse: {
@@ -9363,6 +9369,8 @@ export interface components {
             grade?: string;
             /** @description An idempotency key, as in TeachToolRequest. */
             job?: string;
+            /** @description For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the background over. If it is absent, the background is painted unless the recipe has `paint_background: false`. */
+            wholeCrop?: boolean;
             /** @description The requester's name. With a credential, its name is recorded instead. */
             by?: string;
         };
@@ -9523,13 +9531,20 @@ export interface components {
             thresholdRise?: components["schemas"]["ThresholdRise"];
             /** @description How a new product's parts are located: rigid, silhouette or none. To inspect the whole image instead, repeat the request with `align=none`. */
             align: string;
-            /** @description The outline of what is inspected in one good image, in pixels of that image. It is empty if `align` is none. */
+            /** @description The outline of what is inspected in one good image, in pixels of that image. It is empty for a whole image. */
             inspected: components["schemas"]["Point"][];
             /**
              * Format: int32
              * @description The index of that image in the request.
              */
             inspectedImage: number;
+            /** @description True if the model sees only the part, because the background around its silhouette is painted over. To keep the background, repeat the request with `whole_crop`. */
+            backgroundPainted: boolean;
+            /**
+             * Format: double
+             * @description How far a new product's parts may be turned, in degrees, if all good parts point the same way. Otherwise it is 0. To allow any angle, repeat the request with `any_angle`.
+             */
+            maxAngleDeg: number;
         };
         /** @description A template image, or a piece of one. Consecutive messages with the same name are joined into one file. */
         TemplateFile: {

@@ -908,6 +908,9 @@ type TeachCollectionRequest struct {
 	Grade string `protobuf:"bytes,4,opt,name=grade,proto3" json:"grade,omitempty"`
 	// An idempotency key, as in TeachToolRequest.
 	Job string `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`
+	// For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the
+	// background over. If it is absent, the background is painted unless the recipe has `paint_background: false`.
+	WholeCrop *bool `protobuf:"varint,30,opt,name=whole_crop,json=wholeCrop,proto3,oneof" json:"whole_crop,omitempty"`
 	// The requester's name. With a credential, its name is recorded instead.
 	By            string `protobuf:"bytes,6,opt,name=by,proto3" json:"by,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -977,6 +980,13 @@ func (x *TeachCollectionRequest) GetJob() string {
 		return x.Job
 	}
 	return ""
+}
+
+func (x *TeachCollectionRequest) GetWholeCrop() bool {
+	if x != nil && x.WholeCrop != nil {
+		return *x.WholeCrop
+	}
+	return false
 }
 
 func (x *TeachCollectionRequest) GetBy() string {
@@ -1469,14 +1479,17 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x19TryCollectionImageRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
-	"\x05draft\x18\x03 \x01(\tR\x05draft\"\x92\x01\n" +
+	"\x05draft\x18\x03 \x01(\tR\x05draft\"\xc5\x01\n" +
 	"\x16TeachCollectionRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
 	"\x05draft\x18\x02 \x01(\tR\x05draft\x12\x12\n" +
 	"\x04tool\x18\x03 \x01(\tR\x04tool\x12\x14\n" +
 	"\x05grade\x18\x04 \x01(\tR\x05grade\x12\x10\n" +
-	"\x03job\x18\x05 \x01(\tR\x03job\x12\x0e\n" +
-	"\x02by\x18\x06 \x01(\tR\x02by\"d\n" +
+	"\x03job\x18\x05 \x01(\tR\x03job\x12\"\n" +
+	"\n" +
+	"whole_crop\x18\x1e \x01(\bH\x00R\twholeCrop\x88\x01\x01\x12\x0e\n" +
+	"\x02by\x18\x06 \x01(\tR\x02byB\r\n" +
+	"\v_whole_crop\"d\n" +
 	"\x17TeachCollectionResponse\x12\x14\n" +
 	"\x05draft\x18\x01 \x01(\tR\x05draft\x123\n" +
 	"\x06taught\x18\x02 \x01(\v2\x1b.assay.v1.TeachToolResponseR\x06taught\"~\n" +
@@ -1621,6 +1634,7 @@ func file_assay_v1_collections_proto_init() {
 	file_assay_v1_trials_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_collections_proto_msgTypes[4].OneofWrappers = []any{}
+	file_assay_v1_collections_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

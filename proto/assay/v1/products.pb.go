@@ -1946,12 +1946,18 @@ type TeachingReport struct {
 	// How a new product's parts are located: rigid, silhouette or none. To inspect the whole image instead, repeat the
 	// request with `align=none`.
 	Align string `protobuf:"bytes,21,opt,name=align,proto3" json:"align,omitempty"`
-	// The outline of what is inspected in one good image, in pixels of that image. It is empty if `align` is none.
+	// The outline of what is inspected in one good image, in pixels of that image. It is empty for a whole image.
 	Inspected []*Point `protobuf:"bytes,22,rep,name=inspected,proto3" json:"inspected,omitempty"`
 	// The index of that image in the request.
 	InspectedImage int32 `protobuf:"varint,23,opt,name=inspected_image,json=inspectedImage,proto3" json:"inspected_image,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// True if the model sees only the part, because the background around its silhouette is painted over. To keep the
+	// background, repeat the request with `whole_crop`.
+	BackgroundPainted bool `protobuf:"varint,30,opt,name=background_painted,json=backgroundPainted,proto3" json:"background_painted,omitempty"`
+	// How far a new product's parts may be turned, in degrees, if all good parts point the same way. Otherwise it is 0.
+	// To allow any angle, repeat the request with `any_angle`.
+	MaxAngleDeg   float64 `protobuf:"fixed64,31,opt,name=max_angle_deg,json=maxAngleDeg,proto3" json:"max_angle_deg,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TeachingReport) Reset() {
@@ -2120,6 +2126,20 @@ func (x *TeachingReport) GetInspected() []*Point {
 func (x *TeachingReport) GetInspectedImage() int32 {
 	if x != nil {
 		return x.InspectedImage
+	}
+	return 0
+}
+
+func (x *TeachingReport) GetBackgroundPainted() bool {
+	if x != nil {
+		return x.BackgroundPainted
+	}
+	return false
+}
+
+func (x *TeachingReport) GetMaxAngleDeg() float64 {
+	if x != nil {
+		return x.MaxAngleDeg
 	}
 	return 0
 }
@@ -2969,7 +2989,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x05image\x18\x01 \x01(\x05R\x05image\x12\x1c\n" +
 	"\tdefective\x18\x02 \x01(\bR\tdefective\x12#\n" +
 	"\x05boxes\x18\x03 \x03(\v2\r.assay.v1.BoxR\x05boxes\x12\x16\n" +
-	"\x06serial\x18\x04 \x01(\tR\x06serial\"\x8d\x06\n" +
+	"\x06serial\x18\x04 \x01(\tR\x06serial\"\xe0\x06\n" +
 	"\x0eTeachingReport\x12\x1b\n" +
 	"\tbad_parts\x18\x01 \x01(\x05R\bbadParts\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x12\x1a\n" +
@@ -2999,7 +3019,9 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x0ethreshold_rise\x18\x14 \x01(\v2\x17.assay.v1.ThresholdRiseH\x00R\rthresholdRise\x88\x01\x01\x12\x14\n" +
 	"\x05align\x18\x15 \x01(\tR\x05align\x12-\n" +
 	"\tinspected\x18\x16 \x03(\v2\x0f.assay.v1.PointR\tinspected\x12'\n" +
-	"\x0finspected_image\x18\x17 \x01(\x05R\x0einspectedImageB\x11\n" +
+	"\x0finspected_image\x18\x17 \x01(\x05R\x0einspectedImage\x12-\n" +
+	"\x12background_painted\x18\x1e \x01(\bR\x11backgroundPainted\x12\"\n" +
+	"\rmax_angle_deg\x18\x1f \x01(\x01R\vmaxAngleDegB\x11\n" +
 	"\x0f_threshold_rise\"A\n" +
 	"\rThresholdRise\x12\x18\n" +
 	"\aregions\x18\x01 \x01(\x05R\aregions\x12\x16\n" +
