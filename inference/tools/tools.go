@@ -9,6 +9,7 @@ import (
 	_ "github.com/assay-vision/assay/inference/tools/brightness"
 	_ "github.com/assay-vision/assay/inference/tools/code"
 	_ "github.com/assay-vision/assay/inference/tools/colour"
+	_ "github.com/assay-vision/assay/inference/tools/colourarea"
 	_ "github.com/assay-vision/assay/inference/tools/count"
 	_ "github.com/assay-vision/assay/inference/tools/gauge"
 	_ "github.com/assay-vision/assay/inference/tools/model"

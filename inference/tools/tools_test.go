@@ -8,6 +8,7 @@ import (
 	"go/types"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -18,7 +19,7 @@ func TestEveryKindHasSweeps(t *testing.T) {
 	// are in package teach, because they need a trained model.
 	elsewhere := map[string]string{"model": "../../internal/teach"}
 	for _, kind := range recipe.ToolKinds() {
-		folder := cmp.Or(elsewhere[kind.Name], kind.Name)
+		folder := cmp.Or(elsewhere[kind.Name], strings.ReplaceAll(kind.Name, "_", ""))
 		files, err := filepath.Glob(filepath.Join(folder, "*_test.go"))
 		if err != nil {
 			t.Fatal(err)

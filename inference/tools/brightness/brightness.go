@@ -3,9 +3,9 @@
 package brightness
 
 import (
-	"image"
 	"math"
 
+	"github.com/assay-vision/assay/inference/tools/internal/blank"
 	"github.com/assay-vision/assay/inference/tools/internal/noise"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -73,30 +73,16 @@ const black, white = 4, 251
 func (c checker) checkFrame(crop inspection.Crop, mean int64) (refusal inspection.Problem) {
 	frame, _ := crop.Frame()
 	switch {
-	case c.min == nil && mean <= black && isBlank(crop, 0):
+	case c.min == nil && mean <= black && blank.Is(crop, 0):
 		return inspection.Problemf("ALL_BLACK",
 			"the whole frame is black: check the light, or state min: 0 if a good part looks like that")
-	case c.max == nil && mean >= white && isBlank(crop, math.MaxUint8):
+	case c.max == nil && mean >= white && blank.Is(crop, math.MaxUint8):
 		return inspection.Problemf("ALL_WHITE",
 			"the whole frame is white: shorten the exposure, or state max: 255 if a good part looks like that")
 	case noise.Fills(frame):
 		return noise.Refusal
 	}
 	return inspection.Problem{}
-}
-
-// isBlank reports whether every pixel of the frame equals the given grey value, to within sensor noise.
-func isBlank(crop inspection.Crop, grey int) bool {
-	const tolerance = 16
-	frame, _ := crop.Frame()
-	for i, v := range frame.Bytes {
-		if max(int(v)-grey, grey-int(v)) > tolerance {
-			at := i / frame.Channels
-			crop.Uses(image.Rect(0, 0, 1, 1).Add(image.Pt(at%frame.Width, at/frame.Width)))
-			return false
-		}
-	}
-	return true
 }
 
 // NumberNames implements inspection.Measurer.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lucasb-eyer/go-colorful"
 
+	"github.com/assay-vision/assay/inference/tools/internal/blank"
 	"github.com/assay-vision/assay/inference/tools/internal/noise"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -128,9 +129,8 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 	case clipped > maxClippedOfRegion:
 		m.refusal = inspection.Problemf("OVEREXPOSED",
 			"it is overexposed, which changes its colour: shorten the exposure")
-	case isGrey(crop, &frame):
-		m.refusal = inspection.Problemf("NO_COLOUR",
-			"the frame has no colour: set the camera to a colour or Bayer pixel format")
+	case blank.LacksColour(crop):
+		m.refusal = blank.NoColour
 	case noise.Fills(frame):
 		m.refusal = noise.Refusal
 	case c.white != inspection.Box{}:
@@ -187,18 +187,6 @@ func (c *curve) average(frame *inspection.Pixels, area inspection.Area) (rgb [3]
 		}
 	}
 	return rgb, clipped / pixels
-}
-
-// isGrey reports whether the frame has no colour at all. Such frames must be refused, because a monochrome camera could
-// make a red part pass as a grey part.
-func isGrey(crop inspection.Crop, frame *inspection.Pixels) bool {
-	for i := range frame.Width * frame.Height {
-		if pixel := frame.Bytes[i*frame.Channels:][:frame.Channels]; slices.Min(pixel) != slices.Max(pixel) {
-			crop.Uses(image.Rect(0, 0, 1, 1).Add(image.Pt(i%frame.Width, i/frame.Width)))
-			return false
-		}
-	}
-	return true
 }
 
 // NumberNames implements inspection.Measurer.

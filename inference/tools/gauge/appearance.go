@@ -20,6 +20,9 @@ type greyRange struct{ low, high float64 }
 
 func (g greyRange) isStated() bool { return g != greyRange{} }
 
+// admits reports whether a grey level lies within the range. Every level does if no range is stated.
+func (g greyRange) admits(level float64) bool { return !g.isStated() || g.low <= level && level <= g.high }
+
 func parseGrey(s recipe.Settings) (ranges [2]greyRange) {
 	for side, key := range greyKeys {
 		if !s.Has(key) {
@@ -62,7 +65,7 @@ func proposeGrey(p inspection.Proposal, edges ...*edge) {
 func (e *edge) contrast() float64 { return math.Abs(e.grey[1] - e.grey[0]) }
 
 // mismatchOf explains how the measured edges differ from those of the good part. It returns "" if they do not differ.
-func (c *checker) mismatchOf(m *measurement, tool *caliper) string {
+func (c *checker) mismatchOf(m *measurement, tool *scanner) string {
 	const remedy = "check the part and the light"
 	found := len(m.traced)
 	// A bore needs only half of the contrast that it needs in a proposal, so that no good part is a borderline case.
@@ -75,7 +78,7 @@ func (c *checker) mismatchOf(m *measurement, tool *caliper) string {
 	for i, f := range c.features {
 		for side, want := range f.grey {
 			got := math.Round([...]*edge{m.first, m.second}[i].grey[side])
-			if want.isStated() && (got < want.low || got > want.high) {
+			if !want.admits(got) {
 				const format = "%s is %g, but a good part has %g to %g: %s"
 				return fmt.Sprintf(format, greyKeys[side], got, want.low, want.high, remedy)
 			}
@@ -87,7 +90,7 @@ func (c *checker) mismatchOf(m *measurement, tool *caliper) string {
 // boreSightings looks within a measured circle for an edge of the opposite polarity, such as the bore of a washer, or a
 // part that lies in a round nest. It returns how many of coarseScans radii cross such an edge. That edge needs the
 // fraction `share` of the circle's own contrast.
-func (c *checker) boreSightings(m *measurement, tool *caliper, share float64) (count int) {
+func (c *checker) boreSightings(m *measurement, tool *scanner, share float64) (count int) {
 	if len(c.features) > 1 {
 		return 0
 	}

@@ -17,7 +17,7 @@ var _ inspection.Assistant = (*checker)(nil)
 // shows all possible edge points instead, so that the user can see what misled the gauge.
 func (c *checker) Sketch(crop *inspection.SavedCrop, output any) []inspection.Mark {
 	m, _ := output.(measurement)
-	tool := c.newCaliper(crop)
+	tool := c.newScanner(crop)
 	fitting := inspection.Mark{Role: inspection.MarkEdgePoints}
 	stray := inspection.Mark{Role: inspection.MarkStrayPoints}
 	add := func(to *inspection.Mark, p point) { to.Points = append(to.Points, pointOf(tool.toFrame(p))) }
@@ -67,18 +67,10 @@ const (
 // dark and bright objects, other scan directions and other edges. The proposal uses millimetres if the image's scale is
 // known, and is corrected by any masters (parts of known size).
 func (c *checker) Propose(ctx context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
-	lens, err := good.Calibration(c.opticsOf(good))
-	if err != nil {
-		return nil, err
-	}
 	tried := *c
-	// Use millimetres if a scale is known, and pixels otherwise. Keep the current unit if the recipe lists masters
-	// (parts of known size), because their sizes are given in that unit.
-	if len(c.masters) == 0 {
-		tried.unit = "px"
-		if lens != nil || good.PxPerMM > 0 {
-			tried.unit = "mm"
-		}
+	var err error
+	if tried.unit, err = c.proposedUnit(good); err != nil {
+		return nil, err
 	}
 	var firstRefusal error
 	for _, tried.features = range c.arrangements() {
@@ -98,6 +90,19 @@ func (c *checker) Propose(ctx context.Context, good inspection.GoodPart) (inspec
 		return tried.proposalFrom(good, m)
 	}
 	return nil, firstRefusal
+}
+
+// proposedUnit returns millimetres if a scale is known, and pixels otherwise. It keeps the current unit if the recipe
+// lists masters, because their sizes are given in that unit.
+func (c *checker) proposedUnit(good inspection.GoodPart) (string, error) {
+	lens, err := good.Calibration(c.opticsOf(good))
+	switch {
+	case err != nil || len(c.masters) > 0:
+		return c.unit, err
+	case lens != nil || good.PxPerMM > 0:
+		return "mm", nil
+	}
+	return "px", nil
 }
 
 func (c *checker) measureGoodPart(good inspection.GoodPart) (measurement, error) {
@@ -127,9 +132,7 @@ func (c *checker) arrangements() (all [][]feature) {
 				all = append(all, []feature{first, second})
 			}
 		case c.isWidth():
-			far := first
-			far.direction = -first.direction
-			all = append(all, []feature{first, far})
+			all = append(all, []feature{first, first.reversed()})
 		default:
 			all = append(all, []feature{first})
 		}
@@ -184,7 +187,7 @@ func (c *checker) proposalFrom(good inspection.GoodPart, m measurement) (inspect
 		p = c.features[0].keys(m.first, m.second)
 	}
 	p["edges"] = len(m.traced)
-	if c.boreSightings(&m, new(c.newCaliper(good)), faintShare) == coarseScans {
+	if c.boreSightings(&m, new(c.newScanner(good)), faintShare) == coarseScans {
 		p["edges"] = len(m.traced) + 1
 	}
 	if c.hasBoxes() && (c.features[0].arcDeg == 0 || c.features[1].arcDeg == 0) {
@@ -206,13 +209,17 @@ func (c *checker) proposalFrom(good inspection.GoodPart, m measurement) (inspect
 		nominal = min(m.reading, 360-m.reading)
 		tolerance = proposedToleranceDeg
 	}
+	c.proposeLimits(p, nominal, tolerance)
+	p["max_deviation"] = roundUp(scale * max(proposedBurrPx, proposedBurrFactor*m.deviation))
+	return p, nil
+}
+
+func (c *checker) proposeLimits(p inspection.Proposal, nominal, tolerance float64) {
 	p["unit"] = c.unit
 	p["nominal"] = *inspection.Rounded(nominal, 1-int(math.Floor(math.Log10(tolerance))))
 	p["tolerance"] = tolerance
 	p["min"] = nil
 	p["max"] = nil
-	p["max_deviation"] = roundUp(scale * max(proposedBurrPx, proposedBurrFactor*m.deviation))
-	return p, nil
 }
 
 // proposeLocalSizes adds the key `two_point_px` or `thread` to p, where one of them applies. It returns the good part's
@@ -248,15 +255,21 @@ func (c *checker) proposeLocalSizes(p inspection.Proposal, m *measurement, scale
 // sideOf chooses the gauge's "side" setting, such as "ahead" or "behind", so that the good part gives a positive
 // reading.
 func (c *checker) sideOf(good inspection.GoodPart) string {
-	names := [2]string{"ahead", "behind"}
-	if c.measure == angle {
-		names = [2]string{"clockwise", "anticlockwise"}
-	}
 	positive := *c
 	positive.side = 1
 	positive.limits = symmetricLimits(0, 1)
 	output, _ := positive.Run(good) // Run cannot fail here, because it has just measured the same edges.
-	if m, _ := output.(measurement); m.reading < 0 {
+	m, _ := output.(measurement)
+	return c.sideNameOf(m.reading)
+}
+
+// sideNameOf returns the value of the key `side` that makes a reading positive, if it was taken with c.side = 1.
+func (c *checker) sideNameOf(reading float64) string {
+	names := [2]string{"ahead", "behind"}
+	if c.measure == angle {
+		names = [2]string{"clockwise", "anticlockwise"}
+	}
+	if reading < 0 {
 		return names[1]
 	}
 	return names[0]
@@ -265,11 +278,8 @@ func (c *checker) sideOf(good inspection.GoodPart) string {
 // keys returns the settings of f as recipe keys and values. It includes only the settings that Propose varies, and the
 // grey levels of the edges that f has found on the good part.
 func (f feature) keys(found ...*edge) inspection.Proposal {
-	p := inspection.Proposal{"object": "dark"}
+	p := inspection.Proposal{"object": f.objectName()}
 	proposeGrey(p, found...)
-	if f.bright {
-		p["object"] = "bright"
-	}
 	if f.choice != "" {
 		p["edge"] = f.choice
 	}

@@ -10,7 +10,7 @@ import (
 // contours finds irregular edges, such as the side of a screw thread, to which no line or circle can be fitted. It
 // builds the first edge from the first brightness step on every scan line, the second edge from the second step, and so
 // on.
-func (f feature) contours(c *caliper, lines []line) ([]edge, error) {
+func (f feature) contours(c *scanner, lines []line) ([]edge, error) {
 	if len(lines) < coarseScans/2 {
 		return nil, refusef(causeRegionTooSmall,
 			"too few scan lines cross the whole region: draw it longer, and along the part")
@@ -65,7 +65,7 @@ func (f feature) contours(c *caliper, lines []line) ([]edge, error) {
 
 // follow finds the part's edge on a scan line where dust, a hole or a burr makes it ambiguous. It picks the brightness
 // step nearest to `previous`, the edge's position on the previous scan line.
-func (c *caliper) follow(l line, previous float64, along course) hit {
+func (c *scanner) follow(l line, previous float64, along course) hit {
 	faint := faintShare * along.contrast
 	if index := nearest(l.entries, previous, faint); index >= 0 {
 		return c.hit(l.scan, l.entries, index, previous)

@@ -22,6 +22,32 @@ type feature struct {
 	isContour bool // isContour is true if the edge may have any shape, like the side of a screw thread.
 	// grey contains the good part's grey levels before and behind the edge, in the scan direction.
 	grey [2]greyRange
+
+	// These fields are set only in the caliper mode.
+	search
+	anyPolarity bool
+}
+
+// setObject applies a value of the recipe key `object`, and objectName returns that value.
+func (f *feature) setObject(name string) {
+	f.bright = name == "bright"
+	f.anyPolarity = name == anyObject
+}
+
+func (f feature) objectName() string {
+	switch {
+	case f.anyPolarity:
+		return anyObject
+	case f.bright:
+		return "bright"
+	}
+	return "dark"
+}
+
+// reversed returns the feature that scans in the opposite direction, for the far side of a width.
+func (f feature) reversed() feature {
+	f.direction = -f.direction
+	return f
 }
 
 // edge is an edge that was found in the image, with the line or circle that was fitted to it.
@@ -64,6 +90,15 @@ func (f feature) area(region inspection.Region) inspection.Area {
 	return inspection.Area{Polygon: inspection.Polygon(inspection.BoxArea(f.box).Polygon).Map(region.FromFirstCell)}
 }
 
+// areaWithin is like area, but refuses an area that reaches beyond the region.
+func (f feature) areaWithin(region inspection.Region) (inspection.Area, error) {
+	area := f.area(region)
+	if !(inspection.Region{Polygon: area.Polygon}).Rect().In(region.Rect()) {
+		return area, refusef(causeFeatureOutside, "the box of from or to reaches beyond the region: move it inside")
+	}
+	return area, nil
+}
+
 // polarity returns 1 if the object is bright, and -1 if it is dark.
 func (f feature) polarity() float64 {
 	if f.bright {
@@ -74,11 +109,10 @@ func (f feature) polarity() float64 {
 
 // find returns every complete edge that matches f. It finds the approximate shapes with a few scan lines, and then
 // traces each shape with closely spaced scan lines.
-func (f feature) find(c *caliper, region inspection.Region) ([]edge, error) {
-	area := f.area(region)
-	if !(inspection.Region{Polygon: area.Polygon}).Rect().In(region.Rect()) {
-		return nil, refusef(causeFeatureOutside,
-			"the box of from or to reaches beyond the region: move it inside")
+func (f feature) find(c *scanner, region inspection.Region) ([]edge, error) {
+	area, err := f.areaWithin(region)
+	if err != nil {
+		return nil, err
 	}
 	c.polarity = f.polarity()
 	from, to := project(area, f.direction*1i)
@@ -115,7 +149,7 @@ func (f feature) find(c *caliper, region inspection.Region) ([]edge, error) {
 // withBore searches for the inner circle of a ring, such as a tube's bore, and appends it to edges. The first search
 // cannot find that circle, because dark and bright are swapped there. withBore does nothing unless the recipe asks for
 // the inner edge and edges contains only one.
-func (f feature) withBore(c *caliper, region inspection.Region, edges []edge) []edge {
+func (f feature) withBore(c *scanner, region inspection.Region, edges []edge) []edge {
 	if f.choice != inner || len(edges) > 1 {
 		return edges
 	}
@@ -128,7 +162,7 @@ func (f feature) withBore(c *caliper, region inspection.Region, edges []edge) []
 }
 
 // readAll places up to n scan lines across an area, and finds all brightness steps on each line.
-func (f feature) readAll(c *caliper, area inspection.Area, n int) []line {
+func (f feature) readAll(c *scanner, area inspection.Area, n int) []line {
 	lines := make([]line, 0, n)
 	for _, s := range f.scans(area, shape{centre: middleOf(area.Bounds())}, n) {
 		lines = append(lines, c.read(s, f))
@@ -138,8 +172,8 @@ func (f feature) readAll(c *caliper, area inspection.Area, n int) []line {
 
 // trace finds the edge on each scan line, taking the brightness step nearest to the expected position. For speed, it
 // searches close to that position first, and reads the whole line only if that fails. Burrs and chips in the unread
-// pixels are found later, by caliper.patches.
-func (f feature) trace(c *caliper, scans []scan, along course) []hit {
+// pixels are found later, by scanner.patches.
+func (f feature) trace(c *scanner, scans []scan, along course) []hit {
 	hits := make([]hit, len(scans))
 	reach := max(reachPx, math.Ceil(2*max(along.blur[0], along.blur[1])))
 	contrast := max(rivalShare*along.contrast, c.minContrast)
@@ -161,7 +195,7 @@ func (f feature) trace(c *caliper, scans []scan, along course) []hit {
 
 // edgeOf fits a line or circle to the edge points in hits. It then adds the outlines of any burrs and chips that touch
 // the edge.
-func (f feature) edgeOf(c *caliper, hits []hit, along course) (edge, error) {
+func (f feature) edgeOf(c *scanner, hits []hit, along course) (edge, error) {
 	e := edge{found: make([]point, 0, len(hits)), grey: along.grey}
 	for _, h := range hits {
 		if h.isGap {

@@ -3,6 +3,9 @@
 // It reads the frame along scan lines, locates steps in grey level with subpixel accuracy, and fits lines or circles to
 // them. To convert pixels to real units, it uses the camera's calibration and measurements of masters (parts of known
 // size). See ADR 0096, ADR 0113 and ADR 0138.
+//
+// A gauge has two modes. By default it also inspects the edge for burrs and chips. In the caliper mode, which is in the
+// files calipers*.go, it only measures.
 package gauge
 
 import (
@@ -66,7 +69,7 @@ type measurement struct {
 	// of the measured edges.
 	readingPlace, featurePlace inspection.Box
 	// view converts points to the frame and to the calibrated plane. It has no pixels.
-	view caliper
+	view scanner
 
 	optics  inspection.Optics
 	masters masterSet
@@ -82,9 +85,9 @@ type measurement struct {
 
 func (*checker) Load(inspection.NetworkRuntime) error { return nil }
 
-func (c *checker) newCaliper(crop inspection.Crop) caliper {
+func (c *checker) newScanner(crop inspection.Crop) scanner {
 	frame, pose := crop.Frame()
-	return caliper{
+	return scanner{
 		frame: vision.Raster{
 			Pix:      frame.Bytes,
 			W:        frame.Width,
@@ -99,22 +102,29 @@ func (c *checker) newCaliper(crop inspection.Crop) caliper {
 	}
 }
 
-// Run finds the configured edges or circles in the region, and measures the dimension that they define.
-func (c *checker) Run(crop inspection.Crop) (_ any, err error) {
-	tool := c.newCaliper(crop)
-	m := measurement{optics: c.opticsOf(crop)}
+// begin looks up the calibration and the masters for a frame. It sets m.refusal if the calibration does not fit.
+func (c *checker) begin(crop inspection.Crop) (tool scanner, m measurement, err error) {
+	tool = c.newScanner(crop)
+	m = measurement{optics: c.opticsOf(crop)}
 	m.masters = c.masterSetOf(crop, m.optics)
-	if c.unit == "mm" || c.measure == angle {
+	if c.unit == "mm" || c.isAngle() {
 		if tool.lens, err = crop.Calibration(m.optics); err != nil {
-			return nil, err
+			return tool, m, err
 		}
 	}
 	size := inspection.Size{Width: tool.frame.W, Height: tool.frame.H}
-	if m.refusal = checkLens(tool.lens, m.optics, size); m.refusal != nil {
-		return m, nil
-	}
+	m.refusal = checkLens(tool.lens, m.optics, size)
 	if tool.lens != nil {
 		m.pxPerMM = tool.lens.PxPerMM
+	}
+	return tool, m, nil
+}
+
+// Run finds the configured edges or circles in the region, and measures the dimension that they define.
+func (c *checker) Run(crop inspection.Crop) (any, error) {
+	tool, m, err := c.begin(crop)
+	if err != nil || m.refusal != nil {
+		return m, err
 	}
 	edges := make([][]edge, len(c.features))
 	for i, f := range c.features {
@@ -130,20 +140,13 @@ func (c *checker) Run(crop inspection.Crop) (_ any, err error) {
 
 // between measures the gauge's dimension from the given edges, and returns m with the result filled in. edges[i] lists
 // the candidate edges for c.features[i].
-func (c *checker) between(edges [][]edge, tool *caliper, m measurement) measurement {
+func (c *checker) between(edges [][]edge, tool *scanner, m measurement) measurement {
 	if 2*tool.clipped > tool.steps {
 		m.warning = WarningOverexposed
 	}
-	chosen := c.choose(edges)
-	var extremes []point
-	for _, e := range chosen {
-		m.edges = append(m.edges, tool.outline(*e))
-		extremes = append(extremes, tool.extremes(e)...)
-	}
-	m.featurePlace = tool.place(extremes...)
-	m.readingPlace = m.featurePlace
-	a := chosen[0]
-	b := chosen[len(chosen)-1]
+	m.setEdges(c.choose(edges), tool)
+	a := m.first
+	b := m.second
 	// If the two edges of a width are in reverse order, the recipe has probably swapped dark and bright, so refuse to
 	// measure.
 	//
@@ -155,14 +158,6 @@ func (c *checker) between(edges [][]edge, tool *caliper, m measurement) measurem
 		return m
 	}
 	c.read(a, b, tool, &m)
-	m.first = a
-	m.second = b
-	m.view = caliper{
-		frame: vision.Raster{W: tool.frame.W, H: tool.frame.H},
-		turn:  tool.turn,
-		shift: tool.shift,
-		lens:  tool.lens,
-	}
 	m.checkForm(slices.Concat(edges...))
 	m.mismatch = c.mismatchOf(&m, tool)
 	if c.twoPointPx > 0 {
@@ -170,6 +165,27 @@ func (c *checker) between(edges [][]edge, tool *caliper, m measurement) measurem
 	}
 	return m
 }
+
+// setEdges records the one or two edges that are measured, and where they lie in the frame.
+func (m *measurement) setEdges(chosen []*edge, tool *scanner) {
+	var extremes []point
+	for _, e := range chosen {
+		m.edges = append(m.edges, tool.outline(*e))
+		extremes = append(extremes, tool.extremes(e)...)
+	}
+	m.featurePlace = tool.place(extremes...)
+	m.readingPlace = m.featurePlace
+	m.first = chosen[0]
+	m.second = chosen[len(chosen)-1]
+	m.view = scanner{
+		frame: vision.Raster{W: tool.frame.W, H: tool.frame.H},
+		turn:  tool.turn,
+		shift: tool.shift,
+		lens:  tool.lens,
+	}
+}
+
+func (c *checker) isAngle() bool { return c.measure == angle || c.measure == edgeAngle }
 
 func (c *checker) isWidth() bool {
 	return c.measure == width || c.measure == largestWidth || c.measure == smallestWidth
@@ -194,7 +210,7 @@ func (c *checker) choose(edges [][]edge) (chosen []*edge) {
 
 // read computes m.reading from the edges a and b. For a width, it first makes the fitted lines parallel. A tapered part
 // then shows up as a deviation from those lines.
-func (c *checker) read(a, b *edge, tool *caliper, m *measurement) {
+func (c *checker) read(a, b *edge, tool *scanner, m *measurement) {
 	switch c.measure {
 	case width:
 		makeParallel(a, b)
@@ -280,7 +296,7 @@ func (c *checker) conversion(of *measurement, typed float64) (scale, offset floa
 		return 0, 0, refusef(causeMastersImplausible,
 			"the masters give %.4g px per mm: check their sizes and the scale", 1/scale)
 	}
-	hasDatum := c.measure == centreX || c.measure == centreY
+	hasDatum := slices.Contains([]string{centreX, centreY, position}, c.measure)
 	if px := math.Abs(offset / scale); !hasDatum && px > maxOffsetPx+maxScaleError*mean.Reading {
 		return 0, 0, refusef(causeMastersImplausible,
 			"the masters imply an offset of %.0f px: check their sizes and the scale", px)

@@ -105,13 +105,13 @@ func (c *checker) Constants(r *inspection.Recipe, view string, o inspection.Opti
 	_, slope := regress(masters)
 	scaled := c.unit == "mm" || len(masters) > 0
 	k := inspection.Constants{
-		Geometric:  scaled || c.measure == angle,
+		Geometric:  scaled || c.isAngle(),
 		LacksScale: c.unit == "mm" && r.Scale(view) == 0 && (slope == 0 || masters[0].Calibration != 0),
 		Mastered:   len(masters) > 0 && !borrowed,
 		Foreign:    borrowed || c.needsSetup && len(masters) == 0,
 		Proof:      c.proof(),
 
-		MeasuresLength: c.measure != angle,
+		MeasuresLength: !c.isAngle(),
 		UsesPxPerMM:    c.unit == "mm" && r.Scale(view) > 0,
 	}
 	k.OnlyScale = k.Geometric && len(masters) == 0
@@ -161,7 +161,7 @@ func (c *checker) proof() inspection.Proof {
 	} else {
 		p.Limit = cmp.Or(c.limits.min, c.limits.max)
 	}
-	if c.measure == angle {
+	if c.isAngle() {
 		p.Unit = "°"
 	}
 	return p
@@ -178,7 +178,7 @@ func checkLens(lens *inspection.Calibration, o inspection.Optics, size inspectio
 
 // rectify corrects points for lens distortion, if the camera is calibrated. The points are in template coordinates. The
 // image itself is never resampled.
-func (c *caliper) rectify(points []point) []point {
+func (c *scanner) rectify(points []point) []point {
 	if c.lens == nil {
 		return points
 	}
@@ -190,7 +190,7 @@ func (c *caliper) rectify(points []point) []point {
 }
 
 // inPlane corrects a single point for lens distortion, if the camera is calibrated.
-func (c *caliper) inPlane(p point) point {
+func (c *scanner) inPlane(p point) point {
 	if c.lens == nil {
 		return p
 	}
@@ -202,7 +202,7 @@ func (c *caliper) inPlane(p point) point {
 // crossing returns the position at which scan line s meets an edge. For a calibrated camera, Newton's method refines
 // the position in lens-corrected coordinates. This matters because non-square pixels make a circle look oval in the
 // image.
-func (c *caliper) crossing(along *course, s scan) float64 {
+func (c *scanner) crossing(along *course, s scan) float64 {
 	const rounds = 2
 	t := along.crossing(s)
 	for i := 0; c.lens != nil && i < rounds; i++ {
@@ -215,7 +215,7 @@ func (c *caliper) crossing(along *course, s scan) float64 {
 }
 
 // checkCalibrated returns an error if any of the template points lies outside the calibrated area.
-func (c *caliper) checkCalibrated(points []point) error {
+func (c *scanner) checkCalibrated(points []point) error {
 	isOutside := func(p point) bool { return !c.lens.Dots.Contains(pointOf(c.toFrame(p))) }
 	if c.lens != nil && slices.ContainsFunc(points, isOutside) {
 		return refusef(
@@ -231,7 +231,7 @@ func (c *caliper) checkCalibrated(points []point) error {
 //
 // Lens correction uses the circle's position in the template, not in the frame. The part is located without lens
 // correction, so correcting in the frame would make the result depend on where the part lies.
-func (c *caliper) position(e edge) point {
+func (c *scanner) position(e edge) point {
 	if c.lens == nil {
 		return e.centre - c.cell
 	}
@@ -240,7 +240,7 @@ func (c *caliper) position(e edge) point {
 }
 
 // outline returns where an edge is in the frame.
-func (c *caliper) outline(e edge) inspection.Edge {
+func (c *scanner) outline(e edge) inspection.Edge {
 	at := func(p point) inspection.Point {
 		p = c.toFrame(p)
 		return inspection.Point{X: math.Round(10*real(p)) / 10, Y: math.Round(10*imag(p)) / 10}

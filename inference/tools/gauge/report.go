@@ -49,17 +49,22 @@ func (c *checker) Judge(o inspection.Observation) inspection.ToolResult {
 		r.addForm(c.maxDeviation)
 		c.addLocalSizes(&r)
 	}
-	if c.measure != angle {
-		reading := inspection.Value{Name: "reading", Number: inspection.Rounded(m.reading, 3), Unit: "px"}
-		reading.Place = m.readingPlace
-		r.Values = append(r.Values, reading)
-	}
+	c.addReading(&r)
 	for _, e := range m.traced {
 		for _, gap := range e.deviations(e.gaps, m.view.rectify(e.gaps)).places(func(spot) bool { return true }) {
 			r.review(ClassEdgeGap, "the edge has a gap", m.view.place(contactsOf(gap)...))
 		}
 	}
 	return r.ToolResult
+}
+
+// addReading reports a length in pixels, before any correction by scale and masters.
+func (c *checker) addReading(r *report) {
+	if !c.isAngle() {
+		reading := inspection.Value{Name: "reading", Number: inspection.Rounded(r.reading, 3), Unit: "px"}
+		reading.Place = r.readingPlace
+		r.Values = append(r.Values, reading)
+	}
 }
 
 // NumberNames implements inspection.Measurer.
@@ -91,7 +96,7 @@ func (c *checker) MainValue() string { return c.measure }
 func (c *checker) addDimension(r *report) {
 	q := quantity{c.limits, c.measure, r.offset}
 	v := r.value(q, r.reading, r.readingPlace)
-	if c.measure == angle {
+	if c.isAngle() {
 		v.Number = inspection.Rounded(r.reading, 3)
 		v.Unit = "°"
 	}

@@ -188,7 +188,7 @@ func (s *surface) roughnessOf(first, last, stride, from int) roughness {
 }
 
 // roughPatches returns how far the rough patches along the edge reach from the fitted shape.
-func (e *edge) roughPatches(c *caliper) track {
+func (e *edge) roughPatches(c *scanner) track {
 	t := track{joinPx: 2 * samePlacePx, period: 2 * math.Pi * e.radius}
 	for _, extent := range e.rough {
 		end := c.inPlane(extent[1])

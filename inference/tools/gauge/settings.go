@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"math/cmplx"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -22,7 +23,7 @@ func init() {
 type toolKeys struct {
 	// The tool measures one dimension in each region. It also reports the `deviation` from the fitted shape, and the
 	// uncorrected `reading` in px. The result is UNDETERMINED if fewer than 70 % of the scan lines find a clear edge on
-	// the fitted shape. Required.
+	// the fitted shape. With the key `caliper`, the tool only measures. Required.
 	Gauge gaugeKeys `yaml:"gauge"`
 }
 
@@ -30,9 +31,16 @@ type gaugeKeys struct {
 	// The dimension to measure. For a width, draw the region across both edges. For a circle's diameter or centre, draw
 	// the region around the circle. Leave 10 px beyond each edge. A centre uses the same coordinates as the regions. A
 	// distance or an angle needs `from` and `to`. The largest width is measured over the outermost points of both
-	// sides, such as a thread's crests, and the smallest width over the innermost points, such as a neck. Values:
-	// `width`, `largest_width`, `smallest_width`, `diameter`, `centre_x`, `centre_y`, `distance`, `angle`. Required.
+	// sides, such as a thread's crests, and the smallest width over the innermost points, such as a neck. With `caliper`,
+	// one straight edge has a `position`, which grows upwards or to the right, and an `edge_angle`, which is 0 at a
+	// right angle to the scan and grows clockwise. Values: `width`, `largest_width`, `smallest_width`, `diameter`,
+	// `centre_x`, `centre_y`, `distance`, `angle`, `position`, `edge_angle`. Required.
 	Measure string `yaml:"measure"`
+	// Selects the caliper mode, which suits parts that are lit from the front. It measures, and does not look for burrs
+	// or chips. A missing edge is FAIL with the defect `edge_not_found`. The mode needs `grey_outside`, and allows none
+	// of `max_deviation`, `two_point_px`, `thread`, `edges`, `edge`, `grey_inside` and the gauge's own `min_contrast`.
+	// Default: none, in which case the gauge inspects the edge too.
+	Caliper caliperKeys `yaml:"caliper"`
 	// The unit of all lengths. Millimetres need a calibrated camera, `px_per_mm`, or masters of two different sizes.
 	// Values: `mm`, `px`. Required.
 	Unit string `yaml:"unit"`
@@ -66,17 +74,18 @@ type gaugeKeys struct {
 	// margin for the light. Another level gives REVIEW with the defect `wrong_feature`. The editor takes this key from
 	// the template. Values: `[low, high]`, 0 to 255. Default: any, with a warning in the status.
 	GreyInside []float64 `yaml:"grey_inside"`
-	// Like `grey_inside`, for the other side of the edge. Values: `[low, high]`, 0 to 255. Default: any, with a warning
+	// Like `grey_inside`, for the other side of the edge. With `caliper`, it is the grey level in which each caliper
+	// must begin, or else that caliper finds no edge. Values: `[low, high]`, 0 to 255. Default: any, with a warning
 	// in the status.
 	GreyOutside []float64 `yaml:"grey_outside"`
 	// How far an edge point may be from the fitted shape and still pass. This limit detects burrs, notches and taper. A
 	// burr or chip is detected if its grey level differs from its surroundings by `min_contrast`, and by more than
 	// their texture. A gap in the edge gives REVIEW with the defect `edge_gap`, and a textured patch beyond this limit
 	// gives REVIEW with `rough_patch`. For the largest or smallest width, the fitted shape is a straight line along
-	// each side, so allow for the depth of the thread or neck. Values: in `unit`. Required.
+	// each side, so allow for the depth of the thread or neck. Values: in `unit`. Required without `caliper`.
 	MaxDeviation float64 `yaml:"max_deviation"`
-	// Whether the area between the edges, or inside the circle, is darker or brighter than its surroundings. Values:
-	// `dark`, `bright`. Required without `from`.
+	// Whether the area between the edges, or inside the circle, is darker or brighter than its surroundings. For a single
+	// edge, this is the area behind the edge. Values: `dark`, `bright`, or `any` with `caliper`. Required without `from`.
 	Object string `yaml:"object"`
 	// Which edge to measure if several run side by side, as at a chamfer or a glass tube. The inner edge is nearest to
 	// the object's middle, and the outer edge is furthest. `max_deviation` applies to all of the edges. Values:
@@ -89,8 +98,8 @@ type gaugeKeys struct {
 	// from the boxes and their scan directions. If that is not possible for every image, the status warns, and the
 	// recipe's release is blocked. A result whose value has no sign has the warning `unsigned`.
 	Side string `yaml:"side"`
-	// The direction in which a width is scanned: 0 is to the right, and 90 is down. Values: degrees, -360 to 360.
-	// Default: 0.
+	// The direction in which a width or a single edge is scanned: 0 is to the right, and 90 is down. Values: degrees,
+	// -360 to 360. Default: 0.
 	DirectionDeg float64 `yaml:"direction_deg"`
 	// The arc of the circle that is scanned, measured clockwise from the right. Values: `[from, to]` in degrees, 130 to
 	// 360 apart. Default: the whole circle.
@@ -122,7 +131,7 @@ type featureKeys struct {
 	// as for a region. Required.
 	Box []float64 `yaml:"box"`
 	// Whether the area behind the edge, or inside the circle, is darker or brighter than its surroundings. Values:
-	// `dark`, `bright`. Required.
+	// `dark`, `bright`, or `any` with `caliper`. Required.
 	Object string `yaml:"object"`
 	// Which edge is measured if there are several. For straight edges, the inner edge is the deepest in the object.
 	// Values: `inner`, `outer`. Default: the gauge's `edge`.
@@ -137,7 +146,13 @@ type featureKeys struct {
 	// Like the gauge's `grey_outside`, for this feature. Values: `[low, high]`, 0 to 255. Default: any, with a warning
 	// in the status.
 	GreyOutside []float64 `yaml:"grey_outside"`
+	// Overrides keys of the gauge's `caliper` for this feature. Values: a mapping like the gauge's `caliper`. Default:
+	// none.
+	Caliper any `yaml:"caliper"`
 }
+
+// pairKeys are the keys of the two features of a distance or an angle.
+var pairKeys = [2]string{"from", "to"}
 
 type master struct {
 	// The master's true dimension. Values: in `unit`. Required.
@@ -166,6 +181,9 @@ const (
 
 	largestWidth  = "largest_width"
 	smallestWidth = "smallest_width"
+
+	position  = "position"
+	edgeAngle = "edge_angle"
 )
 
 // These are the values of the recipe key `edge`, which selects one of several parallel edges.
@@ -185,10 +203,12 @@ const (
 
 func parse(tool recipe.Settings) inspection.Tool {
 	s := tool.Mapping("gauge", gaugeKeys{})
-	s.Require("measure", "write width, largest_width, smallest_width, diameter, centre_x, centre_y, distance or angle")
+	measures := []string{
+		width, largestWidth, smallestWidth, diameter, centreX, centreY, distance, angle, position, edgeAngle,
+	}
+	s.Require("measure", "write one of "+strings.Join(measures, ", "))
 	s.Require("unit", "write mm or px")
-	s.Require("max_deviation", "write the height of the largest burr that may pass")
-	measures := []string{width, largestWidth, smallestWidth, diameter, centreX, centreY, distance, angle}
+	hasCalipers := s.Has("caliper")
 	c := &checker{
 		measure:      s.Choice("measure", measures...),
 		unit:         s.Choice("unit", "mm", "px"),
@@ -196,19 +216,21 @@ func parse(tool recipe.Settings) inspection.Tool {
 		limits:       parseLimits(s),
 		edgeCount:    int(s.Number("edges", 1, 100)),
 		maxDeviation: s.Number("max_deviation", shortest, longest),
-		minContrast:  cmp.Or(s.Number("min_contrast", 5, 250), 20),
+		minContrast:  cmp.Or(s.Number("min_contrast", 5, 250), defaultContrast),
 	}
 	switch c.measure {
 	case width, largestWidth, smallestWidth:
 		forbid(s, "from", "to", "side")
-		near := parseFeature(s, false)
+		near := parseFeature(s, false, hasCalipers)
 		near.isContour = c.measure != width
-		far := near
-		far.direction = -near.direction
-		c.features = []feature{near, far}
+		c.features = []feature{near, near.reversed()}
+	case position, edgeAngle:
+		forbid(s, "from", "to", "side")
+		s.Require("caliper", "write caliper: {pick: first}, because only calipers measure a single edge")
+		c.features = []feature{parseFeature(s, false, hasCalipers)}
 	case diameter, centreX, centreY:
 		forbid(s, "from", "to", "side")
-		c.features = []feature{parseFeature(s, true)}
+		c.features = []feature{parseFeature(s, true, hasCalipers)}
 	case distance:
 		c.features = parsePair(s, "edge", "circle")
 		c.side = parseSide(s, "ahead", "behind")
@@ -216,24 +238,38 @@ func parse(tool recipe.Settings) inspection.Tool {
 			forbid(s, "side")
 		}
 	case angle:
-		forbid(s, "masters")
 		c.features = parsePair(s, "edge")
 		c.side = parseSide(s, "clockwise", "anticlockwise")
 	}
+	c.parseMasters(s)
+	if hasCalipers {
+		return inspection.Tool{Checker: parseCaliperMode(s, c)}
+	}
+	s.Require("max_deviation", "write the height of the largest burr that may pass")
 	c.parseTwoPoint(s)
 	c.parseThread(s)
+	return inspection.Tool{Checker: c}
+}
+
+func (c *checker) parseMasters(s recipe.Settings) {
+	if c.isAngle() {
+		forbid(s, "masters")
+	}
+	leastReading := 0.0
+	if c.measure == position { // An edge may lie on either side of its datum.
+		leastReading = -longest
+	}
 	for _, m := range s.Mappings("masters", master{}) {
 		m.Require("size", "write the master's true dimension")
 		m.Require("reading", "try an image of the master, and copy its reading")
 		c.masters = append(c.masters, master{
 			Size:        m.Number("size", -longest, longest),
-			Reading:     m.Number("reading", 0, longest),
+			Reading:     m.Number("reading", leastReading, longest),
 			Camera:      m.Text("camera", "write LINE/STATION/CAMERA"),
 			Sensor:      m.Text("sensor", "copy it from the master's result"),
 			Calibration: int(m.Number("calibration", 0, math.MaxInt32)),
 		})
 	}
-	return inspection.Tool{Checker: c}
 }
 
 func parseSide(s recipe.Settings, positive, negative string) float64 {
@@ -243,14 +279,14 @@ func parseSide(s recipe.Settings, positive, negative string) float64 {
 func parsePair(s recipe.Settings, shapes ...string) (pair []feature) {
 	forbid(s, "object", "direction_deg", "arc_deg", "grey_inside", "grey_outside")
 	choice := s.Choice("edge", inner, outer)
-	for _, key := range []string{"from", "to"} {
+	for _, key := range pairKeys {
 		if !s.Require(key, "write a feature, as in {shape: edge, box: [10, 10, 60, 90], object: dark}") {
 			continue
 		}
 		of := s.Mapping(key, featureKeys{})
 		of.Require("shape", "write edge or circle")
 		of.Require("box", "write [left, top, right, bottom] within the region")
-		f := parseFeature(of, of.Choice("shape", shapes...) == "circle")
+		f := parseFeature(of, of.Choice("shape", shapes...) == "circle", s.Has("caliper"))
 		f.choice = cmp.Or(f.choice, choice)
 		f.box = of.Box("box")
 		pair = append(pair, f)
@@ -258,9 +294,15 @@ func parsePair(s recipe.Settings, shapes ...string) (pair []feature) {
 	return pair
 }
 
-func parseFeature(s recipe.Settings, round bool) feature {
+func parseFeature(s recipe.Settings, round, hasCalipers bool) feature {
 	s.Require("object", "write dark or bright")
-	f := feature{bright: s.Choice("object", "dark", "bright") == "bright", choice: s.Choice("edge", inner, outer)}
+	f := feature{choice: s.Choice("edge", inner, outer)}
+	if hasCalipers {
+		f.setObject(s.Choice("object", "dark", "bright", anyObject))
+	} else {
+		forbid(s, "caliper")
+		f.setObject(s.Choice("object", "dark", "bright"))
+	}
 	f.grey = parseGrey(s)
 	if !round {
 		forbid(s, "arc_deg")

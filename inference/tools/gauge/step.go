@@ -12,7 +12,7 @@ type step struct {
 	before, after float64 // grey levels on either side of the step
 	// steepness is the largest absolute slope within the step. For a perfectly sharp step, it is twice the contrast.
 	steepness float64
-	place     point // place is the step's position after lens correction. Only caliper.read sets it.
+	place     point // place is the step's position after lens correction. Only scanner.read sets it.
 	// isCutOff is true if the step reaches an end of the scan line, which makes its position unreliable.
 	isCutOff bool
 }
@@ -36,7 +36,7 @@ const (
 
 // stepsOf returns every rise and fall in grey level along s that is at least half of c.minContrast. The result is valid
 // until the next call.
-func (c *caliper) stepsOf(s scan) []step {
+func (c *scanner) stepsOf(s scan) []step {
 	c.sample(s)
 	c.found = c.found[:0]
 	slope := c.slope
@@ -80,7 +80,7 @@ func (c *caliper) stepsOf(s scan) []step {
 //
 // The step is placed where the grey level is halfway between its dark and bright sides. Unlike a fixed threshold, this
 // does not depend on the lighting.
-func (c *caliper) addStep(s scan, start, peak, end int) {
+func (c *scanner) addStep(s scan, start, peak, end int) {
 	p := c.profile
 	sign := math.Copysign(1, c.slope[peak])
 	steepness := sign * c.slope[peak]
@@ -120,7 +120,7 @@ type line struct {
 }
 
 // read finds all brightness steps along scan line s, and decides which are possible edges and which are only texture.
-func (c *caliper) read(s scan, f feature) line {
+func (c *scanner) read(s scan, f feature) line {
 	l := line{scan: s, steps: slices.Clone(c.stepsOf(s))}
 	for i, st := range l.steps {
 		l.steps[i].place = c.inPlane(s.at(st.at))
@@ -137,7 +137,7 @@ func (c *caliper) read(s scan, f feature) line {
 	return l
 }
 
-func (c *caliper) canBeEdge(s step) bool { return !s.isCutOff && s.after-s.before >= c.minContrast }
+func (c *scanner) canBeEdge(s step) bool { return !s.isCutOff && s.after-s.before >= c.minContrast }
 
 // faintShare defines when a brightness step counts as faint: its contrast is below this fraction of the edge's
 // contrast.

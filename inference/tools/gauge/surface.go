@@ -29,7 +29,7 @@ const (
 // surface is the strip of image along one side of an edge, which is searched for burrs and chips. A position in the
 // strip is given by a scan line and a distance from the edge.
 type surface struct {
-	*caliper
+	*scanner
 	hits  []hit
 	pitch int // spacing of the scans, in pixels
 	// sign says on which side of the edge the surface lies: 1 if a scan line reaches it after crossing the edge, and -1
@@ -59,10 +59,10 @@ type cell struct{ line, depth int }
 // patches returns the outline points of the burrs and chips on both sides of an edge. If a burr or chip runs past the
 // end of a scan line, its size is unknown, and that end point is returned in `open`. For `rough`, see
 // surface.roughPatches.
-func (c *caliper) patches(hits []hit, pitch int, along course) (outline, open []point, rough [][2]point) {
+func (c *scanner) patches(hits []hit, pitch int, along course) (outline, open []point, rough [][2]point) {
 	for side, sign := range sides {
 		s := surface{
-			caliper:    c,
+			scanner:    c,
 			hits:       hits,
 			pitch:      pitch,
 			sign:       sign,

@@ -17,8 +17,8 @@ type scan struct {
 
 func (s scan) at(t float64) point { return s.origin + scaled(s.direction, t) }
 
-// caliper finds edges along scan lines in a frame.
-type caliper struct {
+// scanner finds edges along scan lines in a frame.
+type scanner struct {
 	frame vision.Raster
 	// turn and shift are the rotation and translation that convert template coordinates to frame coordinates.
 	turn, shift point
@@ -38,7 +38,7 @@ type caliper struct {
 	found          []step
 }
 
-func (c *caliper) toFrame(p point) point { return c.turn*p + c.shift }
+func (c *scanner) toFrame(p point) point { return c.turn*p + c.shift }
 
 // hit is the point at which one scan line crosses the edge. If the edge was not found on that line, isGap is true.
 type hit struct {
@@ -50,7 +50,7 @@ type hit struct {
 
 // hit returns steps[index] as the edge point of scan line s. A negative index means that no edge was found, and the
 // result then has isGap set.
-func (c *caliper) hit(s scan, steps []step, index int, expected float64) hit {
+func (c *scanner) hit(s scan, steps []step, index int, expected float64) hit {
 	if index < 0 {
 		return hit{scan: s, position: expected, isGap: true}
 	}
@@ -64,7 +64,7 @@ func (c *caliper) hit(s scan, steps []step, index int, expected float64) hit {
 // sample reads the grey levels along scan line s into c.profile, one for each pixel, and stores their derivative in
 // c.slope. For a dark object the levels are negated, so that the profile always rises on entering the object. The slope
 // is 0 near both ends.
-func (c *caliper) sample(s scan) {
+func (c *scanner) sample(s scan) {
 	n := 0
 	if s.to >= s.from {
 		n = int(s.to-s.from) + 1
@@ -82,14 +82,14 @@ func (c *caliper) sample(s scan) {
 
 // levelAt returns the interpolated grey level at p, which is in template coordinates. The level is negated if the
 // object is dark.
-func (c *caliper) levelAt(p point) float64 {
+func (c *scanner) levelAt(p point) float64 {
 	at := c.toFrame(p)
 	return c.polarity * c.frame.At(real(at), imag(at))
 }
 
 // place returns a box in frame coordinates around the given points, which are in template coordinates. The box has a
 // margin, so that it is visible even for a single point.
-func (c *caliper) place(points ...point) inspection.Box {
+func (c *scanner) place(points ...point) inspection.Box {
 	const marginPx = 6
 	var area inspection.Area
 	for _, p := range points {
@@ -106,7 +106,7 @@ func (c *caliper) place(points ...point) inspection.Box {
 
 // extremes returns two opposite corners of e's bounding box, in template coordinates. The box is aligned with the
 // frame's axes, not the template's.
-func (c *caliper) extremes(e *edge) []point {
+func (c *scanner) extremes(e *edge) []point {
 	if !e.seen.isCircle() {
 		return e.ends[:]
 	}

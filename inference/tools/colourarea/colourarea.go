@@ -1,0 +1,210 @@
+// Package colourarea implements the tool that measures how much of a region has a given colour or grey. It checks, for
+// example, that a cap, a label or a bead of glue is present. Colours are compared in HSV, because a shadow changes a
+// pixel's brightness but hardly its hue or saturation. See ADR 0150.
+package colourarea
+
+import (
+	"fmt"
+	"image"
+	"iter"
+	"math"
+
+	"github.com/assay-vision/assay/inference/tools/internal/blank"
+	"github.com/assay-vision/assay/inference/tools/internal/noise"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+func init() {
+	recipe.RegisterTool(recipe.ToolKind{Name: "colour_area", Keys: toolKeys{}, Parse: parse})
+}
+
+type toolKeys struct {
+	// The tool reports as `coverage` the share of each region whose pixels lie within the ranges of `hue`, `saturation`
+	// and `brightness`. The result is UNDETERMINED if no range is stated, if the whole frame is black, white or noise, or
+	// if a hue or saturation is stated and the frame is grey. Required.
+	ColourArea areaKeys `yaml:"colour_area"`
+}
+
+type areaKeys struct {
+	// The range of hues, where 0 is red, 120 is green and 240 is blue. The range may wrap around, as `[345, 15]` does for
+	// red. Values: `[from, to]` in degrees, 0 to 360. Default: any.
+	Hue []float64 `yaml:"hue"`
+	// The range of saturations, where 0 is grey and 100 is a pure colour. Values: `[low, high]` in percent. Required with
+	// `hue`.
+	Saturation []float64 `yaml:"saturation"`
+	// The range of a pixel's brightest channel, which is its grey value in a grey image. Values: `[low, high]`, 0 to 255.
+	// Default: any.
+	Brightness []float64 `yaml:"brightness"`
+	// Restricts the region to a ring. The outer circle is the largest that fits the region's box, and the number is the
+	// inner radius as a fraction of the outer radius. Values: 0.01 to 0.98. Default: the whole region.
+	Ring float64 `yaml:"ring"`
+	// The smallest coverage that passes. Values: percent. Required without `max`.
+	Min float64 `yaml:"min"`
+	// The largest coverage that passes. Values: percent. Required without `min`.
+	Max float64 `yaml:"max"`
+}
+
+// These are the indices of the channels in an hsv and in a colourRange.
+const (
+	hue = iota
+	saturation
+	brightness
+)
+
+var channelKeys = [3]string{"hue", "saturation", "brightness"}
+
+// hsv is a colour, in the units of areaKeys.
+type hsv [3]float64
+
+func hsvOf(red, green, blue uint8) hsv {
+	top := max(red, green, blue)
+	chroma := float64(top - min(red, green, blue))
+	var h float64
+	switch {
+	case chroma == 0:
+		return hsv{brightness: float64(top)}
+	case top == red:
+		h = 60 * (float64(green) - float64(blue)) / chroma
+	case top == green:
+		h = 120 + 60*(float64(blue)-float64(red))/chroma
+	default:
+		h = 240 + 60*(float64(red)-float64(green))/chroma
+	}
+	if h < 0 {
+		h += 360
+	}
+	return hsv{h, 100 * chroma / float64(top), float64(top)}
+}
+
+// interval includes both of its ends. An interval of hues wraps around if from is above to.
+type interval struct{ from, to float64 }
+
+func (i interval) contains(x float64) bool {
+	if i.from > i.to {
+		return x >= i.from || x <= i.to
+	}
+	return i.from <= x && x <= i.to
+}
+
+type colourRange [3]interval
+
+var anyColour = colourRange{{0, 360}, {0, 100}, {0, math.MaxUint8}}
+
+func (r *colourRange) contains(c hsv) bool {
+	return r[brightness].contains(c[brightness]) && r[saturation].contains(c[saturation]) && r[hue].contains(c[hue])
+}
+
+func parse(tool recipe.Settings) inspection.Tool {
+	s := tool.Mapping("colour_area", areaKeys{})
+	c := checker{colours: anyColour, ring: s.Number("ring", 0.01, 0.98)}
+	c.min, c.max = s.Limits(0, 100)
+	for channel, key := range channelKeys {
+		if !s.Has(key) {
+			continue
+		}
+		ends := s.Numbers(key, 2, 0, anyColour[channel].to)
+		if ends[0] == ends[1] || channel != hue && ends[0] > ends[1] {
+			s.Fail(key, "write [low, high], with a margin for the light", "it is no range")
+		}
+		c.colours[channel] = interval{ends[0], ends[1]}
+	}
+	if s.Has("hue") && c.colours[saturation].from == 0 {
+		s.Fail("hue", "add a saturation that begins above 0, such as [40, 100]", "grey pixels have no hue")
+	}
+	return inspection.Tool{Colour: true, Checker: c}
+}
+
+type checker struct {
+	colours  colourRange
+	ring     float64
+	min, max *float64
+}
+
+type measurement struct {
+	coverage float64 // in percent
+	refusal  inspection.Problem
+}
+
+const coverageName = "coverage"
+
+var tooSmall = inspection.Problemf("REGION_TOO_SMALL", "it is too thin to contain a pixel: draw it larger")
+
+func (checker) Load(inspection.NetworkRuntime) error { return nil }
+
+// pixels yields the pixels of the region or its ring, row by row. It takes only each stride-th row and column.
+func (c checker) pixels(crop inspection.Crop, stride int) iter.Seq2[image.Point, hsv] {
+	frame, pose := crop.Frame()
+	box := crop.Region().Box()
+	centre := pose.ToFrame(inspection.Point{X: (box.X1 + box.X2) / 2, Y: (box.Y1 + box.Y2) / 2})
+	outer := min(box.W(), box.H()) / 2
+	squaredRadii := interval{c.ring * c.ring * outer * outer, outer * outer}
+	return func(yield func(image.Point, hsv) bool) {
+		for span := range pose.AreaToFrame(crop.Region().Polygon).Spans(image.Rect(0, 0, frame.Width, frame.Height)) {
+			y := span.Min.Y
+			if y%stride != 0 {
+				continue
+			}
+			dy := float64(y) + 0.5 - centre.Y
+			for x := span.Min.X; x < span.Max.X; x += stride {
+				dx := float64(x) + 0.5 - centre.X
+				if (c.ring == 0 || squaredRadii.contains(dx*dx+dy*dy)) && !yield(image.Pt(x, y), hsvOf(frame.RGB(x, y))) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Run counts the pixels whose colours lie within the range.
+func (c checker) Run(crop inspection.Crop) (any, error) { return c.measure(crop), nil }
+
+func (c checker) measure(crop inspection.Crop) measurement {
+	var all, chosen float64
+	for _, colour := range c.pixels(crop, 1) {
+		if all++; c.colours.contains(colour) {
+			chosen++
+		}
+	}
+	m := measurement{coverage: 100 * chosen / all}
+	switch frame, _ := crop.Frame(); {
+	case all == 0:
+		m.refusal = tooSmall
+	case c.colours == anyColour:
+		m.refusal = inspection.Problemf(inspection.CauseCheckRefused,
+			"the range includes every colour: click the colour in the editor")
+	case blank.Is(crop, 0):
+		m.refusal = inspection.Problemf("ALL_BLACK", "the whole frame is black: check the light")
+	case blank.Is(crop, math.MaxUint8):
+		m.refusal = inspection.Problemf("ALL_WHITE", "the whole frame is white: shorten the exposure")
+	case c.colours[saturation] != anyColour[saturation] && blank.LacksColour(crop):
+		m.refusal = blank.NoColour
+	case noise.Fills(frame):
+		m.refusal = noise.Refusal
+	}
+	return m
+}
+
+// NumberNames implements inspection.Measurer.
+func (checker) NumberNames() []string { return []string{coverageName} }
+
+// Judge reports the share of the chosen pixels as the value "coverage", in percent.
+func (c checker) Judge(o inspection.Observation) inspection.ToolResult {
+	m, ran := o.Output.(measurement)
+	if !ran || !m.refusal.IsZero() {
+		return inspection.Refused(m.refusal)
+	}
+	return inspection.ToolResult{NeedsUsableImage: true, Values: []inspection.Value{
+		{Name: coverageName, Number: inspection.Rounded(m.coverage, 2), Unit: "%", Min: c.min, Max: c.max},
+	}}
+}
+
+// Constants implements inspection.ConstantUser. Cameras see colours differently, so each camera must be confirmed with
+// a good part. The limits are left out, so that editing them needs no new confirmation.
+func (c checker) Constants(*inspection.Recipe, string, inspection.Optics) inspection.Constants {
+	values := "colour area"
+	for channel, i := range c.colours {
+		values += fmt.Sprintf(", %s %g to %g", channelKeys[channel], i.from, i.to)
+	}
+	return inspection.Constants{Values: values}
+}

@@ -1,0 +1,365 @@
+package gauge
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/cmplx"
+	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Sketch shows the direction of the search, the edge that each caliper has picked, and the profile of one caliper.
+func (g *caliperGauge) Sketch(crop *inspection.SavedCrop, output any) (marks []inspection.Mark) {
+	m, _ := output.(caliperMeasurement)
+	tool := g.newScanner(crop)
+	pointsOf := func(votes []vote) (points []inspection.Point) {
+		for _, v := range votes {
+			points = append(points, pointOf(tool.toFrame(v.found)))
+		}
+		return points
+	}
+	for i, c := range m.polls {
+		arrows := inspection.Mark{Role: inspection.MarkScans}
+		count := 2
+		reach := 0.3
+		if g.features[i].arcDeg > 0 {
+			count = 4
+			reach = 1
+		}
+		for k := range count {
+			p := c.calipers[(2*k+1)*len(c.calipers)/(2*count)]
+			for _, t := range []float64{p.from, mix(p.from, p.to, reach)} {
+				arrows.Points = append(arrows.Points, pointOf(tool.toFrame(p.at(t))))
+			}
+		}
+		marks = append(marks, arrows,
+			inspection.Mark{Role: inspection.MarkEdgePoints, Points: pointsOf(c.agreeing)},
+			inspection.Mark{Role: inspection.MarkStrayPoints, Points: pointsOf(c.stray)})
+		marks = append(marks, g.features[i].chart(c)...)
+	}
+	return marks
+}
+
+// chart returns the curves of a typical caliper, which is the agreeing caliper with the median contrast.
+func (f feature) chart(c consensus) []inspection.Mark {
+	shown := &c.calipers[len(c.calipers)/2]
+	grey := inspection.Mark{Role: inspection.MarkProfile}
+	contrast := inspection.Mark{Role: inspection.MarkContrast, Label: fmt.Sprint(f.threshold())}
+	if len(c.agreeing) > 0 {
+		byContrast := func(a, b vote) int { return cmp.Compare(a.contrast, b.contrast) }
+		typical := slices.SortedFunc(slices.Values(c.agreeing), byContrast)[len(c.agreeing)/2]
+		shown = typical.by
+		grey.Label = fmt.Sprintf("%.1f", typical.offset)
+	}
+	for i, y := range shown.contrast {
+		if !f.hasPolarityOf(peak{rises: y > 0}) {
+			y = 0
+		}
+		grey.Points = append(grey.Points, inspection.Point{X: float64(i), Y: shown.grey[i]})
+		contrast.Points = append(contrast.Points, inspection.Point{X: float64(i), Y: math.Abs(y)})
+	}
+	return []inspection.Mark{grey, contrast}
+}
+
+var errNoEdge = errors.New("the calipers agree on no edge: move the region so that the edge runs through its middle, " +
+	"or move the ring so that the circle lies between its two borders")
+
+// Propose suggests the settings with which the calipers find the good part's edge most clearly, and limits around the
+// reading. A gauge that has a min_contrast keeps its direction, polarity and pick, as long as these find an edge.
+func (g *caliperGauge) Propose(ctx context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
+	tried := *g
+	var err error
+	if tried.unit, err = g.proposedUnit(good); err != nil {
+		return nil, err
+	}
+	if g.isAngle() { // Without max_deviation, an angle has no length that would need a scale.
+		tried.unit = "px"
+	}
+	tool, begun, err := tried.begin(good)
+	if err = cmp.Or(err, begun.refusal); err != nil {
+		return nil, err
+	}
+	tried.features = slices.Clone(g.features)
+	for i, f := range g.features {
+		if g.isWidth() && i > 0 {
+			tried.features[i] = tried.features[0].reversed()
+		} else if tried.features[i], err = g.tune(ctx, f, &tool, good.Of); err != nil {
+			return nil, err
+		}
+	}
+	if len(g.masters) == 0 { // The masters' readings count from the present datum.
+		tried.datum = nil
+	}
+	tried.side = 1
+	tried.limits = symmetricLimits(0, 1)
+	m, err := tried.run(good)
+	if err = cmp.Or(err, m.refusal); err != nil {
+		return nil, err
+	}
+	if m.missing != "" {
+		return nil, errNoEdge
+	}
+	return tried.proposalFor(good, m)
+}
+
+func (g *caliperGauge) proposalFor(good inspection.GoodPart, m caliperMeasurement) (inspection.Proposal, error) {
+	const (
+		leastPx, leastDeg = 2, 2
+		shareOfSize       = 0.01
+		shareOfScan       = 0.05 // A position has no size, so its tolerance follows the length of the search.
+	)
+	p, ofCalipers := g.features[0].caliperProposal()
+	if g.hasBoxes() {
+		p = inspection.Proposal{"from": p}
+		p["to"], _ = g.features[1].caliperProposal()
+		if g.features[0].arcDeg == 0 || g.features[1].arcDeg == 0 {
+			p["side"] = g.sideNameOf(m.reading)
+			m.reading = math.Abs(m.reading)
+		}
+	}
+	scale, offset, err := g.conversion(&m.measurement, good.PxPerMM)
+	if err != nil {
+		return nil, err
+	}
+	tolerance := max(leastPx, shareOfSize*m.reading)
+	switch g.measure {
+	case position:
+		datum := g.datumIn(good.Of)
+		ofCalipers["datum"] = []float64{real(datum), imag(datum)}
+		tolerance = max(leastPx, math.Round(shareOfScan*float64(len(m.polls[0].calipers[0].grey))))
+	case centreX, centreY:
+		tolerance = max(leastPx, shareOfSize*m.polls[0].spanPx)
+	case angle, edgeAngle:
+		tolerance = max(leastDeg, math.Atan(leastPx/m.polls[0].spanPx)/degree)
+	}
+	g.proposeLimits(p, scale*m.reading+offset, roundUp(scale*tolerance))
+	return p, nil
+}
+
+// caliperProposal returns the settings of f as recipe keys. ofCalipers is the mapping `caliper` within p.
+func (f feature) caliperProposal() (p, ofCalipers inspection.Proposal) {
+	ofCalipers = inspection.Proposal{
+		"pick":          f.pick,
+		"min_contrast":  f.minContrast,
+		"min_agreement": f.minAgreement,
+		"smoothing_px":  f.smoothingPx,
+	}
+	p = inspection.Proposal{
+		"object":       f.objectName(),
+		"grey_outside": []float64{f.grey[0].low, f.grey[0].high},
+		"caliper":      ofCalipers,
+	}
+	if f.arcDeg == 0 {
+		p["direction_deg"] = math.Mod(*inspection.Rounded(cmplx.Phase(f.direction)/degree+360, 3), 360)
+	}
+	return p, ofCalipers
+}
+
+// candidate is one way to search for an edge, with its result on the good part.
+type candidate struct {
+	feature
+	votes     []vote  // votes contains the agreeing calipers, of both sides for a width.
+	agreement float64 // in percent
+	merit     float64 // merit ranks the candidates. It is 0 if the edge is not clear enough.
+}
+
+func (c candidate) quantile(q float64, of func(vote) float64) float64 {
+	values := make([]float64, len(c.votes))
+	for i, v := range c.votes {
+		values[i] = of(v)
+	}
+	return vision.Quantile(values, q)
+}
+
+func contrastOf(v vote) float64 { return v.contrast }
+
+// tune tries the directions and filters for one feature, and returns the feature with the best settings.
+func (g *caliperGauge) tune(ctx context.Context, f feature, tool *scanner, region inspection.Region) (feature, error) {
+	turns := []point{1}
+	switch {
+	case f.arcDeg > 0:
+	case g.isWidth():
+		turns = []point{1, -1i}
+	default:
+		turns = []point{1, -1i, -1, 1i}
+	}
+	var best candidate
+	refusal := errNoEdge
+	for i, turn := range turns {
+		turned := f
+		turned.direction *= turn
+		turned.grey[0] = greyRange{}
+		rakes, err := g.rakesOf(turned, tool, region)
+		if err != nil {
+			refusal = err
+			continue
+		}
+		for _, turned.smoothingPx = range []float64{defaultSmoothingPx, 3, 6} {
+			if err := ctx.Err(); err != nil {
+				return f, err
+			}
+			for side, r := range rakes {
+				rakes[side] = r.smoothed(turned.smoothingPx)
+			}
+			for _, c := range turned.candidates(tool, rakes) {
+				if c.merit *= c.preference(f, i >= 2); c.merit > best.merit {
+					best = c
+				}
+			}
+		}
+	}
+	if best.merit == 0 {
+		return f, refusal
+	}
+	best.grey[0] = best.startShades(g.measure == position)
+	// The required agreement leaves room for dirt and reflections on other parts.
+	if best.minAgreement = f.requiredAgreement(); !f.isContour && best.agreement < 100 {
+		best.minAgreement = min(best.minAgreement, max(10*math.Floor(0.07*best.agreement), 40))
+	}
+	return best.feature, nil
+}
+
+// rakesOf reads the calipers of a feature. For a width, it reads those of the opposite side too.
+func (g *caliperGauge) rakesOf(f feature, tool *scanner, region inspection.Region) ([]rake, error) {
+	near, err := f.readRake(tool, region)
+	if err != nil || !g.isWidth() {
+		return []rake{near}, err
+	}
+	far, err := f.reversed().readRake(tool, region)
+	return []rake{near, far}, err
+}
+
+// preference weighs a candidate by its settings alone. Above all, it keeps what a person may have chosen.
+func (f feature) preference(current feature, isBackwards bool) float64 {
+	isSetUp := current.minContrast > 0
+	// A wider filter gives any edge more contrast, but merges it with its neighbours.
+	weight := math.Pow(f.smoothingPx, -0.3)
+	for _, rule := range []struct {
+		applies bool
+		factor  float64
+	}{
+		{isBackwards, 0.8},
+		{f.anyPolarity, 0.6},
+		// Behind the first edge of a level or a label, other parts may have stronger reflections or print.
+		{f.pick == pickFirst && f.arcDeg == 0, 1.25},
+		{f.pick == pickLast, 0.5},
+		{isSetUp && f.direction == current.direction, 1e6},
+		{isSetUp && f.objectName() == current.objectName(), 1e4},
+		{isSetUp && f.pick == cmp.Or(current.pick, pickFirst), 1e2},
+	} {
+		if rule.applies {
+			weight *= rule.factor
+		}
+	}
+	return weight
+}
+
+// candidates tries each polarity and pick, with thresholds that are fractions of the strongest edge's contrast.
+func (f feature) candidates(tool *scanner, rakes []rake) (all []candidate) {
+	const leastProposed = 3
+	for _, object := range []string{"dark", "bright", anyObject} {
+		f.setObject(object)
+		f.pick = pickStrongest
+		f.minContrast = leastContrast
+		strongest := math.Inf(1)
+		for _, r := range rakes {
+			var contrasts []float64
+			for i := range r.calipers {
+				contrasts = append(contrasts, f.pickFrom(&r.calipers[i]).contrast)
+			}
+			strongest = min(strongest, vision.Median(contrasts))
+		}
+		for _, f.pick = range []string{pickStrongest, pickFirst, pickLast} {
+			for _, share := range []float64{0.45, 0.3, 0.6, 0.2} {
+				f.minContrast = max(math.Round(share*strongest), leastProposed)
+				all = append(all, f.try(tool, rakes))
+			}
+		}
+	}
+	return all
+}
+
+// try rates the settings f on the good part. The best edge is strong, lies where a person would have put it in the
+// region, has a plain area before it, and would be picked on a slightly different part too.
+func (f feature) try(tool *scanner, rakes []rake) candidate {
+	const leastAgreement, leastClearShare = 50, 0.35
+	c := candidate{feature: f, agreement: 100}
+	var calipers, depths float64
+	for _, r := range rakes {
+		side := f.poll(tool, r)
+		if c.agreement = min(c.agreement, side.agreement()); c.agreement < leastAgreement {
+			return c
+		}
+		c.votes = append(c.votes, side.agreeing...)
+		calipers += float64(len(r.calipers))
+		depthOf := func(v vote) float64 { return (v.offset + 1) / float64(len(v.by.grey)) }
+		depths += candidate{votes: side.agreeing}.quantile(0.5, depthOf)
+		f = f.reversed()
+	}
+	var unrivalled, plain float64
+	for _, v := range c.votes {
+		if f.isClear(v) {
+			unrivalled++
+		}
+		if !slices.ContainsFunc(v.by.peaks, func(k peak) bool { return k.offset < v.offset && k.contrast > v.contrast/3 }) {
+			plain++
+		}
+	}
+	// If the depths add up to 1, the two sides of a width have met or passed each other.
+	if unrivalled < leastClearShare*calipers || depths >= 1 || f.isContour && c.agreement < f.requiredAgreement() {
+		return c
+	}
+	// People draw a box around a circle or a width, but centre it on a single edge.
+	place := 1 - depths/2
+	if f.arcDeg == 0 && len(rakes) == 1 {
+		place = 1 - math.Abs(depths-0.5)
+	}
+	c.merit = unrivalled / calipers * (1 + plain/calipers/2) * place * math.Sqrt(c.quantile(0.5, contrastOf))
+	return c
+}
+
+// isClear reports whether a caliper would still pick the same edge if the contrasts changed by about a third.
+func (f feature) isClear(v vote) bool {
+	const reserve = 1.4
+	isRival := func(k peak) bool {
+		switch {
+		case k == v.peak || !f.hasPolarityOf(k):
+			return false
+		case f.pick == pickStrongest:
+			return reserve*k.contrast > v.contrast
+		}
+		return (k.offset < v.offset) == (f.pick == pickFirst) && reserve*k.contrast > f.minContrast
+	}
+	return v.contrast >= reserve*f.minContrast && !slices.ContainsFunc(v.by.peaks, isRival)
+}
+
+// startShades proposes the grey levels in which the calipers must begin. The range is generous. For a level, it leaves
+// out the shade behind the edge where it can, because the calipers begin in that shade if a bottle is overfilled.
+func (c candidate) startShades(isLevel bool) greyRange {
+	const lightMargin, leastLightMargin, noiseMargin = 0.35, 0.1, 10
+	start := func(v vote) float64 { return v.by.startShade() }
+	darkest := c.quantile(0.1, start)
+	brightest := c.quantile(0.9, start)
+	if c.isContour { // Every caliper must find its edge.
+		darkest = c.quantile(0, start)
+		brightest = c.quantile(1, start)
+	}
+	leastMargin := c.quantile(0.5, contrastOf) / 2
+	low := darkest - max(lightMargin*darkest+noiseMargin, leastMargin)
+	high := brightest + max(lightMargin*brightest+noiseMargin, leastMargin)
+	behind := c.quantile(0.5, func(v vote) float64 {
+		return v.by.grey[min(int(v.offset+3*c.smoothingPx), len(v.by.grey)-1)]
+	})
+	if isLevel && behind < (1-leastLightMargin)*darkest {
+		low = max(low, min(mix(darkest, behind, 0.7), (1-leastLightMargin)*darkest))
+	}
+	if isLevel && behind > (1+leastLightMargin)*brightest {
+		high = min(high, max(mix(brightest, behind, 0.7), (1+leastLightMargin)*brightest))
+	}
+	return greyRange{max(math.Floor(low), 0), min(math.Ceil(high), math.MaxUint8)}
+}

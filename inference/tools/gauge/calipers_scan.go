@@ -1,0 +1,295 @@
+package gauge
+
+import (
+	"cmp"
+	"math"
+	"math/cmplx"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// This file finds one edge in the caliper mode. Each caliper averages a narrow strip into a grey profile, and picks one
+// peak of the profile's derivative. A line or circle is then fitted to the picked points with RANSAC.
+
+// projection is what one caliper sees. Its slices have one sample for each pixel along the scan.
+type projection struct {
+	scan
+	grey     []float64 // grey is the mean across the caliper's width.
+	contrast []float64 // contrast is the smoothed derivative of grey, scaled so that a sharp step gives its height.
+	peaks    []peak    // peaks lists the edges of both polarities, in scan order.
+}
+
+// peak is an edge within a projection.
+type peak struct {
+	offset   float64 // offset is the distance from the start of the scan, in pixels.
+	contrast float64 // contrast is always positive.
+	rises    bool
+}
+
+// startShade returns the grey level in which the caliper begins.
+func (p *projection) startShade() float64 { return vision.Median(p.grey[:3]) }
+
+// rake is the row of calipers that searches for one edge.
+type rake struct {
+	calipers []projection
+	spanPx   float64 // spanPx is the length of a straight row, or the diameter of a ring.
+}
+
+// layOut returns the middle lines of the calipers, the distance between them, and rake.spanPx.
+func (f feature) layOut(area inspection.Area) (scans []scan, pitch, span float64) {
+	const usualPitchPx, mostOnLine, mostOnCircle = 5, 32, 72
+	countFor := func(extent float64, most int) int {
+		if f.isContour {
+			return cmp.Or(f.count, max(int(extent/pitchPx), fewestCalipers))
+		}
+		return cmp.Or(f.count, min(max(int(extent/usualPitchPx), fewestCalipers), most))
+	}
+	if f.arcDeg == 0 {
+		from, to := project(area, f.direction*1i)
+		n := countFor(to-from, mostOnLine)
+		return f.scans(area, shape{}, n), (to - from) / float64(n), to - from
+	}
+	box := area.Bounds()
+	radius := min(box.W(), box.H()) / 2
+	extent := radius * f.arcDeg * degree
+	n := countFor(extent, mostOnCircle)
+	for i := range n {
+		scans = append(scans, scan{middleOf(box), f.spoke(i, n), -radius, -f.ring * radius})
+	}
+	return scans, extent / float64(n), 2 * radius
+}
+
+// readRake samples the calipers of a feature.
+func (f feature) readRake(tool *scanner, region inspection.Region) (rake, error) {
+	const widestPx, shortestPx = 12, 8
+	area, err := f.areaWithin(region)
+	if err != nil {
+		return rake{}, err
+	}
+	scans, pitch, span := f.layOut(area)
+	lines := min(max(int(pitch), 1), widestPx)
+	half := float64(lines-1) / 2
+	r := rake{spanPx: span}
+	for _, s := range scans {
+		if f.arcDeg == 0 { // Keep the corners of a slanted caliper within the region.
+			for _, side := range []float64{-half, half} {
+				border := chord(area, f.beside(s, side).origin, s.direction)
+				s.from = max(s.from, border.from)
+				s.to = min(s.to, border.to)
+			}
+		}
+		if !(s.to-s.from >= shortestPx) {
+			continue
+		}
+		s.from += 0.5 // Begin at the centre of the first pixel.
+		p := projection{scan: s, grey: make([]float64, int(s.to-s.from)+1)}
+		row := make([]float64, len(p.grey))
+		for i := range lines {
+			l := f.beside(s, float64(i)-half)
+			tool.frame.Profile(row, tool.toFrame(l.at(l.from)), tool.turn*l.direction, 1/float64(lines))
+			for k, grey := range row {
+				p.grey[k] += grey
+			}
+		}
+		r.calipers = append(r.calipers, p)
+	}
+	if len(r.calipers) < fewestCalipers-2 {
+		return r, refusef(causeRegionTooSmall, "the region or ring has no room for calipers: draw it larger")
+	}
+	return r.smoothed(cmp.Or(f.smoothingPx, defaultSmoothingPx)), nil
+}
+
+// beside returns the scan that begins `px` to the side of s. In a ring, that scan points to the centre too, because the
+// mean of parallel scans would make a small circle smaller.
+func (f feature) beside(s scan, px float64) scan {
+	if f.arcDeg == 0 {
+		s.origin += scaled(s.direction*1i, px)
+	} else {
+		s.direction *= cmplx.Rect(1, px/s.from)
+	}
+	return s
+}
+
+// smoothed returns a copy of the rake whose edges were found with the derivative of a Gaussian of the given width.
+func (r rake) smoothed(sigma float64) rake {
+	weights := make([]float64, int(3*sigma)+2)
+	sum := 0.0
+	for k := range weights {
+		weights[k] = float64(k) * math.Exp(-float64(k*k)/(2*sigma*sigma))
+		sum += weights[k]
+	}
+	r.calipers = slices.Clone(r.calipers)
+	for n := range r.calipers {
+		p := &r.calipers[n]
+		p.contrast = make([]float64, len(p.grey))
+		for i := range p.grey {
+			for k, weight := range weights {
+				p.contrast[i] += weight * (p.grey[min(i+k, len(p.grey)-1)] - p.grey[max(i-k, 0)])
+			}
+			p.contrast[i] /= sum
+		}
+		p.peaks = peaksOf(p.contrast)
+	}
+	return r
+}
+
+// peaksOf returns the extremes of a contrast curve. A parabola through three samples gives the subpixel position.
+func peaksOf(contrast []float64) (peaks []peak) {
+	// The curve must fall to this fraction of a peak on both sides, before it rises above the peak or the scan ends. So
+	// noise does not split a blurred edge, and an edge that is cut off does not count.
+	const prominence = 0.75
+	fallsOff := func(top, stride int) bool {
+		for i := top + stride; i >= 0 && i < len(contrast); i += stride {
+			if share := contrast[i] / contrast[top]; share > 1 || share == 1 && stride < 0 {
+				return false
+			} else if share < prominence {
+				return true
+			}
+		}
+		return false
+	}
+	for i := margin; i < len(contrast)-margin; i++ {
+		if top := contrast[i]; math.Abs(top) >= leastContrast && fallsOff(i, 1) && fallsOff(i, -1) {
+			before := contrast[i-1]
+			after := contrast[i+1]
+			peaks = append(peaks, peak{float64(i) + (before-after)/(2*(before-2*top+after)), math.Abs(top), top > 0})
+		}
+	}
+	return peaks
+}
+
+func (f feature) hasPolarityOf(k peak) bool { return f.anyPolarity || k.rises == f.bright }
+
+func (f feature) threshold() float64 { return cmp.Or(f.minContrast, defaultContrast) }
+
+func (f feature) requiredAgreement() float64 {
+	if f.isContour {
+		return cmp.Or(f.minAgreement, 100)
+	}
+	return cmp.Or(f.minAgreement, defaultAgreement)
+}
+
+// pickFrom returns the edge that a caliper takes, or the zero peak if no edge qualifies.
+func (f feature) pickFrom(p *projection) (picked peak) {
+	for _, k := range p.peaks {
+		isBetter := picked.contrast == 0 || f.pick == pickLast || f.pick == pickStrongest && k.contrast > picked.contrast
+		if isBetter && f.hasPolarityOf(k) && k.contrast >= f.threshold() {
+			picked = k
+		}
+	}
+	return picked
+}
+
+// vote is the edge that one caliper has picked.
+type vote struct {
+	peak
+	by             *projection
+	found, inPlane point // These are the edge's position before and after lens correction.
+}
+
+// consensus is the result of the search for one edge.
+type consensus struct {
+	rake
+	agreeing, stray []vote
+	wrongShade      int // wrongShade counts the calipers that did not begin within grey_outside.
+}
+
+// agreement returns the share of the calipers that agree, in percent.
+func (c consensus) agreement() float64 {
+	return *inspection.Rounded(100*float64(len(c.agreeing))/float64(len(c.calipers)), 1)
+}
+
+// poll lets each caliper pick its edge, and finds the calipers that agree on one line or circle.
+func (f feature) poll(tool *scanner, r rake) consensus {
+	c := consensus{rake: r}
+	var votes []vote
+	for i := range r.calipers {
+		p := &r.calipers[i]
+		if !f.grey[0].admits(math.Round(p.startShade())) {
+			c.wrongShade++
+		} else if k := f.pickFrom(p); k.contrast > 0 {
+			at := p.at(p.from + k.offset)
+			votes = append(votes, vote{k, p, at, tool.inPlane(at)})
+		}
+	}
+	if f.isContour { // A contour may have any shape.
+		c.agreeing = votes
+		return c
+	}
+	within := cmp.Or(f.outlierPx, max(alwaysKeptPx, r.spanPx/100))
+	best, exists := f.ransac(votes, within, r.spanPx)
+	for _, v := range votes {
+		if exists && math.Abs(best.depth(v.inPlane)) <= within {
+			c.agreeing = append(c.agreeing, v)
+		} else {
+			c.stray = append(c.stray, v)
+		}
+	}
+	return c
+}
+
+// ransac returns the line or circle that has the most votes within the given distance. It ranks shapes by their
+// truncated squared distances (MSAC), and refits each sampled shape to its inliers.
+func (f feature) ransac(votes []vote, within, spanPx float64) (best shape, exists bool) {
+	const tries, sampled, steepestDeg = 200, 3, 50
+	if len(votes) <= sampled {
+		return best, false
+	}
+	random := rand.New(rand.NewPCG(1, 1)) // The seed is fixed, so that measurements are repeatable.
+	least := math.Inf(1)
+	var near []point
+	costOf := func(s shape) (cost float64) {
+		near = near[:0]
+		for _, v := range votes {
+			off := math.Abs(s.depth(v.inPlane))
+			if cost += min(off*off, within*within); off <= within {
+				near = append(near, v.inPlane)
+			}
+		}
+		return cost
+	}
+	for range tries {
+		near = near[:0]
+		for range sampled {
+			near = append(near, votes[random.IntN(len(votes))].inPlane)
+		}
+		if costOf(f.fit(near)); len(near) <= sampled {
+			continue
+		}
+		s := f.fit(near)
+		// A straight edge must not pass for a huge circle, nor an edge along the calipers for an edge across them.
+		isPlausible := s.isCircle() && s.radius < spanPx || dot(s.normal, f.direction) > math.Cos(steepestDeg*degree)
+		if cost := costOf(s); isPlausible && cost < least && len(near) > sampled {
+			least = cost
+			best = s
+			if len(near) == len(votes) {
+				break
+			}
+		}
+	}
+	return best, !math.IsInf(least, 1)
+}
+
+// fittedEdge fits the final line or circle to the calipers that agree.
+func (f feature) fittedEdge(c consensus) *edge {
+	e := &edge{scanned: len(c.agreeing)}
+	for _, v := range c.agreeing {
+		e.found = append(e.found, v.found)
+		e.points = append(e.points, v.inPlane)
+	}
+	e.inliers = e.points
+	if !f.isContour { // On a long and clean edge, a speck can agree and yet be an outlier.
+		if kept := inliers(e.points, f.fit); isMost(len(kept), len(e.points)) {
+			e.inliers = kept
+		}
+	}
+	e.shape = f.fitExactly(e.inliers)
+	e.seen = f.fit(e.found)
+	for i, p := range [...]projection{c.calipers[0], c.calipers[len(c.calipers)-1]} {
+		e.ends[i] = p.at(e.seen.crossing(p.scan))
+	}
+	return e
+}

@@ -1,0 +1,131 @@
+package gauge
+
+import (
+	"cmp"
+	"math"
+
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+type caliperKeys struct {
+	// Which edge each caliper takes, of those that have the polarity of `object` and reach `min_contrast`. A circle is
+	// scanned from the outside in, and a width from both sides. Values: `first`, `last`, `strongest`. Default: `first`.
+	Pick string `yaml:"pick"`
+	// The weakest edge that counts. The contrast of an edge is the difference between the mean grey levels just before
+	// and just behind it. Values: grey values, 2 to 250. Default: 20.
+	MinContrast float64 `yaml:"min_contrast"`
+	// The share of the calipers whose edge must lie on the fitted line or circle. The tool reports that share as
+	// `agreement`. A smaller share is FAIL with the defect `edge_not_found`. Values: percent, 30 to 100. Default: 60,
+	// or 100 for a largest or smallest width, which could lie at any caliper that finds no edge.
+	MinAgreement float64 `yaml:"min_agreement"`
+	// The inner radius of the ring in which a circle is searched, as a fraction of the outer radius. The outer circle
+	// is the largest that fits the box of the region or feature. Values: 0 to 0.98. Default: 0, the whole disc.
+	Ring float64 `yaml:"ring"`
+	// The number of calipers along each edge. Each caliper averages over its share of the edge, but over no more than
+	// 12 px. Values: 6 to 2000. Default: one for each 5 px, up to 32 for a line and 72 for a circle. A largest or
+	// smallest width has one for each 2 px.
+	Count int `yaml:"count"`
+	// The standard deviation of the Gaussian filter along each caliper. Raise it for a blurred edge. Values: px, 0.5 to
+	// 20. Default: 1.5.
+	SmoothingPx float64 `yaml:"smoothing_px"`
+	// How far a caliper's edge may lie from the fitted shape and still agree. Values: px, 0.5 to 1000. Default: 1 % of
+	// the edge's length or of the ring's diameter, but at least 2.
+	OutlierPx float64 `yaml:"outlier_px"`
+	// The point at which a `position` is 0. With this key, the limits stay valid when the region is resized. Values:
+	// `[x, y]`, in the coordinates of the regions. Default: the lower left corner of the region.
+	Datum []float64 `yaml:"datum"`
+}
+
+// These are the values of the recipe key `pick`.
+const (
+	pickFirst     = "first"
+	pickLast      = "last"
+	pickStrongest = "strongest"
+)
+
+// anyObject is the value of the recipe key `object` that accepts edges of both polarities.
+const anyObject = "any"
+
+const (
+	defaultContrast    = 20
+	defaultAgreement   = 60
+	defaultSmoothingPx = 1.5
+	leastContrast      = 2
+	fewestCalipers     = 6
+)
+
+// search contains the caliperKeys of one feature. A field is zero if the recipe lacks its key.
+type search struct {
+	pick                                                    string
+	minContrast, minAgreement, ring, smoothingPx, outlierPx float64
+	count                                                   int
+}
+
+// parseCaliperMode reads the keys of the caliper mode, after parse has read those that both modes share into c.
+func parseCaliperMode(s recipe.Settings, c *checker) *caliperGauge {
+	g := &caliperGauge{checker: *c}
+	common := s.Mapping("caliper", caliperKeys{})
+	if c.measure != position {
+		forbid(common, "datum")
+	} else if common.Has("datum") {
+		at := common.Numbers("datum", 2, -longest, longest)
+		g.datum = new(complex(at[0], at[1]))
+	}
+	forbidInspectionKeys(s, "max_deviation", "two_point_px", "thread", "edges", "edge", "grey_inside", "min_contrast")
+	shared := parseSearch(common, search{})
+	for i := range g.features {
+		g.features[i].search = shared
+	}
+	if !c.hasBoxes() {
+		requireStartShade(s)
+		if len(c.features) > 0 && c.features[0].arcDeg == 0 {
+			forbid(common, "ring")
+		}
+	} else if len(c.features) == len(pairKeys) {
+		for i, key := range pairKeys {
+			of := s.Mapping(key, featureKeys{})
+			requireStartShade(of)
+			forbidInspectionKeys(of, "edge", "grey_inside")
+			if of.Has("caliper") {
+				own := of.Mapping("caliper", caliperKeys{})
+				forbid(own, "datum")
+				g.features[i].search = parseSearch(own, shared)
+			}
+		}
+	}
+	for i, f := range g.features {
+		if f.grey[0] == (greyRange{0, math.MaxUint8}) { // Such a range suits every camera.
+			g.features[i].grey[0] = greyRange{}
+		}
+	}
+	return g
+}
+
+func parseSearch(s recipe.Settings, inherited search) search {
+	if s.Has("ring") {
+		inherited.ring = s.Number("ring", 0, 0.98)
+	}
+	return search{
+		pick:         cmp.Or(s.Choice("pick", pickFirst, pickLast, pickStrongest), inherited.pick),
+		minContrast:  cmp.Or(s.Number("min_contrast", leastContrast, 250), inherited.minContrast),
+		minAgreement: cmp.Or(s.Number("min_agreement", 30, 100), inherited.minAgreement),
+		ring:         inherited.ring,
+		smoothingPx:  cmp.Or(s.Number("smoothing_px", 0.5, 20), inherited.smoothingPx),
+		outlierPx:    cmp.Or(s.Number("outlier_px", 0.5, 1000), inherited.outlierPx),
+		count:        cmp.Or(int(s.Number("count", fewestCalipers, 2000)), inherited.count),
+	}
+}
+
+func requireStartShade(s recipe.Settings) {
+	s.Require("grey_outside", "write the grey levels in which each caliper must begin, or [0, 255] for any")
+}
+
+func forbidInspectionKeys(s recipe.Settings, keys ...string) {
+	remedies := map[string]string{"edge": "write caliper.pick instead", "min_contrast": "move it into caliper"}
+	for _, key := range keys {
+		if s.Has(key) {
+			remedy := cmp.Or(remedies[key], "remove it, or inspect the edge with a second gauge without caliper")
+			s.Fail(key, remedy, "a gauge with the key caliper does not use it")
+		}
+	}
+}
