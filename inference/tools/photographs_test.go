@@ -101,7 +101,7 @@ func paintOver(p inspection.Pixels, marks map[inspection.MarkRole][]inspection.M
 	draw.Draw(im, area, image.NewUniform(im.At(p.Width-2, p.Height-2)), image.Point{}, draw.Src)
 }
 
-func photograph(t *testing.T, path string) tooltest.Frame {
+func decodeFile(t *testing.T, path string) image.Image {
 	file, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)
@@ -111,6 +111,11 @@ func photograph(t *testing.T, path string) tooltest.Frame {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return decoded
+}
+
+func photograph(t *testing.T, path string) tooltest.Frame {
+	decoded := decodeFile(t, path)
 	grey := image.NewGray(decoded.Bounds())
 	draw.Draw(grey, grey.Rect, decoded, image.Point{}, draw.Src)
 	size := inspection.Size{Width: grey.Rect.Dx(), Height: grey.Rect.Dy()}

@@ -41,7 +41,7 @@ choice_tools() { # Real parts, dot grids and prints, through a node
   scripts/text-model.sh
   INSPECTION_DATA=$(realpath -m "${INSPECTION_DATA:-../shared/data}") \
     go_acceptance -p 1 \
-    -run '^(TestToolBars|TestProposalsOnPhotographs|TestCirclesOfNIST|TestExampleOfAIAG|TestCapabilityOfWashers)$' \
+    -run '^(TestToolBars|TestProposalsOnPhotographs|TestEveryday.*|TestCirclesOfNIST|TestExampleOfAIAG|TestCapabilityOfWashers)$' \
     ./inference/tools ./inference/tools/gauge ./internal/quality/study ./internal/report/spc ./test/acceptance
 }
 

@@ -1,6 +1,7 @@
 package colourarea
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/assay-vision/assay/inference/tools/internal/blank"
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/autolimit"
 )
 
 var _ inspection.Assistant = checker{}
@@ -81,6 +83,22 @@ func (c checker) Propose(_ context.Context, good inspection.GoodPart) (inspectio
 		}
 	}
 	return p, nil
+}
+
+// AdjustableLimits implements autolimit.Adjustable. The margin is a fraction of the lower limit, because a dot of glue
+// may cover only 1 % of its region, and a fixed margin would let a part without any glue pass.
+func (c checker) AdjustableLimits() []autolimit.Limit {
+	const widestMargin, marginShare, roomShare = 2, 0.1, 0.1
+	limit := autolimit.Limit{
+		Readings: []string{coverageName},
+		Min:      "min",
+		Max:      "max",
+		Margin:   min(marginShare**cmp.Or(c.min, c.max), widestMargin),
+		Share:    roomShare,
+		Highest:  100,
+		Decimals: 2,
+	}
+	return []autolimit.Limit{limit}
 }
 
 // clickedColour returns the median colour of the 3 x 3 pixels around the user's click, if there is a click.

@@ -148,7 +148,8 @@ func (c checker) pixels(crop inspection.Crop, stride int) iter.Seq2[image.Point,
 			dy := float64(y) + 0.5 - centre.Y
 			for x := span.Min.X; x < span.Max.X; x += stride {
 				dx := float64(x) + 0.5 - centre.X
-				if (c.ring == 0 || squaredRadii.contains(dx*dx+dy*dy)) && !yield(image.Pt(x, y), hsvOf(frame.RGB(x, y))) {
+				if (c.ring == 0 || squaredRadii.contains(dx*dx+dy*dy)) &&
+					!yield(image.Pt(x, y), hsvOf(frame.RGB(x, y))) {
 					return
 				}
 			}

@@ -21,7 +21,9 @@ type greyRange struct{ low, high float64 }
 func (g greyRange) isStated() bool { return g != greyRange{} }
 
 // admits reports whether a grey level lies within the range. Every level does if no range is stated.
-func (g greyRange) admits(level float64) bool { return !g.isStated() || g.low <= level && level <= g.high }
+func (g greyRange) admits(level float64) bool {
+	return !g.isStated() || g.low <= level && level <= g.high
+}
 
 func parseGrey(s recipe.Settings) (ranges [2]greyRange) {
 	for side, key := range greyKeys {

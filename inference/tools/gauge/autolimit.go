@@ -26,7 +26,7 @@ func (c *checker) AdjustableLimits() (all []autolimit.Limit) {
 		Margin:    proposedToleranceDeg,
 		Decimals:  1,
 	}
-	if c.measure == angle {
+	if c.isAngle() {
 		all = append(all, dimension)
 	} else if c.unit == "px" {
 		dimension.Margin = proposedTolerancePx
@@ -80,4 +80,27 @@ func (c *checker) SetupReadings(output any) (all []autolimit.Reading) {
 	deviation := m.deviationWithPatches()
 	room := max(proposedBurrPx, proposedBurrFactor*deviation) - deviation
 	return append(all, autolimit.Reading{Name: edgeDeviation, Number: deviation, Room: room})
+}
+
+// SetupReadings implements autolimit.SetupReader. It returns the shades in which the calipers begin, also if the
+// present grey_outside does not admit them.
+func (g *caliperGauge) SetupReadings(output any) (all []autolimit.Reading) {
+	m, _ := output.(caliperMeasurement)
+	for i, polled := range m.polls {
+		f := g.features[i]
+		f.grey[0] = greyRange{}
+		polled = f.poll(&scanner{}, polled.rake)
+		if f.whyMissing(polled) != "" {
+			continue
+		}
+		name := greyKeys[0]
+		if g.hasBoxes() {
+			name = pairKeys[i] + "." + name
+		}
+		seen, allowed := candidate{feature: f, votes: polled.agreeing}.startShades(g.measure == position)
+		all = append(all,
+			autolimit.Reading{Name: name, Number: seen.low, Room: seen.low - allowed.low},
+			autolimit.Reading{Name: name, Number: seen.high, Room: allowed.high - seen.high})
+	}
+	return all
 }

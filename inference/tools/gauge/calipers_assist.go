@@ -110,6 +110,7 @@ func (g *caliperGauge) Propose(ctx context.Context, good inspection.GoodPart) (i
 func (g *caliperGauge) proposalFor(good inspection.GoodPart, m caliperMeasurement) (inspection.Proposal, error) {
 	const (
 		leastPx, leastDeg = 2, 2
+		mostPx            = 8
 		shareOfSize       = 0.01
 		shareOfScan       = 0.05 // A position has no size, so its tolerance follows the length of the search.
 	)
@@ -126,7 +127,7 @@ func (g *caliperGauge) proposalFor(good inspection.GoodPart, m caliperMeasuremen
 	if err != nil {
 		return nil, err
 	}
-	tolerance := max(leastPx, shareOfSize*m.reading)
+	tolerance := min(max(leastPx, shareOfSize*m.reading), mostPx)
 	switch g.measure {
 	case position:
 		datum := g.datumIn(good.Of)
@@ -216,7 +217,7 @@ func (g *caliperGauge) tune(ctx context.Context, f feature, tool *scanner, regio
 	if best.merit == 0 {
 		return f, refusal
 	}
-	best.grey[0] = best.startShades(g.measure == position)
+	_, best.grey[0] = best.startShades(g.measure == position)
 	// The required agreement leaves room for dirt and reflections on other parts.
 	if best.minAgreement = f.requiredAgreement(); !f.isContour && best.agreement < 100 {
 		best.minAgreement = min(best.minAgreement, max(10*math.Floor(0.07*best.agreement), 40))
@@ -306,7 +307,10 @@ func (f feature) try(tool *scanner, rakes []rake) candidate {
 		if f.isClear(v) {
 			unrivalled++
 		}
-		if !slices.ContainsFunc(v.by.peaks, func(k peak) bool { return k.offset < v.offset && k.contrast > v.contrast/3 }) {
+		if !slices.ContainsFunc(
+			v.by.peaks,
+			func(k peak) bool { return k.offset < v.offset && k.contrast > v.contrast/3 },
+		) {
 			plain++
 		}
 	}
@@ -325,7 +329,12 @@ func (f feature) try(tool *scanner, rakes []rake) candidate {
 
 // isClear reports whether a caliper would still pick the same edge if the contrasts changed by about a third.
 func (f feature) isClear(v vote) bool {
-	const reserve = 1.4
+	const reserve, leastRunUp = 1.4, 5
+	// In a texture, all calipers find their first edge at once, and so they agree by chance.
+	runUp := map[string]float64{pickFirst: v.offset, pickLast: float64(len(v.by.grey)-1) - v.offset}
+	if px, matters := runUp[f.pick]; matters && px < leastRunUp*f.smoothingPx {
+		return false
+	}
 	isRival := func(k peak) bool {
 		switch {
 		case k == v.peak || !f.hasPolarityOf(k):
@@ -338,22 +347,23 @@ func (f feature) isClear(v vote) bool {
 	return v.contrast >= reserve*f.minContrast && !slices.ContainsFunc(v.by.peaks, isRival)
 }
 
-// startShades proposes the grey levels in which the calipers must begin. The range is generous. For a level, it leaves
-// out the shade behind the edge where it can, because the calipers begin in that shade if a bottle is overfilled.
-func (c candidate) startShades(isLevel bool) greyRange {
+// startShades returns the grey levels in which the calipers begin, and a generous range around those levels. For a
+// level, the range leaves out the shade behind the edge where it can, because the calipers begin in that shade if a
+// bottle is overfilled.
+func (c candidate) startShades(isLevel bool) (seen, allowed greyRange) {
 	const lightMargin, leastLightMargin, noiseMargin = 0.35, 0.1, 10
 	start := func(v vote) float64 { return v.by.startShade() }
-	darkest := c.quantile(0.1, start)
-	brightest := c.quantile(0.9, start)
-	if c.isContour { // Every caliper must find its edge.
-		darkest = c.quantile(0, start)
-		brightest = c.quantile(1, start)
+	ignored := 0.15 // This share of the calipers may begin in a reflection or a shadow.
+	if c.isContour {
+		ignored = 0
 	}
+	darkest := c.quantile(ignored, start)
+	brightest := c.quantile(1-ignored, start)
 	leastMargin := c.quantile(0.5, contrastOf) / 2
 	low := darkest - max(lightMargin*darkest+noiseMargin, leastMargin)
 	high := brightest + max(lightMargin*brightest+noiseMargin, leastMargin)
 	behind := c.quantile(0.5, func(v vote) float64 {
-		return v.by.grey[min(int(v.offset+3*c.smoothingPx), len(v.by.grey)-1)]
+		return v.by.grey[min(int(v.offset+3*cmp.Or(c.smoothingPx, defaultSmoothingPx)), len(v.by.grey)-1)]
 	})
 	if isLevel && behind < (1-leastLightMargin)*darkest {
 		low = max(low, min(mix(darkest, behind, 0.7), (1-leastLightMargin)*darkest))
@@ -361,5 +371,6 @@ func (c candidate) startShades(isLevel bool) greyRange {
 	if isLevel && behind > (1+leastLightMargin)*brightest {
 		high = min(high, max(mix(brightest, behind, 0.7), (1+leastLightMargin)*brightest))
 	}
-	return greyRange{max(math.Floor(low), 0), min(math.Ceil(high), math.MaxUint8)}
+	seen = greyRange{math.Floor(darkest), min(math.Floor(brightest)+1, math.MaxUint8)}
+	return seen, greyRange{max(math.Floor(low), 0), min(math.Ceil(high), math.MaxUint8)}
 }

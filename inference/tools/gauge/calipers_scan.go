@@ -175,7 +175,8 @@ func (f feature) requiredAgreement() float64 {
 // pickFrom returns the edge that a caliper takes, or the zero peak if no edge qualifies.
 func (f feature) pickFrom(p *projection) (picked peak) {
 	for _, k := range p.peaks {
-		isBetter := picked.contrast == 0 || f.pick == pickLast || f.pick == pickStrongest && k.contrast > picked.contrast
+		isBetter := picked.contrast == 0 || f.pick == pickLast ||
+			f.pick == pickStrongest && k.contrast > picked.contrast
 		if isBetter && f.hasPolarityOf(k) && k.contrast >= f.threshold() {
 			picked = k
 		}

@@ -32,6 +32,7 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
   const { t, store } = useApp()
   const defect = item.defects.at(defectIndex)
   const cause = causeOf(item.result)
+  const isUnmeasured = item.defects.some((it) => it.class === 'edge_not_found')
   const claimant = store.claimantOf(item)
   const { open, defects, whole, holds } = store.decisionsOf(item)
   const needsWholeDecision =
@@ -60,8 +61,9 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
       {defect ? <DefectSummary item={item} defect={defect} /> : <ResultSummary item={item} />}
       {item.frozen && <p className="hint">{t.frozen}</p>}
       {item.mismatched && <p className="hint">{t.mismatched}</p>}
+      {isUnmeasured && <p className="hint">{t.unmeasured}</p>}
       <Repairs key={item.id} item={item} />
-      {needsWholeDecision && <StatusHint>{t.stillOpen}</StatusHint>}
+      {needsWholeDecision && !isUnmeasured && <StatusHint>{t.stillOpen}</StatusHint>}
       <PartSection result={item.result} />
       <RegionList item={item} />
       <VerdictSection item={item} />

@@ -100,6 +100,10 @@ export const en = (part: string) => ({
     highest_root: 'Highest root',
     pitch: 'Pitch',
     crests: 'Number of crests',
+    position: 'Position',
+    edge_angle: 'Edge angle',
+    agreement: 'Calipers that agree',
+    coverage: 'Area of the colour',
     centre_x: 'Centre X',
     centre_y: 'Centre Y',
     distance: 'Distance',
@@ -134,6 +138,7 @@ export const en = (part: string) => ({
     rough_patch: 'Rough patch at the edge',
     wrong_feature: 'Edges unlike those of the good part',
     more_defects: 'More defects than are marked',
+    edge_not_found: 'Edge not found',
     edge_gap: 'Gap in the edge',
     unknown_object: 'Unknown object',
     code_unread: 'Unreadable code',
@@ -382,6 +387,7 @@ export const en = (part: string) => ({
   frozen:
     `The camera was frozen, so this image cannot pass the ${part}. ` +
     `Check the camera, and inspect the ${part} again.`,
+  unmeasured: `An edge was not measured, so clearing its call does not pass the ${part}. Inspect it again.`,
   mismatched:
     `The code is not the announced one, so this image may show another ${part}. ` +
     `Inspect the ${part} again. It needs no repair for that.`,

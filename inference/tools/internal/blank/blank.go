@@ -39,4 +39,3 @@ func LacksColour(crop inspection.Crop) bool {
 	}
 	return true
 }
-

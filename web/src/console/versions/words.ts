@@ -73,7 +73,7 @@ function unitAt(recipe: Recipe, path: string[]): string {
   const { measure, unit = '' } = mappingOf(valueAt(recipe, path.slice(0, -1)))
   if (key === 'max_deviation') return String(unit)
   if (['nominal', 'tolerance', 'min', 'max'].includes(key)) {
-    return measure === 'angle' ? '°' : String(unit)
+    return String(measure).endsWith('angle') ? '°' : String(unit)
   }
   return unitsByKey.find(([pattern]) => pattern.test(key))?.[1] ?? ''
 }

@@ -38,7 +38,7 @@ export function AddPanel({ bench }: { bench: Bench }) {
     return (
       <>
         <h2>{text.question}</h2>
-        <CheckCards except={bySilhouette ? 'dimension' : undefined} onChosen={begin} />
+        <CheckCards except={bySilhouette ? 'gauge' : undefined} onChosen={begin} />
         {locatorLimit}
         {!isLocator(textAt(recipe, ['reference', 'align'])) && (
           <button className="button-secondary" onClick={() => bench.open('template')}>
@@ -79,6 +79,16 @@ export function AddPanel({ bench }: { bench: Bench }) {
         <progress aria-label={text.proposing} />
       ) : (
         <p className="muted">{text.keyboardHint}</p>
+      )}
+      {!card?.isRound && (
+        <label className="check">
+          <input
+            type="checkbox"
+            checked={bench.drawsCircle}
+            onChange={({ target }) => bench.setWantsCircle(target.checked)}
+          />
+          {text.drawCircle}
+        </label>
       )}
       <FirstQuestion bench={bench} />
       {added.error && (

@@ -12,14 +12,15 @@ export function CheckCards({
   except,
   onChosen,
 }: {
-  except?: CheckKind
+  /** The name of a kind of tool whose cards are left out. */
+  except?: string
   onChosen(kind: CheckKind): void
 }) {
   const { language } = useApp()
   const { loaded, installed } = useAddon('text')
   const obstacleTo = (kind: CheckKind) =>
     kind === 'print' && loaded && !installed ? printTexts[language].notInstalled : undefined
-  const cards = cardsIn(language).filter(({ name }) => name !== except)
+  const cards = cardsIn(language).filter(({ kind }) => kind !== except)
   return (
     <div className="check-cards">
       {cards.map(({ name, picture, title, example }) => (

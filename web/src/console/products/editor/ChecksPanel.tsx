@@ -113,6 +113,7 @@ function Check({ bench }: { bench: Bench }) {
     result: resultsOf(tried, selected?.label ?? '').at(0), // a master lies in the first cell
     repurpose: (to) => checks.follow(selected!, to, undefined, true),
     follow: (to) => checks.follow(selected!, to),
+    picker: bench.picker,
   }
   const questions = selected && !readOnly ? checks.questionsOf(selected) : []
   const values = result && (kind?.values?.(result, settings) ?? result.values)

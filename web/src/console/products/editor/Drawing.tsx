@@ -7,9 +7,11 @@ import { identity, toFrame, type Pose } from '../../../viewer/pose.ts'
 import type { TryImageResponse } from '../../../wire.gen.ts'
 import { Sketch, useLayers } from '../try/Sketch.tsx'
 import { arrows, Stage, toPane, toPoints, useImageViewport } from '../try/Stage.tsx'
+import { asCircle, circleCorners, circleIn, circleOutline, isCircle } from './circle.ts'
 import { cellsOf } from './grid.ts'
 import { GridHandle } from './GridHandle.tsx'
 import { boundsOf, boxOutline, type Outline, type Shape } from './recipe.ts'
+import { Ring } from './Ring.tsx'
 
 /** A pointer that moves less has tapped. CSS pixels. */
 const tapTolerance = 5
@@ -40,6 +42,14 @@ interface Props {
   onSelect(id?: string): void
   /** With it, dragging or Enter draws a box. */
   onDrawn?(outline: Outline): void
+  drawsCircle: boolean
+  /** What has been drawn but is not in the recipe yet. Changing it calls onDrawn again. */
+  draft?: ShownShape
+  /** The inner radius of the selected shape's ring, as a fraction of the outer radius. */
+  ring?: number
+  onRing(share: number): void
+  /** With it, a tap within the selected shape picks that point of the image. */
+  onPicked?(at: Point): void
   /** Without these, shapes can only be selected. source is as in Editing.change. */
   onChanged?(outline: Outline, source?: string): void
   onRemove?(): void
@@ -55,8 +65,17 @@ export function moved(outline: Outline, by: Point, image: Size): Outline {
   return { isBox: outline.isBox, corners }
 }
 
-/** A box keeps the opposite corner, and at least one pixel a side. */
-function withCorner(outline: Outline, index: number, to: Point): Outline {
+/** A box keeps the opposite corner, and at least one pixel a side. A circle keeps its centre. */
+function withCorner(outline: Outline, index: number, to: Point, image: Size): Outline {
+  if (isCircle(outline)) {
+    const { x, y } = circleIn(outline)
+    const wanted = Math.round(Math.hypot(to.x - x, to.y - y))
+    return circleOutline({
+      x,
+      y,
+      radius: Math.min(wanted, x, y, image.width - x, image.height - y),
+    })
+  }
   const corner = { x: Math.round(to.x), y: Math.round(to.y) }
   if (!outline.isBox) return { isBox: false, corners: outline.corners.with(index, corner) }
   const opposite = outline.corners[(index + 2) % 4]
@@ -76,27 +95,38 @@ export function Drawing({
   response,
   isStale,
   pose = identity,
-  shapes,
-  selected,
+  draft,
+  drawsCircle,
+  ring,
+  onRing,
+  onPicked,
   onSelect,
   onDrawn,
-  onChanged,
-  onRemove,
   onPitch,
+  ...props
 }: Props) {
+  const { shapes, selected, onChanged, onRemove } = draft
+    ? {
+        shapes: [...props.shapes, draft],
+        selected: draft,
+        onChanged: onDrawn as Props['onChanged'],
+        onRemove: undefined,
+      }
+    : props
   const viewport = useImageViewport(size)
   const { transform, paneSize } = viewport
   const layers = useLayers(bitmap, response?.judgement)
   const [dragged, setDragged] = useState<Outline>()
   const drag = useRef<(to: Point) => Outline>(null)
   const pressed = useRef<Point & { id?: string }>(null)
-  const editable = onChanged && !onDrawn && selected
+  const editable = onChanged && (draft || !onDrawn) && selected
 
-  const imagePoint = (event: PointerEvent) => {
+  const panePoint = (event: PointerEvent) => {
     const pane = viewport.paneRef.current!.getBoundingClientRect()
-    const at = { x: event.clientX - pane.left, y: event.clientY - pane.top }
-    return paneToImage(transform, at, size, paneSize)
+    return { x: event.clientX - pane.left, y: event.clientY - pane.top }
   }
+  const imagePoint = (event: PointerEvent) =>
+    paneToImage(transform, panePoint(event), size, paneSize)
   const hasMoved = ({ clientX, clientY }: PointerEvent) =>
     !pressed.current ||
     Math.hypot(clientX - pressed.current.x, clientY - pressed.current.y) > tapTolerance
@@ -124,7 +154,8 @@ export function Drawing({
   const draw = (box: number[]) => {
     const [left, top, right, bottom] = box
     const isSlip = Math.min(right - left, bottom - top) * transform.zoom < minDrawnSide
-    if (!isSlip) onDrawn!(boxOutline(box.map(Math.round)))
+    const outline = boxOutline(box.map(Math.round))
+    if (!isSlip) onDrawn!(drawsCircle ? asCircle(outline) : outline)
   }
   const onKeyDown = (event: KeyboardEvent) => {
     const arrow = arrows[event.key]
@@ -139,10 +170,13 @@ export function Drawing({
     else if (editable && arrow) {
       const step = event.shiftKey ? largeStep : 1
       const by = { x: arrow.x * step, y: arrow.y * step }
-      const { x, y } = selected.corners[2] ?? by
+      const { x, y } = selected.corners[selected.isBox ? 2 : 0] ?? by
       const corner = { x: Math.min(x + by.x, size.width), y: Math.min(y + by.y, size.height) }
-      const resizes = (event.ctrlKey || event.metaKey) && selected.isBox
-      onChanged(resizes ? withCorner(selected, 2, corner) : moved(selected, by, size), selected.id)
+      const resizes = (event.ctrlKey || event.metaKey) && (selected.isBox || isCircle(selected))
+      onChanged(
+        resizes ? withCorner(selected, 2, corner, size) : moved(selected, by, size),
+        selected.id,
+      )
     } else return
     event.preventDefault()
   }
@@ -156,19 +190,24 @@ export function Drawing({
     )
   // The smallest is on top, so that a shape within another can be reached.
   const stacked = shapes.filter((s) => s.corners.length > 2).toSorted((a, b) => area(b) - area(a))
+  const ringed = ring !== undefined && selected?.corners.length ? (dragged ?? selected) : undefined
+  const outer = ringed && circleIn(cellsOf(ringed, selected!.repeat)[0] ?? ringed)
   return (
     <Stage
       label={label}
       viewport={viewport}
       layers={layers}
       onBoxDrawn={onDrawn && (({ x1, y1, x2, y2 }) => draw([x1, y1, x2, y2]))}
+      drawsCircle={drawsCircle}
       onKeyDown={onKeyDown}
       onPointerDownCapture={({ target, clientX, clientY }) => {
         const hit = (target as Element).closest<SVGElement>('[data-shape], .pane')
         pressed.current = hit && { x: clientX, y: clientY, id: hit.dataset.shape }
       }}
       onPointerUpCapture={(event) => {
-        if (!onDrawn && !dragged && !hasMoved(event)) onSelect(pressed.current!.id)
+        if (onDrawn || dragged || hasMoved(event)) return
+        if (onPicked && pressed.current!.id === selected?.id) onPicked(imagePoint(event))
+        else onSelect(pressed.current!.id)
       }}
     >
       {stacked.map((shape) => {
@@ -185,6 +224,7 @@ export function Drawing({
             key={shape.id}
             data-shape={shape.id}
             className={`shape ${shape.className} ${isSelected ? 'selected' : ''}`}
+            style={onPicked && (isSelected ? { cursor: 'crosshair' } : { pointerEvents: 'none' })}
             {...(editable && isSelected && canMove(shape) ? draggable(move) : {})}
           >
             {cells.length === 0 && <Body points={points} />}
@@ -210,7 +250,8 @@ export function Drawing({
           const shown =
             (!isNew && dragged?.corners.length === outline.corners.length && dragged) || outline
           const { x, y } = toPane(viewport, shown.corners[index])
-          const removable = !isNew && !outline.isBox && outline.corners.length > 3
+          const removable =
+            !isNew && !outline.isBox && !isCircle(outline) && outline.corners.length > 3
           const without = { isBox: false, corners: outline.corners.toSpliced(index, 1) }
           return (
             <g
@@ -219,13 +260,25 @@ export function Drawing({
               className={`handle ${isNew ? 'new' : ''}`}
               opacity={dragged && isNew ? 0 : 1}
               onDoubleClick={removable ? () => onChanged(without) : undefined}
-              {...draggable((to) => withCorner(outline, index, to))}
+              {...draggable((to) => withCorner(outline, index, to, size))}
             >
               <circle className="reach" cx={x} cy={y} />
               <circle cx={x} cy={y} r={isNew ? 3.5 : 5} />
             </g>
           )
         })}
+      {outer && (
+        <Ring
+          id={selected!.id}
+          outer={{
+            ...toPane(viewport, toFrame(pose, outer)),
+            radius: outer.radius * transform.zoom,
+          }}
+          share={ring!}
+          toPanePoint={panePoint}
+          onChanged={editable ? onRing : undefined}
+        />
+      )}
       {editable && onPitch && <GridHandle shape={selected} {...{ viewport, onPitch }} />}
     </Stage>
   )
@@ -248,9 +301,12 @@ function judgedCells(shape: ShownShape, outline: Outline, response?: TryImageRes
   return cells.toSorted((a, b) => Number(b.verdict === 'PASS') - Number(a.verdict === 'PASS'))
 }
 
-/** A handle for each corner. On each long edge of a polygon, another one makes a new corner. */
+/** A handle for each corner. On each long edge of a polygon, another one makes a new corner. A circle has four. */
 function handlesOf(outline: Outline, zoom: number) {
   const { corners, isBox } = outline
+  if (isCircle(outline)) {
+    return [0, 1, 2, 3].map((i) => ({ outline, index: (i * circleCorners) / 4, isNew: false }))
+  }
   const onEdges = corners.flatMap((from, i) => {
     const to = corners[(i + 1) % corners.length]
     if (isBox || Math.hypot(to.x - from.x, to.y - from.y) * zoom < minEdgeForNewCorner) return []

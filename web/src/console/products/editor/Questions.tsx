@@ -153,8 +153,10 @@ export function NotVerified({ tool }: { tool: string }) {
     kind.name === 'count' && listAt(settings, ['count', key]).length === 0
   return (
     <p className="not-verified">
-      {kind.texts[language].notVerified} {lacks('colour') && text.colour}{' '}
-      {lacks('aspect_ratio') && text.shape} <b>{text.tryBadPart}</b>
+      {kind.notVerified?.(settings[kind.name] as Recipe, language) ??
+        kind.texts[language].notVerified}{' '}
+      {lacks('colour') && text.colour} {lacks('aspect_ratio') && text.shape}{' '}
+      <b>{text.tryBadPart}</b>
     </p>
   )
 }

@@ -3,6 +3,7 @@ import { Copy } from 'lucide-react'
 import type { Size } from '../../../viewer/geometry.ts'
 import { Field } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
+import { asCircle, isCircle } from './circle.ts'
 import { useEditing } from './context.ts'
 import { ChoiceSetting, Input, NameSetting, NumberSetting } from './controls.tsx'
 import { moved, type ShownShape } from './Drawing.tsx'
@@ -22,6 +23,7 @@ export function ShapeSettings({ bench, shape }: { bench: Bench; shape: ShownShap
   const onChanged = bench.reshapeRegion
   const { id, kind, path, isBox } = shape
   const bounds = boundsOf(shape)
+  const isRound = isCircle(shape)
   const views = listAt(recipe, ['views']).map(String)
   const copy = (size: Size) => {
     const by = copyOffset * size.width
@@ -70,13 +72,23 @@ export function ShapeSettings({ bench, shape }: { bench: Bench; shape: ShownShap
         <label className="check">
           <input
             type="checkbox"
+            checked={isRound}
+            onChange={() => onChanged(isRound ? boxOutline(bounds) : asCircle(shape))}
+          />
+          {text.circle}
+        </label>
+      )}
+      {shape.corners.length > 2 && !isRound && (
+        <label className="check">
+          <input
+            type="checkbox"
             checked={!isBox}
             onChange={() => onChanged(isBox ? { ...shape, isBox: false } : boxOutline(bounds))}
           />
           {text.polygon}
         </label>
       )}
-      {!isBox && !readOnly && <p className="muted">{text.polygonHint}</p>}
+      {!isBox && !isRound && !readOnly && <p className="muted">{text.polygonHint}</p>}
       {!readOnly && template.bitmap && (
         <>
           <p className="muted">{text.moveHint}</p>

@@ -66,6 +66,9 @@ export function Workbench({ trial, templateVerdict, firstCheck, notes, foot }: P
     trial.setImage(undefined)
     canvas.current!.querySelector<HTMLElement>('.pane')?.focus()
   }, [isDrawing, trial.image])
+  // A colour is picked on the template too.
+  useEffect(() => void (bench.picker.isOn && trial.setImage(undefined)), [bench.picker.isOn])
+  useEffect(() => void (trial.image && bench.picker.set(false)), [trial.image])
   useWholeImage(trial, isDrawing || section === 'template')
 
   const labelling: Labelling = {
@@ -181,6 +184,11 @@ function Canvas({ trial, bench }: { trial: Trial; bench: Bench }) {
           selected={bench.box ?? bench.selected}
           onSelect={bench.select}
           onDrawn={bench.draw}
+          draft={bench.draft}
+          drawsCircle={bench.drawsCircle}
+          ring={moves && !isLocated ? undefined : bench.ring}
+          onRing={bench.setRing}
+          onPicked={bench.pick}
           onChanged={readOnly || moves ? undefined : bench.reshape}
           onRemove={bench.box ? undefined : bench.remove}
           onPitch={bench.box ? undefined : bench.setPitch}

@@ -18,6 +18,8 @@ export interface ToolFormProps {
   repurpose(to: (yaml: string) => string): void
   /** Makes an edit, and takes the settings from the template again unless a person has edited them. */
   follow(to: (yaml: string) => string): void
+  /** Whether the next click within the region picks a point of the template. See ToolKind.picks. */
+  picker: { isOn: boolean; set(isOn: boolean): void }
 }
 
 /** One answer to "What do you want to check?". */
@@ -26,6 +28,8 @@ interface Card {
   name: string
   /** The cards of all kinds are sorted by this number. */
   order: number
+  /** The region is drawn as a circle. */
+  isRound?: boolean
   /** SVG paths in an area of 96 x 56 units. Each key is a role that cards.css styles. */
   picture: Record<string, string | undefined>
 }
@@ -59,6 +63,12 @@ export interface ToolKind {
   setLimit?(yaml: string, path: Path, value: ToolValue, side: Side, to: number): string
   /** The keys below the kind that may hold a box. Each is drawn with the region. */
   boxes?(language: Language): { path: Path; label: string }[]
+  /** The key below the kind for the ring within the region, or within the box at a path. Undefined without a ring. */
+  ringOf?(settings: Recipe, box?: Path): Path | undefined
+  /** The id of the answer in which a proposal takes a clicked point of the template. */
+  picks?: string
+  /** Replaces the text `notVerified` for some settings. */
+  notVerified?(settings: Recipe, language: Language): string | undefined
   texts: Record<Language, ToolTexts>
   cards: Card[]
   /** What the card of that name adds. Of several with one name, the first that suits the template is taken. */
@@ -76,8 +86,8 @@ export const toolPresets = toolKinds.flatMap((kind) => kind.presets)
 /** The cards of all kinds with their words, in the order in which they are offered. */
 export const cardsIn = (language: Language) =>
   toolKinds
-    .flatMap(({ cards, texts }) =>
-      cards.map((it) => ({ ...it, ...texts[language].cards[it.name] })),
+    .flatMap(({ name, cards, texts }) =>
+      cards.map((it) => ({ ...it, kind: name, ...texts[language].cards[it.name] })),
     )
     .toSorted((a, b) => a.order - b.order)
 

@@ -2,6 +2,7 @@
 import { useEffect, useState } from 'react'
 import { useApp } from '../../../app/context.ts'
 import { parseVerdict } from '../../../state/item.ts'
+import type { Point } from '../../../viewer/geometry.ts'
 import { useTexts } from '../../ui/useTexts.ts'
 import { useEditing, worstOf } from './context.ts'
 import type { ShownShape } from './Drawing.tsx'
@@ -9,11 +10,20 @@ import { texts } from './i18n/index.ts'
 import { addShape, boundsOf, fieldOf, listAt, removeShape, setOutline } from './recipe.ts'
 import { shapeLists, shapesOf, templateOf, textAt } from './recipe.ts'
 import type { Outline, Recipe, ShapeKind } from './recipe.ts'
-import { boxesOf } from './toolKinds.ts'
+import { boxesOf, cardsIn, kindOf } from './toolKinds.ts'
 import { useChecks } from './useChecks.ts'
-import { setValue } from './yamlEdit.ts'
+import { setValue, valueAt } from './yamlEdit.ts'
 
 type Section = 'checks' | 'add' | 'template' | 'camera' | 'advanced'
+
+const draftShape: Omit<ShownShape, keyof Outline> = {
+  id: 'draft',
+  kind: 'region',
+  index: -1,
+  path: [],
+  label: '',
+  className: 'pattern',
+}
 
 export function useBench() {
   const { language } = useApp()
@@ -28,7 +38,16 @@ export function useBench() {
     setSelectedID(id)
     setSection(id?.startsWith('reference') ? 'template' : 'checks')
   }
-  const checks = useChecks(show)
+  const [wantsCircle, setWantsCircle] = useState(false)
+  /** The region in which the next click picks a point, if its tool takes one. A new check begins like that. */
+  const [pickingID, setPickingID] = useState<string>()
+  const checks = useChecks((id) => {
+    show(id)
+    setPickingID(id)
+    setWantsCircle(false)
+  })
+  const { adding } = checks
+  const card = cardsIn(language).find(({ name }) => name === adding?.kind)
 
   const shapes = shapesOf(recipe)
     .filter((shape) => ['', template.key].includes(templateOf(recipe, shape, template.keys)))
@@ -55,8 +74,21 @@ export function useBench() {
     className: 'pattern',
   }))
   const box = boxes.find(({ id }) => id === boxID)
+  const toolKind = kindOf(valueAt(recipe, ['tools', tool]) as Recipe)
+  const settings = ['tools', tool, toolKind?.name ?? '']
+  const ringKey = toolKind?.ringOf?.(
+    valueAt(recipe, settings) as Recipe,
+    box?.path.slice(settings.length),
+  )
+  const isPicking = !!toolKind?.picks && pickingID === selected?.id
+  const pick = ({ x, y }: Point) => {
+    checks.retake(selected!, { [toolKind!.picks!]: `${Math.floor(x)},${Math.floor(y)}` })
+    setPickingID(undefined)
+  }
 
   const stopDrawing = () => {
+    setPickingID(undefined)
+    setWantsCircle(false)
     setMode(undefined)
     checks.cancel()
   }
@@ -87,6 +119,18 @@ export function useBench() {
   return {
     ...{ section, mode, setMode, checks, shapes, listed, selected, tool, boxes, box, select, add },
     reshapeRegion,
+    /** The place that was drawn for a new check. It stays after a refusal, so that it can be adjusted. */
+    draft: adding?.isDrawn ? { ...draftShape, ...adding.outline! } : undefined,
+    drawsCircle: wantsCircle || !!card?.isRound,
+    setWantsCircle,
+    ring: ringKey && Number(textAt(recipe, [...settings, ...ringKey])),
+    setRing: (share: number) =>
+      checks.follow(selected!, (yaml) => setValue(yaml, [...settings, ...ringKey!], share)),
+    picker: {
+      isOn: isPicking,
+      set: (isOn: boolean) => setPickingID(isOn ? selected?.id : undefined),
+    },
+    pick: isPicking ? pick : undefined,
     reshape: box ? reshapeBox : reshapeRegion,
     setPitch: (pitch: number[]) =>
       changeText(

@@ -13,6 +13,9 @@ import { valueAt } from './yamlEdit.ts'
 /** The smallest margin, in px. A gauge needs that much to see the background beside an edge. */
 const leastMargin = 16
 
+/** The roles of the marks that do not show where the part is. */
+const offPart = ['stray_points', 'scans', 'profile', 'contrast']
+
 function isWhole(shape: Shape, { width, height }: Size): boolean {
   const [left, top, right, bottom] = boundsOf(shape)
   return Math.max(left, top, width - right, height - bottom) <= 0.01 * width
@@ -57,7 +60,7 @@ export function useShrinking(): { shrunk: string[]; whole: string[] } {
     // A box around the holes alone could cut through the part that must enclose them.
     const drawsPart = share && !textAt(tool, ['count', 'enclosed'])
     const tried = drawsPart ? await tryAlone(template, tool, region, { sketch: true }) : undefined
-    const marks = tried?.sketches[0]?.marks.filter(({ role }) => role !== 'stray_points') ?? []
+    const marks = tried?.sketches[0]?.marks.filter(({ role }) => !offPart.includes(role)) ?? []
     const boxes = boxesOf(recipe, of(region, 'tool'), 'en')
     const found = [...marks.flatMap((it) => it.points), ...boxes.flatMap((it) => it.corners)]
     const mask = shapes.filter(({ kind }) => kind === 'mask').flatMap(({ corners }) => corners)

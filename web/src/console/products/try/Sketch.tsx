@@ -134,6 +134,19 @@ function dots(points: Point[], pitch: number): string {
   return kept.map(({ x, y }) => `M${x},${y}h0`).join('')
 }
 
+/** A path with one figure for each pair of points. */
+const pairs = (points: Point[], figure: (from: Point, to: Point) => string) =>
+  points.map((to, i) => (i % 2 ? figure(points[i - 1], to) : '')).join('')
+
+const rectangle = (from: Point, to: Point) => `M${from.x},${from.y}H${to.x}V${to.y}H${from.x}z`
+
+function arrow(from: Point, to: Point): string {
+  const back = Math.atan2(from.y - to.y, from.x - to.x)
+  const barb = (turn: number) =>
+    `M${to.x},${to.y}l${9 * Math.cos(back + turn)},${9 * Math.sin(back + turn)}`
+  return `M${from.x},${from.y}L${to.x},${to.y}${barb(0.5)}${barb(-0.5)}`
+}
+
 function Mark(props: { mark: SketchMark; region: RegionResult; viewport: Viewport }) {
   const { t } = useApp()
   const text = useTexts(texts)
@@ -144,6 +157,10 @@ function Mark(props: { mark: SketchMark; region: RegionResult; viewport: Viewpor
     case 'edge_points':
     case 'stray_points':
       return <path data-mark={role} d={dots(points, role === 'edge_points' ? pointPitch : 3)} />
+    case 'scans':
+      return <path data-mark={role} d={pairs(points, arrow)} />
+    case 'pixels':
+      return <path data-mark={role} d={pairs(points, rectangle)} />
     case 'value': {
       const value = region.values.find(({ name }) => name === label)
       if (!value) return null

@@ -104,13 +104,33 @@ interface Props {
   children: ReactNode
   /** With it, dragging draws a box and does not pan. */
   onBoxDrawn?(box: Box): void
+  /** Shows the circle within the box that is being drawn. */
+  drawsCircle?: boolean
   /** Sees a key first. It takes the key by preventing the default. */
   onKeyDown?(event: KeyboardEvent): void
   onPointerDownCapture?: PointerEventHandler
   onPointerUpCapture?: PointerEventHandler
 }
 
-export function Stage({ label, viewport, layers, children, onBoxDrawn, onKeyDown, ...on }: Props) {
+const DraftCircle = ({ x, y, width, height }: Point & Size) => (
+  <circle
+    className="box selected"
+    cx={x + width / 2}
+    cy={y + height / 2}
+    r={Math.min(width, height) / 2}
+  />
+)
+
+export function Stage({
+  label,
+  viewport,
+  layers,
+  children,
+  onBoxDrawn,
+  drawsCircle,
+  onKeyDown,
+  ...on
+}: Props) {
   const text = useTexts(texts)
   const canvas = useRef<HTMLCanvasElement>(null)
   const { transform, paneSize, imageSize } = viewport
@@ -166,6 +186,9 @@ export function Stage({ label, viewport, layers, children, onBoxDrawn, onKeyDown
           {children}
           {draftBox && (
             <polygon className="box selected" points={toPoints(viewport, cornersOf(draftBox))} />
+          )}
+          {draftBox && drawsCircle && (
+            <DraftCircle {...imageToPane(transform, draftBox, paneSize)} />
           )}
         </svg>
       </div>

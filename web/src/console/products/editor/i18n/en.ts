@@ -67,6 +67,8 @@ export const en = {
   view: 'View',
   everyView: 'Every view',
   sides: ['Left', 'Top', 'Right', 'Bottom'],
+  circle: 'Circle',
+  drawCircle: 'Draw a circle in place of a box',
   polygon: 'Polygon with free corners',
   repeat: {
     title: 'Repeat',

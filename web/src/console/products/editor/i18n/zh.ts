@@ -59,6 +59,8 @@ export const zh: typeof en = {
   view: '视图',
   everyView: '所有视图',
   sides: ['左', '上', '右', '下'],
+  circle: '圆形',
+  drawCircle: '绘制圆形而非方框',
   polygon: '角点可自由移动的多边形',
   repeat: {
     title: '重复',

@@ -1,4 +1,5 @@
 // The limits of a gauge: equal, unequal or one-sided, and those of a thread.
+import type { ReactNode } from 'react'
 import type { ToolValue } from '../../../../../wire.gen.ts'
 import { Field } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
@@ -74,14 +75,15 @@ function useGauge(gauge: Path) {
   const unit = textAt(recipe, [...gauge, 'unit'])
   return {
     unit,
-    ownUnit: textAt(recipe, [...gauge, 'measure']) === 'angle' ? '°' : unit,
+    ownUnit: textAt(recipe, [...gauge, 'measure']).endsWith('angle') ? '°' : unit,
     isEqual: hasTolerance(recipe, gauge),
     hasThread: isMapping(valueAt(recipe, [...gauge, 'thread'])),
     setting: (...keys: string[]) => ({ path: [...gauge, ...keys], step: 0.001 }),
   }
 }
 
-export function GaugeLimits({ gauge }: { gauge: Path }) {
+/** The children, if any, take the place of the limit for burrs. */
+export function GaugeLimits({ gauge, children }: { gauge: Path; children?: ReactNode }) {
   const text = useTexts(texts)
   const { noLimit } = useTexts(editorTexts)
   const { unit, ownUnit, isEqual, hasThread, setting } = useGauge(gauge)
@@ -100,7 +102,9 @@ export function GaugeLimits({ gauge }: { gauge: Path }) {
             <NumberSetting label={text.max(ownUnit)} {...setting('max')} placeholder={noLimit} />
           </>
         )}
-        <NumberSetting label={text.maxDeviation(unit)} {...setting('max_deviation')} required />
+        {children ?? (
+          <NumberSetting label={text.maxDeviation(unit)} {...setting('max_deviation')} required />
+        )}
       </div>
       {hasThread && (
         <div className="triple">

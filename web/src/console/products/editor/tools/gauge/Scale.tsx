@@ -5,7 +5,8 @@ import { Field, Note } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { IconButton } from '../../../try/IconButton.tsx'
 import { useEditing } from '../../context.ts'
-import { addToolOrigin, setScaleOrigin } from '../../origin.ts'
+import { ChoiceSetting } from '../../controls.tsx'
+import { addToolOrigin, scaleOriginOf, setScaleOrigin } from '../../origin.ts'
 import { convertSetting, isProposed } from '../../proposal.ts'
 import { listAt, parseRecipe, textAt } from '../../recipe.ts'
 import type { ToolFormProps } from '../../toolKinds.ts'
@@ -15,7 +16,7 @@ import { texts } from './i18n/index.ts'
 /** Multiplies a gauge's lengths by a factor, so that the same parts pass in another unit or at another scale. */
 function convert(yaml: string, gauge: Path, factor: number, onlyProposed = false): string {
   const recipe = parseRecipe(yaml)!
-  const isAngle = textAt(recipe, [...gauge, 'measure']) === 'angle'
+  const isAngle = textAt(recipe, [...gauge, 'measure']).endsWith('angle')
   const sizes = { nominal: 5, tolerance: 2, min: 6, max: 6 }
   const thread = { 'thread.pitch': 4, 'thread.pitch_tolerance': 2, 'thread.max_root': 4 }
   const digits = { ...(!isAngle && sizes), ...thread, max_deviation: 2 }
@@ -31,6 +32,29 @@ function convert(yaml: string, gauge: Path, factor: number, onlyProposed = false
 export function setUnit(yaml: string, gauge: Path, unit: string, scale: number): string {
   const converted = convert(yaml, gauge, unit === 'mm' ? 1 / scale : scale)
   return setValue(removeValue(converted, [...gauge, 'masters']), [...gauge, 'unit'], unit)
+}
+
+export function UnitChoice({ path }: ToolFormProps) {
+  const text = useTexts(texts)
+  const { template, changeText } = useEditing()
+  const at = (...keys: string[]) => [...path, 'gauge', ...keys]
+  // Limits in pixels are computed from the scale, so they hold only where the scale holds.
+  const changeUnit = (unit: string) =>
+    changeText((yaml) => {
+      const converted = setUnit(yaml, at(), unit, template.scale)
+      const origin = template.optics?.camera ?? scaleOriginOf(yaml, template.scalePath)
+      return unit === 'px' ? addToolOrigin(converted, path, origin) : converted
+    })
+  return (
+    template.scale > 0 && (
+      <ChoiceSetting
+        label={text.unit}
+        path={at('unit')}
+        options={['mm', 'px'].map((unit) => [unit, unit])}
+        onChosen={changeUnit}
+      />
+    )
+  )
 }
 
 export function Scale({ path, result }: ToolFormProps) {
@@ -64,7 +88,7 @@ export function Scale({ path, result }: ToolFormProps) {
   }
 
   const lacksScale = unit === 'px' && !template.scale && !optics?.calibration
-  const givesScale = lacksScale && masters.length === 0 && !measure.startsWith('centre')
+  const givesScale = lacksScale && masters.length === 0 && !/^(centre|position)/.test(measure)
   // A file must not pose as the image of a camera, because a master confirms its camera.
   const needsCamera = !optics && (!!template.optics || masters.some((_, i) => of(i, 'camera')))
   const addMaster = (event: FormEvent) => {

@@ -6,19 +6,18 @@ import { Field } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
 import { ChoiceSetting, NumberSetting } from '../../controls.tsx'
+import { AdvancedCalipers, CaliperSettings, firstCalipers, ringOf } from './Calipers.tsx'
+import { features, firstFeatures, ShapeChoices, SideChoice, widths } from './Features.tsx'
 import { GreyLevels, TakeAppearance } from './GaugeAppearance.tsx'
 import { GaugeLimits, LimitsChoice, setLimit } from './GaugeLimits.tsx'
 import { texts as editorTexts } from '../../i18n/index.ts'
-import { addToolOrigin, scaleOriginOf } from '../../origin.ts'
-import { boundsOf, isMapping, textAt } from '../../recipe.ts'
-import { Scale, setUnit } from './Scale.tsx'
+import { boundsOf, isMapping, textAt, type NewTool } from '../../recipe.ts'
+import { Scale, UnitChoice } from './Scale.tsx'
 import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
-import { removeValue, setValue, valueAt, type Path } from '../../yamlEdit.ts'
+import { setValue, valueAt, type Path } from '../../yamlEdit.ts'
 import { disc } from '../pictures.ts'
 import { texts } from './i18n/index.ts'
 
-const features = ['from', 'to']
-const widths = ['width', 'largest_width', 'smallest_width']
 /** The diameter of the inner edge. */
 const bore = 'bore'
 /** The largest width, with the key `thread`. */
@@ -48,7 +47,7 @@ const firstSettings = (measure: string, bounds: number[]) => ({
 })
 
 function GaugeSettings(props: ToolFormProps) {
-  const { path, region, result, repurpose, follow } = props
+  const { path, region, result, repurpose } = props
   const { t } = useApp()
   const text = useTexts(texts)
   const { recipe } = useEditing()
@@ -59,14 +58,6 @@ function GaugeSettings(props: ToolFormProps) {
     result?.values.find((value) => value.name === name),
   )
   const isBore = measure === 'diameter' && textAt(recipe, at('edge')) === 'inner'
-  // The side is relative to the first straight edge, and two circles have none.
-  const setShape = (key: string) => (shape: string) =>
-    follow((yaml) =>
-      removeValue(
-        setValue(removeValue(yaml, at('side')), at(key, 'shape'), shape),
-        at(key, shape === 'edge' ? 'arc_deg' : 'direction_deg'),
-      ),
-    )
   return (
     <>
       <div className={measure === 'distance' ? 'triple' : 'beside'}>
@@ -84,16 +75,7 @@ function GaugeSettings(props: ToolFormProps) {
             ))}
           </select>
         </Field>
-        {measure === 'distance' &&
-          features.map((key, i) => (
-            <ChoiceSetting
-              key={key}
-              label={`${text.box(i + 1)}: ${text.shape}`}
-              path={at(key, 'shape')}
-              options={Object.entries(text.shapes)}
-              onChosen={setShape(key)}
-            />
-          ))}
+        {measure === 'distance' && <ShapeChoices {...props} />}
       </div>
       {valueAt(recipe, at('from')) !== undefined && <p className="muted">{text.featuresHint}</p>}
       <GaugeLimits gauge={at()} />
@@ -110,31 +92,16 @@ function EdgeSettings(props: ToolFormProps) {
   const { path } = props
   const text = useTexts(texts)
   const { object, objects } = useTexts(editorTexts)
-  const { recipe, template, changeText } = useEditing()
+  const { recipe } = useEditing()
   const at = (...keys: string[]) => [...path, 'gauge', ...keys]
   const measure = textAt(recipe, at('measure'))
   const hasFeatures = valueAt(recipe, at('from')) !== undefined
-  const hasStraightEdge = features.some((key) => textAt(recipe, at(key, 'shape')) === 'edge')
-  // Limits in pixels are computed from the scale, so they hold only where the scale holds.
-  const changeUnit = (unit: string) =>
-    changeText((yaml) => {
-      const converted = setUnit(yaml, at(), unit, template.scale)
-      const origin = template.optics?.camera ?? scaleOriginOf(yaml, template.scalePath)
-      return unit === 'px' ? addToolOrigin(converted, path, origin) : converted
-    })
   return (
     <>
       <LimitsChoice gauge={at()} />
       {['diameter', 'width'].includes(measure) && <TwoPoint path={at('two_point_px')} />}
       <div className="pair">
-        {template.scale > 0 && (
-          <ChoiceSetting
-            label={text.unit}
-            path={at('unit')}
-            options={['mm', 'px'].map((unit) => [unit, unit])}
-            onChosen={changeUnit}
-          />
-        )}
+        <UnitChoice {...props} />
         {!hasFeatures && (
           <ChoiceSetting label={object} path={at('object')} options={Object.entries(objects)} />
         )}
@@ -154,17 +121,7 @@ function EdgeSettings(props: ToolFormProps) {
         path={at('edge')}
         options={[['', text.onlyEdge], ...Object.entries(text.edges)]}
       />
-      {hasStraightEdge && (
-        <ChoiceSetting
-          label={text.side}
-          hint={text.sideHint}
-          path={at('side')}
-          options={[
-            ['', text.sideFromBoxes],
-            ...Object.entries(measure === 'angle' ? text.turns : text.sides),
-          ]}
-        />
-      )}
+      <SideChoice {...props} />
       {hasFeatures && features.map((key, i) => <Feature key={key} path={at(key)} number={i + 1} />)}
       <NumberSetting label={text.edgeCount} hint={text.appearanceHint} path={at('edges')} />
       <GreyLevels path={at()} />
@@ -222,30 +179,52 @@ function Feature(props: { path: Path; number: number }) {
   )
 }
 
-/** The two sides of a dark object, one in each half of the region. */
-function firstFeatures([left, top, right, bottom]: number[]) {
-  const x = (share: number) => Math.round(left + share * (right - left))
-  const y = (share: number) => Math.round(top + share * (bottom - top))
-  const edge = { shape: 'edge', object: 'dark' }
-  return {
-    from: { ...edge, box: [x(0.05), y(0.25), x(0.45), y(0.75)] },
-    to: { ...edge, box: [x(0.55), y(0.25), x(0.95), y(0.75)], direction_deg: 180 },
+/** Shows one of two forms, according to the gauge's mode. */
+const byMode = (Inspecting: ToolKind['Form'], Measuring: ToolKind['Form']) =>
+  function Form(props: ToolFormProps) {
+    const hasCalipers = valueAt(useEditing().recipe, [...props.path, 'gauge', 'caliper'])
+    return hasCalipers ? <Measuring {...props} /> : <Inspecting {...props} />
   }
-}
+
+const caliperPreset = (name: string, measure: string, ring?: number): NewTool => ({
+  name,
+  settings: (_, bounds) => ({ gauge: firstCalipers(measure, bounds, ring) }),
+})
 
 export default {
   name: 'gauge',
   margin: 0.1,
-  Form: GaugeSettings,
+  Form: byMode(GaugeSettings, CaliperSettings),
+  ringOf,
+  notVerified: (gauge, language) =>
+    valueAt(gauge, ['caliper']) ? texts[language].noBurrs : undefined,
   boxes: (language) =>
     features.map((key, i) => ({ path: [key, 'box'], label: texts[language].box(i + 1) })),
-  Advanced: EdgeSettings,
+  Advanced: byMode(EdgeSettings, AdvancedCalipers),
   hasConstants: true,
   proposed: ['nominal', 'tolerance', 'max_deviation', 'thread'],
   values: ({ values }) => values.filter((it) => !localSizes.includes(it.name) || isOutside(it)),
   setLimit,
   texts,
   cards: [
+    {
+      name: 'edge',
+      order: 16,
+      picture: {
+        part: 'M32,30h32v22h-32z',
+        ink: 'M42,4v8l-10,10v30h32v-30l-10,-10v-8',
+        found: 'M24,30h48M48,14v12M44,22l4,4l4,-4',
+      },
+    },
+    {
+      name: 'circle',
+      order: 18,
+      isRound: true,
+      picture: {
+        part: disc(48, 28, 25),
+        found: `${disc(48, 28, 15)}M18,28h11M25,24l4,4l-4,4M78,28h-11M71,24l-4,4l4,4`,
+      },
+    },
     {
       name: 'dimension',
       order: 20,
@@ -255,8 +234,13 @@ export default {
       },
     },
   ],
-  presets: ['diameter', thread, 'width'].map((measure) => ({
-    name: 'dimension',
-    settings: (_, bounds) => ({ gauge: firstSettings(measure, bounds) }),
-  })),
+  presets: [
+    caliperPreset('edge', 'position'),
+    caliperPreset('circle', 'diameter'),
+    caliperPreset('circle', 'diameter', 0.2), // for a box that was drawn far too large
+    ...['diameter', thread, 'width'].map((measure): NewTool => ({
+      name: 'dimension',
+      settings: (_, bounds) => ({ gauge: firstSettings(measure, bounds) }),
+    })),
+  ],
 } satisfies ToolKind

@@ -1,13 +1,42 @@
 export const en = {
   cards: {
+    edge: {
+      title: 'A level or an edge',
+      example: 'Position, angle or width. Ignores burrs and chips',
+      where:
+        'Drag a box across the edge, so that the edge runs through its middle. Leave room for the edge of a bad part.',
+    },
+    circle: {
+      title: 'A circle',
+      example: 'Diameter or centre. Ignores burrs and chips',
+      where:
+        'Drag a box around the circle, with some room. The box becomes a ring, which you can adjust.',
+    },
     dimension: {
       title: 'A dimension',
-      example: 'A diameter, width, distance or angle',
+      example: 'Of a backlit part. Also finds burrs and chips',
       where:
         'Drag a box around the circle, or across both edges. Leave some room beyond each edge.',
     },
   },
   notVerified: 'This check does not verify the surface, or any edge that is not drawn.',
+  noBurrs: 'This check only measures. It does not look for burrs or chips.',
+  scan: 'Search',
+  scans: { 0: 'Right', 90: 'Down', 180: 'Left', 270: 'Up' },
+  polarity: 'Edge from',
+  polarities: { dark: 'Bright to dark', bright: 'Dark to bright', any: 'Either shade' },
+  picks: { first: 'First', last: 'Last', strongest: 'Strongest' },
+  ring: 'Inner ring',
+  threshold: 'Threshold',
+  profile: 'Grey levels and edge contrast along one caliper',
+  curves: { grey: 'Grey', contrast: 'Contrast' },
+  agree: (percent: number) => `${percent} % agree`,
+  startShade: ['Grey at the start, from', 'Grey at the start, to'],
+  minAgreement: 'Calipers that must agree, %',
+  outlier: 'They agree within, px',
+  caliperCount: 'Number of calipers',
+  smoothing: 'Smoothing, px',
+  automatic: 'Automatic',
   unit: 'Unit',
   direction: 'Scan direction, °',
   directionHint: '0 is to the right, 90 is down.',

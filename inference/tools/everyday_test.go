@@ -1,0 +1,264 @@
+//go:build acceptance
+
+package tools_test
+
+import (
+	"fmt"
+	"image"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+	"gonum.org/v1/gonum/stat"
+
+	"github.com/assay-vision/assay/inference/tools/tooltest"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/autolimit"
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+// The tests in this file set up everyday jobs on real photographs as the editor does. Run them with
+// `make eval SUITE=tools`.
+
+// These are the settings from which the editor's cards start.
+const (
+	firstArea     = "colour_area: {min: 50, max: 100}"
+	firstCalipers = "gauge: {unit: px, nominal: 0, tolerance: 0.1, object: dark, grey_outside: [0, 255], measure: "
+	firstCircle   = firstCalipers + "diameter, caliper: {pick: first, ring: 0.6}}"
+)
+
+func firstEdge(measure string) string {
+	return firstCalipers + measure + ", direction_deg: 90, caliper: {pick: first}}"
+}
+
+type photo struct {
+	tooltest.Frame
+	folder, name string
+}
+
+func colourPhotos(t *testing.T, pattern string, want int) (all []photo) {
+	files, _ := filepath.Glob(filepath.Join(os.Getenv("INSPECTION_DATA"), pattern))
+	if len(files) != want {
+		t.Fatalf("$INSPECTION_DATA/%s has %d files, want %d", pattern, len(files), want)
+	}
+	for _, path := range files {
+		im := decodeFile(t, path)
+		p := inspection.Pixels{Size: inspection.Size{Width: im.Bounds().Dx(), Height: im.Bounds().Dy()}, Channels: 3}
+		for i := range p.Width * p.Height {
+			r, g, b, _ := im.At(i%p.Width, i/p.Width).RGBA()
+			p.Bytes = append(p.Bytes, uint8(r>>8), uint8(g>>8), uint8(b>>8))
+		}
+		all = append(all, photo{tooltest.Frame{Pixels: p}, filepath.Base(filepath.Dir(path)), filepath.Base(path)})
+	}
+	return all
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+// proposeBottle returns the recipe that the editor proposes from one bottle. Each side of each box is moved by up to
+// slipPx, as by a hand.
+func proposeBottle(t *testing.T, template photo, random *rand.Rand, slipPx int) string {
+	var regions, tools []string
+	for _, c := range []struct {
+		name, first string
+		box         image.Rectangle
+	}{
+		{"level", firstEdge("position"), image.Rect(160, 90, 195, 172)},
+		{"cap", firstArea, image.Rect(135, 5, 220, 45)},
+		{"label", firstArea, image.Rect(125, 190, 230, 275)},
+		{"angle", firstEdge("edge_angle"), image.Rect(135, 160, 220, 200)},
+	} {
+		slip := func(x int) int { return x + random.IntN(2*slipPx+1) - slipPx }
+		box := fmt.Sprintf("box: [%d, %d, %d, %d]",
+			slip(c.box.Min.X), slip(c.box.Min.Y), slip(c.box.Max.X), slip(c.box.Max.Y))
+		tool, err := template.Propose(t, box, c.first)
+		if err != nil {
+			t.Fatalf("%s of %s: %v", c.name, template.name, err)
+		}
+		const faults = "faults: {too_low: {code: %[1]s-low}, too_high: {code: %[1]s-high}, not_found: {code: %[1]s-none}}"
+		regions = append(regions, fmt.Sprintf("{name: %s, tool: %[1]s, %s}", c.name, box))
+		tools = append(tools, fmt.Sprintf("%[1]s: {%[2]s, "+faults+"}", c.name, tool))
+	}
+	return fmt.Sprintf("{name: cola, budget: 1s, image: {size: [352, 288]}, regions: [%s], tools: {%s}}",
+		strings.Join(regions, ", "), strings.Join(tools, ",\n"))
+}
+
+func (p photo) inspect(r *inspection.Recipe) (inspection.Ruling, autolimit.Part) {
+	facts := inspection.ImageFacts{Width: p.Pixels.Width, Height: p.Pixels.Height, Mean: 100, Contrast: 100}
+	o := inspection.Observation{Completed: true, Facts: &facts, Regions: map[string]inspection.Observation{}}
+	for _, g := range r.Regions {
+		output := must(r.Tools[g.Tool].Checker.Run(&inspection.SavedCrop{Of: g, Pixels: p.Pixels}))
+		o.Regions[g.Name] = inspection.Observation{Completed: true, Output: output}
+	}
+	ruling := r.Judge(o)
+	var part autolimit.Part
+	for _, g := range ruling.Regions {
+		readings := autolimit.ReadingsOf(g.Tool, r.Tools[g.Tool].Checker, g.Values, o.Regions[g.Name].Output)
+		part.Readings = append(part.Readings, readings...)
+	}
+	return ruling, part
+}
+
+// withLimitsFrom does what the editor's button for limits does. Nobody includes an outlier.
+func withLimitsFrom(t *testing.T, text string, good []photo) string {
+	r := must(recipe.Parse("cola.yaml", []byte(text), nil))
+	checks := must(autolimit.ChecksOf(r, []byte(text)))
+	for i := range checks {
+		checks[i].Proposed = checks[i].Settings
+	}
+	parts := make([]autolimit.Part, len(good))
+	for i, p := range good {
+		_, parts[i] = p.inspect(r)
+	}
+	proposal := autolimit.Propose(checks, parts)
+	var keys map[string]any
+	if err := yaml.Unmarshal([]byte(text), &keys); err != nil {
+		t.Fatal(err)
+	}
+	for name, tool := range keys["tools"].(map[string]any) {
+		proposal.Apply(name, tool.(map[string]any)[r.Tools[name].Kind].(map[string]any))
+	}
+	return string(must(yaml.Marshal(keys)))
+}
+
+// bottleTally adds up the verdicts of several draws.
+type bottleTally struct {
+	good, stopped, bad, passed float64
+	mistakes                   map[string]int
+}
+
+func (tally *bottleTally) add(t *testing.T, text string, bottles []photo) {
+	named := map[string][]string{
+		"BottleCapMissing":  {"cap-low"},
+		"BottleUnderfilled": {"level-low", "level-none"},
+		"BottleOverfilled":  {"level-high", "level-none"},
+	}
+	r := must(recipe.Parse("cola.yaml", []byte(text), nil))
+	for _, p := range bottles {
+		got, _ := p.inspect(r)
+		has := func(code string) bool {
+			return slices.ContainsFunc(got.Defects, func(d inspection.Defect) bool { return d.Code == code })
+		}
+		if want := named[p.folder]; want != nil && (got.Verdict != inspection.Fail || !slices.ContainsFunc(want, has)) {
+			t.Errorf("%s: got %v (%s), want FAIL with one of %v", p.name, got.Verdict, got.Detail, want)
+		}
+		if p.folder != "Normal" {
+			if tally.bad++; got.Verdict == inspection.Pass {
+				tally.passed++
+				tally.mistakes[p.name]++
+			}
+		} else if tally.good++; got.Verdict != inspection.Pass {
+			tally.stopped++
+			for _, d := range got.Defects {
+				tally.mistakes[d.Code]++
+			}
+		}
+	}
+}
+
+func (tally *bottleTally) report(t *testing.T, title string) (stopped, passed float64) {
+	stopped = 100 * tally.stopped / tally.good
+	passed = 100 * tally.passed / tally.bad
+	t.Logf("%s: %.1f %% of the good bottles are stopped, and %.1f %% of the bad ones pass: %v",
+		title, stopped, passed, tally.mistakes)
+	return stopped, passed
+}
+
+func TestEverydayBottles(t *testing.T) {
+	const draws, taught = 20, 10
+	good := colourPhotos(t, "photos/cola/Normal/*", 30)
+	bad := colourPhotos(t, "photos/cola/[BL]*/*", 81)
+	for _, slipPx := range []int{0, 5} {
+		t.Run(fmt.Sprintf("boxes off by up to %d px", slipPx), func(t *testing.T) {
+			first := bottleTally{mistakes: map[string]int{}}
+			final := bottleTally{mistakes: map[string]int{}}
+			random := rand.New(rand.NewPCG(1, 1))
+			for draw := range draws {
+				random.Shuffle(len(good), func(i, k int) { good[i], good[k] = good[k], good[i] })
+				text := proposeBottle(t, good[0], random, slipPx)
+				if draw == 0 {
+					t.Log(text)
+				}
+				first.add(t, text, slices.Concat(good[1:], bad))
+				final.add(t, withLimitsFrom(t, text, good[:taught]), slices.Concat(good[taught:], bad))
+			}
+			first.report(t, "the first try, from one bottle")
+			if stopped, passed := final.report(t, "limits from ten (bars 6 and 2)"); stopped > 6 || passed > 2 {
+				t.Error("MISSED")
+			}
+		})
+	}
+}
+
+// TestEverydayCastings measures the outer diameter of impellers that are lit from the front. Their size and place vary
+// from image to image, so the ring is wide.
+func TestEverydayCastings(t *testing.T) {
+	const whole = "box: [0, 0, 300, 300]"
+	parts := colourPhotos(t, "teach/casting/*/good/*", 80)
+	for i, template := range parts[:8] {
+		tool, err := template.Propose(t, whole, firstCircle)
+		if err != nil {
+			t.Logf("%s: %v", template.name, err)
+			continue
+		}
+		measured := 0
+		for _, p := range parts {
+			if got := p.Judge(t, whole, tool); !math.IsNaN(got.Number("diameter")) {
+				measured++
+				fmt.Println(
+					"CIRCLE",
+					i,
+					p.name,
+					got.Regions[0].Edges[0].From.X,
+					got.Regions[0].Edges[0].From.Y,
+					got.Number("diameter"),
+					got.Number("agreement"),
+				)
+			}
+		}
+		t.Logf("%s: %d of %d have a value: %s", template.name, measured, len(parts), tool)
+	}
+}
+
+// TestEverydayWashers compares the scatter of both modes of the gauge against a coordinate measuring machine.
+func TestEverydayWashers(t *testing.T) {
+	const pxPerMM = 57.47
+	files, _ := filepath.Glob(filepath.Join(os.Getenv("INSPECTION_DATA"), "gauging/washers/*.png"))
+	var washers []tooltest.Frame
+	for _, file := range files {
+		washers = append(washers, photograph(t, file))
+	}
+	for column, object := range map[string]string{"outer_mm": "dark", "inner_mm": "bright"} {
+		truth := tooltest.Column(t, "washers/truth.csv", column)
+		around := func(f tooltest.Frame) string {
+			x := f.Pixels.Width / 2
+			y := f.Pixels.Height / 2
+			radius := min(int(0.55*truth[0]*pxPerMM), x, y)
+			return fmt.Sprintf("box: [%d, %d, %d, %d]", x-radius, y-radius, x+radius, y+radius)
+		}
+		scatter := func(tool string) float64 {
+			var offs []float64
+			for i, f := range washers {
+				offs = append(offs, 1000*(f.Judge(t, around(f), tool).Number("reading")/pxPerMM-truth[i]))
+			}
+			return stat.StdDev(offs, nil)
+		}
+		inspecting := scatter("gauge: {measure: diameter, unit: px, max: 1, max_deviation: 9, object: " + object + "}")
+		tool := must(washers[0].Propose(t, around(washers[0]), firstCircle))
+		got := scatter(tool)
+		t.Logf("%s: sd %.1f um with calipers, and %.1f um without (bar 1.5 times): %s", column, got, inspecting, tool)
+		if !(got <= 1.5*inspecting) {
+			t.Error("MISSED")
+		}
+	}
+}

@@ -1,0 +1,82 @@
+// The liner of a cap is measured within a ring, and its seal is checked by colour, all with the mouse.
+import { writeFileSync } from 'node:fs'
+import { addCheck, auditEditor, bar, canvas, expectVerdict, field } from './support/editor.ts'
+import { marks, panel, placeOf, tryFiles } from './support/editor.ts'
+import { expect, test } from './support/fixtures.ts'
+import { beginProduct } from './support/journey.ts'
+
+test.use({
+  viewport: { width: 1280, height: 800 },
+  nodeSetup: { settings: { 'recipes.dir': '' } },
+})
+
+const size = [320, 240]
+
+/** Runs in the page. Draws discs around the image's centre, each with a radius and a colour. Returns a PNG in base64. */
+function drawCap(discs: [number, string][]): string {
+  const image = Object.assign(document.createElement('canvas'), { width: 320, height: 240 })
+  const pen = image.getContext('2d')!
+  for (const [radius, colour] of discs) {
+    pen.fillStyle = colour
+    pen.beginPath()
+    pen.arc(160, 120, radius, 0, 2 * Math.PI)
+    pen.fill()
+  }
+  return image.toDataURL().split(',')[1]
+}
+
+test('a ring finds the liner, and a click picks the seal', async ({ node, page, review }) => {
+  const [good, empty] = [node.path('good.png'), node.path('empty.png')]
+  const discs: [number, string][] = [
+    [400, '#202020'],
+    [110, '#b0b0b8'],
+    [70, '#3050a0'],
+    [36, '#c03028'],
+    [28, '#3050a0'],
+  ]
+  writeFileSync(good, await page.evaluate(drawCap, discs), 'base64')
+  writeFileSync(empty, await page.evaluate(drawCap, discs.slice(0, 2)), 'base64')
+  const at = (x: number, y: number) => placeOf(page, size, x, y)
+  const numberIn = async (name: string) => Math.round(Number(await field(page, name).inputValue()))
+  await page.goto(node.url)
+  await beginProduct(page, 'cap', good, /^A circle/)
+
+  await test.step('a refused circle stays, and can be widened', async () => {
+    await expect(panel(page).getByText(/^Drag a box/)).toBeVisible()
+    await review.drag(await at(140, 100), await at(180, 140))
+    await expect(panel(page).getByText(/calipers agree on no edge/)).toBeVisible()
+    await expect(canvas(page).locator('.shape[data-shape=draft]')).toBeVisible()
+    await review.drag(await at(180, 120), await at(250, 120))
+    await expect.poll(() => numberIn('Nominal')).toBe(140)
+  })
+
+  await test.step('the search and its profile are shown', async () => {
+    await expectVerdict(page, 'PASS')
+    await expect(marks(page, 'scans')).toBeVisible()
+    await expect(panel(page).locator('path[data-curve]')).toHaveCount(4)
+    await expect(page.getByText('It does not look for burrs or chips.')).toBeVisible()
+    await review.drag(await at(214, 120), await at(205, 120))
+    await expect(field(page, 'Inner ring')).toHaveValue('0.5')
+    await expectVerdict(page, 'PASS')
+    await auditEditor(review, 'editor-circle')
+  })
+
+  await test.step('a colour is clicked, and counted within a ring', async () => {
+    await addCheck(review, /^Area of a colour/, size, [120, 80, 200, 160])
+    const coverage = bar(page, 'Area of the colour')
+    await expect(coverage).toContainText(/7\d\.\d+ %/)
+    const seal = await at(160, 88)
+    await page.mouse.click(seal.x, seal.y)
+    await expect(coverage).toContainText(/2\d\.\d+ %/)
+    await page.getByLabel('Only within a ring').check()
+    await expect(coverage).toContainText(/4\d\.\d+ %/)
+    await expectVerdict(page, 'PASS')
+    await expect(marks(page, 'pixels')).toBeVisible()
+    await auditEditor(review, 'editor-colour-area')
+  })
+
+  await tryFiles(page, empty)
+  await expectVerdict(page, 'FAIL')
+  await review.button(/^circle/).click()
+  await expect(bar(page, 'Result of circle')).toContainText('Edge not found')
+})
