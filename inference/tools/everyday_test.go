@@ -17,6 +17,7 @@ import (
 	"gonum.org/v1/gonum/stat"
 
 	"github.com/assay-vision/assay/inference/tools/tooltest"
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/autolimit"
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -205,29 +206,48 @@ func TestEverydayBottles(t *testing.T) {
 func TestEverydayCastings(t *testing.T) {
 	const whole = "box: [0, 0, 300, 300]"
 	parts := colourPhotos(t, "teach/casting/*/good/*", 80)
-	for i, template := range parts[:8] {
-		tool, err := template.Propose(t, whole, firstCircle)
-		if err != nil {
-			t.Logf("%s: %v", template.name, err)
-			continue
-		}
-		measured := 0
+	report := func(title, tool string) (measured, elsewhere int) {
 		for _, p := range parts {
-			if got := p.Judge(t, whole, tool); !math.IsNaN(got.Number("diameter")) {
-				measured++
-				fmt.Println(
-					"CIRCLE",
-					i,
-					p.name,
-					got.Regions[0].Edges[0].From.X,
-					got.Regions[0].Edges[0].From.Y,
-					got.Number("diameter"),
-					got.Number("agreement"),
-				)
+			for _, circle := range p.Judge(t, whole, tool).Regions[0].Edges {
+				if measured++; !liesOnRim(p.Pixels, circle) {
+					elsewhere++
+				}
 			}
 		}
-		t.Logf("%s: %d of %d have a value: %s", template.name, measured, len(parts), tool)
+		t.Logf("%s: %d of %d have a value, and %d of those lie on another edge", title, measured, len(parts), elsewhere)
+		return measured, elsewhere
 	}
+	for _, template := range parts[:8] {
+		report("the first try, from "+template.name, must(template.Propose(t, whole, firstCircle)))
+	}
+	// The data set's authors stretched the images, so an engineer would let the calipers agree on an oval.
+	adjusted := strings.NewReplacer("dark", "bright", "pick: first", "pick: strongest, min_contrast: 20, outlier_px: 8")
+	tool := must(parts[0].Propose(t, whole, adjusted.Replace(firstCircle)))
+	if measured, elsewhere := report("from dark to bright, and within 8 px", tool); measured-elsewhere < 70 {
+		t.Error("MISSED: want at least 70 circles on the rim")
+	}
+}
+
+// liesOnRim checks a circle without the gauge. An impeller's rim is over 200 px wide, and is sharper than its shadow, so
+// the sharpest step near the circle must lie within 2.5 px of the circle, in the median of all directions.
+func liesOnRim(p inspection.Pixels, circle inspection.Edge) bool {
+	im := vision.Raster{Pix: p.Bytes, W: p.Width, H: p.Height, Channels: p.Channels, RGB: true}
+	var offsets []float64
+	for turn := 0.0; turn < 2*math.Pi; turn += 0.05 {
+		sin, cos := math.Sincos(turn)
+		at := func(off float64) float64 {
+			return im.At(circle.From.X+(circle.Radius+off)*cos, circle.From.Y+(circle.Radius+off)*sin)
+		}
+		var sharpest, offset float64
+		for off := -20.0; off <= 20; off += 0.5 {
+			if step := math.Abs(at(off+1) - at(off-1)); step > sharpest {
+				sharpest = step
+				offset = off
+			}
+		}
+		offsets = append(offsets, offset)
+	}
+	return circle.Radius > 100 && math.Abs(vision.Median(offsets)) <= 2.5
 }
 
 // TestEverydayWashers compares the scatter of both modes of the gauge against a coordinate measuring machine.
