@@ -25,6 +25,9 @@ const (
 
 // lightingMonitor detects cameras whose lighting persistently differs from the lighting in a model's training images.
 type lightingMonitor struct {
+	// comparesColour is true if the model compares colours, so that a light of another colour flags good parts.
+	comparesColour bool
+
 	mu sync.Mutex
 	// sources has an entry only for cameras whose lighting was recently unusual.
 	sources map[lightingSource]lightingHistory
@@ -95,6 +98,10 @@ func (m *lightingMonitor) warnings(now time.Time) (out []inspection.Problem) {
 			AtCamera(s.camera).With("view", s.view)
 		for _, change := range lightingChange.FindAllStringSubmatch(h.latest, -1) {
 			warning = warning.With(change[2], change[1])
+		}
+		if m.comparesColour && warning.Params["cooler"]+warning.Params["warmer"] != "" {
+			warning = warning.With("colour", "compared")
+			warning.Text += `; if the light's colour cannot be kept steady, teach again with "Ignore colour"`
 		}
 		out = append(out, warning)
 	}

@@ -309,6 +309,8 @@ func newLoadedModel(m *models.Model) (*loadedModel, error) {
 		madeFor:  m.Manifest.MadeFor,
 		lighting: m.Manifest.Lighting,
 
+		lightingMonitor: lightingMonitor{comparesColour: m.Manifest.Training.Colour == models.ColourCompared},
+
 		rates:          map[*device]float64{},
 		refusals:       map[*device]error{},
 		otherCPUGraphs: map[string]*replica{},

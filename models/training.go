@@ -28,6 +28,16 @@ const (
 	scoreComment   = "\n      #+ held_out_score: "
 )
 
+// ColourUse says whether a taught model compares the colours of patches. It is empty for a model that was taught from
+// grey images or by Assay 0.3.0 or earlier, which does not compare them.
+type ColourUse string
+
+// ColourCompared is the default for a new model. ColourIgnored records that the user has chosen "Ignore colour".
+const (
+	ColourCompared ColourUse = "compared"
+	ColourIgnored  ColourUse = "ignored"
+)
+
 // Training records how Assay trained a model version: the images, the settings and the requesting user. Training of the
 // next version starts from this record.
 type Training struct {
@@ -42,6 +52,9 @@ type Training struct {
 	// The number of rotation angles at which each image of a good part is used for training. Values: 0 to 64. Default:
 	// no rotated copies.
 	Turns int `yaml:"turns,omitempty"`
+	// Whether the graph compares colours. Learning gives the next version the same value. Assay 0.3.0 refuses this key,
+	// because it would learn a version without colour. Values: `compared`, `ignored`. Default: not compared.
+	Colour ColourUse `yaml:"colour,omitempty"`
 	// The highest number of bad parts detected in cross-validation, by this model version or any earlier version.
 	FoundHeldOut int `yaml:"found_held_out,omitempty"`
 	// The results of cross-validation, at the score threshold that was used in training. Assay writes `#+` before this
@@ -178,6 +191,9 @@ func (d *manifestParser) validateTraining(t Training) {
 	}
 	if t.Turns < 0 || t.Turns > maxTurns {
 		d.errorf("training.turns", "%d: want 0 to %d", t.Turns, maxTurns)
+	}
+	if t.Colour != "" && t.Colour != ColourCompared && t.Colour != ColourIgnored {
+		d.errorf("training.colour", "%q: want %s or %s", t.Colour, ColourCompared, ColourIgnored)
 	}
 	if h := t.HeldOut; min(h.Found, h.FalseCalls) < 0 || h.Found > h.BadParts || h.FalseCalls > h.GoodParts {
 		d.errorf("training.held_out", "want found from 0 to bad_parts, and false_calls from 0 to good_parts")

@@ -11582,6 +11582,11 @@ components:
           items:
             type: string
           description: The tools whose models can be taught again. The name is empty for a recipe without tools.
+        colours:
+          type: object
+          additionalProperties:
+            type: string
+          description: Says for each of taught_tools whether colour is "compared" or "ignored". The value is empty for a model that was taught from grey images, or by Assay 0.3.0 or earlier. Such a model does not compare colours either.
         relabelled:
           type: integer
           description: The number of images that a model has learned with another label than they have now. If it is above 0, the product should be taught again.
@@ -11611,6 +11616,7 @@ components:
         - problem
         - picture
         - taughtTools
+        - colours
         - relabelled
         - refusedGood
         - notes
@@ -12058,6 +12064,9 @@ components:
         accept_hidden:
           type: boolean
           description: Teach even if the ignored regions hide more than half of the image, which otherwise causes status 409.
+        ignore_colour:
+          type: boolean
+          description: Do not compare colours, so that the light may change its colour. A part of the wrong colour may then pass.
         label:
           type: array
           items:
@@ -19759,6 +19768,9 @@ components:
         grade:
           type: string
           description: standard or fine. Defaults to the active version's grade.
+        ignoreColour:
+          type: boolean
+          description: Whether the model ignores the parts' colour. If the field is absent, the model compares colours, unless the version that it replaces was taught to ignore them.
         job:
           type: string
           description: An idempotency key, as in TeachToolRequest.
@@ -19819,6 +19831,9 @@ components:
         grade:
           type: string
           description: 'The model type: standard (faster) or fine (more accurate). If neither grade nor size is set, both are chosen automatically.'
+        ignoreColour:
+          type: boolean
+          description: Whether the model ignores the parts' colour, so that the light may change its colour. If the field is absent, the model compares colours, unless its active version was taught to ignore them.
         by:
           type: string
           description: The requester's name. If the caller has a credential, the credential's name is used instead.

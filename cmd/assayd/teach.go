@@ -52,6 +52,9 @@ type teachFlags struct {
 	cycleTime   time.Duration
 	views       int
 	reviewShare string
+
+	ignoreColour bool
+	statesColour bool // statesColour is true if --ignore-colour was given, with either value.
 }
 
 // teachCommand returns "assayd teach", which trains a model from sample images. load reads the configuration.
@@ -79,6 +82,7 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			t.statesColour = cmd.Flags().Changed("ignore-colour")
 			cfg, err := load()
 			if err != nil {
 				return err
@@ -119,6 +123,7 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 	fmt.Fprintf(out, "Learning from %d images ...\n", good.count+len(defects))
 	req.Good = good.all(ctx)
 	req.Defects = defects
+	req.Colour = t.colourUse(out, t.name, newest)
 	start := time.Now()
 	alignment, err := t.chooseAlignment(ctx, out, req.Good, good.count)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/models"
 )
 
 // registerChoiceFlags adds the flags that determine the model's grade (standard or fine), input size and threshold.
@@ -30,6 +32,9 @@ func (t *teachFlags) registerChoiceFlags(f *pflag.FlagSet) {
 			"(default: 10%, or 5% from 150 good parts on)")
 	f.StringVar(&t.grade, "grade", "",
 		"standard, or fine, which is slower and misses fewer defects (default: automatic, or standard with --size)")
+	f.BoolVar(&t.ignoreColour, "ignore-colour", false,
+		"do not compare colours, so that the light may change its colour; "+
+			"the model remembers this until you give --ignore-colour=false")
 	f.IntVar(&t.size, "size", 0, fmt.Sprintf(
 		"side of the model's input in px, %d to %d; larger is slower (default: automatic; with --grade, "+
 			"%d for standard and %d for fine)",
@@ -73,6 +78,22 @@ func (t teachFlags) request(out io.Writer, modelsDir string) (req teach.Request,
 		req.Grade = taught.Standard
 	}
 	return req, nil
+}
+
+// colourUse returns whether the next version of the named model compares colours. Unless --ignore-colour was given, the
+// choice of the model's newest version remains.
+func (t teachFlags) colourUse(out io.Writer, name string, newest int) models.ColourUse {
+	ignores := t.ignoreColour
+	file := filepath.Join(t.models, name, strconv.Itoa(newest), models.ManifestFile)
+	if text, err := os.ReadFile(file); err == nil && !t.statesColour {
+		m, err := models.ParseManifest(file, text)
+		ignores = err == nil && m.Training.Colour == models.ColourIgnored
+	}
+	if ignores {
+		fmt.Fprintf(out, "The model %s ignores colour, so a part of the wrong colour may pass. "+
+			"To compare colours, give --ignore-colour=false.\n", name)
+	}
+	return teach.ColourUseFor(ignores)
 }
 
 func isInteractive() bool {

@@ -98,6 +98,7 @@ func (t teachFlags) runRecipe(ctx context.Context, out io.Writer, cfg config.Con
 
 	var tools []taughtTool
 	for _, name := range names {
+		req.Colour = t.colourUse(out, name, versions[name]-1)
 		model, err := trainTool(ctx, cfg, req.ForRecipe(r, name), set.byModel[name])
 		if err != nil {
 			return fmt.Errorf("teach %s: %w", name, err)

@@ -49,13 +49,13 @@ func (t target) stagesOf(g loadedGraph, inputs, outputs []string) []stage {
 		s.passed = to
 		s.digest = sha256.Sum256(s.bytes)
 	}
-	addOwn(file.Inputs, backbone.Inputs)
+	addOwn(file.Inputs, slices.Concat(backbone.Inputs, backbone.Bypass))
 	addShared(backbone.Inputs, backbone.Outputs)
-	forHead := backbone.Outputs
+	forHead := slices.Concat(backbone.Outputs, backbone.Bypass)
 	if second := backbone.Second; second != nil {
-		addOwn(backbone.Outputs, slices.Concat(second.Inputs, second.Bypass))
+		addOwn(forHead, slices.Concat(second.Inputs, second.Bypass))
 		addShared(second.Inputs, second.Outputs)
-		forHead = slices.Concat(second.Outputs, second.Bypass)
+		forHead = slices.Concat(second.Outputs, second.Bypass, backbone.Bypass)
 	}
 	addOwn(forHead, file.Outputs)
 	// The graph cannot be split. Either a stage needs an input besides the marked tensors, or another program has

@@ -31,6 +31,10 @@ type features struct {
 	allPatches int
 	// stored, if it is not nil, replaces `images` as the source of the patches that go into a memory bank.
 	stored [][]float32
+	// colours has the colours of each image's patches, or is nil if this feature map is searched without colour. They
+	// count with colourGain (see taught.Bank) in all that this package calls a cosine or a distance.
+	colours    [][]float32
+	colourGain float32
 }
 
 func (f features) patch(index int) []float32 {
@@ -54,6 +58,29 @@ func (f features) gather(indices []int) []float32 {
 		out = append(out, f.patch(index)...)
 	}
 	return out
+}
+
+// coloursOf returns the colours of the patches with the given indices, or nil if f has no colours.
+func (f features) coloursOf(indices ...int) []float32 {
+	if f.colours == nil {
+		return nil
+	}
+	return features{images: f.colours, patches: f.patches, width: taught.ColourWidth}.gather(indices)
+}
+
+// subtractColour lowers the cosines between the patch with the given index and other patches, whose colours are given.
+func (f features) subtractColour(cosines []float32, index int, others []float32) {
+	if f.colourGain > 0 {
+		own := f.colours[index/f.patches][index%f.patches*taught.ColourWidth:]
+		taught.SubtractColour(cosines, own, others, f.colourGain)
+	}
+}
+
+// distance returns the distance between the patches with the indices a and b.
+func (f features) distance(a, b int) float64 {
+	cosine := []float32{dot(f.patch(a), f.patch(b))}
+	f.subtractColour(cosine, a, f.coloursOf(b))
+	return cosineDistance(cosine[0])
 }
 
 // sample picks up to `size` random patches, the same number from each image. It always picks at least one per image,
@@ -81,10 +108,16 @@ func (f features) compare(ctx context.Context, indices []int, visit func(image i
 		_, err := binary.Encode(input, binary.NativeEndian, f.images[i])
 		return err
 	}
+	colours := f.coloursOf(indices...)
 	return tensorGraph{
 		file:     file,
 		manifest: taught.SimilarityManifest(f.patches, f.width),
-	}.run(ctx, f.rt, len(f.images), fill, visit)
+	}.run(ctx, f.rt, len(f.images), fill, func(image int, cosines []float32) {
+		for p := range f.patches {
+			f.subtractColour(cosines[p*len(indices):][:len(indices)], image*f.patches+p, colours)
+		}
+		visit(image, cosines)
+	})
 }
 
 // memoryBank is the set of good patches with which a model compares new images. While patches are being added, it
@@ -134,11 +167,12 @@ func (n *neighbours) distanceWithout(part int) float64 {
 
 func (f features) emptyBank() *memoryBank {
 	infinite := slices.Repeat([]float64{math.Inf(1)}, len(f.images)*f.patches)
+	lowest := -1 - f.colourGain*taught.MaxSquaredColourDifference
 	return &memoryBank{
 		features:        f,
 		nearestDistance: infinite,
 		heldOut:         slices.Clone(infinite),
-		neighbours:      slices.Repeat([]neighbours{{part: -1, best: -1, runnerUp: -1}}, len(infinite)),
+		neighbours:      slices.Repeat([]neighbours{{part: -1, best: lowest, runnerUp: lowest}}, len(infinite)),
 	}
 }
 

@@ -71,6 +71,9 @@ func (f features) of(images []int) features {
 	if f.selected != nil {
 		f.selected = pick(f.selected, images)
 	}
+	if f.colours != nil {
+		f.colours = pick(f.colours, images)
+	}
 	if f.stored != nil {
 		f.stored = pick(f.stored, images)
 	}
@@ -148,7 +151,15 @@ func (t *trainer) fitBanks(ctx context.Context, featureMap int, good []int) (ban
 		if len(b.local(first)) < minImages {
 			initial = good
 		}
-		b.memoryBank, err = t.maps[featureMap].of(indices).coreset(ctx, b.local(t.withCopies(initial)), size, size/2)
+		f := t.maps[featureMap].of(indices)
+		sources := b.local(t.withCopies(initial))
+		b.memoryBank, err = f.coreset(ctx, sources, size, size/2)
+		// The bank without colour gives the scale of the distances. The patches are then chosen again with their
+		// colours, so that a rare colour of good parts gets into the bank.
+		if err == nil && f.colours != nil {
+			f.colourGain = float32(taught.ColourGain(b.distances(initial)))
+			b.memoryBank, err = f.coreset(ctx, sources, size, size/2)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -159,7 +170,12 @@ func (t *trainer) fitBanks(ctx context.Context, featureMap int, good []int) (ban
 			return nil, err
 		}
 		t.banks = append(t.banks, b)
-		banks = append(banks, taught.Bank{Patches: b.gather(b.members), Weight: weight})
+		banks = append(banks, taught.Bank{
+			Patches:    b.gather(b.members),
+			Weight:     weight,
+			Colours:    b.coloursOf(b.members...),
+			ColourGain: float64(b.colourGain),
+		})
 	}
 	for i := range banks {
 		banks[i].Weight = min(banks[i].Weight, maxCellGain/meanDistance)

@@ -39,7 +39,9 @@ func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good [
 				return err
 			}
 		}
-		b.memoryBank = maps[b.featureMap].of(b.indices).emptyBank()
+		f := maps[b.featureMap].of(b.indices)
+		f.colourGain = original.colourGain
+		b.memoryBank = f.emptyBank()
 		if err := b.add(ctx, original.members); err != nil {
 			return err
 		}

@@ -21,7 +21,8 @@ func runTime(ctx context.Context, rt inference.Runtime, e taught.Extractor, turn
 	s := taught.Scorer{Threshold: 1}
 	for _, width := range pick(e.Widths(), e.BankMaps()) {
 		patches := slices.Repeat([]float32{0.01}, bankSize(e.Size, turns)*width)
-		s.Banks = append(s.Banks, taught.Bank{Patches: patches, Weight: 1})
+		colours := make([]float32, bankSize(e.Size, turns)*taught.ColourWidth)
+		s.Banks = append(s.Banks, taught.Bank{Patches: patches, Weight: 1, Colours: colours})
 	}
 	file, err := e.Graph(s)
 	if err != nil {

@@ -43,7 +43,7 @@ func (b *memoryBank) findSubstitutes(skipped []int, cutoff float64, earlier []su
 		if isMember || n.part == b.partOf(index) || n.distanceWithout(n.part) <= cutoff {
 			continue
 		}
-		covers := func(other int) bool { return cosineDistance(dot(b.patch(index), b.patch(other))) <= cutoff }
+		covers := func(other int) bool { return b.distance(index, other) <= cutoff }
 		if others := earlierFor[n.part]; !slices.Contains(others, index) && !slices.ContainsFunc(others, covers) {
 			found = append(found, substitute{patch: index, heldOutPart: n.part})
 		}

@@ -91,6 +91,9 @@ type Request struct {
 	// Turns is the number of angles at which each good image is used for training. Use more than 1 for parts whose
 	// orientation cannot be determined. The model then stores and searches up to four times as many image patches.
 	Turns int
+	// Colour says whether the model compares colours. For a new model, pass the result of ColourUseFor, and for a
+	// retrained model, the value of its previous version. A model of grey images never compares colours.
+	Colour models.ColourUse
 	// FloatOnly skips building the int8 graph, to save time.
 	FloatOnly bool
 	// Progress, if not nil, is called after each image's features have been extracted. The last call has done == total.
@@ -99,6 +102,14 @@ type Request struct {
 	// OnCandidate, if not nil, is called after each candidate model has been tried. The candidate's Chosen field is
 	// still false at that point.
 	OnCandidate func(Candidate)
+}
+
+// ColourUseFor returns Request.Colour for a state of the switch "Ignore colour".
+func ColourUseFor(ignore bool) models.ColourUse {
+	if ignore {
+		return models.ColourIgnored
+	}
+	return models.ColourCompared
 }
 
 func (r Request) runs() int { return max(r.RunsPerPart, 1) }
@@ -138,6 +149,7 @@ type Model struct {
 	Decode        models.Decode
 	Grade         taught.Grade
 	Size          taught.Size
+	Colour        models.ColourUse
 	// Threshold is the raw anomaly value (distance) that the model reports as a score of 0.5.
 	Threshold float64
 	// Frames lists the sizes of the training images, most common first. It excludes images carried over from the
@@ -229,10 +241,12 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 	s := search{Request: req}
 	// The time is that of all patches, because learning may later add a classifier, which needs them all.
 	timeOf := func(m *Model, inInt8 bool) (time.Duration, error) {
-		return runTime(ctx, rt, taught.Extractor{Size: m.Size, DINO: backbones[m.Grade], Int8: inInt8}, req.Turns)
+		e := taught.Extractor{Size: m.Size, DINO: backbones[m.Grade], Int8: inInt8}
+		e.Colour = m.Colour == models.ColourCompared
+		return runTime(ctx, rt, e, req.Turns)
 	}
 	s.plan = func(ctx context.Context, s setting) (*Model, time.Duration, error) {
-		m := &Model{Grade: s.grade, cells: req.Cells}
+		m := &Model{Grade: s.grade, Colour: req.Colour, cells: req.Cells}
 		if err := m.chooseInput(ctx, req, s.side); err != nil || !isTimed || len(m.Frames) == 0 {
 			return m, 0, err
 		}
@@ -285,6 +299,10 @@ func (m *Model) train(ctx context.Context, rt inference.Runtime, req Request, di
 		return err
 	}
 	m.turns = req.Turns
+	if m.Colour == models.ColourCompared && !set.hasBase() && !slices.ContainsFunc(set.images, taught.HasColour) {
+		m.Colour = ""
+	}
+	t.extractor.Colour = m.Colour == models.ColourCompared
 	t.numberParts(taught.Indices(len(set.images)))
 	t.extractor.Labelled = len(m.Defects) >= MinDefects
 	t.extractor.Selects = dino != nil && !t.extractor.Labelled

@@ -129,6 +129,10 @@ func (t *trainer) extract(ctx context.Context, e taught.Extractor, step func()) 
 			maps[k].images = append(f.images, slices.Clone(out[:n]))
 			out = out[n:]
 		}
+		if e.Colour {
+			first := &maps[e.BankMaps()[0]]
+			first.colours = append(first.colours, slices.Clone(out))
+		}
 		step()
 	})
 	return maps, err
@@ -145,9 +149,8 @@ type screening struct {
 // screenAmong looks for outliers within a subset of the good images. It compares the features from the small pretrained
 // network.
 func (t *trainer) screenAmong(ctx context.Context, images []int) (screening, error) {
-	f := t.maps[0]
+	f := t.maps[0].of(images)
 	n := len(images)
-	f.images = pick(f.images, images)
 	excluded := make([]bool, n)
 	distances := make([]float64, n)
 	robust := make([]float64, n)

@@ -34,6 +34,7 @@ func (m *Model) Version(
 	var err error
 	t.Images = nil
 	t.Turns = m.turns
+	t.Colour = m.Colour
 	t.HeldOut = m.independentParts()
 	t.FoundHeldOut = max(t.FoundHeldOut, t.HeldOut.Found)
 	keep := func(im image.Image, entry models.TrainingImage) {

@@ -18,6 +18,8 @@ type Backbone struct {
 	// Weights is the number of initialisers (weight tensors) that belong to the backbone. They come first in the file,
 	// and are byte-identical in all models with this backbone.
 	Weights int `json:"Weights"`
+	// Bypass lists the tensors that are computed before the backbone, and that the model's own nodes read after it.
+	Bypass []Tensor `json:"Bypass,omitempty"`
 	// Second is set if the backbone has two stages, with nodes of the model's own between them. Inputs and Outputs then
 	// describe the first stage. Version 0.2.0 does not know this field, and shares only the first stage in memory.
 	Second *SecondStage `json:"Second,omitempty"`
@@ -50,7 +52,7 @@ func (m *Model) Backbone() (b Backbone, ok bool) {
 		return t.Type != "float32" || len(t.Shape) < 2 || values < 1 || values > maxValues || m.nodes[t.Name] == nil
 	}
 	isComplete := err == nil && len(b.Inputs) > 0 && len(b.Outputs) > 0
-	tensors := slices.Concat(b.Inputs, b.Outputs)
+	tensors := slices.Concat(b.Inputs, b.Outputs, b.Bypass)
 	if s := b.Second; s != nil {
 		isComplete = isComplete && len(s.Inputs) > 0 && len(s.Outputs) > 0
 		tensors = slices.Concat(tensors, s.Inputs, s.Outputs, s.Bypass)

@@ -4923,6 +4923,10 @@ export interface components {
             picture: string;
             /** @description The tools whose models can be taught again. The name is empty for a recipe without tools. */
             taughtTools: string[];
+            /** @description Says for each of taught_tools whether colour is "compared" or "ignored". The value is empty for a model that was taught from grey images, or by Assay 0.3.0 or earlier. Such a model does not compare colours either. */
+            colours: {
+                [key: string]: string;
+            };
             /**
              * Format: int32
              * @description The number of images that a model has learned with another label than they have now. If it is above 0, the product should be taught again.
@@ -5159,6 +5163,8 @@ export interface components {
             accept_warnings?: boolean;
             /** @description Teach even if the ignored regions hide more than half of the image, which otherwise causes status 409. */
             accept_hidden?: boolean;
+            /** @description Do not compare colours, so that the light may change its colour. A part of the wrong colour may then pass. */
+            ignore_colour?: boolean;
             /** @description The bad parts, each a SampleLabel as JSON: `{"image": 20, "defective": true}`. */
             label?: string[];
             /** @description The time from one part to the next, such as 2.5s. Without it, one second is assumed. */
@@ -9367,6 +9373,8 @@ export interface components {
             tool?: string;
             /** @description standard or fine. Defaults to the active version's grade. */
             grade?: string;
+            /** @description Whether the model ignores the parts' colour. If the field is absent, the model compares colours, unless the version that it replaces was taught to ignore them. */
+            ignoreColour?: boolean;
             /** @description An idempotency key, as in TeachToolRequest. */
             job?: string;
             /** @description For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the background over. If it is absent, the background is painted unless the recipe has `paint_background: false`. */
@@ -9398,6 +9406,8 @@ export interface components {
             reference?: string;
             /** @description The model type: standard (faster) or fine (more accurate). If neither grade nor size is set, both are chosen automatically. */
             grade?: string;
+            /** @description Whether the model ignores the parts' colour, so that the light may change its colour. If the field is absent, the model compares colours, unless its active version was taught to ignore them. */
+            ignoreColour?: boolean;
             /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
             by?: string;
             /** @description Says which images show bad parts. If the tool has several regions, mark the defective regions with boxes. A bad part's unmarked regions are not used for training. */

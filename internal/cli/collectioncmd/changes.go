@@ -162,6 +162,7 @@ func label(ctx context.Context, a *cli.App, c assayv1.TestSetServiceClient, req 
 
 func teachCommand(a *cli.App) *cobra.Command {
 	req := &assayv1.TeachCollectionRequest{}
+	var ignoreColour bool
 	cmd := &cobra.Command{
 		Use:   "teach RECIPE",
 		Short: "Teach again from the collection, and compare the result with the active version",
@@ -171,6 +172,9 @@ func teachCommand(a *cli.App) *cobra.Command {
 		Args:    cli.Args(1, 1, "the name of a recipe"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Recipe = args[0]
+			if cmd.Flags().Changed("ignore-colour") {
+				req.IgnoreColour = &ignoreColour
+			}
 			return callUntimed(a, cmd, "teach", func(ctx context.Context, conn *grpc.ClientConn) error {
 				return teachAndCompare(ctx, a, assayv1.NewCollectionServiceClient(conn), req)
 			})
@@ -178,6 +182,8 @@ func teachCommand(a *cli.App) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&req.Draft, "draft", "", "build on this draft instead of the active version")
 	cmd.Flags().StringVar(&req.Tool, "tool", "", "the tool to teach, if the recipe has several taught models")
+	cmd.Flags().BoolVar(&ignoreColour, "ignore-colour", false,
+		"do not compare colours; the model remembers this until you give --ignore-colour=false")
 	cmd.Flags().StringVar(&req.Grade, "grade", "", "standard or fine (default: that of the active version)")
 	registerBy(cmd, &req.By)
 	return cmd

@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/teach/learn"
 	"github.com/assay-vision/assay/internal/teach/thresholds"
 	"github.com/assay-vision/assay/internal/teach/trial"
+	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -169,6 +170,7 @@ func (s handlers) TeachCollection(
 	req := learn.NewProduct{
 		FromCollection: true,
 		Grade:          r.GetGrade(),
+		IgnoreColour:   r.IgnoreColour,
 		Job:            r.GetJob(),
 		By:             api.AuthorName(ctx, r.GetBy()),
 		Peer:           inspection.ActorOf(ctx).From,
@@ -180,6 +182,10 @@ func (s handlers) TeachCollection(
 	tool, err := s.deps.toolToTeach(v, r.GetTool())
 	if err != nil {
 		return nil, err
+	}
+	// The version that is replaced may be that of a draft, and not the active one.
+	if byTool, err := s.deps.taughtModels(v); err == nil && byTool[tool] != nil && req.IgnoreColour == nil {
+		req.IgnoreColour = new(byTool[tool].Manifest.Training.Colour == models.ColourIgnored)
 	}
 	teachAndSave := func(ctx context.Context) (*assayv1.TeachCollectionResponse, error) {
 		made, err := s.deps.Trials.Teach(ctx, asEdited(v), tool, req, inspection.Frame{})

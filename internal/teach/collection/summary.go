@@ -25,6 +25,10 @@ func (r result) summary() *assayv1.CollectionSummary {
 		RefusedGood: proto.FromInt(len(r.refused(inspection.TruthGood))),
 		Picture:     r.picture(),
 		TaughtTools: slices.Sorted(maps.Keys(r.taught)),
+		Colours:     map[string]string{},
+	}
+	for tool, m := range r.taught {
+		s.Colours[tool] = string(m.Manifest.Training.Colour)
 	}
 	outcomes := map[assayv1.TestOutcome]int32{}
 	good := map[string]bool{}

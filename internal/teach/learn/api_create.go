@@ -123,6 +123,9 @@ func (f *productForm) set(key, value string) (err error) {
 		f.Name = value
 	case "grade":
 		f.Grade = value
+	case "ignore_colour":
+		f.IgnoreColour = new(bool)
+		*f.IgnoreColour, err = strconv.ParseBool(value)
 	case "size":
 		f.Size, err = strconv.Atoi(value)
 	case "by":
@@ -174,7 +177,7 @@ func (f *productForm) setAreaOrJob(key, value string) (err error) {
 		f.Outline = append(f.Outline, inspection.Point{X: float64(x), Y: float64(y)})
 	default:
 		err = errors.New("use name, grade, size, cycle_time, review_share, by, line, station, result, label, ignore, " +
-			"outline, align, job, dry_run, evaluate, accept_warnings, accept_hidden, or image for files")
+			"ignore_colour, outline, align, job, dry_run, evaluate, accept_warnings, accept_hidden, or image for files")
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
@@ -75,6 +76,7 @@ func (s *Service) firstTask(req NewProduct) (t worker.TrainTask, err error) {
 		Model:       req.Name,
 		Grade:       taught.Grade(req.Grade),
 		Side:        req.Size,
+		Colour:      teach.ColourUseFor(req.IgnoreColour != nil && *req.IgnoreColour),
 		CycleTime:   req.CycleTime,
 		ReviewShare: req.ReviewShare,
 		ScreenOnly:  req.DryRun,
@@ -123,7 +125,7 @@ func (s *Service) trainProduct(ctx context.Context, req NewProduct) (none worker
 	// Build the cache key. task.New includes the labels and the hashes of the images.
 	request := fmt.Sprintf(
 		"%#v",
-		[]any{task.New, ignore, req.Align, req.Grade, req.Size, req.CycleTime, req.ReviewShare},
+		[]any{task.New, ignore, req.Align, req.Grade, req.Size, req.CycleTime, req.ReviewShare, task.Colour},
 	)
 	if trained, matches := s.teaching.take(request); matches && !req.Evaluate {
 		return trained, nil

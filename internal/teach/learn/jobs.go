@@ -42,7 +42,7 @@ func newJobKey(req NewProduct, settings any) (jobKey, error) {
 	}
 	content := []any{
 		settings, req.Grade, req.Size, req.Results, req.Labels, req.CycleTime, req.ReviewShare, req.Ignore, req.Outline,
-		req.Align, req.DryRun, req.Evaluate,
+		req.Align, req.DryRun, req.Evaluate, req.IgnoreColour,
 	}
 	for _, file := range req.Files {
 		data, err := file.Read()

@@ -1,6 +1,7 @@
 package learn
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -155,7 +156,11 @@ func (s *Service) toolTask(r *inspection.Recipe, req NewProduct) (t worker.Train
 	}
 	t.For = r
 	t.Recipes = map[string]*inspection.Recipe{r.Name: r}
-	if active, err := s.deps.Models.Get(req.Name, ""); err == nil && req.choosesGrade() {
+	active, err := s.deps.Models.Get(req.Name, "")
+	if err == nil && req.IgnoreColour == nil {
+		t.Colour = cmp.Or(active.Manifest.Training.Colour, t.Colour)
+	}
+	if err == nil && req.choosesGrade() {
 		if err := inherit(&t, active, req); err != nil {
 			return t, err
 		}

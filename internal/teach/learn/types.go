@@ -160,8 +160,11 @@ type NewProduct struct {
 	Name string
 	// Grade is the model type, "standard" or "fine". It is chosen automatically if both Grade and Size are unset.
 	Grade string
-	Size  int // Size is the side length of the model's input, in pixels. 0 selects a default.
-	Files []formats.File
+	// IgnoreColour is the switch "Ignore colour". If it is nil, the model compares colours, unless its active version
+	// was taught to ignore them.
+	IgnoreColour *bool
+	Size         int // Size is the side length of the model's input, in pixels. 0 selects a default.
+	Files        []formats.File
 	// Results lists recorded frames to train on. Their image indices follow those of Files.
 	Results []inspection.ResultID
 	Labels  []SampleLabel // an image without a label is treated as good

@@ -65,6 +65,8 @@ type Extractor struct {
 	// Selects runs only the least familiar patches through DINOv2's late layers. It needs DINO. It excludes Labelled,
 	// because a known defect may look familiar.
 	Selects bool
+	// Colour adds each patch's colour to the search in the first of the BankMaps.
+	Colour bool
 }
 
 // Widths returns the number of channels in each feature map that the extractor outputs.
@@ -120,6 +122,10 @@ type Bank struct {
 	Patches []float32 // Patches contains the feature vectors, one after another. Each vector has unit length.
 	Weight  float64
 	Offset  float64 // compensates for the distance added by int8 rounding errors
+	// Colours contains each patch's colour, if the bank is searched with colour (see Extractor.Colour). The distance d
+	// then includes ColourGain times the squared difference in colour.
+	Colours    []float32
+	ColourGain float64
 }
 
 // Lengths returns the number of vectors in each feature map that the graph of Features outputs.
@@ -135,7 +141,8 @@ func (e Extractor) Lengths() []int {
 }
 
 // Features returns a graph that extracts an image's features. Its TensorOutput is the concatenation of all feature
-// maps, each of shape [length, width] as given by Lengths and Widths. Every patch vector has unit length.
+// maps, each of shape [length, width] as given by Lengths and Widths. Every patch vector has unit length. With
+// e.Colour, the patches' colours follow, of the shape [patches, ColourWidth].
 //
 // With e.Selects, the late layers cannot run before the early memory bank exists. In place of LateMap, the graph then
 // outputs the early layers' hidden state, from which the caller takes the input of LateFeatures.
@@ -163,6 +170,10 @@ func (e Extractor) Features() ([]byte, error) {
 			flat = append(flat, b.reshape(features[i], -1, values))
 			total += values
 		}
+	}
+	if e.Colour {
+		flat = append(flat, b.reshape(e.patchColours(b), -1, e.Size.Patches()*ColourWidth))
+		total += e.Size.Patches() * ColourWidth
 	}
 	b.output(TensorOutput, b.opWith("Concat", attrs{"axis": 1}, flat...), -1, 1, 1, total)
 	return e.finish(b, hasSmall)
@@ -201,7 +212,8 @@ func (e Extractor) Graph(s Scorer) ([]byte, error) {
 	}
 	b := &builder{}
 	e.normalize(b)
-	distance, labelMaps := e.distances(b, s)
+	colours, bypass := e.colourInput(b)
+	distance, labelMaps := e.distances(b, s, colours)
 	var joined string
 	if e.Labelled {
 		joined = b.opWith("Concat", attrs{"axis": 2}, labelMaps...)
@@ -237,27 +249,28 @@ func (e Extractor) Graph(s Scorer) ([]byte, error) {
 	if e.Selects {
 		b.Metadata[selectsKey] = strconv.Itoa(e.Selected())
 	}
+	b.backbone.Bypass = bypass
 	b.Metadata[onnx.BackboneKey] = b.backbone.String()
 	return e.finish(b, e.DINO == nil)
 }
 
 // distances adds the backbone and the search of the memory banks. It returns each patch's anomaly distance, of the
 // shape [n, patches], and the feature maps that a classifier reads if e.Labelled is set.
-func (e Extractor) distances(b *builder, s Scorer) (distance string, labelMaps []string) {
+func (e Extractor) distances(b *builder, s Scorer, colours string) (distance string, labelMaps []string) {
 	if e.DINO == nil {
 		features := e.smallFeatures(b)
-		return e.term(b, s, 0, features[0]), features[1:]
+		return e.term(b, s, 0, features[0], colours), features[1:]
 	}
 	d := e.dinoBuilder(b)
 	state := d.earlyLayers(d.adapt(floatInput))
 	earlyFeatures := b.unit(d.patchFeatures(state))
-	early := e.term(b, s, EarlyMap, earlyFeatures)
+	early := e.term(b, s, EarlyMap, earlyFeatures, colours)
 	bypass := []onnx.Tensor{floatTensor(early, -1, e.Size.Patches())}
 	if e.Selects {
 		distance = e.selectedDistances(d, s, state, early)
 	} else {
 		lateFeatures := b.unit(d.patchFeatures(d.lateLayers(state, d.tokens())))
-		distance = b.op("Add", early, e.term(b, s, LateMap, lateFeatures))
+		distance = b.op("Add", early, e.term(b, s, LateMap, lateFeatures, ""))
 		labelMaps = []string{earlyFeatures, lateFeatures}
 		bypass = append(bypass, floatTensor(earlyFeatures, -1, e.Size.Patches(), d.width))
 	}
@@ -266,15 +279,29 @@ func (e Extractor) distances(b *builder, s Scorer) (distance string, labelMaps [
 }
 
 // term adds the nodes that compute what one feature map adds to each patch's anomaly distance: see Bank. The features x
-// have the shape [n, patches, width], and the result has the shape [n, patches].
-func (e Extractor) term(b *builder, s Scorer, featureMap int, x string) string {
-	i := slices.Index(e.BankMaps(), featureMap)
+// have the shape [n, patches, width], and the result has the shape [n, patches]. The argument colours is the
+// result of colourInput, or "" for a search without colour.
+func (e Extractor) term(b *builder, s Scorer, featureMap int, x, colours string) string {
+	cells := max(len(e.Cells), 1)
+	banks := s.Banks[cells*slices.Index(e.BankMaps(), featureMap):][:cells]
 	width := e.Widths()[featureMap]
-	if n := len(e.Cells); n > 0 {
-		return e.cellTerm(b, x, s.Banks[i*n:][:n], width)
+	inInt8 := e.Int8 && len(e.Cells) == 0
+	if colours != "" && !inInt8 {
+		x, banks = b.joinColours(x, colours, banks, width)
+		width += liftedWidth
 	}
-	bank := s.Banks[i]
-	nearest := e.nearest(b, x, bank.Patches, width)
+	bank := banks[0]
+	var nearest string
+	switch {
+	case len(e.Cells) > 0:
+		return e.cellTerm(b, x, banks, width)
+	case !inInt8:
+		nearest = b.reduce("ReduceMax", b.cosines(x, bank.Patches, width))
+	case colours != "":
+		nearest = b.int8NearestInColour(x, colours, bank, e.Size.Patches(), width)
+	default:
+		nearest = b.int8Nearest(x, bank.Patches, width)
+	}
 	// Use Relu to keep the distance from going negative, because rounding can give a cosine above 1.
 	distance := b.op("Relu", b.op("Sub", b.scalar(1-bank.Offset), nearest))
 	return b.op("Mul", distance, b.scalar(bank.Weight))
@@ -301,15 +328,6 @@ func (s Scorer) check(widths []int, cells int) error {
 		return fmt.Errorf("%w: the good images are all the same: give images of different parts", inspection.ErrInvalid)
 	}
 	return nil
-}
-
-// nearest adds nodes that find each patch's highest cosine similarity to any vector in bank. The result has the shape
-// [n, patches].
-func (e Extractor) nearest(b *builder, x string, bank []float32, width int) string {
-	if e.Int8 {
-		return b.int8Nearest(x, bank, width)
-	}
-	return b.reduce("ReduceMax", b.cosines(x, bank, width))
 }
 
 // cosines adds a node that computes the cosine similarity of each patch in x to each vector in bank. The result has one

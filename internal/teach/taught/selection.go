@@ -96,7 +96,7 @@ func (e Extractor) selectedDistances(b dinoBuilder, s Scorer, state, early strin
 	patches := b.opWith("GatherElements", alongPatches, b.slice(state, 1, 1, b.tokens()), indices)
 	state = b.lateLayers(b.opWith("Concat", alongPatches, b.slice(state, 1, 0, 1), patches), 1+e.Selected())
 
-	measured := e.term(b.builder, s, LateMap, b.unit(b.patchFeatures(state)))
+	measured := e.term(b.builder, s, LateMap, b.unit(b.patchFeatures(state)), "")
 	late := b.opWith("ScatterElements", alongPatches, b.op("Mul", early, b.scalar(s.LateRatio)), selected, measured)
 	return b.op("Add", early, b.op("Min", late, b.op("Mul", early, b.scalar(maxLateRatio))))
 }

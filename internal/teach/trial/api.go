@@ -221,6 +221,7 @@ func (s handlers) teach(
 		By:        api.AuthorName(r.Context(), m.GetBy()),
 		Peer:      r.RemoteAddr,
 
+		IgnoreColour:   m.IgnoreColour,
 		Job:            m.GetJob(),
 		AddToTestSet:   m.GetAddToTestSet(),
 		FromCollection: m.GetFromCollection(),

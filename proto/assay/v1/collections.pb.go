@@ -304,6 +304,9 @@ type CollectionSummary struct {
 	Picture string `protobuf:"bytes,13,opt,name=picture,proto3" json:"picture,omitempty"`
 	// The tools whose models can be taught again. The name is empty for a recipe without tools.
 	TaughtTools []string `protobuf:"bytes,14,rep,name=taught_tools,json=taughtTools,proto3" json:"taught_tools,omitempty"`
+	// Says for each of taught_tools whether colour is "compared" or "ignored". The value is empty for a model that was
+	// taught from grey images, or by Assay 0.3.0 or earlier. Such a model does not compare colours either.
+	Colours map[string]string `protobuf:"bytes,50,rep,name=colours,proto3" json:"colours,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The number of images that a model has learned with another label than they have now. If it is above 0, the product
 	// should be taught again.
 	Relabelled int32 `protobuf:"varint,15,opt,name=relabelled,proto3" json:"relabelled,omitempty"`
@@ -439,6 +442,13 @@ func (x *CollectionSummary) GetPicture() string {
 func (x *CollectionSummary) GetTaughtTools() []string {
 	if x != nil {
 		return x.TaughtTools
+	}
+	return nil
+}
+
+func (x *CollectionSummary) GetColours() map[string]string {
+	if x != nil {
+		return x.Colours
 	}
 	return nil
 }
@@ -906,6 +916,9 @@ type TeachCollectionRequest struct {
 	Tool string `protobuf:"bytes,3,opt,name=tool,proto3" json:"tool,omitempty"`
 	// standard or fine. Defaults to the active version's grade.
 	Grade string `protobuf:"bytes,4,opt,name=grade,proto3" json:"grade,omitempty"`
+	// Whether the model ignores the parts' colour. If the field is absent, the model compares colours, unless the
+	// version that it replaces was taught to ignore them.
+	IgnoreColour *bool `protobuf:"varint,50,opt,name=ignore_colour,json=ignoreColour,proto3,oneof" json:"ignore_colour,omitempty"`
 	// An idempotency key, as in TeachToolRequest.
 	Job string `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`
 	// For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the
@@ -973,6 +986,13 @@ func (x *TeachCollectionRequest) GetGrade() string {
 		return x.Grade
 	}
 	return ""
+}
+
+func (x *TeachCollectionRequest) GetIgnoreColour() bool {
+	if x != nil && x.IgnoreColour != nil {
+		return *x.IgnoreColour
+	}
+	return false
 }
 
 func (x *TeachCollectionRequest) GetJob() string {
@@ -1422,7 +1442,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x15GetCollectionResponse\x125\n" +
 	"\asummary\x18\x01 \x01(\v2\x1b.assay.v1.CollectionSummaryR\asummary\x121\n" +
 	"\x06images\x18\x02 \x03(\v2\x19.assay.v1.CollectionImageR\x06images\x12&\n" +
-	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\xfb\x04\n" +
+	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\xfb\x05\n" +
 	"\x11CollectionSummary\x12+\n" +
 	"\x06recipe\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x06recipe\x12(\n" +
 	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x16\n" +
@@ -1442,12 +1462,16 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"to_collect\x18\v \x01(\x05R\ttoCollect\x12\x18\n" +
 	"\aproblem\x18\f \x01(\tR\aproblem\x12\x18\n" +
 	"\apicture\x18\r \x01(\tR\apicture\x12!\n" +
-	"\ftaught_tools\x18\x0e \x03(\tR\vtaughtTools\x12\x1e\n" +
+	"\ftaught_tools\x18\x0e \x03(\tR\vtaughtTools\x12B\n" +
+	"\acolours\x182 \x03(\v2(.assay.v1.CollectionSummary.ColoursEntryR\acolours\x12\x1e\n" +
 	"\n" +
 	"relabelled\x18\x0f \x01(\x05R\n" +
 	"relabelled\x12!\n" +
 	"\frefused_good\x18\x10 \x01(\x05R\vrefusedGood\x12'\n" +
-	"\x05notes\x18\x11 \x03(\v2\x11.assay.v1.ProblemR\x05notes\"\x95\x01\n" +
+	"\x05notes\x18\x11 \x03(\v2\x11.assay.v1.ProblemR\x05notes\x1a:\n" +
+	"\fColoursEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x95\x01\n" +
 	"\fSourceCounts\x12-\n" +
 	"\x06source\x18\x01 \x01(\x0e2\x15.assay.v1.ScoreSourceR\x06source\x12\x12\n" +
 	"\x04good\x18\x02 \x01(\x05R\x04good\x12\x18\n" +
@@ -1479,16 +1503,18 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x19TryCollectionImageRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
-	"\x05draft\x18\x03 \x01(\tR\x05draft\"\xc5\x01\n" +
+	"\x05draft\x18\x03 \x01(\tR\x05draft\"\x81\x02\n" +
 	"\x16TeachCollectionRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
 	"\x05draft\x18\x02 \x01(\tR\x05draft\x12\x12\n" +
 	"\x04tool\x18\x03 \x01(\tR\x04tool\x12\x14\n" +
-	"\x05grade\x18\x04 \x01(\tR\x05grade\x12\x10\n" +
+	"\x05grade\x18\x04 \x01(\tR\x05grade\x12(\n" +
+	"\rignore_colour\x182 \x01(\bH\x00R\fignoreColour\x88\x01\x01\x12\x10\n" +
 	"\x03job\x18\x05 \x01(\tR\x03job\x12\"\n" +
 	"\n" +
-	"whole_crop\x18\x1e \x01(\bH\x00R\twholeCrop\x88\x01\x01\x12\x0e\n" +
-	"\x02by\x18\x06 \x01(\tR\x02byB\r\n" +
+	"whole_crop\x18\x1e \x01(\bH\x01R\twholeCrop\x88\x01\x01\x12\x0e\n" +
+	"\x02by\x18\x06 \x01(\tR\x02byB\x10\n" +
+	"\x0e_ignore_colourB\r\n" +
 	"\v_whole_crop\"d\n" +
 	"\x17TeachCollectionResponse\x12\x14\n" +
 	"\x05draft\x18\x01 \x01(\tR\x05draft\x123\n" +
@@ -1555,7 +1581,7 @@ func file_assay_v1_collections_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_collections_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_assay_v1_collections_proto_goTypes = []any{
 	(Advice)(0),                        // 0: assay.v1.Advice
 	(TestOutcome)(0),                   // 1: assay.v1.TestOutcome
@@ -1575,52 +1601,54 @@ var file_assay_v1_collections_proto_goTypes = []any{
 	(*WiderLimit)(nil),                 // 15: assay.v1.WiderLimit
 	(*CollectImagesRequest)(nil),       // 16: assay.v1.CollectImagesRequest
 	(*CollectImagesResponse)(nil),      // 17: assay.v1.CollectImagesResponse
-	(*RecipeRef)(nil),                  // 18: assay.v1.RecipeRef
-	(*ModelRef)(nil),                   // 19: assay.v1.ModelRef
-	(*Problem)(nil),                    // 20: assay.v1.Problem
-	(ScoreSource)(0),                   // 21: assay.v1.ScoreSource
-	(*TestItem)(nil),                   // 22: assay.v1.TestItem
-	(Verdict)(0),                       // 23: assay.v1.Verdict
-	(*TeachToolResponse)(nil),          // 24: assay.v1.TeachToolResponse
-	(*GetScoresResponse)(nil),          // 25: assay.v1.GetScoresResponse
-	(*TryImageResponse)(nil),           // 26: assay.v1.TryImageResponse
+	nil,                                // 18: assay.v1.CollectionSummary.ColoursEntry
+	(*RecipeRef)(nil),                  // 19: assay.v1.RecipeRef
+	(*ModelRef)(nil),                   // 20: assay.v1.ModelRef
+	(*Problem)(nil),                    // 21: assay.v1.Problem
+	(ScoreSource)(0),                   // 22: assay.v1.ScoreSource
+	(*TestItem)(nil),                   // 23: assay.v1.TestItem
+	(Verdict)(0),                       // 24: assay.v1.Verdict
+	(*TeachToolResponse)(nil),          // 25: assay.v1.TeachToolResponse
+	(*GetScoresResponse)(nil),          // 26: assay.v1.GetScoresResponse
+	(*TryImageResponse)(nil),           // 27: assay.v1.TryImageResponse
 }
 var file_assay_v1_collections_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.GetCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
 	6,  // 1: assay.v1.GetCollectionResponse.images:type_name -> assay.v1.CollectionImage
-	18, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
-	19, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
+	19, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
+	20, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
 	5,  // 4: assay.v1.CollectionSummary.counts:type_name -> assay.v1.SourceCounts
 	0,  // 5: assay.v1.CollectionSummary.advice:type_name -> assay.v1.Advice
-	20, // 6: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
-	21, // 7: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
-	22, // 8: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
-	1,  // 9: assay.v1.CollectionImage.outcome:type_name -> assay.v1.TestOutcome
-	23, // 10: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
-	21, // 11: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
-	20, // 12: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
-	4,  // 13: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
-	24, // 14: assay.v1.TeachCollectionResponse.taught:type_name -> assay.v1.TeachToolResponse
-	15, // 15: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
-	2,  // 16: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
-	7,  // 17: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
-	9,  // 18: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
-	10, // 19: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
-	11, // 20: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
-	13, // 21: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
-	16, // 22: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
-	3,  // 23: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
-	8,  // 24: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
-	25, // 25: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
-	26, // 26: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
-	12, // 27: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
-	14, // 28: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
-	17, // 29: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
-	23, // [23:30] is the sub-list for method output_type
-	16, // [16:23] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	18, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
+	21, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
+	22, // 8: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
+	23, // 9: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
+	1,  // 10: assay.v1.CollectionImage.outcome:type_name -> assay.v1.TestOutcome
+	24, // 11: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
+	22, // 12: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
+	21, // 13: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
+	4,  // 14: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
+	25, // 15: assay.v1.TeachCollectionResponse.taught:type_name -> assay.v1.TeachToolResponse
+	15, // 16: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
+	2,  // 17: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
+	7,  // 18: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
+	9,  // 19: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
+	10, // 20: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
+	11, // 21: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
+	13, // 22: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
+	16, // 23: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
+	3,  // 24: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
+	8,  // 25: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
+	26, // 26: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
+	27, // 27: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
+	12, // 28: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
+	14, // 29: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
+	17, // 30: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
+	24, // [24:31] is the sub-list for method output_type
+	17, // [17:24] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_collections_proto_init() }
@@ -1641,7 +1669,7 @@ func file_assay_v1_collections_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_collections_proto_rawDesc), len(file_assay_v1_collections_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   16,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

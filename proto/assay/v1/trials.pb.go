@@ -1372,6 +1372,9 @@ type TeachToolRequest struct {
 	// The model type: standard (faster) or fine (more accurate). If neither grade nor size is set, both are chosen
 	// automatically.
 	Grade string `protobuf:"bytes,6,opt,name=grade,proto3" json:"grade,omitempty"`
+	// Whether the model ignores the parts' colour, so that the light may change its colour. If the field is absent, the
+	// model compares colours, unless its active version was taught to ignore them.
+	IgnoreColour *bool `protobuf:"varint,50,opt,name=ignore_colour,json=ignoreColour,proto3,oneof" json:"ignore_colour,omitempty"`
 	// The requester's name. If the caller has a credential, the credential's name is used instead.
 	By string `protobuf:"bytes,7,opt,name=by,proto3" json:"by,omitempty"`
 	// Says which images show bad parts. If the tool has several regions, mark the defective regions with boxes. A bad
@@ -1467,6 +1470,13 @@ func (x *TeachToolRequest) GetGrade() string {
 		return x.Grade
 	}
 	return ""
+}
+
+func (x *TeachToolRequest) GetIgnoreColour() bool {
+	if x != nil && x.IgnoreColour != nil {
+		return *x.IgnoreColour
+	}
+	return false
 }
 
 func (x *TeachToolRequest) GetBy() string {
@@ -1985,14 +1995,15 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"SketchMark\x12\x12\n" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12'\n" +
 	"\x06points\x18\x02 \x03(\v2\x0f.assay.v1.PointR\x06points\x12\x14\n" +
-	"\x05label\x18\x03 \x01(\tR\x05label\"\xf2\x03\n" +
+	"\x05label\x18\x03 \x01(\tR\x05label\"\xae\x04\n" +
 	"\x10TeachToolRequest\x12.\n" +
 	"\x06edited\x18\x01 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x18\n" +
 	"\aresults\x18\x03 \x03(\tR\aresults\x12\x12\n" +
 	"\x04view\x18\x04 \x01(\tR\x04view\x12\x1c\n" +
 	"\treference\x18\x05 \x01(\tR\treference\x12\x14\n" +
-	"\x05grade\x18\x06 \x01(\tR\x05grade\x12\x0e\n" +
+	"\x05grade\x18\x06 \x01(\tR\x05grade\x12(\n" +
+	"\rignore_colour\x182 \x01(\bH\x00R\fignoreColour\x88\x01\x01\x12\x0e\n" +
 	"\x02by\x18\a \x01(\tR\x02by\x12-\n" +
 	"\x06labels\x18\b \x03(\v2\x15.assay.v1.SampleLabelR\x06labels\x128\n" +
 	"\n" +
@@ -2003,7 +2014,8 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x03job\x18\f \x01(\tR\x03job\x12%\n" +
 	"\x0fadd_to_test_set\x18\r \x01(\bR\faddToTestSet\x12'\n" +
 	"\x0ffrom_collection\x18\x0e \x01(\bR\x0efromCollection\x120\n" +
-	"\aclasses\x18( \x03(\v2\x16.assay.v1.ImageClassesR\aclasses\"\xdc\x02\n" +
+	"\aclasses\x18( \x03(\v2\x16.assay.v1.ImageClassesR\aclassesB\x10\n" +
+	"\x0e_ignore_colour\"\xdc\x02\n" +
 	"\x11TeachToolResponse\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12-\n" +
 	"\x05crops\x18\x02 \x03(\v2\x17.assay.v1.ScreenedImageR\x05crops\x120\n" +
@@ -2148,6 +2160,7 @@ func file_assay_v1_trials_proto_init() {
 	file_assay_v1_recipes_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_trials_proto_msgTypes[13].OneofWrappers = []any{}
+	file_assay_v1_trials_proto_msgTypes[18].OneofWrappers = []any{}
 	file_assay_v1_trials_proto_msgTypes[19].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -41,6 +41,8 @@ type TrainTask struct {
 	// These fields apply to a model's first version.
 	Model string // the model's name
 	Side  int    // Side is the side length of the model's input, in pixels. 0 selects a default.
+	// Colour says whether the model compares colours.
+	Colour models.ColourUse
 	// CycleTime is the time from one part to the next. It limits how slow the model may be.
 	CycleTime time.Duration
 	// ReviewShare is the fraction of good parts that may be sent to review. 0 selects a default.
@@ -131,6 +133,7 @@ func (t *TrainTask) request() (teach.Request, error) {
 		Grade:     t.Grade,
 		Backbone:  t.Backbone,
 		Side:      t.Side,
+		Colour:    t.Colour,
 		FloatOnly: t.ScreenOnly,
 	}
 	if graph := t.BaseFiles[models.GraphFile]; graph != nil {
@@ -144,6 +147,7 @@ func (t *TrainTask) request() (teach.Request, error) {
 		}
 		req.Cells = base.Cells
 		req.Turns = base.Training.Turns
+		req.Colour = base.Training.Colour
 		req.BaseDecode = base.Inputs[0].Decode
 		req.Grade = cmp.Or(t.Grade, taught.GradeOf(graph))
 		if t.Backbone == nil {
