@@ -54,3 +54,16 @@ func TestLightingWarningHasThePercentagesAsParameters(t *testing.T) {
 		t.Errorf("got %#v, want the parameters %v", got, want)
 	}
 }
+
+func TestLightingWarningNamesTheSwitchIfTheColourChanged(t *testing.T) {
+	m := lightingMonitor{comparesColour: true}
+	for deviation, want := range map[string]bool{"9 % darker": false, "9 % cooler": true} {
+		for range lightingWindow {
+			m.observe(&inspection.Frame{}, deviation, time.Now())
+		}
+		got := m.warnings(time.Now())[0]
+		if strings.Contains(got.Text, "Ignore colour") != want || (got.Params["colour"] != "") != want {
+			t.Errorf("%s: got %#v, want the switch named: %v", deviation, got, want)
+		}
+	}
+}

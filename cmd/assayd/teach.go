@@ -184,7 +184,7 @@ func printSpeedNotes(out io.Writer, model *teach.Model) {
 
 // warnAboutTrainingSet warns about three problems with the training images:
 //   - Some images were excluded as outliers, but the model would still pass them.
-//   - Most of the images are near-duplicates.
+//   - Images are near-duplicates.
 //   - There are too few images.
 func warnAboutTrainingSet(out io.Writer, model *teach.Model) {
 	learned := 0
@@ -204,6 +204,10 @@ func warnAboutTrainingSet(out io.Writer, model *teach.Model) {
 				"min_mean, max_mean, min_contrast.\n",
 			passing,
 		)
+	}
+	if model.Grouped > 0 {
+		fmt.Fprintf(out, "\n%d images have near duplicates. An image and its duplicates count as one part.\n",
+			model.Grouped)
 	}
 	if 2*model.NearDuplicates > learned {
 		fmt.Fprintf(

@@ -32,7 +32,8 @@ func taughtModel(t *testing.T, e taught.Extractor, hiddenKey string) *models.Mod
 		for k := range patches {
 			patches[k] = (random.Float32() - 0.5) / 8
 		}
-		s.Banks = append(s.Banks, taught.Bank{Patches: patches, Weight: 1})
+		colours := patches[:16*taught.ColourWidth]
+		s.Banks = append(s.Banks, taught.Bank{Patches: patches, Weight: 1, Colours: colours, ColourGain: 5})
 	}
 	graph := must(e.Graph(s))
 	if hiddenKey != "" {
@@ -74,6 +75,7 @@ func TestTaughtModelsOfAnySizeShareTheirBackbone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			square.Size = taught.SizeFor(1, taught.MinSide)
 			wide := square
+			wide.Colour = true
 			square.Selects = false // A model with all patches shares both stages with one that selects.
 			wide.Size = taught.SizeFor(2, taught.MinSide)
 			wide.Mask = taught.NewMask(
@@ -97,6 +99,9 @@ func TestTaughtModelsOfAnySizeShareTheirBackbone(t *testing.T) {
 				t.Fatalf("got %d stages in memory and %d backbones on disk, want %d and 1", n, len(chunks), stages)
 			}
 			must(0, sessions[0].Close())
+			if len(backbones.byKey) != stages {
+				t.Fatal("the model that compares colours does not use the shared backbone")
+			}
 			got := firstAnswer(t, sessions[1], 1)
 			// Without the first key, the graph runs whole. Without the second, it is cut as version 0.2.0 cuts it.
 			for _, key := range []string{onnx.BackboneKey, `"Second"`} {

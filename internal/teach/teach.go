@@ -173,6 +173,8 @@ type Model struct {
 	Classes []string
 	// NearDuplicates counts the training images that seem to show the same part as another one.
 	NearDuplicates int
+	// Grouped counts the images that cross-validation has held out together with their near duplicates.
+	Grouped int
 	// Hidden is the fraction of the images that is masked by Request.Ignore. It is measured both by area and by the
 	// amount of edge detail, and the larger value is used.
 	Hidden float64
@@ -329,6 +331,8 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 		return err
 	}
 	good := falseIndices(excluded)
+	t.groupDuplicates(ctx)
+	m.Grouped = len(t.duplicates)
 	scorer, e, err := t.fit(ctx, good)
 	if err != nil {
 		return err

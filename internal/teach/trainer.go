@@ -40,6 +40,8 @@ type trainer struct {
 	turns       int         // turns is the number of angles at which each good image is used. It is at least 1.
 	parts       []int       // parts[i] is a number that identifies the physical part in image i.
 	foldOf      map[int]int // each part's cross-validation fold
+	// duplicates maps an image that has near duplicates to the name of the part that they all show.
+	duplicates map[int]string
 	// maps contains the features of all images, with one element for each feature map that the extractor outputs.
 	maps []features
 	// banks contains patches from good images, with which the model compares each new image. It is set by fit.
@@ -80,9 +82,9 @@ func (t *trainer) image(i int) *image.NRGBA {
 // numberParts fills t.parts, giving all images of one physical part the same number. If there are too few good parts
 // for cross-validation, each image is treated as a separate part.
 func (t *trainer) numberParts(good []int) {
-	names := slices.Clone(t.set.parts)
-	for _, d := range t.defects {
-		names = append(names, d.Part)
+	names := make([]string, t.scored())
+	for i := range names {
+		names[i] = t.partName(i)
 	}
 	t.parts = taught.Indices(len(names))
 	for i, name := range names {

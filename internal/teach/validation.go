@@ -96,14 +96,14 @@ func (t *trainer) validate(s taught.Scorer, e evidence, good []int) Validation {
 	for k, d := range ofGood {
 		v.Scores = append(v.Scores, HeldOutScore{
 			Name:  t.set.names[good[k]],
-			Part:  t.set.parts[good[k]],
+			Part:  t.partName(good[k]),
 			Score: taught.ScoreOf(d, s.Threshold),
 		})
 	}
 	for k, d := range ofDefects {
 		v.Scores = append(v.Scores, HeldOutScore{
 			Name:      t.defects[k].Name,
-			Part:      t.defects[k].Part,
+			Part:      t.partName(len(t.set.images) + k),
 			Defective: true,
 			Score:     taught.ScoreOf(d, s.Threshold),
 		})

@@ -3,6 +3,8 @@ package taught
 import (
 	"image"
 	"math"
+
+	"gonum.org/v1/gonum/floats"
 )
 
 const (
@@ -10,6 +12,8 @@ const (
 	// was tuned for this size.
 	thumbnailSide = 96
 	blockSide     = 8 // side of a compared block, in thumbnail pixels
+	// blockBorder skips the outermost pixels, which may show different things if the images are shifted.
+	blockBorder = 3
 	// Two images count as near-duplicates if their RMS difference is within maxResidual grey levels in every block. See
 	// README.md.
 	maxResidual = 0.8
@@ -68,10 +72,9 @@ func newThumbnail(im *image.NRGBA) thumbnail {
 }
 
 func (t thumbnail) matches(other thumbnail) bool {
-	const border = 3 // Skip the outermost pixels, which may show different things if the images are shifted.
-	for y := border; y+blockSide+border <= t.h; y += blockSide {
-		for x := border; x+blockSide+border <= t.w; x += blockSide {
-			if t.residual(other, x, y) > maxResidual {
+	for y := blockBorder; y+blockSide+blockBorder <= t.h; y += blockSide {
+		for x := blockBorder; x+blockSide+blockBorder <= t.w; x += blockSide {
+			if t.residual(other, x, y, false) > maxResidual {
 				return false
 			}
 		}
@@ -80,26 +83,26 @@ func (t thumbnail) matches(other thumbnail) bool {
 }
 
 // residual returns the RMS difference between two thumbnails in the block at (x, y). Differences in brightness,
-// contrast and position are removed first, by a least-squares fit.
-func (t thumbnail) residual(other thumbnail, x, y int) float64 {
+// contrast and position are removed first, by a least-squares fit. If one thumbnail was resampled, so are
+// differences in sharpness.
+func (t thumbnail) residual(other thumbnail, x, y int, resampled bool) float64 {
 	both := func(at int) float64 { return float64(t.pix[at] + other.pix[at]) }
-	// v[4] is the difference between the thumbnails. It is fitted as a combination of v[0] to v[3], which are the
-	// effects of a change in brightness, contrast, x position and y position.
-	var v [5][blockSide * blockSide]float64
+	// v[6] is the difference between the thumbnails. It is fitted as a combination of v[0] to v[5], which are the
+	// effects of a change in brightness, contrast, x position, y position, and sharpness along x and y.
+	var v [7][blockSide * blockSide]float64
 	for i := range blockSide * blockSide {
 		at := (y+i/blockSide)*t.w + x + i%blockSide
 		v[0][i], v[1][i] = 1, both(at)
 		v[2][i], v[3][i] = both(at+1)-both(at-1), both(at+t.w)-both(at-t.w)
-		v[4][i] = float64(t.pix[at] - other.pix[at])
-	}
-	dot := func(a, b int) (sum float64) {
-		for i := range v[a] {
-			sum += v[a][i] * v[b][i]
+		if resampled {
+			v[4][i] = both(at+1) + both(at-1) - 2*both(at)
+			v[5][i] = both(at+t.w) + both(at-t.w) - 2*both(at)
 		}
-		return sum
+		v[6][i] = float64(t.pix[at] - other.pix[at])
 	}
-	// Subtract from v[4] everything that the first four vectors explain, using Gram-Schmidt orthogonalisation.
-	for a := range 4 {
+	dot := func(a, b int) float64 { return floats.Dot(v[a][:], v[b][:]) }
+	// Subtract from v[6] everything that the other vectors explain, using Gram-Schmidt orthogonalisation.
+	for a := range 6 {
 		norm := dot(a, a) + 1e-9
 		for b := a + 1; b < len(v); b++ {
 			share := dot(a, b) / norm
@@ -108,10 +111,8 @@ func (t thumbnail) residual(other thumbnail, x, y int) float64 {
 			if a == 1 && b == len(v)-1 {
 				share = min(max(share, -0.2), 0.2)
 			}
-			for i := range v[b] {
-				v[b][i] -= share * v[a][i]
-			}
+			floats.AddScaled(v[b][:], -share, v[a][:])
 		}
 	}
-	return math.Sqrt(dot(4, 4) / (blockSide * blockSide))
+	return math.Sqrt(dot(6, 6) / (blockSide * blockSide))
 }

@@ -1,0 +1,116 @@
+package teach
+
+import (
+	"bytes"
+	"image"
+	"image/draw"
+	"math"
+	"slices"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/internal/teach/taught/taughttest"
+	"github.com/assay-vision/assay/models"
+)
+
+// recoloured returns a copy of im in which each pixel's red, green and blue are multiplied by their gains.
+func recoloured(im image.Image, gains func(at image.Point, rgb []uint8) [3]float64) *image.NRGBA {
+	out := image.NewNRGBA(im.Bounds())
+	draw.Draw(out, out.Rect, im, image.Point{}, draw.Src)
+	for i := range len(out.Pix) / 4 {
+		rgb := out.Pix[4*i:][:3]
+		for c, gain := range gains(image.Pt(i%out.Rect.Dx(), i/out.Rect.Dx()), rgb) {
+			rgb[c] = uint8(min(math.Round(gain*float64(rgb[c])), 255))
+		}
+	}
+	return out
+}
+
+func tinted(im image.Image, red, green, blue float64) *image.NRGBA {
+	return recoloured(im, func(image.Point, []uint8) [3]float64 { return [3]float64{red, green, blue} })
+}
+
+// stained draws a beige part, which is pink within the given area.
+func stained(number int, area image.Rectangle) *image.NRGBA {
+	return recoloured(blotches(number, 4), func(at image.Point, _ []uint8) [3]float64 {
+		if at.In(area) {
+			return [3]float64{1.2, 0.7, 0.9}
+		}
+		return [3]float64{1.1, 0.95, 0.7}
+	})
+}
+
+func beigeParts(t *testing.T) (good []GoodImage) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("trains models")
+	}
+	for number := range 10 {
+		good = append(good, asPNG(t, "", stained(number, image.Rectangle{})))
+	}
+	return good
+}
+
+func TestBothGraphsScoreAStainAsTeachingDoes(t *testing.T) {
+	good := readable(beigeParts(t))
+	stain := image.Rect(64, 16, 96, 48)
+	bad := DefectImage{Image: asPNG(t, "", stained(50, stain)).Image}
+	for _, grade := range []taught.Grade{taught.Standard, taught.Fine} {
+		req := Request{Good: good, Defects: []DefectImage{bad}, Grade: grade, Backbone: taughttest.Backbone(t)}
+		req.Colour = models.ColourIgnored
+		without := must(trainSmall(t.Context(), req)).Defects[0].Score
+		req.Colour = models.ColourCompared
+		m := must(trainSmall(t.Context(), req))
+		want := m.Defects[0].Score
+		exact, rounded := judge(t, m.Files(), bad.Image)
+		if want < without+0.03 || math.Abs(exact[0]-want) > 5e-4 || math.Abs(rounded[0]-want) > 0.015 {
+			t.Errorf("%s: the stain scores %.4f in teaching, %.4f in float, %.4f in int8, and %.4f without colour",
+				grade, want, exact[0], rounded[0], without)
+		}
+		heat := heatmapOf(t, m, m.Defects[0].Resized)
+		peak := slices.Index(heat, slices.Max(heat))
+		const columns = taught.MinSide / taught.Stride
+		if at := image.Pt(peak%columns, peak/columns).Mul(taught.Stride); !at.In(stain) {
+			t.Errorf("%s: the heatmap peaks at %v, want a place in %v", grade, at, stain)
+		}
+	}
+}
+
+func TestColourOfAnIgnoredAreaDoesNotCount(t *testing.T) {
+	req := Request{Good: readable(beigeParts(t)), Colour: models.ColourCompared, FloatOnly: true}
+	req.Ignore = []inspection.Box{{X2: 40, Y2: 40}}
+	m := must(trainSmall(t.Context(), req))
+	clean := heatmapOf(t, m, stained(50, image.Rectangle{}))
+	if !slices.Equal(clean, heatmapOf(t, m, stained(50, image.Rect(0, 0, 40, 40)))) {
+		t.Error("a stain in the ignored area changes the heatmap")
+	}
+}
+
+func TestEachCellHasItsOwnColour(t *testing.T) {
+	if testing.Short() {
+		t.Skip("trains a model")
+	}
+	left := image.Rect(0, 0, 64, 128)
+	text := dividedRecipe("128, 128", "0, 0, 128, 128", 1, 2)
+	req := dividedRequest(t, text, 6, func(n int) image.Image { return stained(n, left) })
+	req.Colour = models.ColourCompared
+	inspect := inspector(t, text, must(trainSmall(t.Context(), req)).Files())
+	for area, want := range map[image.Rectangle]inspection.Verdict{left: inspection.Pass, {}: inspection.Review} {
+		if j := inspect(asPNG(t, "", stained(0, area)).Image); j.Verdict != want {
+			t.Errorf("a part that is pink in %v got %s, want %s", area, j.Verdict, want)
+		}
+	}
+}
+
+func TestGreyImagesGiveAModelWithoutColour(t *testing.T) {
+	if testing.Short() {
+		t.Skip("trains models")
+	}
+	good := readable([]GoodImage{surface(t, 0, ""), surface(t, 1, ""), surface(t, 2, "")})
+	before := must(trainSmall(t.Context(), Request{Good: good, FloatOnly: true}))
+	m := must(trainSmall(t.Context(), Request{Good: good, FloatOnly: true, Colour: models.ColourCompared}))
+	if m.Colour != "" || !bytes.Equal(m.Graph, before.Graph) {
+		t.Errorf("grey images give another graph, or the colour %q", m.Colour)
+	}
+}

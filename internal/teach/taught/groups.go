@@ -1,0 +1,160 @@
+package taught
+
+import (
+	"cmp"
+	"context"
+	"image"
+	"math"
+	"slices"
+
+	"gonum.org/v1/gonum/floats"
+)
+
+// These constants decide which parts GroupDuplicates joins. README.md has the measurements.
+const (
+	// maxCopyResidual is how many grey levels a copy may differ from its original, after registration.
+	maxCopyResidual = 1.2
+	// copyGap is how many times as much the next part must differ, as in Lowe's ratio test. Among parts that are merely
+	// alike, the differences have no such gap.
+	copyGap = 2
+	// The search for a part's copies ends after maxMisses parts that differ, or after more than maxCopies that do not.
+	maxMisses = 8
+	maxCopies = 30
+	// mirroredMisses is the number of misses after which the search no longer tries mirror images.
+	mirroredMisses = 2
+	// minGroups is the fewest groups that are held out. Fewer groups are more likely to be variants of the product, and
+	// holding out a whole variant would raise the threshold until defects pass.
+	minGroups = 5
+)
+
+// PartImages contains the images of what is thought to be one physical part, such as the crops of one frame.
+type PartImages struct {
+	Images []*image.NRGBA
+	// Embedding is the sum of the images' embeddings. It only decides in which order parts are compared.
+	Embedding Embedding
+}
+
+// GroupDuplicates finds the parts that are near duplicates: repeated shots, or copies that are mirrored, slightly turned,
+// shifted, scaled or brightened. For each part, it returns the lowest index in that part's group. No group has more than
+// a third of the parts. All images must have the same size.
+//
+// The result is nil if the parts are too few or too much alike for their pixels to identify them, or if ctx has ended.
+func GroupDuplicates(ctx context.Context, parts []PartImages) []int {
+	if len(parts) < minGroups {
+		return nil
+	}
+	s := copySearch{parts, make([][][]thumbnail, len(parts))}
+	for i, p := range parts {
+		for _, im := range p.Images {
+			s.pyramids[i] = append(s.pyramids[i], newThumbnail(im).blurred().pyramid())
+		}
+	}
+	groups := Indices(len(parts))
+	alike := 0
+	for i := range parts {
+		copies, isDistinct := s.copiesOf(i)
+		if !isDistinct {
+			alike++
+		}
+		if 4*alike > len(parts) || ctx.Err() != nil {
+			return nil
+		}
+		for _, j := range copies {
+			joinGroups(groups, groups[i], groups[j])
+		}
+	}
+	if len(slices.Compact(slices.Sorted(slices.Values(groups)))) < minGroups {
+		return nil
+	}
+	return groups
+}
+
+// joinGroups merges the groups a and b, unless they would have more than a third of the parts.
+func joinGroups(groups []int, a, b int) {
+	members := slices.DeleteFunc(Indices(len(groups)), func(i int) bool { return groups[i] != a && groups[i] != b })
+	if 3*len(members) > len(groups) {
+		return
+	}
+	for _, i := range members {
+		groups[i] = members[0]
+	}
+}
+
+type copySearch struct {
+	parts    []PartImages
+	pyramids [][][]thumbnail // indexed by [part][image][level]
+}
+
+// copiesOf returns the near duplicates of part i. isDistinct is false if many parts match it about equally well.
+func (s copySearch) copiesOf(i int) (copies []int, isDistinct bool) {
+	distances := make([]float64, len(s.parts))
+	for j := range s.parts {
+		distances[j] = floats.Distance(s.parts[i].Embedding[:], s.parts[j].Embedding[:], 2)
+	}
+	others := slices.Delete(Indices(len(s.parts)), i, i+1)
+	slices.SortStableFunc(others, func(a, b int) int { return cmp.Compare(distances[a], distances[b]) })
+	residuals := map[int]float64{}
+	tooMany := min(max(len(s.parts)/3, 2), maxCopies+1)
+	var matches, misses int
+	for _, j := range others {
+		if residuals[j] = s.residual(i, j, misses < mirroredMisses); residuals[j] <= maxCopyResidual {
+			matches++
+		} else {
+			misses++
+		}
+		if misses == maxMisses || matches == tooMany {
+			break
+		}
+	}
+	others = others[:len(residuals)]
+	slices.SortStableFunc(others, func(a, b int) int { return cmp.Compare(residuals[a], residuals[b]) })
+	for n := min(matches, tooMany-1); n > 0; n-- {
+		if residuals[others[n]] > copyGap*residuals[others[n-1]] {
+			return others[:n], true
+		}
+	}
+	return nil, matches < tooMany
+}
+
+// residual returns the largest difference between corresponding images of two parts. All images must match, because a
+// plain region looks the same on different parts.
+func (s copySearch) residual(i, j int, triesMirrors bool) (worst float64) {
+	if len(s.pyramids[i]) != len(s.pyramids[j]) {
+		return math.Inf(1)
+	}
+	for k, fixed := range s.pyramids[i] {
+		moving := s.pyramids[j][k]
+		best := fixed[0].worstResidual(register(fixed, moving))
+		if triesMirrors && best > maxCopyResidual {
+			for _, mirrored := range moving[0].mirrorImages() {
+				best = min(best, fixed[0].worstResidual(register(fixed, mirrored.pyramid())))
+			}
+		}
+		if worst = max(worst, best); worst > copyGap*maxCopyResidual {
+			break
+		}
+	}
+	return worst
+}
+
+// worstResidual returns the largest residual of any block, given a result of register. It stops at a residual that is
+// too large to matter, and returns infinity unless most blocks are covered.
+func (t thumbnail) worstResidual(registered thumbnail) (worst float64) {
+	var blocks, covered int
+	for y := blockBorder; y+blockSide+blockBorder <= t.h; y += blockSide {
+		for x := blockBorder; x+blockSide+blockBorder <= t.w; x += blockSide {
+			blocks++
+			if r := t.residual(registered, x, y, true); !math.IsNaN(r) {
+				covered++
+				worst = max(worst, r)
+			}
+			if worst > copyGap*maxCopyResidual {
+				return worst
+			}
+		}
+	}
+	if 2*covered <= blocks {
+		return math.Inf(1)
+	}
+	return worst
+}
