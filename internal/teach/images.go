@@ -148,6 +148,8 @@ type loader struct {
 	size    taught.Size
 	cells   models.Cells
 	scaled  bool // scaled allows JPEGs to be decoded at reduced resolution.
+	// allowsBlank leaves the test for blank images to the caller.
+	allowsBlank bool
 	// names maps the SHA-256 of each loaded image's pixels to the image's name. It is used to detect duplicates.
 	names map[[sha256.Size]byte]string
 }
@@ -204,10 +206,9 @@ func (l *loader) load(im inspection.Image, cell string) (loadedImage, error) {
 		return loadedImage{}, err
 	}
 	// Allow a blank image if it is one grid cell of a larger region, because a cell may show only a plain surface.
-	mayBeBlank := len(l.cells) > 0 && cell != models.Undivided
+	mayBeBlank := l.allowsBlank || len(l.cells) > 0 && cell != models.Undivided
 	if facts.Contrast < minContrast && !mayBeBlank {
-		return loadedImage{}, fmt.Errorf("%w: it shows nothing but one even grey of %.0f: was the lamp off?",
-			inspection.ErrInvalid, facts.Mean)
+		return loadedImage{}, blankError(facts)
 	}
 	rgb := make([]byte, spec.SampleBytes())
 	resized := image.NewNRGBA(image.Rect(0, 0, spec.Width, spec.Height))
@@ -222,6 +223,11 @@ func (l *loader) load(im inspection.Image, cell string) (loadedImage, error) {
 		err = l.cells.Tag(resized.Pix, cell)
 	}
 	return loadedImage{resized, facts, l.worker.MeanColour(l.decoded)}, err
+}
+
+func blankError(facts inspection.ImageFacts) error {
+	return fmt.Errorf("%w: it shows nothing but one even grey of %.0f: was the lamp off?",
+		inspection.ErrInvalid, facts.Mean)
 }
 
 // checkDuplicate remembers an image, and returns an error if an identical one was loaded before.

@@ -1,13 +1,11 @@
 package teach
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"image"
-	"image/png"
 	"log/slog"
 	"maps"
 	"math"
@@ -38,11 +36,9 @@ func (m *Model) Version(
 	t.HeldOut = m.independentParts()
 	t.FoundHeldOut = max(t.FoundHeldOut, t.HeldOut.Found)
 	keep := func(im image.Image, entry models.TrainingImage) {
-		var data bytes.Buffer
-		// Use fast compression, because the default would take as long as running the model.
-		encoder := png.Encoder{CompressionLevel: png.BestSpeed}
-		err = errors.Join(err, encoder.Encode(&data, im))
-		files[entry.File] = data.Bytes()
+		data, encodeErr := quickPNG(im)
+		err = errors.Join(err, encodeErr)
+		files[entry.File] = data
 		t.Images = append(t.Images, entry)
 	}
 	heldOut := map[string]float64{}

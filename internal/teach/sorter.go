@@ -1,0 +1,264 @@
+package teach
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"image"
+	"log/slog"
+	"math"
+	"runtime"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/models"
+)
+
+// A class of a taught classifier needs MinExamples, and should have AdvisedExamples.
+const (
+	MinExamples     = 3
+	AdvisedExamples = 10
+)
+
+const (
+	// equalLoss is the difference in taught.Sorter.Loss up to which two sizes count as equally accurate.
+	equalLoss = 0.03
+	// maxSortPatches limits the patches of all examples together, whose features then take at most 1 GB.
+	maxSortPatches = 280_000
+	// confusedShare is the share of a class's examples that must be taken for one other class, or be close to it,
+	// before teaching says that the two cannot be told apart.
+	confusedShare = 1. / 3
+)
+
+// Example is a labelled image, or the crop of one region, from which a classifier learns.
+type Example struct {
+	Name  string // unique within a request
+	Class string
+	// Part identifies the physical part, or else the image from which several crops were cut. Cross-validation holds
+	// out all examples of a part together. An example without a Part is held out alone.
+	Part  string
+	Image inspection.Image
+	File  []byte // File contains the original file from which Image was cropped. It is nil if Image is not a crop.
+	// Load may be set instead of Image, so that large images need not all be in memory. It is called several times. If
+	// it fails, the example is skipped.
+	Load func() (inspection.Image, error)
+}
+
+// SortRequest contains the examples and options for TrainSorter.
+type SortRequest struct {
+	Classes  []inspection.SortClass
+	Examples []Example
+	// Grade selects the backbone. The default is taught.Fine if Backbone is set, and taught.Standard otherwise.
+	Grade    taught.Grade
+	Backbone []byte // the result of FindBackbone
+	// Side makes the model's input about Side*Side pixels large. If it is 0, cross-validation chooses the size.
+	Side        int
+	RunsPerPart int // as in Request
+	// Progress, if not nil, is called after each example. The count restarts for each size that is tried.
+	Progress func(done, total int)
+}
+
+// SortedExample is an example with the answer that it got in cross-validation.
+type SortedExample struct {
+	Name, Class string
+	Answer      string // the name of a class, or inspection.ClassUnsure
+	Nearest     string // the class with the highest score, even if the answer is unsure
+	Resized     *image.NRGBA
+
+	source Example
+	facts  inspection.ImageFacts
+}
+
+// SortModel is a taught classifier with the results of its cross-validation.
+type SortModel struct {
+	Grade    taught.Grade
+	Size     taught.Size
+	Pooling  taught.Pooling
+	Classes  []inspection.SortClass
+	Examples []SortedExample
+	Skipped  []SkippedImage
+	Confused [][2]string   // Confused lists the pairs of classes that cannot be told apart.
+	PartTime time.Duration // PartTime is the CPU time that the backbone takes for all regions of a part.
+	Budget   time.Duration // Budget is a value for the recipe's budget that allows for PartTime.
+
+	sorter *taught.Sorter
+}
+
+// TrainSorter teaches a classifier (ADR 0153). It chooses the pooling and the size by cross-validation, and takes the
+// smallest size that is equally accurate. An error about the request or its examples wraps inspection.ErrInvalid.
+func TrainSorter(ctx context.Context, cfg Config, req SortRequest) (best *SortModel, err error) {
+	dino, err := req.validate()
+	if err != nil {
+		return nil, err
+	}
+	rt, err := ort.New(cfg.Runtime, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, rt.Close()) }()
+	ratio := req.aspectRatio()
+	for _, side := range req.sides() {
+		e := taught.Extractor{Size: taught.SizeFor(ratio, side), DINO: dino, Int8: dino != nil}
+		fits := len(req.Examples)*e.Size.Patches() <= maxSortPatches
+		if best != nil && (best.sorter.Loss() <= equalLoss || !fits) {
+			break
+		}
+		if !fits {
+			return nil, fmt.Errorf("%w: %d examples need too much memory at a size of %d px: choose a smaller size",
+				inspection.ErrInvalid, len(req.Examples), side)
+		}
+		m := &SortModel{Grade: req.grade(), Size: e.Size, Classes: req.Classes}
+		if err := m.load(ctx, req.Examples); err != nil {
+			return nil, err
+		}
+		if err := m.fit(ctx, rt, e, req); err != nil {
+			return nil, err
+		}
+		if best == nil || m.sorter.Loss() < best.sorter.Loss()-equalLoss {
+			best = m
+		}
+	}
+	if err := best.sorter.Calibrate(ctx); err != nil {
+		return nil, err
+	}
+	best.summarize()
+	return best, nil
+}
+
+func (r SortRequest) grade() taught.Grade {
+	if r.Backbone == nil {
+		return cmp.Or(r.Grade, taught.Standard)
+	}
+	return cmp.Or(r.Grade, taught.Fine)
+}
+
+// sides returns the input sizes to try, smallest first. The defaults give about 64 and 256 patches.
+func (r SortRequest) sides() []int {
+	if r.Side != 0 {
+		return []int{r.Side}
+	}
+	return []int{taught.MinSide, 2 * taught.MinSide}
+}
+
+// validate checks the request, and returns the backbone of the grade fine if the request uses that grade.
+func (r SortRequest) validate() (*taught.DINO, error) {
+	if n := len(r.Classes); n < inspection.MinSortClasses || n > inspection.MaxSortClasses {
+		return nil, fmt.Errorf("%w: a classifier needs %d to %d classes, and this one has %d",
+			inspection.ErrInvalid, inspection.MinSortClasses, inspection.MaxSortClasses, n)
+	}
+	if n := len(r.Examples); n > models.MaxTrainingImages {
+		return nil, fmt.Errorf("%w: %d examples are too many: give at most %d",
+			inspection.ErrInvalid, n, models.MaxTrainingImages)
+	}
+	for _, class := range r.Classes {
+		if err := inspection.ValidClassName(class.Name); err != nil {
+			return nil, fmt.Errorf("%w: rename the class", err)
+		}
+	}
+	return Request{Grade: r.grade(), Backbone: r.Backbone, Side: r.Side}.validate()
+}
+
+// fit extracts the examples' features, and fits the regression.
+func (m *SortModel) fit(ctx context.Context, rt inference.Runtime, e taught.Extractor, req SortRequest) error {
+	file, err := e.SortFeatures()
+	if err != nil {
+		return err
+	}
+	runtime.LockOSThread() // for threadTime
+	defer runtime.UnlockOSThread()
+	var examples []taught.SortExample
+	var start time.Duration
+	shortest := time.Duration(math.MaxInt64)
+	fill := func(i int, input []byte) error {
+		taught.Tensor(input, m.Examples[i].Resized)
+		start = threadTime()
+		return nil
+	}
+	keep := func(i int, features []float32) {
+		shortest = min(shortest, threadTime()-start)
+		examples = append(examples, taught.SortExample{
+			Features: slices.Clone(features),
+			Class:    m.classIndex(m.Examples[i].Class),
+			Group:    m.group(i),
+		})
+		if req.Progress != nil {
+			req.Progress(i+1, len(m.Examples))
+		}
+	}
+	graph := tensorGraph{file: file, manifest: e.FeaturesManifest()}
+	if err := graph.run(ctx, rt, len(m.Examples), fill, keep); err != nil {
+		return err
+	}
+	m.PartTime = shortest * time.Duration(max(req.RunsPerPart, 1))
+	m.Budget = max(defaultBudget, (2*m.PartTime + time.Second).Truncate(time.Second))
+	m.sorter, err = taught.FitSorter(ctx, e, len(m.Classes), examples)
+	return err
+}
+
+func (m *SortModel) classIndex(name string) int {
+	return slices.IndexFunc(m.Classes, func(c inspection.SortClass) bool { return c.Name == name })
+}
+
+// group returns the index of the first example that shows the same part as example i.
+func (m *SortModel) group(i int) int {
+	part := m.Examples[i].source.Part
+	if part == "" {
+		return i
+	}
+	return slices.IndexFunc(m.Examples, func(x SortedExample) bool { return x.source.Part == part })
+}
+
+// summarize copies the results of the cross-validation into m's exported fields.
+func (m *SortModel) summarize() {
+	m.Pooling = m.sorter.Pooling
+	rivals := map[[2]int]int{} // how often an example of the first class was taken for the second, or nearly so
+	for i, a := range m.sorter.HeldOut {
+		x := &m.Examples[i]
+		x.Nearest = m.Classes[a.Best].Name
+		x.Answer = x.Nearest
+		if a.IsClose() || a.Novel {
+			x.Answer = inspection.ClassUnsure
+		}
+		if class := m.classIndex(x.Class); a.Best != class {
+			rivals[[2]int{class, a.Best}]++
+		} else if a.IsClose() {
+			rivals[[2]int{class, a.Second}]++
+		}
+	}
+	isMistaken := func(class, other int) bool {
+		n := rivals[[2]int{class, other}]
+		return n > 1 && float64(n) >= confusedShare*float64(m.Count(m.Classes[class].Name))
+	}
+	for second := range m.Classes {
+		for first := range second {
+			if isMistaken(first, second) || isMistaken(second, first) {
+				m.Confused = append(m.Confused, [2]string{m.Classes[first].Name, m.Classes[second].Name})
+			}
+		}
+	}
+}
+
+// Count returns the number of examples from which a class was learned.
+func (m *SortModel) Count(class string) (n int) {
+	for _, x := range m.Examples {
+		if x.Class == class {
+			n++
+		}
+	}
+	return n
+}
+
+// Cell returns one cell of the confusion matrix: the examples of a class that got the given held-out answer.
+func (m *SortModel) Cell(class, answer string) []SortedExample {
+	return slices.DeleteFunc(slices.Clone(m.Examples), func(x SortedExample) bool {
+		return x.Class != class || x.Answer != answer
+	})
+}
+
+// LessAccurate reports whether the user should be told that the grade fine would give a better classifier.
+func (m *SortModel) LessAccurate() bool { return m.Grade != taught.Fine }
