@@ -37,6 +37,8 @@ const reviewScore = 0.5
 type teachFlags struct {
 	name      string
 	recursive bool
+	classes   bool
+	pass      []string
 	levels    string
 	models    string
 	recipes   string
@@ -87,6 +89,9 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if t.classes {
+				return t.runClasses(cmd.Context(), cmd.OutOrStdout(), cfg, args)
+			}
 			if t.recipe != "" {
 				return t.runRecipe(cmd.Context(), cmd.OutOrStdout(), cfg, args)
 			}
@@ -104,6 +109,7 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 	f.StringVar(&t.recipes, "recipes", "my-recipes",
 		"folder for the recipe, created if missing; an existing recipe is kept")
 	t.registerChoiceFlags(f)
+	t.registerClassFlags(cmd)
 	return cmd
 }
 
@@ -278,6 +284,15 @@ func (t teachFlags) newestVersion() (newest int, err error) {
 		return 0, nil
 	}
 	good := filepath.Join(t.modelDir(), strconv.Itoa(newest), goodFolder)
+	_, err = os.Stat(filepath.Join(filepath.Dir(good), teach.ExamplesFolder))
+	switch sorts := err == nil; {
+	case sorts && t.classes:
+		return newest, nil
+	case sorts:
+		return 0, fmt.Errorf("%w: %s is a classifier: add --classes, or choose another --name", usage.Err, t.modelDir())
+	case t.classes:
+		return 0, fmt.Errorf("%w: %s is not a taught classifier: choose another --name", usage.Err, t.modelDir())
+	}
 	if _, err := os.Stat(good); err != nil {
 		return 0, fmt.Errorf("%w: %s was not made by teach (it has no saved good images): choose another --name",
 			usage.Err, filepath.Dir(good))

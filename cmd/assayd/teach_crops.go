@@ -78,8 +78,8 @@ func classFolders(dir string, all []string) ([]classFolder, []files.SkippedFile,
 	return folders, nil, err
 }
 
-// readFolder crops every image in cfg.Dir and adds the crops to the set, labelled with the given class.
-func (s *cropSet) readFolder(ctx context.Context, cfg files.FolderConfig, class string) error {
+// readFolder calls add for every image in cfg.Dir, and notes the images that cannot be read or added.
+func (s *cropSet) readFolder(ctx context.Context, cfg files.FolderConfig, add func(camera.Acquisition) error) error {
 	folder, err := files.NewFolder(cfg)
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func (s *cropSet) readFolder(ctx context.Context, cfg files.FolderConfig, class 
 		case err != nil:
 			return err
 		default:
-			err = s.add(cfg.Dir, a, class)
+			err = add(a)
 		}
 		if errors.Is(err, usage.Err) {
 			return err

@@ -122,6 +122,9 @@ func (t teachFlags) readLabelled(
 		skipped = append(skipped, loose...)
 		for _, f := range folders {
 			if f.class == "" {
+				if err := t.checkClassLikeFolders(out, f.dir); err != nil {
+					return good, nil, err
+				}
 				goodPaths = append(goodPaths, f.dir)
 				continue
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inspection"
@@ -47,6 +48,7 @@ func (t *teachFlags) registerRecipeFlags(cmd *cobra.Command) {
 		forRecipe := []string{
 			"recipe",
 			"tool",
+			"classes",
 			"models",
 			"levels",
 			"grade",
@@ -56,6 +58,9 @@ func (t *teachFlags) registerRecipeFlags(cmd *cobra.Command) {
 			"review-share",
 		}
 		cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
+			if flag.Changed && err == nil {
+				err = t.checkClassFlag(flag.Name)
+			}
 			if t.recipe != "" && flag.Changed && !slices.Contains(forRecipe, flag.Name) {
 				err = fmt.Errorf("%w: --%s does not apply with --recipe: leave it out", usage.Err, flag.Name)
 			}
@@ -132,6 +137,10 @@ func (t teachFlags) nextVersions(out io.Writer, r *inspection.Recipe) (map[strin
 	}
 	versions := map[string]int{}
 	for _, tool := range tools {
+		if r.Tools[tool].Sorter != nil {
+			fmt.Fprintf(out, "Tool %s is left as it is, because it is a classifier: teach it with --classes.\n", tool)
+			continue
+		}
 		t.name = r.Tools[tool].Model.Name
 		newest, err := t.newestVersion()
 		if err != nil {
@@ -168,7 +177,8 @@ func (t teachFlags) cutFolders(ctx context.Context, r *inspection.Recipe, names,
 		set.skipped = append(set.skipped, loose...)
 		for _, f := range folders {
 			cfg := files.FolderConfig{Dir: f.dir, NoSerial: true, Recursive: true, Levels: levels, Warn: t.warn}
-			if err := set.readFolder(ctx, cfg, f.class); err != nil {
+			add := func(a camera.Acquisition) error { return set.add(f.dir, a, f.class) }
+			if err := set.readFolder(ctx, cfg, add); err != nil {
 				return nil, err
 			}
 		}

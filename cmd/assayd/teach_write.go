@@ -21,14 +21,22 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// writeVersion saves a model version to disk. It fills a temporary folder and then renames the folder, so that a node
-// never loads an incomplete version.
+// writeVersion saves a surface model and its report to disk.
 func (t teachFlags) writeVersion(ctx context.Context, cfg config.Config, version int, model *teach.Model) error {
-	if err := os.MkdirAll(t.modelDir(), 0o755); err != nil { //nolint:gosec // a model is for everybody
-		return fmt.Errorf("write the model: %w", err)
-	}
 	files, _, err := model.Version(ctx, node.TeachConfig(cfg), models.Training{}, nil)
 	if err != nil {
+		return fmt.Errorf("write the model: %w", err)
+	}
+	if err := t.saveVersion(version, files); err != nil {
+		return err
+	}
+	return t.writeReportFiles(model)
+}
+
+// saveVersion writes the files of a model version. It fills a temporary folder and then renames the folder, so that a
+// node never loads an incomplete version.
+func (t teachFlags) saveVersion(version int, files map[string][]byte) error {
+	if err := os.MkdirAll(t.modelDir(), 0o755); err != nil { //nolint:gosec // a model is for everybody
 		return fmt.Errorf("write the model: %w", err)
 	}
 	// The folder's name starts with a dot, so that nodes do not load the folder as a model.
@@ -44,7 +52,7 @@ func (t teachFlags) writeVersion(ctx context.Context, cfg config.Config, version
 	if err := os.Rename(dir, filepath.Join(t.modelDir(), strconv.Itoa(version))); err != nil {
 		return fmt.Errorf("write the model: %w", err)
 	}
-	return t.writeReportFiles(model)
+	return nil
 }
 
 func writeFile(name string, data []byte) error {

@@ -23,6 +23,12 @@ choice_taught() { # Accuracy and speed of taught models (ARGS="--sets labels few
   evaluate eval_taught.py "${arguments[@]}"
 }
 
+choice_classes() { # Accuracy and speed of taught classifiers (ARGS="--sets jobs --draws 1")
+  make -s build
+  scripts/fine.sh build/eval-taught
+  evaluate eval_classes.py "${arguments[@]}"
+}
+
 choice_locate() { # Accuracy and time of locating, and taught parts at any angle (ARGS="--sets toys")
   make -s build
   go_acceptance -run '^TestLocateBars$' ./inference/locate

@@ -51,7 +51,8 @@ func Command(a *cli.App) *cobra.Command {
 			"            An image may name its template in \"reference\". Skipped entries are reported.\n" +
 			"  classify  One folder per class, named as the model's labels. Reports accuracy, macro F1,\n" +
 			"            per-class precision, recall and F1, and the confusion matrix. The prediction is the\n" +
-			"            candidate with the highest score, or (none).\n" +
+			"            candidate with the highest score, or (none). For a taught classifier, it is each\n" +
+			"            region's class, and (none) if unsure. An image in CLASS/REGION/ tests only that region.\n" +
 			"  anomaly   One folder per defect type, and one of normal images (--normal). Reports image AUROC\n" +
 			"            per type and overall; with masks and heatmaps also pixel AUROC and AUPRO. An image's\n" +
 			"            score is that of its strongest candidate, or 0. Masks are binary, class numbers or VOC\n" +
@@ -292,6 +293,11 @@ func (r *evalRun) checkClasses(labels []string) error {
 		switch {
 		case slices.Contains(labels, class):
 			classes = append(classes, class)
+		case r.set.Task == eval.Classify && isSorter(labels):
+			classes = append(classes, class)
+			r.set.Notes = append(r.set.Notes, fmt.Sprintf(
+				"the model was taught no class named %s, so those images should be unsure, unless you renamed a class",
+				class))
 		case r.set.Task == eval.Classify || slices.ContainsFunc(r.set.Truths, hasClass):
 			return fmt.Errorf("the set has class %q, which model %s@%s does not call (it calls: %s): %s",
 				class, r.model.GetName(), r.model.GetVersion(), strings.Join(labels, ", "), remedy)

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -230,6 +232,9 @@ func printOutcome(a *cli.App, rows *cli.Grid, acquisition camera.Acquisition, o 
 		serial = acquisition.Name
 	}
 	summary := cli.VerdictSummary(cli.JudgedByModel(o), called, string(o.Reason), cli.OutcomeDetail(o))
+	if classes := sortedClasses(o); len(classes) > 0 && o.Verdict == inspection.Pass {
+		summary = cli.Sanitize(cli.CountNames(slices.Sorted(maps.Values(classes))))
+	}
 	if o.Answer != nil && o.Answer.Duplicate {
 		summary = "(duplicate) " + summary
 	}
@@ -239,6 +244,20 @@ func printOutcome(a *cli.App, rows *cli.Grid, acquisition camera.Acquisition, o 
 		cli.FormatMillis(o.Latency),
 		summary,
 	)
+}
+
+// sortedClasses returns the answers of taught classifiers, by region.
+func sortedClasses(o camera.Outcome) map[string]string {
+	if o.Answer == nil {
+		return nil
+	}
+	classes := map[string]string{}
+	for _, g := range o.Answer.Judgement.Regions {
+		if class, _ := g.Class(); class != "" {
+			classes[g.Name] = class
+		}
+	}
+	return classes
 }
 
 func printOutcomeJSON(a *cli.App, acquisition camera.Acquisition, o camera.Outcome) error {
@@ -260,6 +279,9 @@ func printOutcomeJSON(a *cli.App, acquisition camera.Acquisition, o camera.Outco
 		line["result_id"] = o.Answer.ID
 		line["duplicate"] = o.Answer.Duplicate
 		line["defects"] = o.Answer.Judgement.Called()
+		if classes := sortedClasses(o); len(classes) > 0 {
+			line["classes"] = classes
+		}
 		line["effective"] = o.Answer.Effective.Verdict
 	}
 	if o.Err != nil {

@@ -124,7 +124,7 @@ func characteristics(results []inspection.Result) (all []*assayv1.Characteristic
 		taken := proto.FromLocalTime(f.LocalTime)
 		for _, g := range r.MeasuredRegions() {
 			for _, v := range g.Values {
-				if v.Number == nil {
+				if v.Number == nil || v.Name == inspection.ValueClassNumber { // A class's number has no mean or spread.
 					continue
 				}
 				k := key{camera, f.View, g.Name, v.Name, v.Unit, *cmp.Or(v.Min, none), *cmp.Or(v.Max, none)}
