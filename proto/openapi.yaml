@@ -6656,7 +6656,7 @@ paths:
       operationId: proposeLimits
       requestBody:
         content:
-          application/json:
+          multipart/form-data:
             schema:
               $ref: '#/components/schemas/ProposeLimitsForm'
         required: true

@@ -44,7 +44,9 @@ test('sweets are counted in 12 clicks, with no number typed', async ({ node, pag
   await expectVerdict(page, 'PASS')
   await expect(marks(page, 'object')).toHaveCount(14)
   await expect(field(page, 'Fewest objects')).toHaveValue('14')
-  await expect(panel(page).getByText('proposed', { exact: true })).toHaveCount(6)
+  await expect(
+    panel(page).getByText('proposed', { exact: true }).filter({ visible: true }),
+  ).toHaveCount(6)
 
   await tryFiles(page, bad)
   await expectVerdict(page, 'FAIL')
@@ -83,7 +85,9 @@ test('a washer is gauged in 18 clicks, and a reject shows its cause', async ({
   await field(page, 'Nominal').fill('23.67')
   await field(page, 'Tolerance').fill('0.03')
   await expect(field(page, 'Edge deviation')).toHaveValue(proposedBurr)
-  await expect(panel(page).getByText('proposed', { exact: true })).toHaveCount(1)
+  await expect(
+    panel(page).getByText('proposed', { exact: true }).filter({ visible: true }),
+  ).toHaveCount(1)
 
   await tryFiles(page, [burred, good])
   await expectVerdict(page, 'FAIL')

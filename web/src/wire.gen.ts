@@ -16035,7 +16035,7 @@ export interface operations {
         };
         requestBody: {
             content: {
-                "application/json": components["schemas"]["ProposeLimitsForm"];
+                "multipart/form-data": components["schemas"]["ProposeLimitsForm"];
             };
         };
         responses: {

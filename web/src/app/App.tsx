@@ -19,6 +19,7 @@ import { PartReport } from '../report/PartReport.tsx'
 import { ConflictDialogs } from '../review/ConflictDialogs.tsx'
 import { ReviewView } from '../review/ReviewView.tsx'
 import { RunPage } from '../run/RunScreen.tsx'
+import { faultName } from '../state/faults.ts'
 import { listNames, scopeOf } from '../state/lists.ts'
 import { rulesOf } from '../state/rules.ts'
 import type { ReviewStore } from '../state/store.ts'
@@ -97,6 +98,7 @@ export function App({ store }: { store: ReviewStore }) {
       canDecide: hasReviewerRole(identity),
       operator,
       classLabel: (item, name, tool) =>
+        faultName(store.recipeOf(item), name, language, tool) ||
         pickLabel(
           rulesOf(store.recipeOf(item), tool)[name]?.labels,
           language,

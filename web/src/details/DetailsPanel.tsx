@@ -179,7 +179,7 @@ function PartSection({ result: { id, frame, key, received } }: { result: Result 
 }
 
 function VerdictSection({ item }: { item: ReviewItem }) {
-  const { t } = useApp()
+  const { t, classLabel } = useApp()
   const { result } = item
   const judgement = result.judgements.find((j) => j.model?.name) ?? result.judgements.at(0)
   const { recipe, model, detail, node, device } = judgement ?? {}
@@ -191,7 +191,7 @@ function VerdictSection({ item }: { item: ReviewItem }) {
   return (
     <section>
       <h2>{t.verdictReason(t.verdicts[verdict])}</h2>
-      <p>{explainVerdict(item, t)}</p>
+      <p>{explainVerdict(item, t, (kind, tool) => classLabel(item, kind, tool))}</p>
       <LightingWarning key={item.id} result={result} />
       <DefinitionList
         rows={[

@@ -2,6 +2,7 @@
 import { builtInLabel, regionLabel, type Language, type Texts } from '../i18n/index.ts'
 import { describeProblem, finestCode, type Problem } from '../problems/sentence.ts'
 import { counts, isSpotCheck, type CalledDefect, type ReviewItem } from '../state/item.ts'
+import { kindOf } from '../state/kind.ts'
 import type { Judgement, Result, ToolValue, WrongCount } from '../wire.gen.ts'
 import { formatExpected, formatFailure } from './values.ts'
 
@@ -58,16 +59,22 @@ interface DescribedDefect {
 
 /**
  * A defect with its check, value and limit, such as "bore: Edge deviation 0.29 mm, limit 0.08".
+ * The plant's name for a fault comes first, as in "Underfilled (level: Position 12 px, limit 30)".
  * The score is shown only with the threshold that it has reached.
  */
 export function describeDefect(
   defect: DescribedDefect,
   t: Texts,
-  labelOf: (className: string) => string,
+  labelOf: (kind: string) => string,
   threshold?: number,
 ): string {
   const { region, value, count, score } = defect
-  let text = labelOf(defect.class)
+  const kind = kindOf(defect)
+  if (kind !== defect.class && labelOf(kind) !== builtInLabel(kind, t)) {
+    const detail = value ? inRegion(region, formatFailure(value, t), t) : regionLabel(t, region)
+    return t.valueIn(labelOf(kind), detail)
+  }
+  let text = kind === defect.class ? labelOf(kind) : builtInLabel(defect.class, t)
   if (value) {
     text = formatFailure(value, t)
   } else if (count) {
@@ -80,19 +87,25 @@ export function describeDefect(
 
 export const distinct = (texts: string[]) => [...new Set(texts)].join('; ')
 
+type LabelOf = (kind: string, tool: string) => string
+
 /** Only a defect with a score has a threshold. A value has limits, and a wrong print or code has neither. */
-function explainDefects(defects: CalledDefect[], t: Texts): string {
+function explainDefects(defects: CalledDefect[], t: Texts, labelOf: LabelOf): string {
   const scored = defects.filter((it) => it.hasScore && !it.value)
   const failing = scored.filter(({ verdict }) => verdict === 'FAIL').length
   const others = defects
     .filter((it) => !scored.includes(it))
-    .map((it) => describeDefect(it, t, (name) => builtInLabel(name, t)))
+    .map((it) => describeDefect(it, t, (kind) => labelOf(kind, it.tool)))
   return distinct([...others, t.calledDefects(failing, scored.length - failing)].filter(Boolean))
 }
 
 /** A summary of what the checks found. The sentence for a cause is shown apart from it. */
-export function explainVerdict(item: ReviewItem, t: Texts): string {
-  if (item.defects.length > 0) return explainDefects(item.defects, t)
+export function explainVerdict(
+  item: ReviewItem,
+  t: Texts,
+  labelOf: LabelOf = (kind) => builtInLabel(kind, t),
+): string {
+  if (item.defects.length > 0) return explainDefects(item.defects, t, labelOf)
   const cause = causeOf(item.result)
   if (cause) return t.inCheck(causeLabel(cause, t), t.checkPart)
   if (!item.result.judgements.some(({ verdict }) => verdict === 'VERDICT_PASS')) return t.checkPart

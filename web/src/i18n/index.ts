@@ -33,7 +33,8 @@ export function pickLabel(
 /** The label of a class or kind that the node calls or the page offers, or else the name. */
 export function builtInLabel(kind: string, t: Texts): string {
   const { class: name, region = '', value } = parseKind(kind)
-  if (!value) return lookUp({ ...t.builtInClasses, ...t.commonClasses }, name)
+  const label = lookUp({ ...t.builtInClasses, ...t.commonClasses }, name)
+  if (!value) return region ? t.valueIn(label, regionLabel(t, region)) : label
   const describe = name === 'above_limit' ? t.failedValue.above : t.failedValue.below
   return describe(valueName(value, t), regionLabel(t, region))
 }

@@ -9,7 +9,7 @@ import { VerdictBadge } from '../ui/badges.tsx'
 import { usePolled } from '../ui/hooks.ts'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 import type { Result } from '../wire.gen.ts'
-import { stats } from './api.ts'
+import { recipesIn, stats } from './api.ts'
 import { inZoneOf } from './format.ts'
 import { useLossLabel } from './Losses.tsx'
 
@@ -25,7 +25,11 @@ async function loadLostParts({ reason, line, station, lot, from, to, page }: Par
     // Only the statistics tell the plant's time zone.
     stats({ line, at: from }),
   ])
-  return { ...parts, recipes, plantTime: period.to }
+  const shown = recipesIn(
+    parts.frames.flatMap(({ frame }) => frame ?? []),
+    recipes,
+  )
+  return { ...parts, recipes: shown.length > 0 ? shown : recipes, plantTime: period.to }
 }
 
 export function LostParts({ params }: { params: Params }) {

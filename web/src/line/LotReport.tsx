@@ -74,7 +74,7 @@ async function loadLot(filter: LotName) {
     counts,
     losses,
     classes: classes.groups,
-    recipes,
+    recipes: recipes.filter(({ ref }) => products.includes(ref.name)),
     held,
     waiting,
     products,

@@ -106,11 +106,18 @@ async function loadSamples(
   return lots && lots.samples.groups.length > 1 ? lots : steps
 }
 
+/** The recipes that have run. Another product may have a check of the same name, and call its fault otherwise. */
+export const recipesIn = (groups: { recipe?: string }[], recipes: Recipe[]) =>
+  recipes.filter(({ ref }) => groups.some(({ recipe }) => recipe === ref.name))
+
 /** Of the releases, only those of recipes that have run here. */
-async function loadEvents(filter: Query<'GET /v1/line-events'>): Promise<LineEvent[]> {
+async function loadEvents(
+  filter: Query<'GET /v1/line-events'>,
+  byRecipe: ReturnType<typeof stats>,
+): Promise<LineEvent[]> {
   const [{ events }, { groups }] = await Promise.all([
     call('GET /v1/line-events', { query: nonEmpty(filter) }),
-    stats({ ...filter, by: 'recipe' }),
+    byRecipe,
   ])
   return events.filter(
     ({ kind, recipe }) => kind !== 'release' || groups.some((it) => it.recipe === recipe),
@@ -140,24 +147,36 @@ export async function loadLine(params: Params): Promise<LineData> {
   const line = params.line || known[0]?.line
   const where = { line, station: params.station }
   const filter = { ...where, from, to }
-  const [samples, previous, losses, classes, locations, { recipes }, events, stations, ...open] =
-    await Promise.all([
-      loadSamples(filter, period, params.by),
-      stats({ ...where, ...before }),
-      stats({ ...filter, by: 'reason' }),
-      stats({ ...filter, by: 'class' }),
-      stats({ ...filter, by: 'location' }),
-      call('GET /v1/recipes'),
-      line ? loadEvents(filter) : [],
-      Promise.all(
-        distinct(known.filter((group) => group.line === line).map((group) => group.station)).map(
-          (name) => loadStation(line!, name, to, groups),
-        ),
+  const byRecipe = stats({ ...filter, by: 'recipe' })
+  const [
+    samples,
+    previous,
+    losses,
+    classes,
+    locations,
+    { recipes },
+    ran,
+    events,
+    stations,
+    ...open
+  ] = await Promise.all([
+    loadSamples(filter, period, params.by),
+    stats({ ...where, ...before }),
+    stats({ ...filter, by: 'reason' }),
+    stats({ ...filter, by: 'class' }),
+    stats({ ...filter, by: 'location' }),
+    call('GET /v1/recipes'),
+    byRecipe,
+    line ? loadEvents(filter, byRecipe) : [],
+    Promise.all(
+      distinct(known.filter((group) => group.line === line).map((group) => group.station)).map(
+        (name) => loadStation(line!, name, to, groups),
       ),
-      ...[filter, { ...where, from: earlier.from, to: from }].map((figures) =>
-        call('GET /v1/results', { query: nonEmpty({ ...figures, open: true, page_size: 1 }) }),
-      ),
-    ])
+    ),
+    ...[filter, { ...where, from: earlier.from, to: from }].map((figures) =>
+      call('GET /v1/results', { query: nonEmpty({ ...figures, open: true, page_size: 1 }) }),
+    ),
+  ])
   const lines = distinct([line, ...known.map((group) => group.line)])
   const waiting = open.map((page) => page.totalSize)
   return {
@@ -172,7 +191,7 @@ export async function loadLine(params: Params): Promise<LineData> {
     classes: classes.groups,
     locations: locations.groups,
     stations,
-    recipes,
+    recipes: recipesIn([...ran.groups, ...locations.groups], recipes),
     events,
   }
 }

@@ -61,7 +61,7 @@ export const hasLocalFilter = (filter: Filter) =>
     filter.area ||
     filter.view ||
     filter.reference ||
-    parseKind(filter.class).value
+    parseKind(filter.class).region
   )
 
 /** Applies the criteria that the node cannot. Class, area and decision must match on the same defect. */
@@ -71,7 +71,7 @@ export function matchesLocalFilter(item: ReviewItem, filter: Filter): boolean {
   if (filter.reference && filter.reference !== frame?.reference) return false
 
   const decision = filter.decision === 'any' ? undefined : filter.decision
-  if (!decision && !filter.area && !parseKind(filter.class).value) return true
+  if (!decision && !filter.area && !parseKind(filter.class).region) return true
   return findingsOf(item).some(
     (finding) =>
       (decision ? finding.decision === decision : finding.decision !== 'escape') &&

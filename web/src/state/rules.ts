@@ -18,7 +18,8 @@ const unnamedClass = 'anomaly'
 export const commonClasses = ['scratch', 'dent', 'crack', 'stain'] as const
 
 /** The classes that a rule calls, and no person. */
-const isBuiltIn = (name: string) => /^(missing|surplus|(below|above)_limit|code_.*)$/.test(name)
+const isBuiltIn = (name: string) =>
+  /^(missing|surplus|edge_not_found|(below|above)_limit|code_.*)$/.test(name)
 
 /**
  * The classes that an operator may choose, in a stable order. used are the names that the recipe's defects have had.

@@ -471,6 +471,11 @@ operations:
       content:
         application/json: null
         multipart/form-data: { schema: { $ref: "#/components/schemas/CheckRecipeForm" } }
+  proposeLimits:
+    requestBody:
+      content:
+        application/json: null
+        multipart/form-data: { schema: { $ref: "#/components/schemas/ProposeLimitsForm" } }
   convertImage:
     requestBody:
       content:

@@ -5,12 +5,13 @@ import { useApp } from '../../app/context.ts'
 import { href } from '../../app/route.ts'
 import { failingFirst, isMainValue, isOutside } from '../../details/values.ts'
 import { builtInLabel, formatTime, regionLabel } from '../../i18n/index.ts'
+import { faultName } from '../../state/faults.ts'
 import { parseVerdict } from '../../state/item.ts'
 import { kindOf } from '../../state/kind.ts'
 import { VerdictBadge } from '../../ui/badges.tsx'
 import { QueuedImage } from '../../ui/QueuedImage.tsx'
 import { ValueBar } from '../../ui/ValueBar.tsx'
-import type { Judgement, Recipe, Result } from '../../wire.gen.ts'
+import type { Defect, Judgement, Recipe, Result } from '../../wire.gen.ts'
 import { Card, ErrorText } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -85,7 +86,7 @@ export function LatestParts({ recipe, withSetup, canChange, onChanged }: Props) 
             <VerdictBadge verdict={verdictOf(shown)} /> <span>{nameOf(shown)}</span>
           </p>
           {shown.simulated && <p className="muted">{text.notCounted}</p>}
-          <Causes judgement={judgement} />
+          <Causes recipe={recipe} judgement={judgement} />
           {canChange && (
             <RejectThreshold
               {...{ recipe, judgement, onChanged }}
@@ -114,14 +115,18 @@ export function LatestParts({ recipe, withSetup, canChange, onChanged }: Props) 
 }
 
 /** The defects in words and the values as bars, with what failed first. */
-function Causes({ judgement: { defects, regions, detail, verdict } }: { judgement: Judgement }) {
-  const { t } = useApp()
+function Causes({ recipe, judgement }: { recipe: Recipe; judgement: Judgement }) {
+  const { t, language } = useApp()
+  const { defects, regions, detail, verdict } = judgement
+  const named = (it: Defect) => faultName(recipe, kindOf(it), language, it.tool)
   const failing = regions.filter(({ values }) => values.some(isOutside))
   const others = regions.filter((it) => !failing.includes(it) && it.values.some(isMainValue))
   const found = defects
-    .filter(({ called, region }) => called && !failing.some(({ name }) => name === region))
+    .filter((it) => it.called && (named(it) || !failing.some(({ name }) => name === it.region)))
     .map((it) =>
-      [regionLabel(t, it.region), builtInLabel(kindOf(it), t)].filter(Boolean).join(': '),
+      [regionLabel(t, it.region), named(it) || builtInLabel(it.class, t)]
+        .filter(Boolean)
+        .join(': '),
     )
   const isUnexplained = verdict !== 'VERDICT_PASS' && found.length + failing.length === 0
   return (

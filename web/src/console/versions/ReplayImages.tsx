@@ -7,6 +7,7 @@ import { causeIn } from '../../details/explanation.ts'
 import { CauseText } from '../../details/Reasons.tsx'
 import { formatValues } from '../../details/values.ts'
 import { builtInLabel, pickLabel } from '../../i18n/index.ts'
+import { faultName } from '../../state/faults.ts'
 import { hasScore, parseVerdict } from '../../state/item.ts'
 import { kindOf } from '../../state/kind.ts'
 import { rulesOf } from '../../state/rules.ts'
@@ -52,6 +53,7 @@ interface Props {
 function BeforeAndAfter({ image, replay, recipe }: Props & { image: ReplayImage }) {
   const { t, language } = useApp()
   const labelOf = (it: Defect) =>
+    faultName(recipe, kindOf(it), language, it.tool) ||
     pickLabel(rulesOf(recipe, it.tool)[it.class]?.labels, language, builtInLabel(kindOf(it), t))
   const all = useTexts(texts)
   const text = all.report

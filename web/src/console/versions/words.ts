@@ -85,7 +85,7 @@ const namedGroups = ['tools', 'regions', 'classes']
 function describeEdit(before: Recipe, after: Recipe, path: string[], words: Words): string {
   const labels = path.flatMap((key, i) => {
     if (namedGroups.includes(path[i - 1])) return key === '*' ? [] : key
-    const isToolKind = path[0] === 'tools' && i === 2 && path.length > 3
+    const isToolKind = path[0] === 'tools' && i === 2 && path.length > 3 && key !== 'faults'
     return namedGroups.includes(key) || isToolKind ? [] : wordFor(key, words)
   })
   const label = labels.pop() ?? ''

@@ -9,6 +9,8 @@ import { texts } from './i18n/index.ts'
 import { FirstQuestion } from './Questions.tsx'
 import { isLocator, modelOf, textAt, toolsOf } from './recipe.ts'
 import { cardsIn } from './toolKinds.ts'
+import { texts as countTexts } from './tools/count/i18n/index.ts'
+import { PackChoice, PackOffer } from './tools/count/Pack.tsx'
 import { texts as printTexts } from './tools/text/i18n/index.ts'
 import type { Bench } from './useBench.ts'
 
@@ -68,10 +70,11 @@ export function AddPanel({ bench }: { bench: Bench }) {
     )
   }
   const card = cardsIn(language).find(({ name }) => name === adding?.kind)
-  const where = adding?.isGrid ? text.repeat.firstPlace : card?.where
+  const pack = adding?.isPack ? countTexts[language].pack : undefined
+  const where = pack?.where ?? (adding?.isGrid ? text.repeat.firstPlace : card?.where)
   return (
     <>
-      <h2>{card?.title ?? text.draw.region}</h2>
+      <h2>{(pack ?? card)?.title ?? text.draw.region}</h2>
       <p className="instruction" role="status">
         {added.pending ? text.proposing : (where ?? text.drawHint.region)}
       </p>
@@ -89,6 +92,11 @@ export function AddPanel({ bench }: { bench: Bench }) {
           />
           {text.drawCircle}
         </label>
+      )}
+      {adding?.isPack ? (
+        <PackChoice bench={bench} />
+      ) : (
+        adding?.kind === 'count' && <PackOffer bench={bench} />
       )}
       <FirstQuestion bench={bench} />
       {added.error && (

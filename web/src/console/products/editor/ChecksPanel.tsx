@@ -1,11 +1,12 @@
 // The list of checks, and the selected check's result and settings.
 import { Trash2, WandSparkles } from 'lucide-react'
-import { useEffect, useRef } from 'react'
+import { useEffect, useRef, useState } from 'react'
 import { useApp } from '../../../app/context.ts'
 import {
   failingFirst,
   formatFailure,
   formatReading,
+  hasLimits,
   isMainValue,
   isOutside,
 } from '../../../details/values.ts'
@@ -13,7 +14,7 @@ import { regionLabel } from '../../../i18n/index.ts'
 import { describeProblem } from '../../../problems/sentence.ts'
 import { parseVerdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
-import type { ToolValue } from '../../../wire.gen.ts'
+import type { RegionResult, ToolValue } from '../../../wire.gen.ts'
 import { Note, Status } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { IconButton } from '../try/IconButton.tsx'
@@ -21,8 +22,10 @@ import { Findings, Reason, refusalOf } from '../try/TryResult.tsx'
 import { resultsOf, useEditing, worstOf } from './context.ts'
 import { More, NameSetting } from './controls.tsx'
 import type { ShownShape } from './Drawing.tsx'
+import { FaultNames } from './faults/FaultNames.tsx'
 import { texts } from './i18n/index.ts'
 import { LimitBar } from './LimitBar.tsx'
+import { ImageValues, MissingValues } from './limits/ImageValues.tsx'
 import { Questions } from './Questions.tsx'
 import { keysAt, modelOf, ownToolOf, renameTool, textAt, toolPath, type Recipe } from './recipe.ts'
 import { Repeat } from './Repeat.tsx'
@@ -106,6 +109,8 @@ function Check({ bench }: { bench: Bench }) {
   const result = worstOf(tried, selected?.label ?? '')
   // A model is taught from the cells, so its grid comes before the button Teach.
   const isModel = kind?.name === 'model'
+  const [cameAsGrid] = useState(!!selected?.repeat)
+  const showsGrid = isModel || cameAsGrid
   const form: ToolFormProps = {
     tool,
     path,
@@ -116,7 +121,8 @@ function Check({ bench }: { bench: Bench }) {
     picker: bench.picker,
   }
   const questions = selected && !readOnly ? checks.questionsOf(selected) : []
-  const values = result && (kind?.values?.(result, settings) ?? result.values)
+  const valuesOf = (it: RegionResult) => kind?.values?.(it, settings) ?? it.values
+  const values = result && valuesOf(result)
   return (
     <div className="selected-check">
       {result && (
@@ -132,8 +138,13 @@ function Check({ bench }: { bench: Bench }) {
                   ? undefined
                   : (side, to) => changeText((yaml) => kind.setLimit!(yaml, path, value, side, to))
               }
-            />
+            >
+              {hasLimits(value) && (
+                <ImageValues {...{ value, valuesOf }} region={selected?.label ?? ''} />
+              )}
+            </LimitBar>
           ))}
+          {!isModel && values!.some(hasLimits) && <MissingValues />}
         </Findings>
       )}
       {checks.retaken.error && (
@@ -143,7 +154,7 @@ function Check({ bench }: { bench: Bench }) {
       )}
       {questions.length > 0 && <Questions bench={bench} questions={questions} />}
       <fieldset disabled={readOnly} hidden={questions.length > 0}>
-        {selected && isModel && <Repeat bench={bench} shape={selected} />}
+        {selected && showsGrid && <Repeat bench={bench} shape={selected} />}
         {kind && <kind.Form {...form} />}
         {tool && !kind && <Note tone="neutral">{text.noForm}</Note>}
       </fieldset>
@@ -161,8 +172,9 @@ function Check({ bench }: { bench: Bench }) {
         )}
         {selected && (
           <More>
-            {!isModel && <Repeat bench={bench} shape={selected} />}
+            {!showsGrid && <Repeat bench={bench} shape={selected} />}
             {kind?.Advanced && <kind.Advanced {...form} />}
+            <FaultNames tool={tool} />
             <ShapeSettings bench={bench} shape={selected} />
             {tool && settings && !ownToolOf(recipe, selected.path) && (
               <NameSetting

@@ -21,6 +21,7 @@ import type { CheckKind } from './CheckCards.tsx'
 import { describeProblem, EditingContext, useEditing, type Editing } from './context.ts'
 import { presentEdit, record, undo, useHistories, type Edit } from './edits.ts'
 import { texts } from './i18n/index.ts'
+import { LimitsButton } from './limits/LimitsButton.tsx'
 import { originOf } from './origin.ts'
 import { cropsOf, factsOf, modelOf, parseRecipe, textAt, toolsOf } from './recipe.ts'
 import { SaveButton } from './SaveButton.tsx'
@@ -128,6 +129,14 @@ export function Editor({ name, editKey, saved, active, user, isStored, notes, fi
     ...{ name, edit: unsaved, recipe: recipe ?? {}, readOnly, problems, missing, models, change },
     template,
     collection,
+    strip: trial.strip,
+    shownImage: trial.image,
+    showImage(image) {
+      const { reference, view } = collection.itemOf(image) ?? {}
+      if (otherKeys.includes(reference || view)) template.choose(reference || view)
+      collection.select([image])
+      trial.setImage(image)
+    },
     response,
     isYaml: !!recipe,
     isStale: shown.pending,
@@ -153,6 +162,7 @@ export function Editor({ name, editKey, saved, active, user, isStored, notes, fi
         {text.discard}
       </button>
       <span className="grow" />
+      <LimitsButton disabled={isBlocked || check.pending || template.pending} />
       <SaveButton editKey={editKey} canSave={isDirty && !isBlocked && !check.pending} />
     </div>
   )

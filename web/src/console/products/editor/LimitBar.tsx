@@ -1,4 +1,4 @@
-import { useState, type PointerEvent } from 'react'
+import { useState, type PointerEvent, type ReactNode } from 'react'
 import { barLayout } from '../../../details/values.ts'
 import { ValueBar } from '../../../ui/ValueBar.tsx'
 import type { ToolValue } from '../../../wire.gen.ts'
@@ -8,6 +8,8 @@ export type Side = 'min' | 'max'
 interface Props {
   value: ToolValue
   label?: string
+  /** Further marks on the bar. */
+  children?: ReactNode
   onLimit?(side: Side, to: number): void
 }
 
@@ -24,7 +26,7 @@ function limitAt(value: ToolValue, side: Side, percent: number): number {
 }
 
 /** A value's bar, whose limits can be dragged. The form below it does the same by keyboard. */
-export function LimitBar({ value, label, onLimit }: Props) {
+export function LimitBar({ value, label, children, onLimit }: Props) {
   const [drag, setDrag] = useState<{ side: Side; percent: number }>()
   const { from, to } = barLayout(value)
   const move = (side: Side) => (event: PointerEvent) => {
@@ -53,6 +55,7 @@ export function LimitBar({ value, label, onLimit }: Props) {
           </span>
         ))}
       </div>
+      {children}
     </div>
   )
 }

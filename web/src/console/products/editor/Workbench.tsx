@@ -19,6 +19,7 @@ import type { CheckKind } from './CheckCards.tsx'
 import { ChecksPanel } from './ChecksPanel.tsx'
 import { resultsOf, useEditing } from './context.ts'
 import { Drawing } from './Drawing.tsx'
+import { FaultQuestion } from './faults/FaultNames.tsx'
 import { texts } from './i18n/index.ts'
 import { NotVerified } from './Questions.tsx'
 import { textAt, toolsOf } from './recipe.ts'
@@ -201,6 +202,7 @@ function Canvas({ trial, bench }: { trial: Trial; bench: Bench }) {
         </div>
       )}
       {!trial.image && <NotVerified tool={bench.tool} />}
+      {!trial.image && <FaultQuestion bench={bench} />}
       <div className="canvas-title">
         {response && <Summary response={response} stale={isStale} />}
         {size && <b>{trial.image ? nameOf(trial.image) : text.sections.template}</b>}

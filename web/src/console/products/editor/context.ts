@@ -9,6 +9,8 @@ import type {
   TryImageResponse,
 } from '../../../wire.gen.ts'
 import type { StripImages } from '../../collection/useStripImages.ts'
+import type { StripImage } from '../try/api.ts'
+import type { Trial } from '../try/TryPanel.tsx'
 import type { Edit } from './edits.ts'
 import type { Recipe } from './recipe.ts'
 import type { ShownTemplate } from './useTemplate.ts'
@@ -32,6 +34,11 @@ export interface Editing {
   models: Model[]
   template: ShownTemplate
   collection: StripImages
+  /** The results of the filmstrip's images, by the recipe as it is now. */
+  strip: Trial['strip']
+  /** Absent while the template is shown. */
+  shownImage?: StripImage
+  showImage(image: StripImage): void
   /** For the image that is shown, which is the template or a test image. */
   response?: TryImageResponse
   /** The results of the response's regions. */

@@ -4,7 +4,7 @@ import { Field } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { describeProblem, useEditing } from './context.ts'
 import { texts } from './i18n/index.ts'
-import { isProposed } from './proposal.ts'
+import { isProposed, unmark } from './proposal.ts'
 import { fieldOf, textAt } from './recipe.ts'
 import { removeValue, setValue, valueAt, type Path } from './yamlEdit.ts'
 
@@ -31,7 +31,7 @@ function useSetting({ path, keep, before = (yaml) => yaml }: Props) {
         (yaml) =>
           value === undefined
             ? removeValue(before(yaml), path, keep)
-            : setValue(before(yaml), path, value),
+            : unmark(setValue(before(yaml), path, value), path),
         field,
       ),
   }

@@ -84,11 +84,36 @@ const noteOf = (setting: Path) => setting.with(2, 'proposed')
 /** Applies a proposal to the settings at tools.NAME.KIND, and marks these of their keys as proposed. */
 export function applyProposal(yaml: string, path: Path, patch: Recipe, marked: string[]): string {
   const text = patched(yaml, path, patch)
-  const settings = Object.entries(valueAt(parseRecipe(text), path) as Recipe)
+  const settings = valueAt(parseRecipe(text), path)
   // After the first proposal, a setting that the patch leaves alone may be a person's choice.
   const isFirst = !valueAt(parseRecipe(yaml), noteOf(path))
-  const notes = settings.filter(([key]) => marked.includes(key) && (isFirst || key in patch))
-  return setValue(text, noteOf(path), Object.fromEntries(notes))
+  return marked.map(pathOfKey).reduce(
+    (noted, key) => {
+      const value = valueAt(settings, key)
+      const isNew = value !== undefined && (isFirst || valueAt(patch, key) !== undefined)
+      return isNew ? setValue(noted, [...noteOf(path), ...key], value) : noted
+    },
+    setValue(text, noteOf(path), {}),
+  )
+}
+
+/** The path of a key such as from.grey_inside.0. */
+export const pathOfKey = (key: string): Path =>
+  key.split('.').map((step) => (/^\d+$/.test(step) ? Number(step) : step))
+
+/** Writes a setting, and marks it as proposed. */
+export const setProposed = (yaml: string, setting: Path, value: unknown) =>
+  setValue(setValue(yaml, setting, value), noteOf(setting), value)
+
+/** Removes a setting's mark, so that a typed value stays a person's choice even if it equals the proposed one. */
+export function unmark(yaml: string, setting: Path): string {
+  if (setting[0] !== 'tools' || setting.length < 4) return yaml
+  const note = noteOf(setting)
+  if (valueAt(parseRecipe(yaml), note) === undefined) return yaml
+  // The other end of a range keeps its mark, and therefore its position.
+  return typeof note.at(-1) === 'number'
+    ? setValue(yaml, note, 'typed')
+    : removeValue(yaml, note, 3)
 }
 
 /** Whether a setting still has the value that was proposed. */

@@ -1,6 +1,7 @@
 // The kinds of tool that have a form. Each is a folder in tools/, whose index.tsx exports a ToolKind by default.
 import type { ComponentType } from 'react'
 import type { Language } from '../../../i18n/index.ts'
+import type { Fault } from '../../../state/faults.ts'
 import type { RegionResult, ToolValue } from '../../../wire.gen.ts'
 import type { Side } from './LimitBar.tsx'
 import { boxOutline, fieldOf, isNumbers, type NewTool, type Recipe, type Shape } from './recipe.ts'
@@ -49,8 +50,10 @@ export interface ToolKind {
   Form: ComponentType<ToolFormProps>
   /** The settings that few people need. */
   Advanced?: ComponentType<ToolFormProps>
-  /** The keys that are marked after a proposal. Absent if the kind proposes nothing. */
+  /** The keys that are marked after a proposal, with dots between nested keys. Absent if the kind proposes nothing. */
   proposed?: string[]
+  /** The faults that can get the plant's names. By default, a kind with proposed limits has too_low and too_high. */
+  faults?(tool: Recipe): Fault[]
   /** Its proposed settings depend on the camera, so the editor records their origin. */
   hasConstants?: boolean
   /** Edits what a proposal implies outside the kind's own keys. `before` is the tool before the proposal. */

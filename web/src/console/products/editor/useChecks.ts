@@ -25,9 +25,12 @@ import { setValue, valueAt } from './yamlEdit.ts'
 /** These kinds are first tried on the whole image. The others need a box. */
 const findsItsPlace: CheckKind[] = ['dimension', 'count', 'code']
 
+/** A tool as JSON. It lacks the names of the faults, because naming a fault edits no setting. */
+const settingsOf = (tool: Recipe) => JSON.stringify({ ...tool, faults: undefined })
+
 /** Tells a tool's settings and region apart from any later ones. */
 const stateOf = (recipe: Recipe, { path }: Shape) =>
-  JSON.stringify([valueAt(recipe, path), toolOf(recipe, path)])
+  JSON.stringify([valueAt(recipe, path), settingsOf(toolOf(recipe, path))])
 
 const toolOf = (recipe: Recipe, region: Shape['path']) =>
   valueAt(recipe, ['tools', textAt(recipe, [...region, 'tool'])]) as Recipe
@@ -41,8 +44,12 @@ export function useChecks(onAdded: (id: string) => void) {
     outline?: Outline
     isDrawn?: boolean
     isGrid?: boolean
+    /** The grid is that of the pockets of a located pack. */
+    isPack?: boolean
     answers?: Answers
   }>()
+  /** The id of the region whose faults the editor asks a person to name. */
+  const [justAdded, setJustAdded] = useState<string>()
   const [retaking, setRetaking] = useState<{ id: string; answers?: Answers }>()
   /** The questions of each proposal, by the JSON of the tool that it led to. They therefore follow Undo. */
   const asked = useRef(new Map<string, ProposalQuestion[]>())
@@ -51,7 +58,7 @@ export function useChecks(onAdded: (id: string) => void) {
   /** The ids of the regions whose questions a person has closed. */
   const [closed, setClosed] = useState<string[]>([])
   const reopen = (id: string) => setClosed((ids) => ids.filter((it) => it !== id))
-  const askedAbout = ({ path }: Shape) => asked.current.get(JSON.stringify(toolOf(recipe, path)))
+  const askedAbout = ({ path }: Shape) => asked.current.get(settingsOf(toolOf(recipe, path)))
   /** The settings, as JSON, that this editor has written and nobody has edited since. */
   const untouched = useRef(new Set<string>())
   const textModel = useAddon('text')
@@ -77,10 +84,10 @@ export function useChecks(onAdded: (id: string) => void) {
       text = applyProposal(yaml, at, proposal.patch, proposed)
       text = afterProposal?.(text, at.slice(0, -1), toolOf(now, path)) ?? text
       if (hasConstants) text = setToolOrigin(text, at.slice(0, -1), template.origin)
-      asked.current.set(JSON.stringify(toolOf(parseRecipe(text)!, path)), proposal.questions)
+      asked.current.set(settingsOf(toolOf(parseRecipe(text)!, path)), proposal.questions)
       lastAnswers.current[id] = answersTo(proposal.questions)
     }
-    untouched.current.add(JSON.stringify(toolOf(parseRecipe(text)!, path)))
+    untouched.current.add(settingsOf(toolOf(parseRecipe(text)!, path)))
     return text
   }
   const insert = (preset: NewTool, outline: Outline, proposal?: Proposal) => {
@@ -88,7 +95,11 @@ export function useChecks(onAdded: (id: string) => void) {
       const { key, keys, bitmap } = template
       const isView = keys.length > 1 && listAt(recipe, ['views']).map(String).includes(key)
       const repeat = adding?.isGrid ? firstRepeat('copy', outline, bitmap) : undefined
-      const entry = { name: preset.name, view: isView ? key : undefined, repeat }
+      const entry = {
+        name: adding?.isPack ? 'pocket' : preset.name,
+        view: isView ? key : undefined,
+        repeat,
+      }
       // A box in pixels needs the image's size, unless the part is located by the template.
       const lacksSize = isFixed && keys.length === 1 && !valueAt(recipe, ['image', 'size'])
       const sized = lacksSize
@@ -99,6 +110,7 @@ export function useChecks(onAdded: (id: string) => void) {
       const names = models.map(({ ref }) => ref.name)
       const yaml = withProposal(addTool(drawn, region.path, preset, names), region, proposal)
       reopen(region.id)
+      setJustAdded(region.id)
       onAdded(region.id)
       return { yaml, taught: carryTeaching(edit, yaml) }
     })
@@ -149,6 +161,9 @@ export function useChecks(onAdded: (id: string) => void) {
     added,
     lacksTextModel,
     retaken,
+    justAdded,
+    closeNaming: () => setJustAdded(undefined),
+    beginPack: (kind: CheckKind) => setAdding({ kind, isGrid: true, isPack: true }),
     begin(kind: CheckKind, isGrid = false) {
       const isFirst = !listAt(recipe, ['regions']).some((it) => (it as Recipe)?.name === kind)
       const { width, height } = template.bitmap!
@@ -165,6 +180,7 @@ export function useChecks(onAdded: (id: string) => void) {
     answer: (answers: Answers) => setAdding({ ...adding!, answers }),
     addByHand: () => insert(presetsOf(adding!.kind)[0], adding!.outline!),
     cancel() {
+      setJustAdded(undefined)
       setAdding(undefined)
       setRetaking(undefined)
     },
@@ -184,7 +200,7 @@ export function useChecks(onAdded: (id: string) => void) {
     follow(region: Shape, to: (yaml: string) => string, source?: string, always = false) {
       const tool = toolOf(recipe, region.path)
       const isShared = shapesOf(recipe).filter((it) => toolOf(recipe, it.path) === tool).length > 1
-      const isUntouched = !isShared && untouched.current.has(JSON.stringify(tool))
+      const isUntouched = !isShared && untouched.current.has(settingsOf(tool))
       if (!kindOf(tool)?.proposed || !(always || isUntouched)) return changeText(to, source)
       changeText((yaml) => withProposal(to(yaml), region), region.id)
       setRetaking({ id: region.id })

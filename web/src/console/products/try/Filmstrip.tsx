@@ -6,7 +6,7 @@ import { useApp } from '../../../app/context.ts'
 import { parseVerdict, type Verdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
 import { QueuedImage } from '../../../ui/QueuedImage.tsx'
-import type { TryImageResponse } from '../../../wire.gen.ts'
+import type { RegionResult, TryImageResponse } from '../../../wire.gen.ts'
 import { ErrorText } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { pictureOf, type StripImage, type TestImage } from './api.ts'
@@ -16,7 +16,7 @@ import { texts } from './i18n/index.ts'
 import { IconButton } from './IconButton.tsx'
 import { ImageChooser } from './ImageChooser.tsx'
 import { SkippedFiles } from './SkippedFiles.tsx'
-import { computeTime } from './TryResult.tsx'
+import { computeTime, regionResults } from './TryResult.tsx'
 import { useAnswer } from './useAnswer.ts'
 
 const verdicts = ['PASS', 'FAIL', 'REVIEW', 'UNDETERMINED'] as const
@@ -28,6 +28,7 @@ export interface Judged {
   verdict: Verdict
   /** Milliseconds. */
   took: number
+  regions: RegionResult[]
 }
 
 export type Judge = (
@@ -64,6 +65,7 @@ export function useFilmstrip(images: StripImage[], judge?: Judge, delay = 0, atO
         image,
         verdict: parseVerdict(judgement?.verdict ?? ''),
         took: judgement ? computeTime(judgement) : 0,
+        regions: judgement ? regionResults(judgement) : [],
       })
       setCount((n) => n + 1)
     }

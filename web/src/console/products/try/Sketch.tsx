@@ -3,6 +3,7 @@ import { useMemo } from 'react'
 import { useApp } from '../../../app/context.ts'
 import { formatReading, isOutside, valueName } from '../../../details/values.ts'
 import { builtInLabel } from '../../../i18n/index.ts'
+import { faultName } from '../../../state/faults.ts'
 import { hasScore, parseVerdict } from '../../../state/item.ts'
 import { applyColormap } from '../../../viewer/colormap.ts'
 import { FoundEdges } from '../../../viewer/FoundEdges.tsx'
@@ -57,7 +58,7 @@ export function useLayers(
 
 /** It belongs in an svg.overlay. */
 export function Sketch({ response, viewport }: { response: TryImageResponse; viewport: Viewport }) {
-  const { t } = useApp()
+  const { t, language } = useApp()
   const { judgement, sketches } = response
   // A failed value and a rejected object have marks of their own.
   const defects = judgement.defects.filter(
@@ -87,7 +88,8 @@ export function Sketch({ response, viewport }: { response: TryImageResponse; vie
           >
             <Outline points={toPoints(viewport, corners)} />
             <Label x={x} y={bottom + (defect.region && !score ? 36 : 16)} viewport={viewport}>
-              {builtInLabel(defect.class, t) + score}
+              {faultName(response, defect.class, language, defect.tool) ||
+                builtInLabel(defect.class, t) + score}
             </Label>
           </g>
         )

@@ -5,13 +5,15 @@ import { isMainValue } from '../../../details/values.ts'
 import { builtInLabel } from '../../../i18n/index.ts'
 import { ProblemText } from '../../../problems/ProblemText.tsx'
 import type { Problem } from '../../../problems/sentence.ts'
+import { faultName } from '../../../state/faults.ts'
 import { parseVerdict } from '../../../state/item.ts'
+import { kindOf } from '../../../state/kind.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
 import { EngineerDetails } from '../../../ui/EngineerDetails.tsx'
 import { ValueBar } from '../../../ui/ValueBar.tsx'
 import type { Size } from '../../../viewer/geometry.ts'
 import { toFrame } from '../../../viewer/pose.ts'
-import type { Box, Judgement, RegionResult, TryImageResponse } from '../../../wire.gen.ts'
+import type { Box, Defect, Judgement, RegionResult, TryImageResponse } from '../../../wire.gen.ts'
 import { Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { pictureOf, type StripImage } from './api.ts'
@@ -162,18 +164,23 @@ export function Findings(props: {
   result: RegionResult
   children: ReactNode
 }) {
-  const { t } = useApp()
+  const { t, language } = useApp()
   const text = useTexts(texts)
   const { name, verdict, warning } = props.result
+  const named = (it: Defect) => faultName(props.response, kindOf(it), language, it.tool)
   const defects = props.response.judgement.defects.filter(
-    (defect) => defect.called && !defect.value && (!name || defect.region === name),
+    (defect) =>
+      defect.called && (!defect.value || named(defect)) && (!name || defect.region === name),
   )
   const refusal =
     parseVerdict(verdict) === 'UNDETERMINED' ? refusalOf(props.response, name) : undefined
   const labelled = new Map(
     defects
       .toReversed() // the worst defect of a class is its first
-      .map((d) => [builtInLabel(d.class, t) + (d.count ? `: ${d.count.class}` : ''), d.verdict]),
+      .map((d) => [
+        named(d) || builtInLabel(d.class, t) + (d.count ? `: ${d.count.class}` : ''),
+        d.verdict,
+      ]),
   )
   return (
     <div className="findings" role="group" aria-label={text.resultOf(name || text.wholeImage)}>

@@ -72,18 +72,19 @@ export function toForm<T>(
 export type FrameFacts = Pick<TryImageRequest, 'view' | 'reference' | 'optics'>
 
 /** What the tools should return besides the verdict. */
-export type Wanted = Pick<TryImageRequest, 'sketch' | 'propose' | 'answers'>
+export type Wanted = Pick<TryImageRequest, 'sketch' | 'propose' | 'answers' | 'readings'>
 
 export function tryImage(
   subject: Subject,
   image: StripImage,
   signal?: AbortSignal,
-  { sketch, propose, answers, ...facts }: FrameFacts & Wanted = {},
+  { sketch, propose, answers, readings, ...facts }: FrameFacts & Wanted = {},
 ): Promise<TryImageResponse> {
   const request = {
     sketch,
     propose,
     answers,
+    readings,
     ...('result' in image ? { result: image.result } : { ...facts, ...image.stored }),
     ...('recipe' in subject ? subject : { edited: toEdited(subject) }),
   } satisfies TryImageRequest

@@ -211,7 +211,7 @@ export const en = {
   proposing: 'Measuring…',
   proposed: 'proposed',
   proposedHint:
-    'Taken from the template, and deliberately tight. Replace it by your own limit, or try more good parts.',
+    'The editor has proposed this value. Type your own, or label five good images and press “Set limits”.',
   noProposal: 'No settings suit this box.',
   notInWholeImage: 'No settings suit the whole image.',
   byHand: 'Set it up by hand',

@@ -191,7 +191,7 @@ export const zh: typeof en = {
   moveHint: '拖动图形或其角点。方向键移动；按住 Ctrl 调整大小；按住 Shift 每次 10 像素。',
   proposing: '正在测量…',
   proposed: '建议值',
-  proposedHint: '取自模板，并有意从严。请改为您自己的限值，或试检更多良品。',
+  proposedHint: '此值由编辑器建议。请输入您自己的值，或标注五张良品图像后点击“设定限值”。',
   noProposal: '没有适合此方框的设置。',
   notInWholeImage: '没有适合整幅图像的设置。',
   byHand: '手动设置',

@@ -98,6 +98,7 @@ export default {
   Form: CodeSettings,
   Advanced: ({ path }) => <CoderSettings path={[...path, 'code']} />,
   margin: 0.25,
+  faults: () => ['not_found'],
   proposed: ['pattern', 'date_format', 'offset_months', 'offset_days'],
   afterProposal: setFromGroups,
   texts,

@@ -67,6 +67,7 @@ export default {
   boxes: (language) => [{ path: ['white'], label: texts[language].whitePatch }],
   hasConstants: true,
   proposed: ['max_delta_e', 'gamma'],
+  faults: () => ['too_high'],
   setLimit: (yaml, path, _value, _side, to) =>
     setValue(yaml, [...path, 'colour', 'max_delta_e'], to),
   texts,

@@ -139,7 +139,16 @@ export default {
   Form: CountSettings,
   Advanced: Segmentation,
   hasConstants: true,
-  proposed: ['min', 'max', 'min_area_px', 'max_area_px', 'grey'],
+  proposed: [
+    'min',
+    'max',
+    'min_area_px',
+    'max_area_px',
+    'grey',
+    'aspect_ratio',
+    'circularity',
+    'hole_share',
+  ],
   setLimit: (yaml, path, { name }, side, to) =>
     setValue(
       pinAreas(path)(yaml),

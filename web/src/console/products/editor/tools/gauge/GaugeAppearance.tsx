@@ -9,26 +9,24 @@ import { NumberSetting } from '../../controls.tsx'
 import { cellsOf } from '../../grid.ts'
 import { texts as editorTexts } from '../../i18n/index.ts'
 import { addToolOrigin, setToolOrigin } from '../../origin.ts'
-import { askProposal } from '../../proposal.ts'
+import { askProposal, setProposed } from '../../proposal.ts'
 import { listAt, parseRecipe, type Recipe } from '../../recipe.ts'
 import type { ToolFormProps } from '../../toolKinds.ts'
 import { setValue, valueAt, type Path } from '../../yamlEdit.ts'
 import { texts } from './i18n/index.ts'
 
 const greyKeys = ['grey_inside', 'grey_outside'] as const
-const appearance: Path[] = [
-  ['edges'],
-  ...greyKeys.flatMap((key) => [[key], ['from', key], ['to', key]]),
-]
+export const greyPaths = greyKeys.flatMap((key): Path[] => [[key], ['from', key], ['to', key]])
 
 /** Takes the good part's appearance from a proposal, and any stricter key that is missing. The limits stay as they are. */
 export function withAppearance(yaml: string, gauge: Path, patch: Recipe): string {
   const now = valueAt(parseRecipe(yaml), gauge) as Recipe
   const stricter = patch.unit === now.unit ? ['two_point_px', 'thread'] : ['two_point_px']
   const missing = stricter.filter((key) => now[key] === undefined).map((key) => [key])
-  return [...appearance, ...missing].reduce((text, key) => {
+  return [['edges'], ...greyPaths, ...missing].reduce((text, key) => {
     const value = valueAt(patch, key)
-    return value ? setValue(text, [...gauge, ...key], value) : text
+    const write = greyPaths.includes(key) ? setProposed : setValue
+    return value ? write(text, [...gauge, ...key], value) : text
   }, yaml)
 }
 

@@ -8,7 +8,7 @@ import { useEditing } from '../../context.ts'
 import { ChoiceSetting, NumberSetting } from '../../controls.tsx'
 import { AdvancedCalipers, CaliperSettings, firstCalipers, ringOf } from './Calipers.tsx'
 import { features, firstFeatures, ShapeChoices, SideChoice, widths } from './Features.tsx'
-import { GreyLevels, TakeAppearance } from './GaugeAppearance.tsx'
+import { GreyLevels, greyPaths, TakeAppearance } from './GaugeAppearance.tsx'
 import { GaugeLimits, LimitsChoice, setLimit } from './GaugeLimits.tsx'
 import { texts as editorTexts } from '../../i18n/index.ts'
 import { boundsOf, isMapping, textAt, type NewTool } from '../../recipe.ts'
@@ -202,7 +202,17 @@ export default {
     features.map((key, i) => ({ path: [key, 'box'], label: texts[language].box(i + 1) })),
   Advanced: byMode(EdgeSettings, AdvancedCalipers),
   hasConstants: true,
-  proposed: ['nominal', 'tolerance', 'max_deviation', 'thread'],
+  proposed: [
+    'nominal',
+    'tolerance',
+    'max_deviation',
+    'thread',
+    ...greyPaths.map((it) => it.join('.')),
+  ],
+  faults: (tool) =>
+    valueAt(tool, ['gauge', 'caliper'])
+      ? ['too_low', 'too_high', 'not_found']
+      : ['too_low', 'too_high'],
   values: ({ values }) => values.filter((it) => !localSizes.includes(it.name) || isOutside(it)),
   setLimit,
   texts,

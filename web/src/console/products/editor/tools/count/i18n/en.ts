@@ -6,6 +6,17 @@ export const en = {
       where: 'Drag a box around the objects, with some background on every side.',
     },
   },
+  pack: {
+    offer: 'For a blister: locate the pack, and repeat one pocket',
+    title: 'The pockets of a pack',
+    where:
+      'Drag a box around the top left pocket. The pack is now located in each image, so the pockets follow it.',
+    method: 'How each pocket is checked',
+    methodHint:
+      'Teaching copes with shining foil. Counting needs no teaching, but the object must stand out from its pocket.',
+    taught: 'Teach it from good packs',
+    counted: 'Count the objects in it',
+  },
   notVerified: 'This check does not verify the objects’ positions, cracks, spots or small chips.',
   min: 'Fewest objects',
   max: 'Most objects',

@@ -1,0 +1,12 @@
+export const en = {
+  question: 'What does your plant call this fault?',
+  close: 'Close this question',
+  title: 'Names of the faults',
+  faults: { too_low: 'If too low', too_high: 'If too high', not_found: 'If not found' },
+  example: 'Such as “Cap missing”',
+  languages: {
+    en: (fault: string) => `${fault}, English`,
+    zh: (fault: string) => `${fault}, Chinese`,
+  },
+  code: (fault: string) => `${fault}, code`,
+}

@@ -1,0 +1,197 @@
+// The button that takes all proposed limits from the collection's good images. See ADR 0151.
+import { useState } from 'react'
+import { useApp } from '../../../../app/context.ts'
+import { valueName } from '../../../../i18n/index.ts'
+import { ProblemText } from '../../../../problems/ProblemText.tsx'
+import type { Verdict } from '../../../../state/item.ts'
+import { Dialog } from '../../../../ui/Dialog.tsx'
+import type { LimitOutlier, ProposedLimits } from '../../../../wire.gen.ts'
+import { filters } from '../../../collection/images.ts'
+import { ErrorText, Note } from '../../../ui/layout.tsx'
+import { useTexts } from '../../../ui/useTexts.ts'
+import { ChangeList } from '../../../versions/ChangeList.tsx'
+import type { StripImage } from '../../try/api.ts'
+import { nameOf, Sample } from '../../try/Filmstrip.tsx'
+import { useEditing } from '../context.ts'
+import { keysAt, parseRecipe, textAt, type Recipe } from '../recipe.ts'
+import { kindOf } from '../toolKinds.ts'
+import { valueAt } from '../yamlEdit.ts'
+import { texts } from './i18n/index.ts'
+import './style.css'
+import { minImages, useLimits, type Limits } from './useLimits.ts'
+
+export function LimitsButton({ disabled }: { disabled: boolean }) {
+  const text = useTexts(texts)
+  const { recipe, collection } = useEditing()
+  const [open, setOpen] = useState(false)
+  const tools = keysAt(recipe, ['tools']).map((it) => valueAt(recipe, ['tools', it]) as Recipe)
+  if (!tools.some((it) => kindOf(it)?.setLimit && it.proposed)) return null
+  return (
+    <>
+      <button
+        className="tool-button set-limits"
+        title={text.title}
+        disabled={disabled || !collection.isLoaded || collection.arriving > 0}
+        onClick={() => setOpen(true)}
+      >
+        {text.open}
+      </button>
+      {open && <LimitsDialog onClose={() => setOpen(false)} />}
+    </>
+  )
+}
+
+function LimitsDialog({ onClose }: { onClose(): void }) {
+  const { t } = useApp()
+  const text = useTexts(texts)
+  const { edit, changeText, showImage } = useEditing()
+  const limits = useLimits()
+  const { good, bad, proposal, outcome, failed } = limits
+  const show = (image: StripImage) => {
+    showImage(image)
+    onClose()
+  }
+  const apply = () => {
+    changeText(() => proposal!.yaml)
+    onClose()
+  }
+  const list = (title: string, images: { image: StripImage; verdict?: Verdict }[]) => (
+    <div role="group" aria-label={title}>
+      <Note tone={images.length > 0 ? 'warning' : 'neutral'}>{title}</Note>
+      <div className="limit-images">
+        {images.map(({ image, verdict }, i) => (
+          <Sample
+            key={i}
+            {...{ image, verdict }}
+            name={nameOf(image)}
+            current={false}
+            onShow={() => show(image)}
+          />
+        ))}
+      </div>
+    </div>
+  )
+  const step = proposal ? text.trying : text.measuring
+  return (
+    <Dialog title={text.title} className="limits-dialog" persistent onClose={onClose}>
+      {good.length < minImages && <p>{text.needsImages(minImages, good.length)}</p>}
+      {proposal && <Changes limits={limits} />}
+      {proposal && <LeftOut limits={limits} onShow={show} />}
+      {limits.pending && (
+        <p role="status">
+          {step} <progress aria-label={step} value={limits.progress} />
+        </p>
+      )}
+      {outcome && (
+        <>
+          {bad.length === 0 && <Note tone="warning">{text.noBadImages}</Note>}
+          {bad.length > 0 &&
+            list(text.escapes(outcome.escapes.length, bad.length), outcome.escapes)}
+          {list(text.stopped(outcome.stopped.length, good.length), outcome.stopped)}
+          {outcome.notTried.length > 0 &&
+            list(text.notTried(outcome.notTried.length), outcome.notTried)}
+        </>
+      )}
+      <ErrorText error={failed?.error} />
+      <div className="button-row end">
+        {failed && (
+          <button className="button-secondary" onClick={failed.retry}>
+            {t.tryAgain}
+          </button>
+        )}
+        <button className="button-secondary" onClick={onClose}>
+          {t.cancel}
+        </button>
+        <button
+          className="button-primary"
+          disabled={!outcome || proposal!.yaml === edit.yaml}
+          onClick={apply}
+        >
+          {text.apply}
+        </button>
+      </div>
+    </Dialog>
+  )
+}
+
+/** Says what changes, what cannot change, and which cameras will need a known part. */
+function Changes({ limits: { proposal, outcome } }: { limits: Limits }) {
+  const text = useTexts(texts)
+  const { edit } = useEditing()
+  const { tools, yaml } = proposal!
+  const namesOf = (has: (it: ProposedLimits) => boolean) =>
+    tools.flatMap((it) => (has(it) ? it.tool : [])).join(', ')
+  const used = new Set(tools.flatMap(({ images }) => images)).size
+  const tooFew = namesOf((it) => it.tooFew)
+  const conflicts = namesOf((it) => it.conflicts)
+  const after = parseRecipe(yaml)!
+  const withoutCamera = namesOf(({ tool, takesConstants }) => {
+    const origin = ['tools', tool, 'origin']
+    return takesConstants && !!valueAt(after, origin) && !textAt(after, origin).includes('/')
+  })
+  const cameras = outcome?.stoppedCameras.join(', ')
+  return (
+    <>
+      <p>
+        {used > 0 && <b>{text.basis(used)}</b>} {text.kept}
+      </p>
+      <ChangeList before={{ yaml: edit.yaml, templates: [] }} after={{ yaml, templates: [] }} />
+      {tooFew && <Note tone="warning">{text.tooFew(tooFew, minImages)}</Note>}
+      {conflicts && <Note tone="warning">{text.conflicts(conflicts)}</Note>}
+      {cameras ? (
+        <Note tone="warning">
+          <ProblemText problem={{ code: 'GATE_NEEDS_KNOWN_PART', params: { cameras } }} />
+        </Note>
+      ) : (
+        withoutCamera && <p className="muted">{text.everyCamera(withoutCamera)}</p>
+      )}
+    </>
+  )
+}
+
+const rounded = (number: number) => Number(number.toFixed(2))
+
+function LeftOut({ limits, onShow }: { limits: Limits; onShow(image: StripImage): void }) {
+  const { t } = useApp()
+  const text = useTexts(texts)
+  const { good, proposal, included, setIncluded } = limits
+  const describe = ({ reading, low, high }: LimitOutlier) => {
+    const name = reading!.name.split('.').at(-1)!
+    const value = t.valueIn(text.readings[name] ?? valueName(name, t), reading!.tool)
+    return text.outlier(value, rounded(reading!.number), rounded(low), rounded(high))
+  }
+  const rows = good.flatMap(({ image, item }, i) => {
+    const reasons = proposal!.outliers.filter((it) => it.image === i).map(describe)
+    if (filters.falseCall(item)) reasons.push(text.cleared)
+    return reasons.length > 0 ? { image, why: reasons.join(' ') } : []
+  })
+  if (rows.length === 0) return null
+  const include = (image: StripImage, on: boolean) =>
+    setIncluded(on ? [...included, image] : included.filter((it) => it !== image))
+  return (
+    <>
+      <b>{text.leftOut}</b>
+      <ul className="left-out" aria-label={text.leftOut}>
+        {rows.map(({ image, why }, i) => (
+          <li key={i}>
+            <Sample
+              image={image}
+              name={nameOf(image)}
+              current={false}
+              onShow={() => onShow(image)}
+            />
+            <span>{why}</span>
+            <label className="check">
+              <input
+                type="checkbox"
+                checked={included.includes(image)}
+                onChange={({ target }) => include(image, target.checked)}
+              />
+              {text.include}
+            </label>
+          </li>
+        ))}
+      </ul>
+    </>
+  )
+}

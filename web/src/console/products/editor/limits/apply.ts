@@ -1,0 +1,22 @@
+import type { ProposedLimits } from '../../../../wire.gen.ts'
+import { addToolOrigin, setToolOrigin } from '../origin.ts'
+import { pathOfKey, setProposed } from '../proposal.ts'
+import { parseRecipe, type Recipe } from '../recipe.ts'
+import { kindOf } from '../toolKinds.ts'
+import { valueAt } from '../yamlEdit.ts'
+
+/** Writes one tool's new limits, which stay marked as proposed. `origins` has the origin of each measured image. */
+export function applyLimits(yaml: string, limits: ProposedLimits, origins: string[]): string {
+  const tool = ['tools', limits.tool]
+  const kind = kindOf(valueAt(parseRecipe(yaml), tool) as Recipe)
+  if (!kind) return yaml
+  const changed = Object.entries(limits.settings).reduce(
+    (text, [key, value]) => setProposed(text, [...tool, kind.name, ...pathOfKey(key)], value),
+    yaml,
+  )
+  if (!limits.takesConstants) return changed
+  return [...new Set(limits.images.map((i) => origins[i]))].reduce((text, origin, i) => {
+    const note = i === 0 && !limits.keepsConstants ? setToolOrigin : addToolOrigin
+    return note(text, tool, origin)
+  }, changed)
+}

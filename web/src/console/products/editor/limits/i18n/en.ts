@@ -1,0 +1,40 @@
+import { byValue, count } from '../../../../../i18n/helpers.ts'
+
+export const en = {
+  open: 'Set limits',
+  title: 'Limits from good images',
+  needsImages: (least: number, n: number) =>
+    `This needs at least ${least} good images, and the product has ${n}. Drop images on the filmstrip, and label them as good.`,
+  measuring: 'Measuring the good images…',
+  trying: 'Trying the new limits on all labelled images…',
+  basis: (n: number) => `These limits come from ${count(n, 'good image')}.`,
+  kept: 'Limits that you typed, expected counts, texts and sizes in millimetres stay as they are.',
+  tooFew: (checks: string, least: number) =>
+    `Some limits of ${checks} stay as they are, because fewer than ${least} good images were measured and included. Add or include more images.`,
+  conflicts: (checks: string) =>
+    `Some limits of ${checks} stay as they are, because the good images contradict a limit that you typed, or differ too much. Check those limits and the labels.`,
+  leftOut: 'Left out until you include them',
+  include: 'Include',
+  cleared: 'This image is good only because an operator cleared its call.',
+  outlier: (value: string, number: number, low: number, high: number) =>
+    `${value} is ${number}, but the other images have ${low} to ${high}.`,
+  readings: byValue({
+    grey_inside: 'Grey level inside',
+    grey_outside: 'Grey level outside',
+    edge_deviation: 'Edge deviation',
+    aspect_ratio: 'Length ÷ width',
+    circularity: 'Circularity',
+    hole_share: 'Share of holes',
+  }),
+  escapes: (n: number, all: number) => `Bad images that would pass: ${n} of ${all}`,
+  stopped: (n: number, all: number) => `Good images that would be stopped: ${n} of ${all}`,
+  notTried: (n: number) => `Images that could not be tried: ${n}`,
+  noBadImages:
+    'No image is labelled as bad, so nothing shows whether these limits stop a bad part.',
+  everyCamera: (checks: string) =>
+    `The settings of ${checks} come from files or from several cameras, so a camera that begins to use them will need a known part.`,
+  apply: 'Use these limits',
+  good: 'Good',
+  bad: 'Bad',
+  showRest: (n: number) => `Show the values of ${count(n, 'more image')}`,
+}

@@ -1,0 +1,38 @@
+import type { en } from './en.ts'
+
+export const zh: typeof en = {
+  open: '设定限值',
+  title: '由良品图像得出限值',
+  needsImages: (least, n) =>
+    `至少需要 ${least} 张良品图像，而此产品只有 ${n} 张。请将图像拖到图像列表上，并标为良品。`,
+  measuring: '正在测量良品图像…',
+  trying: '正在用新限值试检所有已标注的图像…',
+  basis: (n) => `这些限值来自 ${n} 张良品图像。`,
+  kept: '您输入的限值、预期数量、文本和以毫米计的尺寸保持不变。',
+  tooFew: (checks, least) =>
+    `${checks} 的部分限值保持不变，因为已测量并纳入的良品图像少于 ${least} 张。请添加或纳入更多图像。`,
+  conflicts: (checks) =>
+    `${checks} 的部分限值保持不变，因为良品图像与您输入的限值矛盾，或彼此差异过大。请检查这些限值和标注。`,
+  leftOut: '在您纳入之前不予采用',
+  include: '纳入',
+  cleared: '此图像只因操作员判为误报才算作良品。',
+  outlier: (value, number, low, high) => `${value}为 ${number}，而其他图像为 ${low} 至 ${high}。`,
+  readings: {
+    grey_inside: '内侧灰度',
+    grey_outside: '外侧灰度',
+    edge_deviation: '边缘偏差',
+    aspect_ratio: '长宽比',
+    circularity: '圆度',
+    hole_share: '孔洞占比',
+  },
+  escapes: (n, all) => `将会通过的不良品图像：${n} 张，共 ${all} 张`,
+  stopped: (n, all) => `将被拦下的良品图像：${n} 张，共 ${all} 张`,
+  notTried: (n) => `无法试检的图像：${n} 张`,
+  noBadImages: '没有图像被标为不良品，因此无法得知这些限值能否拦下不良品。',
+  everyCamera: (checks) =>
+    `${checks} 的设置来自文件或多台相机，因此开始使用这些设置的相机需要已知样件。`,
+  apply: '采用这些限值',
+  good: '良品',
+  bad: '不良品',
+  showRest: (n) => `显示另外 ${n} 张图像的值`,
+}

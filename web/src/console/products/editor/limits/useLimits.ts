@@ -1,0 +1,109 @@
+// Takes limits from the good images in three steps: measure them, ask the node's rule, and try the result.
+import { useMemo, useState } from 'react'
+import { RefusedError } from '../../../../api/http.ts'
+import { longCall } from '../../../../api/routes.ts'
+import { parseVerdict } from '../../../../state/item.ts'
+import type { TestItem, TryImageResponse } from '../../../../wire.gen.ts'
+import { filters } from '../../../collection/images.ts'
+import { isRecorded, toEdited, toForm, tryImage, type StripImage } from '../../try/api.ts'
+import { useAnswer } from '../../try/useAnswer.ts'
+import { useEditing } from '../context.ts'
+import { originOf } from '../origin.ts'
+import { factsOf } from '../recipe.ts'
+import { applyLimits } from './apply.ts'
+
+/** Mirrors autolimit.MinParts. */
+export const minImages = 5
+
+interface Labelled {
+  image: StripImage
+  item: TestItem
+}
+
+export function useLimits() {
+  const { edit, recipe, template, collection } = useEditing()
+  // The line may add images meanwhile, but the node's answers refer to the images by their positions.
+  const [all] = useState(() => [...collection.items].map(([image, item]) => ({ image, item })))
+  const good = all.filter(({ item }) => filters.good(item))
+  const bad = all.filter(({ item }) => filters.bad(item))
+  const [included, setIncluded] = useState<StripImage[]>([])
+  const [progress, setProgress] = useState(0)
+
+  /** An image that the node refuses, for example because it was just removed, gets no response. */
+  const tryAll = async (
+    yaml: string,
+    images: Labelled[],
+    signal: AbortSignal,
+    readings = false,
+  ) => {
+    const responses: (TryImageResponse | undefined)[] = []
+    for (const { image, item } of images) {
+      setProgress(responses.length / images.length)
+      const key = item.reference || item.view || (template.keys.length > 0 ? template.key : '')
+      const wanted = { ...factsOf(recipe, key), optics: template.optics, readings }
+      const response = await tryImage({ ...edit, yaml }, image, signal, wanted).catch((error) => {
+        if (!(error instanceof RefusedError)) throw error
+        return undefined
+      })
+      signal.throwIfAborted()
+      responses.push(response)
+    }
+    return responses
+  }
+  const measure = (signal: AbortSignal) => tryAll(edit.yaml, good, signal, true)
+  const measured = useAnswer(
+    useMemo(() => (good.length < minImages ? undefined : measure), [edit.yaml]),
+  )
+
+  const propose = async (signal: AbortSignal) => {
+    const images = good.map(({ image, item }, i) => ({
+      readings: measured.value![i]?.readings ?? [],
+      cleared: filters.falseCall(item),
+      included: included.includes(image),
+    }))
+    const response = await longCall('POST /v1/recipes/limits', {
+      body: toForm({ edited: toEdited(edit), images }, edit.templates),
+      signal,
+    })
+    // A file is measured as if the template's camera had taken it, but its origin stays a file.
+    const origins = good.map(({ image }, i) =>
+      originOf((isRecorded(image) && measured.value![i]?.optics) || undefined),
+    )
+    const yaml = response.tools.reduce((text, it) => applyLimits(text, it, origins), edit.yaml)
+    return { ...response, yaml }
+  }
+  const proposed = useAnswer(useMemo(() => measured.value && propose, [measured.value, included]))
+
+  const test = async (signal: AbortSignal) => {
+    const { yaml } = proposed.value!
+    const { problems, stoppedCameras } = await longCall('POST /v1/recipes/check', {
+      body: toForm({ edited: toEdited({ ...edit, yaml }), checkCameras: true }, edit.templates),
+      signal,
+    })
+    if (problems.length > 0) throw new Error(`${problems[0].problem}: ${problems[0].remedy}`)
+    const labelled = [...bad, ...good]
+    const responses = await tryAll(yaml, labelled, signal)
+    const judged = labelled.map((it, i) => ({
+      ...it,
+      verdict: responses[i] && parseVerdict(responses[i].judgement.verdict),
+    }))
+    return {
+      stoppedCameras,
+      escapes: judged.slice(0, bad.length).filter(({ verdict }) => verdict === 'PASS'),
+      stopped: judged.slice(bad.length).filter(({ verdict }) => verdict && verdict !== 'PASS'),
+      notTried: judged.filter(({ verdict }) => !verdict),
+    }
+  }
+  const tested = useAnswer(useMemo(() => proposed.value && test, [proposed.value?.yaml]))
+
+  const steps = [measured, proposed, tested]
+  const pending = steps.some((it) => it.pending)
+  return {
+    ...{ good, bad, included, setIncluded, progress, pending },
+    failed: steps.find(({ error }) => error),
+    proposal: proposed.value,
+    outcome: pending ? undefined : tested.value,
+  }
+}
+
+export type Limits = ReturnType<typeof useLimits>
