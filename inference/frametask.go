@@ -141,7 +141,7 @@ func (s *frameTask) decode(t *workerState) error {
 		return err
 	}
 	if s.locator != nil {
-		pose, err := s.locator.Locate(frame)
+		pose, foreground, err := s.locator.LocateForeground(frame)
 		if errors.Is(err, locate.ErrLength) {
 			s.misshapen = err
 		} else if err != nil {
@@ -150,7 +150,10 @@ func (s *frameTask) decode(t *workerState) error {
 		if frame, err = frame.For(s.in.model.specs[0], t.converted); err != nil {
 			return err
 		}
-		if err := s.locator.Cut(p, frame, pose, s.locator.Bounds()); err != nil {
+		if !s.isPainted() {
+			foreground = nil
+		}
+		if err := s.locator.CutPainted(p, frame, pose, s.locator.Bounds(), foreground); err != nil {
 			return err
 		}
 		s.facts.Pose = &pose
@@ -160,6 +163,9 @@ func (s *frameTask) decode(t *workerState) error {
 	}
 	return nil
 }
+
+// isPainted reports whether the model sees a painted background.
+func (s *frameTask) isPainted() bool { return s.in.recipe.PaintsFor("") && s.in.model.isSurfaceModel() }
 
 // align measures how far the image is shifted from its template, if the recipe asks for alignment. It then checks that
 // the two images are similar.

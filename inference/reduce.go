@@ -8,6 +8,7 @@ import (
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/reduced"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
 )
 
 // maxReducedBytes limits the size of a reduced frame, a copy that contains only the inspected pixels. A larger copy
@@ -49,6 +50,11 @@ func (l *loadedModel) seesOnlyInput() bool {
 	return len(l.specs) == 1 && !l.specs[0].NeedsReference() && l.madeFor.MaxDifference == 0
 }
 
+// isSurfaceModel reports whether the model is of the kind that teaching makes for surface defects.
+func (l *loadedModel) isSurfaceModel() bool {
+	return l.source.Manifest.Task == models.TaskAnomaly && l.seesOnlyInput()
+}
+
 // encode serialises the inspected pixels of a frame, so that they can be stored in place of the whole image. It returns
 // nil if the whole image should be stored. Frames that did not pass are always stored whole.
 func (r *reduction) encode(verdict inspection.Verdict, facts inspection.ImageFacts) []byte {
@@ -78,7 +84,7 @@ func (s *frameTask) restore(dst *imaging.Image) error {
 	if s.sharedImage != nil || !s.in.model.seesOnlyInput() {
 		return reduced.Lacks("the model needs all pixels")
 	}
-	patch, err := s.reduction.from.Input(s.area(), s.in.model.specs[0].ResizeKey())
+	patch, err := s.reduction.from.Input(s.area(), s.in.model.specs[0].ResizeKey(), s.isPainted())
 	dst.SetInput(patch)
 	s.facts = s.reduction.from.Facts
 	return err
@@ -92,6 +98,7 @@ func (s *frameTask) keepInput(t *workerState) {
 	r.copy.Channels = t.image.Channels()
 	if s.in.model.seesOnlyInput() && spec.Width*spec.Height*r.copy.Channels < r.room {
 		r.copy.Patches = []reduced.Patch{t.imaging.LastInput(spec, s.area(), s.place)}
+		r.copy.Patches[0].Painted = s.isPainted()
 	}
 }
 
@@ -110,16 +117,18 @@ func (t *regionTask) keptInput() (_ reduced.Patch, ok bool) {
 	if from == nil || t.model == nil || !t.model.seesOnlyInput() {
 		return reduced.Patch{}, false
 	}
-	patch, err := from.Input(t.area, t.model.specs[0].ResizeKey())
+	patch, err := from.Input(t.area, t.model.specs[0].ResizeKey(), t.isPainted())
 	return patch, err == nil
 }
 
 // keepInput saves the image that the model saw in t.input, so that it can be stored instead of the full-resolution
-// region. It does nothing if that would not save space. Call it after the input tensor has been filled.
+// region. It does nothing if that would not save space, unless the image is painted and so cannot be made again from
+// the region. Call it after the input tensor has been filled.
 func (t *regionTask) keepInput(w *imaging.Worker) {
 	spec := t.model.specs[0]
-	if t.frame.reduction.room > 0 && t.model.seesOnlyInput() && spec.Width*spec.Height < t.bytes() {
+	if t.frame.reduction.room > 0 && t.model.seesOnlyInput() && (spec.Width*spec.Height < t.bytes() || t.isPainted()) {
 		t.input = new(w.LastInput(spec, t.area, t.place))
+		t.input.Painted = t.isPainted()
 	}
 }
 
@@ -140,6 +149,9 @@ func (f *toolFrame) checkKept() error {
 		return nil
 	}
 	for _, t := range f.regions {
+		if errors.Is(t.err, inspection.ErrReduced) {
+			return t.err
+		}
 		ran := t.frame != nil && (t.err == nil || errors.Is(t.err, inspection.ErrNotLocated))
 		if ran && slices.ContainsFunc(t.windows(from), func(r image.Rectangle) bool { return !from.Covers(r) }) {
 			return reduced.Lacks("region " + t.region.Name + " needs other pixels")

@@ -62,13 +62,14 @@ func (t *locateTask) locate(w *imaging.Worker) error {
 	f := t.frame
 	switch {
 	case f.reference.locator != nil:
-		pose, err := f.reference.locator.Locate(f.pixels)
+		pose, foreground, err := f.reference.locator.LocateForeground(f.pixels)
 		if errors.Is(err, locate.ErrLength) {
 			f.misshapen = err
 		} else if err != nil {
 			return err
 		}
 		f.pose = pose
+		f.foreground = foreground
 		f.facts.Pose = &pose
 	case f.in.recipe.Reference.Align == inspection.AlignTranslation:
 		shift, aligned, err := w.Align(f.reference.templates[0], f.pixels)
@@ -124,6 +125,11 @@ var _ Task = (*regionTask)(nil)
 // bytes returns the region's area in pixels, which the scheduler uses to estimate the cost of Fill.
 func (t *regionTask) bytes() int { return t.area.Dx() * t.area.Dy() }
 
+// isPainted reports whether the region's tool sees a painted background.
+func (t *regionTask) isPainted() bool {
+	return t.model != nil && t.frame.in.recipe.PaintsFor(t.region.Tool) && t.model.isSurfaceModel()
+}
+
 func (t *regionTask) view() cropView {
 	if t.frame == nil {
 		return cropView{}
@@ -171,12 +177,19 @@ type regionCrop struct {
 	isCut  bool
 }
 
-func (c *regionCrop) cut() error {
+func (c *regionCrop) cut() (err error) {
 	if c.isCut {
 		return nil
 	}
 	f := c.task.frame
-	err := f.reference.cut(c.worker.crop, f.pixels, f.pose, c.task.area)
+	switch {
+	case !c.task.isPainted():
+		err = f.reference.cut(c.worker.crop, f.pixels, f.pose, c.task.area)
+	case f.reduction.from != nil:
+		err = reduced.Lacks("region " + c.task.region.Name + " needs the part's silhouette")
+	default:
+		err = f.reference.locator.CutPainted(c.worker.crop, f.pixels, f.pose, c.task.area, f.foreground)
+	}
 	c.isCut = err == nil
 	return err
 }

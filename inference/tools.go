@@ -12,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -40,6 +41,7 @@ type toolFrame struct {
 	facts inspection.ImageFacts
 	// pose is the part's position and angle. It converts the recipe's coordinates to frame coordinates.
 	pose       inspection.Pose
+	foreground *locate.Foreground // foreground is nil unless the recipe paints the background.
 	notLocated error
 	// misshapen is set if the part has a wrong shape, for example a wrong length. Such a part cannot pass.
 	misshapen error

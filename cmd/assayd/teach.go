@@ -45,6 +45,9 @@ type teachFlags struct {
 	recipe    string
 	tool      string
 	align     string
+	wholeCrop bool
+	anyAngle  bool
+	box       string
 
 	// warn prints a warning about converting an image of more than 8 bits per pixel (see --levels). It may be nil.
 	warn func(string)
@@ -101,7 +104,7 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&t.name, "name", "", "name of the product, its model and its recipe (a-z, 0-9, _ and -)")
 	t.registerRecipeFlags(cmd)
-	f.StringVar(&t.align, "align", "auto", alignHelp)
+	t.registerAlignFlags(f)
 	f.BoolVar(&t.recursive, "recursive", false, "include subfolders")
 	f.StringVar(&t.levels, "levels", "",
 		"black and white levels for images of more than 8 bits, such as 0:4095 for a 12-bit camera")

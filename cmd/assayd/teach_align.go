@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/spf13/pflag"
+
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/cli/usage"
@@ -18,6 +20,61 @@ import (
 
 const alignHelp = "how the part is located and cut out: rigid (by its edges), silhouette (if it has no exact " +
 	"shape), none (use the whole image), or auto (the first of these that suits the images)"
+
+func (t *teachFlags) registerAlignFlags(f *pflag.FlagSet) {
+	f.StringVar(&t.align, "align", "auto", alignHelp)
+	f.BoolVar(&t.wholeCrop, "whole-crop", false,
+		"let the model see the background around a silhouette, instead of painting it over")
+	f.BoolVar(&t.anyAngle, "any-angle", false,
+		"accept a located part at any angle, even if all good parts point the same way")
+	f.StringVar(&t.box, "box", "",
+		"inspect only this box, if the part cannot be located: left,top,right,bottom in px")
+}
+
+func (t teachFlags) alignOptions() (o teach.AlignOptions, err error) {
+	o = teach.AlignOptions{Choice: teach.AlignChoice(t.align), WholeCrop: t.wholeCrop, AnyAngle: t.anyAngle}
+	if err := o.Choice.Validate(); err != nil {
+		return o, fmt.Errorf("%w: --align %q: %w", usage.Err, t.align, err)
+	}
+	if t.box == "" {
+		return o, nil
+	}
+	if o.Box, err = teach.ParseBox(t.box); err != nil {
+		return o, fmt.Errorf("%w: --box %q: %w", usage.Err, t.box, err)
+	}
+	return o, nil
+}
+
+// checkAgainstRecipe refuses a flag that contradicts the existing recipe, which teaching never changes.
+func (t teachFlags) checkAgainstRecipe(o teach.AlignOptions, r *inspection.Recipe) error {
+	var flag, has string
+	switch limit := teach.AlignmentOf(r).AngleLimit(); {
+	case o.WholeCrop && r.Reference.PaintBackground:
+		flag, has = "--whole-crop", "paint_background: true"
+	case o.AnyAngle && limit > 0:
+		flag, has = "--any-angle", fmt.Sprintf("max_angle_deg: %g", limit)
+	case !o.Box.Empty() && o.Box != teach.BoxOf(r):
+		flag, has = "--box", "no such box"
+	default:
+		return nil
+	}
+	return fmt.Errorf("%w: %s: %s has %s, and is kept: delete it, or choose another --name",
+		usage.Err, flag, t.recipeFile(), has)
+}
+
+// alternatives names the flags that change what teaching has chosen for a new, located product.
+func alternatives(a teach.Alignment) (note string) {
+	if a.Reference.PaintBackground {
+		note = "\nThe background is painted over, so dirt and small loose fragments beside the part are not inspected. " +
+			"To inspect them too, delete the recipe and teach with --whole-crop."
+	}
+	if a.AngleLimit() > 0 {
+		note += fmt.Sprintf("\nAll good parts point the same way, so a part that is turned by more than %g degrees "+
+			"cannot pass. To allow any angle, set max_angle_deg to 180, or delete the recipe and teach with --any-angle.",
+			a.AngleLimit())
+	}
+	return note + "\nTo inspect the whole image instead, delete the recipe and teach with --align none."
+}
 
 func (t teachFlags) recipeFile() string { return filepath.Join(t.recipes, t.name+".yaml") }
 
@@ -30,9 +87,9 @@ func (t teachFlags) chooseAlignment(
 	good iter.Seq2[teach.GoodImage, error],
 	count int,
 ) (a teach.Alignment, err error) {
-	choice := teach.AlignChoice(t.align)
-	if err := choice.Validate(); err != nil {
-		return a, fmt.Errorf("%w: --align %q: %w", usage.Err, t.align, err)
+	options, err := t.alignOptions()
+	if err != nil {
+		return a, err
 	}
 	r, _, err := recipe.Load(t.recipeFile())
 	exists := !errors.Is(err, fs.ErrNotExist)
@@ -41,10 +98,14 @@ func (t teachFlags) chooseAlignment(
 			"correct or delete it: %w", err)
 	}
 	if exists {
+		if err := t.checkAgainstRecipe(options, r); err != nil {
+			return a, err
+		}
 		a = teach.AlignmentOf(r)
+		options.Box = teach.BoxOf(r)
 	}
 	switch {
-	case exists && choice != teach.AlignAuto && t.align != a.Reference.Align.String():
+	case exists && options.Choice != teach.AlignAuto && t.align != a.Reference.Align.String():
 		return a, fmt.Errorf("%w: --align %s: %s has align: %s, and is kept: delete it, or choose another --name",
 			usage.Err, t.align, t.recipeFile(), r.Reference.Align)
 	case a.Locates() && len(r.Reference.Templates) > 1:
@@ -54,13 +115,15 @@ func (t teachFlags) chooseAlignment(
 	case a.Locates():
 		a.Note = "The parts are located as " + t.recipeFile() + " says."
 	default:
-		if a, err = teach.ProposeAlignment(ctx, good, count, choice); err != nil {
+		if a, err = teach.ProposeAlignment(ctx, good, count, options); err != nil {
 			return a, fmt.Errorf("teach %s: %w", t.name, err)
 		}
 		switch {
+		case !a.Crops() && a.Note != "":
+			a.Note += "\nIf only one area of the images matters, delete the recipe and teach with --box."
 		case !a.Locates():
 		case !exists:
-			a.Note += "\nTo inspect the whole image instead, delete the recipe and teach with --align none."
+			a.Note += alternatives(a)
 		case a.Reference.Align == inspection.AlignRigid:
 			a = teach.Alignment{Note: "Warning: the parts move, and " + t.recipeFile() + " does not locate them. " +
 				"Delete it and teach again."}

@@ -137,11 +137,7 @@ func (s *cropSet) add(dir string, a camera.Acquisition, class string) error {
 	if len(regions) == 0 {
 		return nil // None of this frame's regions uses a model that is being trained.
 	}
-	var areas []image.Rectangle
-	for _, g := range regions {
-		areas = append(areas, g.Rect())
-	}
-	images, _, err := s.cutter.Crops(a.Frame.Image, a.Frame.ReferenceKey(), areas...)
+	images, err := s.cut(a.Frame, regions)
 	if err != nil {
 		return err
 	}
@@ -159,6 +155,28 @@ func (s *cropSet) add(dir string, a camera.Acquisition, class string) error {
 		}
 	}
 	return nil
+}
+
+// cut returns a crop of each region, with a painted background if the region's tool sees one.
+func (s *cropSet) cut(f inspection.Frame, regions []inspection.Region) ([]inspection.Image, error) {
+	areas := map[bool][]image.Rectangle{}
+	indices := map[bool][]int{}
+	for i, g := range regions {
+		painted := s.recipe.PaintsFor(g.Tool)
+		areas[painted] = append(areas[painted], g.Rect())
+		indices[painted] = append(indices[painted], i)
+	}
+	images := make([]inspection.Image, len(regions))
+	for painted := range areas {
+		cut, _, err := s.cutter.SurfaceCrops(f.Image, f.ReferenceKey(), painted, areas[painted]...)
+		if err != nil {
+			return nil, err
+		}
+		for k, i := range indices[painted] {
+			images[i] = cut[k]
+		}
+	}
+	return images, nil
 }
 
 // fileOf returns the path of the file that a training image came from. With --recipe, images are named FILE#REGION, so

@@ -68,7 +68,7 @@ func decodeReduced(data []byte, specs []Spec, dst *Image) error {
 	if len(specs) != 1 {
 		return reduced.Lacks("this needs all pixels")
 	}
-	patch, err := f.Input(image.Rectangle{}, specs[0].ResizeKey())
+	patch, err := f.Input(image.Rectangle{}, specs[0].ResizeKey(), false)
 	dst.SetInput(patch)
 	return err
 }

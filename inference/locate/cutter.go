@@ -23,6 +23,7 @@ type Cutter struct {
 	// templates caches the decoded template images. It is used only with inspection.AlignTranslation.
 	templates   map[string]*imaging.Template
 	frame, crop *imaging.Image
+	foreground  *Foreground // foreground belongs to the frame that was located last.
 }
 
 // NewCutter returns a Cutter that uses a recipe's templates and alignment settings. The caller must close the Cutter.
@@ -64,6 +65,23 @@ func (c *Cutter) Crops(
 	frame inspection.Image,
 	key string,
 	areas ...image.Rectangle,
+) ([]inspection.Image, inspection.Pose, error) {
+	return c.SurfaceCrops(frame, key, false, areas...)
+}
+
+// Locate returns only the pose that Crops would return for a whole frame.
+func (c *Cutter) Locate(frame inspection.Image, key string) (inspection.Pose, error) {
+	defer c.frame.Clear()
+	return c.decodeAndLocate(frame, key, false)
+}
+
+// SurfaceCrops is like Crops, but paints the background over if `painted` is true. Pass the result of
+// inspection.Recipe.PaintsFor.
+func (c *Cutter) SurfaceCrops(
+	frame inspection.Image,
+	key string,
+	painted bool,
+	areas ...image.Rectangle,
 ) (crops []inspection.Image, pose inspection.Pose, err error) {
 	defer c.frame.Clear() // Clear the buffer afterwards, so that it keeps no pointer into this frame's data.
 	var kept *reduced.Frame
@@ -84,7 +102,10 @@ func (c *Cutter) Crops(
 			return nil, pose, err
 		}
 		whole = l.Bounds()
-		cut = func(area image.Rectangle) error { return l.Cut(c.crop, c.frame, pose, area) }
+		if !painted {
+			c.foreground = nil
+		}
+		cut = func(area image.Rectangle) error { return l.CutPainted(c.crop, c.frame, pose, area, c.foreground) }
 	}
 	if len(areas) == 0 {
 		areas = []image.Rectangle{whole}
@@ -93,10 +114,11 @@ func (c *Cutter) Crops(
 		format := inspection.FormatPNG
 		var data []byte
 		// The frame was stored in reduced form, and this area survives only as resized for a model. Return that resized
-		// copy. It is usable only by models with the same input format.
-		if kept != nil && !kept.Covers(kept.WindowOf(area)) {
+		// copy. It is usable only by models with the same input format. A stored window cannot be painted, because
+		// the silhouette is not stored.
+		if kept != nil && (painted || !kept.Covers(kept.WindowOf(area))) {
 			format = inspection.FormatReduced
-			data, err = kept.Crop(area).Encode()
+			data, err = kept.Crop(area, painted).Encode()
 		} else if err = cut(area); err == nil {
 			data, err = encodePNG(rasterOf(c.crop), png.BestSpeed)
 		}
@@ -122,7 +144,8 @@ func (c *Cutter) decodeAndLocate(frame inspection.Image, key string, hasAreas bo
 	if err != nil {
 		return none, err
 	}
-	pose, err := l.Locate(c.frame)
+	pose, foreground, err := l.LocateForeground(c.frame)
+	c.foreground = foreground
 	// Accept a part of the wrong length, because a node would still crop and inspect it.
 	if errors.Is(err, ErrLength) {
 		return pose, nil

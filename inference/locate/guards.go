@@ -72,7 +72,8 @@ func checkFlipped(c candidate) error {
 func checkAngle(c candidate) error {
 	if c.beyondAngle(c.match) > 0 {
 		return fmt.Errorf(
-			"it is turned by %.1f degrees, max_angle_deg is %g",
+			"it is turned by %.1f degrees, max_angle_deg is %g: check the part; to allow any angle, "+
+				"set reference.max_angle_deg to 180, as teaching with --any-angle does",
 			c.pose(c.match).Angle,
 			c.spec.MaxAngleDeg,
 		)

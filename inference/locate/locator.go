@@ -201,6 +201,13 @@ func (l *Locator) Bounds() image.Rectangle { return l.bounds }
 // either inspection.ErrNotLocated, or ErrLength, which comes with a valid pose. Its text explains the cause to an
 // operator, and inspection.GuardOf returns the code of the guard; guards.go lists them.
 func (l *Locator) Locate(frame *imaging.Image) (inspection.Pose, error) {
+	pose, _, err := l.LocateForeground(frame)
+	return pose, err
+}
+
+// LocateForeground is like Locate, but also returns the argument for CutPainted. The Foreground is nil unless the pose
+// is valid and the recipe has paint_background.
+func (l *Locator) LocateForeground(frame *imaging.Image) (_ inspection.Pose, foreground *Foreground, _ error) {
 	s, _ := l.scratch.Get().(*scratch)
 	defer l.scratch.Put(s)
 	// s goes back into a sync.Pool, so it must not keep a pointer to the frame's pixels.
@@ -210,9 +217,12 @@ func (l *Locator) Locate(frame *imaging.Image) (inspection.Pose, error) {
 		err = firstRefusal(identityGuards, part)
 	}
 	if err != nil {
-		return inspection.Pose{}, fmt.Errorf("%w: %w", inspection.ErrNotLocated, err)
+		return inspection.Pose{}, nil, fmt.Errorf("%w: %w", inspection.ErrNotLocated, err)
 	}
-	return part.pose, firstRefusal(shapeGuards, part)
+	if l.spec.PaintBackground && part.silhouette != nil {
+		foreground = newForeground(part)
+	}
+	return part.pose, foreground, firstRefusal(shapeGuards, part)
 }
 
 // edgeFinder is the finder for inspection.AlignRigid.
@@ -323,6 +333,25 @@ func (l *Locator) Cut(dst, frame *imaging.Image, pose inspection.Pose, area imag
 				"camera; if that is only background, give the recipe a mask", inspection.ErrNotLocated, area, l.key)
 	}
 	return dst.Warp(frame, area, pose, l.backdrop)
+}
+
+// CutPainted is like Cut, but gives the colour of this frame's background to all pixels outside the foreground, and to
+// those beyond the frame. If the foreground is nil, CutPainted is the same as Cut.
+func (l *Locator) CutPainted(
+	dst, frame *imaging.Image, pose inspection.Pose, area image.Rectangle, foreground *Foreground,
+) error {
+	if foreground == nil {
+		return l.Cut(dst, frame, pose, area)
+	}
+	backdrop := l.backdrop
+	for k, v := range foreground.ground {
+		backdrop.RGB[k] = uint8(v)
+	}
+	if err := dst.Warp(frame, area, pose, backdrop); err != nil {
+		return err
+	}
+	foreground.paint(rasterOf(dst), pose, area.Min)
+	return nil
 }
 
 // Masked returns the template with its background blanked out, just as Cut does for a frame. Models that compare a crop

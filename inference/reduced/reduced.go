@@ -41,6 +41,8 @@ type Patch struct {
 	Area image.Rectangle `json:"area,omitzero"`
 	// Placement says where the contents of Area ended up in the resized image.
 	Placement inspection.Placement `json:"placement,omitzero"`
+	// Painted is true for a model input whose background was painted over (see inspection.Recipe.PaintsFor).
+	Painted bool `json:"painted,omitempty"`
 
 	Width    int    `json:"width"`
 	Height   int    `json:"height"`
@@ -66,6 +68,9 @@ func AlignmentOf(ref *inspection.ReferenceSpec, key string) string {
 	text := fmt.Appendln(nil, template, ref.MaxShiftPx, s.MaxAngleDeg, s.MinScore, s.Symmetry, s.MaskMarginPx)
 	if ref.Align == inspection.AlignSilhouette {
 		text = fmt.Appendln(text, s.SilhouetteThreshold, s.AreaPx, s.LengthPx)
+	}
+	if s.PaintBackground {
+		text = fmt.Appendln(text, "painted")
 	}
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(text, s.Patterns, s.Mask, s.Window, s.Fixtures)))
 }
@@ -158,9 +163,9 @@ func (f *Frame) Covers(r image.Rectangle) bool {
 
 // Input returns the stored model input for an area of the frame. The input string says how the area was resized, as in
 // Patch.Input. If no patch matches, the error wraps inspection.ErrReduced.
-func (f *Frame) Input(area image.Rectangle, input string) (Patch, error) {
+func (f *Frame) Input(area image.Rectangle, input string, painted bool) (Patch, error) {
 	for _, p := range f.Patches {
-		if p.Area == area && p.Input == input {
+		if p.Area == area && p.Input == input && p.Painted == painted {
 			return p, nil
 		}
 	}
@@ -168,11 +173,12 @@ func (f *Frame) Input(area image.Rectangle, input string) (Patch, error) {
 }
 
 // Crop returns a Frame for one area of f, given in template coordinates. It keeps only the patches that are model
-// inputs for exactly that area.
-func (f *Frame) Crop(area image.Rectangle) *Frame {
+// inputs for exactly that area, and that are painted or not as requested.
+func (f *Frame) Crop(area image.Rectangle, painted bool) *Frame {
 	crop := &Frame{Facts: inspection.ImageFacts{Width: area.Dx(), Height: area.Dy()}, Channels: f.Channels}
 	for _, p := range f.Patches {
-		if p.Input != "" && p.Area == area {
+		if p.Input != "" && p.Area == area && p.Painted == painted {
+			p.Painted = false // The crop is a training image, which is used as it is.
 			p.Area = image.Rectangle{}
 			crop.Patches = append(crop.Patches, p)
 		}

@@ -31,6 +31,8 @@ type Alignment struct {
 	// Reference configures how the part is found. If Locates is true, the part is cropped and rotated
 	// upright.
 	Reference inspection.ReferenceSpec
+	// Box, if not empty, is the fixed area of the frame that is cropped instead of a located part.
+	Box image.Rectangle
 	// Turns is the number of angles at which each good image is used for training.
 	Turns int
 	Note  string // Note optionally explains to the user which alignment was chosen, and why.
@@ -49,12 +51,17 @@ func (a Alignment) Whole() Alignment {
 // Locates reports whether the part is located in each frame and cropped upright.
 func (a Alignment) Locates() bool { return a.Reference.Align.Locates() }
 
+// Crops reports whether the model sees a crop of each frame, which is either the located part or the box.
+func (a Alignment) Crops() bool { return a.Locates() || !a.Box.Empty() }
+
 // AlignmentOf returns the alignment of an existing recipe.
 func AlignmentOf(r *inspection.Recipe) Alignment {
 	if !r.Reference.Align.Locates() {
 		return Alignment{}
 	}
-	return Alignment{Reference: r.Reference, Turns: turnsOf(r.Reference)}
+	ref := r.Reference
+	ref.PaintBackground = slices.ContainsFunc(r.ModelTools(), r.PaintsFor)
+	return Alignment{Reference: ref, Turns: turnsOf(ref)}
 }
 
 // turnsOf returns the number of angles at which a model learns each crop of a located part.
@@ -94,8 +101,12 @@ func ProposeAlignment(
 	ctx context.Context,
 	good iter.Seq2[GoodImage, error],
 	count int,
-	choice AlignChoice,
+	options AlignOptions,
 ) (Alignment, error) {
+	if !options.Box.Empty() {
+		return boxAlignment(good, options)
+	}
+	choice := options.Choice
 	if choice == AlignNone {
 		return Alignment{}, nil
 	}
@@ -121,6 +132,10 @@ func ProposeAlignment(
 		_ = sample.Add(im)
 	}
 	p, err := chooseLocator(ctx, sample, images(false), choice)
+	p.Reference.PaintBackground = p.Reference.Align == inspection.AlignSilhouette && !options.WholeCrop
+	if err == nil && !options.AnyAngle {
+		p.Reference.MaxAngleDeg, err = proposeMaxAngle(p.Reference, images(true), images(false))
+	}
 	switch {
 	case ctx.Err() != nil:
 		return Alignment{}, ctx.Err()
@@ -162,6 +177,13 @@ func chooseLocator(
 	return silhouette, err
 }
 
+func describeAngle(ref inspection.ReferenceSpec) string {
+	if ref.MaxAngleDeg < anyAngle {
+		return fmt.Sprintf("within %g degrees of the template", ref.MaxAngleDeg)
+	}
+	return "at any angle"
+}
+
 func describeSilhouette(p locate.Proposal) string {
 	note := "The parts are located by their silhouette"
 	switch p.Reference.Symmetry {
@@ -170,7 +192,7 @@ func describeSilhouette(p locate.Proposal) string {
 	case 2:
 		note += ", at any angle. Their two ends look alike, and are not told apart."
 	default:
-		note += ", at any angle."
+		note += ", " + describeAngle(p.Reference) + "."
 	}
 	note += " Only a crop around the part is inspected, as the template shows it."
 	if p.Clutter > locate.MaxClutter {
@@ -184,7 +206,7 @@ func describe(p locate.Proposal) string {
 	if ref.Align == inspection.AlignSilhouette {
 		return describeSilhouette(p)
 	}
-	note := "The parts are located at any angle."
+	note := "The parts are located " + describeAngle(ref) + "."
 	switch {
 	case ref.Symmetry == inspection.Round:
 		note = "The parts are round: only their position is found, and the model also learns turned copies."
@@ -229,7 +251,7 @@ func (a Alignment) Train(ctx context.Context, cfg Config, req Request, log *slog
 	// Never lower req.Turns, the number of rotations to train on. When a model is retrained, that number may come from
 	// the previous version.
 	req.Turns = max(req.Turns, a.Turns)
-	if !a.Locates() {
+	if !a.Crops() {
 		return Train(ctx, cfg, req, log)
 	}
 	cutter, err := locate.NewCutter(a.Reference)
@@ -237,7 +259,7 @@ func (a Alignment) Train(ctx context.Context, cfg Config, req Request, log *slog
 		return nil, err
 	}
 	defer cutter.Close()
-	c := &cropper{cutter: cutter, facts: map[string]inspection.ImageFacts{}, poses: map[string]inspection.Pose{}}
+	c := &cropper{of: a, cutter: cutter, facts: map[string]inspection.ImageFacts{}, poses: map[string]inspection.Pose{}}
 	req.Good = c.good(req.Good)
 	req.Defects = c.defects(req.Defects)
 	m, err := Train(ctx, cfg, req, log)
@@ -245,6 +267,9 @@ func (a Alignment) Train(ctx context.Context, cfg Config, req Request, log *slog
 		return nil, err
 	}
 	m.Skipped = append(m.Skipped, c.skipped...)
+	if !a.Box.Empty() {
+		m.region = boxRegion
+	}
 	for i, im := range m.Images {
 		m.Images[i].cut = &cut{pose: c.poses[im.Name], template: m.Frames[0]}
 	}
@@ -351,6 +376,7 @@ func (p ScoredImage) HeatInFrame(at inspection.Point, frame inspection.Size) flo
 // cropper replaces frames with upright crops of the part. It records each frame's measurements and the part's pose,
 // which cropping would lose.
 type cropper struct {
+	of     Alignment
 	cutter *locate.Cutter
 	// facts maps each good frame's name to its size, brightness and other properties before cropping.
 	facts map[string]inspection.ImageFacts
@@ -361,10 +387,16 @@ type cropper struct {
 }
 
 func (c *cropper) crop(name string, frame inspection.Image) (inspection.Image, error) {
-	crops, pose, err := c.cutter.Crops(frame, "")
+	var areas []image.Rectangle
+	if !c.of.Box.Empty() {
+		areas = append(areas, c.of.Box)
+	}
+	crops, pose, err := c.cutter.SurfaceCrops(frame, "", c.of.Reference.PaintBackground, areas...)
 	if err != nil {
 		return inspection.Image{}, err
 	}
+	pose.X += float64(c.of.Box.Min.X)
+	pose.Y += float64(c.of.Box.Min.Y)
 	c.poses[name] = pose
 	return crops[0], nil
 }
@@ -395,6 +427,16 @@ func (c *cropper) defects(frames []DefectImage) (crops []DefectImage) {
 			continue
 		}
 		d.Boxes = slices.Clone(d.Boxes)
+		if box := c.of.Box; !box.Empty() && len(d.Boxes) > 0 {
+			d.Boxes = slices.DeleteFunc(d.Boxes, func(b inspection.Box) bool {
+				return !inspection.Region{Polygon: b.Polygon()}.Rect().Overlaps(box)
+			})
+			if len(d.Boxes) == 0 {
+				err := errors.New("its defects lie outside the box, and would pass: enlarge the box")
+				c.skipped = append(c.skipped, SkippedImage{d.Name, err})
+				continue
+			}
+		}
 		for i, b := range d.Boxes {
 			d.Boxes[i] = c.poses[d.Name].BoxToTemplate(b)
 		}

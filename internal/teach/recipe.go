@@ -13,15 +13,24 @@ import (
 
 const recipeText = `# The recipe of a taught product. docs/how-to/recipes.md explains each line.
 name: %[1]s
-model: %[1]s
-%[2]sclasses:
-  "*": {review_at: 0.5}        # an operator decides; add reject_at once you have seen how defects score
-report_at: 0.1
+%[2]sreport_at: 0.1
 budget: %[3]s
 fallback: REVIEW
 keep: {pass: 1/100, reduced: true} # passed frames: one in 100 at full size, the others as the model saw them
 spot_check: ` + inspection.TaughtSpotCheck + `               # of the passed frames go to review, to measure escapes
 `
+
+const firstRule = `"*": {review_at: 0.5}        # an operator decides; add reject_at once you have seen how defects score
+`
+
+// boxText gives the model a region, so that all of the model's patches lie in the box.
+const boxText = `regions:                       # nothing else is inspected
+  - {name: ` + boxRegion + `, tool: ` + boxTool + `, box: [%d, %d, %d, %d]}
+tools:
+  ` + boxTool + `:
+    model: %s
+    classes:
+      ` + firstRule
 
 // needsQuotes matches the valid names that YAML may read as something other than text.
 var needsQuotes = regexp.MustCompile(`^([0-9].*|true|false|null)$`)
@@ -51,5 +60,9 @@ func RecipeText(name string, limits inspection.ImageLimits, ignore []inspection.
 	if needsQuotes.MatchString(name) {
 		name = strconv.Quote(name)
 	}
-	return fmt.Sprintf(recipeText, name, b.String(), cmp.Or(c.Budget, defaultBudget))
+	checks := "model: " + name + "\n" + b.String() + "classes:\n  " + firstRule
+	if box := a.Box; !box.Empty() {
+		checks = b.String() + fmt.Sprintf(boxText, box.Min.X, box.Min.Y, box.Max.X, box.Max.Y, name)
+	}
+	return fmt.Sprintf(recipeText, name, checks, cmp.Or(c.Budget, defaultBudget))
 }

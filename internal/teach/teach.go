@@ -190,6 +190,8 @@ type Model struct {
 	independent bool
 	// addInt8 builds Int8Graph. The step is deferred because only the winning candidate needs it.
 	addInt8 func(context.Context) error
+
+	region string // region names the recipe's region if the model was taught with Alignment.Box.
 }
 
 // ScoredImage is a good training image with its anomaly score from cross-validation.
@@ -424,6 +426,9 @@ func (m *Model) CheckRecipe(file, model string) error {
 	r, _, err := recipe.Load(file)
 	if err != nil {
 		return err
+	}
+	if !BoxOf(r).Empty() {
+		r.Model = r.Tools[boxTool].Model
 	}
 	if r.Model.Name != model {
 		return fmt.Errorf("%w: it names the model %s: write model: %s", inspection.ErrInvalid, r.Model, model)

@@ -51,7 +51,7 @@ func (m *Model) Version(
 		entry := models.TrainingImage{
 			File:         file,
 			Result:       origin.Result,
-			Region:       origin.Region,
+			Region:       cmp.Or(origin.Region, m.region),
 			Operators:    origin.Operators,
 			Dispositions: origin.Dispositions,
 			Part:         origin.Part,

@@ -162,7 +162,7 @@ func label(ctx context.Context, a *cli.App, c assayv1.TestSetServiceClient, req 
 
 func teachCommand(a *cli.App) *cobra.Command {
 	req := &assayv1.TeachCollectionRequest{}
-	var ignoreColour bool
+	var ignoreColour, wholeCrop bool
 	cmd := &cobra.Command{
 		Use:   "teach RECIPE",
 		Short: "Teach again from the collection, and compare the result with the active version",
@@ -175,12 +175,17 @@ func teachCommand(a *cli.App) *cobra.Command {
 			if cmd.Flags().Changed("ignore-colour") {
 				req.IgnoreColour = &ignoreColour
 			}
+			if cmd.Flags().Changed("whole-crop") {
+				req.WholeCrop = &wholeCrop
+			}
 			return callUntimed(a, cmd, "teach", func(ctx context.Context, conn *grpc.ClientConn) error {
 				return teachAndCompare(ctx, a, assayv1.NewCollectionServiceClient(conn), req)
 			})
 		},
 	}
 	cmd.Flags().StringVar(&req.Draft, "draft", "", "build on this draft instead of the active version")
+	cmd.Flags().BoolVar(&wholeCrop, "whole-crop", false,
+		"let the model see the background around a silhouette; --whole-crop=false paints it over again")
 	cmd.Flags().StringVar(&req.Tool, "tool", "", "the tool to teach, if the recipe has several taught models")
 	cmd.Flags().BoolVar(&ignoreColour, "ignore-colour", false,
 		"do not compare colours; the model remembers this until you give --ignore-colour=false")
@@ -198,6 +203,10 @@ func teachAndCompare(ctx context.Context, a *cli.App, c client, req *assayv1.Tea
 		return a.PrintProto(resp)
 	}
 	printDraft(a, resp.GetDraft())
+	if resp.GetTaught().GetReport().GetBackgroundPainted() {
+		fmt.Fprintln(a.Out, "The new model sees only the part, so small loose fragments beside it are not inspected. "+
+			"To inspect them too, teach with --whole-crop.")
+	}
 	var tested *assayv1.GetCollectionResponse
 	for _, side := range []struct{ title, draftID string }{{"Before", req.GetDraft()}, {"After", resp.GetDraft()}} {
 		if tested, err = test(ctx, c, req.GetRecipe(), side.draftID); err != nil {

@@ -187,25 +187,33 @@ func (s handlers) TeachCollection(
 	if byTool, err := s.deps.taughtModels(v); err == nil && byTool[tool] != nil && req.IgnoreColour == nil {
 		req.IgnoreColour = new(byTool[tool].Manifest.Training.Colour == models.ColourIgnored)
 	}
+	edited := v
+	var notes []string
+	if edited.Source.Body, notes, err = s.deps.offerPainting(v, tool, r.WholeCrop); err != nil {
+		return nil, err
+	}
 	teachAndSave := func(ctx context.Context) (*assayv1.TeachCollectionResponse, error) {
-		made, err := s.deps.Trials.Teach(ctx, asEdited(v), tool, req, inspection.Frame{})
+		made, err := s.deps.Trials.Teach(ctx, asEdited(edited), tool, req, inspection.Frame{})
 		if err != nil {
 			return nil, err
 		}
-		return s.deps.saveTaught(ctx, v, made, req.By)
+		made.Notes = slices.Concat(made.Notes, notes)
+		return s.deps.saveTaught(ctx, v, edited.Source.Body, made, req.By)
 	}
 	return api.AbortOnDrain(req.Context(ctx), s.Drain, teachAndSave)
 }
 
-// saveTaught saves a draft that adds a newly taught model and its thresholds to v.
+// saveTaught saves a draft that adds a newly taught model and its thresholds to v. The text is the recipe
+// with which the model was taught.
 func (d Deps) saveTaught(
 	ctx context.Context,
 	v draft.Version,
+	text []byte,
 	made learn.TaughtProduct,
 	by string,
 ) (_ *assayv1.TeachCollectionResponse, err error) {
 	change := draft.Amendment{
-		YAML:   v.Source.Body,
+		YAML:   text,
 		Model:  made.Model,
 		By:     by,
 		Reason: "taught again from the collection",

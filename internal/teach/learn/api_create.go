@@ -165,8 +165,14 @@ func (f *productForm) setAreaOrJob(key, value string) (err error) {
 	case "job":
 		f.Job = value
 	case "align":
-		f.Align = teach.AlignChoice(value)
-		err = f.Align.Validate()
+		f.Align.Choice = teach.AlignChoice(value)
+		err = f.Align.Choice.Validate()
+	case "whole_crop":
+		f.Align.WholeCrop, err = strconv.ParseBool(value)
+	case "any_angle":
+		f.Align.AnyAngle, err = strconv.ParseBool(value)
+	case "box":
+		f.Align.Box, err = teach.ParseBox(value)
 	case "ignore":
 		err = f.addIgnore(value)
 	case "outline":
@@ -177,7 +183,8 @@ func (f *productForm) setAreaOrJob(key, value string) (err error) {
 		f.Outline = append(f.Outline, inspection.Point{X: float64(x), Y: float64(y)})
 	default:
 		err = errors.New("use name, grade, size, cycle_time, review_share, by, line, station, result, label, ignore, " +
-			"ignore_colour, outline, align, job, dry_run, evaluate, accept_warnings, accept_hidden, or image for files")
+			"ignore_colour, outline, align, whole_crop, any_angle, box, " +
+			"job, dry_run, evaluate, accept_warnings, accept_hidden, or image for files")
 	}
 	return err
 }
@@ -254,6 +261,9 @@ func FromTaughtProduct(p TaughtProduct) *assayv1.CreateProductResponse {
 			Align:            r.Align.String(),
 			Inspected:        proto.MapSlice(r.Inspected, proto.FromPoint),
 			InspectedImage:   int32(r.InspectedImage),
+
+			BackgroundPainted: r.Painted,
+			MaxAngleDeg:       r.MaxAngleDeg,
 		}
 		if r.Rise.Regions > 0 {
 			m.Report.ThresholdRise = &assayv1.ThresholdRise{Regions: int32(r.Rise.Regions), Factor: r.Rise.Factor}

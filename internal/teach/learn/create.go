@@ -54,7 +54,8 @@ func (s *Service) create(ctx context.Context, req NewProduct) (out TaughtProduct
 	ignored := req.ignoredRegions(trained.Limits.Size["*"])
 	out.Recipe = teach.RecipeText(req.Name, trained.Limits, ignored, trained.Alignment, trained.Report.Choice)
 	// The report describes a plain silhouette, so its note is needed only if something must be checked.
-	if ref := trained.Alignment.Reference; ref.Align == inspection.AlignRigid || req.Align == teach.AlignSilhouette ||
+	if ref := trained.Alignment.Reference; ref.Align == inspection.AlignRigid ||
+		req.Align.Choice == teach.AlignSilhouette ||
 		len(ref.Fixtures) > 0 {
 		out.Notes = append(out.Notes, trained.Alignment.Note)
 	}
@@ -106,9 +107,13 @@ func validate(req NewProduct) error {
 	case n+len(req.items) < minNewImages || n > maxNewImages:
 		return fmt.Errorf("%w: %d images: give 3 to %d, and 20 or more if you can",
 			inspection.ErrInvalid, n, maxNewImages)
-	case len(req.Ignore)+len(req.Outline) > 0 && (req.Align == teach.AlignRigid || req.Align == teach.AlignSilhouette):
+	case len(req.Ignore)+len(req.Outline) > 0 &&
+		(req.Align.Choice == teach.AlignRigid || req.Align.Choice == teach.AlignSilhouette):
 		return fmt.Errorf("%w: ignore and outline are fixed in the image, and cannot follow a located part: "+
 			"leave them out, or leave out align", inspection.ErrInvalid)
+	case len(req.Ignore)+len(req.Outline) > 0 && !req.Align.Box.Empty():
+		return fmt.Errorf("%w: a box cannot be combined with ignore or outline: leave those out, "+
+			"and exclude areas later in the product's editor", inspection.ErrInvalid)
 	case len(req.Ignore) > maxRegions:
 		return fmt.Errorf("%w: %d regions: give at most %d", inspection.ErrInvalid, len(req.Ignore), maxRegions)
 	}

@@ -176,7 +176,7 @@ type NewProduct struct {
 	// Outline is an optional set of points around the part, in frame pixels. Everything outside their convex hull is
 	// ignored.
 	Outline []inspection.Point
-	Align   teach.AlignChoice // Align says how the parts are located.
+	Align   teach.AlignOptions // Align says how the parts are located.
 	// Job is an optional idempotency key. Repeating a request with the same key does not train again.
 	Job string
 	// AddToTestSet makes TeachTool add the images to the recipe's test set. Service.Create always adds them.

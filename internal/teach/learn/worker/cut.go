@@ -56,7 +56,7 @@ func (t *TrainTask) cutFrame(ctx context.Context, r *inspection.Recipe, f Frame,
 		return err
 	}
 	key := inspection.Frame{View: f.View, Reference: f.Reference}.ReferenceKey()
-	crops, pose, err := cutter.Crops(im, key, areas...)
+	crops, pose, err := cutter.SurfaceCrops(im, key, r.PaintsFor(own.Tool), areas...)
 	if err != nil {
 		return err
 	}

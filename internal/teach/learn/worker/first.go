@@ -46,9 +46,12 @@ type Report struct {
 
 	Align inspection.Align // Align says how a new product's parts are located.
 	// Inspected outlines what the model sees of the request's image number InspectedImage, in pixels of that image. It
-	// is nil unless a new product's parts are located.
+	// is nil unless a new product's frames are cropped.
 	Inspected      inspection.Polygon
 	InspectedImage int
+
+	Painted     bool    // Painted is true if the model sees a painted background.
+	MaxAngleDeg float64 // MaxAngleDeg is a new product's teach.Alignment.AngleLimit.
 }
 
 // placement says where a crop lies in its frame.
@@ -157,11 +160,14 @@ func (t *TrainTask) describeInput(m *teach.Model, out *Trained) error {
 	for i, im := range out.Screened {
 		out.Screened[i].GuessOnBackground = slices.Contains(background.Guesses, im.Name)
 	}
-	r.BackgroundVaries = background.Outline != nil && !out.Alignment.Locates()
+	r.MaxAngleDeg = out.Alignment.AngleLimit()
+	r.Painted = out.Alignment.Reference.PaintBackground ||
+		t.For != nil && t.For.PaintsFor(t.regionOf(t.New[0].Frame).Tool)
+	r.BackgroundVaries = background.Outline != nil && !out.Alignment.Crops() && !r.Painted
 	if r.BackgroundVaries && t.For == nil && len(m.Frames) == 1 {
 		r.Outline = background.Outline
 	}
-	if out.Alignment.Locates() {
+	if out.Alignment.Crops() {
 		ordinary := slices.MinFunc(m.Images, func(a, b teach.ScoredImage) int { return cmp.Compare(a.Score, b.Score) })
 		r.Align = out.Alignment.Reference.Align
 		r.Inspected = out.Alignment.Inspected(ordinary)

@@ -52,7 +52,7 @@ type TrainTask struct {
 	// Outlined is true if Base.Ignore hides only the background outside an outline that the user drew. The parts may
 	// still lie at any angle inside that outline.
 	Outlined bool
-	Align    teach.AlignChoice // Align says how a new product's parts are located.
+	Align    teach.AlignOptions // Align says how a new product's parts are located.
 	// For is the recipe that will use the model. It must also be listed in Recipes. If For is nil, the worker decides
 	// by itself how to locate and crop the parts.
 	For *inspection.Recipe
