@@ -218,9 +218,10 @@ func (g *caliperGauge) tune(ctx context.Context, f feature, tool *scanner, regio
 		return f, refusal
 	}
 	_, best.grey[0] = best.startShades(g.measure == position)
-	// The required agreement leaves room for dirt and reflections on other parts.
-	if best.minAgreement = f.requiredAgreement(); !f.isContour && best.agreement < 100 {
-		best.minAgreement = min(best.minAgreement, max(10*math.Floor(0.07*best.agreement), 40))
+	// The required agreement leaves room for dirt and reflections on other parts, unless a person has raised it.
+	best.minAgreement = f.requiredAgreement()
+	if isRaised := f.minAgreement > defaultAgreement && f.minAgreement <= best.agreement; !isRaised && !f.isContour {
+		best.minAgreement = min(max(10*math.Floor(0.07*best.agreement), 40), defaultAgreement)
 	}
 	return best.feature, nil
 }

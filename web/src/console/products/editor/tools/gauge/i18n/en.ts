@@ -2,19 +2,19 @@ export const en = {
   cards: {
     edge: {
       title: 'A level or an edge',
-      example: 'Position, angle or width. Ignores burrs and chips',
+      example: 'Position, angle or width, but no burrs or chips',
       where:
         'Drag a box across the edge, so that the edge runs through its middle. Leave room for the edge of a bad part.',
     },
     circle: {
       title: 'A circle',
-      example: 'Diameter or centre. Ignores burrs and chips',
+      example: 'Diameter or centre, but no burrs or chips',
       where:
         'Drag a box around the circle, with some room. The box becomes a ring, which you can adjust.',
     },
     dimension: {
       title: 'A dimension',
-      example: 'Of a backlit part. Also finds burrs and chips',
+      example: 'Size, burrs and chips of a backlit part',
       where:
         'Drag a box around the circle, or across both edges. Leave some room beyond each edge.',
     },
