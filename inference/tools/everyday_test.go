@@ -220,10 +220,10 @@ func TestEverydayCastings(t *testing.T) {
 	for _, template := range parts[:8] {
 		report("the first try, from "+template.name, must(template.Propose(t, whole, firstCircle)))
 	}
-	// The data set's authors stretched the images, so an engineer would let the calipers agree on an oval.
-	adjusted := strings.NewReplacer("dark", "bright", "pick: first", "pick: strongest, min_contrast: 20, outlier_px: 8")
+	// If the circle follows the shadow, the guide says to choose the step from the shadow onto the part.
+	adjusted := strings.NewReplacer("dark", "bright", "pick: first", "pick: strongest, min_contrast: 20")
 	tool := must(parts[0].Propose(t, whole, adjusted.Replace(firstCircle)))
-	if measured, elsewhere := report("from dark to bright, and within 8 px", tool); measured-elsewhere < 70 {
+	if measured, elsewhere := report("the first template, from dark to bright", tool); measured-elsewhere < 70 {
 		t.Error("MISSED: want at least 70 circles on the rim")
 	}
 }

@@ -220,7 +220,7 @@ func (f feature) poll(tool *scanner, r rake) consensus {
 		c.agreeing = votes
 		return c
 	}
-	within := cmp.Or(f.outlierPx, max(alwaysKeptPx, r.spanPx/100))
+	within := cmp.Or(f.outlierPx, f.usualOutlierPx(r))
 	best, exists := f.ransac(votes, within, r.spanPx)
 	for _, v := range votes {
 		if exists && math.Abs(best.depth(v.inPlane)) <= within {
@@ -230,6 +230,16 @@ func (f feature) poll(tool *scanner, r rake) consensus {
 		}
 	}
 	return c
+}
+
+// usualOutlierPx returns the default of the key outlier_px. A circle gets more room, because a tilt makes it oval. In a
+// narrow ring, however, even random edges would agree with so much room.
+func (f feature) usualOutlierPx(r rake) float64 {
+	within := max(alwaysKeptPx, r.spanPx/100)
+	if f.arcDeg > 0 {
+		within = max(within, min(r.spanPx/50, float64(len(r.calipers[0].grey))/10))
+	}
+	return within
 }
 
 // ransac returns the line or circle that has the most votes within the given distance. It ranks shapes by their

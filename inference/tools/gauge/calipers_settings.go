@@ -29,7 +29,7 @@ type caliperKeys struct {
 	// 20. Default: 1.5.
 	SmoothingPx float64 `yaml:"smoothing_px"`
 	// How far a caliper's edge may lie from the fitted shape and still agree. Values: px, 0.5 to 1000. Default: 1 % of
-	// the edge's length or of the ring's diameter, but at least 2.
+	// the edge's length or of the ring's diameter, but at least 2. A wide ring gets up to 2 %.
 	OutlierPx float64 `yaml:"outlier_px"`
 	// The point at which a `position` is 0. With this key, the limits stay valid when the region is resized. Values:
 	// `[x, y]`, in the coordinates of the regions. Default: the lower left corner of the region.

@@ -109,6 +109,16 @@ func TestPositionGrowsUpwardsFromItsDatum(t *testing.T) {
 	low.Judge(t, sceneRegion, mastered).WantNear(t, position, 179, 0.01)
 }
 
+func TestCalipersUseTheCalibration(t *testing.T) {
+	f := shoot(bar, 20, 1)
+	f.Optics = calibrated
+	f.Calibration = doubling()
+	for measure, want := range map[string]float64{width: 8.06, position: 9.97} {
+		tool := strings.Replace(withCalipers(measure, want, "", onGround), "unit: px", "unit: mm", 1)
+		f.Judge(t, region, tool).WantNear(t, measure, want, 0.02)
+	}
+}
+
 func TestReflectionInAnOverfilledBottleIsNoLevel(t *testing.T) {
 	overfilled := scene(plain, layer{liquid(99), partShade}, layer{liquid(8), 190}, layer{liquid(0), partShade})
 	overfilled.Judge(t, sceneRegion, strings.Replace(levelGauge, "[150, 250]", "[0, 255]", 1)).

@@ -216,7 +216,10 @@ export function Drawing({
         const points = pointsOf(outline)
         const cells = judgedCells(shape, outline, response)
         const [left, top] = boundsOf(outline)
-        const at = toPane(viewport, toFrame(pose, { x: left, y: top }))
+        const at = toPane(
+          viewport,
+          toFrame(pose, { x: isCircle(outline) ? circleIn(outline).x : left, y: top }),
+        )
         const move = (to: Point, from: Point) =>
           moved(shape, { x: to.x - from.x, y: to.y - from.y }, size)
         return (

@@ -73,7 +73,9 @@ export function CaliperSettings(props: ToolFormProps) {
       )}
       <Profile result={result} />
       <GaugeLimits gauge={gauge}>
-        {!isPair && <NumberSetting label={text.threshold} path={threshold} placeholder="20" required />}
+        {!isPair && (
+          <NumberSetting label={text.threshold} path={threshold} placeholder="20" required />
+        )}
       </GaugeLimits>
     </>
   )
