@@ -249,7 +249,8 @@ func (f feature) preference(current feature, isBackwards bool) float64 {
 		{f.anyPolarity, 0.6},
 		// Behind the first edge of a level or a label, other parts may have stronger reflections or print.
 		{f.pick == pickFirst && f.arcDeg == 0, 1.25},
-		{f.pick == pickLast, 0.5},
+		// Nothing checks the shade in which a caliper ends, so only a person may choose the last edge.
+		{f.pick == pickLast && current.pick != pickLast, 0},
 		{isSetUp && f.direction == current.direction, 1e6},
 		{isSetUp && f.objectName() == current.objectName(), 1e4},
 		{isSetUp && f.pick == cmp.Or(current.pick, pickFirst), 1e2},

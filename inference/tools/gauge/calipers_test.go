@@ -110,7 +110,7 @@ func TestPositionGrowsUpwardsFromItsDatum(t *testing.T) {
 }
 
 func TestCalipersUseTheCalibration(t *testing.T) {
-	f := shoot(bar, 20, 1)
+	f := shoot(bar, 0, 1)
 	f.Optics = calibrated
 	f.Calibration = doubling()
 	for measure, want := range map[string]float64{width: 8.06, position: 9.97} {
