@@ -26,8 +26,10 @@ const (
 )
 
 const (
-	// equalLoss is the difference in taught.Sorter.Loss up to which two sizes count as equally accurate.
-	equalLoss = 0.03
+	// Two sizes are equally accurate if their taught.Sorter.Loss differs by at most equalShare of the examples, or by
+	// at most equalLoss. One odd example among twenty must not make a model four times as slow.
+	equalShare = 0.03
+	equalLoss  = 2
 	// maxSortPatches limits the patches of all examples together, whose features then take at most 1 GB.
 	maxSortPatches = 280_000
 	// confusedShare is the share of a class's examples that must be taken for one other class, or be close to it,
@@ -101,11 +103,12 @@ func TrainSorter(ctx context.Context, cfg Config, req SortRequest) (best *SortMo
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, rt.Close()) }()
+	tolerance := max(equalShare*float64(len(req.Examples)), equalLoss)
 	ratio := req.aspectRatio()
 	for _, side := range req.sides() {
 		e := taught.Extractor{Size: taught.SizeFor(ratio, side), DINO: dino, Int8: dino != nil}
 		fits := len(req.Examples)*e.Size.Patches() <= maxSortPatches
-		if best != nil && (best.sorter.Loss() <= equalLoss || !fits) {
+		if best != nil && (best.sorter.Loss() <= tolerance || !fits) {
 			break
 		}
 		if !fits {
@@ -119,7 +122,7 @@ func TrainSorter(ctx context.Context, cfg Config, req SortRequest) (best *SortMo
 		if err := m.fit(ctx, rt, e, req); err != nil {
 			return nil, err
 		}
-		if best == nil || m.sorter.Loss() < best.sorter.Loss()-equalLoss {
+		if best == nil || m.sorter.Loss() < best.sorter.Loss()-tolerance {
 			best = m
 		}
 	}

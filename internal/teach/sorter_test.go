@@ -88,6 +88,7 @@ func TestSorterTellsColoursAndSidesApartAndIsUnsureOfTheRest(t *testing.T) {
 		for _, kind := range slices.Concat(kinds, untaught) {
 			images = append(images, marked(kind, 99))
 		}
+		files[models.ManifestFile] = m.sorter.Manifest(m.Classes) // without the golden set, whose files are not loaded
 		scores, err := sortScores(t.Context(), Config{}, files, images)
 		if err != nil {
 			t.Fatal(err)

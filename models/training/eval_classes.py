@@ -6,8 +6,10 @@ The exit status is 1 if a bar is missed. benchmarks/classes.md describes the met
 
 import argparse
 import collections
+import concurrent.futures
 import contextlib
 import json
+import math
 import os
 import pathlib
 import random
@@ -115,11 +117,22 @@ def run_draw(home, jobs, draw, args, counts):
     taught = {name: examples for name, (examples, _) in splits.items()}
     # Two classes of grey steel are the hardest case for a blank or foreign image.
     taught["x-sdd-pair"] = dict(random.Random(draw).sample(list(taught["x-sdd"].items()), 2))
-    for name, classes in taught.items():
-        counts["size", name][teach(home, name, classes, args.grade, "--classes", "--pass=" + ",".join(classes))] += 1
     faults = [kind for kind in jobs["cola"] if kind != "Normal" and "untaught" in args.sets]
-    for fault in faults:
-        teach(home, fault.lower(), {k: v for k, v in taught["cola"].items() if k != fault}, args.grade, "--classes")
+
+    def teach_job(name):
+        return teach(home, name, taught[name], args.grade, "--classes", "--pass=" + ",".join(taught[name]))
+
+    def teach_without(fault):
+        # Taking the size that teaching chose for all nine classes halves the time of the suite.
+        side = round(math.sqrt(math.prod(map(int, sizes["cola"].split(" x ")))) / 128) * 128
+        others = {kind: files for kind, files in taught["cola"].items() if kind != fault}
+        teach(home, fault.lower(), others, args.grade, "--classes", f"--size={side}")
+
+    with concurrent.futures.ThreadPoolExecutor(2) as pool:
+        sizes = dict(zip(taught, pool.map(teach_job, taught), strict=True))
+        list(pool.map(teach_without, faults))
+    for name, size in sizes.items():
+        counts["size", name][size] += 1
     blanks = [home / "black.png", home / "white.png"]
     for file in blanks:
         Image.new("RGB", (256, 256), file.stem).save(file)

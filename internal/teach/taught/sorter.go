@@ -233,7 +233,7 @@ func (s *Sorter) featureWeights(pooling Pooling, colourShare float64) (all []flo
 	return all
 }
 
-// Loss returns the share of held-out examples without a clear and right answer. A clear but wrong answer counts twice.
+// Loss counts the held-out examples without a clear and right answer. A clear but wrong answer counts twice.
 func (s *Sorter) Loss() (loss float64) {
 	for i, a := range s.HeldOut {
 		if a.IsClose() {
@@ -242,7 +242,7 @@ func (s *Sorter) Loss() (loss float64) {
 			loss += 2
 		}
 	}
-	return loss / float64(len(s.HeldOut))
+	return loss
 }
 
 func vector(x []float32) blas32.Vector { return blas32.Vector{N: len(x), Inc: 1, Data: x} }

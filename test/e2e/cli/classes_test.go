@@ -69,7 +69,7 @@ func TestClassifierIsTaughtFromFoldersAndItsClassIsRecorded(t *testing.T) {
 	}
 	testutil.WantText(t, stream("caps", "red"), "PASS", " red")
 	testutil.WantText(t, stream("halves", "green"), "FAIL", "wrong_class")
-	testutil.WantText(t, assay("export", "values"), ",class,", ",red,", ",class_number,2,", ",class_number,9,")
+	testutil.WantText(t, assay("export", "values", "--out", "-"), ",class,", ",red,", ",class_number,2,", ",class_number,9,")
 	writeCaps(t, filepath.Join(caps, "blue"), color.RGBA{40, 60, 220, 255})
 	testutil.WantText(t, assay("eval", "-r", "caps", caps), "8 right, 0 wrong, 4 unsure", "no class named blue")
 
