@@ -109,7 +109,10 @@ func TestSorterHoldsOutWholePartsAndNamesConfusedClasses(t *testing.T) {
 	for i := range 36 {
 		kind := req.Classes[i/12].Name
 		im := asPNG(t, fmt.Sprint(i), withFaintNoise(marked(kind, i/2), uint64(i)))
-		req.Examples = append(req.Examples, Example{Name: im.Name, Class: kind, Image: im.Image, Part: fmt.Sprint(i / 2)})
+		req.Examples = append(
+			req.Examples,
+			Example{Name: im.Name, Class: kind, Image: im.Image, Part: fmt.Sprint(i / 2)},
+		)
 	}
 	m, _ := trainSorter(t, req)
 	if !slices.Equal(m.Confused, [][2]string{{"red", "red too"}}) || len(m.Cell("blue", "blue")) != 12 {
@@ -162,7 +165,13 @@ func TestSorterSharesItsBackboneAndRunsOnlyUnderItsOwnRules(t *testing.T) {
 		"under sort instead":      {Classes: map[string]inspection.ClassRule{"*": {Ignore: true}}},
 	} {
 		r.Reference.Align = inspection.AlignNone
-		if err := inference.CheckRecipe(r, &models.Model{Manifest: manifest}); !strings.Contains(fmt.Sprint(err), want) {
+		if err := inference.CheckRecipe(
+			r,
+			&models.Model{Manifest: manifest},
+		); !strings.Contains(
+			fmt.Sprint(err),
+			want,
+		) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

@@ -50,7 +50,11 @@ func TestClassifierIsTaughtFromFoldersAndItsClassIsRecorded(t *testing.T) {
 		return string(out)
 	}
 	recipes := "--recipes=" + n.Config.Recipes.Dir
-	if out := teach("--name=caps", recipes); !strings.Contains(out, "--classes") || strings.Contains(out, "--recursive") {
+	if out := teach(
+		"--name=caps",
+		recipes,
+	); !strings.Contains(out, "--classes") ||
+		strings.Contains(out, "--recursive") {
 		t.Errorf("without the flag, teach says %q, want the advice --classes alone", out)
 	}
 	testutil.WantText(t, teach("--name=caps", recipes, "--classes", "--pass=red"),
@@ -69,7 +73,14 @@ func TestClassifierIsTaughtFromFoldersAndItsClassIsRecorded(t *testing.T) {
 	}
 	testutil.WantText(t, stream("caps", "red"), "PASS", " red")
 	testutil.WantText(t, stream("halves", "green"), "FAIL", "wrong_class")
-	testutil.WantText(t, assay("export", "values", "--out", "-"), ",class,", ",red,", ",class_number,2,", ",class_number,9,")
+	testutil.WantText(
+		t,
+		assay("export", "values", "--out", "-"),
+		",class,",
+		",red,",
+		",class_number,2,",
+		",class_number,9,",
+	)
 	writeCaps(t, filepath.Join(caps, "blue"), color.RGBA{40, 60, 220, 255})
 	testutil.WantText(t, assay("eval", "-r", "caps", caps), "8 right, 0 wrong, 4 unsure", "no class named blue")
 
