@@ -50,8 +50,11 @@ func (c checker) Propose(_ context.Context, good inspection.GoodPart) (inspectio
 	// One part does not show how much the coverage varies, so the first limits find only what is largely missing.
 	const lowerShare, upperShare, leastCoverage = 0.6, 1.6, 0.1
 	s := sample{hasColour: !blank.LacksColour(good)}
-	for _, colour := range c.pixels(good, strideFor(good)) {
+	box := good.Pose.BoxToFrame(good.Of.Box())
+	for at, colour := range c.pixels(good, strideFor(good)) {
 		s.colours = append(s.colours, colour)
+		off := max(math.Abs((float64(at.X)-box.X1)/box.W()-0.5), math.Abs((float64(at.Y)-box.Y1)/box.H()-0.5))
+		s.weights = append(s.weights, math.Pow(1-2*off, 2))
 	}
 	if len(s.colours) == 0 {
 		return nil, errors.New(tooSmall.Text)
@@ -72,9 +75,15 @@ func (c checker) Propose(_ context.Context, good inspection.GoodPart) (inspectio
 	if m.coverage < 10 {
 		decimals = 2
 	}
+	// A region that is all of one colour must not pass, unless the good part's region is nearly so.
+	const nearlyFull = 90
+	upper := min(upperShare*m.coverage, (m.coverage+100)/2)
+	if m.coverage > nearlyFull {
+		upper = 100
+	}
 	p := inspection.Proposal{
 		"min": *inspection.Rounded(lowerShare*m.coverage, decimals),
-		"max": *inspection.Rounded(min(upperShare*m.coverage, 100), decimals),
+		"max": *inspection.Rounded(upper, decimals),
 	}
 	for channel, key := range channelKeys {
 		p[key] = nil
@@ -124,7 +133,8 @@ func clickedColour(good inspection.GoodPart) (hsv, bool) {
 // sample contains pixels of a good part's region.
 type sample struct {
 	colours   []hsv
-	hasColour bool // hasColour is false if the whole frame is grey.
+	weights   []float64 // Each weight falls from 1 in the middle of the region to 0 at its border.
+	hasColour bool      // hasColour is false if the whole frame is grey.
 }
 
 func (c hsv) chroma() float64 { return c[saturation] / 100 * c[brightness] }
@@ -132,8 +142,8 @@ func (c hsv) chroma() float64 { return c[saturation] / 100 * c[brightness] }
 // hasHue reports whether a colour is far enough from grey and black for its hue to be more than noise.
 func (c hsv) hasHue() bool { return c[saturation] >= 15 && c.chroma() >= 24 }
 
-// dominant returns the colour that covers the most pixels. A vivid colour counts more, because it is less likely to be
-// the background's.
+// dominant returns the colour that covers the most pixels. A colour counts more if it is vivid or lies in the middle,
+// because it is then less likely to be the background's.
 func (s sample) dominant() (best hsv) {
 	const seeds, greyWeight = 101, 20
 	most := 0.0
@@ -141,9 +151,9 @@ func (s sample) dominant() (best hsv) {
 		seed := s.colours[i*len(s.colours)/seeds]
 		r := s.tolerant(seed)
 		weight := 0.0
-		for _, c := range s.colours {
+		for k, c := range s.colours {
 			if r.contains(c) {
-				weight += greyWeight + seed.chroma()*seed[saturation]/100
+				weight += s.weights[k] * (greyWeight + seed.chroma()*seed[saturation]/100)
 			}
 		}
 		if weight > most {

@@ -88,6 +88,16 @@ func TestRangeToleratesShadeButNoOtherHue(t *testing.T) {
 	dot(30, rgb{210, 110, 30}, cardboard, 1, plain).Judge(t, region, tool).Want(t, inspection.Fail, "coverage 0 %")
 }
 
+func TestProposalForAGreyPartNeedsThePartAndTheLight(t *testing.T) {
+	black := rgb{25, 25, 25}
+	grey := rgb{170, 170, 170}
+	loose := dot(26, black, grey, 1, plain)
+	loose.Judge(t, region, click(t, loose, "")).WantNear(t, coverageName, 33.2, 0.3)
+	dot(0, black, grey, 1, plain).Judge(t, region, click(t, loose, "2,2")).Want(t, inspection.Fail, "")
+	unlitWithHotPixels := dot(1, grey, rgb{}, 1, plain)
+	unlitWithHotPixels.Judge(t, region, click(t, dot(38, black, grey, 1, plain), "")).Want(t, inspection.Fail, "")
+}
+
 func TestRingLeavesOutTheMiddleAndTheCorners(t *testing.T) {
 	const tool = reds + "ring: 0.5, min: 90}"
 	dot(40, red, cardboard, 1, plain).Judge(t, region, tool).WantNear(t, coverageName, 100, 0)

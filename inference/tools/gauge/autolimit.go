@@ -86,18 +86,18 @@ func (c *checker) SetupReadings(output any) (all []autolimit.Reading) {
 // present grey_outside does not admit them.
 func (g *caliperGauge) SetupReadings(output any) (all []autolimit.Reading) {
 	m, _ := output.(caliperMeasurement)
-	for i, polled := range m.polls {
+	for i, c := range m.found {
 		f := g.features[i]
 		f.grey[0] = greyRange{}
-		polled = f.poll(&scanner{}, polled.rake)
-		if f.whyMissing(polled) != "" {
+		c = f.findConsensus(&scanner{}, c.rake)
+		if f.whyMissing(c) != "" {
 			continue
 		}
 		name := greyKeys[0]
 		if g.hasBoxes() {
 			name = pairKeys[i] + "." + name
 		}
-		seen, allowed := candidate{feature: f, votes: polled.agreeing}.startShades(g.measure == position)
+		seen, allowed := candidate{feature: f, picks: c.agreeing}.startShades(g.measure)
 		all = append(all,
 			autolimit.Reading{Name: name, Number: seen.low, Room: seen.low - allowed.low},
 			autolimit.Reading{Name: name, Number: seen.high, Room: allowed.high - seen.high})

@@ -11,7 +11,7 @@ import (
 )
 
 // caliperGauge is a gauge in the caliper mode, which measures but does not look for burrs or chips. It finds edges in
-// its own way, and shares limits, scales, masters and constants with the checker. See ADR 0150.
+// its own way, and shares limits, scales, masters and constants with the mode that inspects edges. See ADR 0150.
 type caliperGauge struct {
 	checker
 	datum *point // datum is nil if the recipe states none.
@@ -23,7 +23,7 @@ const agreementName = "agreement"
 // caliperMeasurement is the result of caliperGauge.Run.
 type caliperMeasurement struct {
 	measurement
-	polls   []consensus // polls has one entry for each feature, unless the gauge has refused to measure.
+	found   []consensus // found has one entry for each feature, unless the gauge has refused to measure.
 	missing string      // missing explains why no edge was found. It is empty if there is a reading.
 }
 
@@ -46,8 +46,8 @@ func (g *caliperGauge) run(crop inspection.Crop) (caliperMeasurement, error) {
 		if r, m.refusal = f.readRake(&tool, crop.Region()); m.refusal != nil {
 			return m, nil
 		}
-		c := f.poll(&tool, r)
-		m.polls = append(m.polls, c)
+		c := f.findConsensus(&tool, r)
+		m.found = append(m.found, c)
 		if m.missing = cmp.Or(m.missing, f.whyMissing(c)); m.missing != "" {
 			continue
 		}
@@ -58,7 +58,7 @@ func (g *caliperGauge) run(crop inspection.Crop) (caliperMeasurement, error) {
 		edges = append(edges, e)
 	}
 	if m.missing == "" && g.isWidth() && edges[0].depth(edges[1].centre) < 1 {
-		m.missing = "the two sides of the width were not found in their order"
+		m.missing = "no width was found, because no object lies between the two edges"
 	}
 	if m.missing != "" {
 		return m, nil
@@ -136,7 +136,7 @@ func (g *caliperGauge) Judge(o inspection.Observation) inspection.ToolResult {
 		g.addDimension(&r)
 	}
 	agreement := 100.0
-	for _, c := range m.polls {
+	for _, c := range m.found {
 		agreement = min(agreement, c.agreement())
 	}
 	r.Values = append(r.Values, inspection.Value{Name: agreementName, Number: &agreement, Unit: "%"})

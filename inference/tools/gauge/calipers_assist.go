@@ -17,13 +17,13 @@ import (
 func (g *caliperGauge) Sketch(crop *inspection.SavedCrop, output any) (marks []inspection.Mark) {
 	m, _ := output.(caliperMeasurement)
 	tool := g.newScanner(crop)
-	pointsOf := func(votes []vote) (points []inspection.Point) {
-		for _, v := range votes {
+	pointsOf := func(picks []edgePoint) (points []inspection.Point) {
+		for _, v := range picks {
 			points = append(points, pointOf(tool.toFrame(v.found)))
 		}
 		return points
 	}
-	for i, c := range m.polls {
+	for i, c := range m.found {
 		arrows := inspection.Mark{Role: inspection.MarkScans}
 		count := 2
 		reach := 0.3
@@ -51,7 +51,7 @@ func (f feature) chart(c consensus) []inspection.Mark {
 	grey := inspection.Mark{Role: inspection.MarkProfile}
 	contrast := inspection.Mark{Role: inspection.MarkContrast, Label: fmt.Sprint(f.threshold())}
 	if len(c.agreeing) > 0 {
-		byContrast := func(a, b vote) int { return cmp.Compare(a.contrast, b.contrast) }
+		byContrast := func(a, b edgePoint) int { return cmp.Compare(a.contrast, b.contrast) }
 		typical := slices.SortedFunc(slices.Values(c.agreeing), byContrast)[len(c.agreeing)/2]
 		shown = typical.by
 		grey.Label = fmt.Sprintf("%.1f", typical.offset)
@@ -132,11 +132,11 @@ func (g *caliperGauge) proposalFor(good inspection.GoodPart, m caliperMeasuremen
 	case position:
 		datum := g.datumIn(good.Of)
 		ofCalipers["datum"] = []float64{real(datum), imag(datum)}
-		tolerance = max(leastPx, math.Round(shareOfScan*float64(len(m.polls[0].calipers[0].grey))))
+		tolerance = max(leastPx, math.Round(shareOfScan*float64(len(m.found[0].calipers[0].grey))))
 	case centreX, centreY:
-		tolerance = max(leastPx, shareOfSize*m.polls[0].spanPx)
+		tolerance = max(leastPx, shareOfSize*m.found[0].spanPx)
 	case angle, edgeAngle:
-		tolerance = max(leastDeg, math.Atan(leastPx/m.polls[0].spanPx)/degree)
+		tolerance = max(leastDeg, math.Atan(leastPx/m.found[0].spanPx)/degree)
 	}
 	g.proposeLimits(p, scale*m.reading+offset, roundUp(scale*tolerance))
 	return p, nil
@@ -164,20 +164,20 @@ func (f feature) caliperProposal() (p, ofCalipers inspection.Proposal) {
 // candidate is one way to search for an edge, with its result on the good part.
 type candidate struct {
 	feature
-	votes     []vote  // votes contains the agreeing calipers, of both sides for a width.
-	agreement float64 // in percent
-	merit     float64 // merit ranks the candidates. It is 0 if the edge is not clear enough.
+	picks     []edgePoint // picks contains the agreeing calipers, of both sides for a width.
+	agreement float64     // in percent
+	score     float64     // score ranks the candidates. It is 0 if the edge is not clear enough.
 }
 
-func (c candidate) quantile(q float64, of func(vote) float64) float64 {
-	values := make([]float64, len(c.votes))
-	for i, v := range c.votes {
+func (c candidate) quantile(q float64, of func(edgePoint) float64) float64 {
+	values := make([]float64, len(c.picks))
+	for i, v := range c.picks {
 		values[i] = of(v)
 	}
 	return vision.Quantile(values, q)
 }
 
-func contrastOf(v vote) float64 { return v.contrast }
+func contrastOf(v edgePoint) float64 { return v.contrast }
 
 // tune tries the directions and filters for one feature, and returns the feature with the best settings.
 func (g *caliperGauge) tune(ctx context.Context, f feature, tool *scanner, region inspection.Region) (feature, error) {
@@ -208,17 +208,18 @@ func (g *caliperGauge) tune(ctx context.Context, f feature, tool *scanner, regio
 				rakes[side] = r.smoothed(turned.smoothingPx)
 			}
 			for _, c := range turned.candidates(tool, rakes) {
-				if c.merit *= c.preference(f, i >= 2); c.merit > best.merit {
+				if c.score *= c.preference(f, i >= 2); c.score > best.score {
 					best = c
 				}
 			}
 		}
 	}
-	if best.merit == 0 {
+	if best.score == 0 {
 		return f, refusal
 	}
-	_, best.grey[0] = best.startShades(g.measure == position)
-	// The required agreement leaves room for dirt and reflections on other parts, unless a person has raised it.
+	_, best.grey[0] = best.startShades(g.measure)
+	// Unless a person has raised it, the required agreement is 70 % of the template's, rounded down to tens. That
+	// leaves room for dirt and reflections on other parts.
 	best.minAgreement = f.requiredAgreement()
 	if isRaised := f.minAgreement > defaultAgreement && f.minAgreement <= best.agreement; !isRaised && !f.isContour {
 		best.minAgreement = min(max(10*math.Floor(0.07*best.agreement), 40), defaultAgreement)
@@ -294,20 +295,20 @@ func (f feature) try(tool *scanner, rakes []rake) candidate {
 	c := candidate{feature: f, agreement: 100}
 	var calipers, depths float64
 	for _, r := range rakes {
-		side := f.poll(tool, r)
+		side := f.findConsensus(tool, r)
 		if c.agreement = min(c.agreement, side.agreement()); c.agreement < leastAgreement {
 			return c
 		}
-		c.votes = append(c.votes, side.agreeing...)
+		c.picks = append(c.picks, side.agreeing...)
 		calipers += float64(len(r.calipers))
-		depthOf := func(v vote) float64 { return (v.offset + 1) / float64(len(v.by.grey)) }
-		depths += candidate{votes: side.agreeing}.quantile(0.5, depthOf)
+		depthOf := func(v edgePoint) float64 { return (v.offset + 1) / float64(len(v.by.grey)) }
+		depths += candidate{picks: side.agreeing}.quantile(0.5, depthOf)
 		f = f.reversed()
 	}
-	var unrivalled, plain float64
-	for _, v := range c.votes {
+	var unambiguous, plain float64
+	for _, v := range c.picks {
 		if f.isClear(v) {
-			unrivalled++
+			unambiguous++
 		}
 		if !slices.ContainsFunc(
 			v.by.peaks,
@@ -317,7 +318,7 @@ func (f feature) try(tool *scanner, rakes []rake) candidate {
 		}
 	}
 	// If the depths add up to 1, the two sides of a width have met or passed each other.
-	if unrivalled < leastClearShare*calipers || depths >= 1 || f.isContour && c.agreement < f.requiredAgreement() {
+	if unambiguous < leastClearShare*calipers || depths >= 1 || f.isContour && c.agreement < f.requiredAgreement() {
 		return c
 	}
 	// People draw a box around a circle or a width, but centre it on a single edge.
@@ -325,16 +326,16 @@ func (f feature) try(tool *scanner, rakes []rake) candidate {
 	if f.arcDeg == 0 && len(rakes) == 1 {
 		place = 1 - math.Abs(depths-0.5)
 	}
-	c.merit = unrivalled / calipers * (1 + plain/calipers/2) * place * math.Sqrt(c.quantile(0.5, contrastOf))
+	c.score = unambiguous / calipers * (1 + plain/calipers/2) * place * math.Sqrt(c.quantile(0.5, contrastOf))
 	return c
 }
 
 // isClear reports whether a caliper would still pick the same edge if the contrasts changed by about a third.
-func (f feature) isClear(v vote) bool {
-	const reserve, leastRunUp = 1.4, 5
+func (f feature) isClear(v edgePoint) bool {
+	const reserve, leastFromEnd = 1.4, 5
 	// In a texture, all calipers find their first edge at once, and so they agree by chance.
-	runUp := map[string]float64{pickFirst: v.offset, pickLast: float64(len(v.by.grey)-1) - v.offset}
-	if px, matters := runUp[f.pick]; matters && px < leastRunUp*f.smoothingPx {
+	fromEnd := map[string]float64{pickFirst: v.offset, pickLast: float64(len(v.by.grey)-1) - v.offset}
+	if px, matters := fromEnd[f.pick]; matters && px < leastFromEnd*f.smoothingPx {
 		return false
 	}
 	isRival := func(k peak) bool {
@@ -352,9 +353,10 @@ func (f feature) isClear(v vote) bool {
 // startShades returns the grey levels in which the calipers begin, and a generous range around those levels. For a
 // level, the range leaves out the shade behind the edge where it can, because the calipers begin in that shade if a
 // bottle is overfilled.
-func (c candidate) startShades(isLevel bool) (seen, allowed greyRange) {
+func (c candidate) startShades(measure string) (seen, allowed greyRange) {
 	const lightMargin, leastLightMargin, noiseMargin = 0.35, 0.1, 10
-	start := func(v vote) float64 { return v.by.startShade() }
+	isLevel := measure == position || measure == distance && c.arcDeg == 0
+	start := func(v edgePoint) float64 { return v.by.startShade() }
 	ignored := 0.15 // This share of the calipers may begin in a reflection or a shadow.
 	if c.isContour {
 		ignored = 0
@@ -364,7 +366,7 @@ func (c candidate) startShades(isLevel bool) (seen, allowed greyRange) {
 	leastMargin := c.quantile(0.5, contrastOf) / 2
 	low := darkest - max(lightMargin*darkest+noiseMargin, leastMargin)
 	high := brightest + max(lightMargin*brightest+noiseMargin, leastMargin)
-	behind := c.quantile(0.5, func(v vote) float64 {
+	behind := c.quantile(0.5, func(v edgePoint) float64 {
 		return v.by.grey[min(int(v.offset+3*cmp.Or(c.smoothingPx, defaultSmoothingPx)), len(v.by.grey)-1)]
 	})
 	if isLevel && behind < (1-leastLightMargin)*darkest {

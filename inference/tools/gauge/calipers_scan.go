@@ -184,8 +184,8 @@ func (f feature) pickFrom(p *projection) (picked peak) {
 	return picked
 }
 
-// vote is the edge that one caliper has picked.
-type vote struct {
+// edgePoint is the edge that one caliper has picked.
+type edgePoint struct {
 	peak
 	by             *projection
 	found, inPlane point // These are the edge's position before and after lens correction.
@@ -194,7 +194,7 @@ type vote struct {
 // consensus is the result of the search for one edge.
 type consensus struct {
 	rake
-	agreeing, stray []vote
+	agreeing, stray []edgePoint
 	wrongShade      int // wrongShade counts the calipers that did not begin within grey_outside.
 }
 
@@ -203,26 +203,26 @@ func (c consensus) agreement() float64 {
 	return *inspection.Rounded(100*float64(len(c.agreeing))/float64(len(c.calipers)), 1)
 }
 
-// poll lets each caliper pick its edge, and finds the calipers that agree on one line or circle.
-func (f feature) poll(tool *scanner, r rake) consensus {
+// findConsensus lets each caliper pick its edge, and finds the calipers that agree on one line or circle.
+func (f feature) findConsensus(tool *scanner, r rake) consensus {
 	c := consensus{rake: r}
-	var votes []vote
+	var picks []edgePoint
 	for i := range r.calipers {
 		p := &r.calipers[i]
 		if !f.grey[0].admits(math.Round(p.startShade())) {
 			c.wrongShade++
 		} else if k := f.pickFrom(p); k.contrast > 0 {
 			at := p.at(p.from + k.offset)
-			votes = append(votes, vote{k, p, at, tool.inPlane(at)})
+			picks = append(picks, edgePoint{k, p, at, tool.inPlane(at)})
 		}
 	}
 	if f.isContour { // A contour may have any shape.
-		c.agreeing = votes
+		c.agreeing = picks
 		return c
 	}
 	within := cmp.Or(f.outlierPx, f.usualOutlierPx(r))
-	best, exists := f.ransac(votes, within, r.spanPx)
-	for _, v := range votes {
+	best, exists := f.ransac(picks, within, r.spanPx)
+	for _, v := range picks {
 		if exists && math.Abs(best.depth(v.inPlane)) <= within {
 			c.agreeing = append(c.agreeing, v)
 		} else {
@@ -242,11 +242,11 @@ func (f feature) usualOutlierPx(r rake) float64 {
 	return within
 }
 
-// ransac returns the line or circle that has the most votes within the given distance. It ranks shapes by their
+// ransac returns the line or circle that has the most edge points within the given distance. It ranks shapes by their
 // truncated squared distances (MSAC), and refits each sampled shape to its inliers.
-func (f feature) ransac(votes []vote, within, spanPx float64) (best shape, exists bool) {
+func (f feature) ransac(picks []edgePoint, within, spanPx float64) (best shape, exists bool) {
 	const tries, sampled, steepestDeg = 200, 3, 50
-	if len(votes) <= sampled {
+	if len(picks) <= sampled {
 		return best, false
 	}
 	random := rand.New(rand.NewPCG(1, 1)) // The seed is fixed, so that measurements are repeatable.
@@ -254,7 +254,7 @@ func (f feature) ransac(votes []vote, within, spanPx float64) (best shape, exist
 	var near []point
 	costOf := func(s shape) (cost float64) {
 		near = near[:0]
-		for _, v := range votes {
+		for _, v := range picks {
 			off := math.Abs(s.depth(v.inPlane))
 			if cost += min(off*off, within*within); off <= within {
 				near = append(near, v.inPlane)
@@ -265,7 +265,7 @@ func (f feature) ransac(votes []vote, within, spanPx float64) (best shape, exist
 	for range tries {
 		near = near[:0]
 		for range sampled {
-			near = append(near, votes[random.IntN(len(votes))].inPlane)
+			near = append(near, picks[random.IntN(len(picks))].inPlane)
 		}
 		if costOf(f.fit(near)); len(near) <= sampled {
 			continue
@@ -276,7 +276,7 @@ func (f feature) ransac(votes []vote, within, spanPx float64) (best shape, exist
 		if cost := costOf(s); isPlausible && cost < least && len(near) > sampled {
 			least = cost
 			best = s
-			if len(near) == len(votes) {
+			if len(near) == len(picks) {
 				break
 			}
 		}

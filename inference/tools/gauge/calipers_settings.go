@@ -31,8 +31,9 @@ type caliperKeys struct {
 	// How far a caliper's edge may lie from the fitted shape and still agree. Values: px, 0.5 to 1000. Default: 1 % of
 	// the edge's length or of the ring's diameter, but at least 2. A wide ring gets up to 2 %.
 	OutlierPx float64 `yaml:"outlier_px"`
-	// The point at which a `position` is 0. With this key, the limits stay valid when the region is resized. Values:
-	// `[x, y]`, in the coordinates of the regions. Default: the lower left corner of the region.
+	// The point at which a `position` is 0. With this key, the limits stay valid when the region is resized. A
+	// position with `masters` needs it. Values: `[x, y]`, in the coordinates of the regions. Default: the lower left
+	// corner of the region.
 	Datum []float64 `yaml:"datum"`
 }
 
@@ -70,6 +71,8 @@ func parseCaliperMode(s recipe.Settings, c *checker) *caliperGauge {
 	} else if common.Has("datum") {
 		at := common.Numbers("datum", 2, -longest, longest)
 		g.datum = new(complex(at[0], at[1]))
+	} else if len(c.masters) > 0 {
+		common.Require("datum", "write the region's lower left corner as [x, y], from which the masters were measured")
 	}
 	forbidInspectionKeys(s, "max_deviation", "two_point_px", "thread", "edges", "edge", "grey_inside", "min_contrast")
 	shared := parseSearch(common, search{})

@@ -106,6 +106,8 @@ func TestPositionGrowsUpwardsFromItsDatum(t *testing.T) {
 
 	low.PxPerMM = 10
 	mastered := strings.Replace(levelGauge, "unit: px", "unit: mm, masters: [{size: 180, reading: 60}]", 1)
+	tooltest.WantRefused(t, mastered, "datum")
+	mastered = strings.Replace(mastered, "caliper: {}", "caliper: {datum: [4, 124]}", 1)
 	low.Judge(t, sceneRegion, mastered).WantNear(t, position, 179, 0.01)
 }
 
@@ -124,6 +126,16 @@ func TestReflectionInAnOverfilledBottleIsNoLevel(t *testing.T) {
 	overfilled.Judge(t, sceneRegion, strings.Replace(levelGauge, "[150, 250]", "[0, 255]", 1)).
 		Want(t, inspection.Pass, "")
 	overfilled.Judge(t, sceneRegion, propose(t, darkPart(liquid(0)), levelGauge)).
+		Want(t, inspection.Fail, "do not begin in the grey levels")
+}
+
+func TestDistanceToAPaleLiquidMustBeginInTheAir(t *testing.T) {
+	const side = "{shape: edge, " + onGround + ", direction_deg: 90, box: [4, %d, 124, %d]}"
+	first := withCalipers(distance, 0, "", fmt.Sprintf("from: "+side+", to: "+side, 4, 64, 70, 124))
+	good := []layer{{liquid(25), 140}, {liquid(-35), 20}}
+	tool := propose(t, scene(plain, good...), first)
+	scene(plain, good...).Judge(t, sceneRegion, tool).Want(t, inspection.Pass, "")
+	scene(plain, layer{liquid(99), 140}, layer{liquid(33), 205}, good[0], good[1]).Judge(t, sceneRegion, tool).
 		Want(t, inspection.Fail, "do not begin in the grey levels")
 }
 

@@ -12,6 +12,7 @@ import {
   answersTo,
   applyProposal,
   askProposal,
+  isProposed,
   NeedsAnswer,
   type Answers,
   type Proposal,
@@ -142,6 +143,14 @@ export function useChecks(onAdded: (id: string) => void) {
     const earlier = questions ? answersTo(questions) : lastAnswers.current[region.id]
     const answers = { ...earlier, ...retaking!.answers }
     const proposal = await askProposal(template, tool, firstCell, signal, answers)
+    // A click on a colour leaves the limits that a person has typed.
+    const { name, picks, proposed } = kindOf(tool)!
+    const settings = ['tools', textAt(recipe, [...region.path, 'tool']), name]
+    for (const key of picks && answers[picks] && !untouched.current.has(JSON.stringify(tool))
+      ? proposed!
+      : []) {
+      if (!isProposed(recipe, [...settings, key])) delete proposal.patch[key]
+    }
     changeText((yaml) => {
       const isEdited = stateOf(parseRecipe(yaml) ?? {}, region) !== stateOf(recipe, region)
       return isEdited ? yaml : withProposal(yaml, region, proposal)

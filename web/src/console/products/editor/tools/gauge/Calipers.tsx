@@ -16,7 +16,8 @@ import { Scale, UnitChoice } from './Scale.tsx'
 
 const ofCircle = ['diameter', 'centre_x', 'centre_y']
 const ofPair = ['distance', 'angle']
-const measures = ['position', 'edge_angle', ...ofCircle, ...widths, ...ofPair]
+const ofEdge = ['position', 'edge_angle']
+const measures = [...ofEdge, ...ofCircle, ...widths, ...ofPair]
 
 /** The settings from which a proposal starts. Without `min_contrast`, the node tries all directions and polarities. */
 export function firstCalipers(measure: string, bounds: number[], ring = 0.6): Recipe {
@@ -27,6 +28,18 @@ export function firstCalipers(measure: string, bounds: number[], ring = 0.6): Re
   const { from, to } = firstFeatures(bounds)
   const side = measure === 'angle' && { side: 'clockwise' }
   return { ...common, ...side, from: { ...from, ...start() }, to: { ...to, ...start() } }
+}
+
+/** The settings for another measure. The search stays as it is if both measures use the same edge or circle. */
+function withMeasure(now: Recipe, measure: string, bounds: number[]): Recipe {
+  const first = firstCalipers(measure, bounds)
+  const related = [ofEdge, ofCircle].find((it) => it.includes(measure))
+  if (!related?.includes(String(now.measure))) return first
+  const { object, direction_deg, arc_deg, grey_outside } = now
+  const caliper = { ...(now.caliper as Recipe), datum: undefined }
+  return JSON.parse(
+    JSON.stringify({ ...first, object, direction_deg, arc_deg, grey_outside, caliper }),
+  )
 }
 
 const isRound = (feature: Recipe) =>
@@ -44,7 +57,8 @@ export function CaliperSettings(props: ToolFormProps) {
   const { t } = useApp()
   const text = useTexts(texts)
   const gauge = [...path, 'gauge']
-  const measure = textAt(useEditing().recipe, [...gauge, 'measure'])
+  const settings = valueAt(useEditing().recipe, gauge) as Recipe
+  const measure = textAt(settings, ['measure'])
   const isPair = ofPair.includes(measure)
   const threshold = [...gauge, 'caliper', 'min_contrast']
   return (
@@ -54,7 +68,9 @@ export function CaliperSettings(props: ToolFormProps) {
           <select
             value={measure}
             onChange={({ target: { value } }) =>
-              repurpose((yaml) => setValue(yaml, gauge, firstCalipers(value, boundsOf(region!))))
+              repurpose((yaml) =>
+                setValue(yaml, gauge, withMeasure(settings, value, boundsOf(region!))),
+              )
             }
           >
             {measures.map((it) => (
