@@ -19,6 +19,7 @@ import (
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -84,9 +85,9 @@ func (t teachFlags) runClasses(ctx context.Context, out io.Writer, cfg config.Co
 	if err := t.saveVersion(newest+1, files); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "%s is the model. It has grade %s, sees images at %d x %d px, and compares their features %s.\n",
+	fmt.Fprintf(out, "%s is the model. It has grade %s, sees images at %d x %d px, and expects parts that %s.\n",
 		filepath.Join(t.modelDir(), strconv.Itoa(newest+1)), model.Grade, model.Size.Width, model.Size.Height,
-		model.Pooling)
+		map[taught.Pooling]string{taught.Anywhere: "may move", taught.InPlace: "lie still"}[model.Pooling])
 	if err := t.writeSorterRecipe(out, r, model); err != nil {
 		return err
 	}

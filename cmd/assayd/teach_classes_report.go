@@ -33,9 +33,13 @@ func printSorter(out io.Writer, model *teach.SortModel) {
 	_ = table.Flush()
 	fmt.Fprintln(out)
 	for _, x := range model.Examples {
-		if x.Answer == inspection.ClassUnsure {
+		switch {
+		case x.Stray:
+			fmt.Fprintf(out, "%s is unlike the rest of its class, so similar parts will be unsure. "+
+				"If its label is right, add more such parts.\n", x.Name)
+		case x.Answer == inspection.ClassUnsure:
 			fmt.Fprintf(out, "%s was unsure, and nearest to %s.\n", x.Name, x.Nearest)
-		} else if x.Answer != x.Class {
+		case x.Answer != x.Class:
 			fmt.Fprintf(out, "%s was taken for %s: check its label.\n", x.Name, x.Answer)
 		}
 	}

@@ -27,7 +27,7 @@ const (
 
 const (
 	// Two sizes are equally accurate if their taught.Sorter.Loss differs by at most equalShare of the examples, or by
-	// at most equalLoss. One odd example among twenty must not make a model four times as slow.
+	// at most equalLoss. So one wrong answer among twenty justifies a slower model, but one unsure answer does not.
 	equalShare = 0.03
 	equalLoss  = 2
 	// maxSortPatches limits the patches of all examples together, whose features then take at most 1 GB.
@@ -70,7 +70,9 @@ type SortedExample struct {
 	Name, Class string
 	Answer      string // the name of a class, or inspection.ClassUnsure
 	Nearest     string // the class with the highest score, even if the answer is unsure
-	Resized     *image.NRGBA
+	// Stray is true if the example is so unlike the rest of its class that similar images will stay unsure.
+	Stray   bool
+	Resized *image.NRGBA
 
 	source Example
 	facts  inspection.ImageFacts
@@ -224,6 +226,7 @@ func (m *SortModel) summarize() {
 		x := &m.Examples[i]
 		x.Nearest = m.Classes[a.Best].Name
 		x.Answer = x.Nearest
+		x.Stray = a.Stray
 		if a.IsClose() || a.Novel {
 			x.Answer = inspection.ClassUnsure
 		}

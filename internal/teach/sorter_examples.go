@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inference/imaging"
@@ -77,14 +78,19 @@ func (m *SortModel) load(ctx context.Context, examples []Example) error {
 }
 
 // skipBlanks leaves out blank examples, which would make a failed lamp pass. It keeps them in a class that is plain by
-// nature, such as an empty belt.
+// nature, such as an empty belt, if they have that class's brightness.
 func (m *SortModel) skipBlanks() {
+	const maxGreyDifference = 20
 	contrasts := map[string][]float64{}
+	means := map[string][]float64{}
 	for _, x := range m.Examples {
 		contrasts[x.Class] = append(contrasts[x.Class], x.facts.Contrast)
+		means[x.Class] = append(means[x.Class], x.facts.Mean)
 	}
 	m.Examples = slices.DeleteFunc(m.Examples, func(x SortedExample) bool {
-		if x.facts.Contrast >= minContrast || vision.Median(contrasts[x.Class]) < 3*minContrast {
+		isTypical := vision.Median(contrasts[x.Class]) < 3*minContrast &&
+			math.Abs(x.facts.Mean-vision.Median(means[x.Class])) <= maxGreyDifference
+		if x.facts.Contrast >= minContrast || isTypical {
 			return false
 		}
 		m.Skipped = append(m.Skipped, SkippedImage{x.Name, blankError(x.facts)})

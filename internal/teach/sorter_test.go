@@ -102,6 +102,19 @@ func TestSorterTellsColoursAndSidesApartAndIsUnsureOfTheRest(t *testing.T) {
 	}
 }
 
+func TestSorterStaysUnsureOfAMisfiledKind(t *testing.T) {
+	req := markedRequest(t, 6, "red left", "red right")
+	req.Side = taught.MinSide
+	misfiled := asPNG(t, "misfiled", marked("blue left", 0))
+	req.Examples = append(req.Examples, Example{Name: misfiled.Name, Class: "red left", Image: misfiled.Image})
+	m, files := trainSorter(t, req)
+	files[models.ManifestFile] = m.sorter.Manifest(m.Classes)
+	scores, err := sortScores(t.Context(), Config{}, files, []*image.NRGBA{marked("blue left", 1)})
+	if stray := m.Examples[12].Stray; err != nil || !stray || scores[0][2] < models.UnsureAt {
+		t.Errorf("got the scores %v, stray %v and error %v, want an unsure answer", scores, stray, err)
+	}
+}
+
 func TestSorterHoldsOutWholePartsAndNamesConfusedClasses(t *testing.T) {
 	// The first two classes look the same. Each part has two nearly equal images, which would give each other away.
 	req := markedRequest(t, 0, "red", "red too", "blue")

@@ -41,7 +41,8 @@ func evalSorter(ctx context.Context, a *cli.App, rec *recordedSet, run *evalRun)
 			switch answer {
 			case im.Class:
 				m.right++
-			case inspection.ClassUnsure, "":
+			case "": // The summary counts the images that were not judged.
+			case inspection.ClassUnsure:
 				answer = ""
 				m.unsure++
 			default:
@@ -80,7 +81,7 @@ func sortAnswers(j *assayv1.Judgement, file string) (answers []string) {
 
 func (m sortMetrics) print(a *cli.App) error {
 	err := m.classMetrics.print(a)
-	fmt.Fprintf(a.Out, "\nAnswers: %d right, %d wrong, %d unsure. The column %s has the unsure ones.\n\n",
+	fmt.Fprintf(a.Out, "\nAnswers: %d right, %d wrong, %d unsure. Column %s has the unsure and the unjudged.\n\n",
 		m.right, m.wrong, m.unsure, noClass)
 	return err
 }

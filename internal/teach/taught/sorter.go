@@ -48,6 +48,8 @@ type HeldOutAnswer struct {
 	Lead         float64
 	// Novel is true if the image is unlike the examples of Best. Sorter.Calibrate sets this field.
 	Novel bool
+	// Stray is true if the image is so unlike the rest of its own class that similar images will stay unsure.
+	Stray bool
 }
 
 // IsClose reports whether the two best classes are too close for a clear answer.
@@ -233,13 +235,13 @@ func (s *Sorter) featureWeights(pooling Pooling, colourShare float64) (all []flo
 	return all
 }
 
-// Loss counts the held-out examples without a clear and right answer. A clear but wrong answer counts twice.
+// Loss counts the held-out examples without a clear and right answer. A clear but wrong answer counts as 3.
 func (s *Sorter) Loss() (loss float64) {
 	for i, a := range s.HeldOut {
 		if a.IsClose() {
 			loss++
 		} else if a.Best != s.examples[i].Class {
-			loss += 2
+			loss += 3
 		}
 	}
 	return loss

@@ -28,7 +28,7 @@ type noveltyTest struct {
 	width, worst int       // the length of one vector, and the number of vectors that count
 	gains        []float32 // gains has a factor for each feature of the stretch, or is nil.
 	// Ten examples rarely include a class's extremes. So the limit is at least the median held-out distance times
-	// factor, clamped to the range from least to most.
+	// factor, clamped to the range from least to most. For example, a median of 0.8 and a factor of 2.5 give 2.
 	factor, least, most float64
 
 	examples  []SortExample
@@ -76,9 +76,14 @@ func (s *Sorter) Calibrate(ctx context.Context) error {
 			t.vectors = append(t.vectors, vectors)
 		}
 		kept := min(max(maxClassPatches*t.width/(t.to-t.from), 2), maxClassVectors)
-		for class := range s.classes {
-			t.members = append(t.members, s.tests[0].mostVaried(class, kept))
+		strays := make([]bool, len(s.examples))
+		t.members = make([][]int, s.classes)
+		chooseMembers := func() {
+			for class := range t.members {
+				t.members[class] = s.tests[0].mostVaried(class, kept, strays)
+			}
 		}
+		chooseMembers()
 		for i, x := range s.examples {
 			if err := ctx.Err(); err != nil {
 				return err
@@ -92,19 +97,23 @@ func (s *Sorter) Calibrate(ctx context.Context) error {
 				distance = t.heldOut(i, a.Best)
 			}
 			a.Novel = a.Novel || distance >= t.limit(a.Best, x.Group)
+			strays[i] = t.distances[i] >= t.limit(x.Class, noGroup)
+			a.Stray = a.Stray || strays[i]
 		}
+		// Forget the strays. Otherwise one misfiled image of an empty belt would make every empty belt pass.
+		chooseMembers()
 	}
 	return nil
 }
 
 // mostVaried returns up to `count` examples of a class, in farthest-first order. The first two come from
-// different groups, so that every example has a member outside its own group.
-func (t noveltyTest) mostVaried(class, count int) (chosen []int) {
+// different groups, so that every example has a member outside its own group. It skips the strays.
+func (t noveltyTest) mostVaried(class, count int, strays []bool) (chosen []int) {
 	nearest := make([]float64, len(t.examples)) // the distance to the nearest chosen example
 	for len(chosen) < count {
 		next := -1
 		for i, x := range t.examples {
-			if x.Class != class || slices.Contains(chosen, i) {
+			if x.Class != class || strays[i] || slices.Contains(chosen, i) {
 				continue
 			}
 			if len(chosen) == 0 {
