@@ -80,3 +80,17 @@ func TestTeachWarnsWhenAnOutlierWouldStillPass(t *testing.T) {
 		t.Errorf("got %q, want a warning", out.String())
 	}
 }
+
+func TestTeachRemembersToIgnoreColour(t *testing.T) {
+	if testing.Short() {
+		t.Skip("teaches models")
+	}
+	home := t.TempDir()
+	images := covers(t, 0, 3)
+	for i, flag := range []string{"--ignore-colour", "--views=1", "--ignore-colour=false"} {
+		out := teachIn(t, home, "--size=128", "--align=none", flag, images)
+		if strings.Contains(out, "ignores colour") != (i < 2) {
+			t.Errorf("with %s, teach says %q", flag, out)
+		}
+	}
+}

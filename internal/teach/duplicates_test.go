@@ -6,9 +6,11 @@ import (
 	"math"
 	"math/cmplx"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/assay-vision/assay/inference/vision"
+	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
 // alteredCopy turns an image by up to 3 degrees, shifts it by up to 1 %, and changes its brightness by up to 5 %.
@@ -48,7 +50,7 @@ func TestAlteredCopiesAreHeldOutTogether(t *testing.T) {
 	for n := range 11 {
 		im := vision.GaussianBlur(blotches(n, 8), 1)
 		images = append(images, asPNG(t, fmt.Sprint(n), im),
-			asPNG(t, fmt.Sprint("copy of ", n), alteredCopy(im, uint64(n), n == 0)))
+			asPNG(t, fmt.Sprint("copy of ", n), alteredCopy(im, uint64(n), false)))
 	}
 	req.Good = readable(images[:12])
 	for _, im := range images[12:] {
@@ -76,5 +78,25 @@ func TestPartsThatAreMerelyAlikeAreNotGrouped(t *testing.T) {
 	m := must(trainSmall(t.Context(), Request{Good: readable(covers(t, 12)), FloatOnly: true}))
 	if got := m.Validation.Parts().GoodParts; got != 12 {
 		t.Errorf("12 covers count as %d parts", got)
+	}
+}
+
+func TestGroupsOfDuplicates(t *testing.T) {
+	for name, c := range map[string]struct{ originals, want []int }{
+		"mirrored copies":          {[]int{0, 0, 1, 1, 2, 3, 4}, []int{0, 0, 2, 2, 4, 5, 6}},
+		"a few variants":           {[]int{0, 0, 1, 1, 2, 2, 3, 3}, nil},
+		"most parts look the same": {[]int{0, 0, 0, 0, 0, 0, 1, 1, 2, 3, 4}, nil},
+	} {
+		var parts []taught.PartImages
+		for i, n := range c.originals {
+			im := alteredCopy(vision.GaussianBlur(blotches(n, 8), 1), uint64(i), i == 1)
+			parts = append(
+				parts,
+				taught.PartImages{Images: []*image.NRGBA{im}, Embedding: taught.Embedding{float64(n)}},
+			)
+		}
+		if got := taught.GroupDuplicates(t.Context(), parts); !slices.Equal(got, c.want) {
+			t.Errorf("%s: got the groups %v, want %v", name, got, c.want)
+		}
 	}
 }

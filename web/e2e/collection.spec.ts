@@ -95,6 +95,7 @@ test('images are tested, relabelled, collected and taught on one tab', async ({
   })
 
   await test.step('a new model and its threshold are one release', async () => {
+    await page.getByLabel('Ignore colour').check()
     await teachAgain(review)
     // Both versions are counted on the same parts.
     await expect(countsOf(page, 'Test result').locator('..')).toHaveText('0 of 2 → 0 of 2')
@@ -132,6 +133,8 @@ test('images are tested, relabelled, collected and taught on one tab', async ({
   await test.step('the editor teaches from the collection too', async () => {
     await openTab(page, 'Checks')
     await review.button('Teach again').click()
+    await review.dialog.getByText('Advanced').click()
+    await expect(review.dialog.getByLabel('Ignore colour')).toBeChecked()
     await review.dialog.getByRole('button', { name: 'Teach', exact: true }).click()
     await expect(review.dialog).toContainText(/flagged \d+ of 13 good parts/)
     await review.button('Done').click()

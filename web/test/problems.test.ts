@@ -74,6 +74,7 @@ const light = (params: Params) => ({
 test('a sentence and its link are written from the parameters', () => {
   const warning = light({ darker: '27', warmer: '9' })
   expect(sentenceOf(warning, 'en')).toContain('top are 27 % darker and 9 % warmer than')
+  expect(sentenceOf(light({ warmer: '9', colour: 'compared' }), 'en')).toContain('Ignore colour')
   expect(sentenceOf(warning, 'zh')).toContain('偏暗 27 %、偏暖 9 %')
   expect(remedyOf(warning)?.href).toBe('#stations/L%201/aoi')
 })

@@ -28,7 +28,9 @@ func (r result) summary() *assayv1.CollectionSummary {
 		Colours:     map[string]string{},
 	}
 	for tool, m := range r.taught {
-		s.Colours[tool] = string(m.Manifest.Training.Colour)
+		if !m.Manifest.Sorts() {
+			s.Colours[tool] = string(m.Manifest.Training.Colour)
+		}
 	}
 	outcomes := map[assayv1.TestOutcome]int32{}
 	good := map[string]bool{}

@@ -4,6 +4,7 @@ import { ProblemText } from '../../problems/ProblemText.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import type { CollectionSummary, Recipe, TeachCollectionResponse } from '../../wire.gen.ts'
 import { Reason } from '../products/try/TryResult.tsx'
+import { IgnoreColour } from '../teach/IgnoreColour.tsx'
 import { newJobID } from '../teach/useTeaching.ts'
 import { ErrorText, Note } from '../ui/layout.tsx'
 import { Steps } from '../ui/Steps.tsx'
@@ -28,6 +29,8 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
   const stopping = useRequest()
   const [job, setJob] = useState({ id: '', model: '' })
   const [taught, setTaught] = useState<TeachCollectionResponse>()
+  const [switched, setSwitched] = useState<Record<string, boolean>>({})
+  const ignoresColour = (tool: string) => switched[tool] ?? summary.colours[tool] === 'ignored'
   const path = { name: job.model }
   const { done = 0, total = 0 } =
     useResource(request.busy ? apiURL('/v1/products/{name}/progress', { path }) : undefined, 1000)
@@ -44,7 +47,7 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
     request.run(async ({ signal }) => {
       const id = newJobID()
       setJob({ id, model: (recipe.tools[tool] ?? recipe).modelSelector || name })
-      const body = { draft, tool, job: id, by: user.by }
+      const body = { draft, tool, ignoreColour: switched[tool], job: id, by: user.by }
       const response = await longCall('POST /v1/collections/{recipe}/teach', {
         path: { recipe: name },
         body,
@@ -67,6 +70,15 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
         <Button key={tool} primary disabled={request.busy} onClick={() => teach(tool)}>
           {tools.length > 1 ? text.tool(tool) : text.action}
         </Button>
+      ))}
+      {Object.keys(summary.colours).map((tool) => (
+        <IgnoreColour
+          key={tool}
+          tool={tools.length > 1 ? tool : undefined}
+          checked={ignoresColour(tool)}
+          disabled={request.busy}
+          onChange={(checked) => setSwitched({ ...switched, [tool]: checked })}
+        />
       ))}
       <div className="collection-teaching">
         {request.busy && (

@@ -2,10 +2,19 @@ import { InstallAddon, useAddon } from '../addons/Addon.tsx'
 import { Field } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
+import { IgnoreColour } from './IgnoreColour.tsx'
 import type { Teaching } from './useTeaching.ts'
 
-/** What teaching asks besides images. `share` is the percentage that applies if none is typed. */
-export function SettingsFields({ teaching, share = 10 }: { teaching: Teaching; share?: number }) {
+interface Props {
+  teaching: Teaching
+  /** The percentage that applies if none is typed. */
+  share?: number
+  /** Whether the model's active version was taught to ignore colour. */
+  ignoresColour?: boolean
+}
+
+/** What teaching asks besides images. */
+export function SettingsFields({ teaching, share = 10, ignoresColour = false }: Props) {
   const text = useTexts(texts)
   const { settings, setSettings } = teaching
   const hasBackbone = useAddon('backbone').installed
@@ -39,6 +48,10 @@ export function SettingsFields({ teaching, share = 10 }: { teaching: Teaching; s
             {hasBackbone && <option value="fine">{text.fine}</option>}
           </select>
         </Field>
+        <IgnoreColour
+          checked={settings.ignoreColour ?? ignoresColour}
+          onChange={(ignoreColour) => setSettings({ ...settings, ignoreColour })}
+        />
         <InstallAddon kind="backbone" />
       </details>
     </>

@@ -22,6 +22,7 @@ export interface Lesson {
   labels: SampleLabel[]
   grade?: string
   size?: number
+  ignoreColour?: boolean
   cycleTime?: string
   /** 0: not stated. */
   reviewPercent: number
@@ -57,6 +58,7 @@ export function createProduct(
     align: draft.align,
     cycle_time: draft.cycleTime,
     review_share: draft.reviewPercent / 100,
+    ignore_colour: draft.ignoreColour,
     accept_hidden: draft.acceptHidden,
     [mode]: true,
   }

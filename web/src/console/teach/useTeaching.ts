@@ -17,6 +17,8 @@ export interface Settings {
   grade: string
   cycleTime: string
   reviewShare: string
+  /** Until the person uses the switch, the model keeps the choice of its active version. */
+  ignoreColour?: boolean
   /** Only a new product has areas to ignore and an outline. Both are in px of the images. */
   ignore: Box[]
   outline: Point[]
@@ -61,7 +63,7 @@ const select = (samples: Sample[]) =>
 
 const lessonOf = (
   selected: Sample[],
-  { grade, cycleTime, reviewShare }: Settings,
+  { grade, cycleTime, reviewShare, ignoreColour }: Settings,
   job: string,
 ): Lesson => ({
   job,
@@ -74,6 +76,7 @@ const lessonOf = (
   })),
   ...(grade === 'fast' ? { size: 256 } : { grade }),
   cycleTime: cycleTime ? `${Number(cycleTime)}s` : undefined,
+  ignoreColour,
   reviewPercent: Number(reviewShare),
 })
 

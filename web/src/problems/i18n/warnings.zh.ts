@@ -172,7 +172,8 @@ export const warnings: typeof en = {
 
   // Stations
   LIGHT_CHANGED: (p) =>
-    `光照已改变：相机 ${p.camera} 的图像与学习时相比${lightChanges(p)}，良品可能被误报。请检查光源和曝光，或在当前光照下重新学习。`,
+    `光照已改变：相机 ${p.camera} 的图像与学习时相比${lightChanges(p)}，良品可能被误报。请检查光源和曝光，或在当前光照下重新学习。` +
+    ('colour' in p ? '如果光照的颜色经常变化，请勾选“忽略颜色”后重新示教。' : ''),
   CAMERA_AUTO_BRIGHTNESS: (p) =>
     `相机 ${p.camera} 会自动调节亮度，${p.recipe} 可能放行不良品。请在配方中设置曝光时间和增益。`,
   CAMERA_OTHER_RECIPE: (p) =>

@@ -65,13 +65,23 @@ export function TeachDialog(props: Props) {
   // The form may resume a job at once, so it must know the collection from the start.
   return (
     (isNew || value || error) && (
-      <Form {...props} collected={value?.summary?.goodTeachingParts ?? listed} />
+      <Form
+        {...props}
+        collected={value?.summary?.goodTeachingParts ?? listed}
+        ignoresColour={value?.summary?.colours[props.tool] === 'ignored'}
+      />
     )
   )
 }
 
 /** `collected` counts the good parts that the product's collection has for teaching. */
-function Form({ tool, shownKey, collected, onClose }: Props & { collected: number }) {
+function Form({
+  tool,
+  shownKey,
+  collected,
+  ignoresColour,
+  onClose,
+}: Props & { collected: number; ignoresColour: boolean }) {
   const { t, operator } = useApp()
   const text = useTexts(texts)
   const { name, edit, recipe, missing, template, collection, change } = useEditing()
@@ -234,6 +244,7 @@ function Form({ tool, shownKey, collected, onClose }: Props & { collected: numbe
         <div className="teach-settings">
           <SettingsFields
             teaching={teaching}
+            ignoresColour={ignoresColour}
             share={parseFloat(textAt(recipe, ['review_share'])) || undefined}
           />
         </div>

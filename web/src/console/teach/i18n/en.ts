@@ -58,6 +58,12 @@ export const en = {
   automatic: 'Automatic',
   cycleTime: 'Seconds from one part to the next',
   cycleTimeHint: 'More time allows a more accurate model.',
+  ignoreColour: {
+    label: 'Ignore colour',
+    of: (tool: string) => `Ignore colour in ${tool}`,
+    hint: 'Choose this if the light changes its colour, as daylight does.',
+    price: 'A part of the wrong colour may pass.',
+  },
   reviewShare: 'Good parts to review, %',
   reviewShareHint:
     'Optional. With more, fewer defects are missed. From 150 good parts on, the default is 5.',

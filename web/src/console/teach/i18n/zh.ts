@@ -51,6 +51,12 @@ export const zh: typeof en = {
   automatic: '自动',
   cycleTime: '相邻两个工件的间隔（秒）',
   cycleTimeHint: '时间越充裕，可用的模型越准确。',
+  ignoreColour: {
+    label: '忽略颜色',
+    of: (tool) => `${tool} 忽略颜色`,
+    hint: '如果光照的颜色会变化（例如日光），请选择此项。',
+    price: '颜色错误的工件可能被放行。',
+  },
   reviewShare: '良品复判比例（%）',
   reviewShareHint: '可选。比例越高，漏检越少。良品达到 150 件时，默认值为 5。',
   dropInZone: '未添加图像。请将图像拖到良品或不良品的方框内。',
