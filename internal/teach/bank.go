@@ -176,6 +176,15 @@ func (f features) emptyBank() *memoryBank {
 	}
 }
 
+// bankLike returns a memory bank with the members and substitutes of `original`, but with the distances of f.
+func (f features) bankLike(ctx context.Context, original *memoryBank) (*memoryBank, error) {
+	b := f.emptyBank()
+	if err := b.add(ctx, original.members); err != nil {
+		return nil, err
+	}
+	return b, b.addSubstitutes(ctx, original.substitutes)
+}
+
 // coreset builds a memory bank of up to `size` patches from the given images. It starts with a random sample of
 // `random` patches, and then keeps adding the patches that are farthest from the bank (greedy k-center selection).
 // Random sampling alone could miss rare variations of good parts.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"image"
 	"image/draw"
+	"image/png"
 	"math"
 	"slices"
 	"testing"
@@ -121,5 +122,35 @@ func TestGreyImagesGiveAModelWithoutColour(t *testing.T) {
 	m := must(trainSmall(t.Context(), Request{Good: good, FloatOnly: true, Colour: models.ColourCompared}))
 	if m.Colour != "" || !bytes.Equal(m.Graph, before.Graph) {
 		t.Errorf("grey images give another graph, or the colour %q", m.Colour)
+	}
+}
+
+func TestClassifierDoesNotHideAnotherColour(t *testing.T) {
+	if testing.Short() {
+		t.Skip("trains a model")
+	}
+	part := func(number int, class string, green float64) GoodImage {
+		grey := surface(t, number, class)
+		return asPNG(t, grey.Name, tinted(must(png.Decode(bytes.NewReader(grey.Image.Data.Bytes()))), 1.1, green, 0.7))
+	}
+	req := Request{Colour: models.ColourCompared}
+	var good []GoodImage
+	for n := range 16 {
+		good = append(good, part(n, "", 0.95))
+		req.Defects = append(req.Defects, DefectImage{Image: part(100+n, "crack", 0.95).Image})
+	}
+	req.Good = readable(good)
+	m := must(trainSmall(t.Context(), req))
+	c := m.float.scorer.Classifier
+	if c == nil {
+		t.Fatal("the model has no classifier")
+	}
+	pinkish := part(0, "", 0.75)
+	exact, rounded := judge(t, m.Files(), pinkish.Image)
+	c.Colour = 0
+	m.Graph = must(m.float.at(m.Threshold))
+	without, _ := judge(t, m.Files(), pinkish.Image)
+	if exact[0] < ProposedScore || math.Abs(exact[0]-rounded[0]) > 0.02 || without[0] >= ProposedScore {
+		t.Errorf("got %.3f in float and %.3f in int8, and %.3f without the extra weight", exact, rounded, without)
 	}
 }

@@ -41,17 +41,13 @@ func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good [
 		}
 		f := maps[b.featureMap].of(b.indices)
 		f.colourGain = original.colourGain
-		b.memoryBank = f.emptyBank()
-		if err := b.add(ctx, original.members); err != nil {
-			return err
-		}
-		if err := b.addSubstitutes(ctx, original.substitutes); err != nil {
+		if b.memoryBank, err = f.bankLike(ctx, original.memoryBank); err != nil {
 			return err
 		}
 		s.Banks[i].Patches = b.gather(b.members)
 		s.Banks[i].Offset = meanDifference(original.distances(good), b.distances(good))
 	}
-	rounded := evidence{nearest: t.sumTerms(s, banks)}
+	rounded := evidence{nearest: t.sumTerms(s, banks), discolouration: exact.discolouration}
 	if s.Classifier != nil {
 		c := *s.Classifier
 		rounded.logits, err = labelFeatures(pick(maps, e.LabelMaps())).logits(ctx, c.Networks, t.scored())

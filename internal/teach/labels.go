@@ -30,6 +30,9 @@ const (
 type evidence struct {
 	// nearest[image][patch] is the patch's distance to the most similar good patches from other parts.
 	nearest [][]float64
+	// discolouration[image][patch] is the share of that distance that is due to the patch's colour. The slice is nil
+	// unless the model has a classifier and compares colours.
+	discolouration [][]float64
 	// logits[fold][image][patch] is the output of one cross-validation fold's classifier. The slice is nil if no
 	// classifier was trained.
 	logits [][][]float64
@@ -41,7 +44,11 @@ func (e evidence) distances(c *taught.Classifier, fold, image int) []float64 {
 	out := slices.Clone(e.nearest[image])
 	if c != nil {
 		for p, logit := range e.logits[fold][image] {
-			out[p] = c.Distance(out[p], logit)
+			discolouration := 0.0
+			if c.Colour > 0 {
+				discolouration = e.discolouration[image][p]
+			}
+			out[p] = c.Distance(out[p], discolouration, logit)
 		}
 	}
 	return out

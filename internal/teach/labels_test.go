@@ -222,8 +222,8 @@ func TestClassifierCannotHideAGrossUnknownDefect(t *testing.T) {
 	}
 	s := taught.Scorer{Classifier: &taught.Classifier{Gain: 1}}
 	tr.setThreshold(&s, e, taught.Indices(good))
-	if s.Threshold < 10 || s.Classifier.Distance(2.1, -9) < s.Threshold ||
-		s.Classifier.Distance(1.9, -9) > s.Threshold {
+	if s.Threshold < 10 || s.Classifier.Distance(2.1, 0, -9) < s.Threshold ||
+		s.Classifier.Distance(1.9, 0, -9) > s.Threshold {
 		t.Errorf("threshold %v, floor %v: want calls from twice the good distance on", s.Threshold, s.Classifier.Floor)
 	}
 }

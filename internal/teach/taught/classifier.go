@@ -33,8 +33,11 @@ type Classifier struct {
 	Networks []Network
 	// Gain, Zero and Floor control how a patch's logit raises its anomaly distance d:
 	//
-	//	max(d + Gain*max(logit-Zero, 0), Floor*d)
+	//	max(d + Gain*max(logit-Zero, 0), Floor*(d + Colour*discolouration))
 	Gain, Zero, Floor float64
+	// Colour is the extra weight of a patch's discolouration, which is the share of d that is due to its colour. Without
+	// it, a discoloured part would stay below the higher threshold of a model with a classifier.
+	Colour float64
 }
 
 // Distance rates how anomalous an image patch is. It starts from the distance to the nearest good patch, and adds a
@@ -43,15 +46,19 @@ type Classifier struct {
 //
 // Adding a classifier raises the model's threshold. To keep unfamiliar defects detectable, the result is at least
 // c.Floor * nearest.
-func (c Classifier) Distance(nearest, logit float64) float64 {
-	return max(nearest+c.Gain*max(logit-c.Zero, 0), c.Floor*nearest)
+func (c Classifier) Distance(nearest, discolouration, logit float64) float64 {
+	return max(nearest+c.Gain*max(logit-c.Zero, 0), c.Floor*(nearest+c.Colour*discolouration))
 }
 
-// classify adds the graph nodes that compute Classifier.Distance. The tensor `nearest` has the shape [n, 1, patches],
-// and the result has the shape [n, networks, patches].
-func (b *builder) classify(c Classifier, nearest, features string) string {
+// classify adds the graph nodes that compute Classifier.Distance. The tensors `nearest` and discolouration have the
+// shape [n, 1, patches], and the result has the shape [n, networks, patches]. If c.Colour is 0, discolouration is "".
+func (b *builder) classify(c Classifier, nearest, discolouration, features string) string {
+	gross := nearest
+	if discolouration != "" {
+		gross = b.op("Add", nearest, b.op("Mul", discolouration, b.scalar(c.Colour)))
+	}
 	term := b.op("Mul", b.op("Relu", b.op("Sub", b.logits(features, c.Networks), b.scalar(c.Zero))), b.scalar(c.Gain))
-	return b.op("Max", b.op("Add", nearest, term), b.op("Mul", nearest, b.scalar(c.Floor)))
+	return b.op("Max", b.op("Add", nearest, term), b.op("Mul", gross, b.scalar(c.Floor)))
 }
 
 // Logits returns a graph that runs the networks on features of shape [n, 1, patches, width]. Its TensorOutput has the

@@ -213,13 +213,13 @@ func (e Extractor) Graph(s Scorer) ([]byte, error) {
 	b := &builder{}
 	e.normalize(b)
 	colours, bypass := e.colourInput(b)
-	distance, labelMaps := e.distances(b, s, colours)
+	distance, discolouration, labelMaps := e.distances(b, s, colours)
 	var joined string
 	if e.Labelled {
 		joined = b.opWith("Concat", attrs{"axis": 2}, labelMaps...)
 	}
 	if c := s.Classifier; c != nil {
-		distance = b.classify(*c, b.reshape(distance, -1, 1, e.Size.Patches()), joined)
+		distance = b.classify(*c, b.reshape(distance, -1, 1, e.Size.Patches()), discolouration, joined)
 	}
 	b.Nodes = append(b.Nodes, onnx.Node{
 		Op:      "TopK",
@@ -255,11 +255,16 @@ func (e Extractor) Graph(s Scorer) ([]byte, error) {
 }
 
 // distances adds the backbone and the search of the memory banks. It returns each patch's anomaly distance, of the
-// shape [n, patches], and the feature maps that a classifier reads if e.Labelled is set.
-func (e Extractor) distances(b *builder, s Scorer, colours string) (distance string, labelMaps []string) {
+// shape [n, patches], its discolouration, and the feature maps that a classifier reads if e.Labelled is set.
+func (e Extractor) distances(
+	b *builder,
+	s Scorer,
+	colours string,
+) (distance, discolouration string, labelMaps []string) {
 	if e.DINO == nil {
 		features := e.smallFeatures(b)
-		return e.term(b, s, 0, features[0], colours), features[1:]
+		distance = e.term(b, s, 0, features[0], colours)
+		return distance, e.discolouration(b, s, features[0], distance), features[1:]
 	}
 	d := e.dinoBuilder(b)
 	state := d.earlyLayers(d.adapt(floatInput))
@@ -271,11 +276,12 @@ func (e Extractor) distances(b *builder, s Scorer, colours string) (distance str
 	} else {
 		lateFeatures := b.unit(d.patchFeatures(d.lateLayers(state, d.tokens())))
 		distance = b.op("Add", early, e.term(b, s, LateMap, lateFeatures, ""))
+		discolouration = e.discolouration(b, s, earlyFeatures, early)
 		labelMaps = []string{earlyFeatures, lateFeatures}
 		bypass = append(bypass, floatTensor(earlyFeatures, -1, e.Size.Patches(), d.width))
 	}
 	b.backbone.Second.Bypass = bypass
-	return distance, labelMaps
+	return distance, discolouration, labelMaps
 }
 
 // term adds the nodes that compute what one feature map adds to each patch's anomaly distance: see Bank. The features x
