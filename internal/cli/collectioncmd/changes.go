@@ -207,6 +207,7 @@ func teachAndCompare(ctx context.Context, a *cli.App, c client, req *assayv1.Tea
 		fmt.Fprintln(a.Out, "The new model sees only the part, so small loose fragments beside it are not inspected. "+
 			"To inspect them too, teach with --whole-crop.")
 	}
+	printClasses(a, resp.GetTaught())
 	var tested *assayv1.GetCollectionResponse
 	for _, side := range []struct{ title, draftID string }{{"Before", req.GetDraft()}, {"After", resp.GetDraft()}} {
 		if tested, err = test(ctx, c, req.GetRecipe(), side.draftID); err != nil {

@@ -77,6 +77,9 @@ func (c *Catalog) plan(d draft.Draft) (effects []draft.Effect, _ error) {
 	}
 	for _, proposed := range d.Recipes {
 		r, err := recipe.FromRevision(proposed.Revision())
+		if err == nil {
+			err = c.checkClassNumbers(r)
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -14,6 +14,7 @@ import (
 type releaseConditions struct {
 	rule     *inspection.ReleaseRule
 	replaces string
+	classes  []numberedClass // A change must not give the numbers of these classes another meaning.
 }
 
 // conditionsOf returns the Release and Replaces settings of the recipe in rev, or nil if the recipe is invalid. It
@@ -23,7 +24,7 @@ func (c *Catalog) conditionsOf(rev inspection.ConfigRevision) *releaseConditions
 	conditions, parsed := known.(*releaseConditions)
 	if !parsed {
 		if r, err := recipe.FromRevision(rev); err == nil {
-			conditions = &releaseConditions{rule: r.Release, replaces: r.Replaces}
+			conditions = &releaseConditions{rule: r.Release, replaces: r.Replaces, classes: numberedClasses(r)}
 		}
 		c.releaseConditions.Store(rev.Digest, conditions)
 	}

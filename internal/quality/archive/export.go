@@ -103,7 +103,12 @@ func (s handlers) writeTestSet(ctx context.Context, w *writer, name string, x *i
 }
 
 func isExported(it inspection.TestItem) bool {
-	return it.Image.State == inspection.ImageKept && it.Kind.Truth() != inspection.TruthUndecided
+	return it.Image.State == inspection.ImageKept && isLabelled(it)
+}
+
+// isLabelled reports whether an image is good or bad, or has a class for at least one of its regions.
+func isLabelled(it inspection.TestItem) bool {
+	return it.Kind.Truth() != inspection.TruthUndecided || it.Kind == inspection.TestUndecided && len(it.Classes) > 0
 }
 
 // previewImages says whether the items fit into an archive that has `used` bytes and the index x so far. It reads no

@@ -55,6 +55,7 @@ type testItem struct {
 	Class      string                  `json:"class,omitempty"`
 	Boxes      []inspection.Box        `json:"boxes,omitempty"`
 	Decided    inspection.DecidedCalls `json:"decided,omitzero"`
+	Classes    []inspection.ClassLabel `json:"classes,omitempty"`
 	View       string                  `json:"view,omitempty"`
 	Reference  string                  `json:"reference,omitempty"`
 	Serial     string                  `json:"serial,omitempty"`
@@ -77,6 +78,7 @@ func fromItem(it inspection.TestItem) testItem {
 		Class:      it.Class,
 		Boxes:      it.Boxes,
 		Decided:    it.Decided,
+		Classes:    it.Classes,
 		View:       it.Frame.View,
 		Reference:  it.Frame.Reference,
 		Serial:     it.Frame.Serial,
@@ -97,6 +99,7 @@ func (it testItem) toItem() inspection.TestItem {
 		Class:   it.Class,
 		Boxes:   it.Boxes,
 		Decided: it.Decided,
+		Classes: it.Classes,
 		Frame:   frame,
 		Use:     it.Use,
 		Serial:  it.PartSerial,
@@ -104,8 +107,14 @@ func (it testItem) toItem() inspection.TestItem {
 }
 
 func (it testItem) validate() error {
-	if it.Kind.Truth() == inspection.TruthUndecided || strings.ContainsRune(it.File, 0) {
+	if !isLabelled(it.toItem()) || strings.ContainsRune(it.File, 0) {
 		return damaged("a test image has the kind %.40q and the name %.80q", it.Kind, it.File)
+	}
+	for _, l := range it.Classes {
+		err := errors.Join(inspection.ValidName("region", l.Region), inspection.ValidClassName(l.Name))
+		if err != nil || l.Number < 1 || l.Number > inspection.MaxClassNumber {
+			return damaged("region %.80q of a test image has the class %.80q, number %d", l.Region, l.Name, l.Number)
+		}
 	}
 	if !it.Use.Valid() {
 		return damaged("a test image has the use %.40q", it.Use)

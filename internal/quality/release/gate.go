@@ -68,7 +68,7 @@ func (g *Gate) wouldStop(ctx context.Context, e draft.Effect) ([]string, error) 
 //   - has a release rule or an unsafe tool
 //   - gets new camera settings
 //   - would stop a camera from passing parts
-//   - has confirmed defects on which the change can be tested
+//   - has confirmed defects or labelled classes on which the change can be tested
 func (g *Gate) Applies(ctx context.Context, effects []draft.Effect) (bool, error) {
 	for _, e := range effects {
 		if e.Rule != nil || len(e.Risks) > 0 || len(viewsWithNewSettings(e)) > 0 {
@@ -77,8 +77,8 @@ func (g *Gate) Applies(ctx context.Context, effects []draft.Effect) (bool, error
 		if cameras, err := g.wouldStop(ctx, e); err != nil || len(cameras) > 0 {
 			return err == nil, err
 		}
-		own, _, err := g.sets.Items(ctx, e.Draft.Recipe.Name, e.Replaces...)
-		if err != nil || own.Defective() > 0 {
+		own, items, err := g.sets.Items(ctx, e.Draft.Recipe.Name, e.Replaces...)
+		if err != nil || own.Defective() > 0 || len(labelledClasses(e, items)) > 0 {
 			return err == nil, err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/apierror"
@@ -188,13 +189,37 @@ func (s handlers) UpdateTestItems(
 	if err != nil {
 		return nil, err
 	}
+	rules, err := s.rulesFor(r)
+	if err != nil {
+		return nil, err
+	}
 	done, err := s.sets.Update(ctx, c, r.GetItems(), Update{
 		Truth:    inspection.Truth(proto.EnumName(r.GetTruth())),
 		Use:      inspection.ImageUse(proto.EnumName(r.GetUse())),
 		SetBoxes: r.GetSetBoxes(),
+		Classes:  ToClassNumbers(r.GetClasses()),
+		Recipe:   rules,
 		Boxes:    proto.MapSlice(r.GetBoxes(), proto.ToBox),
 	})
 	return &assayv1.UpdateTestItemsResponse{Updated: int32(done.Changed), LeftOut: done.LeftOut}, err
+}
+
+// rulesFor returns the recipe that defines the classes of a request. It may be nil if the request gives no class.
+func (s handlers) rulesFor(r *assayv1.UpdateTestItemsRequest) (rules *inspection.Recipe, err error) {
+	name := inspection.TestSetRecipe(r.GetName())
+	if r.GetYaml() != "" {
+		rules, err = recipe.ParseRules("the recipe", []byte(r.GetYaml()))
+	} else {
+		for _, active := range s.Catalog.Recipes() {
+			if active.Recipe.Name == name {
+				rules = active.Recipe
+			}
+		}
+	}
+	if err == nil && len(r.GetClasses()) > 0 && (rules == nil || rules.Name != name) {
+		err = fmt.Errorf("%w: the classes of recipe %s are unknown: give its text in yaml", inspection.ErrInvalid, name)
+	}
+	return rules, err
 }
 
 func (s handlers) RemoveTestSet(

@@ -57,7 +57,7 @@ func (r *testItemRow) summaryColumns() []store.Column {
 
 // selectTestItems returns a query for complete items. terms is the SQL that follows WHERE.
 func selectTestItems(terms string, args ...any) store.Query[testItemRow] {
-	columns := func(r *testItemRow) []store.Column {
+	columns := func(r *testItemRow, decided *decidedColumn) []store.Column {
 		// Scan the JSON column "image" first, because later columns overwrite some fields of r.Image.
 		return slices.Concat([]store.Column{{"image", store.JSONColumn{&r.Image}}}, r.summaryColumns(), []store.Column{
 			{"missing", &r.Missing},
@@ -66,15 +66,19 @@ func selectTestItems(terms string, args ...any) store.Query[testItemRow] {
 			{"author", &r.By},
 			{"at", store.TimeColumn{&r.At}},
 			{"boxes", store.JSONColumn{&r.Boxes}},
-			{"decided", store.JSONColumn{&r.Decided}},
+			{"decided", store.JSONColumn{decided}},
 			{"frame", store.JSONColumn{&r.Frame}},
 		})
 	}
-	q := store.SelectRows(columns, "test_items WHERE "+terms, args...)
+	names := func(r *testItemRow) []store.Column { return columns(r, nil) }
+	q := store.SelectRows(names, "test_items WHERE "+terms, args...)
 	q.Scan = func(rows *sql.Rows) (r testItemRow, err error) {
-		if err = store.ScanColumns(rows, columns(&r)); r.File == "" {
+		var decided decidedColumn
+		if err = store.ScanColumns(rows, columns(&r, &decided)); r.File == "" {
 			r.Result = inspection.ResultID(r.ID)
 		}
+		r.Decided = decided.DecidedCalls
+		r.Classes = decided.Classes
 		return r, err
 	}
 	return q
@@ -196,6 +200,7 @@ func (s SQLStore) AddTestFiles(
 			// Adding an image again changes no label, and ends no reservation.
 			if old := items[it.ID]; old.Kind.Truth() == inspection.TruthUndecided {
 				it.Use = cmp.Or(old.Use, it.Use)
+				it.Classes = old.Classes
 				items[it.ID] = it
 			}
 		}
@@ -219,7 +224,7 @@ func pinTestItems(
 		ids[i] = it.ID
 	}
 	these := "test_set = $1 AND " + t.Dialect().InStrings("id", "$2")
-	rows, err := selectTestSummaries(these, c.Set, store.JSONList(ids)).All(t.Context(), t)
+	rows, err := selectTestItems(these, c.Set, store.JSONList(ids)).All(t.Context(), t)
 	if err != nil {
 		return err
 	}
@@ -297,9 +302,14 @@ func givesFirstLabel(old, added inspection.TestItem) bool {
 	return old.Kind == inspection.TestUndecided && added.Kind != old.Kind && added.Result == ""
 }
 
-// replaceUnlabelled replaces a file that has no label by its labelled copy. A reservation for testing stays.
+// replaceUnlabelled replaces a file that has no label by its labelled copy. A reservation for testing stays, and so
+// do the classes of the regions that were labelled already.
 func replaceUnlabelled(t *store.Tx, set string, old, labelled inspection.TestItem) error {
 	if old.Use == inspection.UseTesting {
+		labelled.Use = old.Use
+	}
+	if len(old.Classes) > 0 {
+		labelled.Classes = old.Classes
 		labelled.Use = old.Use
 	}
 	if _, err := t.Exec("DELETE FROM test_items WHERE test_set = $1 AND id = $2", set, old.ID); err != nil {
@@ -353,7 +363,10 @@ func insertTestItem(t *store.Tx, set string, it inspection.TestItem) error {
 
 // labelColumns returns the columns that a disposition can change.
 func labelColumns(it inspection.TestItem) ([]store.Column, error) {
-	decided, _ := json.Marshal(it.Decided) // marshalling strings cannot fail
+	decided, err := json.Marshal(decidedColumn{it.Decided, it.Classes})
+	if err != nil {
+		return nil, err
+	}
 	boxes, err := json.Marshal(it.Boxes)
 	return []store.Column{
 		{"kind", string(it.Kind)},

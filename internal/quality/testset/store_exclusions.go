@@ -106,6 +106,7 @@ func (s SQLStore) findExcluded(ctx context.Context, c *Change, edit func(itemsBy
 	for key, old := range before {
 		label := old.Kind.Truth()
 		isLimited := label == inspection.TruthDefective || label == inspection.TruthGood && rule.MaxFalseCalls < 1
+		isLimited = isLimited || len(old.Classes) > 0 && weakens(old, after[key])
 		if now := after[key]; isLimited && (now.Kind.Truth() != label || weakens(old, now)) {
 			excluded[old.ID] = old
 		}

@@ -117,18 +117,23 @@ func (s *Service) originalsOf(ctx context.Context, items []inspection.TestItem) 
 	return all, nil
 }
 
-// confirmable returns those of the ids whose items may get the label good, and the names of the others. Only items
+// confirmable returns those of the ids whose items may get the change u, and the names of the others. Only items
 // without a label are left out, so that one scrapped part does not keep a whole batch from being confirmed. It returns
 // ErrRefused if the request would overrule the label bad, or if no item remains.
 func (s *Service) confirmable(
 	ctx context.Context,
 	items []inspection.TestItem,
 	ids []string,
+	u Update,
 ) (allowed, leftOut []string, _ error) {
 	var changing []inspection.TestItem
 	parts := map[string]bool{}
 	for _, it := range items {
-		if it.Kind.Truth() != inspection.TruthGood && slices.Contains(ids, it.ID) {
+		if !slices.Contains(ids, it.ID) {
+			continue
+		}
+		now, _ := u.relabel(it) // The transaction reports the error.
+		if label := now.Kind.Truth(); label != it.Kind.Truth() && label != inspection.TruthDefective {
 			changing = append(changing, it)
 			parts[it.Part] = true
 		}

@@ -27,6 +27,9 @@ type Update struct {
 	Use      inspection.ImageUse
 	SetBoxes bool
 	Boxes    []inspection.Box // Boxes replaces each item's boxes if SetBoxes is true.
+	// Classes has a class number for some of Recipe's regions, by the region's name. See WithClasses.
+	Classes map[string]int
+	Recipe  *inspection.Recipe
 }
 
 func (u Update) validate(items int) error {
@@ -36,8 +39,10 @@ func (u Update) validate(items int) error {
 		return fmt.Errorf("%w: %d items are named: give 1 to %d", inspection.ErrInvalid, items, maxUpdatedItems)
 	case u.Truth != "" && u.Truth != inspection.TruthGood && u.Truth != inspection.TruthDefective:
 		return fmt.Errorf("%w: the label is %s: give good or defective", inspection.ErrInvalid, u.Truth)
-	case u.Truth == "" && u.Use == "" && !u.SetBoxes, len(u.Boxes) > 0 && !u.SetBoxes:
-		return fmt.Errorf("%w: the change is incomplete: give a label, a use, or boxes with set_boxes",
+	case u.Truth != "" && len(u.Classes) > 0:
+		return fmt.Errorf("%w: the label follows from the classes: give only one of the two", inspection.ErrInvalid)
+	case u.Truth == "" && u.Use == "" && !u.SetBoxes && len(u.Classes) == 0, len(u.Boxes) > 0 && !u.SetBoxes:
+		return fmt.Errorf("%w: the change is incomplete: give a label, classes, a use, or boxes with set_boxes",
 			inspection.ErrInvalid)
 	case len(u.Boxes) > maxBoxes || slices.ContainsFunc(u.Boxes, isEmpty):
 		return fmt.Errorf("%w: the boxes are not valid: give at most %d, each with x1 < x2 and y1 < y2",
@@ -46,20 +51,38 @@ func (u Update) validate(items int) error {
 	return nil
 }
 
-// relabel returns the item with the label and the boxes of u.
-func (u Update) relabel(it inspection.TestItem) (inspection.TestItem, error) {
-	if u.Truth != "" && u.Truth != it.Kind.Truth() {
-		switch {
-		case u.Truth == inspection.TruthDefective:
-			it.Kind = inspection.TestDefect
-		case it.Kind == inspection.TestDefect && it.FromProduction():
-			it.Kind = inspection.TestFalseCall
-		default:
-			it.Kind = inspection.TestGood
+// withTruth returns the item with another label. What was known about its defects belonged to the old label.
+func withTruth(it inspection.TestItem, label inspection.Truth) inspection.TestItem {
+	switch {
+	case label == it.Kind.Truth():
+		return it
+	case label == inspection.TruthUndecided:
+		it.Kind = inspection.TestUndecided
+	case label == inspection.TruthDefective:
+		it.Kind = inspection.TestDefect
+	case it.Kind == inspection.TestDefect && it.FromProduction():
+		it.Kind = inspection.TestFalseCall
+	default:
+		it.Kind = inspection.TestGood
+	}
+	if label == inspection.TruthGood {
+		it.Classes = withoutFailures(it.Classes)
+	}
+	it.Class = ""
+	it.Boxes = nil
+	it.Decided = inspection.DecidedCalls{}
+	return it
+}
+
+// relabel returns the item with the label, the classes and the boxes of u.
+func (u Update) relabel(it inspection.TestItem) (_ inspection.TestItem, err error) {
+	if u.Truth != "" {
+		it = withTruth(it, u.Truth)
+	}
+	if len(u.Classes) > 0 {
+		if it, err = WithClasses(it, u.Recipe, u.Classes); err != nil {
+			return it, err
 		}
-		it.Class = ""
-		it.Boxes = nil
-		it.Decided = inspection.DecidedCalls{}
 	}
 	if u.SetBoxes {
 		it.Boxes = u.Boxes
@@ -74,10 +97,11 @@ func (u Update) relabel(it inspection.TestItem) (inspection.TestItem, error) {
 // weakens reports whether the change of an item could get a draft past the gate. Teaching an image does, because a
 // model finds the defects and passes the good parts that it has learned.
 func weakens(old, now inspection.TestItem) bool {
+	isLabelled := old.Kind != inspection.TestUndecided || len(old.Classes) > 0
 	isRemoved := func(b inspection.Box) bool { return !slices.Contains(now.Boxes, b) }
 	return old.Kind.Truth() == inspection.TruthDefective && now.Kind.Truth() != inspection.TruthDefective ||
-		slices.ContainsFunc(old.Boxes, isRemoved) ||
-		old.Kind != inspection.TestUndecided && old.Use != inspection.UseTeaching && now.Use == inspection.UseTeaching
+		slices.ContainsFunc(old.Boxes, isRemoved) || losesClass(old, now) ||
+		isLabelled && old.Use != inspection.UseTeaching && now.Use == inspection.UseTeaching
 }
 
 // Updated is the outcome of Service.Update.
@@ -98,8 +122,8 @@ func (s *Service) Update(ctx context.Context, c Change, ids []string, u Update) 
 	}
 	// The parts are found outside the transaction, because reading a large set would hold up the commits of frames.
 	_, items, err := s.Items(ctx, c.Set)
-	if err == nil && u.Truth == inspection.TruthGood {
-		ids, out.LeftOut, err = s.confirmable(ctx, items, ids)
+	if err == nil {
+		ids, out.LeftOut, err = s.confirmable(ctx, items, ids, u)
 	}
 	if err != nil {
 		return out, err
@@ -198,7 +222,7 @@ func (s SQLStore) writeUpdates(t *store.Tx, c Change, before, after []inspection
 		if weakens(old, after[i]) {
 			if !s.mayWeaken(t, c.Set) {
 				return fmt.Errorf("%w: a release rule depends on %s, so only an admin can call it good, "+
-					"remove its boxes or teach it: ask one", inspection.ErrForbidden, old.Name())
+					"change its classes, remove its boxes or teach it: ask one", inspection.ErrForbidden, old.Name())
 			}
 			e.Override = e.Override || old.Kind.Truth() == inspection.TruthDefective
 		}
@@ -225,7 +249,13 @@ func (s SQLStore) writeUpdates(t *store.Tx, c Change, before, after []inspection
 
 // describeLabel returns a line for the audit log with all that Update can change.
 func describeLabel(it inspection.TestItem) string {
-	return fmt.Sprintf("%s %s use=%s boxes=%v\n", it.Kind, strings.TrimSpace(it.ID+" "+it.File), it.Use, it.Boxes)
+	words := []string{
+		fmt.Sprintf("%s %s use=%s boxes=%v", it.Kind, strings.TrimSpace(it.ID+" "+it.File), it.Use, it.Boxes),
+	}
+	for _, l := range it.Classes {
+		words = append(words, fmt.Sprintf("%s=%d:%q fails=%t", l.Region, l.Number, l.Name, l.Fails))
+	}
+	return strings.Join(words, " ") + "\n"
 }
 
 func validateUse(set string, use inspection.ImageUse) error {

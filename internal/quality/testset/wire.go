@@ -49,6 +49,7 @@ func FromItem(it inspection.TestItem) *assayv1.TestItem {
 		Class:     it.Class,
 		Boxes:     proto.MapSlice(it.Boxes, proto.FromBox),
 		Pinned:    it.Pinned,
+		Classes:   proto.MapSlice(it.Classes, fromClassLabel),
 		By:        it.By,
 		At:        proto.FromTime(it.At),
 	}
@@ -56,6 +57,25 @@ func FromItem(it inspection.TestItem) *assayv1.TestItem {
 		m.Key = proto.FromKey(it.Frame.Key)
 	}
 	return m
+}
+
+func fromClassLabel(l inspection.ClassLabel) *assayv1.ClassLabel {
+	return &assayv1.ClassLabel{
+		Region: l.Region,
+		Crop:   proto.FromBox(l.Crop),
+		Number: proto.FromInt(l.Number),
+		Name:   l.Name,
+		Fails:  l.Fails,
+	}
+}
+
+// ToClassNumbers converts the class numbers of a request to the form that WithClasses takes.
+func ToClassNumbers(m map[string]int32) map[string]int {
+	numbers := map[string]int{}
+	for region, number := range m {
+		numbers[region] = int(number)
+	}
+	return numbers
 }
 
 func fromTestSetAddition(a Addition) *assayv1.TestSetAddition {

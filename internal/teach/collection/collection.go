@@ -52,6 +52,8 @@ type image struct {
 	// relabelled is true if a model has learned the image with another label than it has now.
 	relabelled bool
 	kept       replay.ReplayImage // kept is the outcome of the automatic test.
+	// classes contains the labelled class of each region that the version sorts.
+	classes map[string]inspection.SortClass
 }
 
 func (im image) outcome() assayv1.TestOutcome {
@@ -171,6 +173,7 @@ func (r *result) score(kept replay.Scores) {
 		im := &r.images[i]
 		im.kept = kept.Images[im.item.ID]
 		im.Image = thresholds.Image{Verdict: inspection.Undetermined, Score: inspection.NoScore}
+		im.classes = testset.ClassesOf(im.item, r.version.Recipe)
 		im.setSource(learned)
 		if j := im.kept.Draft; j != nil {
 			// A held-out score knows no mask and no minimum size, so it must not hide that a station passes a bad image.

@@ -1,6 +1,7 @@
 package collection
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -17,6 +18,7 @@ type learnedCrop struct {
 	// no longer gives that region to the tool.
 	heldOut inspection.Defect
 	bad     bool
+	class   int // class is the number of the class with which a classifier has learned the crop, or else 0.
 }
 
 // learnedCrops returns the training images of the version's models, by their learn.TrainingKeys.
@@ -27,8 +29,14 @@ func (r result) learnedCrops() map[string][]learnedCrop {
 	}
 	learned := map[string][]learnedCrop{}
 	for tool, m := range r.taught {
+		classes := inspection.Sorter{Classes: m.Manifest.SortClasses()}
 		for _, im := range m.Manifest.Training.Images {
-			crop := learnedCrop{inspection.Defect{Tool: tool, Region: im.Region, Class: taught.Anomaly}, im.Defective()}
+			class, _ := classes.ByName(im.Class)
+			crop := learnedCrop{
+				heldOut: inspection.Defect{Tool: tool, Region: im.Region, Class: taught.Anomaly},
+				bad:     im.Defective(),
+				class:   class.Number,
+			}
 			if slices.Contains(m.Manifest.Labels, im.Class) {
 				crop.heldOut.Class = im.Class
 			}
@@ -62,9 +70,13 @@ func (im *image) setSource(learned map[string][]learnedCrop) {
 			crops = learned[key]
 		}
 	}
+	if im.relabelled = slices.ContainsFunc(crops, im.hasOtherClass); im.relabelled {
+		return
+	}
+	crops = slices.DeleteFunc(slices.Clone(crops), func(c learnedCrop) bool { return c.class != 0 })
 	if it.Kind == inspection.TestUndecided {
 		// A frame that was collected with the same bytes as a taught file has never had a label.
-		im.relabelled = len(learned[it.ID]) > 0
+		im.relabelled = len(learned[it.ID]) > 0 && len(crops) > 0
 		return
 	}
 	if im.relabelled = im.contradicts(crops); im.relabelled {
@@ -76,6 +88,23 @@ func (im *image) setSource(learned map[string][]learnedCrop) {
 			im.source = thresholds.SourceHeldOut
 		}
 	}
+}
+
+// hasOtherClass reports whether a classifier has learned a crop of the image with another class than it has now.
+func (im *image) hasOtherClass(c learnedCrop) bool {
+	label, isLabelled := im.classes[cmp.Or(c.heldOut.Region, inspection.WholeImage)]
+	return c.class != 0 && isLabelled && label.Number != c.class
+}
+
+// misclassified returns the regions that clearly get another class than their label.
+func (im image) misclassified() (regions []string) {
+	for _, g := range cmp.Or(im.kept.Draft, &inspection.Judgement{}).Regions {
+		label, isLabelled := im.classes[g.Name]
+		if _, number := g.Class(); isLabelled && number != 0 && number != label.Number {
+			regions = append(regions, g.Name)
+		}
+	}
+	return regions
 }
 
 // contradicts reports whether the image's label differs from that with which its crops were taught. A bad part can have

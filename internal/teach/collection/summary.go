@@ -51,7 +51,8 @@ func (r result) summary() *assayv1.CollectionSummary {
 	s.GoodTeachingParts = proto.FromInt(len(good))
 	s.IndependentBadParts = proto.FromInt(len(bad))
 	mistakes := outcomes[assayv1.TestOutcome_TEST_OUTCOME_MISSED] + outcomes[assayv1.TestOutcome_TEST_OUTCOME_FLAGGED]
-	if mistakes == 0 || s.Pending > 0 || len(r.taught) == 0 {
+	isSurface := func(m *models.Model) bool { return !m.Manifest.Sorts() }
+	if mistakes == 0 || s.Pending > 0 || !slices.ContainsFunc(slices.Collect(maps.Values(r.taught)), isSurface) {
 		return s
 	}
 	if len(good) < teach.ManyTaughtParts {
@@ -113,7 +114,7 @@ func (r result) hasSmallDefect(im image) bool {
 			input := m.Manifest.Inputs[0]
 			// An area of size 0 gives an infinite width.
 			width := min(box.W()*float64(input.Width)/area.W(), box.H()*float64(input.Height)/area.H())
-			if width < teach.MinDefectPixels {
+			if width < teach.MinDefectPixels && !m.Manifest.Sorts() {
 				return true
 			}
 		}
@@ -149,6 +150,8 @@ func fromImage(im image) *assayv1.CollectionImage {
 		Source:  proto.EnumByName[assayv1.ScoreSource](im.source),
 		Problem: im.kept.Problem,
 		Part:    im.item.Part,
+
+		Misclassified: im.misclassified(),
 	}
 	if j := im.kept.Draft; j != nil && j.Verdict == inspection.Undetermined {
 		m.Problem = j.Detail

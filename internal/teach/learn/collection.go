@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -105,7 +104,7 @@ func chooseTeaching(
 	}
 	crops := 0
 	seen := map[string]bool{}
-	leftOut := map[string][]string{}
+	leftOut := omissions{}
 	for _, it := range items {
 		label := it.Kind.Truth()
 		regions := len(regionsOf(r, model, it.Frame.View))
@@ -118,6 +117,8 @@ func chooseTeaching(
 			why = "the whole image is not kept"
 		case inspection.IsCodeFault(it.Class):
 			why = "only the code is faulty"
+		case testset.OnlyClassFails(it):
+			why = "only the class is wrong, and no defect is marked"
 		case seen[it.Image.SHA256]:
 			why = "the collection has the same image twice"
 		case room[label] == 0 || crops+regions > maxCrops[label]:
@@ -130,13 +131,10 @@ func chooseTeaching(
 		}
 		seen[it.Image.SHA256] = true
 		if why != "" {
-			leftOut[why] = append(leftOut[why], cmp.Or(it.File, it.Serial, it.ID))
+			leftOut.add(why, cmp.Or(it.File, it.Serial, it.ID))
 		}
 	}
-	for _, why := range slices.Sorted(maps.Keys(leftOut)) {
-		notes = append(notes, notTaught(why, leftOut[why]))
-	}
-	return chosen, notes
+	return chosen, leftOut.notes()
 }
 
 func notTaught(why string, names []string) string {
@@ -154,6 +152,12 @@ func (s *Service) withCollection(ctx context.Context, r *inspection.Recipe, req 
 	judgedBad, err := s.deps.TestSets.ShowBadParts(ctx, items)
 	if err != nil {
 		return nil, err
+	}
+	if classesOf(r, req.Name) != nil {
+		if req.items, notes = chooseClassified(items, r, judgedBad); len(req.items)+len(req.Classes) == 0 {
+			return nil, errNoExamples
+		}
+		return notes, nil
 	}
 	var allowed []inspection.TestItem
 	var overruled []string
@@ -201,7 +205,7 @@ func itemSample(it inspection.TestItem, id string) frame {
 // newly taught out.Model, because each version has its own scale.
 func (s *Service) addThresholds(ctx context.Context, r *inspection.Recipe, out *TaughtProduct) error {
 	m, err := s.deps.Models.Get(out.Model.Name, out.Model.Version)
-	if err != nil {
+	if err != nil || m.Manifest.Sorts() {
 		return err
 	}
 	p := product{model: m, recipes: map[string]*inspection.Recipe{r.Name: r}}

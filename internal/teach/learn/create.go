@@ -104,7 +104,7 @@ func validate(req NewProduct) error {
 	case !models.ValidName(req.Name) || len(req.Name) > maxNameLength:
 		return fmt.Errorf("%w: name %.80q: use up to %d of a-z, 0-9, _ and -, and begin with a letter or digit",
 			inspection.ErrInvalid, req.Name, maxNameLength)
-	case n+len(req.items) < minNewImages || n > maxNewImages:
+	case n+len(req.items) < minNewImages || n > maxNewImages && req.Classes == nil:
 		return fmt.Errorf("%w: %d images: give 3 to %d, and 20 or more if you can",
 			inspection.ErrInvalid, n, maxNewImages)
 	case len(req.Ignore)+len(req.Outline) > 0 &&

@@ -52,7 +52,7 @@ func newJobKey(req NewProduct, settings any) (jobKey, error) {
 		content = append(content, file.Name, sha256.Sum256(data))
 	}
 	for _, it := range req.items {
-		content = append(content, it.ID, it.Kind, it.Class, it.Boxes)
+		content = append(content, it.ID, it.Kind, it.Class, it.Boxes, it.Classes)
 	}
 	text, err := json.Marshal(content)
 	if err != nil {

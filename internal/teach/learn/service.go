@@ -160,6 +160,9 @@ func (s *Service) product(name string) (product, error) {
 	switch {
 	case len(m.TrainingImages()) == 0:
 		return p, refusal("%s@%s has no training images: only a taught model can learn", name, m.Ref.Version)
+	case m.Manifest.Sorts():
+		return p, refusal("%s is a classifier, and an operator's decision names no class: "+
+			"give the parts their classes in the collection, and teach again", name)
 	case len(p.recipes) == 0:
 		return p, refusal("no recipe follows the active version: write model: %s in one", name)
 	}

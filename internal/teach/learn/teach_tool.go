@@ -3,9 +3,11 @@ package learn
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach"
@@ -37,11 +39,14 @@ func (s *Service) TeachTool(
 	// only the time budget, and should then get the same job instead of a new training run.
 	settings := []any{
 		r.Name, r.Reference, r.Regions, r.Image.Size, r.PxPerMM, r.ReviewShare, teach.RunsPerPart(r),
-		regionsOf(r, req.Name, files.View), files.View, files.Reference,
+		regionsOf(r, req.Name, files.View), files.View, files.Reference, classesOf(r, req.Name), req.Classes,
 	}
 	out, err := s.jobs.do(ctx, req, settings, func(ctx context.Context) (TaughtProduct, error) {
 		return s.teachTool(ctx, r, req, files)
 	})
+	if errors.Is(err, inspection.ErrInvalid) && len(leftOut) > 0 { // The omissions may be why images are lacking.
+		return out, fmt.Errorf("%w. %s", err, strings.Join(leftOut, ". "))
+	}
 	out.Notes = append(out.Notes, leftOut...)
 	if err == nil && !req.DryRun {
 		err = s.addThresholds(ctx, r, &out)
@@ -78,38 +83,69 @@ func (s *Service) teachTool(
 	if err != nil {
 		return out, err
 	}
-	frames, images, err := s.samples(ctx, req, files)
-	if err == nil {
-		_, err = s.markReserved(ctx, frames, r.Name)
+	train := s.trainSurface
+	if task.Classes != nil {
+		train = s.trainClassifier
 	}
-	if err != nil {
+	out, trained, err := train(ctx, task, req, files)
+	if err != nil || req.DryRun {
 		return out, err
 	}
-	addSamples(&task, frames)
-	if len(task.New) == 0 {
-		return out, fmt.Errorf("%w: the images give 0 crops: give images of a view that the tool's regions are in, "+
-			"and that are not reserved for testing", inspection.ErrInvalid)
-	}
-	if err := teach.CheckCrops(len(frames), len(task.New)); err != nil {
-		return out, err
-	}
-	trained, err := s.trainFirst(ctx, task, images)
-	if err != nil {
-		return out, err
-	}
-	out = taughtProduct(req, trained)
-	out.Notes = notesOnSamples(req, frames, out.Images)
-	if req.DryRun {
-		return out, nil
-	}
+	images := len(req.Files) + len(req.Results) + len(req.items)
 	out.Model, err = s.install(ctx, inspection.Activation{
 		Model:  req.Name,
 		To:     s.deps.Versions.NextVersion(req.Name),
 		By:     req.By,
 		Peer:   req.Peer,
-		Reason: fmt.Sprintf("taught for recipe %s from %d images", r.Name, len(frames)),
+		Reason: fmt.Sprintf("taught for recipe %s from %d images", r.Name, images),
 	}, trained)
 	return out, err
+}
+
+// addToolSamples adds an example to the task for each of the model's regions in the request's images. It returns the
+// same as the method samples.
+func (s *Service) addToolSamples(
+	ctx context.Context,
+	task *worker.TrainTask,
+	req NewProduct,
+	files inspection.Frame,
+) ([]frame, worker.Source, error) {
+	frames, images, err := s.samples(ctx, req, files)
+	if err == nil {
+		_, err = s.markReserved(ctx, frames, task.For.Name)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	addSamples(task, frames)
+	if len(task.New) == 0 {
+		err = fmt.Errorf("%w: the images give 0 crops: give images of a view that the tool's regions are in, "+
+			"and that are not reserved for testing", inspection.ErrInvalid)
+	}
+	return frames, images, err
+}
+
+// trainSurface is the part of teachTool that is special to a model for surface defects.
+func (s *Service) trainSurface(
+	ctx context.Context,
+	task worker.TrainTask,
+	req NewProduct,
+	files inspection.Frame,
+) (out TaughtProduct, trained worker.Trained, _ error) {
+	if req.Classes != nil {
+		return out, trained, fmt.Errorf("%w: model %s is no classifier: give labels instead of classes",
+			inspection.ErrInvalid, req.Name)
+	}
+	frames, images, err := s.addToolSamples(ctx, &task, req, files)
+	if err = cmp.Or(err, teach.CheckCrops(len(frames), len(task.New))); err != nil {
+		return out, trained, err
+	}
+	if trained, err = s.trainFirst(ctx, task, images); err != nil {
+		return out, trained, err
+	}
+	out = taughtProduct(req, trained)
+	out.Notes = notesOnSamples(req, frames, out.Images)
+	return out, trained, nil
 }
 
 // notesOnSamples names the images that are reserved for testing, and those of the collection that training left out.
@@ -140,6 +176,8 @@ func (s *Service) checkTeachable(r *inspection.Recipe, name string) error {
 	}
 	if m, err := s.deps.Models.Get(name, ""); err == nil && len(m.TrainingImages()) == 0 {
 		return refusal("model %s was not made by teaching: %s", name, remedy)
+	} else if err == nil && m.Manifest.Sorts() != (classesOf(r, name) != nil) {
+		return refusal("model %s was taught for another kind of check: %s", name, remedy)
 	}
 	for _, other := range s.deps.Catalog.Recipes() {
 		if other.Recipe.Name != r.Name && slices.Contains(other.Recipe.Models(), inspection.ModelSelector{Name: name}) {
@@ -156,6 +194,9 @@ func (s *Service) toolTask(r *inspection.Recipe, req NewProduct) (t worker.Train
 	}
 	t.For = r
 	t.Recipes = map[string]*inspection.Recipe{r.Name: r}
+	if t.Classes = classesOf(r, req.Name); t.Classes != nil {
+		return t, nil // A classifier inherits nothing, because cross-validation chooses its settings each time.
+	}
 	active, err := s.deps.Models.Get(req.Name, "")
 	if err == nil && req.IgnoreColour == nil {
 		t.Colour = cmp.Or(active.Manifest.Training.Colour, t.Colour)

@@ -8,6 +8,7 @@ import (
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/models"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // Product describes a model that can be retrained, and how many dispositions have been made since its last training.
@@ -168,6 +169,8 @@ type NewProduct struct {
 	// Results lists recorded frames to train on. Their image indices follow those of Files.
 	Results []inspection.ResultID
 	Labels  []SampleLabel // an image without a label is treated as good
+	// Classes has the class numbers of each of those images, by region. Only a classifier takes them.
+	Classes []map[string]int
 	// CycleTime is the time from one part to the next. It limits how slow the model may be.
 	CycleTime time.Duration
 	// ReviewShare is the fraction of good parts that may be sent to review. 0 selects a default.
@@ -199,6 +202,8 @@ type TaughtProduct struct {
 	Recipe string                 // the recipe's YAML text
 	Images []worker.ScreenedImage // Images contains the result of checking each image, in the order of the request.
 	Notes  []string               // remaining steps for the user
+	// Classes contains the cross-validation of a classifier, and is nil for a surface model.
+	Classes *assayv1.ClassReport
 	// Changes has the thresholds that the recipe needs with the new version. Only TeachTool sets it.
 	Changes []inspection.RuleChange
 	// RejectNotes says what becomes of the verdict FAIL with those thresholds. See Service.RejectNotes.

@@ -13,6 +13,7 @@ import (
 	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
+	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/teach/learn"
@@ -60,13 +61,17 @@ func (s handlers) check(
 	m *assayv1.CheckRecipeRequest,
 	files api.FormFiles,
 ) (*assayv1.CheckRecipeResponse, error) {
+	last, err := s.trials.lastClassNumber(r.Context(), m.GetClassNumbersOf())
+	if err != nil || m.GetClassNumbersOf() != "" && m.GetEdited() == nil {
+		return &assayv1.CheckRecipeResponse{LastClassNumber: int32(last)}, err
+	}
 	edited, err := editedDraft(files, m.GetEdited())
 	if err != nil {
 		return nil, err
 	}
 	return api.AbortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (*assayv1.CheckRecipeResponse, error) {
 		faults, missing, err := s.trials.Check(ctx, edited)
-		resp := &assayv1.CheckRecipeResponse{MissingModels: missing}
+		resp := &assayv1.CheckRecipeResponse{MissingModels: missing, LastClassNumber: int32(last)}
 		if m.GetCheckCameras() && err == nil && len(faults)+len(missing) == 0 {
 			resp.StoppedCameras, err = s.trials.StoppedCameras(ctx, edited)
 		}
@@ -226,6 +231,9 @@ func (s handlers) teach(
 		AddToTestSet:   m.GetAddToTestSet(),
 		FromCollection: m.GetFromCollection(),
 	}
+	for _, image := range m.GetClasses() {
+		req.Classes = append(req.Classes, testset.ToClassNumbers(image.GetRegions()))
+	}
 	like := inspection.Frame{View: m.GetView(), Reference: m.GetReference()}
 	edited, err := editedDraft(files, m.GetEdited())
 	if err = errors.Join(err, api.ValidateAuthor(req.By, ""), validateFrameNames(like)); err != nil {
@@ -256,6 +264,7 @@ func FromTaughtTool(taught learn.TaughtProduct) *assayv1.TeachToolResponse {
 		Crops:       all.GetImages(),
 		Report:      all.GetReport(),
 		Notes:       all.GetNotes(),
+		Classes:     taught.Classes,
 		Changes:     proto.MapSlice(taught.Changes, learn.FromRuleChange),
 		RejectNotes: proto.MapSlice(taught.RejectNotes, proto.FromProblem),
 	}

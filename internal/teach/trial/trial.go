@@ -121,6 +121,25 @@ func (s *Service) Check(ctx context.Context, edited draft.Request) (recipe.Error
 	return nil, missing, err
 }
 
+// lastClassNumber returns the highest class number that the named recipe has used. The labels of its collection count
+// too, because they outlast an edit that was never released.
+func (s *Service) lastClassNumber(ctx context.Context, name string) (int, error) {
+	if name == "" {
+		return 0, nil
+	}
+	if err := cmp.Or(inspection.ValidName("class_numbers_of", name), s.deps.Catalog.Sync(ctx)); err != nil {
+		return 0, err
+	}
+	last := s.deps.Catalog.LastClassNumber(name)
+	_, items, err := s.deps.Sets.Items(ctx, name)
+	for _, it := range items {
+		for _, l := range it.Classes {
+			last = max(last, l.Number)
+		}
+	}
+	return last, err
+}
+
 // StoppedCameras returns the cameras that would pass no part with the edited recipe until a known part confirms them.
 func (s *Service) StoppedCameras(ctx context.Context, edited draft.Request) ([]string, error) {
 	resolved, _, err := s.deps.Catalog.Unsaved(ctx, edited)

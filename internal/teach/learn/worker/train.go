@@ -56,6 +56,8 @@ type TrainTask struct {
 	// For is the recipe that will use the model. It must also be listed in Recipes. If For is nil, the worker decides
 	// by itself how to locate and crop the parts.
 	For *inspection.Recipe
+	// Classes is set to teach a classifier instead of a surface model. Origin.Class then names each example's class.
+	Classes []inspection.SortClass
 
 	cutters map[string]*locate.Cutter // cutters caches one Cutter per recipe name.
 	// placements records where each cropped image lies in its frame. It is keyed by Frame.Key.
@@ -123,6 +125,7 @@ type Trained struct {
 	Limits    inspection.ImageLimits
 	Hidden    float64 // Hidden is the fraction of the image that the model ignores, from 0 to 1.
 	Alignment teach.Alignment
+	Sorted    Sorted // Sorted is set for a classifier, together with Report.Choice.
 }
 
 // request returns the training settings. A retrained model inherits them from its previous version.
@@ -226,6 +229,9 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 		return out, err
 	}
 	defer t.closeCutters()
+	if t.Classes != nil {
+		return t.trainSorter(ctx, cfg, images)
+	}
 	set := t.addImages(ctx, cfg, &req, images)
 	if t.BaseFiles == nil {
 		req = t.firstRequest(req, set)

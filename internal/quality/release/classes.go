@@ -1,0 +1,103 @@
+package release
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/draft"
+	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/quality/testset"
+)
+
+// labelledClasses returns the classes that the items have for the active recipe's regions, by item and by region.
+func labelledClasses(e draft.Effect, items []inspection.TestItem) map[string]map[string]inspection.SortClass {
+	if e.Active.Recipe == nil {
+		return nil
+	}
+	byItem := map[string]map[string]inspection.SortClass{}
+	for _, it := range items {
+		if classes := testset.ClassesOf(it, e.Active.Recipe); len(classes) > 0 {
+			byItem[it.ID] = classes
+		}
+	}
+	return byItem
+}
+
+// changedClasses blocks a draft under which a region would get another class, although it gets its labelled class
+// today. The verdicts do not show this: if two variants both pass, a PLC would sort good parts into the wrong box.
+func (c *check) changedClasses(
+	ctx context.Context,
+	e draft.Effect,
+	own testset.Set,
+	items []inspection.TestItem,
+) (err error) {
+	labels := labelledClasses(e, items)
+	if len(labels) == 0 {
+		return nil
+	}
+	if c.ownRead.Report == nil {
+		if c.ownRead, err = c.report(ctx, own, "", passesDefects); err != nil || c.ownRead.Report == nil {
+			return err
+		}
+	}
+	r := c.ownRead
+	var changed []string
+	unjudged := 0
+	for im, err := range c.replays.Images(ctx, r.ID) {
+		switch {
+		case err != nil:
+			return err
+		case labels[im.Item] == nil:
+		case im.State == replay.ImageUnjudged && im.Truth != inspection.TruthDefective:
+			unjudged++ // confirmedDefects reports the bad images.
+		default:
+			if change := classChange(im, labels[im.Item]); change != "" {
+				changed = append(changed, cmp.Or(im.Serial, im.Name())+" "+change)
+			}
+		}
+	}
+	k := passesDefects
+	if e.Rule != nil {
+		k = failsRule
+	}
+	if len(changed) > 0 {
+		p := inspection.Problemf("GATE_CHANGES_CLASSES",
+			"would give another class to images that get their labelled class today (%d)", len(changed)).
+			With("images", firstNames(changed))
+		o := c.object(k, draft.ObjectionChangesClasses, evidence{r, len(changed)}, p)
+		o.Text += ": " + firstNames(changed)
+	}
+	if unjudged > 0 {
+		p := inspection.Problemf("GATE_NOT_JUDGED", "could not judge %d images with a labelled class", unjudged)
+		c.object(passesDefects, draft.ObjectionNotJudged, evidence{r, unjudged}, p)
+	}
+	return nil
+}
+
+// classChange describes the first region that only the draft puts into a wrong class, or returns "". An unsure answer
+// is no class, because it neither passes nor sends a number to the PLC.
+func classChange(im replay.ReplayImage, labels map[string]inspection.SortClass) string {
+	if im.Baseline == nil || im.Draft == nil {
+		return ""
+	}
+	has := func(j *inspection.Judgement, name string) bool {
+		return slices.ContainsFunc(j.Regions, func(g inspection.RegionResult) bool { return g.Name == name })
+	}
+	for _, before := range im.Baseline.Regions {
+		label := labels[before.Name]
+		if _, number := before.Class(); number == 0 || number != label.Number {
+			continue
+		}
+		for _, after := range im.Draft.Regions {
+			isSame := after.Name == before.Name || after.Crop.Overlap(before.Crop) > testset.SamePlace &&
+				!has(im.Draft, before.Name) && !has(im.Baseline, after.Name)
+			if name, number := after.Class(); isSame && number != 0 && number != label.Number {
+				return fmt.Sprintf("(%s: %s → %s)", after.Name, label.Name, name)
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,247 @@
+package learn
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/models"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// maxClassExamples limits the crops of one class, because the time of teaching grows with their square.
+const maxClassExamples = 100
+
+// classesOf returns the classes into which recipe r sorts with the named model, or nil if that is no classifier. Tools
+// that share the model may each list only some of its classes.
+func classesOf(r *inspection.Recipe, model string) []inspection.SortClass {
+	var all inspection.Sorter
+	for _, name := range r.ModelTools() {
+		if t := r.Tool(name); t.Sorter != nil && t.Model.Name == model {
+			for _, class := range t.Sorter.Classes {
+				if _, known := all.ByNumber(class.Number); !known {
+					all.Classes = append(all.Classes, class)
+				}
+			}
+		}
+	}
+	return all.Classes
+}
+
+// omissions lists the names of the images that are not taught, by the reason.
+type omissions map[string][]string
+
+func (o omissions) add(why, name string) { o[why] = append(o[why], name) }
+
+func (o omissions) notes() (notes []string) {
+	for _, why := range slices.Sorted(maps.Keys(o)) {
+		notes = append(notes, notTaught(why, o[why]))
+	}
+	return notes
+}
+
+// showsFailingClass reports whether a labelled class explains why an image is bad.
+func showsFailingClass(it inspection.TestItem, r *inspection.Recipe) bool {
+	classes := testset.ClassesOf(it, r)
+	return testset.HasFailingClass(it) ||
+		slices.ContainsFunc(testset.SortedRegions(r, it.Frame.View), func(g inspection.Region) bool {
+			class, isLabelled := classes[g.Name]
+			return isLabelled && !r.Tool(g.Tool).Sorter.MayPass(g, class.Name)
+		})
+}
+
+// chooseClassified is like chooseTeaching, but for a classifier. It returns the newest images first.
+func chooseClassified(
+	items []inspection.TestItem,
+	r *inspection.Recipe,
+	judgedBad map[string]bool,
+) (chosen []inspection.TestItem, notes []string) {
+	items = slices.Clone(items)
+	slices.SortStableFunc(items, func(a, b inspection.TestItem) int { return b.At.Compare(a.At) })
+	leftOut := omissions{}
+	for _, it := range items {
+		name := cmp.Or(it.File, it.Serial, it.ID)
+		switch {
+		case len(testset.SortedRegions(r, it.Frame.View)) == 0:
+		case len(testset.ClassesOf(it, r)) == 0:
+			leftOut.add("no region has one of the classes", name)
+		case it.Image.State != inspection.ImageKept || it.Image.Format == inspection.FormatReduced:
+			leftOut.add("the whole image is not kept", name)
+		case (judgedBad[it.ID] || it.Kind.Truth() == inspection.TruthDefective) && !showsFailingClass(it, r):
+			leftOut.add("the part is bad, although its classes pass", name)
+		default:
+			chosen = append(chosen, it)
+		}
+	}
+	return chosen, leftOut.notes()
+}
+
+// withClassLabels checks the classes of the images that come with a request, and returns each image as a test item with
+// those classes. It marks the bad ones in req.Labels, so that they are compared with the operators' decisions.
+func (s *Service) withClassLabels(
+	ctx context.Context,
+	r *inspection.Recipe,
+	req *NewProduct,
+	like inspection.Frame,
+) (items []inspection.TestItem, err error) {
+	if req.Labels, err = labelsOf(*req); err != nil {
+		return nil, err
+	}
+	if len(req.Classes) != len(req.Labels) || req.DryRun || req.AddToTestSet {
+		return nil, fmt.Errorf("%w: model %s is a classifier: give the classes of each image, and set neither dry_run "+
+			"nor add_to_test_set", inspection.ErrInvalid, req.Name)
+	}
+	for i, numbers := range req.Classes {
+		it := inspection.TestItem{Kind: inspection.TestUndecided, File: fmt.Sprint("image ", i), Frame: like}
+		if i >= len(req.Files) {
+			recorded, err := s.deps.Results.Get(ctx, req.Results[i-len(req.Files)])
+			if err != nil {
+				return nil, err
+			}
+			it.Frame = recorded.Frame
+		}
+		if it, err = testset.WithClasses(it, r, numbers); err != nil {
+			return nil, err
+		}
+		req.Labels[i].Image = i
+		req.Labels[i].Defective = testset.HasFailingClass(it)
+		items = append(items, it)
+	}
+	return items, nil
+}
+
+// classifyExamples gives each example of t its class, and drops the examples that have none. The argument `items` has
+// the labels, by worker.Example.Image.
+func classifyExamples(t *worker.TrainTask, items []inspection.TestItem) {
+	labels := make([]map[string]inspection.SortClass, len(items))
+	for i, it := range items {
+		labels[i] = testset.ClassesOf(it, t.For)
+	}
+	regions := map[string]inspection.Region{}
+	for _, g := range t.For.Regions {
+		regions[g.Name] = g
+	}
+	all := inspection.Sorter{Classes: t.Classes}
+	var kept []worker.Example
+	for _, e := range t.New {
+		label := labels[e.Image][cmp.Or(e.Region, inspection.WholeImage)]
+		if class, isLabelled := all.ByNumber(label.Number); isLabelled {
+			g := regions[e.Region]
+			e.Origin = models.TrainingImage{
+				Result: e.Origin.Result,
+				Region: e.Region,
+				Part:   e.Origin.Part,
+				Class:  class.Name,
+				Bad:    !t.For.Tool(g.Tool).Sorter.MayPass(g, label.Name),
+			}
+			kept = append(kept, e)
+		}
+	}
+	t.New = kept
+}
+
+// limitExamples keeps at most `limit` examples of each class. It takes one crop from each image before it takes a
+// second, because crops of different images teach more than the cells of one tray.
+func limitExamples(all []worker.Example, limit int, leftOut omissions) (kept []worker.Example) {
+	turns := make([]int, len(all))
+	order := make([]int, len(all))
+	seen := map[[2]string]int{}
+	for i, e := range all {
+		key := [2]string{string(e.ID), e.Origin.Class}
+		seen[key]++
+		turns[i] = seen[key]
+		order[i] = i
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return turns[a] - turns[b] })
+	taken := map[string]int{}
+	fits := make([]bool, len(all))
+	for _, i := range order {
+		taken[all[i].Origin.Class]++
+		fits[i] = taken[all[i].Origin.Class] <= limit
+	}
+	for i, e := range all {
+		if fits[i] {
+			kept = append(kept, e)
+		} else {
+			leftOut.add(fmt.Sprintf("a class takes at most %d examples", limit), e.Key())
+		}
+	}
+	return kept
+}
+
+// trainClassifier is the part of teachTool that is special to a classifier.
+func (s *Service) trainClassifier(
+	ctx context.Context,
+	task worker.TrainTask,
+	req NewProduct,
+	like inspection.Frame,
+) (out TaughtProduct, trained worker.Trained, _ error) {
+	items, err := s.withClassLabels(ctx, task.For, &req, like)
+	if err != nil {
+		return out, trained, err
+	}
+	for _, it := range req.items {
+		if !slices.Contains(req.Results, it.Result) { // The method samples skips the same items.
+			items = append(items, it)
+		}
+	}
+	frames, images, err := s.addToolSamples(ctx, &task, req, like)
+	if err != nil {
+		return out, trained, err
+	}
+	leftOut := omissions{}
+	for _, f := range frames {
+		if f.reserved {
+			leftOut.add("the image is reserved for testing", string(f.ID))
+		}
+	}
+	classifyExamples(&task, items)
+	task.New = limitExamples(task.New, min(maxClassExamples, models.MaxTrainingImages/len(task.Classes)), leftOut)
+	if trained, err = s.trainFirst(ctx, task, images); err != nil {
+		return out, trained, err
+	}
+	for _, key := range slices.Sorted(maps.Keys(trained.Sorted.Skipped)) {
+		leftOut.add("of this problem ("+trained.Sorted.Skipped[key]+")", key)
+	}
+	out.Report = new(trained.Report)
+	out.Classes = classReport(task, trained.Sorted, items)
+	out.Notes = leftOut.notes()
+	return out, trained, nil
+}
+
+func classReport(t worker.TrainTask, sorted worker.Sorted, items []inspection.TestItem) *assayv1.ClassReport {
+	report := &assayv1.ClassReport{}
+	for _, class := range t.Classes {
+		report.Classes = append(report.Classes, class.Name)
+	}
+	for _, pair := range sorted.Confused {
+		report.Confused = append(report.Confused, &assayv1.ClassPair{First: pair[0], Second: pair[1]})
+	}
+	for _, e := range t.New {
+		answer, isTaught := sorted.Answers[e.Key()]
+		if !isTaught {
+			continue
+		}
+		if answer == inspection.ClassUnsure {
+			answer = ""
+		}
+		report.Examples = append(report.Examples, &assayv1.ClassExample{
+			Item:   items[e.Image].ID,
+			Image:  int32(e.Image),
+			Region: cmp.Or(e.Region, inspection.WholeImage),
+			Label:  e.Origin.Class,
+			Answer: answer,
+		})
+	}
+	return report
+}
+
+// errNoExamples is returned if a classifier is to be taught from a collection in which no image has a class.
+var errNoExamples = refusal("no image for teaching has a class: open the check's examples, and give each class at "+
+	"least %d images, and %d if you can", teach.MinExamples, teach.AdvisedExamples)

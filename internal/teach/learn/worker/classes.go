@@ -1,0 +1,86 @@
+package worker
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/models"
+)
+
+// Sorted contains the cross-validation of a classifier. Its maps are keyed by Frame.Key.
+type Sorted struct {
+	Answers  map[string]string // the held-out class of each example, or inspection.ClassUnsure
+	Skipped  map[string]string // why each of the other examples was left out
+	Confused [][2]string       // the pairs of classes that cannot be told apart
+}
+
+// trainSorter teaches a classifier for t.Classes from t.New.
+func (t *TrainTask) trainSorter(ctx context.Context, cfg teach.Config, images Source) (out Trained, _ error) {
+	req := teach.SortRequest{
+		Classes:     t.Classes,
+		Grade:       t.Grade,
+		Backbone:    t.Backbone,
+		Side:        t.Side,
+		RunsPerPart: teach.RunsPerPart(t.For),
+		Progress:    func(done, total int) { t.OnProgress(Progress{Done: done, Total: total}) },
+	}
+	origins := map[string]models.TrainingImage{}
+	for _, e := range t.New {
+		origins[e.Key()] = e.Origin
+		req.Examples = append(req.Examples, teach.Example{
+			Name:  e.Key(),
+			Class: e.Origin.Class,
+			Part:  t.Parts[e.Key()],
+			Load: func() (inspection.Image, error) {
+				crop, _, err := t.cut(ctx, e, ofExpectedSize(images, t.For, e.View))
+				return crop, err
+			},
+		})
+	}
+	m, err := teach.TrainSorter(ctx, cfg, req)
+	if err != nil {
+		return out, err
+	}
+	out.Sorted = Sorted{Answers: map[string]string{}, Skipped: map[string]string{}, Confused: m.Confused}
+	var training models.Training
+	for _, e := range m.Examples {
+		out.Sorted.Answers[e.Name] = e.Answer
+		if origins[e.Name].Bad && e.Answer == e.Class {
+			training.FoundHeldOut++
+		}
+	}
+	for _, skipped := range m.Skipped {
+		out.Sorted.Skipped[skipped.Name] = skipped.Err.Error()
+	}
+	out.Report.Choice = teach.Choice{
+		Candidates: []teach.Candidate{{Grade: m.Grade, Size: m.Size, PartTime: m.PartTime, Chosen: true}},
+		PartTime:   m.PartTime,
+		Budget:     m.Budget,
+	}
+	if m.LessAccurate() && t.Grade == "" {
+		out.Report.Choice.Fallback = teach.NoBackbone
+	}
+	out.Files, out.Training, err = m.Version(ctx, cfg, training, origins)
+	return out, err
+}
+
+// ofExpectedSize returns a Source that refuses an image of another size than r expects, because r's regions would cut
+// the wrong pixels out of such an image.
+func ofExpectedSize(images Source, r *inspection.Recipe, view string) Source {
+	return func(ctx context.Context, key string) (inspection.Image, error) {
+		im, err := images(ctx, key)
+		want, isFixed := r.SizeOf(view)
+		if err != nil || !isFixed {
+			return im, err
+		}
+		h, err := imaging.ReadHeader(im, imaging.Limits{})
+		if err == nil && (h.Width != want.Width || h.Height != want.Height) {
+			err = fmt.Errorf("%w: the image does not have the %d x %d px that the product expects",
+				inspection.ErrImage, want.Width, want.Height)
+		}
+		return im, err
+	}
+}
