@@ -37,6 +37,6 @@ func printClasses(a *cli.App, taught *assayv1.TeachToolResponse) {
 		fmt.Fprintf(a.Out, "The classes %q and %q cannot be told apart.\n", pair.GetFirst(), pair.GetSecond())
 	}
 	if taught.GetReport().GetFallback() != "" {
-		fmt.Fprintln(a.Out, "The model is less accurate without the grade fine: run 'assay models install backbone'.")
+		fmt.Fprintln(a.Out, "It may be less accurate without the grade fine: run 'assay models install backbone'.")
 	}
 }

@@ -25,12 +25,14 @@ export function formatLimits({ min, max }: ToolValue, { valueLimits }: Texts): s
 }
 
 /** "4.02 mm", or the text. The number keeps all the digits that the tool compared with its limits. */
-export const formatReading = ({ number, unit, text }: ToolValue) =>
-  number === undefined ? text : `${number}${unit === '°' ? '' : ' '}${unit}`.trim()
+export function formatReading({ name, number, unit, text }: ToolValue, t?: Texts): string {
+  if (number !== undefined) return `${number}${unit === '°' ? '' : ' '}${unit}`.trim()
+  return t && name === 'class' && text === 'unsure' ? t.builtInClasses.unsure : text
+}
 
 /** "4.02 mm (limits 3.9 to 4.1)", or the text. */
 export const formatValue = (value: ToolValue, t: Texts) =>
-  `${formatReading(value)} ${formatLimits(value, t)}`.trim()
+  `${formatReading(value, t)} ${formatLimits(value, t)}`.trim()
 
 /** "Edge deviation 0.29 mm, limit 0.08", with the limit that a failed value has crossed. */
 export function formatFailure(value: ToolValue, t: Texts): string {

@@ -89,6 +89,9 @@ export const en = (part: string) => ({
     below: (value: string, region: string) => `${value} below the limit (${region})`,
   },
   valueNames: {
+    class: 'Class',
+    class_number: 'Class number',
+    demanded_class: 'Must be',
     diameter: 'Diameter',
     width: 'Width',
     largest_width: 'Largest width',
@@ -127,6 +130,8 @@ export const en = (part: string) => ({
     code: 'Code read',
   },
   builtInClasses: {
+    unsure: 'Unsure',
+    wrong_class: 'Wrong class',
     missing: 'Missing',
     surplus: 'Too many',
     below_limit: 'Below the limit',

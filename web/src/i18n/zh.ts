@@ -81,6 +81,9 @@ export const zh = (part: string): Texts => ({
     below: (value, region) => `${value}低于下限（${region}）`,
   },
   valueNames: {
+    class: '类别',
+    class_number: '类别编号',
+    demanded_class: '必须是',
     diameter: '直径',
     width: '宽度',
     largest_width: '最大宽度',
@@ -119,6 +122,8 @@ export const zh = (part: string): Texts => ({
     code: '读到的码',
   },
   builtInClasses: {
+    unsure: '不确定',
+    wrong_class: '类别错误',
     missing: '缺失',
     surplus: '多余',
     below_limit: '低于下限',

@@ -231,9 +231,14 @@ const judgementOfTools = (result: wire.Result) =>
 /** What tools found in their regions. It is empty for a recipe without tools. */
 export const regionResults = (result: wire.Result) => judgementOfTools(result)?.regions ?? []
 
-/** Only a model gives a score. A wrong count has none, and neither has a defect of a tool without a model. */
+const isClass = ({ name }: wire.ToolValue) => name === 'class'
+
+/** Only a model gives a score. A wrong count has none, and neither has a sorted region or a tool without a model. */
 export const hasScore = (defect: wire.Defect, judgement: wire.Judgement) =>
-  !defect.count && !judgement.regions.some((it) => it.name === defect.region && !it.model?.name)
+  !defect.count &&
+  !judgement.regions.some(
+    (it) => it.name === defect.region && (!it.model?.name || it.values.some(isClass)),
+  )
 
 export function intersectionOverUnion(a: wire.Box, b: wire.Box): number {
   const width = Math.min(a.x2, b.x2) - Math.max(a.x1, b.x1)

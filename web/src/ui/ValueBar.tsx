@@ -19,7 +19,7 @@ export function ValueBar({ value, label }: { value: ToolValue; label?: string })
   const { t } = useApp()
   const name = label ?? valueName(value.name, t)
   const outside = isOutside(value)
-  const reading = formatReading(value)
+  const reading = formatReading(value, t)
   return (
     <div className={outside ? 'value-bar outside' : 'value-bar'} role="group" aria-label={name}>
       <p>

@@ -36,6 +36,9 @@ function Tile({ entry, onOpen }: { entry: Entry; onOpen(): void }) {
         <span title={nameOf(item)}>{nameOf(item)}</span> <b>{scoreOf(entry)}</b>
       </span>
       <EntryStatus entry={entry} />
+      {item.classes.length > 0 && (
+        <b>{[...new Set(item.classes.map((it) => it.name))].join(', ')}</b>
+      )}
       {isCollection && labelOf(item) !== 'unlabelled' && (
         <span className="muted">{source === 'SCORE_SOURCE_HELD_OUT' ? text.heldOut : use}</span>
       )}

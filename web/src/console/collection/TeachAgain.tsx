@@ -3,6 +3,7 @@ import { apiURL, call, longCall } from '../../api/routes.ts'
 import { ProblemText } from '../../problems/ProblemText.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import type { CollectionSummary, Recipe, TeachCollectionResponse } from '../../wire.gen.ts'
+import { ClassResult } from '../products/editor/tools/sort/ClassResult.tsx'
 import { Reason } from '../products/try/TryResult.tsx'
 import { IgnoreColour } from '../teach/IgnoreColour.tsx'
 import { newJobID } from '../teach/useTeaching.ts'
@@ -40,7 +41,11 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
   // The summary compares the draft with the active version, so it does not know what an earlier draft had set.
   const problems = summary.notes.length > 0 ? summary.notes : rejectNotes
   const unmarked = entries.filter(
-    ({ item }) => filters.bad(item) && isForTeaching(item) && item.boxes.length === 0,
+    ({ item }) =>
+      filters.bad(item) &&
+      isForTeaching(item) &&
+      item.boxes.length === 0 &&
+      !item.classes.some((it) => it.fails),
   )
 
   const teach = (tool: string) =>
@@ -90,6 +95,17 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
           />
         )}
         <ErrorText error={request.error || stopping.error} />
+        {taught?.taught.classes && taught.draft === draft && (
+          <ClassResult
+            taught={taught.taught}
+            onOpen={(examples) =>
+              open(
+                entries.filter(({ item }) => examples.some((it) => it.item === item.id)),
+                0,
+              )
+            }
+          />
+        )}
         {relabelled > 0 && <Note tone="warning">{text.relabelled(relabelled)}</Note>}
         {refusedGood > 0 && tools.length > 0 && !draft && (
           <Note tone="warning">{text.refusedGood(refusedGood)}</Note>

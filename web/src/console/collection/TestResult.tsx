@@ -69,6 +69,7 @@ export function TestResult({
   const groups = mistakenOutcomes.map((it) => entries.filter(({ outcome }) => outcome === it))
   const [missed, flagged, notJudged] = groups.map(({ length }) => length)
   const mistakes = groups.flat()
+  const misclassified = entries.filter((it) => it.misclassified?.length)
   if (summary.images === summary.unlabelled) {
     return (
       <Card title={text.title}>
@@ -81,8 +82,16 @@ export function TestResult({
       <div className="collection-result">
         <div>
           {mistakes.length > 0 && <p>{text.mistakeCounts(missed, flagged, notJudged)}</p>}
-          {mistakes.length + summary.pending === 0 && <Note tone="good">{text.noMistake}</Note>}
+          {mistakes.length + misclassified.length + summary.pending === 0 && (
+            <Note tone="good">{text.noMistake}</Note>
+          )}
           <ImageGrid label={text.mistakes} entries={mistakes} pageSize={10} />
+          {misclassified.length > 0 && (
+            <>
+              <b>{text.misclassified}</b>
+              <ImageGrid label={text.misclassified} entries={misclassified} pageSize={10} />
+            </>
+          )}
         </div>
         <div>
           {baseline && <b>{text.comparison}</b>}

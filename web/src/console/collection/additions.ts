@@ -3,7 +3,7 @@
 import { useSyncExternalStore } from 'react'
 import { RefusedError } from '../../api/http.ts'
 import { longCall } from '../../api/routes.ts'
-import type { TestItem } from '../../wire.gen.ts'
+import type { ClassLabel, TestItem } from '../../wire.gen.ts'
 import type { FrameFacts, TestImage } from '../products/try/api.ts'
 import { actions, isForTeaching, labelOf, type ActionName } from './images.ts'
 
@@ -11,6 +11,8 @@ export interface Addition {
   image: TestImage
   /** The label, the use and the view with which the image joins the collection. It has no id. */
   item: TestItem
+  /** The recipe as it was when the item got its classes. */
+  yaml?: string
   /** The value of Additions.uploads once the image had joined. */
   joinedAt?: number
 }
@@ -57,11 +59,17 @@ function warnOfPendingUploads(event: Event) {
 
 /** A camera's frame joins only with a label, because it may have been taken just to try an exposure. */
 export const isDue = ({ image, item, joinedAt }: Addition) =>
-  !joinedAt && ('file' in image || labelOf(item) !== 'unlabelled')
+  !joinedAt && ('file' in image || labelOf(item) !== 'unlabelled' || item.classes.length > 0)
 
 export function addImages(product: string, images: TestImage[], facts: FrameFacts): void {
   const { view = '', reference = '' } = facts
-  const item: Partial<TestItem> = { kind: 'TEST_KIND_UNDECIDED', boxes: [], view, reference }
+  const item: Partial<TestItem> = {
+    kind: 'TEST_KIND_UNDECIDED',
+    boxes: [],
+    classes: [],
+    view,
+    reference,
+  }
   const added = images.map((image) => ({ image, item: item as TestItem }))
   update(product, ({ all }) => ({ all: [...all, ...added], rejected: [], error: undefined }))
 }
@@ -70,15 +78,41 @@ export function addImages(product: string, images: TestImage[], facts: FrameFact
 export function changeImages(product: string, images: object[], action: ActionName): void {
   const { change, appliesTo } = actions[action]
   const kind = action === 'bad' ? 'TEST_KIND_DEFECT' : 'TEST_KIND_GOOD'
-  const changed = ({ image, item }: Addition): Addition[] => {
+  const changed = ({ image, item, yaml }: Addition): Addition[] => {
     if (!change) return []
-    return [{ image, item: change.use ? { ...item, use: change.use } : { ...item, kind } }]
+    return [{ image, yaml, item: change.use ? { ...item, use: change.use } : { ...item, kind } }]
   }
   update(product, ({ all }) => ({
     all: all.flatMap((it) => (images.includes(it.image) && appliesTo(it.item) ? changed(it) : it)),
     error: undefined,
   }))
 }
+
+/** Gives classes to an image that has not joined the collection yet. Its label follows as in testset.WithClasses. */
+export function setClasses(
+  product: string,
+  image: object,
+  classes: ClassLabel[],
+  regions: number,
+  yaml: string,
+): void {
+  const fails = (labels: ClassLabel[]) => labels.some((it) => it.fails)
+  const kindOf = (item: TestItem): TestItem['kind'] => {
+    if (fails(classes)) return 'TEST_KIND_DEFECT'
+    if (labelOf(item) !== 'unlabelled' && !fails(item.classes)) return item.kind
+    return classes.length === regions ? 'TEST_KIND_GOOD' : 'TEST_KIND_UNDECIDED'
+  }
+  const changed = ({ item, ...rest }: Addition): Addition => ({
+    ...rest,
+    yaml,
+    item: { ...item, classes, kind: kindOf(item), use: item.use ?? 'IMAGE_USE_TEACHING' },
+  })
+  update(product, ({ all }) => ({ all: all.map((it) => (it.image === image ? changed(it) : it)) }))
+}
+
+/** The classes as a request states them. */
+export const numbersOf = (classes: ClassLabel[]) =>
+  Object.fromEntries(classes.map(({ region, number }) => [region, number]))
 
 /** A new product must not get the images of an abandoned one with the same name. */
 export const forgetImages = (product: string) => update(product, () => ({ all: [], rejected: [] }))
@@ -96,6 +130,18 @@ function nextBatch([first, ...rest]: Addition[]): Addition[] {
 }
 
 async function send(name: string, batch: Addition[], by: string) {
+  const [{ item, yaml }] = batch
+  const added = await sendImages(name, batch, by)
+  const items = added.items.filter(Boolean)
+  if (item.classes.length === 0 || items.length === 0) return added
+  const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', {
+    path: { name },
+    body: { items, classes: numbersOf(item.classes), yaml, by },
+  })
+  return { items: added.items, rejected: [...added.rejected, ...leftOut] }
+}
+
+async function sendImages(name: string, batch: Addition[], by: string) {
   const [{ image, item }] = batch
   const label = labelOf(item)
   if ('result' in image) {
@@ -104,7 +150,7 @@ async function send(name: string, batch: Addition[], by: string) {
       path: { recipe: name },
       body: { results: items, by },
     })
-    const body = { items, ...actions[label as 'good' | 'bad'].change, use: item.use, by }
+    const body = { items, ...(label !== 'unlabelled' && actions[label].change), use: item.use, by }
     const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', {
       path: { name },
       body,

@@ -10,8 +10,9 @@ type Edit = (reason: string) => Promise<unknown>
  * Only the node knows whether an edit takes an image out of a release rule's counts. So `attempt` first sends the edit
  * without a reason, and `dialog` asks for one and repeats the edit if the node demands that.
  */
-export function useReasonPrompt() {
-  const text = useTexts(texts).exclusion
+export function useReasonPrompt(words?: typeof texts.en.exclusion) {
+  const { exclusion } = useTexts(texts)
+  const text = words ?? exclusion
   const [refused, setRefused] = useState<{ edit: Edit }>()
   const attempt = async (edit: Edit) => {
     try {

@@ -74,9 +74,11 @@ export function useStripImages({ name, user, isStored, facts, otherKeys }: Optio
   )
   const isChosen = new Set(chosen)
   return {
-    ...{ name, user, images, error, select },
     /** The images of all templates, each with its item. */
     items,
+    ...{ name, user, isStored, images, error, select },
+    /** The view that an added file shows. */
+    view: facts.view ?? '',
     selected: images.filter((it) => isChosen.has(it)),
     /** The item has no id until the image has joined the collection. */
     itemOf: (image: StripImage) => items.get(image)!,

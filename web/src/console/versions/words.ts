@@ -37,6 +37,14 @@ function normalise(yaml: string): Recipe {
   const regions = Array.isArray(recipe.regions) ? recipe.regions.map(mappingOf) : []
   const tools = mappingOf(recipe.tools)
   for (const tool of Object.values(tools)) delete mappingOf(tool).proposed // it only marks fields of the editor
+  // A class is known by its number, so that a change names only the class that it concerns.
+  for (const owner of [recipe, ...Object.values(tools).map(mappingOf)]) {
+    if (!Array.isArray(owner.sort)) continue
+    const classes = owner.sort.map(mappingOf)
+    owner.sort = Object.fromEntries(
+      classes.map(({ number, name, pass }) => [`#${number}`, [name, { passes: pass === true }]]),
+    )
+  }
   delete mappingOf(recipe.reference).origins // a new template is reported anyway
   // The PLC reads its values by position, so each position is compared on its own.
   const sent = listAt(recipe, ['plc_values'])
@@ -103,6 +111,7 @@ function describeEdit(before: Recipe, after: Recipe, path: string[], words: Word
 /** The kind of a tool, and for a gauge its size. */
 function summarise(recipe: Recipe, name: string, words: Words): string {
   const tool = mappingOf(valueAt(recipe, ['tools', name]))
+  if (tool.sort) return words.classes(keysAt(tool, ['sort']).length)
   const { nominal, tolerance } = mappingOf(tool.gauge)
   if (nominal !== undefined) {
     return `${nominal} ± ${tolerance} ${unitAt(recipe, ['tools', name, 'gauge', 'nominal'])}`

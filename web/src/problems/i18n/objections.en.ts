@@ -25,6 +25,8 @@ export const objections = {
     `In ${count(p.count, 'image')} it misses the confirmed defect, although it flags another.`,
   GATE_REFUSES_IMAGES: (p: Params) =>
     `It refuses ${count(p.count, 'image')} with a confirmed defect, for example because of the size.`,
+  GATE_CHANGES_CLASSES: (p: Params) =>
+    `It gives a wrong class to ${count(p.count, 'image')} that the active version sorts rightly: ${p.images}`,
   GATE_IMAGES_GONE: (p: Params) =>
     `Some confirmed defects are not checked, because their images are gone (${p.count}): ${p.parts}`,
   GATE_IMAGES_EXCLUDED: (p: Params) =>

@@ -16,6 +16,8 @@ export const objections: typeof en = {
   GATE_PASSES_DEFECTS: (p) => `它会放过 ${p.count} 张有已确认缺陷的图像，而当前版本能检出。`,
   GATE_CALLS_ELSEWHERE: (p) => `在 ${p.count} 张图像中，它虽报出其他缺陷，却漏掉了已确认的缺陷。`,
   GATE_REFUSES_IMAGES: (p) => `它拒绝判定 ${p.count} 张有已确认缺陷的图像，例如因为尺寸不符。`,
+  GATE_CHANGES_CLASSES: (p) =>
+    `当前版本分类正确的 ${p.count} 张图像会被分到错误的类别：${p.images}`,
   GATE_IMAGES_GONE: (p) => `有 ${p.count} 个已确认缺陷的图像已丢失，未作检查：${p.parts}`,
   GATE_IMAGES_EXCLUDED: (p) =>
     `${p.by} 将 ${p.count} 张图像移出了发布规则的统计（${p.images}）。原因：${p.reason}`,

@@ -150,6 +150,7 @@ export const en = {
     mistakes: 'Mistakes',
     mistakeCounts: (missed: number, flagged: number, notJudged: number) =>
       `Bad images that pass: ${missed}. Good images that do not: ${flagged}. Not judged: ${notJudged}.`,
+    misclassified: 'Images that get another class than their label',
     noMistake: 'No image is misjudged.',
     comparison: 'Active version → draft',
   },

@@ -143,6 +143,7 @@ export const zh: typeof en = {
     mistakes: '误判',
     mistakeCounts: (missed, flagged, notJudged) =>
       `通过的不良图像：${missed}。未通过的良品图像：${flagged}。未判定：${notJudged}。`,
+    misclassified: '类别与标注不符的图像',
     noMistake: '没有误判的图像。',
     comparison: '当前版本 → 草稿',
   },

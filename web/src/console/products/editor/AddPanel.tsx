@@ -7,7 +7,7 @@ import { CheckCards } from './CheckCards.tsx'
 import { useEditing } from './context.ts'
 import { texts } from './i18n/index.ts'
 import { FirstQuestion } from './Questions.tsx'
-import { isLocator, modelOf, textAt, toolsOf } from './recipe.ts'
+import { boxOutline, isLocator, modelOf, textAt, toolsOf } from './recipe.ts'
 import { cardsIn } from './toolKinds.ts'
 import { texts as countTexts } from './tools/count/i18n/index.ts'
 import { PackChoice, PackOffer } from './tools/count/Pack.tsx'
@@ -109,6 +109,18 @@ export function AddPanel({ bench }: { bench: Bench }) {
         <button className="button-secondary" onClick={() => bench.open('add')}>
           {t.cancel}
         </button>
+        {card?.takesWholeImage && !isLocator(textAt(recipe, ['reference', 'align'])) && (
+          <button
+            className="button-secondary"
+            onClick={() =>
+              bench.checks.place(
+                boxOutline([0, 0, template.bitmap!.width, template.bitmap!.height]),
+              )
+            }
+          >
+            {text.useWholeImage}
+          </button>
+        )}
         {Boolean(added.error || added.value) && (
           <button className="button-secondary" onClick={addByHand}>
             {text.byHand}

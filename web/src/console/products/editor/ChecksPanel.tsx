@@ -75,7 +75,7 @@ function Row({ bench, shape }: { bench: Bench; shape?: ShownShape }) {
     observer.observe(list)
     return () => observer.disconnect()
   }, [isCurrent])
-  const describe = (it: ToolValue) => (isOutside(it) ? formatFailure(it, t) : formatReading(it))
+  const describe = (it: ToolValue) => (isOutside(it) ? formatFailure(it, t) : formatReading(it, t))
   const reason =
     verdict === 'UNDETERMINED'
       ? describeProblem(refusalOf(response!, result!.name), language)
@@ -108,7 +108,7 @@ function Check({ bench }: { bench: Bench }) {
   const kind = selected && !tool ? undefined : kindOf(settings)
   const result = worstOf(tried, selected?.label ?? '')
   // A model is taught from the cells, so its grid comes before the button Teach.
-  const isModel = kind?.name === 'model'
+  const isModel = kind?.name === 'model' || kind?.name === 'sort'
   const [cameAsGrid] = useState(!!selected?.repeat)
   const showsGrid = isModel || cameAsGrid
   const form: ToolFormProps = {
@@ -119,6 +119,10 @@ function Check({ bench }: { bench: Bench }) {
     repurpose: (to) => checks.follow(selected!, to, undefined, true),
     follow: (to) => checks.follow(selected!, to),
     picker: bench.picker,
+    addCheck(card) {
+      bench.open('add')
+      if (template.bitmap) checks.begin(card)
+    },
   }
   const questions = selected && !readOnly ? checks.questionsOf(selected) : []
   const valuesOf = (it: RegionResult) => kind?.values?.(it, settings) ?? it.values

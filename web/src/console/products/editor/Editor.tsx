@@ -23,7 +23,7 @@ import { presentEdit, record, undo, useHistories, type Edit } from './edits.ts'
 import { texts } from './i18n/index.ts'
 import { LimitsButton } from './limits/LimitsButton.tsx'
 import { originOf } from './origin.ts'
-import { cropsOf, factsOf, modelOf, parseRecipe, textAt, toolsOf } from './recipe.ts'
+import { cropsOf, factsOf, lacksClasses, modelOf, parseRecipe, textAt, toolsOf } from './recipe.ts'
 import { SaveButton } from './SaveButton.tsx'
 import './style.css'
 import { useTemplate } from './useTemplate.ts'
@@ -81,8 +81,15 @@ export function Editor({ name, editKey, saved, active, user, isStored, notes, fi
     useMemo(() => (readOnly || isEmpty ? undefined : ask), [unsaved, readOnly]),
     typingPause,
   )
-  const missing = check.value?.missingModels ?? []
-  const problems = [...(check.value?.problems ?? [])]
+  // The node refuses a classifier that has no classes yet. To the engineer, it is simply not taught.
+  const unsorted = toolsOf(recipe ?? {}).filter((it) => lacksClasses(recipe!, it))
+  const missing = [
+    ...(check.value?.missingModels ?? []),
+    ...unsorted.map((it) => modelOf(recipe!, it)),
+  ]
+  const problems = (check.value?.problems ?? []).filter(
+    ({ field }) => !unsorted.some((it) => field === `tools.${it}.sort`),
+  )
   if (recipe && textAt(recipe, ['name']) !== name) {
     problems.push({ line: 0, column: 0, field: 'name', problem: text.keepName(name), remedy: '' })
   }
@@ -123,7 +130,9 @@ export function Editor({ name, editKey, saved, active, user, isStored, notes, fi
     )
   }
   const isTaught = (model: string) =>
-    models.some((m) => m.ref.name === model && m.task === 'anomaly')
+    models.some(
+      (m) => m.ref.name === model && (m.task === 'anomaly' || m.labels.at(-1) === 'unsure'),
+    )
   const editing: Editing = {
     isDirty,
     ...{ name, edit: unsaved, recipe: recipe ?? {}, readOnly, problems, missing, models, change },

@@ -257,6 +257,12 @@ export const toolsOf = (recipe: Recipe) =>
 export const modelOf = (recipe: Recipe, tool: string) =>
   textAt(recipe, [...toolPath(tool), 'model'])
 
+/** Whether a tool is a classifier with fewer than the two classes that it needs. */
+export function lacksClasses(recipe: Recipe, tool: string): boolean {
+  const classes = valueAt(recipe, [...toolPath(tool), 'sort'])
+  return Array.isArray(classes) && classes.length < 2
+}
+
 export interface NewTool {
   /** A number is added if the recipe has that name already. */
   name: string
@@ -271,6 +277,15 @@ export interface NewTool {
 export function toTools(yaml: string, { width, height }: Size): string {
   const recipe = parseRecipe(yaml)!
   if (recipe.model === undefined) return yaml
+  if (recipe.sort) {
+    // The labels and the values for the PLC know a classifier's whole image as the region "image".
+    const keys = ['model', 'sort', 'unsure'].filter((key) => key in recipe)
+    const whole = boxOutline([0, 0, width, height])
+    return addShape(nestKeys(yaml, keys, 'tools', 'kind'), 'region', whole, {
+      name: 'image',
+      tool: 'kind',
+    })
+  }
   const mask = shapesOf(recipe).filter(({ kind }) => kind === 'mask')
   const outlines = mask.length > 0 ? mask : [boxOutline([0, 0, width, height])]
   return outlines.reduce(

@@ -21,6 +21,8 @@ export interface ToolFormProps {
   follow(to: (yaml: string) => string): void
   /** Whether the next click within the region picks a point of the template. See ToolKind.picks. */
   picker: { isOn: boolean; set(isOn: boolean): void }
+  /** Begins to add another check, as its card does. */
+  addCheck(card: string): void
 }
 
 /** One answer to "What do you want to check?". */
@@ -31,6 +33,8 @@ interface Card {
   order: number
   /** The region is drawn as a circle. */
   isRound?: boolean
+  /** The whole image is offered in place of a box. */
+  takesWholeImage?: boolean
   /** SVG paths in an area of 96 x 56 units. Each key is a role that cards.css styles. */
   picture: Record<string, string | undefined>
 }
@@ -82,7 +86,9 @@ export const toolKinds = Object.values(
   import.meta.glob<ToolKind>('./tools/*/index.tsx', { eager: true, import: 'default' }),
 )
 
-export const kindOf = (tool?: Recipe) => toolKinds.find(({ name }) => tool?.[name] !== undefined)
+/** A classifier has the key "model" as well, but a form of its own. */
+export const kindOf = (tool?: Recipe) =>
+  toolKinds.find(({ name }) => (tool?.sort ? name === 'sort' : tool?.[name] !== undefined))
 
 export const toolPresets = toolKinds.flatMap((kind) => kind.presets)
 

@@ -14,6 +14,7 @@ export const words = {
   template: (name: string) => `the template ${name}`,
   modelVersion: (before: string, after: string) => `model version ${before} → ${after}`,
   objects: (n: number) => count(n, 'object'),
+  classes: (n: number) => count(n, 'class', 'classes'),
   of: (subject: string, change: string) => `${subject}: ${change}`,
   redrawn: (what: string) => `${what} drawn differently`,
   drawn: 'drawn',
@@ -32,6 +33,10 @@ export const words = {
   keys: byValue({
     number: 'number for the PLC',
     model: 'model',
+    sort: 'classes',
+    passes: 'passing',
+    unsure: 'verdict if unsure',
+    demand: 'class that must be here',
     pitch_px: 'distance of columns and rows',
     overlap_px: 'overlap',
     px_per_mm: 'scale',

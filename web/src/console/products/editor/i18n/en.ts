@@ -214,6 +214,7 @@ export const en = {
     'The editor has proposed this value. Type your own, or label five good images and press “Set limits”.',
   noProposal: 'No settings suit this box.',
   notInWholeImage: 'No settings suit the whole image.',
+  useWholeImage: 'Use the whole image',
   byHand: 'Set it up by hand',
   retake: 'Propose again',
   retakeHint:

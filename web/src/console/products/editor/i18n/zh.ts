@@ -194,6 +194,7 @@ export const zh: typeof en = {
   proposedHint: '此值由编辑器建议。请输入您自己的值，或标注五张良品图像后点击“设定限值”。',
   noProposal: '没有适合此方框的设置。',
   notInWholeImage: '没有适合整幅图像的设置。',
+  useWholeImage: '使用整幅图像',
   byHand: '手动设置',
   retake: '重新建议',
   retakeHint: '用适合模板的设置替换此检查项的设置，包括手动输入的限值。',

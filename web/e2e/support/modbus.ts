@@ -1,0 +1,61 @@
+// A PLC that speaks Modbus TCP. The registers are those of docs/reference/plc.md.
+import { once } from 'node:events'
+import { connect, type Socket } from 'node:net'
+import { expect } from '@playwright/test'
+import { privateAddress } from './network.ts'
+import type { AssayNode } from './node.ts'
+
+const station = { line: 'demo', station: 'sorter' }
+
+export class ModbusPlc {
+  private readonly node: AssayNode
+  private readonly socket: Socket
+  private requests = 0
+
+  private constructor(node: AssayNode, socket: Socket) {
+    this.node = node
+    this.socket = socket
+  }
+
+  /** Opens a port for the station demo/sorter, and connects to it. */
+  static async connect(node: AssayNode): Promise<ModbusPlc> {
+    const { host, port } = await privateAddress()
+    const listen = `${host}:${port}`
+    const ports = [{ node: 'demo', protocol: 'modbus', listen, allow: ['127.0.0.0/8'], unit: 1 }]
+    await node.post('v1/stations/plc', { ...station, ports, by: 'Eve', reason: 'sorting' })
+    let socket!: Socket
+    await expect(async () => {
+      socket = connect(port, host).on('error', () => {})
+      await once(socket, 'connect')
+    }).toPass()
+    return new ModbusPlc(node, socket.unref())
+  }
+
+  /** Sends a function with two arguments, and returns the registers of the answer. */
+  private async call(code: number, address: number, value: number): Promise<Buffer> {
+    const request = Buffer.from([0, 1, 0, 0, 0, 6, 1, code, 0, 0, 0, 0])
+    request.writeUInt16BE(address, 8)
+    request.writeUInt16BE(value, 10)
+    this.socket.write(request)
+    const [answer] = (await once(this.socket, 'data')) as [Buffer]
+    expect(answer[7], 'the function code of the answer').toBe(code)
+    return answer.subarray(9)
+  }
+
+  /** Announces a part, and sends its image. Returns the verdict, and the first value if that is valid. */
+  async inspect(recipe: string, file: string) {
+    const n = ++this.requests
+    const read = (address: number, count = 1) => this.call(4, address, count)
+    const register = async (address: number) => (await read(address)).readUInt16BE()
+    await this.call(6, 32, n)
+    await expect.poll(() => register(3)).toBe(n)
+    await this.node.stream([file], { ...station, recipe })
+    const slot = 16 + 4 * (n % 8)
+    await expect.poll(() => register(slot)).toBe(n)
+    const values = await read(344 + 18 * (n % 8), 4)
+    return {
+      verdict: ['UNDETERMINED', 'PASS', 'REVIEW', 'FAIL'][await register(slot + 1)],
+      value: values.readUInt16BE(2) & 1 ? values.readFloatBE(4) : undefined,
+    }
+  }
+}

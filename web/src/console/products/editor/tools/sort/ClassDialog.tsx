@@ -1,0 +1,224 @@
+import { useEffect, useRef, useState, type DragEvent } from 'react'
+import { useApp } from '../../../../../app/context.ts'
+import { Dialog } from '../../../../../ui/Dialog.tsx'
+import { useRequest } from '../../../../../ui/hooks.ts'
+import { UploadNotes } from '../../../../collection/UploadNotes.tsx'
+import { useReasonPrompt } from '../../../../collection/useReasonPrompt.tsx'
+import { texts as teachTexts } from '../../../../teach/i18n/index.ts'
+import { ErrorText, Note } from '../../../../ui/layout.tsx'
+import { UploadSteps } from '../../../../ui/Steps.tsx'
+import { useTexts } from '../../../../ui/useTexts.ts'
+import type { TestImage } from '../../../try/api.ts'
+import { droppedFiles } from '../../../try/files.ts'
+import { ImageChooser } from '../../../try/ImageChooser.tsx'
+import { SkippedFiles, useImageSelection } from '../../../try/SkippedFiles.tsx'
+import { Reason } from '../../../try/TryResult.tsx'
+import { useEditing } from '../../context.ts'
+import { advisedExamples, maxClasses, mayPass, minExamples } from './classes.ts'
+import { ClassList } from './ClassList.tsx'
+import { ClassResult } from './ClassResult.tsx'
+import { CropGrid, keyOf } from './CropGrid.tsx'
+import { texts } from './i18n/index.ts'
+import { useClassTeaching } from './useClassTeaching.ts'
+import { useExamples, type Example, type Examples } from './useExamples.ts'
+
+interface Filter {
+  id: string
+  title: string
+  shows(example: Example): boolean
+}
+
+/** Says what keeps the examples from being taught, or else what would make the classifier better. */
+function assess({ all, classes, countOf }: Examples, text: typeof texts.en) {
+  const below = (n: number) => classes.flatMap((it) => (countOf(it) < n ? it.name : [])).join(', ')
+  if (classes.length < 2) return { obstacle: text.needsClasses }
+  if (!all.every(({ region }) => classes.some((it) => mayPass(region, it)))) {
+    return { obstacle: text.nonePasses, blocksLabels: true }
+  }
+  if (below(minExamples)) return { obstacle: text.tooFew(minExamples, below(minExamples)) }
+  return { advice: below(advisedExamples) && text.few(advisedExamples, below(advisedExamples)) }
+}
+
+/** Gives the regions of the collection's images their classes, and teaches the classifier from them. */
+export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }) {
+  const { t } = useApp()
+  const text = useTexts(texts)
+  const teachText = useTexts(teachTexts)
+  const { name, edit, collection } = useEditing()
+  const examples = useExamples(tool)
+  const teaching = useClassTeaching(tool, examples)
+  const request = useRequest()
+  const prompt = useReasonPrompt(text.reason)
+  const { select, skipped } = useImageSelection()
+  const [warning, setWarning] = useState('')
+  const [cell, setCell] = useState<Filter>()
+  const [filterID, setFilterID] = useState('')
+  const [current, setCurrent] = useState('')
+  const top = useRef<HTMLDivElement>(null)
+  const { outcome, isCurrent } = teaching
+  useEffect(() => top.current!.closest('dialog')!.scrollTo(0, 0), [outcome])
+
+  const filters: Filter[] = [
+    { id: '', title: text.all, shows: () => true },
+    { id: 'none', title: text.noClass, shows: ({ label }) => !label },
+    ...examples.classes.map(({ name: title, number }) => ({
+      id: String(number),
+      title,
+      shows: ({ label }: Example) => label?.number === number,
+    })),
+    ...(cell ? [cell] : []),
+  ]
+  const filter = filters.find(({ id }) => id === filterID) ?? filters[0]
+  const shown = examples.all.filter(filter.shows)
+  const at = shown.findIndex((it) => keyOf(it) === current)
+  const give = (number?: number) => {
+    if (number === undefined || at < 0) return
+    examples.give(shown[at].image, shown[at].region, number)
+    setCurrent(keyOf(shown[at + 1] ?? shown[at]))
+  }
+
+  const isBusy = teaching.request.busy || request.busy
+  const isReady = Boolean(examples.numbering.value) && collection.isLoaded
+  const add = (images: TestImage[]) => {
+    const files = select(images.flatMap((it) => ('file' in it ? it.file : [])))
+    const frames = images.filter((it) => 'result' in it)
+    const fits = examples.addFolders([...files.map((file) => ({ file })), ...frames])
+    setWarning(fits ? '' : text.tooMany(maxClasses))
+  }
+  const onDrop = (event: DragEvent) => {
+    event.stopPropagation() // The editor behind the dialog would take the files too.
+    if (event.defaultPrevented) return
+    event.preventDefault()
+    if (!isReady || isBusy) return
+    void droppedFiles(event.dataTransfer).then((files) => add(files.map((file) => ({ file }))))
+  }
+  const addRecorded = () =>
+    request.run(async () => {
+      setWarning((await examples.addRecorded()) > 0 ? '' : text.noRecorded)
+      setFilterID('none')
+    })
+  const saveAnd = (next: () => void) =>
+    request.run(() =>
+      prompt.attempt(async (reason) => {
+        const leftOut = await examples.save(reason)
+        setWarning(leftOut.length > 0 ? text.judgedBad(leftOut.join(', ')) : '')
+        if (leftOut.length === 0) next()
+      }),
+    )
+  const cancel = () => {
+    examples.discard()
+    onClose()
+  }
+
+  const { obstacle, advice, blocksLabels } = assess(examples, text)
+  const mustWait = isBusy || collection.arriving > 0
+  const canSave = !examples.hasUnsent || (!blocksLabels && examples.classes.length > 1)
+  return (
+    <Dialog title={text.title(tool || name)} className="sort-dialog" persistent onClose={onClose}>
+      <div ref={top} className="sort-content" inert={isBusy} onDrop={onDrop}>
+        {outcome && (
+          <ClassResult
+            taught={outcome.taught}
+            onOpen={(taught, title) => {
+              const shows = (it: Example) => taught.some((one) => teaching.matches(it, one))
+              setCell({ id: 'cell', title, shows })
+              setFilterID('cell')
+              setCurrent(examples.all.filter(shows).map(keyOf)[0])
+            }}
+          />
+        )}
+        {outcome?.taught.notes.map((note) => (
+          <Note key={note} tone="warning">
+            <Reason>{note}</Reason>
+          </Note>
+        ))}
+        {!!outcome?.budget && <Note tone="warning">{teachText.budgetRaised(outcome.budget)}</Note>}
+        {isReady && (
+          <ImageChooser
+            folders
+            label={text.images}
+            prompt={text.drop}
+            recipe={name}
+            onChosen={add}
+          />
+        )}
+        <SkippedFiles skipped={skipped} />
+        {examples.contradicted.length > 0 && (
+          <Note tone="warning">{text.contradicted(examples.contradicted.join(', '))}</Note>
+        )}
+        {collection.isStored && <UploadNotes product={name} />}
+        {isReady && (
+          <div className="sort-columns">
+            <ClassList {...{ tool, examples }} onGive={at < 0 ? undefined : give} />
+            <div>
+              <div className="button-row">
+                <div className="field">
+                  <select
+                    aria-label={text.show}
+                    value={filter.id}
+                    onChange={({ target }) => setFilterID(target.value)}
+                  >
+                    {filters.map(({ id, title, shows }) => (
+                      <option key={id} value={id}>
+                        {`${title} · ${examples.all.filter(shows).length}`}
+                      </option>
+                    ))}
+                  </select>
+                </div>
+                <p className="muted grow">{text.keys}</p>
+                {edit.base > 0 && (
+                  <button className="button-secondary" onClick={addRecorded}>
+                    {text.addRecorded}
+                  </button>
+                )}
+              </div>
+              <CropGrid
+                {...{ shown, at }}
+                namesRegions={new Set(examples.all.map((it) => it.region.name)).size > 1}
+                onMove={(to) => setCurrent(keyOf(to))}
+                onDigit={(digit) => give(digit && examples.classes.at(digit - 1)?.number)}
+              />
+            </div>
+          </div>
+        )}
+      </div>
+      <div className="sort-foot">
+        <ErrorText error={request.error || teaching.error || examples.numbering.error || warning} />
+        {teaching.request.busy ? (
+          <UploadSteps
+            uploaded={teaching.request.uploaded}
+            steps={[text.teaching]}
+            share={teaching.share}
+            onCancel={teaching.stop}
+          />
+        ) : (
+          <div className="button-row end">
+            <p className="grow" role="status">
+              {mustWait || !isReady ? t.loading : (obstacle ?? advice)}
+            </p>
+            {examples.hasUnsent && (
+              <button className="button-secondary" onClick={cancel}>
+                {text.discard}
+              </button>
+            )}
+            <button
+              className={isCurrent ? 'button-primary' : 'button-secondary'}
+              disabled={mustWait || !canSave}
+              onClick={() => saveAnd(onClose)}
+            >
+              {teachText.done}
+            </button>
+            <button
+              className={isCurrent ? 'button-secondary' : 'button-primary'}
+              disabled={mustWait || Boolean(obstacle)}
+              onClick={() => saveAnd(teaching.teach)}
+            >
+              {outcome ? teachText.teachAgain : teachText.teach}
+            </button>
+          </div>
+        )}
+      </div>
+      {prompt.dialog}
+    </Dialog>
+  )
+}

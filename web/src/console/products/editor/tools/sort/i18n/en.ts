@@ -1,0 +1,69 @@
+export const en = {
+  cards: {
+    kind: {
+      title: 'Which kind is it?',
+      example: 'A variant, a direction or a known fault',
+      where:
+        'Drag a box around what differs. You then teach it from about ten images of each kind.',
+    },
+  },
+  open: 'Classes and examples',
+  demand: 'Must be here',
+  anyPassing: 'Any passing class',
+  ifUnsure: 'If unsure',
+  unsureVerdicts: { REVIEW: 'Ask a person', FAIL: 'Fail the part' },
+  untaught: 'A kind or a fault that was never taught can be taken for a taught one, and pass.',
+  addSurface: 'Add a surface check',
+  numbers: 'Class numbers for the PLC',
+  title: (check: string) => `Classes of “${check}”`,
+  images: 'Images of the classes',
+  drop: 'Drop one folder for each class, or drop images and label them below.',
+  tooMany: (max: number) =>
+    `Nothing was added, because a check has at most ${max} classes. Drop fewer folders.`,
+  contradicted: (files: string) =>
+    `These images are also in the folder of another class, so check their labels: ${files}`,
+  className: 'Name of the class',
+  newClass: 'New class',
+  addClass: 'Add the class',
+  removeClass: 'Remove the class',
+  isDemanded: 'A region demands this class',
+  passes: 'Passes',
+  give: (name: string) => `Give the selected example the class ${name}`,
+  examples: 'Examples',
+  show: 'Examples to show',
+  all: 'All',
+  noClass: 'No class',
+  keys: 'Click an example, and press 1 to 9. Press 0 for no class.',
+  showMore: (n: number) => `Show more (${n})`,
+  noCrop: 'No part found, or the image is unreadable',
+  wasUnsure: 'Was unsure',
+  forTesting: 'Only for testing',
+  addRecorded: 'Add recorded parts',
+  noRecorded: 'No recorded part has a whole image. Collect the next parts on the tab Images.',
+  judgedBad: (parts: string) =>
+    `These parts did not get their passing class, because an operator has judged them bad: ${parts}`,
+  reason: {
+    title: 'Change labelled images',
+    submit: 'Change them',
+    why: 'Each release is checked on these images, so changing their classes or teaching them needs a reason.',
+  },
+  needsClasses: 'Add at least two classes.',
+  nonePasses: 'Tick each class that passes.',
+  tooFew: (n: number, names: string) => `A class needs ${n} examples. These have fewer: ${names}`,
+  few: (n: number, names: string) =>
+    `With ${n} examples of each class, fewer parts are unsure. These have fewer: ${names}`,
+  discard: 'Discard the new labels',
+  teaching: 'Teaching the classes',
+  result: 'Result of teaching',
+  counts: (right: number, unsure: number, wrong: number) =>
+    `${right} right, ${unsure} unsure, ${wrong} wrong.`,
+  heldOut:
+    'Each example was sorted as if its part had not been taught. Click a number to see its images.',
+  matrix: 'Confusion matrix',
+  axes: 'Label ↓ · answer →',
+  unsure: 'Unsure',
+  confused: (first: string, second: string) =>
+    `“${first}” and “${second}” cannot be told apart. Check their labels, draw the box closer around what differs, or make them one class.`,
+  lessAccurate:
+    'This was taught without the larger model, so it may be less accurate. Install that model, and teach again.',
+}
