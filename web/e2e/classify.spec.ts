@@ -66,8 +66,10 @@ test('cola bottles are sorted within 25 clicks of an empty node', async ({
   const unseen = names.map((name) => {
     const [first, ...others] = filesIn(cola, name)
     for (const file of others.slice(0, 10)) cpSync(file, node.path('cola', name, basename(file)))
-    return first
+    cpSync(first, node.path(basename(first)))
+    return node.path(basename(first))
   })
+  const taught = names.flatMap((name) => filesIn(node.path('cola', name))).length
   const job = await Journey.start(page, node.url)
   await beginProduct(page, 'cola', filesIn(node.path('cola/Normal'))[0], /^Which kind/)
   await review.button('Use the whole image').click()
@@ -84,6 +86,7 @@ test('cola bottles are sorted within 25 clicks of an empty node', async ({
   await sendClassToPlc(review)
   await saveAndRelease(page)
   await job.endJob('a cola classifier', 25)
+  await expect.poll(() => classified(node, 'cola')).toEqual([10, taught - 10])
 
   const plc = await ModbusPlc.connect(node)
   const sorted: string[] = []
@@ -197,7 +200,8 @@ test('caps are sorted, and a new kind is taught from unsure parts', async ({
     await page.getByRole('combobox', { name: 'Must be here' }).selectOption('Green')
     await saveAndRelease(page, 'only green caps today')
     expect(await classified(node, 'valve')).toEqual([24, 10])
-    expect(await plc.inspect('valve', green[0])).toEqual({ verdict: 'PASS', value: 4 })
+    cpSync(green[0], node.path('next.png'))
+    expect(await plc.inspect('valve', node.path('next.png'))).toEqual({ verdict: 'PASS', value: 4 })
     expect(await plc.inspect('valve', red[1])).toEqual({ verdict: 'FAIL', value: 3 })
   })
 

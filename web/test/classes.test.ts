@@ -3,7 +3,7 @@ import { parseRecipe, toTools } from '../src/console/products/editor/recipe.ts'
 import {
   classesOf,
   findLabel,
-  folderClass,
+  folderClasses,
   newClasses,
   renameClass,
   sortedRegions,
@@ -25,7 +25,11 @@ test('a new class gets an unused number, and fails unless it is named good', () 
     { name: 'plug', number: 2, pass: false },
     { name: 'OK', number: 8, pass: true },
   ])
-  expect(['a/hole/1.png', '1.png', 'a/Unsure/1.png'].map(folderClass)).toEqual(['hole', '', ''])
+  expect(folderClasses(['a/hole/day1/1.png', 'a/1.png', 'a/Unsure/day1/1.png'])).toEqual([
+    'hole',
+    '',
+    '',
+  ])
 })
 
 test('a demand follows its class, and a label follows its place', () => {

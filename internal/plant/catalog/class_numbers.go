@@ -24,9 +24,14 @@ func numberedClasses(r *inspection.Recipe) (all []numberedClass) {
 	return all
 }
 
-// classHistory returns the classes of each revision of a recipe, the oldest revision first.
-func (c *Catalog) classHistory(name string) (history [][]numberedClass) {
-	for _, rev := range c.plant.History(inspection.RevisionRecipe, name) {
+// classHistory returns the classes of each revision of the recipes and of their predecessors, the oldest first.
+func (c *Catalog) classHistory(recipes ...string) (history [][]numberedClass) {
+	names, _ := c.lineage(recipes...)
+	var revisions []inspection.ConfigRevision
+	for _, name := range slices.Backward(names) {
+		revisions = append(revisions, c.plant.History(inspection.RevisionRecipe, name)...)
+	}
+	for _, rev := range revisions {
 		var classes []numberedClass
 		if conditions := c.conditionsOf(rev); conditions != nil {
 			classes = conditions.classes
@@ -55,7 +60,7 @@ func (c *Catalog) checkClassNumbers(r *inspection.Recipe) error {
 	if len(proposed) == 0 || slices.ContainsFunc(c.plant.History(inspection.RevisionRecipe, r.Name), isThis) {
 		return nil
 	}
-	history := c.classHistory(r.Name)
+	history := c.classHistory(r.Name, r.Replaces)
 	for _, class := range proposed {
 		if err := class.check(history); err != nil {
 			return fmt.Errorf("%w: recipe %s: %w", inspection.ErrRefused, r.Name, err)
@@ -67,8 +72,8 @@ func (c *Catalog) checkClassNumbers(r *inspection.Recipe) error {
 // check compares a proposed class with the earlier classes of the same tool or model. A number of the active revision
 // may get a new name, whereas a number that was given up may return only with a name that it has had.
 func (class numberedClass) check(history [][]numberedClass) error {
-	owner := ""
-	isOwn := false
+	owner := ""    // the latest name of the class that has had this number
+	isOwn := false // whether that is the proposed class
 	for i, classes := range history {
 		isActive := i == len(history)-1
 		for _, old := range classes {
@@ -79,7 +84,8 @@ func (class numberedClass) check(history [][]numberedClass) error {
 				isOwn = isOwn || isActive || old.Name == class.Name
 			case isActive && old.Name == class.Name:
 				return fmt.Errorf("class %q would change its number from %d to %d, by which a PLC may sort: "+
-					"keep the number %[2]d", class.Name, old.Number, class.Number)
+					"keep the number %[2]d, or give the new class another name",
+					class.Name, old.Number, class.Number)
 			}
 		}
 	}

@@ -46,7 +46,7 @@ type check struct {
 	request replay.Request
 	budget  time.Duration // budget is the time that the draft's recipe allows for one frame.
 	// ownRead caches the replay of the recipe's own test set, which is collected from dispositions. It is zero until
-	// the method `rule` or changedClasses sets it.
+	// the method `rule` or requireSameClasses sets it.
 	ownRead replay.Replay
 	done    []replay.Replay // the recipe's completed replays, newest first
 }
@@ -162,7 +162,7 @@ func (c *check) effect(ctx context.Context, e draft.Effect) (err error) {
 			return err
 		}
 	}
-	if err := c.changedClasses(ctx, e, own, items); err != nil {
+	if err := c.requireSameClasses(ctx, e, own, items); err != nil {
 		return err
 	}
 	return c.confirmedDefects(ctx, own, items, e.Rule)

@@ -26,9 +26,9 @@ func labelledClasses(e draft.Effect, items []inspection.TestItem) map[string]map
 	return byItem
 }
 
-// changedClasses blocks a draft under which a region would get another class, although it gets its labelled class
+// requireSameClasses blocks a draft under which a region would get another class, although it gets its labelled class
 // today. The verdicts do not show this: if two variants both pass, a PLC would sort good parts into the wrong box.
-func (c *check) changedClasses(
+func (c *check) requireSameClasses(
 	ctx context.Context,
 	e draft.Effect,
 	own testset.Set,
@@ -44,13 +44,15 @@ func (c *check) changedClasses(
 		}
 	}
 	r := c.ownRead
-	var changed []string
+	var changed, gone []string
 	unjudged := 0
 	for im, err := range c.replays.Images(ctx, r.ID) {
 		switch {
 		case err != nil:
 			return err
 		case labels[im.Item] == nil:
+		case im.State == replay.ImageMissing && im.Truth != inspection.TruthDefective:
+			gone = append(gone, cmp.Or(im.Serial, im.Name()))
 		case im.State == replay.ImageUnjudged && im.Truth != inspection.TruthDefective:
 			unjudged++ // confirmedDefects reports the bad images.
 		default:
@@ -69,6 +71,12 @@ func (c *check) changedClasses(
 			With("images", firstNames(changed))
 		o := c.object(k, draft.ObjectionChangesClasses, evidence{r, len(changed)}, p)
 		o.Text += ": " + firstNames(changed)
+	}
+	if len(gone) > 0 {
+		p := inspection.Problemf("GATE_CLASS_IMAGES_GONE",
+			"has no image of these parts with a labelled class: %s", firstNames(gone)).
+			With("parts", firstNames(gone))
+		c.unchecked = append(c.unchecked, c.about(p))
 	}
 	if unjudged > 0 {
 		p := inspection.Problemf("GATE_NOT_JUDGED", "could not judge %d images with a labelled class", unjudged)

@@ -63,6 +63,8 @@ func (s *Service) unproven() (all []unprovenRecipe) {
 				// not apply to a taught model, whose self-test images were chosen automatically.
 				foundGolden := !taught && !slices.Contains(withoutGoldenDefect, m.Ref)
 				proven = proven || foundGolden || m.Manifest.Training.FoundHeldOut > 0
+				// A classifier was cross-validated on each of its classes, and may have no failing class at all.
+				proven = proven || m.Manifest.Sorts()
 			}
 			if !proven && (taught || r.Model.Name != "") {
 				u.tools = append(u.tools, tool)

@@ -65,9 +65,9 @@ func HasFailingClass(it inspection.TestItem) bool {
 	return slices.ContainsFunc(it.Classes, func(l inspection.ClassLabel) bool { return l.Fails })
 }
 
-// OnlyClassFails reports whether a failing class is the only known fault of the item.
-func OnlyClassFails(it inspection.TestItem) bool {
-	return HasFailingClass(it) && len(it.Boxes) == 0 && it.Class == "" && it.Decided.IsZero()
+// onlyClassFails reports whether a failing class has made the item bad, and no other fault has been marked since.
+func onlyClassFails(it inspection.TestItem) bool {
+	return HasFailingClass(it) && len(it.Boxes) == 0 && it.Class == inspection.ClassWrong && it.Decided.IsZero()
 }
 
 // WithClasses returns the item with new classes for some of r's regions, and with the label that follows from them.
@@ -106,10 +106,15 @@ func WithClasses(it inspection.TestItem, r *inspection.Recipe, numbers map[strin
 	slices.SortFunc(now.Classes, func(a, b inspection.ClassLabel) int { return cmp.Compare(a.Region, b.Region) })
 	switch {
 	case HasFailingClass(now):
-		return withTruth(now, inspection.TruthDefective), nil
-	case it.Kind != inspection.TestUndecided && !OnlyClassFails(it):
+		if it.Kind.Truth() != inspection.TruthDefective {
+			now = withTruth(now, inspection.TruthDefective)
+			now.Class = inspection.ClassWrong
+		}
+		return now, nil
+	case it.Kind != inspection.TestUndecided && !onlyClassFails(it):
 		return now, nil // A part of the right class can still be bad, for example because of a scratch.
-	case len(ClassesOf(now, r)) == len(regions):
+	// The classes say nothing about the regions of other checks, so they must not confirm a part that has any.
+	case len(ClassesOf(now, r)) == max(len(r.ToolRegions(it.Frame.View)), 1):
 		return withTruth(now, inspection.TruthGood), nil
 	}
 	return withTruth(now, inspection.TruthUndecided), nil

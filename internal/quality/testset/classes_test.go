@@ -48,7 +48,8 @@ func TestLabelFollowsFromTheClassesWhenTheyAreGiven(t *testing.T) {
 		edited := seats()
 		edited.Regions[0].Name = "renamed"
 		edited.Tools["kind"].Sorter.Classes[2] = inspection.SortClass{Name: "bore", Number: hole, Pass: true}
-		p.check(p.update(byEve, testset.Update{Recipe: edited, Classes: map[string]int{"right": screw}}, 3))
+		edited.Regions = append(edited.Regions, inspection.Region{Name: "face", Tool: "surface"})
+		p.check(p.update(byEve, testset.Update{Recipe: edited, Classes: map[string]int{"right": screw}}, 3, 4))
 		p.wantItems(own, "good/", "defect/", "defect/", "undecided/", "defect/")
 		p.decide(3, inspection.JudgedBad)
 		it, err := p.Item(p.t.Context(), own, string(id(3)))
@@ -66,13 +67,16 @@ func TestChangingAClassFollowsTheRulesForLabels(t *testing.T) {
 			}
 		}
 		withReason := testset.Change{Set: own, By: "eve", Reason: "a slip"}
-		p.collect("A", "B")
-		p.check(p.update(byEve, classes(hole, screw), 1, 2))
+		p.collect("A", "B", "C")
+		p.check(p.update(byEve, testset.Update{Truth: inspection.TruthDefective}, 3))
+		p.check(p.update(byEve, classes(hole, screw), 1, 2, 3))
 		p.decide(2, inspection.JudgedBad)
 		want("an unknown class", p.update(byEve, classes(9, screw), 1), inspection.ErrInvalid)
 		want("a bad image that stays bad", p.update(byEve, classes(hole, hole), 1), apierror.ErrNeedsReason)
-		want("an operator's bad part", p.update(withReason, classes(screw, screw), 2), inspection.ErrRefused)
-		p.check(p.update(withReason, classes(screw, screw), 1))
+		p.decide(1, inspection.JudgedGood)
+		p.wantItems(own, "defect/", "escape/", "defect/")
+		p.check(p.update(withReason, classes(screw, screw), 1, 2, 3))
+		p.wantItems(own, "false_call/", "escape/", "defect/")
 
 		p.store.SetReleaseRules(successor{inspection.ReleaseRule{MaxFalseCalls: 1}})
 		want("an engineer under a rule", p.update(withReason, classes(plug, screw), 1), inspection.ErrForbidden)

@@ -72,6 +72,10 @@ func (k *Keeper) relabelTestItem(t *store.Tx, old testItemRow, now inspection.Te
 	if old.Pinned && now.By == "" {
 		return nil
 	}
+	// An operator who frees a part has not said that the engineer gave it the wrong class.
+	if HasFailingClass(old.TestItem) && now.Kind.Truth() != inspection.TruthDefective {
+		return nil
+	}
 	// If the new label would make a protected test set easier to pass, keep the old label unless the user is an admin.
 	// Do not return an error: the disposition must still take effect for the part, because production cannot wait for
 	// an admin.

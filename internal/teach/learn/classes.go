@@ -109,6 +109,9 @@ func (s *Service) withClassLabels(
 		if it, err = testset.WithClasses(it, r, numbers); err != nil {
 			return nil, err
 		}
+		if req.Labels[i].Defective && !testset.HasFailingClass(it) {
+			return nil, refusal("%s is bad, although its classes pass: leave it out, or correct a class", it.File)
+		}
 		req.Labels[i].Image = i
 		req.Labels[i].Defective = testset.HasFailingClass(it)
 		items = append(items, it)

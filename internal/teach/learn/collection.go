@@ -117,8 +117,8 @@ func chooseTeaching(
 			why = "the whole image is not kept"
 		case inspection.IsCodeFault(it.Class):
 			why = "only the code is faulty"
-		case testset.OnlyClassFails(it):
-			why = "only the class is wrong, and no defect is marked"
+		case testset.HasFailingClass(it) && len(it.Boxes) == 0:
+			why = "a region has a failing class, and no defect is marked"
 		case seen[it.Image.SHA256]:
 			why = "the collection has the same image twice"
 		case room[label] == 0 || crops+regions > maxCrops[label]:
@@ -184,6 +184,9 @@ func (s *Service) withCollection(ctx context.Context, r *inspection.Recipe, req 
 // itemSample converts an image of a collection to a frame with the given ID.
 func itemSample(it inspection.TestItem, id string) frame {
 	it.Frame.Serial = it.Serial
+	if it.Class == inspection.ClassWrong { // This says why the image is bad, but it names no defect of the surface.
+		it.Class = ""
+	}
 	f := frame{
 		Frame:     worker.Frame{ID: inspection.ResultID(id), View: it.Frame.View, Reference: it.Frame.Reference},
 		part:      models.PartKeys(it.Frame, it.Image),

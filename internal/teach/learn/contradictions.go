@@ -109,11 +109,8 @@ func (s *Service) watchedVersions() (watched []watchedVersion) {
 		delete(inUse, "") // the version is empty if a recipe's model is not loaded
 		for _, version := range slices.Sorted(maps.Keys(inUse)) {
 			// A version that was removed or is broken has no training images to check.
-			if m, err := s.deps.Models.Get(
-				name,
-				version,
-			); err == nil && len(m.TrainingImages()) > 0 &&
-				!m.Manifest.Sorts() {
+			m, err := s.deps.Models.Get(name, version)
+			if err == nil && len(m.TrainingImages()) > 0 && !m.Manifest.Sorts() {
 				watched = append(watched, watchedVersion{product{m, recipes, s.noRead()}, inUse[version]})
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -36,7 +37,7 @@ budget: 1m
 
 // renderCaps draws part n with the caps of two class numbers. It returns the file and its labels.
 func renderCaps(n int, left, right int32) (formFile, map[string]int32) {
-	colours := map[int32]color.RGBA{1: {200, 40, 40, 255}, 2: {40, 60, 200, 255}, 3: {40, 180, 60, 255}}
+	colours := []color.RGBA{{A: 255}, {200, 40, 40, 255}, {40, 60, 200, 255}, {40, 180, 60, 255}}
 	im := image.NewRGBA(image.Rect(0, 0, 128, 64))
 	draw.Draw(im, im.Rect, image.NewUniform(color.Gray{uint8(150 + 3*n)}), image.Point{}, draw.Src)
 	for i, class := range []int32{left, right} {
@@ -177,7 +178,8 @@ func TestClassifierTravelsInABackupAndAProductFile(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "caps.zip")
 	l.MustAssay("products", "export", "caps", "--test-set", "--out", file)
-	draft := draftIn(l.MustAssay("products", "import", file, "--name", "copy", "--reason", "second line"))
+	imported := l.MustAssay("products", "import", file, "--name", "copy", "--reason", "second line")
+	draft := regexp.MustCompile(`draft (\w{12})`).FindStringSubmatch(imported)[1]
 	l.MustAssay("recipes", "release", draft, "--reason", "second line")
 	wantClass(t, l, "copy", 1, "red")
 	testutil.WantText(t, l.MustAssay("collection", "teach", "copy", "--grade", "standard"), "Of 12 held-out examples")

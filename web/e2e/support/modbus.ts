@@ -1,6 +1,8 @@
 // A PLC that speaks Modbus TCP. The registers are those of docs/reference/plc.md.
 import { once } from 'node:events'
+import { utimesSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
+import { parse } from 'node:path'
 import { expect } from '@playwright/test'
 import { privateAddress } from './network.ts'
 import type { AssayNode } from './node.ts'
@@ -17,17 +19,18 @@ export class ModbusPlc {
     this.socket = socket
   }
 
-  /** Opens a port for the station demo/sorter, and connects to it. */
+  /** Restarts the node with a port for the station demo/sorter, and connects to it. */
   static async connect(node: AssayNode): Promise<ModbusPlc> {
     const { host, port } = await privateAddress()
-    const listen = `${host}:${port}`
-    const ports = [{ node: 'demo', protocol: 'modbus', listen, allow: ['127.0.0.0/8'], unit: 1 }]
-    await node.post('v1/stations/plc', { ...station, ports, by: 'Eve', reason: 'sorting' })
-    let socket!: Socket
-    await expect(async () => {
-      socket = connect(port, host).on('error', () => {})
-      await once(socket, 'connect')
-    }).toPass()
+    await node.stop('SIGTERM')
+    await node.start(
+      '--set=plc.allow=127.0.0.0/8',
+      `--set=plc.modbus.listen=${host}:${port}`,
+      '--set=plc.modbus.stations=[{unit: 1, line: demo, station: sorter}]',
+    )
+    await node.waitUntilReady()
+    const socket = connect(port, host).on('error', () => {})
+    await once(socket, 'connect')
     return new ModbusPlc(node, socket.unref())
   }
 
@@ -47,8 +50,12 @@ export class ModbusPlc {
     const n = ++this.requests
     const read = (address: number, count = 1) => this.call(4, address, count)
     const register = async (address: number) => (await read(address)).readUInt16BE()
+    const serial = Buffer.alloc(64)
+    serial.write(parse(file).name)
+    for (let i = 0; i < 32; i++) await this.call(6, i, serial.readUInt16BE(2 * i))
     await this.call(6, 32, n)
     await expect.poll(() => register(3)).toBe(n)
+    utimesSync(file, new Date(), new Date()) // The file's time counts as the time of capture.
     await this.node.stream([file], { ...station, recipe })
     const slot = 16 + 4 * (n % 8)
     await expect.poll(() => register(slot)).toBe(n)

@@ -45,12 +45,8 @@ func (t *TrainTask) trainSorter(ctx context.Context, cfg teach.Config, images So
 		return out, err
 	}
 	out.Sorted = Sorted{Answers: map[string]string{}, Skipped: map[string]string{}, Confused: m.Confused}
-	var training models.Training
 	for _, e := range m.Examples {
 		out.Sorted.Answers[e.Name] = e.Answer
-		if origins[e.Name].Bad && e.Answer == e.Class {
-			training.FoundHeldOut++
-		}
 	}
 	for _, skipped := range m.Skipped {
 		out.Sorted.Skipped[skipped.Name] = skipped.Err.Error()
@@ -63,7 +59,7 @@ func (t *TrainTask) trainSorter(ctx context.Context, cfg teach.Config, images So
 	if m.LessAccurate() && t.Grade == "" {
 		out.Report.Choice.Fallback = teach.NoBackbone
 	}
-	out.Files, out.Training, err = m.Version(ctx, cfg, training, origins)
+	out.Files, out.Training, err = m.Version(ctx, cfg, models.Training{}, origins)
 	return out, err
 }
 

@@ -88,24 +88,31 @@ export function changeImages(product: string, images: object[], action: ActionNa
   }))
 }
 
+/** The defect class of an image that a region's class has made bad. */
+const wrongClass = 'wrong_class'
+
+/** Whether an image is bad, whatever its classes are. */
+export const hasOtherFault = (item: TestItem) =>
+  labelOf(item) === 'bad' && item.class !== wrongClass
+
 /** Gives classes to an image that has not joined the collection yet. Its label follows as in testset.WithClasses. */
 export function setClasses(
   product: string,
   image: object,
   classes: ClassLabel[],
-  regions: number,
+  coverAllChecks: boolean,
   yaml: string,
 ): void {
-  const fails = (labels: ClassLabel[]) => labels.some((it) => it.fails)
-  const kindOf = (item: TestItem): TestItem['kind'] => {
-    if (fails(classes)) return 'TEST_KIND_DEFECT'
-    if (labelOf(item) !== 'unlabelled' && !fails(item.classes)) return item.kind
-    return classes.length === regions ? 'TEST_KIND_GOOD' : 'TEST_KIND_UNDECIDED'
+  const labelFor = (item: TestItem): Partial<TestItem> => {
+    if (hasOtherFault(item)) return {}
+    if (classes.some((it) => it.fails)) return { kind: 'TEST_KIND_DEFECT', class: wrongClass }
+    const isGood = coverAllChecks || labelOf(item) === 'good'
+    return { kind: isGood ? 'TEST_KIND_GOOD' : 'TEST_KIND_UNDECIDED', class: '' }
   }
   const changed = ({ item, ...rest }: Addition): Addition => ({
     ...rest,
     yaml,
-    item: { ...item, classes, kind: kindOf(item), use: item.use ?? 'IMAGE_USE_TEACHING' },
+    item: { ...item, classes, ...labelFor(item), use: item.use ?? 'IMAGE_USE_TEACHING' },
   })
   update(product, ({ all }) => ({ all: all.map((it) => (it.image === image ? changed(it) : it)) }))
 }
@@ -143,7 +150,8 @@ async function send(name: string, batch: Addition[], by: string) {
 
 async function sendImages(name: string, batch: Addition[], by: string) {
   const [{ image, item }] = batch
-  const label = labelOf(item)
+  // The node must see that it is the class which makes such an image bad.
+  const label = item.class === wrongClass ? 'unlabelled' : labelOf(item)
   if ('result' in image) {
     const items = [image.result]
     await longCall('POST /v1/collections/{recipe}/collect', {

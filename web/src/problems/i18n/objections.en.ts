@@ -26,7 +26,9 @@ export const objections = {
   GATE_REFUSES_IMAGES: (p: Params) =>
     `It refuses ${count(p.count, 'image')} with a confirmed defect, for example because of the size.`,
   GATE_CHANGES_CLASSES: (p: Params) =>
-    `It gives a wrong class to ${count(p.count, 'image')} that the active version sorts rightly: ${p.images}`,
+    `It gives a wrong class to ${count(p.count, 'image')} that the active version sorts correctly: ${p.images}`,
+  GATE_CLASS_IMAGES_GONE: (p: Params) =>
+    `The classes of some parts are not checked, because their images are gone: ${p.parts}`,
   GATE_IMAGES_GONE: (p: Params) =>
     `Some confirmed defects are not checked, because their images are gone (${p.count}): ${p.parts}`,
   GATE_IMAGES_EXCLUDED: (p: Params) =>

@@ -56,7 +56,14 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
   const [current, setCurrent] = useState('')
   const top = useRef<HTMLDivElement>(null)
   const { outcome, isCurrent } = teaching
-  useEffect(() => top.current!.closest('dialog')!.scrollTo(0, 0), [outcome])
+  useEffect(() => void top.current!.closest('dialog')!.scrollTo(0, 0), [outcome])
+  // Esc would leave the new labels neither saved nor discarded, so the engineer must press one of the buttons.
+  useEffect(() => {
+    const dialog = top.current!.closest('dialog')!
+    const keepOpen = (event: Event) => examples.hasUnsent && event.preventDefault()
+    dialog.addEventListener('cancel', keepOpen)
+    return () => dialog.removeEventListener('cancel', keepOpen)
+  }, [examples.hasUnsent])
 
   const filters: Filter[] = [
     { id: '', title: text.all, shows: () => true },

@@ -76,7 +76,7 @@ export function CropGrid({ shown, at, namesRegions, onMove, onDigit }: Props) {
                 <span className="muted">{nameOf(image).split('/').at(-1)}</span>
                 {namesRegions && <span className="muted">{regionLabel(t, region.name)}</span>}
                 {wasUnsure && <span>{text.wasUnsure}</span>}
-                {label && !isTaught && <span>{text.forTesting}</span>}
+                {label && !isTaught && <span title={text.notTaughtWhy}>{text.notTaught}</span>}
               </button>
             </li>
           )

@@ -131,8 +131,20 @@ export function renameClass(yaml: string, tool: string, index: number, to: strin
 export const removeClass = (yaml: string, tool: string, index: number) =>
   removeValue(yaml, [...listPath(tool), index], listPath(tool).length)
 
-/** The class that a file's folder names. A loose file has none, and neither has a file in a folder "unsure". */
-export function folderClass(path: string): string {
-  const name = path.split('/').at(-2)?.trim().normalize() ?? ''
-  return name.toLowerCase() === 'unsure' ? '' : name
+/**
+ * The class of each dropped file, which is its folder on the first level where the folders differ. For example,
+ * all/good/day1 and all/bad/day1 give good and bad. A loose file has no class, and neither has a folder "unsure".
+ */
+export function folderClasses(paths: string[]): string[] {
+  const folders = paths.map((path) => path.split('/').slice(0, -1))
+  const namesOn = (level: number) => new Set(folders.flatMap((it) => it[level] ?? [])).size
+  let level = 0
+  while (namesOn(level) === 1) level++
+  if (namesOn(level) === 0) level = 0
+  return folders.map((it) =>
+    (it[level] ?? '')
+      .trim()
+      .normalize()
+      .replace(/^unsure$/i, ''),
+  )
 }

@@ -3,7 +3,12 @@ import { useMemo, useState } from 'react'
 import { hasFullImage } from '../../../../../api/images.ts'
 import { call, longCall } from '../../../../../api/routes.ts'
 import type { ClassLabel, TestItem } from '../../../../../wire.gen.ts'
-import { addImages, additionsOf, setClasses } from '../../../../collection/additions.ts'
+import {
+  addImages,
+  additionsOf,
+  hasOtherFault,
+  setClasses,
+} from '../../../../collection/additions.ts'
 import { isForTeaching } from '../../../../collection/images.ts'
 import { toForm, type StripImage, type TestImage } from '../../../try/api.ts'
 import { pathOf } from '../../../try/files.ts'
@@ -11,7 +16,7 @@ import { nameOf } from '../../../try/Filmstrip.tsx'
 import { useAnswer } from '../../../try/useAnswer.ts'
 import { useEditing } from '../../context.ts'
 import { toolsOf } from '../../recipe.ts'
-import { addClasses, classesOf, findLabel, folderClass, maxClasses, mayPass } from './classes.ts'
+import { addClasses, classesOf, findLabel, folderClasses, maxClasses, mayPass } from './classes.ts'
 import { newClasses, sortedRegions, type SortClass, type SortedRegion } from './classes.ts'
 
 export interface Example {
@@ -19,7 +24,7 @@ export interface Example {
   item: TestItem
   region: SortedRegion
   label?: SortClass
-  /** False if the image is only for testing. */
+  /** False if the image is only for testing, or if the part is bad although its classes pass. */
   isTaught: boolean
   /** The line was unsure about this part. */
   wasUnsure: boolean
@@ -77,6 +82,7 @@ export function useExamples(tool: string) {
   const numbering = useAnswer(useMemo(() => askLast, [name]))
   const classes = classesOf(recipe, tool)
   const classesByTool = new Map(toolsOf(recipe).map((it) => [it, classesOf(recipe, it)]))
+  const onlySorts = [...classesByTool.values()].every((it) => it.length > 0)
   const views = new Set(collection.images.map((it) => collection.itemOf(it).view))
   const regionsByView = new Map([...views].map((it) => [it, sortedRegions(recipe, it)]))
 
@@ -85,13 +91,15 @@ export function useExamples(tool: string) {
     const item = collection.itemOf(image)
     const regions = regionsByView.get(item.view)!
     const given = givenTo(image, item)
-    const isTaught = isForTeaching(item) || (Object.keys(given).length > 0 && !isReserved(item))
+    const isWanted = isForTeaching(item) || (Object.keys(given).length > 0 && !isReserved(item))
     const wasUnsure = unsure.includes('result' in image ? image.result : item.id)
-    return regions.map((region) => {
+    const own = regions.map((region) => {
       const number = given[region.name] ?? findLabel(item.classes, region, regions)?.number
       const label = classesByTool.get(region.tool)?.find((it) => it.number === number)
-      return { image, item, region, label, isTaught, wasUnsure }
+      return { image, item, region, label, wasUnsure }
     })
+    const fails = own.some(({ region, label }) => label && !mayPass(region, label))
+    return own.map((it) => ({ ...it, isTaught: isWanted && (fails || !hasOtherFault(item)) }))
   }
   const labelsOf = (image: StripImage) =>
     examplesOf(image).flatMap(({ region, label }): ClassLabel[] => {
@@ -123,7 +131,7 @@ export function useExamples(tool: string) {
   }
   /** Adds images, and gives each file the class of its folder. Returns false if there are too many folders. */
   const addFolders = (images: TestImage[]) => {
-    const folders = images.map((it) => ('file' in it ? folderClass(pathOf(it.file)) : ''))
+    const folders = folderClasses(images.map((it) => ('file' in it ? pathOf(it.file) : '')))
     const known = add(folders.filter(Boolean))
     if (!known) return false
     const regions = sortedRegions(recipe, collection.view).filter((it) => it.tool === tool)
@@ -168,7 +176,13 @@ export function useExamples(tool: string) {
     const groups = new Map<string, StripImage[]>()
     for (const image of collection.images.filter((it) => unsent.has(it))) {
       if (!idOf(image)) {
-        setClasses(name, image, labelsOf(image), examplesOf(image).length, edit.yaml)
+        setClasses(
+          name,
+          image,
+          labelsOf(image),
+          onlySorts && examplesOf(image).every((it) => it.label),
+          edit.yaml,
+        )
         markSent(image, collection.itemOf(image))
         continue
       }

@@ -37,7 +37,8 @@ export const en = {
   showMore: (n: number) => `Show more (${n})`,
   noCrop: 'No part found, or the image is unreadable',
   wasUnsure: 'Was unsure',
-  forTesting: 'Only for testing',
+  notTaught: 'Not taught',
+  notTaughtWhy: 'The image is only for testing, or the part is bad although its classes pass.',
   addRecorded: 'Add recorded parts',
   noRecorded: 'No recorded part has a whole image. Collect the next parts on the tab Images.',
   judgedBad: (parts: string) =>
