@@ -9,7 +9,7 @@ import { chooseGrade, dropImages, submit, teachingHash } from './support/teachin
 test.use({ viewport: { width: 1440, height: 900 } })
 
 /** Runs in the browser, and returns base64 JPEGs of beans on a green belt. */
-function drawBeans(): string[] {
+function drawBeans(hasEye: boolean): string[] {
   return [0, 1, 2, 3, 4].map((i) => {
     const canvas = Object.assign(document.createElement('canvas'), { width: 400, height: 300 })
     const context = canvas.getContext('2d')!
@@ -18,6 +18,7 @@ function drawBeans(): string[] {
     context.fillStyle = '#f0c8a0'
     context.ellipse(190 + 5 * i, 150, 76 + 2 * i, 44 - i, 0.4, 0, 2 * Math.PI)
     context.fill()
+    if (hasEye) context.clearRect(215 + 5 * i, 145, 40, 45)
     return canvas.toDataURL('image/jpeg').split(',')[1]
   })
 }
@@ -28,7 +29,7 @@ test('teaching shows its crop, and the editor offers both locators', async ({
   review,
 }) => {
   await review.open(node, { hash: teachingHash('bean') })
-  const files = (await page.evaluate(drawBeans)).map((jpeg, i) => {
+  const files = (await page.evaluate(drawBeans, false)).map((jpeg, i) => {
     writeFileSync(node.path(`bean-${i}.jpg`), jpeg, 'base64')
     return node.path(`bean-${i}.jpg`)
   })
@@ -39,8 +40,22 @@ test('teaching shows its crop, and the editor offers both locators', async ({
   await cutOut.scrollIntoViewIfNeeded()
   await auditConsole(review, 'teach-silhouette', { findFaults: axeViolations })
 
+  await submit(review, 'Keep the background')
+  await expect(page.getByText('The background is hidden')).toBeHidden()
+  await submit(review, 'Hide the background')
+  await expect(page.getByText('The background is hidden')).toBeVisible()
+
   await submit(review, 'Inspect the whole image')
   await expect(page.getByText('The whole image is inspected')).toBeVisible()
+  await review.button('Draw a box around what matters').click()
+  await review.button('Type the edges').click()
+  await page.getByRole('dialog').getByLabel('Right').fill('320')
+  await page.getByRole('dialog').getByLabel('Bottom').fill('240')
+  await review.screenshot('teach-draw-box')
+  await submit(review, 'Teach with this box')
+  await page.getByText('Only your box is inspected').scrollIntoViewIfNeeded()
+  await review.screenshot('teach-box')
+  await submit(review, 'Remove the box')
   await submit(review, 'Cut the part out')
   await expect(cutOut).toBeVisible()
   await submit(review, 'Create product')
@@ -55,6 +70,7 @@ test('teaching shows its crop, and the editor offers both locators', async ({
   await review.button('Change how the part is located').click()
   await expect(page.locator('.canvas-title')).toContainText('this one is cut out')
   await expect(page.getByLabel('Position of the part')).toHaveValue('silhouette')
+  await expect(page.getByLabel('Hide the background')).toBeChecked()
   await page.getByLabel('Largest length').fill('200')
   await auditConsole(review, 'product-silhouette', { findFaults: axeViolations })
   await page.getByLabel('Symmetry').selectOption('')
@@ -65,4 +81,19 @@ test('teaching shows its crop, and the editor offers both locators', async ({
   await review.button(/Parts of an exact shape/).click()
   await expect(page.getByLabel('Position of the part')).toHaveValue('rigid')
   await expect(page.getByLabel('Largest length')).toBeHidden()
+})
+
+test('parts that point the same way get an angle limit, which one click lifts', async ({ node, page, review }) => {
+  await review.open(node, { hash: teachingHash('bean') })
+  const files = (await page.evaluate(drawBeans, true)).map((jpeg, i) => {
+    writeFileSync(node.path(`bean-${i}.jpg`), jpeg, 'base64')
+    return node.path(`bean-${i}.jpg`)
+  })
+  await chooseGrade(review, 'fast')
+  await dropImages(review, files)
+  await submit(review, 'Teach')
+  await page.getByText('All good parts point the same way').scrollIntoViewIfNeeded()
+  await review.screenshot('teach-angle')
+  await submit(review, 'Allow any angle')
+  await expect(page.getByText('Parts may lie at any angle, as you have chosen')).toBeVisible()
 })

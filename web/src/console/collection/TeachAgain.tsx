@@ -5,6 +5,7 @@ import { useRequest } from '../../ui/hooks.ts'
 import type { CollectionSummary, Recipe, TeachCollectionResponse } from '../../wire.gen.ts'
 import { ClassResult } from '../products/editor/tools/sort/ClassResult.tsx'
 import { Reason } from '../products/try/TryResult.tsx'
+import { texts as teachTexts } from '../teach/i18n/index.ts'
 import { IgnoreColour } from '../teach/IgnoreColour.tsx'
 import { newJobID } from '../teach/useTeaching.ts'
 import { ErrorText, Note } from '../ui/layout.tsx'
@@ -25,10 +26,11 @@ interface Props {
 /** Teaches from the collection. The result is a draft, which the tab then shows beside the active version. */
 export function TeachAgain({ recipe, summary, onTaught }: Props) {
   const text = useTexts(texts).teach
+  const teachText = useTexts(teachTexts)
   const { name, draft, entries, user, open } = useShownSet()
   const request = useRequest()
   const stopping = useRequest()
-  const [job, setJob] = useState({ id: '', model: '' })
+  const [job, setJob] = useState({ id: '', model: '', tool: '' })
   const [taught, setTaught] = useState<TeachCollectionResponse>()
   const [switched, setSwitched] = useState<Record<string, boolean>>({})
   const ignoresColour = (tool: string) => switched[tool] ?? summary.colours[tool] === 'ignored'
@@ -37,7 +39,7 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
     useResource(request.busy ? apiURL('/v1/products/{name}/progress', { path }) : undefined, 1000)
       .value ?? {}
   const { taughtTools: tools, relabelled, refusedGood } = summary
-  const { notes = [], rejectNotes = [] } = taught && taught.draft === draft ? taught.taught : {}
+  const { notes = [], rejectNotes = [], report } = taught && taught.draft === draft ? taught.taught : {}
   // The summary compares the draft with the active version, so it does not know what an earlier draft had set.
   const problems = summary.notes.length > 0 ? summary.notes : rejectNotes
   const unmarked = entries.filter(
@@ -48,11 +50,11 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
       !item.classes.some((it) => it.fails),
   )
 
-  const teach = (tool: string) =>
+  const teach = (tool: string, wholeCrop?: boolean) =>
     request.run(async ({ signal }) => {
       const id = newJobID()
-      setJob({ id, model: (recipe.tools[tool] ?? recipe).modelSelector || name })
-      const body = { draft, tool, ignoreColour: switched[tool], job: id, by: user.by }
+      setJob({ id, tool, model: (recipe.tools[tool] ?? recipe).modelSelector || name })
+      const body = { draft, tool, wholeCrop, ignoreColour: switched[tool], job: id, by: user.by }
       const response = await longCall('POST /v1/collections/{recipe}/teach', {
         path: { recipe: name },
         body,
@@ -105,6 +107,12 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
               )
             }
           />
+        )}
+        {report?.backgroundPainted && (
+          <Note tone="neutral">
+            <p>{teachText.backgroundHidden}</p>
+            <Button disabled={request.busy} onClick={() => teach(job.tool, true)}>{teachText.keepWholeCrop}</Button>
+          </Note>
         )}
         {relabelled > 0 && <Note tone="warning">{text.relabelled(relabelled)}</Note>}
         {refusedGood > 0 && tools.length > 0 && !draft && (

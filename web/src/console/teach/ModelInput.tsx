@@ -1,12 +1,13 @@
 import { useEffect, useRef, useState } from 'react'
 import { Dialog } from '../../ui/Dialog.tsx'
-import type { Point, TeachingReport } from '../../wire.gen.ts'
+import type { Box, Point, TeachingReport } from '../../wire.gen.ts'
 import { Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
+import { BoxEditor } from './BoxEditor.tsx'
 import { texts } from './i18n/index.ts'
 import { OutlineShade, Preview } from './Preview.tsx'
 import type { Sample } from './samples.ts'
-import type { Teaching } from './useTeaching.ts'
+import type { Settings, Teaching } from './useTeaching.ts'
 
 /** As teach.MinDefectPixels. */
 const minDefectPixels = 3
@@ -36,7 +37,7 @@ function Pixels({ png, label }: { png: string; label: string }) {
 export function ModelInput({ report, teaching, pxPerMm }: Props & { pxPerMm?: number }) {
   const text = useTexts(texts)
   const [isLarge, setLarge] = useState(false)
-  const { inputImage, pixelSize, pixelSizeMm } = report
+  const { inputImage, pixelSize, pixelSizeMm, backgroundPainted } = report
   const mmPerPx = pxPerMm ? 1 / pxPerMm : pixelSizeMm / pixelSize
   const length = (px: number) =>
     text.length(Number(px.toFixed(1)), Number((px * mmPerPx).toPrecision(2)))
@@ -54,6 +55,8 @@ export function ModelInput({ report, teaching, pxPerMm }: Props & { pxPerMm?: nu
         <div>
           <b>{text.asSeen}</b>
           {scale}
+{backgroundPainted && <p>{text.backgroundHidden}</p>}
+{report.align === 'silhouette' && <TeachWith teaching={teaching} change={{ wholeCrop: backgroundPainted }} label={backgroundPainted ? text.keepWholeCrop : text.hideBackground} />}
         </div>
       </div>
       {small.length > 0 && (
@@ -90,37 +93,93 @@ function Shaded({ sample, outline }: { sample: Sample; outline: Point[] }) {
   )
 }
 
-/** Shows what is inspected of a located part, and switches between that crop and the whole image. */
-export function InspectedArea({ report: { align, inspected, inspectedImage }, teaching }: Props) {
-  const text = useTexts(texts)
-  const sample = teaching.samples.find(({ id }) => id === teaching.answer?.ids[inspectedImage])
-  const switchTo = (chosen: 'none' | undefined, label: string) => (
-    <button
-      className="button-secondary"
-      disabled={teaching.request.busy}
-      onClick={() => teaching.teachWith({ align: chosen })}
-    >
+/** A button that teaches again with other settings. */
+function TeachWith(props: { teaching: Teaching; change: Partial<Settings>; label: string }) {
+  const { teaching, change, label } = props
+  return (
+    <button className="button-secondary" disabled={teaching.request.busy} onClick={() => teaching.teachWith(change)}>
       {label}
     </button>
   )
+}
+
+/** Lets the engineer draw the one box that is inspected, for parts that cannot be located. */
+function BoxOffer({ teaching }: Pick<Props, 'teaching'>) {
+  const text = useTexts(texts)
+  const [boxes, setBoxes] = useState<Box[]>()
+  const { good: [sample], settings, request } = teaching
+  if (!sample || settings.ignore.length > 0) return null
+  const close = () => setBoxes(undefined)
+  return (
+    <>
+      <button className="button-secondary" disabled={request.busy} onClick={() => setBoxes(settings.box ? [settings.box] : [])}>
+        {settings.box ? text.changeBox : text.drawBox}
+      </button>
+      {boxes && (
+        <Dialog title={text.drawBox} className="teach-sample" onClose={close}>
+          <p>{text.drawBoxHint}</p>
+          <BoxEditor sample={sample} boxes={boxes} labels={{ box: text.region, add: text.typeBox }} onChange={(all) => setBoxes(all.slice(-1))} />
+          <div className="button-row">
+            <button className="button-secondary" onClick={close}>{text.close}</button>
+            <button className="button-primary" disabled={boxes.length === 0}
+              onClick={() => {
+                close()
+                teaching.teachWith({ box: boxes[0], outline: [] })
+              }}>
+              {text.useBox}
+            </button>
+          </div>
+        </Dialog>
+      )}
+    </>
+  )
+}
+
+/** Shows what is inspected of a new product's images, and offers the alternatives. */
+export function InspectedArea({ report, teaching }: Props) {
+  const text = useTexts(texts)
+  const { align, inspected, inspectedImage, maxAngleDeg } = report
+  const { settings } = teaching
+  const sample = teaching.samples.find(({ id }) => id === teaching.answer?.ids[inspectedImage])
+  const offer = (label: string, change: Partial<Settings>) => <TeachWith teaching={teaching} change={change} label={label} />
+  if (!teaching.isNewProduct) return null
   if (!sample || inspected.length === 0) {
+    const isWhole = settings.ignore.length + settings.outline.length + inspected.length === 0
     return (
-      teaching.settings.align && (
-        <div>
-          <p>{text.wholeInspected}</p>
-          {switchTo(undefined, text.useCrop)}
-        </div>
-      )
+      <div>
+        {isWhole && <p>{settings.align ? text.wholeInspected : text.notLocated}</p>}
+        {settings.align && offer(text.useCrop, { align: undefined })} <BoxOffer teaching={teaching} />
+      </div>
     )
   }
   return (
     <div className="teach-figure">
       <Shaded sample={sample} outline={inspected} />
-      <div>
-        <b>{align === 'rigid' ? text.foundByEdges : text.foundBySilhouette}</b>
-        <p>{text.cropHint}</p>
-        {switchTo('none', text.useWholeImage)}
-      </div>
+      {align === 'none' ? (
+        <div>
+          <b>{text.boxInspected}</b>
+          <p>{text.boxIsFixed}</p>
+          <BoxOffer teaching={teaching} /> {offer(text.removeBox, { box: undefined })}
+        </div>
+      ) : (
+        <div>
+          <b>{align === 'rigid' ? text.foundByEdges : text.foundBySilhouette}</b>
+          <p>{text.cropHint}</p>
+          {offer(text.useWholeImage, { align: 'none' })}
+          {maxAngleDeg > 0 && (
+            <>
+              <p>{text.angleLimited(maxAngleDeg)}</p>
+              {offer(text.allowAnyAngle, { anyAngle: true })}
+            </>
+          )}
+          {maxAngleDeg === 0 && settings.anyAngle && (
+            <>
+              <p>{text.anyAngleAllowed}</p>
+              {offer(text.limitAngle, { anyAngle: undefined })}
+            </>
+          )}
+        </div>
+      )}
     </div>
   )
 }
@@ -143,13 +202,7 @@ export function BackgroundAdvice({ report: { backgroundVaries, outline }, teachi
       <div>
         <b>{text.backgroundVaries}</b>
         <p>{text.outlineHint}</p>
-        <button
-          className="button-secondary"
-          disabled={teaching.request.busy}
-          onClick={() => teaching.teachWith({ outline })}
-        >
-          {text.useOutline}
-        </button>
+<TeachWith teaching={teaching} change={{ outline }} label={text.useOutline} />
       </div>
     </div>
   )

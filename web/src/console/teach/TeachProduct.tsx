@@ -17,11 +17,14 @@ import { SettingsFields } from './SettingsFields.tsx'
 import './style.css'
 import { advisedImages, Tiles } from './Tiles.tsx'
 import { useCameras, useScale } from './useCameras.ts'
-import { useTeaching } from './useTeaching.ts'
+import { useTeaching, type Settings } from './useTeaching.ts'
 
 const renderedBadParts = 8
 /** SampleTrial tries parts with lower numbers. */
 const firstBadPart = 1000
+
+/** The settings that say what a new product's model sees. */
+const areasOf = ({ ignore, outline, align, wholeCrop, anyAngle, box }: Settings) => ({ ignore, outline, align, wholeCrop, anyAngle, box })
 
 interface Props {
   name: string
@@ -54,15 +57,15 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
   const draft = { name, place, acceptHidden: false, by: operator }
   const teaching = useTeaching({
     product: name,
-    send: (lesson, dryRun, work, { ignore, outline, align }) =>
+    send: (lesson, dryRun, work, chosen) =>
       createProduct(
-        { ...draft, ...lesson, ignore, outline, align },
+        { ...draft, ...lesson, ...areasOf(chosen) },
         dryRun ? 'dry_run' : 'evaluate',
         work,
       ),
   })
   const { request, samples, selected, good, answer, settings, isCurrent, isRestored } = teaching
-  const { ignore, outline, align } = settings
+  const { ignore, outline } = settings
   const isTaught = isCurrent && !!answer?.report
   const warned = selected.filter((sample) => teaching.screened(sample)?.warnings.length).length
   const hidden = (isCurrent && answer?.hiddenShare) || 0
@@ -89,7 +92,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
   const create = (tab: Tab) =>
     request.run(async ({ onUpload }) => {
       const response = await createProduct(
-        { ...draft, ...teaching.lesson, ignore, outline, align, acceptHidden },
+        { ...draft, ...teaching.lesson, ...areasOf(settings), acceptHidden },
         'accept_warnings',
         { onUpload },
       )
@@ -193,7 +196,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
           <Tiles teaching={teaching} />
         </Card>
         <div className="teach-side">
-          {good[0] && (
+          {good[0] && !settings.box && (
             <Card title={text.regions}>
               <p className="muted">{text.regionsHint}</p>
               <BoxEditor

@@ -36,9 +36,14 @@ export interface Draft extends Lesson {
   ignore: Box[]
   outline: Point[]
   align?: string
+  wholeCrop?: boolean
+  anyAngle?: boolean
+  box?: Box
   acceptHidden: boolean
   by: string
 }
+
+const sidesOf = ({ x1, y1, x2, y2 }: Box) => [x1, y1, x2, y2].join()
 
 /** The response lists files before frames. */
 export function createProduct(
@@ -56,6 +61,9 @@ export function createProduct(
     job,
     ...draft.place,
     align: draft.align,
+    whole_crop: draft.wholeCrop,
+    any_angle: draft.anyAngle,
+    box: draft.box && sidesOf(draft.box),
     cycle_time: draft.cycleTime,
     review_share: draft.reviewPercent / 100,
     ignore_colour: draft.ignoreColour,
@@ -64,7 +72,7 @@ export function createProduct(
   }
   for (const [key, value] of Object.entries(fields)) if (value) form.append(key, `${value}`)
   for (const label of draft.labels) form.append('label', JSON.stringify(label))
-  for (const box of draft.ignore) form.append('ignore', [box.x1, box.y1, box.x2, box.y2].join())
+  for (const box of draft.ignore) form.append('ignore', sidesOf(box))
   for (const { x, y } of draft.outline) form.append('outline', `${x},${y}`)
   for (const image of draft.images) {
     form.append(typeof image === 'string' ? 'result' : 'image', image)

@@ -24,6 +24,12 @@ export interface Settings {
   outline: Point[]
   /** With 'none', a new product is inspected in the whole image, even if its parts can be located. */
   align?: 'none'
+  /** The model of a new product sees the background around a silhouette. */
+  wholeCrop?: boolean
+  /** A new product's parts may lie at any angle, even if all good parts point the same way. */
+  anyAngle?: boolean
+  /** The only area of a new product's images that is inspected, in px. */
+  box?: Box
 }
 
 const defaults: Settings = { grade: '', cycleTime: '', reviewShare: '', ignore: [], outline: [] }
@@ -202,6 +208,7 @@ export function useTeaching({ product, toolModel = '', context, storedGood = 0, 
 
   return {
     model,
+    isNewProduct: !toolModel,
     isRestored,
     /** The browser had stored samples of this teaching. */
     isResumed,

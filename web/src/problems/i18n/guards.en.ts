@@ -9,7 +9,7 @@ export const guards = {
   LOCATE_FLIPPED:
     'The part lies on its wrong side, or is a mirror image of the product. Turn it over, and check the feeder.',
   LOCATE_TURNED:
-    'The part is turned further than the product allows. Check the guides, or raise the largest angle.',
+    'The part is turned further than the product allows. Check the part and the guides. To allow any angle, set the largest angle to 180°.',
   LOCATE_SHIFTED:
     'The part is shifted further than the product allows. Check the fixture and the trigger, or raise the largest shift.',
   LOCATE_OUTSIDE_WINDOW:

@@ -4,7 +4,7 @@ export const guards: typeof en = {
   LOCATE_ABSENT: '未找到此产品的工件。请确认工件在位、完整且有照明，并检查触发。',
   LOCATE_FAINT: '工件的对比度远低于模板。请检查光源和曝光。',
   LOCATE_FLIPPED: '工件正反面放反，或是此产品的镜像件。请将其翻面，并检查供料器。',
-  LOCATE_TURNED: '工件的转角超出了产品允许的范围。请检查导轨，或增大最大角度。',
+  LOCATE_TURNED: '工件的转角超出了产品允许的范围。请检查工件和导轨。如需允许任意角度，请将最大角度设为 180°。',
   LOCATE_SHIFTED: '工件的偏移超出了产品允许的范围。请检查夹具和触发，或增大最大平移。',
   LOCATE_OUTSIDE_WINDOW: '只在搜索窗口之外找到了工件。请检查触发，或扩大窗口。',
   LOCATE_CUT_OFF: '工件有一部分在图像之外。请检查触发和导轨。',

@@ -5,14 +5,14 @@ import { Field } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { asCircle, isCircle } from './circle.ts'
 import { useEditing } from './context.ts'
-import { ChoiceSetting, Input, NameSetting, NumberSetting } from './controls.tsx'
+import { ChoiceSetting, FlagSetting, Input, NameSetting, NumberSetting } from './controls.tsx'
 import { moved, type ShownShape } from './Drawing.tsx'
 import { texts } from './i18n/index.ts'
 import { LocatorChoice } from './LocatorChoice.tsx'
 import { boundsOf, boxOutline, isLocator, keysAt, listAt } from './recipe.ts'
 import { regionTexts, renameCheck, setAlign, setPurpose, textAt, type Recipe } from './recipe.ts'
 import type { Bench } from './useBench.ts'
-import { valueAt, type Path } from './yamlEdit.ts'
+import { setValue, valueAt, type Path } from './yamlEdit.ts'
 
 /** By which a copy is moved, as a share of the image's width. */
 const copyOffset = 0.03
@@ -167,6 +167,11 @@ export function LocatorSettings() {
         onChosen={choose}
       />
       <LocatorChoice align={align} onChosen={choose} />
+      {align === 'silhouette' && (
+        <FlagSetting label={text.hideBackground} path={at('paint_background')}
+          // Without the key, teaching again would offer to hide the background once more.
+          onChanged={(on) => changeText((yaml) => setValue(yaml, at('paint_background'), on), 'paint')} />
+      )}
       {align !== 'none' && (
         <div className="pair">
           <NumberSetting

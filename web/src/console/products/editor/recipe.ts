@@ -227,7 +227,7 @@ const locatorKeys = [
 const alignKeys: Record<string, string[]> = {
   translation: ['max_shift_px'],
   rigid: [...locatorKeys, 'min_score', 'patterns'],
-  silhouette: [...locatorKeys, 'silhouette_threshold', 'area_px', 'length_px'],
+  silhouette: [...locatorKeys, 'silhouette_threshold', 'area_px', 'length_px', 'paint_background'],
 }
 
 /** Sets reference.align, and removes the keys that the node refuses with it. */
@@ -334,6 +334,7 @@ export function cropsOf({ yaml, templates }: Pick<Unsaved, 'yaml' | 'templates'>
     shapes.filter(({ kind }) => kind === 'mask').map(({ corners }) => corners),
     valueAt(recipe, ['reference', 'mask_margin_px']),
     ...(align === 'silhouette' ? [textAt(recipe, ['reference', 'silhouette_threshold'])] : []),
+    ...(valueAt(recipe, ['reference', 'paint_background']) === true ? ['painted'] : []),
   ]
   const entries = toolsOf(recipe).map((tool) => {
     const model = modelOf(recipe, tool)

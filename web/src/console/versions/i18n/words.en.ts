@@ -64,6 +64,7 @@ export const words = {
     align: 'method',
     max_shift_px: 'largest shift',
     max_angle_deg: 'largest rotation',
+    paint_background: 'hidden background',
     silhouette_threshold: 'threshold of the silhouette',
     area_px: 'limits of the area',
     length_px: 'limits of the length',

@@ -65,6 +65,7 @@ export const words: typeof en = {
     align: '方式',
     max_shift_px: '最大偏移',
     max_angle_deg: '最大旋转',
+    paint_background: '隐藏背景',
     silhouette_threshold: '剪影阈值',
     area_px: '面积范围',
     length_px: '长度范围',

@@ -53,6 +53,7 @@ export const en = {
     length_px: ['Smallest length, px', 'Largest length, px'],
   },
   maxShift: 'Largest shift, px',
+  hideBackground: 'Hide the background',
   maxAngle: 'Largest angle, °',
   minScore: 'Lowest match, 0.4 to 1',
   symmetry: 'Symmetry',

@@ -45,6 +45,7 @@ export const zh: typeof en = {
     length_px: ['最小长度（像素）', '最大长度（像素）'],
   },
   maxShift: '最大平移（像素）',
+  hideBackground: '隐藏背景',
   maxAngle: '最大角度（°）',
   minScore: '最低匹配度（0.4–1）',
   symmetry: '对称性',
