@@ -83,7 +83,11 @@ test('teaching shows its crop, and the editor offers both locators', async ({
   await expect(page.getByLabel('Largest length')).toBeHidden()
 })
 
-test('parts that point the same way get an angle limit, which one click lifts', async ({ node, page, review }) => {
+test('parts that point the same way get an angle limit, which one click lifts', async ({
+  node,
+  page,
+  review,
+}) => {
   await review.open(node, { hash: teachingHash('bean') })
   const files = (await page.evaluate(drawBeans, true)).map((jpeg, i) => {
     writeFileSync(node.path(`bean-${i}.jpg`), jpeg, 'base64')

@@ -139,8 +139,9 @@ func TestStillPartsAreCutOutByTheirSilhouetteUnlessTheUserDeclines(t *testing.T)
 	if crop := made.GetReport().GetInspected(); whole.GetAlign() != "none" || len(crop) != 4 {
 		t.Errorf("got %s with align=none, and the crop %v without it", whole.GetAlign(), crop)
 	}
-	turned := l.send("turned", halfSize(assembly.New(20, assembly.Good)))
-	if j := turned.Judgement; j.Facts.Pose == nil || j.Misshapen() {
+	turned := assembly.New(20, assembly.Good)
+	turned.Angle = 35
+	if j := l.send("turned", halfSize(turned)).Judgement; j.Facts.Pose == nil || j.Misshapen() {
 		t.Errorf("a turned part was not located: %s", j.Detail)
 	}
 

@@ -39,7 +39,11 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
     useResource(request.busy ? apiURL('/v1/products/{name}/progress', { path }) : undefined, 1000)
       .value ?? {}
   const { taughtTools: tools, relabelled, refusedGood } = summary
-  const { notes = [], rejectNotes = [], report } = taught && taught.draft === draft ? taught.taught : {}
+  const {
+    notes = [],
+    rejectNotes = [],
+    report,
+  } = taught && taught.draft === draft ? taught.taught : {}
   // The summary compares the draft with the active version, so it does not know what an earlier draft had set.
   const problems = summary.notes.length > 0 ? summary.notes : rejectNotes
   const unmarked = entries.filter(
@@ -111,7 +115,9 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
         {report?.backgroundPainted && (
           <Note tone="neutral">
             <p>{teachText.backgroundHidden}</p>
-            <Button disabled={request.busy} onClick={() => teach(job.tool, true)}>{teachText.keepWholeCrop}</Button>
+            <Button disabled={request.busy} onClick={() => teach(job.tool, true)}>
+              {teachText.keepWholeCrop}
+            </Button>
           </Note>
         )}
         {relabelled > 0 && <Note tone="warning">{text.relabelled(relabelled)}</Note>}

@@ -55,8 +55,14 @@ export function ModelInput({ report, teaching, pxPerMm }: Props & { pxPerMm?: nu
         <div>
           <b>{text.asSeen}</b>
           {scale}
-{backgroundPainted && <p>{text.backgroundHidden}</p>}
-{report.align === 'silhouette' && <TeachWith teaching={teaching} change={{ wholeCrop: backgroundPainted }} label={backgroundPainted ? text.keepWholeCrop : text.hideBackground} />}
+          {backgroundPainted && <p>{text.backgroundHidden}</p>}
+          {report.align === 'silhouette' && (
+            <TeachWith
+              teaching={teaching}
+              change={{ wholeCrop: backgroundPainted }}
+              label={backgroundPainted ? text.keepWholeCrop : text.hideBackground}
+            />
+          )}
         </div>
       </div>
       {small.length > 0 && (
@@ -97,7 +103,11 @@ function Shaded({ sample, outline }: { sample: Sample; outline: Point[] }) {
 function TeachWith(props: { teaching: Teaching; change: Partial<Settings>; label: string }) {
   const { teaching, change, label } = props
   return (
-    <button className="button-secondary" disabled={teaching.request.busy} onClick={() => teaching.teachWith(change)}>
+    <button
+      className="button-secondary"
+      disabled={teaching.request.busy}
+      onClick={() => teaching.teachWith(change)}
+    >
       {label}
     </button>
   )
@@ -107,25 +117,43 @@ function TeachWith(props: { teaching: Teaching; change: Partial<Settings>; label
 function BoxOffer({ teaching }: Pick<Props, 'teaching'>) {
   const text = useTexts(texts)
   const [boxes, setBoxes] = useState<Box[]>()
-  const { good: [sample], settings, request } = teaching
+  const {
+    good: [sample],
+    settings,
+    request,
+  } = teaching
   if (!sample || settings.ignore.length > 0) return null
   const close = () => setBoxes(undefined)
   return (
     <>
-      <button className="button-secondary" disabled={request.busy} onClick={() => setBoxes(settings.box ? [settings.box] : [])}>
+      <button
+        className="button-secondary"
+        disabled={request.busy}
+        onClick={() => setBoxes(settings.box ? [settings.box] : [])}
+      >
         {settings.box ? text.changeBox : text.drawBox}
       </button>
       {boxes && (
         <Dialog title={text.drawBox} className="teach-sample" onClose={close}>
           <p>{text.drawBoxHint}</p>
-          <BoxEditor sample={sample} boxes={boxes} labels={{ box: text.region, add: text.typeBox }} onChange={(all) => setBoxes(all.slice(-1))} />
+          <BoxEditor
+            sample={sample}
+            boxes={boxes}
+            labels={{ box: text.region, add: text.typeBox }}
+            onChange={(all) => setBoxes(all.slice(-1))}
+          />
           <div className="button-row">
-            <button className="button-secondary" onClick={close}>{text.close}</button>
-            <button className="button-primary" disabled={boxes.length === 0}
+            <button className="button-secondary" onClick={close}>
+              {text.close}
+            </button>
+            <button
+              className="button-primary"
+              disabled={boxes.length === 0}
               onClick={() => {
                 close()
                 teaching.teachWith({ box: boxes[0], outline: [] })
-              }}>
+              }}
+            >
               {text.useBox}
             </button>
           </div>
@@ -141,14 +169,17 @@ export function InspectedArea({ report, teaching }: Props) {
   const { align, inspected, inspectedImage, maxAngleDeg } = report
   const { settings } = teaching
   const sample = teaching.samples.find(({ id }) => id === teaching.answer?.ids[inspectedImage])
-  const offer = (label: string, change: Partial<Settings>) => <TeachWith teaching={teaching} change={change} label={label} />
+  const offer = (label: string, change: Partial<Settings>) => (
+    <TeachWith teaching={teaching} change={change} label={label} />
+  )
   if (!teaching.isNewProduct) return null
   if (!sample || inspected.length === 0) {
     const isWhole = settings.ignore.length + settings.outline.length + inspected.length === 0
     return (
       <div>
         {isWhole && <p>{settings.align ? text.wholeInspected : text.notLocated}</p>}
-        {settings.align && offer(text.useCrop, { align: undefined })} <BoxOffer teaching={teaching} />
+        {settings.align && offer(text.useCrop, { align: undefined })}{' '}
+        <BoxOffer teaching={teaching} />
       </div>
     )
   }
@@ -202,7 +233,7 @@ export function BackgroundAdvice({ report: { backgroundVaries, outline }, teachi
       <div>
         <b>{text.backgroundVaries}</b>
         <p>{text.outlineHint}</p>
-<TeachWith teaching={teaching} change={{ outline }} label={text.useOutline} />
+        <TeachWith teaching={teaching} change={{ outline }} label={text.useOutline} />
       </div>
     </div>
   )

@@ -24,7 +24,14 @@ const renderedBadParts = 8
 const firstBadPart = 1000
 
 /** The settings that say what a new product's model sees. */
-const areasOf = ({ ignore, outline, align, wholeCrop, anyAngle, box }: Settings) => ({ ignore, outline, align, wholeCrop, anyAngle, box })
+const areasOf = ({ ignore, outline, align, wholeCrop, anyAngle, box }: Settings) => ({
+  ignore,
+  outline,
+  align,
+  wholeCrop,
+  anyAngle,
+  box,
+})
 
 interface Props {
   name: string

@@ -168,9 +168,14 @@ export function LocatorSettings() {
       />
       <LocatorChoice align={align} onChosen={choose} />
       {align === 'silhouette' && (
-        <FlagSetting label={text.hideBackground} path={at('paint_background')}
+        <FlagSetting
+          label={text.hideBackground}
+          path={at('paint_background')}
           // Without the key, teaching again would offer to hide the background once more.
-          onChanged={(on) => changeText((yaml) => setValue(yaml, at('paint_background'), on), 'paint')} />
+          onChanged={(on) =>
+            changeText((yaml) => setValue(yaml, at('paint_background'), on), 'paint')
+          }
+        />
       )}
       {align !== 'none' && (
         <div className="pair">

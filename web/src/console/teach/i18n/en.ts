@@ -173,7 +173,8 @@ export const en = {
   useWholeImage: 'Inspect the whole image',
   wholeInspected: 'The whole image is inspected, as you have chosen.',
   useCrop: 'Cut the part out',
-  backgroundHidden: 'The background is hidden, so dirt and small loose fragments beside the part are not inspected.',
+  backgroundHidden:
+    'The background is hidden, so dirt and small loose fragments beside the part are not inspected.',
   keepWholeCrop: 'Keep the background',
   hideBackground: 'Hide the background',
   allowAnyAngle: 'Allow any angle',
@@ -181,14 +182,16 @@ export const en = {
   limitAngle: 'Limit the angle',
   notLocated: 'No part was cut out, so the whole image is inspected.',
   drawBox: 'Draw a box around what matters',
-  drawBoxHint: 'Drag a box that holds the part in every image. Leave out what changes, such as hands.',
+  drawBoxHint:
+    'Drag a box that holds the part in every image. Leave out what changes, such as hands.',
   typeBox: 'Type the edges',
   useBox: 'Teach with this box',
   changeBox: 'Change the box',
   removeBox: 'Remove the box',
   boxInspected: 'Only your box is inspected',
   boxIsFixed: 'The box does not follow the part, so each part must lie as in these images.',
-  angleLimited: (degrees: number) => `All good parts point the same way, so a part that is turned by more than ${degrees}° does not pass.`,
+  angleLimited: (degrees: number) =>
+    `All good parts point the same way, so a part that is turned by more than ${degrees}° does not pass.`,
   useOutline: 'Teach with this outline',
   removeOutline: 'Remove the outline',
   mayClose:
