@@ -35,8 +35,10 @@ func TestOnlyASurfaceModelSeesAPaintedBackground(t *testing.T) {
 		painted = "reference: {folder: t, align: silhouette, paint_background: true}\nkeep: {reduced: true}\n"
 		model   = "model: glare\nclasses: {anomaly: {reject_at: 0.98}}\n"
 		// The brightness check passes only if it sees the chip.
-		tools = `tools: {t: {model: glare, classes: {anomaly: {reject_at: 0.98}}}, lit: {brightness: {min: 200}}}
-regions: [{name: a, tool: t, box: [180, 90, 260, 190]}, {name: b, tool: lit, box: [204, 154, 212, 162]}]
+		tools = `tools: {t: {model: glare, classes: {anomaly: {reject_at: 0.98}}}, lit: {brightness: {min: 200}},
+  dim: {brightness: {min: 100}}}
+regions: [{name: a, tool: t, box: [180, 90, 260, 190]}, {name: b, tool: lit, box: [204, 154, 212, 162]},
+  {name: c, tool: dim, box: [204, 104, 212, 112]}]
 `
 	)
 	chip := codetest.Raw(pin(image.Rect(200, 150, 216, 166)))
@@ -68,13 +70,18 @@ regions: [{name: a, tool: t, box: [180, 90, 260, 190]}, {name: b, tool: lit, box
 		}
 	}
 	if _, err := judge(
-		painted+strings.Replace(tools, "180, 90, 260, 190", "204, 154, 212, 162", 1),
+		painted+strings.Replace(tools, "180, 90, 260, 190", "204, 104, 212, 112", 1),
 		kept,
 	); !errors.Is(
 		err,
 		inspection.ErrReduced,
 	) {
 		t.Errorf("got %v, want no verdict on a stored window, which cannot be painted", err)
+	}
+
+	beside := parse(painted + strings.Replace(tools, "180, 90,", "180, 150,", 1))
+	if _, err := e.Prepare(t.Context(), beside); err == nil || !strings.Contains(err.Error(), "beside the part") {
+		t.Errorf("got %v, want a region that is all painted to be refused", err)
 	}
 
 	// Learning gets the painted input of a reduced image, and nothing else does.

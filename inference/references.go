@@ -105,6 +105,9 @@ func (ref *reference) prepareForTools(w *imaging.Worker, in *instance, key strin
 	for _, g := range r.Regions {
 		switch {
 		case g.Tool == "":
+		case (g.View == key || len(r.Reference.Templates) == 1) && ref.paintsOver(in, g):
+			err = fmt.Errorf("%w: region %s lies beside the part, where the background is painted over and no "+
+				"defect is found: move it, or set reference.paint_background to false", inspection.ErrInvalid, g.Name)
 		case g.Rect().In(image.Rectangle{Max: whole.Size()}):
 			err = ref.cropTemplate(w, key, pixels, g, in.tools[g.Tool])
 		case g.View == key || len(r.Reference.Templates) == 1:
@@ -118,6 +121,14 @@ func (ref *reference) prepareForTools(w *imaging.Worker, in *instance, key strin
 		}
 	}
 	return nil
+}
+
+// paintsOver reports whether the model of region g would see nothing but painted background. The cells of a grid do not
+// count, because a grid over the whole part has empty corners.
+func (ref *reference) paintsOver(in *instance, g inspection.Region) bool {
+	model := in.tools[g.Tool]
+	return model != nil && in.recipe.PaintsFor(g.Tool) && model.isSurfaceModel() &&
+		inspection.CellOf(g.Name) == inspection.Cell{} && ref.locator.IsBesideSilhouette(g.Rect())
 }
 
 // cropTemplate cuts region g out of the template image, for a model that compares frames with a template. For other

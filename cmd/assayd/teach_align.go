@@ -54,7 +54,7 @@ func (t teachFlags) checkAgainstRecipe(o teach.AlignOptions, r *inspection.Recip
 	case o.AnyAngle && limit > 0:
 		flag, has = "--any-angle", fmt.Sprintf("max_angle_deg: %g", limit)
 	case !o.Box.Empty() && o.Box != teach.BoxOf(r):
-		flag, has = "--box", "no such box"
+		flag, has = "--box", "other regions"
 	default:
 		return nil
 	}

@@ -354,6 +354,13 @@ func (l *Locator) CutPainted(
 	return nil
 }
 
+// IsBesideSilhouette reports whether an area of the template contains nothing of the part's silhouette.
+func (l *Locator) IsBesideSilhouette(area image.Rectangle) bool {
+	return l.blob != nil && !slices.ContainsFunc(l.blob.own.cells, func(r vision.Run) bool {
+		return scaled(image.Rect(r.X1, r.Y, r.X2, r.Y+1), 1<<l.blob.own.level).Overlaps(area)
+	})
+}
+
 // Masked returns the template with its background blanked out, just as Cut does for a frame. Models that compare a crop
 // with the template need this, so that the backgrounds match. It fails if the template cannot be decoded.
 func (l *Locator) Masked(w *imaging.Worker, t inspection.Template) (inspection.Template, error) {

@@ -33,7 +33,7 @@ func ParseBox(text string) (box image.Rectangle, _ error) {
 	const minSide, maxCoordinate = 16, 100_000
 	_, err := fmt.Sscanf(text+"\n", "%d,%d,%d,%d\n", &box.Min.X, &box.Min.Y, &box.Max.X, &box.Max.Y)
 	if err != nil || min(box.Dx(), box.Dy()) < minSide || !box.In(image.Rect(0, 0, maxCoordinate, maxCoordinate)) {
-		return box, errors.New("this is no box of at least 16 x 16 px: give left,top,right,bottom in whole px")
+		return box, errors.New("want left,top,right,bottom in whole px, with sides of at least 16 px")
 	}
 	return box, nil
 }
@@ -81,8 +81,9 @@ const anyAngle = 180
 // proposeMaxAngle returns max_angle_deg for a new product. If all good parts point the same way, a reversed part is
 // something that teaching never saw, and must not pass. The angle of a symmetric part is unknown, so it gets no limit.
 func proposeMaxAngle(ref inspection.ReferenceSpec, good ...iter.Seq[inspection.Image]) (float64, error) {
-	// Parts point the same way if their angles differ by at most maxSpread degrees.
-	const maxSpread, margin = 90, 45
+	// Parts point the same way if their angles differ by at most maxSpread degrees. A few parts must agree more
+	// closely, because they could do so by chance.
+	const maxSpread, spreadPerPart, margin = 90, 10, 45
 	if ref.Symmetry == inspection.Round || ref.Symmetry > 1 {
 		return anyAngle, nil
 	}
@@ -92,9 +93,11 @@ func proposeMaxAngle(ref inspection.ReferenceSpec, good ...iter.Seq[inspection.I
 	}
 	defer cutter.Close()
 	least, most := math.Inf(1), math.Inf(-1)
+	parts := 0.0
 	for _, images := range good {
 		for im := range images {
 			if pose, err := cutter.Locate(im, ""); err == nil {
+				parts++
 				least = min(least, pose.Angle)
 				most = max(most, pose.Angle)
 			}
@@ -102,6 +105,9 @@ func proposeMaxAngle(ref inspection.ReferenceSpec, good ...iter.Seq[inspection.I
 				return anyAngle, nil
 			}
 		}
+	}
+	if most-least > spreadPerPart*parts {
+		return anyAngle, nil
 	}
 	return min(math.Round(max(math.Abs(least), math.Abs(most)))+margin, anyAngle), nil
 }

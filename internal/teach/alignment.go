@@ -38,6 +38,8 @@ type Alignment struct {
 	Note  string // Note optionally explains to the user which alignment was chosen, and why.
 	// spinning is true if whole images of these parts would be learned in turned copies.
 	spinning bool
+	// isProposed is true if ProposeAlignment has chosen Reference, which then locates the part at any angle too.
+	isProposed bool
 }
 
 // Whole returns the alignment to use if the parts must not be cropped after all.
@@ -142,10 +144,11 @@ func ProposeAlignment(
 	case err == nil:
 		note := describe(p) + describeObjects(p)
 		return Alignment{
-			Reference: p.Reference,
-			Turns:     turnsOf(p.Reference),
-			Note:      note,
-			spinning:  sample.Spinning(),
+			Reference:  p.Reference,
+			Turns:      turnsOf(p.Reference),
+			Note:       note,
+			spinning:   sample.Spinning(),
+			isProposed: true,
 		}, nil
 	case choice == AlignRigid, choice == AlignSilhouette:
 		return Alignment{}, fmt.Errorf("%w: the parts cannot be located: %s", inspection.ErrInvalid, err.Error())
@@ -253,6 +256,10 @@ func (a Alignment) Train(ctx context.Context, cfg Config, req Request, log *slog
 	req.Turns = max(req.Turns, a.Turns)
 	if !a.Crops() {
 		return Train(ctx, cfg, req, log)
+	}
+	if a.isProposed {
+		// Bad parts are often laid down by hand, and the angle limit must not keep the model from learning them.
+		a.Reference.MaxAngleDeg = anyAngle
 	}
 	cutter, err := locate.NewCutter(a.Reference)
 	if err != nil {

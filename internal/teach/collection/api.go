@@ -189,7 +189,7 @@ func (s handlers) TeachCollection(
 	}
 	edited := v
 	var notes []string
-	if edited.Source.Body, notes, err = s.deps.offerPainting(v, tool, r.WholeCrop); err != nil {
+	if edited.Source.Body, notes, err = s.deps.offerPainting(ctx, v, tool, r.WholeCrop); err != nil {
 		return nil, err
 	}
 	teachAndSave := func(ctx context.Context) (*assayv1.TeachCollectionResponse, error) {
