@@ -319,9 +319,9 @@ test('each kind of check passes the template at once, and shows why a bad part f
     await page.getByLabel('Side of a good part').selectOption('behind')
     await expect(bar(page, 'Distance')).toContainText('Distance -')
     await auditConsole(review, 'product-distance', { quick: true })
-    await expect(await openYaml(review)).toContainText(
-      /box: \[37[789], .*edge: inner.*side: behind/s,
-    )
+    const text = await openYaml(review)
+    await text.press('Control+End') // only the lines near the visible ones are rendered
+    await expect(text).toContainText(/box: \[37[789], .*edge: inner.*side: behind/s)
     await review.button('Undo').click()
   })
 
