@@ -1,6 +1,9 @@
 package inspection
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Fault is a way in which a tool fails a part, and to which a recipe can give the plant's own name. See ADR 0152.
 type Fault string
@@ -49,4 +52,23 @@ func (t Tool) FaultOf(d Defect) Fault {
 		return FaultTooLow
 	}
 	return FaultTooHigh
+}
+
+// putNamedFaultsFirst sorts equally bad defects so that those with a name come first, in the order of the regions. One
+// fault often fails several tools, and the first defect becomes the reason for the lost part. For example, a bottle
+// without a cap may also have a wrong level, and the recipe's author decides which of the two counts.
+func (c *evaluation) putNamedFaultsFirst(regions []Region) {
+	position := func(d Defect) int {
+		t := c.recipe.Tools[d.Tool]
+		if _, isNamed := t.Faults[t.FaultOf(d)]; !isNamed {
+			return len(regions)
+		}
+		return slices.IndexFunc(regions, func(g Region) bool { return g.Name == d.Region })
+	}
+	slices.SortStableFunc(c.called, func(a, b Defect) int {
+		if order := cmp.Or(cmp.Compare(b.calledRank(), a.calledRank()), cmp.Compare(b.Score, a.Score)); order != 0 {
+			return order
+		}
+		return cmp.Compare(position(a), position(b))
+	})
 }

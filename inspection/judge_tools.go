@@ -75,6 +75,7 @@ func (c *evaluation) evaluateTools(o Observation) {
 	c.lighting = commonLighting(c.recipe, regions, o.Regions)
 	c.checkMaxCounts(counted)
 	c.suppressOverlaps(0)
+	c.putNamedFaultsFirst(regions)
 }
 
 // discardIfUnusable applies ToolResult.NeedsUsableImage to the region that c evaluates.

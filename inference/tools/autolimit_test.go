@@ -131,7 +131,11 @@ func TestANamedFaultKeepsItsClassAndItsConstants(t *testing.T) {
 		210: {"above_limit r/width": "12", "above_limit r/largest_two_point": "12", "above_limit r/deviation": ""},
 	} {
 		codes := map[string]string{}
-		for _, d := range ribbedPlate(0, width, 200).Judge(t, ribbedPlateBox, gauge+names).Defects {
+		defects := ribbedPlate(0, width, 200).Judge(t, ribbedPlateBox, gauge+names).Defects
+		if defects[0].Code == "" {
+			t.Errorf("width %g: %s comes before the named faults", width, defects[0].Kind())
+		}
+		for _, d := range defects {
 			codes[d.Kind()] = d.Code
 		}
 		if !reflect.DeepEqual(codes, want) {

@@ -36,8 +36,9 @@ test('bottles get their limits from ten good ones, and their faults have names',
   const chosen = good.filter((_, i) => i % 3 === 0)
   const others = good.filter((it) => !chosen.includes(it))
   const bad = faults.map((it) => filesIn(photos, it))
-  const name = async (names: Record<string, string>) => {
+  const name = async (check: string, names: Record<string, string>) => {
     await expectVerdict(page, 'PASS')
+    await page.getByLabel('Call this check').fill(check)
     for (const [fault, label] of Object.entries(names)) {
       await page.getByLabel(`If ${fault}`, { exact: true }).fill(label)
     }
@@ -45,19 +46,23 @@ test('bottles get their limits from ten good ones, and their faults have names',
   const job = await Journey.start(page, node.url)
 
   await test.step('four checks are drawn, and their faults are named', async () => {
-    await beginProduct(page, 'cola', chosen[0], /^A level or an edge/)
+    await beginProduct(page, 'cola', chosen[0], /^Area of a colour/)
     await expect(panel(page).getByText(/^Drag a box/)).toBeVisible()
-    await review.drag(await placeOf(page, size, 160, 90), await placeOf(page, size, 195, 172))
-    await name({ 'too low': 'Underfilled', 'too high': 'Overfilled', 'not found': 'Wrong level' })
+    await review.drag(await placeOf(page, size, 135, 5), await placeOf(page, size, 220, 45))
+    await name('cap', { 'too low': 'Cap missing' })
+    await addCheck(review, /^A level or an edge/, size, [160, 90, 195, 172])
+    await name('level', {
+      'too low': 'Underfilled',
+      'too high': 'Overfilled',
+      'not found': 'Wrong level',
+    })
     await review.screenshot('bottles-level')
-    await addCheck(review, /^Area of a colour/, size, [135, 5, 220, 45])
-    await name({ 'too low': 'Cap missing' })
     await addCheck(review, /^Area of a colour/, size, [125, 190, 230, 275])
-    await name({ 'too low': 'Label missing' })
+    await name('label', { 'too low': 'Label missing' })
     await addCheck(review, /^A level or an edge/, size, [135, 160, 220, 200])
     await page.getByLabel('What to measure').selectOption('edge_angle')
     await expect(bar(page, 'Edge angle')).toBeVisible()
-    await name({
+    await name('angle', {
       'too low': 'Label askew',
       'too high': 'Label askew',
       'not found': 'Label out of place',
@@ -89,7 +94,7 @@ test('bottles get their limits from ten good ones, and their faults have names',
   await test.step('the line says what the plant says', async () => {
     await saveAndRelease(page)
     await runFolder(page, [chosen[1], bad[0][0], bad[0][1], bad[1][0], bad[2][0]])
-    await job.finish({ clicks: 40, numbers: 0 })
+    await job.finish({ clicks: 45, numbers: 0 })
     await review.navigate('line')
     const losses = review.section('Why parts were lost')
     await expect(losses.getByRole('listitem').first()).toContainText('Cap missing')

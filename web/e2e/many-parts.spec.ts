@@ -1,7 +1,7 @@
 // Limits come from many parts, a fault has the plant's name, and a blister is checked pocket by pocket.
 import { writeFileSync } from 'node:fs'
 import { calledDefects, Kind } from './support/api.ts'
-import { auditConsole } from './support/audit.ts'
+import { audit } from './support/audit.ts'
 import { expectVerdict, field, panel, placeOf, tryFiles } from './support/editor.ts'
 import { expect, test } from './support/fixtures.ts'
 import { beginProduct, openTab, saveAndRelease } from './support/journey.ts'
@@ -63,7 +63,7 @@ test('seven plates give a gauge its limits, and its fault has a name', async ({
       /from 7 good images.*grey levels outside.*would pass: 0 of 1.*stopped: 1 of 8/,
     )
     await expect(dialog.getByRole('list', { name: 'Left out' })).toContainText('mislabelled.png')
-    await auditConsole(review, 'editor-limits', { quick: true })
+    await audit(review, 'editor-limits')
     await dialog.getByRole('checkbox').check()
     await expect(dialog.getByRole('group', { name: 'would pass: 1 of 1' })).toContainText(
       'wide.png',
@@ -86,9 +86,8 @@ test('seven plates give a gauge its limits, and its fault has a name', async ({
     await review.button('Advanced').click()
     await page.getByLabel('Budget, ms').fill('60000')
     await review.button('Recipe as YAML').click()
-    await panel(page).getByText('origin: file').click()
-    await page.keyboard.press('Home')
-    await page.keyboard.type('#')
+    const text = page.getByRole('textbox', { name: 'Recipe as YAML' })
+    await text.fill((await text.innerText()).replace(', origin: file', ''))
     await saveAndRelease(page)
   })
 

@@ -7,8 +7,8 @@ import { Field } from '../../../ui/layout.tsx'
 import { useTexts } from '../../../ui/useTexts.ts'
 import { IconButton } from '../../try/IconButton.tsx'
 import { useEditing } from '../context.ts'
-import { Input } from '../controls.tsx'
-import { fieldOf, keysAt, textAt, type Recipe } from '../recipe.ts'
+import { Input, NameSetting } from '../controls.tsx'
+import { fieldOf, keysAt, regionTexts, renameCheck, textAt, type Recipe } from '../recipe.ts'
 import { kindOf } from '../toolKinds.ts'
 import { PackOffer } from '../tools/count/Pack.tsx'
 import type { Bench } from '../useBench.ts'
@@ -51,6 +51,7 @@ export function FaultQuestion({ bench }: { bench: Bench }) {
   const { language } = useApp()
   const text = useTexts(texts)
   const { kind, faults, labelPath } = useFaults(bench.tool)
+  const { recipe, changeText } = useEditing()
   const { selected, checks } = bench
   if (!selected || selected.id !== checks.justAdded || faults.length === 0) return null
   return (
@@ -67,6 +68,14 @@ export function FaultQuestion({ bench }: { bench: Bench }) {
           example={i === 0 ? text.example : undefined}
         />
       ))}
+      <NameSetting
+        label={text.check}
+        name={selected.label}
+        taken={regionTexts(recipe, 'name')}
+        onRenamed={(name) =>
+          changeText((yaml) => renameCheck(yaml, selected.path, name), `${selected.id}.name`)
+        }
+      />
       {kind!.name === 'count' && !selected.repeat && <PackOffer bench={bench} />}
     </div>
   )
