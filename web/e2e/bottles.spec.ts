@@ -1,6 +1,7 @@
 // A newcomer checks the level, the cap and the label of real bottles, from an empty node and without typing a number.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { long } from './support/collection.ts'
 import { addCheck, bar, expectVerdict, panel, placeOf, tryFiles } from './support/editor.ts'
 import { dataDir } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
@@ -32,6 +33,7 @@ test('bottles get their limits from ten good ones, and their faults have names',
   page,
   review,
 }) => {
+  test.slow()
   const good = filesIn(photos, 'Normal')
   const chosen = good.filter((_, i) => i % 3 === 0)
   const others = good.filter((it) => !chosen.includes(it))
@@ -75,12 +77,12 @@ test('bottles get their limits from ten good ones, and their faults have names',
     await tryFiles(page, bad.flat())
     await review.button('Label as bad').click()
     await review.button('Set limits').click()
-    await expect(review.button('Use these limits')).toBeEnabled()
+    await expect(review.button('Use these limits')).toBeEnabled(long)
     await review.screenshot('bottles-limits')
     const outcome = await review.dialog.innerText()
     await review.button('Use these limits').click()
     await tryFiles(page, others)
-    await expect(page.getByRole('region', { name: 'Filmstrip' })).toContainText('111 of 111 judged')
+    await expect(page.getByRole('region', { name: 'Filmstrip' })).toContainText('111 of 111 judged', long)
     await review.screenshot('bottles-values')
     const escapes = Number(/would pass: (\d+) of 81/.exec(outcome)![1])
     const stopped = good.length - (await review.button(/^normal-.*: Pass/).count())

@@ -10,7 +10,7 @@ import type { Recipe } from '../wire.gen.ts'
 export function useClassLabel(recipes: Recipe[]) {
   const { t, language } = useApp()
   return (name = '') => {
-    // The statistics add up the checks that have one name, even if their products name the fault differently.
+    // The statistics add up the checks that have the same name, even if their products name the fault differently.
     const names = [...new Set(recipes.flatMap((recipe) => faultNames(recipe, name, language)))]
     if (names.some(Boolean)) {
       const { region = '' } = parseKind(name)

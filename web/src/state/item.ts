@@ -185,8 +185,9 @@ function mergeCalledDefects(result: wire.Result, active: Disposition[]): CalledD
       }
     }
   }
+  const isMeasured = (it: CalledDefect) => Boolean(it.value) || it.class === 'edge_not_found'
   return merged.sort(
-    (a, b) => Number(Boolean(b.value)) - Number(Boolean(a.value)) || b.score - a.score,
+    (a, b) => Number(isMeasured(b)) - Number(isMeasured(a)) || b.score - a.score,
   )
 }
 

@@ -38,7 +38,7 @@ const toolOf = (recipe: Recipe, region: Shape['path']) =>
 
 /** onAdded gets the id of each new region. */
 export function useChecks(onAdded: (id: string) => void) {
-  const { recipe, models, template, change, changeText } = useEditing()
+  const { edit: present, recipe, models, template, change, changeText } = useEditing()
   /** The check that is being added. It has an outline once there is a place to try. */
   const [adding, setAdding] = useState<{
     kind: CheckKind
@@ -47,6 +47,8 @@ export function useChecks(onAdded: (id: string) => void) {
     isGrid?: boolean
     /** The grid is that of the pockets of a located pack. */
     isPack?: boolean
+    /** The recipe's text before locating was switched on for a pack. Cancelling restores that text. */
+    before?: string
     answers?: Answers
   }>()
   /** The id of the region whose faults the editor asks a person to name. */
@@ -172,7 +174,7 @@ export function useChecks(onAdded: (id: string) => void) {
     retaken,
     justAdded,
     closeNaming: () => setJustAdded(undefined),
-    beginPack: (kind: CheckKind) => setAdding({ kind, isGrid: true, isPack: true }),
+    beginPack: (kind: CheckKind) => setAdding({ kind, isGrid: true, isPack: true, before: adding?.before ?? present.yaml }),
     begin(kind: CheckKind, isGrid = false) {
       const isFirst = !listAt(recipe, ['regions']).some((it) => (it as Recipe)?.name === kind)
       const { width, height } = template.bitmap!
@@ -189,6 +191,7 @@ export function useChecks(onAdded: (id: string) => void) {
     answer: (answers: Answers) => setAdding({ ...adding!, answers }),
     addByHand: () => insert(presetsOf(adding!.kind)[0], adding!.outline!),
     cancel() {
+      if (adding?.before) changeText(() => adding.before!)
       setJustAdded(undefined)
       setAdding(undefined)
       setRetaking(undefined)

@@ -24,12 +24,13 @@ export function ImageValues({ value, region, valuesOf }: Props) {
     const numbers = resultsOf(regions, region).flatMap(
       (it) => [...valuesOf(it), ...it.values].find(({ name }) => name === value.name)?.number ?? [],
     )
-    if (label === 'unlabelled' || numbers.length === 0) return []
+    if (label === 'unlabelled') return []
     // Of the cells of a grid, only the one nearest to failing decides about the image.
     const excess = (it: number) =>
       Math.max((value.min ?? -Infinity) - it, it - (value.max ?? Infinity))
-    const [number] = numbers.toSorted((a, b) => excess(b) - excess(a))
-    return { image, label, number, at: barLayout({ ...value, number }).at } as const
+    const number = numbers.toSorted((a, b) => excess(b) - excess(a)).at(0)
+    const at = number === undefined ? -1 : barLayout({ ...value, number }).at
+    return { image, label, number, at } as const
   })
   if (marks.length === 0) return null
   /** Marks may cover each other, so further clicks go through all images at that place. */
@@ -44,11 +45,12 @@ export function ImageValues({ value, region, valuesOf }: Props) {
         <span
           key={i}
           className={mark.label}
+          data-empty={mark.number === undefined}
           data-shown={mark.image === shownImage}
           title={[
             text[mark.label],
             nameOf(mark.image),
-            formatReading({ ...value, number: mark.number }),
+            formatReading({ ...value, number: mark.number, text: text.noValue }),
           ].join(' · ')}
           style={{ left: `${mark.at}%` }}
           onPointerUp={() => open(mark)}

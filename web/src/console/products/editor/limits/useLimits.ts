@@ -20,6 +20,8 @@ interface Labelled {
   item: TestItem
 }
 
+type Responses = (TryImageResponse | undefined)[]
+
 export function useLimits() {
   const { edit, recipe, template, collection } = useEditing()
   // The line may add images meanwhile, but the node's answers refer to the images by their positions.
@@ -36,7 +38,7 @@ export function useLimits() {
     signal: AbortSignal,
     readings = false,
   ) => {
-    const responses: (TryImageResponse | undefined)[] = []
+    const responses: Responses = []
     for (const { image, item } of images) {
       setProgress(responses.length / images.length)
       const key = item.reference || item.view || (template.keys.length > 0 ? template.key : '')
@@ -50,14 +52,10 @@ export function useLimits() {
     }
     return responses
   }
-  const measure = (signal: AbortSignal) => tryAll(edit.yaml, good, signal, true)
-  const measured = useAnswer(
-    useMemo(() => (good.length < minImages ? undefined : measure), [edit.yaml]),
-  )
 
-  const propose = async (signal: AbortSignal) => {
+  const ask = async (responses: Responses, signal: AbortSignal) => {
     const images = good.map(({ image, item }, i) => ({
-      readings: measured.value![i]?.readings ?? [],
+      readings: responses[i]?.readings ?? [],
       cleared: filters.falseCall(item),
       included: included.includes(image),
     }))
@@ -67,11 +65,22 @@ export function useLimits() {
     })
     // A file is measured as if the template's camera had taken it, but its origin stays a file.
     const origins = good.map(({ image }, i) =>
-      originOf((isRecorded(image) && measured.value![i]?.optics) || undefined),
+      originOf((isRecorded(image) && responses[i]?.optics) || undefined),
     )
     const yaml = response.tools.reduce((text, it) => applyLimits(text, it, origins), edit.yaml)
     return { ...response, yaml }
   }
+  /** The template's grey levels may keep a check from measuring a good image, so that image gets a second try. */
+  const measure = async (signal: AbortSignal) => {
+    const first = await tryAll(edit.yaml, good, signal, true)
+    const counts = first.map((it) => it?.readings.length ?? 0)
+    const incomplete = good.filter((_, i) => counts[i] < Math.max(...counts))
+    if (incomplete.length === 0) return first
+    const second = await tryAll((await ask(first, signal)).yaml, incomplete, signal, true)
+    return good.map((it, i) => second[incomplete.indexOf(it)] ?? first[i])
+  }
+  const measured = useAnswer(useMemo(() => (good.length < minImages ? undefined : measure), [edit.yaml]))
+  const propose = (signal: AbortSignal) => ask(measured.value!, signal)
   const proposed = useAnswer(useMemo(() => measured.value && propose, [measured.value, included]))
 
   const test = async (signal: AbortSignal) => {

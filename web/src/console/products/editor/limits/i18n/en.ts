@@ -36,5 +36,6 @@ export const en = {
   apply: 'Use these limits',
   good: 'Good',
   bad: 'Bad',
+  noValue: 'No value',
   showRest: (n: number) => `Show the values of ${count(n, 'more image')}`,
 }

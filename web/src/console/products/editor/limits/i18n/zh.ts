@@ -34,5 +34,6 @@ export const zh: typeof en = {
   apply: '采用这些限值',
   good: '良品',
   bad: '不良品',
+  noValue: '无测量值',
   showRest: (n) => `显示另外 ${n} 张图像的值`,
 }
