@@ -37,6 +37,11 @@ type Limit struct {
 	Margin float64
 	// Share is the least room for the scatter of parts and light, as a fraction of a reading.
 	Share float64
+	// OnlyRoom is true if each reading states all the room that it may have. For example, the shade above a fill level
+	// must not be widened until it includes the liquid.
+	OnlyRoom bool
+	// ZeroIsAbsent is true if a reading near 0 means that the feature is missing, so that it must never pass.
+	ZeroIsAbsent bool
 	// Lowest and Highest are the ends of the scale, such as 0 and 100 %. If they are equal, the scale has no ends.
 	Lowest, Highest float64
 	// MaxRatio, unless it is 0, is a number that the upper limit divided by the lower limit must stay below.
@@ -46,8 +51,8 @@ type Limit struct {
 	IsConstant bool
 }
 
-// OtherConstants stands for a tool's constants that are no limits, such as a taught colour. A tool lists it beside
-// limits that are constants, so that the origin of the other constants is kept.
+// OtherConstants is listed by a tool that has camera-specific settings besides its limits. For example, a count may
+// get its grey levels from a camera's images while its colour still comes from a file, so it must keep that origin.
 var OtherConstants = Limit{IsConstant: true}
 
 // Reading is one number that a tool has measured on a part.
@@ -105,8 +110,8 @@ type ToolProposal struct {
 	Parts []int
 	// TooFew is true if a limit stays as it is, because fewer than MinParts parts have a reading for it.
 	TooFew bool
-	// Conflicts is true if a limit stays as it is, because its new value would contradict a typed limit or
-	// Limit.MaxRatio.
+	// Conflicts is true if a limit stays as it is, because its new value would contradict a typed limit,
+	// Limit.MaxRatio or Limit.ZeroIsAbsent.
 	Conflicts bool
 	// TakesConstants is true if a constant now comes from the parts, and KeepsConstants if another one does not.
 	TakesConstants, KeepsConstants bool

@@ -43,6 +43,7 @@ func partsOf(numbers ...float64) (parts []Part) {
 const marked = "range: [1, 200]"
 
 func TestLimitsLieAroundTheGoodParts(t *testing.T) {
+	present := Limit{Margin: 2, Highest: 100, ZeroIsAbsent: true}
 	usual := []float64{50, 52, 54, 56, 58}
 	for name, c := range map[string]struct {
 		limit   Limit
@@ -55,6 +56,10 @@ func TestLimitsLieAroundTheGoodParts(t *testing.T) {
 		"an absent part stays outside":     {Limit{Margin: 2, Highest: 100}, []float64{20, 40, 60, 80, 99}, "[8 100]"},
 		"two objects do not pass as one":   {Limit{MaxRatio: 2}, []float64{100, 120, 140, 160, 170}, "[91 179]"},
 		"parts that differ too much":       {Limit{MaxRatio: 2}, []float64{100, 120, 140, 160, 200}, "[1 200]"},
+		"only the room":                    {Limit{Share: 0.02, OnlyRoom: true}, usual, "[49 60]"},
+		"a missing label among them":       {present, []float64{0, 38, 50, 60, 70, 77}, "[17 91]"},
+		"a small dot of glue":              {present, []float64{3, 8, 12, 20, 30}, "[1 46]"},
+		"mostly no glue":                   {present, []float64{0, 0, 0, 1, 2}, "[1 200]"},
 		"four parts":                       {Limit{Margin: 2}, []float64{50, 52, 54, 56, math.NaN()}, "[1 200]"},
 	} {
 		checks := checkOf(t, c.limit, marked, marked)

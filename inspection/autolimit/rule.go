@@ -6,6 +6,9 @@ import (
 	"slices"
 )
 
+// absentShare applies with Limit.ZeroIsAbsent. A feature counts as missing below this fraction of the good readings.
+const absentShare = 1.0 / 3
+
 // span contains the lowest and the highest reading of one part for one limit.
 type span struct {
 	part      int
@@ -59,6 +62,13 @@ func (l Limit) around(seen span) (low, high float64) {
 	// the lower limit would otherwise fall to 0, and a missing label would pass.
 	below := max(min(seen.width(), seen.low.Number-lowest)/2, seen.low.Room) + l.Margin
 	above := max(min(seen.width(), highest-seen.high.Number)/2, seen.high.Room) + l.Margin
+	if l.OnlyRoom {
+		below = seen.low.Room
+		above = seen.high.Room
+	}
+	if l.ZeroIsAbsent {
+		lowest = absentShare * seen.low.Number
+	}
 	if l.MaxRatio > 0 {
 		const reserve = 0.9 // The ratio must still hold after rounding.
 		fitting := reserve * (l.MaxRatio*seen.low.Number - seen.high.Number) / (above + l.MaxRatio*below)
@@ -79,8 +89,8 @@ func (l Limit) roundDown(x float64) float64 {
 	return float64(int64(math.Floor(x*scale+1e-6))) / scale
 }
 
-// changes returns the new values of the marked keys. It returns nil if they would contradict the typed keys or
-// l.MaxRatio.
+// changes returns the new values of the marked keys. It returns nil if they would contradict the typed keys,
+// l.MaxRatio or l.ZeroIsAbsent.
 func (l Limit) changes(spans []span, marked []string, typed map[string]float64) (all []Change) {
 	values := map[string]float64{}
 	set := func(key string, proposed float64) float64 {
@@ -93,10 +103,11 @@ func (l Limit) changes(spans []span, marked []string, typed map[string]float64) 
 	low, high := l.around(union(spans...))
 	nominal := set(l.Nominal, l.roundDown((low+high+math.Pow10(-l.Decimals))/2))
 	set(l.Tolerance, l.roundUp(max(high-nominal, nominal-low)))
+	// If a typed nominal lies far from the parts, a tolerance that reaches them would pass nearly anything.
 	missesParts := nominal < l.roundDown(low) || nominal > l.roundUp(high)
 	low = set(l.Min, l.roundDown(low))
 	high = set(l.Max, l.roundUp(high))
-	if missesParts || low >= high || l.MaxRatio > 0 && high >= l.MaxRatio*low {
+	if missesParts || low >= high || l.ZeroIsAbsent && low <= 0 || l.MaxRatio > 0 && high >= l.MaxRatio*low {
 		return nil
 	}
 	for _, key := range marked {
@@ -130,7 +141,7 @@ func (l Limit) outliers(spans []span) (all []Outlier) {
 		switch {
 		case s.high.Number > core.high.Number+gap:
 			all = append(all, Outlier{s.high, s.part, core.low.Number, core.high.Number})
-		case s.low.Number < core.low.Number-gap:
+		case s.low.Number < core.low.Number-gap, l.ZeroIsAbsent && s.low.Number < absentShare*core.low.Number:
 			all = append(all, Outlier{s.low, s.part, core.low.Number, core.high.Number})
 		default:
 			core = union(core, s)

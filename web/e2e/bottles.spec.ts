@@ -82,7 +82,10 @@ test('bottles get their limits from ten good ones, and their faults have names',
     const outcome = await review.dialog.innerText()
     await review.button('Use these limits').click()
     await tryFiles(page, others)
-    await expect(page.getByRole('region', { name: 'Filmstrip' })).toContainText('111 of 111 judged', long)
+    await expect(page.getByRole('region', { name: 'Filmstrip' })).toContainText(
+      '111 of 111 judged',
+      long,
+    )
     await review.screenshot('bottles-values')
     const escapes = Number(/would pass: (\d+) of 81/.exec(outcome)![1])
     const stopped = good.length - (await review.button(/^normal-.*: Pass/).count())

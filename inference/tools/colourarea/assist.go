@@ -107,6 +107,7 @@ func (c checker) AdjustableLimits() []autolimit.Limit {
 		Highest:  100,
 		Decimals: 2,
 	}
+	limit.ZeroIsAbsent = c.min != nil && *c.min > 0
 	return []autolimit.Limit{limit}
 }
 

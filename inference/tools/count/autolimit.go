@@ -21,12 +21,12 @@ func (c checker) AdjustableLimits() []autolimit.Limit {
 	if c.radius == 0 && !c.enclosed {
 		area.MaxRatio = 2 // See passesTwoAsOne.
 	}
-	// No margin takes the grey levels further towards the background, because an empty pocket could then be counted.
+	// The margin for the light must not widen the grey levels towards the background, because an empty pocket could
+	// then be counted. The readings already include the margin for noise.
 	grey := autolimit.Limit{
-		Readings:   []string{"darkest_grey", "brightest_grey"},
+		Readings:   []string{"grey"},
 		Min:        "grey.0",
 		Max:        "grey.1",
-		Margin:     noiseMargin,
 		Share:      lightMargin,
 		Highest:    c.grey.high,
 		IsConstant: true,
@@ -54,15 +54,23 @@ func (c checker) AdjustableLimits() []autolimit.Limit {
 	return all
 }
 
-// SetupReadings implements autolimit.SetupReader. It returns the extremes of each feature of the shape, and includes
-// the objects whose shape the present limits refuse.
+// SetupReadings implements autolimit.SetupReader. It returns the extremes of the grey levels and of the shape. The
+// latter include the objects whose shape the present limits refuse.
 func (c checker) SetupReadings(output any) (all []autolimit.Reading) {
 	found, _ := output.(census)
+	if len(found.objects) > 0 {
+		darkest := rangeOf(found.objects, func(b blob) float64 { return float64(b.lower) }).low
+		brightest := rangeOf(found.objects, func(b blob) float64 { return float64(b.upper) }).high
+		all = append(all,
+			autolimit.Reading{Name: "grey", Number: max(darkest-noiseMargin, 0)},
+			autolimit.Reading{Name: "grey", Number: min(brightest+noiseMargin, math.MaxUint8)},
+		)
+	}
 	measured := slices.DeleteFunc(slices.Concat(found.objects, found.unknown), func(b blob) bool {
 		return b.shape[0] == 0 || b.fault != "" && !strings.HasPrefix(b.fault, otherShape)
 	})
 	if len(measured) == 0 {
-		return nil
+		return all
 	}
 	for i, key := range shapeKeys {
 		seen := rangeOf(measured, func(b blob) float64 { return b.shape[i] })

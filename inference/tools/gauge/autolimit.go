@@ -55,6 +55,7 @@ func (c *checker) AdjustableLimits() (all []autolimit.Limit) {
 				Min:        prefix + key + ".0",
 				Max:        prefix + key + ".1",
 				Highest:    math.MaxUint8,
+				OnlyRoom:   true,
 				IsConstant: true,
 			})
 		}

@@ -186,9 +186,7 @@ function mergeCalledDefects(result: wire.Result, active: Disposition[]): CalledD
     }
   }
   const isMeasured = (it: CalledDefect) => Boolean(it.value) || it.class === 'edge_not_found'
-  return merged.sort(
-    (a, b) => Number(isMeasured(b)) - Number(isMeasured(a)) || b.score - a.score,
-  )
+  return merged.sort((a, b) => Number(isMeasured(b)) - Number(isMeasured(a)) || b.score - a.score)
 }
 
 /** One decision must not clear a region, a value or a number that the operator was not shown. */

@@ -174,7 +174,8 @@ export function useChecks(onAdded: (id: string) => void) {
     retaken,
     justAdded,
     closeNaming: () => setJustAdded(undefined),
-    beginPack: (kind: CheckKind) => setAdding({ kind, isGrid: true, isPack: true, before: adding?.before ?? present.yaml }),
+    beginPack: (kind: CheckKind) =>
+      setAdding({ kind, isGrid: true, isPack: true, before: adding?.before ?? present.yaml }),
     begin(kind: CheckKind, isGrid = false) {
       const isFirst = !listAt(recipe, ['regions']).some((it) => (it as Recipe)?.name === kind)
       const { width, height } = template.bitmap!

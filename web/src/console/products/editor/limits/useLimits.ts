@@ -79,7 +79,9 @@ export function useLimits() {
     const second = await tryAll((await ask(first, signal)).yaml, incomplete, signal, true)
     return good.map((it, i) => second[incomplete.indexOf(it)] ?? first[i])
   }
-  const measured = useAnswer(useMemo(() => (good.length < minImages ? undefined : measure), [edit.yaml]))
+  const measured = useAnswer(
+    useMemo(() => (good.length < minImages ? undefined : measure), [edit.yaml]),
+  )
   const propose = (signal: AbortSignal) => ask(measured.value!, signal)
   const proposed = useAnswer(useMemo(() => measured.value && propose, [measured.value, included]))
 

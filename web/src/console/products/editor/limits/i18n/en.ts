@@ -19,6 +19,7 @@ export const en = {
   outlier: (value: string, number: number, low: number, high: number) =>
     `${value} is ${number}, but the other images have ${low} to ${high}.`,
   readings: byValue({
+    grey: 'Grey level',
     grey_inside: 'Grey level inside',
     grey_outside: 'Grey level outside',
     edge_deviation: 'Edge deviation',

@@ -18,6 +18,7 @@ export const zh: typeof en = {
   cleared: '此图像只因操作员判为误报才算作良品。',
   outlier: (value, number, low, high) => `${value}为 ${number}，而其他图像为 ${low} 至 ${high}。`,
   readings: {
+    grey: '灰度',
     grey_inside: '内侧灰度',
     grey_outside: '外侧灰度',
     edge_deviation: '边缘偏差',
