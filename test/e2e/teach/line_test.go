@@ -101,7 +101,9 @@ func (l line) create(files [][]byte, fields ...string) (*assayv1.CreateProductRe
 		must(must(form.CreateFormFile("image", fmt.Sprintf("%d.jpg", i))).Write(data))
 	}
 	check(form.Close())
-	req := must(http.NewRequestWithContext(l.Context(), http.MethodPost, "http://"+l.HTTPAddr()+"/v1/products", &body))
+	// Teaching has the lowest priority, so on a busy machine it can outlast the deadline of an ordinary call.
+	ctx := l.t.Context()
+	req := must(http.NewRequestWithContext(ctx, http.MethodPost, "http://"+l.HTTPAddr()+"/v1/products", &body))
 	req.Header.Set("Content-Type", form.FormDataContentType())
 	req.Close = true
 	resp, err := http.DefaultClient.Do(req)

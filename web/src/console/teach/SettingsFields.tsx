@@ -40,6 +40,10 @@ export function SettingsFields({ teaching, share = 10, ignoresColour = false }: 
             {...bind('reviewShare')}
           />
         </Field>
+        <IgnoreColour
+          checked={settings.ignoreColour ?? ignoresColour}
+          onChange={(ignoreColour) => setSettings({ ...settings, ignoreColour })}
+        />
         <Field label={text.grade}>
           <select {...bind('grade')}>
             <option value="">{text.automatic}</option>
@@ -48,10 +52,6 @@ export function SettingsFields({ teaching, share = 10, ignoresColour = false }: 
             {hasBackbone && <option value="fine">{text.fine}</option>}
           </select>
         </Field>
-        <IgnoreColour
-          checked={settings.ignoreColour ?? ignoresColour}
-          onChange={(ignoreColour) => setSettings({ ...settings, ignoreColour })}
-        />
         <InstallAddon kind="backbone" />
       </details>
     </>
