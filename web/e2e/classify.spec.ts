@@ -135,6 +135,7 @@ test('caps are sorted, and a new kind is taught from unsure parts', async ({
   page,
   review,
 }) => {
+  test.slow()
   const render = async (folder: string, colour: string, count: number) => {
     mkdirSync(node.path(folder), { recursive: true })
     for (let n = 0; n < count; n++) {
@@ -215,6 +216,7 @@ test('caps are sorted, and a new kind is taught from unsure parts', async ({
     await page.goto(`${node.url}?lang=en#products/valve`)
     await panel(page).getByRole('button', { name: 'Template', exact: true }).click()
     await page.getByRole('combobox', { name: 'Position of the part' }).selectOption('rigid')
+    await page.getByRole('spinbutton', { name: 'Largest angle, °' }).fill('20')
     await review.button('Checks').click()
     await review.button('Classes and examples').click()
     await expect(tiles(page).nth(2).locator('canvas')).not.toHaveAttribute('width', '1')

@@ -41,7 +41,7 @@ func renderCaps(n int, left, right int32) (formFile, map[string]int32) {
 	im := image.NewRGBA(image.Rect(0, 0, 128, 64))
 	draw.Draw(im, im.Rect, image.NewUniform(color.Gray{uint8(150 + 3*n)}), image.Point{}, draw.Src)
 	for i, class := range []int32{left, right} {
-		at := image.Rect(8, 8, 40, 40).Add(image.Pt(64*i+3*n, 5*(n%4)))
+		at := image.Rect(8, 8, 40, 40).Add(image.Pt(65*i+3*n, 5*(n%4)))
 		draw.Draw(im, at, image.NewUniform(colours[class]), image.Point{}, draw.Src)
 	}
 	var file bytes.Buffer
