@@ -1,19 +1,20 @@
-"""The sets `products` and `share` of eval_taught.py: real products, taught from good images in the grade fine.
+"""The sets `products`, `altered` and `share` of eval_taught.py: real products, taught from good images.
 
 These sets measure the locator and the model together. An image whose part is not located, or is refused for its shape,
 counts as flagged and gets the highest score.
 """
 
 import hashlib
+import itertools
 import random
 import re
 import resource
 
 import numpy as np
+from eval_alterations import ALTERATIONS, LOOSE, write_altered
 from taught_node import node, teach, use_only_graph
 
 GOOD = 20
-LOOSE = ["screw", "capsule", "fryum"]  # these parts lie loose or small in the frame
 OTHERS = ["toys", "casting", "cookies", "commutator", "ballscrew", "solar"]
 HIGHEST_SCORE = 1.0
 FLAGGED_SHARE = 0.1
@@ -21,6 +22,7 @@ FLAGGED_SHARE = 0.1
 LOOSE_ESCAPES_BEFORE = 37.2
 # The baseline of image AUROC, as the mean of the first three draws. See "Selected patches" in benchmarks/taught.md.
 BASELINE = dict(zip(LOOSE + OTHERS, [90.2, 97.6, 96.3, 99.3, 98.3, 96.0, 93.8, 80.2, 95.9], strict=True))
+BASELINE_ESCAPES = 0  # percent of all bad test images, at the default threshold
 
 
 def without_copies(tests, training):
@@ -47,10 +49,10 @@ def cpu_seconds_of_children():
     return usage.ru_utime + usage.ru_stime
 
 
-def teach_fine(args, home, images, *flags):
+def teach_product(args, home, grade, images, *flags):
     """Teaches a model, and returns the alignment that teaching chose, its CPU time, and whether it wrote int8."""
     start = cpu_seconds_of_children()
-    teach(home, images, ["--grade=fine", f"--set=models.dir={args.out}", *flags, *args.flags])
+    teach(home, images, [f"--grade={grade}", f"--set=models.dir={args.out}", *flags, *args.flags])
     seconds = cpu_seconds_of_children() - start
     recipe = home / "recipes/part.yaml"
     # A long budget keeps frames from being late on a busy machine.
@@ -62,7 +64,7 @@ def teach_fine(args, home, images, *flags):
 
 
 def judge(client, images):
-    """Returns each image's score, the number of flagged images, and the reason for each image that was not located."""
+    """Returns each image's score, which images were flagged, and the reason for each image that was not located."""
     scores, unlocated = [], {}
     answers = client.stream(images, accepted=(0, 3))[0]  # status 3 says that a frame was refused
     for image, answer in zip(images, answers, strict=True):
@@ -73,7 +75,22 @@ def judge(client, images):
             unlocated[image.name] = answer["detail"]
         else:
             raise RuntimeError(f"{image} was not judged: {answer}")
-    return {"scores": scores, "flagged": sum(a["verdict"] != "PASS" for a in answers), "unlocated": unlocated}
+    is_flagged = [a["verdict"] != "PASS" for a in answers]
+    return {"scores": scores, "flagged": sum(is_flagged), "is_flagged": is_flagged, "unlocated": unlocated}
+
+
+def judge_altered(client, home, name, draw, good, of_good):
+    """Judges each alteration of a product's good images. of_good is what judge returned for the unaltered images.
+
+    A draw takes every third image, so that three draws alter each image once.
+    """
+    third = np.s_[draw % 3 :: 3]
+    unaltered = sum(of_good["is_flagged"][third])
+    return {
+        label: {**judge(client, write_altered(alter, good[third], home / label, draw)), "unaltered": unaltered}
+        for label, (alter, products) in ALTERATIONS.items()
+        if name in products
+    }
 
 
 def escapes_at_share(good, bad):
@@ -82,12 +99,14 @@ def escapes_at_share(good, bad):
     return 100 * np.mean(np.array(bad) <= highest_passed)
 
 
-def from_good(args, home, name, _, draw):
-    """Teaches a product from 20 random good images, and judges all of its test images."""
+def from_good(args, home, row, grade, draw):
+    """Teaches a product from 20 random good images, and judges all of its test images and their alterations."""
+    name = row.split(",")[0]
     train, good, bad = product(args.data, name)
-    taught = teach_fine(args, home, random.Random(draw).sample(train, GOOD))
+    taught = teach_product(args, home, grade, random.Random(draw).sample(train, GOOD))
     with node(home) as client:
         of_good, of_bad = judge(client, good), judge(client, bad)
+        altered = judge_altered(client, home, name, draw, good, of_good)
     figures = {
         "auroc": 100 * np.mean((1 + np.sign(np.subtract.outer(of_bad["scores"], of_good["scores"]))) / 2),
         "called": 100 * of_good["flagged"] / len(good),
@@ -96,13 +115,13 @@ def from_good(args, home, name, _, draw):
         "located": 0 if taught["align"] == "none" else 100 - 100 * len(of_good["unlocated"]) / len(good),
         "n": f"{len(good)} good, {len(bad)} bad",
     }
-    return {name: {**figures, **taught, "good": of_good, "bad": of_bad}}
+    return {row: {**figures, **taught, "good": of_good, "bad": of_bad, "altered": altered}}
 
 
-def stated_share(args, home, name, *_):
+def stated_share(args, home, name, grade, _):
     """Teaches a product from all of its good images for a review share of 10 %, and judges its good test images."""
     train, good, _ = product(args.data, name.split(",")[0])
-    taught = teach_fine(args, home, train, "--review-share=10%")
+    taught = teach_product(args, home, grade, train, "--review-share=10%")
     with node(home) as client:
         of_good = judge(client, good)
     note = f"{taught['align']}, {len(of_good['unlocated'])} not located, {taught['teach_seconds']:.0f} s of CPU time"
@@ -124,6 +143,48 @@ def print_locating(rows):
             print(f"| {name} | {', '.join(d['align'] for d in draws)} | {' | '.join(counts)} | {escapes:.1f} |")
 
 
+def count_altered(rows, grade, label):
+    """Returns three counts for each product of an alteration: its images, those flagged, and those flagged unaltered.
+
+    The counts are NaN for a product that was not measured.
+    """
+    counts = []
+    for name in ALTERATIONS[label][1]:
+        draws = rows.get((name if grade == "fine" else f"{name}, altered", grade), {})
+        judged = [d["altered"][label] for d in draws.values()]
+        counts.append(np.sum([[len(j["scores"]), j["flagged"], j["unaltered"]] for j in judged] or [[np.nan] * 3], 0))
+    return np.array(counts)
+
+
+def print_altered(rows):
+    print("\n| alteration | grade | images | flagged, % | flagged unaltered, % | flagged, by product |")
+    print("|---" * 6 + "|")
+    for grade, (label, (_, products)) in itertools.product(["fine", "standard"], ALTERATIONS.items()):
+        counts = count_altered(rows, grade, label)
+        if np.isnan(counts).any():
+            continue
+        images, flagged, unaltered = counts.sum(0)
+        shares = f"{100 * flagged / images:.1f} | {100 * unaltered / images:.1f}"
+        each = ", ".join(f"{name} {of[1]} of {of[0]}" for name, of in zip(products, counts, strict=True))
+        print(f"| {label} | {grade} | {images} | {shares} | {each} |")
+
+
+def alteration_bars(rows):
+    images, flagged, _ = count_altered(rows, "fine", "another hue").sum(0)
+    yield "another hue: flagged, %", 100 * flagged / images, ">=", 75
+    for label, limit in {"20 % less light": 5, "warmer light": 5, "ten chips": 10, "near the border": 10}.items():
+        images, flagged, unaltered = count_altered(rows, "fine", label).sum(0)
+        yield f"{label}: rise of false calls, points", 100 * (flagged - unaltered) / images, "<=", limit
+
+
+def pooled_escapes(rows):
+    """Returns the percentage of the bad test images that the set `products` passed, or NaN if a product is missing."""
+    if any((name, "fine") not in rows for name in BASELINE):
+        return np.nan
+    judged = [d["bad"] for name in BASELINE for d in rows[name, "fine"].values()]
+    return 100 - 100 * sum(j["flagged"] for j in judged) / sum(len(j["scores"]) for j in judged)
+
+
 def pooled_share(rows):
     """Returns the percentage of the good test images that the set `share` flagged, or NaN if a product is missing."""
     judged = [d["good"] for name in LOOSE for d in rows.get((f"{name}, all good", "fine"), {}).values()]
@@ -138,6 +199,10 @@ def product_bars(rows, mean):
     return [
         ("nine products, fine: AUROC minus baseline", np.mean(list(gains.values())), ">=", -0.3),
         *((f"{p}, fine: AUROC minus baseline", gain, ">=", -2) for p, gain in gains.items()),
+        ("loose parts: AUROC minus baseline", np.mean([gains[p] for p in LOOSE]), ">=", 0),
+        ("other products: AUROC minus baseline", np.mean([gains[p] for p in OTHERS]), ">=", -0.5),
+        ("nine products, fine: escapes minus baseline, points", pooled_escapes(rows) - BASELINE_ESCAPES, "<=", 2),
+        *alteration_bars(rows),
         ("nine products, fine: models with an int8 graph, %", 100 * mean(BASELINE, "fine", "int8"), ">=", 100),
         *((f"{p}: good images located, %", mean([p], "fine", "located"), ">=", 97) for p in LOOSE),
         ("loose parts: escapes over before", mean(LOOSE, "fine", "escapes") / LOOSE_ESCAPES_BEFORE, "<=", 0.7),

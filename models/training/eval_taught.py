@@ -3,7 +3,7 @@
 
 A draw picks the training images at random, or shuffles them where it takes all. In the grade "default", teaching
 chooses. The exit status is 1 if a bar is missed. benchmarks/taught.md explains the tables. Needs numpy,
-scipy and Pillow. To measure another build, set EVAL_BIN to the folder that holds its assayd and assay.
+scipy, OpenCV and Pillow. To measure another build, set EVAL_BIN to the folder that holds its assayd and assay.
 """
 
 import argparse
@@ -21,13 +21,14 @@ import tempfile
 import time
 
 import numpy as np
+from eval_alterations import COLOURED, LOOSE
 from eval_grid import mosaic, unwarned_draws
 from eval_line import line
 from eval_products import (
     GOOD,
-    LOOSE,
     OTHERS,
     from_good,
+    print_altered,
     print_locating,
     product,
     product_bars,
@@ -288,6 +289,7 @@ def print_tables(rows, rates):
         ]
         print("|", " | ".join([name, grade, str(len(draws)), draws[0]["n"], *means, draws[0].get("note", "")]), "|")
     print_locating(rows)
+    print_altered(rows)
     print("\n| grade | images a second |\n|---|---|")
     for grade, rate in rates.items():
         print(f"| {grade} | {rate:.1f} |")
@@ -372,6 +374,7 @@ def check_bars(rows):
 # Each set has a measure, its names and its grades.
 SETS = {
     "products": (from_good, LOOSE + OTHERS, ["fine"]),
+    "altered": (from_good, [f"{p}, altered" for p in COLOURED], ["standard"]),
     "share": (stated_share, [f"{p}, all good" for p in LOOSE], ["fine"]),
     "good": (accuracy, NEW_PRODUCTS + PRODUCTS, ["default"]),
     "added": (added, [f"{p}, 20 good{bad}" for p in FEW for bad in ("", " and 10 bad")], ["default"]),

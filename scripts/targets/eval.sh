@@ -7,7 +7,7 @@ read -ra arguments <<<"${ARGS:-}"
 
 evaluate() { # SCRIPT ARGUMENT...
   [ -x $venv/bin/pip ] || python3 -m venv $venv
-  $venv/bin/pip install --quiet numpy pillow scipy
+  $venv/bin/pip install --quiet numpy opencv-python-headless pillow scipy
   $venv/bin/python "models/training/$1" ${INSPECTION_DATA:+--data "$INSPECTION_DATA"} "${@:2}"
 }
 
