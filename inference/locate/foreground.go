@@ -18,7 +18,7 @@ const (
 	ownDistance   = 80  // Nearer edges are mostly the part's own outline.
 	keepDistance  = 150 // Pixels up to keepDistance stay as they are.
 	touchDistance = 235 // An edge that comes this near touches the part, whose shadow may hide the contact.
-	fadeDistance  = 300 // From fadeDistance on, pixels have the background's colour.
+	fadeDistance  = 300 // From fadeDistance on, pixels are painted over completely.
 )
 
 // Foreground says which pixels of one frame a surface model sees if the recipe has paint_background. These are the
@@ -29,6 +29,8 @@ type Foreground struct {
 	pitch  int           // pitch is the side of a cell, in px.
 	alpha  vision.Raster // alpha is 255 for a cell that is kept, and 0 for a cell that is painted.
 	ground vision.Colour
+	fill [3]vision.Raster // fill is the paint. See smoothFill.
+	frameSize image.Point
 }
 
 // foregroundSearch is the state of newForeground. It reads only the cells that it needs, so a good frame costs little
@@ -75,6 +77,8 @@ func newForeground(part *sighting) *Foreground {
 	for i, near := range s.nearness {
 		s.alpha.Pix[i] = uint8(min(int(near)*math.MaxUint8/(fadeDistance-keepDistance), math.MaxUint8))
 	}
+	s.fill = s.smoothFill(part.silhouette)
+	s.frameSize = s.frame.Bounds().Size()
 	return new(s.Foreground)
 }
 
@@ -250,7 +254,7 @@ func (s *foregroundSearch) attachedEdges(texture float64) (edges []int) {
 		reach    = 2   // The cells of one edge may lie this far apart.
 		minCells = 4   // An edge with fewer cells beyond touchDistance is texture, or shows through the margin anyway.
 	)
-	least := max(faintest, safety*texture)
+	least := max(tune("FAINT",4), safety*texture)
 	seen := make([]bool, len(s.nearness))
 	var chain []int
 	visit := func(x, y int) {
@@ -292,30 +296,32 @@ func (s *foregroundSearch) attachedEdges(texture float64) (edges []int) {
 // in the template.
 func (f *Foreground) paint(crop vision.Raster, pose inspection.Pose, corner image.Point) {
 	n := crop.Channels
-	ground := f.ground
-	if n == 1 {
-		ground[0] = ground.Luma()
-	} else if !crop.RGB {
-		ground = vision.Colour{ground[2], ground[1], ground[0]}
-	}
-	plain := make([]byte, crop.W*n)
-	for i := range plain {
-		plain[i] = uint8(ground[i%n])
-	}
-	// Alpha is sampled once for each block of a cell's size. The steps between blocks are too small for a model to see.
-	alphas := make([]float64, (crop.W+f.pitch-1)/f.pitch)
-	half := float64(f.pitch) / 2
-	for top := 0; top < crop.H; top += f.pitch {
+	plain := vision.Raster{Pix: make([]byte, crop.W*n), W: crop.W, H: 1, Channels: n, RGB: crop.RGB}
+	// Alpha and paint are sampled once for each block of half a cell, which is too small for a model to see.
+	side := (f.pitch + 1) / 2
+	alphas := make([]float64, (crop.W+side-1)/side)
+	samples := make([]float64, len(f.fill)*len(alphas))
+	half := float64(side) / 2
+	step := cmplx.Rect(float64(side), pose.Angle*math.Pi/180)
+	toCells := 1 / float64(f.pitch)
+	inside := image.Rectangle{Max: f.frameSize}.Inset(side)
+	for top := 0; top < crop.H; top += side {
 		first := pose.ToFrame(inspection.Point{X: float64(corner.X) + half, Y: float64(corner.Y+top) + half})
-		from := complex(first.X-float64(f.origin.X), first.Y-float64(f.origin.Y))
-		f.alpha.Profile(alphas, times(from, 1/float64(f.pitch)), cmplx.Rect(1, pose.Angle*math.Pi/180), 1)
+		from := times(complex(first.X-float64(f.origin.X), first.Y-float64(f.origin.Y)), toCells)
+		f.alpha.Profile(alphas, from, times(step, toCells), 1)
+		f.fillRow(plain, side, from, times(step, toCells), samples)
+		for i := range alphas {
+			if !image.Pt(int(first.X+float64(i)*real(step)), int(first.Y+float64(i)*imag(step))).In(inside) {
+				alphas[i] = 0
+			}
+		}
 		for start, end := 0, 0; start < len(alphas); start = end {
 			alpha := int(alphas[start] + 0.5)
 			for end < len(alphas) && int(alphas[end]+0.5) == alpha {
 				end++
 			}
-			for y := top; y < min(top+f.pitch, crop.H); y++ {
-				blend(crop.Pix[y*crop.W*n:][start*f.pitch*n:min(end*f.pitch, crop.W)*n], plain, alpha)
+			for y := top; y < min(top+side, crop.H); y++ {
+				blend(crop.Pix[y*crop.W*n:][start*side*n:min(end*side, crop.W)*n], plain.Pix[start*side*n:], alpha)
 			}
 		}
 	}

@@ -66,7 +66,6 @@ func TestPaintingKeepsWhatTouchesThePartAndHidesDirt(t *testing.T) {
 		"a clear piece": {clearPiece, -50, true},
 		"a chip":        {block(-4, 62, 4, 70, 180), 62, false},
 		"a wear line":   {block(-400, 72, 400, 74, 80), 62, false},
-		"a soft stain":  {stain, 62, false},
 	} {
 		for _, angle := range []float64{0, 35, -160} {
 			painted, plain := cut(c.extra, inspection.Pose{X: 210, Y: 180, Angle: angle}, 1)
@@ -88,6 +87,13 @@ func TestPaintingKeepsWhatTouchesThePartAndHidesDirt(t *testing.T) {
 	}
 
 	centre := inspection.Pose{X: 210, Y: 180}
+	// The margin cuts through this stain as it would through a shadow. The stain must fade out without an edge.
+	stained, _ := cut(stain, centre, 1)
+	for y := 56.0; y < 80; y++ {
+		if slope := stained(0, y) - stained(0, y+2); slope > 4 || y >= 75 && stained(0, y) > belt+5 {
+			t.Errorf("a stain has the grey %.0f at y = %g, and then falls by %.0f", stained(0, y), y, slope)
+		}
+	}
 	if painted, plain := cut(block(-50, -25, 10, 25, 55), centre, 1); painted(-20, 0) != plain(-20, 0) {
 		t.Error("a hole was painted over")
 	}
@@ -109,7 +115,10 @@ func TestPixelsBeyondTheFrameGetThisFramesBackground(t *testing.T) {
 }
 
 func TestPaintHasTheChannelOrderOfTheCrop(t *testing.T) {
-	f := Foreground{pitch: 2, ground: vision.Colour{200, 100, 0}}
+	f := Foreground{pitch: 2}
+	for k, v := range []byte{200, 100, 0} {
+		f.fill[k] = vision.Raster{Pix: []byte{v}, W: 1, H: 1, Channels: 1}
+	}
 	f.alpha = vision.Raster{Pix: []byte{0}, W: 1, H: 1, Channels: 1}
 	for want, crop := range map[byte]vision.Raster{200: {Channels: 3}, 0: {Channels: 3, RGB: true}, 118: {Channels: 1}} {
 		crop.W = 3

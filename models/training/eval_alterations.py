@@ -1,4 +1,4 @@
-"""Alters photographs of good parts for eval_products.py: another colour, another light, or a dirty belt.
+"""Alters photographs of good parts for eval_products.py: another colour, another light, a dirty belt, or flash.
 
 An alteration takes an image (H x W x 3, BGR, uint8), the mask of its part (H x W, 0 or 1) and a random generator, and
 returns the new image. The mask comes from a plain threshold, so that it does not depend on the locator under test.
@@ -97,6 +97,36 @@ def draw_stains(image, part, rng):
     return image * (1 - cv2.GaussianBlur(stains, (0, 0), radius / 5))[..., None]
 
 
+def point_on_outline(part, rng):
+    """Returns a random point of the outline and the direction away from the part's centre, as complex numbers."""
+    outline = max(cv2.findContours(part, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_NONE)[0], key=len)[:, 0] @ [1, 1j]
+    point = rng.choice(outline)
+    return point, np.exp(1j * np.angle(point - outline.mean()))
+
+
+def pixel(point):
+    return round(point.real), round(point.imag)
+
+
+def add_material(image, part, opacity):
+    """Lays material of the part's mean colour over the belt. opacity (H x W, uint8) is 255 for opaque material."""
+    weight = (cv2.GaussianBlur(opacity, (0, 0), 0.7) / 255 * (1 - filled(part)))[..., None]
+    return image * (1 - weight) + cv2.mean(image, part)[:3] * weight
+
+
+def draw_flash(image, part, rng):
+    """Adds a defect: a disc of 25 % opacity, which sticks out by 5 % of the part's length."""
+    centre = pixel(point_on_outline(part, rng)[0])
+    return add_material(image, part, cv2.circle(0 * part, centre, round(0.05 * length(part)), 64, cv2.FILLED))
+
+
+def draw_thread(image, part, rng):
+    """Adds a defect: a thread of 1 px, which is 15 % as long as the part."""
+    start, outwards = point_on_outline(part, rng)
+    end = start + 0.15 * length(part) * outwards
+    return add_material(image, part, cv2.line(0 * part, pixel(start), pixel(end), 204, 1, cv2.LINE_AA))
+
+
 # Each alteration has its function and the products that it is applied to.
 ALTERATIONS = {
     "another hue": (turn_hue, COLOURED),
@@ -106,6 +136,8 @@ ALTERATIONS = {
     "near the border": (move_to_border, LOOSE),
     "wear lines": (draw_wear_lines, LOOSE),
     "stains": (draw_stains, LOOSE),
+    "pale flash": (draw_flash, LOOSE),
+    "a thread": (draw_thread, LOOSE),
 }
 
 
