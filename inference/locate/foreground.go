@@ -165,11 +165,12 @@ func (s *foregroundSearch) distance(cell int) int { return fadeDistance - int(s.
 // measureBackground sets s.ground to the median colour of the cells beyond the margin, if there are any. It returns
 // their median gradient, which measures the belt's texture.
 func (s *foregroundSearch) measureBackground() (texture float64) {
-	const side = 16
+	// The samples form a Fibonacci lattice. The few rows of a square grid could all fall between the ribs of a belt.
+	const samples, stride = 377, 233
 	var colours []vision.Colour
 	var gradients []float64
-	for i := range min(side*side, len(s.nearness)) {
-		if x, y := i%side*(s.w-1)/(side-1), i/side*(s.h-1)/(side-1); s.nearness[y*s.w+x] == 0 {
+	for i := range min(samples, len(s.nearness)) {
+		if x, y := i*stride%samples*s.w/samples, i*s.h/samples; s.nearness[y*s.w+x] == 0 {
 			colours = append(colours, s.colour(x, y).rgb())
 			gradients = append(gradients, cmplx.Abs(s.gradient(x, y)))
 		}

@@ -129,3 +129,19 @@ func TestPaintHasTheChannelOrderOfTheCrop(t *testing.T) {
 		}
 	}
 }
+
+func TestRibsCountAsTextureWhereverThePartLies(t *testing.T) {
+	const side, period = 151, 10
+	for phase := range period {
+		frame := vision.Raster{Pix: make([]byte, side*side), W: side, H: side, Channels: 1}
+		for i := range frame.Pix {
+			frame.Pix[i] = uint8(60 + 10*math.Cos(2*math.Pi*float64(i/side+phase)/period))
+		}
+		s := foregroundSearch{Foreground: Foreground{pitch: 1}, frame: &frame, w: side, h: side}
+		s.nearness = make([]uint16, side*side)
+		s.colours = make([]cellColour, side*side)
+		if texture := s.measureBackground(); texture < 6 {
+			t.Errorf("phase %d: got a texture of %.1f, so the ribs would be kept like threads", phase, texture)
+		}
+	}
+}
