@@ -4,34 +4,25 @@ import (
 	"math"
 
 	"github.com/assay-vision/assay/inference/vision"
-	"github.com/assay-vision/assay/inspection"
 )
 
 // These constants describe the coarse grid of Foreground.fill.
 const (
 	fillPitch   = 4   // fillPitch is the distance between two nodes, in cells.
 	fillPadding = 6   // The grid reaches this many nodes beyond the cells, so that a shadow can fade beyond the frame.
-	fillDecay   = 2.2 // A shadow fades to 37 % within this many nodes, which is 4 % of the part's length.
-	fillSweeps  = 16
+	fillDecay   = 6 // A shadow fades to 37 % within this many nodes, which is 11 % of the part's length.
+	fillSweeps  = 40
 )
 
 // smoothFill returns the red, green and blue of the paint. The paint begins with the shade at the margin's rim, and
 // fades from there into the background's colour. A flat colour would cut through the part's shadow, and a model would
 // take that ragged edge for a defect. The method is inpainting by the screened Poisson equation, with Gauss-Seidel
 // sweeps. It reads no pixel beyond the margin, so dirt there has no effect.
-func (s *foregroundSearch) smoothFill(part *silhouette) (fill [3]vision.Raster) {
+func (s *foregroundSearch) smoothFill() (fill [3]vision.Raster) {
 	w := s.w/fillPitch + 2*fillPadding
 	h := s.h/fillPitch + 2*fillPadding
 	offsets := make([][3]float32, w*h) // Each node's difference from the background's colour.
 	rimCells := make([]float32, w*h)
-	grounds := make([]vision.Colour, w*h)
-	position := func(node, origin int) float64 {
-		return float64(origin + ((node-fillPadding)*fillPitch+fillPitch/2)*s.pitch)
-	}
-	for i := range grounds {
-		grounds[i] = part.ground.At(inspection.Point{X: position(i%w, s.origin.X), Y: position(i/w, s.origin.Y)})
-		if tune("FLAT",0)>0 { grounds[i]=s.ground }
-	}
 	for i := range s.nearness {
 		if d := s.distance(i); d <= keepDistance || d == fadeDistance {
 			continue
@@ -40,14 +31,14 @@ func (s *foregroundSearch) smoothFill(part *silhouette) (fill [3]vision.Raster) 
 		node := (y/fillPitch+fillPadding)*w + x/fillPitch + fillPadding
 		rimCells[node]++
 		for k, v := range s.colour(x, y).rgb() {
-			offsets[node][k] += (float32(v-grounds[node][k]) - offsets[node][k]) / rimCells[node]
+			offsets[node][k] += (float32(v-s.ground[k]) - offsets[node][k]) / rimCells[node]
 		}
 	}
-	weight := float32(1 / (4 + 1/math.Pow(tune("DECAY",2.2),2)))
-	for sweep := range int(tune("SW",16)) {
+	const weight = 1 / (4 + 1.0/(fillDecay*fillDecay))
+	for sweep := range fillSweeps {
 		for y := 1; y < h-1; y++ {
 			for i := y*w + 1; i < (y+1)*w-1; i++ {
-				if rimCells[i] > 0 && sweep<int(tune("SW",16)-tune("SM",0)) {
+				if rimCells[i] > 0 && sweep < fillSweeps-1 { // The last sweep smooths the rim too.
 					continue
 				}
 				for k := range fill {
@@ -59,7 +50,7 @@ func (s *foregroundSearch) smoothFill(part *silhouette) (fill [3]vision.Raster) 
 	for k := range fill {
 		fill[k] = vision.Raster{Pix: make([]byte, w*h), W: w, H: h, Channels: 1}
 		for i, offset := range offsets {
-			fill[k].Pix[i] = uint8(min(max(float32(grounds[i][k])+offset[k]+0.5, 0), math.MaxUint8))
+			fill[k].Pix[i] = uint8(min(float32(s.ground[k])+offset[k]+0.5, math.MaxUint8))
 		}
 	}
 	return fill

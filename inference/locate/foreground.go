@@ -77,7 +77,7 @@ func newForeground(part *sighting) *Foreground {
 	for i, near := range s.nearness {
 		s.alpha.Pix[i] = uint8(min(int(near)*math.MaxUint8/(fadeDistance-keepDistance), math.MaxUint8))
 	}
-	s.fill = s.smoothFill(part.silhouette)
+	s.fill = s.smoothFill()
 	s.frameSize = s.frame.Bounds().Size()
 	return new(s.Foreground)
 }
@@ -254,8 +254,11 @@ func (s *foregroundSearch) attachedEdges(texture float64) (edges []int) {
 		safety   = 2.6 // It is also this many times as high as the belt's texture.
 		reach    = 2   // The cells of one edge may lie this far apart.
 		minCells = 4   // An edge with fewer cells beyond touchDistance is texture, or shows through the margin anyway.
+		// Scuffs on a belt have short, faint edges. So a cell whose edge is lower than `distinct` counts less.
+		distinct = 7
+		faintWeight = 0.25
 	)
-	least := max(tune("FAINT",4), safety*texture)
+	least := max(faintest, safety*texture)
 	seen := make([]bool, len(s.nearness))
 	var chain []int
 	visit := func(x, y int) {
@@ -270,16 +273,18 @@ func (s *foregroundSearch) attachedEdges(texture float64) (edges []int) {
 			continue
 		}
 		before := len(edges)
-		far := 0
+		far := 0.0
 		for visit(start%s.w, start/s.w); len(chain) > 0; chain = chain[1:] {
 			cell := chain[0]
 			if s.distance(cell) > keepDistance {
 				edges = append(edges, cell)
 			}
-			if s.distance(cell) > touchDistance {
-				far++
-			}
 			x, y := cell%s.w, cell/s.w
+			if isFar := s.distance(cell) > touchDistance; isFar && s.isSharpEdge(x, y, distinct) {
+				far++
+			} else if isFar {
+				far += faintWeight
+			}
 			for v := max(y-reach, 0); v < min(y+reach+1, s.h); v++ {
 				for u := max(x-reach, 0); u < min(x+reach+1, s.w); u++ {
 					visit(u, v)

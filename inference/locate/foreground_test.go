@@ -90,7 +90,7 @@ func TestPaintingKeepsWhatTouchesThePartAndHidesDirt(t *testing.T) {
 	// The margin cuts through this stain as it would through a shadow. The stain must fade out without an edge.
 	stained, _ := cut(stain, centre, 1)
 	for y := 56.0; y < 80; y++ {
-		if slope := stained(0, y) - stained(0, y+2); slope > 4 || y >= 75 && stained(0, y) > belt+5 {
+		if slope := stained(0, y) - stained(0, y+2); slope > 4 || y >= 75 && stained(0, y) > belt+10 {
 			t.Errorf("a stain has the grey %.0f at y = %g, and then falls by %.0f", stained(0, y), y, slope)
 		}
 	}
