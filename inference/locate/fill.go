@@ -8,8 +8,8 @@ import (
 
 // These constants describe the coarse grid of Foreground.fill.
 const (
-	fillPitch   = 4   // fillPitch is the distance between two nodes, in cells.
-	fillPadding = 6   // The grid reaches this many nodes beyond the cells, so that a shadow can fade beyond the frame.
+	fillPitch   = 4 // fillPitch is the distance between two nodes, in cells.
+	fillPadding = 6 // The grid reaches this many nodes beyond the cells, so that a shadow can fade beyond the frame.
 	fillDecay   = 6 // A shadow fades to 37 % within this many nodes, which is 11 % of the part's length.
 	fillSweeps  = 40
 )

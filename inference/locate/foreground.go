@@ -25,11 +25,11 @@ const (
 // silhouette, whatever touches the silhouette and has a sharp outline, and a margin with a soft edge. See ADR 0135.
 // A Foreground is read-only, and does not refer to the frame's pixels.
 type Foreground struct {
-	origin image.Point   // origin is the corner of the first cell, in px of the frame.
-	pitch  int           // pitch is the side of a cell, in px.
-	alpha  vision.Raster // alpha is 255 for a cell that is kept, and 0 for a cell that is painted.
-	ground vision.Colour
-	fill [3]vision.Raster // fill is the paint. See smoothFill.
+	origin    image.Point   // origin is the corner of the first cell, in px of the frame.
+	pitch     int           // pitch is the side of a cell, in px.
+	alpha     vision.Raster // alpha is 255 for a cell that is kept, and 0 for a cell that is painted.
+	ground    vision.Colour
+	fill      [3]vision.Raster // fill is the paint. See smoothFill.
 	frameSize image.Point
 }
 
@@ -255,7 +255,7 @@ func (s *foregroundSearch) attachedEdges(texture float64) (edges []int) {
 		reach    = 2   // The cells of one edge may lie this far apart.
 		minCells = 4   // An edge with fewer cells beyond touchDistance is texture, or shows through the margin anyway.
 		// Scuffs on a belt have short, faint edges. So a cell whose edge is lower than `distinct` counts less.
-		distinct = 7
+		distinct    = 7
 		faintWeight = 0.25
 	)
 	least := max(faintest, safety*texture)

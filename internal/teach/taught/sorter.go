@@ -101,15 +101,20 @@ func FitSorter(ctx context.Context, e Extractor, classes int, examples []SortExa
 		grams = append(grams, gram)
 		s.variances = append(s.variances, max(gram.Trace()/float64(n), least))
 	}
-	for _, pooling := range []Pooling{Anywhere, InPlace} {
-		for _, share := range []float64{lowColourShare, highColourShare} {
+	for _, share := range []float64{lowColourShare, highColourShare} {
+		best := Sorter{examples: examples}
+		for _, pooling := range []Pooling{Anywhere, InPlace} {
 			r, err := s.regress(grams, pooling, share)
 			if err != nil {
 				return nil, fmt.Errorf("fit the classifier: %w", err)
 			}
-			if s.HeldOut == nil || r.squaredError < s.squaredError {
-				s.regression = r
+			if best.HeldOut == nil || r.squaredError < best.squaredError {
+				best.regression = r
 			}
+		}
+		// Colour changes with the light, so it gets the high share only if that gives more right answers.
+		if s.HeldOut == nil || best.Loss() < s.Loss() {
+			s.regression = best.regression
 		}
 	}
 	return s, nil
