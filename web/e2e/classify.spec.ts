@@ -119,8 +119,9 @@ function drawValve({ colour, n }: { colour: string; n: number }): string {
     [-140, -70],
     [-140, 70],
     [140, -70],
-  ])
+  ]) {
     disc(x, y, 13, '#23272d')
+  }
   disc(0, 0, 62, colour || '#b99a52')
   disc(0, 0, 40, colour ? '#fff3' : '#111')
   for (let rib = 0; colour && rib < 12; rib++) {
@@ -175,8 +176,9 @@ test('caps are sorted, and a new kind is taught from unsure parts', async ({
 
   const plc = await ModbusPlc.connect(node)
   await test.step('the class reaches the plant', async () => {
-    for (const file of green)
+    for (const file of green) {
       expect(await plc.inspect('valve', file)).toEqual({ verdict: 'REVIEW' })
+    }
     expect(await plc.inspect('valve', blue[1])).toEqual({ verdict: 'PASS', value: 1 })
     await node.waitForImages()
     await page.goto(`${node.url}?lang=en#run/demo/sorter`)

@@ -104,7 +104,7 @@ func (p *dfqPart) add(r inspection.Result) (values int) {
 	row := dfqRow{cmp.Or(r.Frame.LocalTime, r.Received).UTC(), r.Frame.Serial, r.Frame.Lot, map[int]float64{}}
 	for _, g := range r.MeasuredRegions() {
 		for _, v := range g.Values {
-			if v.Number == nil {
+			if v.Number == nil || v.Name == inspection.ValueClassNumber { // A class's number is no measurement.
 				continue
 			}
 			at := slices.IndexFunc(p.characteristics, func(c dfqCharacteristic) bool {

@@ -1,12 +1,16 @@
-import { Activity, lazy, Suspense, useState, type ComponentType } from 'react'
+import { Activity, Suspense, useState, type ComponentType } from 'react'
 import type { Route } from '../app/route.ts'
 import type { ConsoleView, ViewProps } from '../app/views.ts'
 import './ui/style.css'
+// The pages are in one file, which compresses better than a file for each.
+import ProductsPage from './products/ProductsPage.tsx'
+import StationsPage from './stations/StationsPage.tsx'
+import SystemPage from './system/SystemPage.tsx'
 
 const pages: Record<ConsoleView, ComponentType<ViewProps>> = {
-  stations: lazy(() => import('./stations/StationsPage.tsx')),
-  products: lazy(() => import('./products/ProductsPage.tsx')),
-  system: lazy(() => import('./system/SystemPage.tsx')),
+  stations: StationsPage,
+  products: ProductsPage,
+  system: SystemPage,
 }
 
 /** The engineer's pages. One that was opened keeps its state while it is hidden, but makes no requests. */
