@@ -250,13 +250,10 @@ func (s *foregroundSearch) isSharpEdge(x, y int, least float64) bool {
 // beyond keepDistance. Such edges outline pale flash, a thread or a clear piece, which the silhouette misses.
 func (s *foregroundSearch) attachedEdges(texture float64) (edges []int) {
 	const (
-		faintest = 4   // An edge is at least this high, in grey values.
+		faintest = 7   // An edge is at least this high, in grey values. Lower edges are mostly scuffs on the belt.
 		safety   = 2.6 // It is also this many times as high as the belt's texture.
 		reach    = 2   // The cells of one edge may lie this far apart.
 		minCells = 4   // An edge with fewer cells beyond touchDistance is texture, or shows through the margin anyway.
-		// Scuffs on a belt have short, faint edges. So a cell whose edge is lower than `distinct` counts less.
-		distinct    = 7
-		faintWeight = 0.25
 	)
 	least := max(faintest, safety*texture)
 	seen := make([]bool, len(s.nearness))
@@ -273,17 +270,15 @@ func (s *foregroundSearch) attachedEdges(texture float64) (edges []int) {
 			continue
 		}
 		before := len(edges)
-		far := 0.0
+		far := 0
 		for visit(start%s.w, start/s.w); len(chain) > 0; chain = chain[1:] {
 			cell := chain[0]
 			if s.distance(cell) > keepDistance {
 				edges = append(edges, cell)
 			}
 			x, y := cell%s.w, cell/s.w
-			if isFar := s.distance(cell) > touchDistance; isFar && s.isSharpEdge(x, y, distinct) {
+			if s.distance(cell) > touchDistance {
 				far++
-			} else if isFar {
-				far += faintWeight
 			}
 			for v := max(y-reach, 0); v < min(y+reach+1, s.h); v++ {
 				for u := max(x-reach, 0); u < min(x+reach+1, s.w); u++ {
