@@ -177,15 +177,16 @@ func quotePlaceholders(n *yaml.Node) {
 	}
 }
 
-func (d *manifestParser) validateTraining(t Training) {
-	boxes := func(field string, all []Corners) {
-		for _, c := range all {
-			if len(c) != 4 || !(c[0] < c[2] && c[1] < c[3]) {
-				d.errorf(field, "%v: want [x1, y1, x2, y2] with x1 < x2 and y1 < y2", c)
-			}
+func (d *manifestParser) validateBoxes(field string, all []Corners) {
+	for _, c := range all {
+		if len(c) != 4 || !(c[0] < c[2] && c[1] < c[3]) {
+			d.errorf(field, "%v: want [x1, y1, x2, y2] with x1 < x2 and y1 < y2", c)
 		}
 	}
-	boxes("training.ignore", t.Ignore)
+}
+
+func (d *manifestParser) validateTraining(t Training) {
+	d.validateBoxes("training.ignore", t.Ignore)
 	if f := t.Frame(); len(t.Ignore) > 0 && min(f.Width, f.Height) < 1 {
 		d.errorf("training.frame_size", "%v: want [width, height] of the frames that ignore refers to", t.FrameSize)
 	}
@@ -206,7 +207,7 @@ func (d *manifestParser) validateTraining(t Training) {
 		if !ValidFile(im.File) || path.Ext(im.File) != ".png" {
 			d.errorf(field+".file", "%q: want a PNG within the version's folder, such as good/0001.png", im.File)
 		}
-		boxes(field+".defects", im.Defects)
+		d.validateBoxes(field+".defects", im.Defects)
 		if !(im.HeldOutScore >= 0 && im.HeldOutScore <= 1) {
 			d.errorf(field+".held_out_score", "%g: want 0 to 1", im.HeldOutScore)
 		}

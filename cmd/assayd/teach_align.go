@@ -118,20 +118,7 @@ func (t teachFlags) chooseAlignment(
 		if a, err = teach.ProposeAlignment(ctx, good, count, options); err != nil {
 			return a, fmt.Errorf("teach %s: %w", t.name, err)
 		}
-		switch {
-		case !a.Crops() && a.Note != "":
-			a.Note += "\nIf only one area of the images matters, delete the recipe and teach with --box."
-		case !a.Locates():
-		case !exists:
-			a.Note += alternatives(a)
-		case a.Reference.Align == inspection.AlignRigid:
-			a = teach.Alignment{Note: "Warning: the parts move, and " + t.recipeFile() + " does not locate them. " +
-				"Delete it and teach again."}
-		default:
-			a = a.Whole()
-			a.Note = t.recipeFile() + " is kept, so the whole image is inspected. " +
-				"A crop around the part may show smaller defects: to get one, delete the recipe and teach again."
-		}
+		a = t.withAdvice(a, exists)
 	}
 	if a.Note != "" {
 		fmt.Fprintln(out, a.Note)
@@ -153,4 +140,24 @@ func (t teachFlags) writeTemplate(out io.Writer, a teach.Alignment) error {
 		fmt.Fprintf(out, "%s is the template.\n", filepath.Join(dir, template.Path))
 	}
 	return nil
+}
+
+// withAdvice adds the user's alternatives to a proposed alignment. If the recipe exists already, that recipe is kept,
+// so the result does not locate the part.
+func (t teachFlags) withAdvice(a teach.Alignment, exists bool) teach.Alignment {
+	switch {
+	case !a.Crops() && a.Note != "":
+		a.Note += "\nIf only one area of the images matters, delete the recipe and teach with --box."
+	case !a.Locates():
+	case !exists:
+		a.Note += alternatives(a)
+	case a.Reference.Align == inspection.AlignRigid:
+		a = teach.Alignment{Note: "Warning: the parts move, and " + t.recipeFile() + " does not locate them. " +
+			"Delete it and teach again."}
+	default:
+		a = a.Whole()
+		a.Note = t.recipeFile() + " is kept, so the whole image is inspected. " +
+			"A crop around the part may show smaller defects: to get one, delete the recipe and teach again."
+	}
+	return a
 }

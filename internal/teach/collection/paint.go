@@ -22,31 +22,31 @@ func (d Deps) offerPainting(
 	wholeCrop *bool,
 ) (text []byte, notes []string, err error) {
 	r := *v.Recipe
+	if r.Reference.Align != inspection.AlignSilhouette {
+		return v.Source.Body, nil, nil
+	}
 	paint := r.Reference.PaintBackground || !recipe.HasKey(v.Source.Body, paintKey)
 	if wholeCrop != nil {
 		paint = !*wholeCrop
 	}
 	isChange := paint != r.Reference.PaintBackground
-	if !isChange && !paint && r.Reference.Align == inspection.AlignSilhouette {
+	if !isChange && !paint {
 		// Stating the key keeps the next teaching from making the same offer.
 		if text, err := recipe.SetFlag(v.Source.Body, paintKey, false); err == nil {
 			return text, nil, nil
 		}
 	}
 	r.Reference.PaintBackground = true
-	if !isChange || r.Reference.Align != inspection.AlignSilhouette || !r.PaintsFor(tool) {
+	if !isChange || !r.PaintsFor(tool) {
 		return v.Source.Body, nil, nil
 	}
 	text, obstacle := recipe.SetFlag(v.Source.Body, paintKey, paint)
-	for _, other := range r.ModelTools() {
-		ref := r.ModelOf(other, v.Model)
-		m, err := d.Models.Get(ref.Name, ref.Version)
-		if err != nil {
-			return nil, nil, err
-		}
-		if r.PaintsFor(other) && m.Manifest.Task == models.TaskAnomaly && r.Tool(other).Model != r.Tool(tool).Model {
-			obstacle = fmt.Errorf("the model %s would get other pixels than it was taught with", ref.Name)
-		}
+	other, err := d.otherSurfaceModel(&r, v, tool)
+	if err != nil {
+		return nil, nil, err
+	}
+	if other != "" {
+		obstacle = fmt.Errorf("the model %s would get other pixels than it was taught with", other)
 	}
 	if obstacle == nil && wholeCrop == nil {
 		items, err := d.Learner.Collection(ctx, v.Recipe)
@@ -65,6 +65,21 @@ func (d Deps) offerPainting(
 		return nil, nil, fmt.Errorf("%w: %w: %s", inspection.ErrRefused, obstacle, remedy)
 	}
 	return v.Source.Body, []string{fmt.Sprintf("The background stays visible, because %v: %s.", obstacle, remedy)}, nil
+}
+
+// otherSurfaceModel returns the name of a surface model that r paints for and that the tool does not use, or "".
+func (d Deps) otherSurfaceModel(r *inspection.Recipe, v draft.Version, tool string) (string, error) {
+	for _, other := range r.ModelTools() {
+		ref := r.ModelOf(other, v.Model)
+		m, err := d.Models.Get(ref.Name, ref.Version)
+		if err != nil {
+			return "", err
+		}
+		if r.PaintsFor(other) && m.Manifest.Task == models.TaskAnomaly && r.Tool(other).Model != r.Tool(tool).Model {
+			return ref.Name, nil
+		}
+	}
+	return "", nil
 }
 
 // riskOfPainting returns a reason why only the engineer should decide to paint the background, or nil.
