@@ -22,7 +22,8 @@ FLAGGED_SHARE = 0.1
 LOOSE_ESCAPES_BEFORE = 37.2
 # The baseline of image AUROC, as the mean of the first three draws. See "Selected patches" in benchmarks/taught.md.
 BASELINE = dict(zip(LOOSE + OTHERS, [90.2, 97.6, 96.3, 99.3, 98.3, 96.0, 93.8, 80.2, 95.9], strict=True))
-BASELINE_ESCAPES = 0  # percent of all bad test images, at the default threshold
+# The percentage of all bad test images that the baseline passes. While it is NaN, its bar reads "not measured".
+BASELINE_ESCAPES = np.nan
 
 
 def without_copies(tests, training):
