@@ -70,8 +70,9 @@ func TestEveryPassedPartCanBeJudgedAgainAtAnyNode(t *testing.T) {
 		return l.start()
 	}
 	a := member("a")
+	// The model is taught from colour files, but the frames below are grey.
 	recipe := strings.NewReplacer("review_at: 0.5", "review_at: 0.9", "spot_check:", "#").
-		Replace(must(a.create(goodCovers(8))).GetRecipe())
+		Replace(must(a.create(goodCovers(8), "ignore_colour=true")).GetRecipe())
 	check(a.apply(recipe))
 	b := member("b", a.ClusterAddr())
 	b.WaitReady()
