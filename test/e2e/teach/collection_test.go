@@ -194,7 +194,7 @@ func TestClusterCollectsExactlyTheNextFramesWhole(t *testing.T) {
 	}
 	a := member("a")
 	check(a.apply(strings.NewReplacer("review_at: 0.5", "review_at: 0.9", "spot_check:", "#").
-		Replace(must(a.create(goodCovers(4))).GetRecipe())))
+		Replace(must(a.create(goodCovers(4), "ignore_colour=true")).GetRecipe()))) // The frames are grey.
 	a.MustAssay("collection", "collect", "cover", "--next", "5")
 	b := member("b", a.ClusterAddr())
 	b.WaitReady()
