@@ -82,10 +82,8 @@ test('bottles get their limits from ten good ones, and their faults have names',
     const outcome = await review.dialog.innerText()
     await review.button('Use these limits').click()
     await tryFiles(page, others)
-    await expect(page.getByRole('region', { name: 'Filmstrip' })).toContainText(
-      '111 of 111 judged',
-      long,
-    )
+    // The filmstrip's whole text would also match if "Fail 1" stood before "11 of 111".
+    await expect(page.getByText(/^111 of 111 judged/)).toBeAttached(long)
     await review.screenshot('bottles-values')
     const escapes = Number(/would pass: (\d+) of 81/.exec(outcome)![1])
     const stopped = good.length - (await review.button(/^normal-.*: Pass/).count())
