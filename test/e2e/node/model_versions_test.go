@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"google.golang.org/grpc/codes"
@@ -335,19 +336,23 @@ func TestConcurrentActivationsAreSerialized(t *testing.T) {
 	}
 }
 
-// streamWhile sends board images from two cameras, and meanwhile calls act repeatedly. It returns each frame's outcome.
-func streamWhile(n *testutil.Node, frames int, act func(i int)) map[inspection.ResultID]camera.Outcome {
+// streamWhile sends board images from two cameras until act returns. It returns each frame's outcome. act gets a
+// function that counts the frames which have been answered so far.
+func streamWhile(n *testutil.Node, act func(answered func() int)) map[inspection.ResultID]camera.Outcome {
 	const cameras = 2
 	var (
-		work sync.WaitGroup
-		mu   sync.Mutex
+		work   sync.WaitGroup
+		isDone atomic.Bool
+		mu     sync.Mutex
 	)
+	defer work.Wait()
+	defer isDone.Store(true)
 	frame := n.BadBoard(inspection.FormatJPEG)
 	outcomes := map[inspection.ResultID]camera.Outcome{}
 	for c := range cameras {
 		s := n.NewCamera(fmt.Sprintf("cam-%d", c))
 		work.Go(func() {
-			for i := range frames {
+			for i := 0; !isDone.Load(); i++ {
 				f := frame
 				f.Serial = fmt.Sprintf("%d-%d", c, i)
 				f.Image.Data = inspection.NewBuffer(nil, testutil.ImageBytes(frame))
@@ -363,41 +368,39 @@ func streamWhile(n *testutil.Node, frames int, act func(i int)) map[inspection.R
 					return
 				}
 				mu.Lock()
+				if _, isTaken := outcomes[o.Answer.ID]; isTaken {
+					n.T.Errorf("frame %s got the result of another frame", f.Serial)
+				}
 				outcomes[o.Answer.ID] = o
 				mu.Unlock()
 			}
 		})
 	}
-	streamed := make(chan struct{})
-	go func() {
-		work.Wait()
-		close(streamed)
-	}()
-	for i := 0; ; i++ {
-		select {
-		case <-streamed:
-			return outcomes
-		default:
-			act(i)
-		}
-	}
+	act(func() int {
+		mu.Lock()
+		defer mu.Unlock()
+		return len(outcomes)
+	})
+	return outcomes
 }
 
 // The active model version is switched back and forth under load. Every frame must get exactly one result, from a
 // version that was active.
 func TestVersionSwitchLosesNoFrame(t *testing.T) {
 	t.Parallel()
-	const frames = 40 // number of frames per camera
+	const switches, framesBetween = 16, 5
 	n := testutil.StartNode(t)
 	two := mustPush(n, "2", "two")
-	outcomes := streamWhile(n, frames, func(i int) {
-		if _, err := activate(n, fmt.Sprint(2-i%2)); err != nil {
-			t.Error(err)
+	outcomes := streamWhile(n, func(answered func() int) {
+		for i := range switches {
+			if _, err := activate(n, fmt.Sprint(2-i%2)); err != nil {
+				t.Error(err)
+			}
+			// Only one frame of each camera was under way, so the new version judges the rest on any machine.
+			want := answered() + framesBetween
+			testutil.WaitFor(t, "further frames are answered", func() bool { return answered() >= want })
 		}
 	})
-	if len(outcomes) != 2*frames {
-		t.Errorf("%d frames got a result of their own, want %d", len(outcomes), 2*frames)
-	}
 	digests := map[string]int{}
 	for _, r := range n.ListResults(inspection.Query{Limit: 100}) {
 		sentFrame, ok := outcomes[r.ID]
