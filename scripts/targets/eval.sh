@@ -19,6 +19,8 @@ choice_models() { # The default: a table for each of detection, classification a
 choice_taught() { # Accuracy and speed of taught models (ARGS="--sets labels few --draws 1")
   make -s build
   scripts/fine.sh build/eval-taught
+  [ -n "${ARGS:-}" ] || INSPECTION_DATA=$(realpath -m "${INSPECTION_DATA:-../shared/data}") \
+    go_acceptance -run '^TestReal' ./test/e2e/teach
   [ -n "${ARGS:-}" ] || evaluate eval_int8.py
   evaluate eval_taught.py "${arguments[@]}"
 }
