@@ -113,6 +113,13 @@ function TeachWith(props: { teaching: Teaching; change: Partial<Settings>; label
   )
 }
 
+const cornersOf = ({ x1, y1, x2, y2 }: Box): Point[] => [
+  { x: x1, y: y1 },
+  { x: x2, y: y1 },
+  { x: x2, y: y2 },
+  { x: x1, y: y2 },
+]
+
 /** Lets the engineer draw the one box that is inspected, for parts that cannot be located. */
 function BoxOffer({ teaching }: Pick<Props, 'teaching'>) {
   const text = useTexts(texts)
@@ -134,11 +141,12 @@ function BoxOffer({ teaching }: Pick<Props, 'teaching'>) {
         {settings.box ? text.changeBox : text.drawBox}
       </button>
       {boxes && (
-        <Dialog title={text.drawBox} className="teach-sample" onClose={close}>
+        <Dialog title={text.drawBox} className="teach-sample teach-box" onClose={close}>
           <p>{text.drawBoxHint}</p>
           <BoxEditor
             sample={sample}
             boxes={boxes}
+            outline={boxes.flatMap(cornersOf)}
             labels={{ box: text.region, add: text.typeBox }}
             onChange={(all) => setBoxes(all.slice(-1))}
           />
