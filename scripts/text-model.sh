@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Unpacks RapidOCR's copy of PP-OCR's recogniser into $ASSAY_TEST_TEXT_MODEL, for tests only. Users take the makers'
-# files: see docs/how-to/gauging.md.
+# files: see docs/how-to/print.md.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh

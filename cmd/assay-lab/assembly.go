@@ -96,7 +96,7 @@ func runAssembly(ctx context.Context, a *cli.App, o demo.Options, seed uint64, t
 	a.UseLocalNode(node.GRPC)
 	faults := append(assembly.Faults(), assembly.WideBore)
 	if textModel == "" {
-		fmt.Fprintln(a.Out, "\nThe printed lot is skipped: it needs --text-model FOLDER. See docs/how-to/gauging.md.")
+		fmt.Fprintln(a.Out, "\nThe printed lot is skipped: it needs --text-model FOLDER. See docs/how-to/print.md.")
 	} else {
 		faults = append(faults, assembly.OldLot)
 	}

@@ -113,7 +113,7 @@ func TestLimitsFromPartsLeaveTheCountAlone(t *testing.T) {
 }
 
 func TestTheGuidesTabletRecipeFailsASquareTablet(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/how-to/gauging.md")
+	guide, err := os.ReadFile("../../docs/how-to/count.md")
 	if err != nil {
 		t.Fatal(err)
 	}

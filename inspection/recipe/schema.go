@@ -39,13 +39,13 @@ type Schema struct {
 	Tiling tilingKeys `yaml:"tiling"`
 	// The image scale, which is needed for sizes in mm. If views differ, write `view: number` lines, with `"*"` for all
 	// other views. Before a gauge can use the scale with a camera, the scale must be [confirmed for that
-	// camera](../how-to/gauging.md#confirm-with-a-known-part). Values: px/mm. Default: none.
+	// camera](../how-to/known-part.md). Values: px/mm. Default: none.
 	PxPerMM float64 `yaml:"px_per_mm"`
-	// The [origin](../how-to/gauging.md#where-a-constant-holds) of `px_per_mm`. If views differ, write `view: origin`
+	// The [origin](../how-to/known-part.md#where-a-constant-holds) of `px_per_mm`. If views differ, write `view: origin`
 	// lines with the keys of `px_per_mm`. Values: `file`, or a camera as `LINE/STATION/CAMERA`. Default: the scale
 	// belongs to the first camera that uses it.
 	PxPerMMOrigin string `yaml:"px_per_mm_origin"`
-	// The name of the camera [calibration](../how-to/gauging.md#products-of-different-heights) that gauges use instead
+	// The name of the camera [calibration](../how-to/calibrate.md#products-of-different-heights) that gauges use instead
 	// of `px_per_mm`. Gauges give UNDETERMINED on a camera that lacks this calibration. Without this key, a new product
 	// uses the calibration named `default`, or `none` if it has `px_per_mm`. Values: a name, or `none`. Default: the
 	// calibration that the product has used at that camera so far.
@@ -109,7 +109,7 @@ type Schema struct {
 	// How well a change to this recipe must do on test images before the change can become active. Default: no rule.
 	Release releaseKeys `yaml:"release"`
 	// The name of an earlier recipe whose release rule and test sets this recipe inherits. Constants that are
-	// unchanged also keep their [bindings](../how-to/gauging.md#where-a-constant-holds). Default: none.
+	// unchanged also keep their [bindings](../how-to/known-part.md#where-a-constant-holds). Default: none.
 	Replaces string `yaml:"replaces"`
 	// A recurring test of each station with known good and bad parts. This section lists the parts and says when the
 	// test is due.
@@ -239,7 +239,7 @@ type regionKeys struct {
 	// The region's outline, as 3 to 1000 corners `[x, y]` in order. The origin is at the top left. Edges must not
 	// cross. Values: px of the frame. Required without `box`.
 	Polygon [][]float64 `yaml:"polygon"`
-	// [Repeats the region](../how-to/recipes.md#repeat-a-region) in rows and columns. Each cell is a region of its own,
+	// [Repeats the region](../how-to/assembly.md#repeat-a-region) in rows and columns. Each cell is a region of its own,
 	// with a name such as `pocket-r2c3` for row 2, column 3. Default: one region.
 	Repeat repeatKeys `yaml:"repeat"`
 }
@@ -309,7 +309,7 @@ type toolKeys struct {
 	// The bit that represents this tool in the result sent to a PLC. Several tools may share a bit. Values: 0 to 31.
 	// Default: the lowest free bit, in the order of the file.
 	Bit int `yaml:"bit"`
-	// The [origin](../how-to/gauging.md#where-a-constant-holds) of the tool's colour, grey levels, masters or size in
+	// The [origin](../how-to/known-part.md#where-a-constant-holds) of the tool's colour, grey levels, masters or size in
 	// px. Every other camera needs a known part. Write a list if these constants come from different places. Values:
 	// `file`, or a camera as `LINE/STATION/CAMERA`. Default: the constants belong to the first camera that uses them.
 	Origin any `yaml:"origin"`

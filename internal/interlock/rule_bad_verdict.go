@@ -11,7 +11,7 @@ var badVerdict = rule{
 	code:    RefusalVerdict,
 	problem: "PART_NOT_JUDGED",
 	when: "A frame of the run is not PASS, although the part has no finding. For example, the frame was lost, " +
-		"late or blurred, showed [a neighbour](../how-to/recipes.md#neighbours), or had another code than " +
+		"late or blurred, showed [a neighbour](../how-to/locate.md#neighbours), or had another code than " +
 		"the announced one.",
 	remedy: "Remove the cause, and inspect the part in a new run. No repair is needed.",
 	check: withRun(func(e evidence) Fact {

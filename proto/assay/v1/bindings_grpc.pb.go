@@ -28,7 +28,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // Some values in a recipe, such as scales and colours, are correct only for a particular camera. This service tracks
-// the cameras for which they are valid. See docs/how-to/gauging.md.
+// the cameras for which they are valid. See docs/how-to/known-part.md.
 type BindingServiceClient interface {
 	// Lists the measuring tools that are valid for a station's cameras. It also lists those that must first be confirmed
 	// by measuring a known good part.
@@ -73,7 +73,7 @@ func (c *bindingServiceClient) ConfirmTools(ctx context.Context, in *ConfirmTool
 // for forward compatibility.
 //
 // Some values in a recipe, such as scales and colours, are correct only for a particular camera. This service tracks
-// the cameras for which they are valid. See docs/how-to/gauging.md.
+// the cameras for which they are valid. See docs/how-to/known-part.md.
 type BindingServiceServer interface {
 	// Lists the measuring tools that are valid for a station's cameras. It also lists those that must first be confirmed
 	// by measuring a known good part.

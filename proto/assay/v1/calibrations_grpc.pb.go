@@ -29,7 +29,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Calibrates cameras for gauges; see docs/how-to/gauging.md.
+// Calibrates cameras for gauges; see docs/how-to/calibrate.md.
 type CameraCalibrationServiceClient interface {
 	// Returns a dot grid to print.
 	GetDotGrid(ctx context.Context, in *GetDotGridRequest, opts ...grpc.CallOption) (*DotGrid, error)
@@ -97,7 +97,7 @@ func (c *cameraCalibrationServiceClient) ListCalibrations(ctx context.Context, i
 // All implementations must embed UnimplementedCameraCalibrationServiceServer
 // for forward compatibility.
 //
-// Calibrates cameras for gauges; see docs/how-to/gauging.md.
+// Calibrates cameras for gauges; see docs/how-to/calibrate.md.
 type CameraCalibrationServiceServer interface {
 	// Returns a dot grid to print.
 	GetDotGrid(context.Context, *GetDotGridRequest) (*DotGrid, error)

@@ -31,7 +31,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // Manages measurement system analysis (MSA) studies, which show how reliably a station measures. Their samples are
-// frames taken in setup mode. Studies are kept permanently. See docs/how-to/gauging.md.
+// frames taken in setup mode. Studies are kept permanently. See docs/how-to/studies.md.
 type StudyServiceClient interface {
 	// Plans a study.
 	CreateStudy(ctx context.Context, in *CreateStudyRequest, opts ...grpc.CallOption) (*Study, error)
@@ -110,7 +110,7 @@ func (c *studyServiceClient) WithdrawStudySample(ctx context.Context, in *Withdr
 // for forward compatibility.
 //
 // Manages measurement system analysis (MSA) studies, which show how reliably a station measures. Their samples are
-// frames taken in setup mode. Studies are kept permanently. See docs/how-to/gauging.md.
+// frames taken in setup mode. Studies are kept permanently. See docs/how-to/studies.md.
 type StudyServiceServer interface {
 	// Plans a study.
 	CreateStudy(context.Context, *CreateStudyRequest) (*Study, error)
