@@ -284,7 +284,7 @@ func (f *toolFrame) judge(job *inspection.Job) (inspection.Judgement, error) {
 		NotLocated: f.notLocated,
 		Misshapen:  f.misshapen,
 		Stated:     job.Frame.Identity(),
-		Marking:    inspection.Marking{Time: job.Frame.LocalTime},
+		Marking:    inspection.Marking{Time: job.Frame.LocalTime, Expiry: job.Frame.Expiry},
 		Regions:    make(map[string]inspection.Observation, len(f.regions)),
 	}
 	timings := f.timings

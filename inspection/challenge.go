@@ -64,7 +64,7 @@ func (c *Challenge) partBySerial(serial string) (ChallengePart, bool) {
 // barcode is accepted. Challenge parts are recognised from the recipe alone, so that every node reaches the same
 // verdict.
 func (r *Recipe) expected(o Observation, regions []Region) (lot string, m Marking) {
-	m = Marking{Identity: o.Stated, Time: o.Marking.Time, AnyIfUnknown: r.OnlyStated}
+	m = Marking{Identity: o.Stated, Time: o.Marking.Time, Expiry: o.Marking.Expiry, AnyIfUnknown: r.OnlyStated}
 	for _, g := range regions {
 		tool := r.Tools[g.Tool]
 		if tool.Identity == (IdentityRule{}) {

@@ -53,6 +53,8 @@ type Marking struct {
 	// the image.
 	Identity
 	Time time.Time // Time is the local time of capture, from Frame.LocalTime.
+	// Expiry is the expiry date of the lot, from Frame.Expiry.
+	Expiry string
 	// AnyIfUnknown accepts any printed text in place of a serial, lot or date that is unknown. It is set for test files
 	// and challenge parts.
 	AnyIfUnknown bool

@@ -186,6 +186,9 @@ type Frame struct {
 	// LocalTime is the plant's local time of capture, to the second, stored as if it were UTC. It is set by the
 	// receiving node, which leaves it zero if the date is uncertain.
 	LocalTime time.Time `json:"LocalTime,omitzero"`
+	// Expiry is the expiry date of the frame's lot, such as 2029-01-31, or empty. The receiving node takes the date
+	// from the station's job order.
+	Expiry string `json:"Expiry,omitzero"`
 
 	// Segments is the number of frames into which the camera split one long image, or 0 if the image was not split. The
 	// frames have the views NAME-1, NAME-2 and so on. The node checks the number against the recipe, but does not store

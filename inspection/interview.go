@@ -25,6 +25,8 @@ type QuestionKind string
 // The kinds of Question.
 const (
 	QuestionNumber         QuestionKind = "number"          // what a printed or encoded number means
+	QuestionDateRule       QuestionKind = "date_rule"       // whether a date moves on each day, or is rounded
+	QuestionMonthNames     QuestionKind = "month_names"     // which list a month's name comes from
 	QuestionCheckCharacter QuestionKind = "check_character" // whether a barcode ends in a check character
 	QuestionObject         QuestionKind = "object"          // which outline is that of an object to count
 	QuestionEdge           QuestionKind = "edge"            // which edge is that of the part to measure

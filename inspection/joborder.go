@@ -21,6 +21,8 @@ type JobOrder struct {
 	RecipeKept bool `json:"RecipeKept"`
 	// Expected is the planned number of parts in the lot, or 0 if unknown.
 	Expected int `json:"Expected"`
+	// Expiry is the lot's expiry date, such as 2029-01-31, or empty. The next order never inherits the expiry.
+	Expiry string `json:"Expiry,omitzero"`
 	// Selection identifies the PLC's recipe selection that created this order. It is 0 if the order did not come from a
 	// PLC.
 	Selection int `json:"Selection"`
@@ -102,7 +104,7 @@ func OrderAt(orders []JobOrder, at CaptureTime, stated string) (order JobOrder, 
 	return order, doubt
 }
 
-// Fill sets the frame's empty fields from the order.
+// Fill sets the frame's empty fields from the order. A frame that states another lot does not get the order's expiry.
 func (o JobOrder) Fill(f *Frame) {
 	for _, s := range [...]struct {
 		of    *string
@@ -111,6 +113,9 @@ func (o JobOrder) Fill(f *Frame) {
 		if *s.of == "" {
 			*s.of = s.value
 		}
+	}
+	if f.Lot == o.Lot {
+		f.Expiry = o.Expiry
 	}
 }
 
@@ -123,19 +128,26 @@ func (o JobOrder) Validate() error {
 			return err
 		}
 	}
+	expiry, err := time.Parse(time.DateOnly, o.Expiry)
 	switch {
 	case o.Line == "" || o.Station == "":
 		return fmt.Errorf("%w: line is %q and station %q: name both, each station has a job order of its own",
 			ErrInvalid, o.Line, o.Station)
 	case o.Expected < 0:
 		return fmt.Errorf("%w: expected is %d: give the number of parts, or leave it out", ErrInvalid, o.Expected)
+	// The range of years refuses the placeholders 0001-01-01, 1970-01-01 and 9999-12-31, which mean "no date".
+	case o.Expiry != "" && (err != nil || expiry.Year() < 2000 || expiry.Year() > 2199):
+		return fmt.Errorf("%w: expiry %.40q is not a day in the years 2000 to 2199: write it as in 2029-01-31",
+			ErrInvalid, o.Expiry)
+	case o.Expiry != "" && o.Lot == "":
+		return fmt.Errorf("%w: the order has an expiry, but no lot: name the lot that expires then", ErrInvalid)
 	}
 	return nil
 }
 
 // CleanNames passes all identifying strings of o through CleanName.
 func (o *JobOrder) CleanNames() {
-	for _, s := range [...]*string{&o.Line, &o.Station, &o.Lot, &o.WorkOrder, &o.Product, &o.Recipe} {
+	for _, s := range [...]*string{&o.Line, &o.Station, &o.Lot, &o.WorkOrder, &o.Product, &o.Recipe, &o.Expiry} {
 		*s = CleanName(*s)
 	}
 }
@@ -158,6 +170,10 @@ func (o JobOrder) auditText() string {
 	if o.Count == 0 {
 		return ""
 	}
-	return fmt.Sprintf("lot: %q\nwork_order: %q\nproduct: %q\nrecipe: %q\nexpected: %d\n",
+	text := fmt.Sprintf("lot: %q\nwork_order: %q\nproduct: %q\nrecipe: %q\nexpected: %d\n",
 		o.Lot, o.WorkOrder, o.Product, o.Recipe, o.Expected)
+	if o.Expiry != "" {
+		text += fmt.Sprintf("expiry: %q\n", o.Expiry)
+	}
+	return text
 }

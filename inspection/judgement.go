@@ -288,7 +288,7 @@ type Observation struct {
 	Stated  Identity // Stated contains the serial number and lot that were sent with the frame.
 	PxPerMM float64  // PxPerMM is the recipe's scale for this view. It is provided for Checker.Judge.
 	// Marking tells Checker.Judge which serial, lot and date should be printed on the part. The engine sets
-	// Marking.Time, and the recipe fills in the rest.
+	// Marking.Time and Marking.Expiry, and the recipe fills in the rest.
 	Marking Marking
 }
 

@@ -144,7 +144,8 @@ func TestRoundTrips(t *testing.T) {
 		roundTrip(t, func(f *inspection.Frame) {
 			key = f.Key
 			f.Capture = inspection.Capture{}
-			f.Calibration = 0 // A camera cannot send Calibration or LocalTime.
+			f.Calibration = 0 // A camera cannot send Calibration, Expiry or LocalTime.
+			f.Expiry = ""
 			f.LocalTime = time.Time{}
 			f.Attempt = max(f.Attempt, 1)
 			f.Budget = max(f.Budget, 0)

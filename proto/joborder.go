@@ -25,5 +25,6 @@ func FromJobOrder(o inspection.JobOrder) *assayv1.JobOrder {
 		By:         o.By,
 		Peer:       o.Peer,
 		RecipeKept: o.RecipeKept,
+		Expiry:     o.Expiry,
 	}
 }

@@ -12972,6 +12972,9 @@ components:
         cameraSettings:
           type: string
           description: The camera settings that a recipe had applied when the image was taken, such as "exposure_us=800". It is empty if the camera used its own settings. It is "unknown" if the image may have been taken before a change of settings. It is "file" if the image lacks the recipe's settings, but was accepted because it was read from a file.
+        expiry:
+          type: string
+          description: The expiry date that the job order stated for the frame's lot, such as 2029-01-31. Empty if there was none.
       description: The frame's metadata.
       required:
         - view
@@ -12989,6 +12992,7 @@ components:
         - calibration
         - localTime
         - cameraSettings
+        - expiry
     FrameKey:
       type: object
       properties:
@@ -14184,6 +14188,9 @@ components:
         recipeKept:
           type: boolean
           description: The order specified no recipe, so it kept the previous order's recipe.
+        expiry:
+          type: string
+          description: The lot's expiry date, such as 2029-01-31. Empty if the order states none.
       description: Says what a station is producing. Its values are used for any fields that a camera leaves empty in a frame.
       required:
         - line
@@ -14198,6 +14205,7 @@ components:
         - by
         - peer
         - recipeKept
+        - expiry
     Judgement:
       type: object
       properties:
@@ -16613,7 +16621,7 @@ components:
       properties:
         id:
           type: string
-          description: For a number, this is "fixed", "lot", "serial", "digits", or a date format such as "DD.MM.YY".
+          description: For a number, this is "fixed", "lot", "serial", "digits", or a date format such as "DD.MM.YY". For a date's rule, it is "daily", "month_start", "month_end" or "job_order". For month names, it is the twelve names, separated by spaces.
         date:
           type: string
           description: The day or month that the subject means with this answer, such as 2027-03-04 or 2027-03. Empty if it means no date.
@@ -16634,7 +16642,7 @@ components:
           type: string
         kind:
           type: string
-          description: 'What is asked: the meaning of a "number", whether a barcode ends in a "check_character", which outline is that of an "object" to count, or which "edge" to measure.'
+          description: 'What is asked: the meaning of a "number", whether a barcode ends in a "check_character", which outline is that of an "object" to count, or which "edge" to measure. A date can raise two more questions: by which "date_rule" it changes, and which "month_names" it uses.'
         subject:
           type: string
           description: The text that the question is about, if any.
@@ -18744,6 +18752,9 @@ components:
         by:
           type: string
           description: The requester's name. Required.
+        expiry:
+          type: string
+          description: 'The lot''s expiry date, such as 2029-01-31, for checks with `date_from: job_order`. It requires `lot`, and applies only to frames of that lot. The next order does not inherit the expiry, even if it names the same lot.'
       example:
         lot: LOT-8
         workOrder: W-1

@@ -27,6 +27,7 @@ func FromJob(job inspection.Job, reserve time.Duration) *assayv1.Frame {
 		Class:       FromPriority(job.Priority),
 		Calibration: int32(job.Frame.Calibration),
 		LocalTime:   FromLocalTime(job.Frame.LocalTime),
+		Expiry:      job.Frame.Expiry,
 	}
 	if job.Recipe != nil {
 		m.RecipeDigest = job.Recipe.Digest
@@ -48,6 +49,7 @@ func ToJob(f *assayv1.Frame, image *inspection.Buffer, received time.Time) inspe
 	job.Frame.Key.Seq = m.GetKey().GetSeq()
 	job.Frame.Calibration = int(m.GetCalibration())
 	job.Frame.LocalTime = toLocalTime(m.GetLocalTime())
+	job.Frame.Expiry = m.GetExpiry()
 	if left := toBudget(m.GetTimeLeft()); left > 0 {
 		job.Deadline = received.Add(left)
 	}

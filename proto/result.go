@@ -28,6 +28,7 @@ func FromResult(r inspection.Result) *assayv1.Result {
 			Sensor:      f.Sensor,
 			Calibration: int32(f.Calibration),
 			LocalTime:   FromLocalTime(f.LocalTime),
+			Expiry:      f.Expiry,
 
 			CameraSettings: string(f.CameraSettings),
 		},
@@ -69,6 +70,7 @@ func ToResult(m *assayv1.Result) inspection.Result {
 			Sensor:      f.GetSensor(),
 			Calibration: int(f.GetCalibration()),
 			LocalTime:   toLocalTime(f.GetLocalTime()),
+			Expiry:      f.GetExpiry(),
 			Simulated:   m.GetSimulated(),
 			Image: inspection.Image{
 				Format:      image.Format,

@@ -169,6 +169,17 @@ func (s Settings) Text(key, remedy string) string {
 	return ""
 }
 
+// Texts reads a list of strings. If an element has another type, Texts records an error with the given remedy.
+func (s Settings) Texts(key, remedy string) (texts []string) {
+	for _, n := range s.object.list(key) {
+		if tag := n.ShortTag(); tag != "!!str" && tag != "!!int" {
+			s.object.fail(n, s.object.name(key), remedy, "%s is not text", describe(n))
+		}
+		texts = append(texts, n.Value)
+	}
+	return texts
+}
+
 // Limits reads the keys min and max for a measurement whose possible range is lo to hi. It records an error if the
 // limits would pass every value or none.
 func (s Settings) Limits(lo, hi float64) (lower, upper *float64) {

@@ -264,6 +264,7 @@ func (t *Tx) frameColumns(f *inspection.Frame, im inspection.ImageInfo, ref stri
 		{"camera_settings", string(f.CameraSettings)},
 		{"calibration", f.Calibration},
 		{"local_time", Micros(f.LocalTime)},
+		{"expiry", f.Expiry},
 		{"budget_ns", int64(f.Budget)},
 		{"simulated", f.Simulated},
 		{"image_format", im.Format.String()},

@@ -87,6 +87,7 @@ func (t *Tx) insertJobOrders(orders ...inspection.JobOrder) error {
 			{"recipe", o.Recipe},
 			{"recipe_kept", o.RecipeKept},
 			{"expected", o.Expected},
+			{"expiry", o.Expiry},
 			{"selection", o.Selection},
 			{"since", int64(o.Since)},
 		})
@@ -140,6 +141,7 @@ func selectJobOrders(terms string, args ...any) Query[inspection.JobOrder] {
 			{"recipe", &o.Recipe},
 			{"recipe_kept", &o.RecipeKept},
 			{"expected", &o.Expected},
+			{"expiry", &o.Expiry},
 			{"selection", &o.Selection},
 			{"since", &o.Since},
 		}

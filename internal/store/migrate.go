@@ -23,7 +23,7 @@ var embedded embed.FS
 
 const (
 	// sharedSchemaVersion is the last version in migrations/postgres.
-	sharedSchemaVersion = 3
+	sharedSchemaVersion = 4
 	// migrationRetry is the pause before retrying a migration that could not lock a table. Waiting for the lock can
 	// block other nodes' queries, so the pause gives them time to run.
 	migrationRetry = 2 * time.Second

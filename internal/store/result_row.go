@@ -76,6 +76,7 @@ func (r *resultRow) columns() []Column {
 		{"r.camera_settings", (*string)(&f.CameraSettings)},
 		{"r.calibration", &f.Calibration},
 		{"r.local_time", TimeColumn{&f.LocalTime}},
+		{"r.expiry", &f.Expiry},
 		{"r.budget_ns", &f.Budget},
 		{"r.simulated", &f.Simulated},
 		{"r.image_format", TextColumn{&im.Format}},

@@ -5668,6 +5668,8 @@ export interface components {
             localTime: string;
             /** @description The camera settings that a recipe had applied when the image was taken, such as "exposure_us=800". It is empty if the camera used its own settings. It is "unknown" if the image may have been taken before a change of settings. It is "file" if the image lacks the recipe's settings, but was accepted because it was read from a file. */
             cameraSettings: string;
+            /** @description The expiry date that the job order stated for the frame's lot, such as 2029-01-31. Empty if there was none. */
+            expiry: string;
         };
         /** @description Identifies one frame permanently. The same key always means the same image. */
         FrameKey: {
@@ -6327,6 +6329,8 @@ export interface components {
             peer: string;
             /** @description The order specified no recipe, so it kept the previous order's recipe. */
             recipeKept: boolean;
+            /** @description The lot's expiry date, such as 2029-01-31. Empty if the order states none. */
+            expiry: string;
         };
         /** @description The outcome of one inspection of a frame: the verdict, and the findings that led to it. */
         Judgement: {
@@ -7583,7 +7587,7 @@ export interface components {
         };
         /** @description One possible answer to a question. */
         ProposalOption: {
-            /** @description For a number, this is "fixed", "lot", "serial", "digits", or a date format such as "DD.MM.YY". */
+            /** @description For a number, this is "fixed", "lot", "serial", "digits", or a date format such as "DD.MM.YY". For a date's rule, it is "daily", "month_start", "month_end" or "job_order". For month names, it is the twelve names, separated by spaces. */
             id: string;
             /** @description The day or month that the subject means with this answer, such as 2027-03-04 or 2027-03. Empty if it means no date. */
             date: string;
@@ -7593,7 +7597,7 @@ export interface components {
         /** @description Something that a tool cannot tell from one image, such as whether a printed number is the lot. */
         ProposalQuestion: {
             id: string;
-            /** @description What is asked: the meaning of a "number", whether a barcode ends in a "check_character", which outline is that of an "object" to count, or which "edge" to measure. */
+            /** @description What is asked: the meaning of a "number", whether a barcode ends in a "check_character", which outline is that of an "object" to count, or which "edge" to measure. A date can raise two more questions: by which "date_rule" it changes, and which "month_names" it uses. */
             kind: string;
             /** @description The text that the question is about, if any. */
             subject: string;
@@ -8793,6 +8797,8 @@ export interface components {
             expected?: number;
             /** @description The requester's name. Required. */
             by?: string;
+            /** @description The lot's expiry date, such as 2029-01-31, for checks with `date_from: job_order`. It requires `lot`, and applies only to frames of that lot. The next order does not inherit the expiry, even if it names the same lot. */
+            expiry?: string;
         };
         SetJobResponse: {
             job: components["schemas"]["JobOrder"];

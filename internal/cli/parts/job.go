@@ -20,6 +20,7 @@ func JobCommand(a *cli.App) *cobra.Command {
 		name, help string
 	}{
 		{&next.Lot, "lot", "production batch"},
+		{&next.Expiry, "expiry", "the lot's expiry date, such as 2029-01-31, for checks that demand one"},
 		{&next.WorkOrder, "work-order", "work order"},
 		{&next.Product, "product", "product"},
 		{&next.Recipe, "recipe", "recipe that judges the station's frames (default: the previous one)"},
@@ -27,7 +28,7 @@ func JobCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "job --line LINE --station STATION",
 		Short: "Show or set a station's job order",
-		Long: "Show a station's job order, or set it with --lot, --work-order, --product, --recipe or --expected.\n" +
+		Long: "Show a job order, or set it with --lot, --expiry, --work-order, --product, --recipe or --expected.\n" +
 			"From the next frame on, the order supplies the fields that the station's frames leave empty. It\n" +
 			"replaces the previous order: omitted flags become empty, but the recipe is kept. A frame that names\n" +
 			"another recipe than --recipe is UNDETERMINED. --lot \"\" alone ends the job and clears the recipe.\n\n" +
@@ -103,7 +104,11 @@ func printJobOrders(a *cli.App, resp *assayv1.GetJobResponse) error {
 			if o.GetRecipeKept() {
 				recipe += " (kept)"
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", cli.FormatTime(o.GetTime().AsTime()), cli.OrDash(o.GetLot()),
+			lot := cli.OrDash(o.GetLot())
+			if o.GetExpiry() != "" {
+				lot += " (expires " + cli.Sanitize(o.GetExpiry()) + ")"
+			}
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", cli.FormatTime(o.GetTime().AsTime()), lot,
 				cli.OrDash(o.GetWorkOrder()), cli.OrDash(o.GetProduct()), recipe, o.GetExpected(),
 				cli.Sanitize(o.GetBy()))
 		}

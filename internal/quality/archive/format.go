@@ -61,6 +61,7 @@ type testItem struct {
 	Serial     string                  `json:"serial,omitempty"`
 	Lot        string                  `json:"lot,omitempty"`
 	LocalTime  time.Time               `json:"local_time,omitzero"`
+	Expiry     string                  `json:"expiry,omitempty"`
 	Use        inspection.ImageUse     `json:"use,omitempty"`
 	PartSerial string                  `json:"part_serial,omitempty"`
 }
@@ -84,6 +85,7 @@ func fromItem(it inspection.TestItem) testItem {
 		Serial:     it.Frame.Serial,
 		Lot:        it.Frame.Lot,
 		LocalTime:  it.Frame.LocalTime,
+		Expiry:     it.Frame.Expiry,
 		Use:        it.Use,
 		PartSerial: it.Serial,
 	}
@@ -92,6 +94,7 @@ func fromItem(it inspection.TestItem) testItem {
 func (it testItem) toItem() inspection.TestItem {
 	frame := inspection.Frame{View: it.View, Reference: it.Reference, Serial: it.Serial, Lot: it.Lot}
 	frame.LocalTime = it.LocalTime
+	frame.Expiry = it.Expiry
 	return inspection.TestItem{
 		ID:      it.ID,
 		Kind:    it.Kind,

@@ -339,6 +339,7 @@ func (s *Service) inspect(
 			Sensor:      im.Sensor,
 			Calibration: im.Calibration,
 			LocalTime:   im.LocalTime,
+			Expiry:      im.Expiry,
 		},
 		Recipe:   with.Recipe,
 		Model:    with.Model,

@@ -131,6 +131,7 @@ func imageOfFrame(f inspection.Frame, info inspection.ImageInfo) ReplayImage {
 		Sensor:      f.Sensor,
 		Calibration: f.Calibration,
 		LocalTime:   f.LocalTime,
+		Expiry:      f.Expiry,
 	}
 }
 

@@ -270,6 +270,7 @@ type ReplayImage struct {
 	Sensor      string    `json:"sensor,omitempty"`
 	Calibration int       `json:"calibration,omitempty"`
 	LocalTime   time.Time `json:"local_time,omitzero"`
+	Expiry      string    `json:"expiry,omitempty"`
 
 	// Draft and Baseline are the judgements by the edited and the active recipe, or nil if that recipe did not judge
 	// the image. To save space, they have no heatmaps. In a replay of production frames (Request.Filter), a PASS is cut

@@ -86,6 +86,7 @@ func (s *JobService) SetJob(
 		Product:   r.GetProduct(),
 		Recipe:    r.GetRecipe(),
 		Expected:  int(r.GetExpected()),
+		Expiry:    r.GetExpiry(),
 		By:        AuthorName(ctx, r.GetBy()),
 		Peer:      transport.PeerAddress(ctx),
 	}

@@ -89,6 +89,7 @@ func (s handlers) assignStation(ctx context.Context, f productForm) error {
 		WorkOrder: o.WorkOrder,
 		Product:   o.Product,
 		Expected:  int32(o.Expected),
+		Expiry:    o.Expiry,
 	})
 	return err
 }

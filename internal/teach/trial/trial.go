@@ -198,6 +198,9 @@ func (s *Service) Try(
 		f.CameraSettings = was.Frame.CameraSettings
 		f.Calibration = s.deps.Calibration(resolved.Recipe, &was.Frame, was.Received)
 		f.LocalTime = was.Frame.LocalTime
+		if f.Lot == stated.Lot {
+			f.Expiry = was.Frame.Expiry
+		}
 	} else if f.Key.Session != "" { // A test set has kept this frame of a camera.
 		f.Calibration = s.deps.Calibration(resolved.Recipe, f, f.CapturedAt)
 	}

@@ -43,7 +43,9 @@ type JobOrder struct {
 	By   string `protobuf:"bytes,10,opt,name=by,proto3" json:"by,omitempty"`
 	Peer string `protobuf:"bytes,11,opt,name=peer,proto3" json:"peer,omitempty"`
 	// The order specified no recipe, so it kept the previous order's recipe.
-	RecipeKept    bool `protobuf:"varint,12,opt,name=recipe_kept,json=recipeKept,proto3" json:"recipe_kept,omitempty"`
+	RecipeKept bool `protobuf:"varint,12,opt,name=recipe_kept,json=recipeKept,proto3" json:"recipe_kept,omitempty"`
+	// The lot's expiry date, such as 2029-01-31. Empty if the order states none.
+	Expiry        string `protobuf:"bytes,13,opt,name=expiry,proto3" json:"expiry,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -160,6 +162,13 @@ func (x *JobOrder) GetRecipeKept() bool {
 		return x.RecipeKept
 	}
 	return false
+}
+
+func (x *JobOrder) GetExpiry() string {
+	if x != nil {
+		return x.Expiry
+	}
+	return ""
 }
 
 type GetJobRequest struct {
@@ -280,7 +289,10 @@ type SetJobRequest struct {
 	Recipe    string `protobuf:"bytes,6,opt,name=recipe,proto3" json:"recipe,omitempty"`
 	Expected  int32  `protobuf:"varint,7,opt,name=expected,proto3" json:"expected,omitempty"`
 	// The requester's name. Required.
-	By            string `protobuf:"bytes,8,opt,name=by,proto3" json:"by,omitempty"`
+	By string `protobuf:"bytes,8,opt,name=by,proto3" json:"by,omitempty"`
+	// The lot's expiry date, such as 2029-01-31, for checks with `date_from: job_order`. It requires `lot`, and applies
+	// only to frames of that lot. The next order does not inherit the expiry, even if it names the same lot.
+	Expiry        string `protobuf:"bytes,9,opt,name=expiry,proto3" json:"expiry,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -371,6 +383,13 @@ func (x *SetJobRequest) GetBy() string {
 	return ""
 }
 
+func (x *SetJobRequest) GetExpiry() string {
+	if x != nil {
+		return x.Expiry
+	}
+	return ""
+}
+
 type SetJobResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           *JobOrder              `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
@@ -419,7 +438,7 @@ var File_assay_v1_jobs_proto protoreflect.FileDescriptor
 
 const file_assay_v1_jobs_proto_rawDesc = "" +
 	"\n" +
-	"\x13assay/v1/jobs.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/api/field_behavior.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc2\x02\n" +
+	"\x13assay/v1/jobs.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/api/field_behavior.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xda\x02\n" +
 	"\bJobOrder\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x10\n" +
@@ -435,13 +454,14 @@ const file_assay_v1_jobs_proto_rawDesc = "" +
 	" \x01(\tR\x02by\x12\x12\n" +
 	"\x04peer\x18\v \x01(\tR\x04peer\x12\x1f\n" +
 	"\vrecipe_kept\x18\f \x01(\bR\n" +
-	"recipeKept\"I\n" +
+	"recipeKept\x12\x16\n" +
+	"\x06expiry\x18\r \x01(\tR\x06expiry\"I\n" +
 	"\rGetJobRequest\x12\x18\n" +
 	"\x04line\x18\x01 \x01(\tB\x04\xe2A\x01\x02R\x04line\x12\x1e\n" +
 	"\astation\x18\x02 \x01(\tB\x04\xe2A\x01\x02R\astation\"d\n" +
 	"\x0eGetJobResponse\x12$\n" +
 	"\x03job\x18\x01 \x01(\v2\x12.assay.v1.JobOrderR\x03job\x12,\n" +
-	"\aearlier\x18\x02 \x03(\v2\x12.assay.v1.JobOrderR\aearlier\"\xcc\x01\n" +
+	"\aearlier\x18\x02 \x03(\v2\x12.assay.v1.JobOrderR\aearlier\"\xe4\x01\n" +
 	"\rSetJobRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x10\n" +
@@ -451,7 +471,8 @@ const file_assay_v1_jobs_proto_rawDesc = "" +
 	"\aproduct\x18\x05 \x01(\tR\aproduct\x12\x16\n" +
 	"\x06recipe\x18\x06 \x01(\tR\x06recipe\x12\x1a\n" +
 	"\bexpected\x18\a \x01(\x05R\bexpected\x12\x0e\n" +
-	"\x02by\x18\b \x01(\tR\x02by\"6\n" +
+	"\x02by\x18\b \x01(\tR\x02by\x12\x16\n" +
+	"\x06expiry\x18\t \x01(\tR\x06expiry\"6\n" +
 	"\x0eSetJobResponse\x12$\n" +
 	"\x03job\x18\x01 \x01(\v2\x12.assay.v1.JobOrderR\x03job2\xcc\x01\n" +
 	"\n" +

@@ -352,8 +352,10 @@ type FrameInfo struct {
 	// the camera used its own settings. It is "unknown" if the image may have been taken before a change of settings. It
 	// is "file" if the image lacks the recipe's settings, but was accepted because it was read from a file.
 	CameraSettings string `protobuf:"bytes,16,opt,name=camera_settings,json=cameraSettings,proto3" json:"camera_settings,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The expiry date that the job order stated for the frame's lot, such as 2029-01-31. Empty if there was none.
+	Expiry        string `protobuf:"bytes,17,opt,name=expiry,proto3" json:"expiry,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FrameInfo) Reset() {
@@ -494,6 +496,13 @@ func (x *FrameInfo) GetLocalTime() string {
 func (x *FrameInfo) GetCameraSettings() string {
 	if x != nil {
 		return x.CameraSettings
+	}
+	return ""
+}
+
+func (x *FrameInfo) GetExpiry() string {
+	if x != nil {
+		return x.Expiry
 	}
 	return ""
 }
@@ -1743,7 +1752,7 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\n" +
 	"superseded\x18\x10 \x01(\bR\n" +
 	"superseded\x12\x16\n" +
-	"\x06master\x18\x11 \x01(\bR\x06master\"\x86\x04\n" +
+	"\x06master\x18\x11 \x01(\bR\x06master\"\x9e\x04\n" +
 	"\tFrameInfo\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\tR\x04view\x12\x1c\n" +
 	"\treference\x18\x02 \x01(\tR\treference\x12\x16\n" +
@@ -1764,7 +1773,8 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\vcalibration\x18\x0e \x01(\x05R\vcalibration\x12\x1d\n" +
 	"\n" +
 	"local_time\x18\x0f \x01(\tR\tlocalTime\x12'\n" +
-	"\x0fcamera_settings\x18\x10 \x01(\tR\x0ecameraSettingsB\n" +
+	"\x0fcamera_settings\x18\x10 \x01(\tR\x0ecameraSettings\x12\x16\n" +
+	"\x06expiry\x18\x11 \x01(\tR\x06expiryB\n" +
 	"\n" +
 	"\b_encoder\"\xa7\x02\n" +
 	"\tImageInfo\x12-\n" +

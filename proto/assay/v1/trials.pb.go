@@ -1148,6 +1148,7 @@ type ProposalQuestion struct {
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// What is asked: the meaning of a "number", whether a barcode ends in a "check_character", which outline is that of an
 	// "object" to count, or which "edge" to measure.
+	// A date can raise two more questions: by which "date_rule" it changes, and which "month_names" it uses.
 	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The text that the question is about, if any.
 	Subject string `protobuf:"bytes,3,opt,name=subject,proto3" json:"subject,omitempty"`
@@ -1228,6 +1229,8 @@ func (x *ProposalQuestion) GetChosen() string {
 type ProposalOption struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// For a number, this is "fixed", "lot", "serial", "digits", or a date format such as "DD.MM.YY".
+	// For a date's rule, it is "daily", "month_start", "month_end" or "job_order". For month names, it is the twelve
+	// names, separated by spaces.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The day or month that the subject means with this answer, such as 2027-03-04 or 2027-03. Empty if it means no date.
 	Date string `protobuf:"bytes,2,opt,name=date,proto3" json:"date,omitempty"`

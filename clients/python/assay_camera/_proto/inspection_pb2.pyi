@@ -161,7 +161,7 @@ class SharedImage(_message.Message):
     def __init__(self, pool: _Optional[bytes] = ..., slot: _Optional[int] = ..., size: _Optional[int] = ...) -> None: ...
 
 class Job(_message.Message):
-    __slots__ = ("key", "recipe_digest", "model_digest", "time_left", "calibration", "local_time")
+    __slots__ = ("key", "recipe_digest", "model_digest", "time_left", "calibration", "local_time", "expiry")
     KEY_FIELD_NUMBER: _ClassVar[int]
     RECIPE_DIGEST_FIELD_NUMBER: _ClassVar[int]
     MODEL_DIGEST_FIELD_NUMBER: _ClassVar[int]
@@ -169,13 +169,15 @@ class Job(_message.Message):
     TIME_LEFT_FIELD_NUMBER: _ClassVar[int]
     CALIBRATION_FIELD_NUMBER: _ClassVar[int]
     LOCAL_TIME_FIELD_NUMBER: _ClassVar[int]
+    EXPIRY_FIELD_NUMBER: _ClassVar[int]
     key: _types_pb2.FrameKey
     recipe_digest: str
     model_digest: str
     time_left: _duration_pb2.Duration
     calibration: int
     local_time: str
-    def __init__(self, key: _Optional[_Union[_types_pb2.FrameKey, _Mapping]] = ..., recipe_digest: _Optional[str] = ..., model_digest: _Optional[str] = ..., time_left: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., calibration: _Optional[int] = ..., local_time: _Optional[str] = ..., **kwargs) -> None: ...
+    expiry: str
+    def __init__(self, key: _Optional[_Union[_types_pb2.FrameKey, _Mapping]] = ..., recipe_digest: _Optional[str] = ..., model_digest: _Optional[str] = ..., time_left: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., calibration: _Optional[int] = ..., local_time: _Optional[str] = ..., expiry: _Optional[str] = ..., **kwargs) -> None: ...
 
 class FrameHeader(_message.Message):
     __slots__ = ("seq", "attempt", "view", "reference", "serial", "run_id", "lot", "work_order", "product", "recipe", "captured_at", "encoder", "budget", "simulated", "format", "pixel_format", "width", "height", "stride", "age", "sent", "segments", "exposure", "sensor", "camera_settings", "camera_serial")
