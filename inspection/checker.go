@@ -29,6 +29,14 @@ type FileUser interface {
 	Files() []string
 }
 
+// LayoutUser is a Checker that depends on the recipe's other regions. For example, the text tool learns from the boxes
+// around neighbouring lines which line of a print is its own.
+type LayoutUser interface {
+	// WithLayout returns the checker that replaces the receiver, which belongs to the named tool. The parser calls it
+	// after it has read all tools and regions, which may still be invalid. The result must not retain the recipe.
+	WithLayout(r *Recipe, tool string) Checker
+}
+
 // NetworkRuntime runs neural networks for a Checker that does its own pre- and post-processing.
 type NetworkRuntime interface {
 	// OpenNetwork loads an ONNX graph, and returns the network and its metadata. The graph must have one float32 input

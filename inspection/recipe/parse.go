@@ -115,6 +115,12 @@ func read(source string, data []byte) *recipeParser {
 	d.report()
 	d.tools()
 	d.regions()
+	for name, tool := range d.recipe.Tools {
+		if user, ok := tool.Checker.(inspection.LayoutUser); ok {
+			tool.Checker = user.WithLayout(&d.recipe, name)
+			d.recipe.Tools[name] = tool
+		}
+	}
 	d.plcValues()
 	d.challenge()
 	d.policies()
