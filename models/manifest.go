@@ -108,9 +108,11 @@ type Input struct {
 	// template, and `difference` is the frame minus the template after scaling. Values: `frame`, `reference`,
 	// `difference`. Default: `[frame]`.
 	Sources []Source `yaml:"sources"`
-	// With `scaled`, a JPEG that is much larger than the input is decoded at a reduced size, which is faster. All
-	// inputs must use the same mode. `scaled` cannot be combined with `resize: none`, `reference` or `difference`.
-	// Values: `full`, `scaled`. Default: `full`.
+	// With `scaled`, a JPEG that is much larger than the input is decoded at a reduced size, which is faster. With
+	// `binned`, a located part that is at least four times as large as the input is cut out at a reduced size.
+	// Teaching writes `binned` for such a part, and Assay 0.3.0 refuses it. All inputs must use the same mode. Only
+	// `full` can be combined with `resize: none`, `reference` or `difference`.
+	// Values: `full`, `scaled`, `binned`. Default: `full`.
 	Decode Decode `yaml:"decode"`
 	// How a frame is fitted to the input's size. `letterbox` pads the frame, `stretch` distorts it, and `none` refuses
 	// a frame of any other size. `crop` is only for `task: classify`, and inspects only the centre, like torchvision's
@@ -191,7 +193,7 @@ const (
 	SourceDifference Source = "difference" // frame minus reference
 )
 
-// Decode says at which size a JPEG is decoded before it is resized.
+// Decode says at which size a JPEG is decoded, or a located part is cut out, before it is resized.
 type Decode string
 
 // The decode modes.
@@ -200,6 +202,8 @@ const (
 	// DecodeScaled decodes a JPEG at 1/2, 1/4 or 1/8 size, provided that the result is large enough for the model's
 	// input.
 	DecodeScaled Decode = "scaled"
+	// DecodeBinned averages blocks of pixels before it cuts out a large located part. See ADR 0157.
+	DecodeBinned Decode = "binned"
 )
 
 // Resize says how a frame is brought to the input's size.

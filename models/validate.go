@@ -118,16 +118,17 @@ func (d *manifestParser) validateInput(field string, task Task, in *Input) {
 }
 
 func (d *manifestParser) validateDecode(field string, in *Input) {
-	oneOfOrDefault(d, field+".decode", &in.Decode, DecodeFull, DecodeScaled)
+	oneOfOrDefault(d, field+".decode", &in.Decode, DecodeFull, DecodeScaled, DecodeBinned)
 	switch {
-	case in.Decode != DecodeScaled:
+	case in.Decode != DecodeScaled && in.Decode != DecodeBinned:
 	case in.Resize == ResizeNone:
 		d.errorf(field+".decode", "has no effect with resize: none: remove it")
 	case in.NeedsReference():
 		d.errorf(
 			field+".decode",
-			"scaled: a frame is laid over its template, which is decoded in full, "+
+			"%s: a frame is laid over its template, which is decoded in full, "+
 				"and the two would differ everywhere: remove it, or remove reference and difference from sources",
+			in.Decode,
 		)
 	}
 }
