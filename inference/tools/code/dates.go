@@ -1,6 +1,7 @@
 package code
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -55,11 +56,12 @@ func (s *Spec) judgeDates(c Symbol, m inspection.Marking, result *inspection.Too
 			return
 		}
 	}
-	switch right := s.dates.At(m.Time); {
-	case m.Time.IsZero() && m.AnyIfUnknown:
-	case m.Time.IsZero():
-		result.Refuse(printed.UnknownDay)
-	case !slices.Contains(right, got):
+	right := s.dates.At(m)
+	fits := func(want [2]string) bool { return got == [2]string{cmp.Or(want[0], got[0]), cmp.Or(want[1], got[1])} }
+	switch unknown := s.dates.Unknown(m); {
+	case !unknown.IsZero() && !m.AnyIfUnknown:
+		result.Refuse(unknown)
+	case !slices.ContainsFunc(right, fits):
 		join := func(dates [2]string) string { return strings.TrimSpace(dates[0] + " " + dates[1]) }
 		detail := fmt.Sprintf("the code has the date %.64q, expected %q", join(got), join(right[0]))
 		result.Defects = []inspection.RegionDefect{{Class: inspection.ClassLotOrDate, Detail: detail}}

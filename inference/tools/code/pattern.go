@@ -17,6 +17,7 @@ const maxRepeat = 1000
 
 var (
 	digitRun         = regexp.MustCompile(`\d+`)
+	letterRun        = regexp.MustCompile(`\pL+`)
 	controlCharacter = regexp.MustCompile(`\pC`)
 	oneWord          = regexp.MustCompile(`^[\w-]+$`)
 	// prefixedNumber matches a serial such as SN-4711, whose letters are the same on every part.
@@ -70,7 +71,7 @@ func (s *Spec) numbersOf(c Symbol, today time.Time) (numbers []printed.Number) {
 	text := c.Text()
 	fields, _ := c.elements()
 	if fields == nil {
-		numbers = printed.FindNumbers(text, today)
+		numbers = s.dates.FindNumbers(text, today)
 		if len(numbers) > 1 || len(numbers) == 1 && (numbers[0].IsDate || !oneWord.MatchString(text)) {
 			return numbers
 		}
@@ -94,7 +95,7 @@ func (s *Spec) numbersOf(c Symbol, today time.Time) (numbers []printed.Number) {
 		if slices.Contains(slices.Concat(gs1Dates[:]...), identifier) {
 			n.Readings = readGS1Date(value, today)
 			n.IsDate = true
-		} else if in := printed.FindNumbers(value, today); len(in) == 1 && in[0].To-in[0].From == len(value) {
+		} else if in := s.dates.FindNumbers(value, today); len(in) == 1 && in[0].To-in[0].From == len(value) {
 			n.Readings = in[0].Readings
 		}
 		numbers = append(numbers, n)
@@ -157,8 +158,20 @@ func expressionFor(piece, meaning string) string {
 		return expression
 	case meaning == printed.Serial && prefixedNumber.MatchString(piece):
 		return "(?P<serial>" + expressionFor(piece, printed.Digits) + ")"
+	// The names of the months can differ in length, as MAI and JUIN do.
+	case slices.Contains(printed.DateNames[:], meaning) && letterRun.MatchString(piece):
+		return "(?P<" + meaning + ">" + namedDateExpression(piece) + ")"
 	}
 	return fmt.Sprintf("(?P<%s>.{%d})", meaning, length)
+}
+
+// namedDateExpression returns a regular expression for the dates that have the same form as the given date.
+func namedDateExpression(date string) string {
+	pieces := letterRun.Split(date, -1)
+	for i, piece := range pieces {
+		pieces[i] = expressionFor(piece, printed.Digits)
+	}
+	return strings.Join(pieces, `\pL+`)
 }
 
 // literal returns a regular expression that matches only the given text. It spells out control characters, so that a

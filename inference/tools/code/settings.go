@@ -54,6 +54,12 @@ type codeKeys struct {
 	OffsetMonths float64 `yaml:"offset_months"`
 	// Days to add to the day of capture, as for the text tool. Values: whole days, -10000 to 10000. Default: 0.
 	OffsetDays float64 `yaml:"offset_days"`
+	// Rounds the date, as for the text tool. Values: `month_start`, `month_end`. Default: no rounding.
+	RoundTo string `yaml:"round_to"`
+	// The day from which the date counts, as for the text tool. Values: `capture`, `job_order`. Default: `capture`.
+	DateFrom string `yaml:"date_from"`
+	// The names that `MMM` stands for. Values: as for the text tool. Default: JAN to DEC.
+	MonthNames []string `yaml:"month_names"`
 	// A second date to verify, which is the group `date2` of `pattern`, or else the GS1 field 11 or 13.
 	Date2 printed.DateKeys `yaml:"date2"`
 	// The time at which the coder changes its date. Values: as for the text tool. Default: midnight.

@@ -82,7 +82,7 @@ func (c checker) proposal() inspection.Proposal {
 // learn replaces the template's line and dates by those of a good part, on which the given text was read.
 func (t *template) learn(text string, good inspection.GoodPart) {
 	text = strings.NewReplacer("{", "", "}", "").Replace(text)
-	t.line = t.dates.Ask(good, text, printed.FindNumbers(text, good.Time), fieldFor)
+	t.line = t.dates.Ask(good, text, t.dates.FindNumbers(text, good.Time), fieldFor)
 }
 
 var timeOrDigits = regexp.MustCompile(`^\d\d:\d\d|\d{1,99}`)

@@ -43,7 +43,7 @@ func TestProposedLineIsLiteralUntilItIsFreed(t *testing.T) {
 		got := learned.line
 		for _, date := range learned.dates.Fields {
 			if date.Format != "" {
-				got += fmt.Sprint(" ", date)
+				got += fmt.Sprintf(" {%s %d %d}", date.Format, date.Months, date.Days)
 			}
 		}
 		marking := inspection.Marking{Time: tenthOfMarch}

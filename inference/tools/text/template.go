@@ -48,12 +48,8 @@ type rightLine struct {
 // and `missing` names the placeholder.
 func (t template) lines(m inspection.Marking) (right []rightLine, missing string) {
 	fixed := field.Split(t.line, -1)
-	for _, dates := range t.dates.At(m.Time) {
-		values := map[string]string{"lot": m.Lot, "serial": m.Serial}
-		if !m.Time.IsZero() {
-			values["date"] = dates[0]
-			values["date2"] = dates[1]
-		}
+	for _, dates := range t.dates.At(m) {
+		values := map[string]string{"lot": m.Lot, "serial": m.Serial, "date": dates[0], "date2": dates[1]}
 		line := rightLine{fixed[0], literal(fixed[0])}
 		for i, text := range field.FindAllString(t.line, -1) {
 			switch name := strings.Trim(text, "{}"); {

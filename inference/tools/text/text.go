@@ -51,6 +51,16 @@ type textKeys struct {
 	// Days to add to the day of capture, for example for a best-before date. Values: whole days, -10000 to 10000.
 	// Default: 0.
 	OffsetDays float64 `yaml:"offset_days"`
+	// Rounds the date to the first or last day of its month, after the offsets have been added. A rounded date ignores
+	// `short_month`. Values: `month_start`, `month_end`. Default: no rounding.
+	RoundTo string `yaml:"round_to"`
+	// The day from which the date counts. With `job_order`, the expiry in the station's job order takes the place of
+	// the day of capture, so you usually need no offset. A frame is then UNDETERMINED unless the order states an expiry
+	// for the frame's lot. Values: `capture`, `job_order`. Default: `capture`.
+	DateFrom string `yaml:"date_from"`
+	// The names that `MMM` stands for in both dates. Values: a list of twelve different names, starting with January.
+	// Default: JAN to DEC.
+	MonthNames []string `yaml:"month_names"`
 	// The format and the offset of `{date2}`, a second date in the line. Required with `{date2}`.
 	Date2 printed.DateKeys `yaml:"date2"`
 	// The time at which the coder changes its date. With `"06:00"`, a part made at 03:00 must show the day before. With
@@ -160,7 +170,7 @@ func (c checker) Load(runtime inspection.NetworkRuntime) error {
 	if err != nil {
 		return err
 	}
-	if unknown := model.alphabet.lacks(c.fixedText()); unknown != "" {
+	if unknown := model.alphabet.lacks(c.fixedText() + strings.Join(c.dates.MonthNames(), "")); unknown != "" {
 		return fmt.Errorf("%w: the text model cannot read %q: leave these characters out of the line and its region, "+
 			"or choose a text model for this script", inspection.ErrInvalid, unknown)
 	}
@@ -218,7 +228,7 @@ func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 		r.Refuse(inspection.Problemf("NOTHING_TO_VERIFY",
 			"the frame has no %s to verify: send it with the frame or the job order", missing))
 		if strings.HasPrefix(missing, "date") {
-			r.Refuse(printed.UnknownDay)
+			r.Refuse(c.dates.Unknown(o.Marking))
 		}
 		return r
 	}

@@ -40,6 +40,7 @@ type Frame struct {
 	// file may show any.
 	IsFile bool
 	Time   time.Time // Time is the local time of capture, like inspection.Frame.LocalTime.
+	Expiry string    // Expiry is the lot's expiry, like inspection.Frame.Expiry.
 	// Interview supplies the answers for Propose, and collects its questions. It may be nil.
 	Interview *inspection.Interview
 
@@ -121,7 +122,7 @@ func (f Frame) Judge(t testing.TB, outline, tool string) Ruling {
 	}
 	ruling := r.Judge(inspection.Observation{
 		Completed: true,
-		Marking:   inspection.Marking{Time: f.Time},
+		Marking:   inspection.Marking{Time: f.Time, Expiry: f.Expiry},
 		Facts:     &inspection.ImageFacts{Width: f.Pixels.Width, Height: f.Pixels.Height, Mean: 100, Contrast: 100},
 		Regions:   outputs,
 	})

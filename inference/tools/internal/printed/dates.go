@@ -17,14 +17,19 @@ import (
 // DateNames are the names by which a line or a pattern refers to Dates.Fields.
 var DateNames = [2]string{"date", "date2"}
 
-// UnknownDay is the reason why a date cannot be verified in a frame without a time of capture.
-var UnknownDay = inspection.Problemf("DAY_UNKNOWN",
-	"the day of capture is in doubt: check the camera's clock, and inspect the part again")
+// The values of the recipe keys round_to and date_from.
+const (
+	monthStart = "month_start"
+	monthEnd   = "month_end"
+	jobOrder   = "job_order"
+)
 
 // Date describes one date on a part, such as its expiry. The zero value means that there is no such date.
 type Date struct {
 	Format       string // for example "DD.MM.YY"
-	Months, Days int    // the offset from the day of production
+	Months, Days int    // the offset from the day of production, or from the lot's expiry
+	RoundTo      string // RoundTo is the recipe's round_to, or empty.
+	FromOrder    bool   // FromOrder is true if the offset counts from the expiry in the job order.
 }
 
 // Dates describes the dates in one line or code, and the settings of the coder that prints them.
@@ -33,6 +38,8 @@ type Dates struct {
 	DayBegins  time.Duration // DayBegins is how long after midnight the date changes.
 	Grace      time.Duration // Grace is the time on each side of that change during which both dates are right.
 	ShortMonth string        // ShortMonth is the recipe's short_month. Empty means "last_day".
+
+	monthNames monthList // The zero value means English.
 }
 
 // DateKeys declares the recipe keys of a second date.
@@ -43,11 +50,17 @@ type DateKeys struct {
 	OffsetMonths float64 `yaml:"offset_months"`
 	// Days to add to the day of capture. Values: whole days, -10000 to 10000. Default: 0.
 	OffsetDays float64 `yaml:"offset_days"`
+	// Rounds the second date to the first or last day of its month. Values: `month_start`, `month_end`. Default: no
+	// rounding.
+	RoundTo string `yaml:"round_to"`
+	// The day from which the second date counts. Values: as for the first date. Default: `capture`.
+	DateFrom string `yaml:"date_from"`
 }
 
 // Keys lists the recipe keys that ParseDates reads.
 var Keys = []string{
 	"date_format", "offset_months", "offset_days", "date2", "midnight_minutes", "day_begins", "short_month",
+	"round_to", "date_from", "month_names",
 }
 
 var (
@@ -63,6 +76,9 @@ func ParseDates(s recipe.Settings, defaultFormat string) Dates {
 	d.Fields[0] = parseDate(s, defaultFormat)
 	if s.Has("date2") {
 		d.Fields[1] = parseDate(s.Mapping("date2", DateKeys{}), d.Fields[0].Format)
+	}
+	if s.Has("month_names") {
+		d.parseMonthNames(s)
 	}
 	if s.Has("midnight_minutes") {
 		d.Grace = time.Duration(s.Number("midnight_minutes", 0, 720) * float64(time.Minute))
@@ -90,7 +106,13 @@ func parseDate(s recipe.Settings, defaultFormat string) Date {
 	if (yearTwice || rest == format || notInFormat.MatchString(rest)) && s.Require("date_format", remedy) {
 		s.Fail("date_format", remedy, "%q is not a date format", format)
 	}
-	return Date{Format: format, Months: parseOffset(s, "months", 1200), Days: parseOffset(s, "days", 10_000)}
+	return Date{
+		Format:    format,
+		Months:    parseOffset(s, "months", 1200),
+		Days:      parseOffset(s, "days", 10_000),
+		RoundTo:   s.Choice("round_to", monthStart, monthEnd),
+		FromOrder: s.Choice("date_from", "capture", jobOrder) == jobOrder,
+	}
 }
 
 func parseOffset(s recipe.Settings, unit string, limit float64) int {
@@ -102,7 +124,7 @@ func parseOffset(s recipe.Settings, unit string, limit float64) int {
 	return int(offset)
 }
 
-// AddTo writes the formats and offsets into a proposal. It leaves the coder's settings alone, unless there is no date.
+// AddTo writes the keys of each date into a proposal. It leaves the coder's settings alone, unless there is no date.
 func (d Dates) AddTo(p inspection.Proposal) {
 	first, second := d.Fields[0], d.Fields[1]
 	if first.Format == "" {
@@ -112,6 +134,10 @@ func (d Dates) AddTo(p inspection.Proposal) {
 		return
 	}
 	first.addTo(p)
+	p["month_names"] = nil
+	if names := d.MonthNames(); names != nil && monthList(names) != english {
+		p["month_names"] = names
+	}
 	p["date2"] = nil
 	if second.Format != "" {
 		p["date2"] = second.addTo(inspection.Proposal{})
@@ -122,16 +148,51 @@ func (d Date) addTo(p inspection.Proposal) inspection.Proposal {
 	p["date_format"] = d.Format
 	p["offset_months"] = d.Months
 	p["offset_days"] = d.Days
+	p["round_to"] = nil
+	if d.RoundTo != "" {
+		p["round_to"] = d.RoundTo
+	}
+	p["date_from"] = nil
+	if d.FromOrder {
+		p["date_from"] = jobOrder
+	}
 	return p
 }
 
-// At returns the texts of both Fields for a part that is captured at the given local time. There is one such pair, or
-// two around the time at which the date changes.
-func (d Dates) At(captured time.Time) (right [][2]string) {
+// Unknown returns the reason why a part's dates cannot be worked out, or the zero Problem if they can.
+func (d Dates) Unknown(m inspection.Marking) inspection.Problem {
+	for _, field := range d.Fields {
+		switch _, known := d.origin(field, m, 0); {
+		case known || field.Format == "":
+		case field.FromOrder:
+			return inspection.Problemf("EXPIRY_UNKNOWN", "the job order states no expiry for the frame's lot: "+
+				"set a job order with this lot and its expiry, and inspect the part again")
+		default:
+			return inspection.Problemf("DAY_UNKNOWN",
+				"the day of capture is in doubt: check the camera's clock, and inspect the part again")
+		}
+	}
+	return inspection.Problem{}
+}
+
+// origin returns the day from which a field's offset counts. The shift is added to the time of capture.
+func (d Dates) origin(field Date, m inspection.Marking, shift time.Duration) (_ time.Time, known bool) {
+	if field.FromOrder {
+		expiry, err := time.Parse(time.DateOnly, m.Expiry)
+		return expiry, err == nil
+	}
+	return d.productionDay(m.Time.Add(shift)), !m.Time.IsZero()
+}
+
+// At returns the texts of both Fields for a part. There is one such pair, or two around the time at which the date
+// changes. The text of a date that cannot be worked out is empty, and Unknown then gives the reason.
+func (d Dates) At(m inspection.Marking) (right [][2]string) {
 	for _, shift := range []time.Duration{-d.Grace, d.Grace} {
 		var texts [2]string
 		for i, field := range d.Fields {
-			texts[i] = field.Text(d.addOffset(d.productionDay(captured.Add(shift)), field))
+			if day, known := d.origin(field, m, shift); known {
+				texts[i] = field.text(d.addOffset(day, field), cmp.Or(d.monthNames, english))
+			}
 		}
 		if len(right) == 0 || right[0] != texts {
 			right = append(right, texts)
@@ -144,23 +205,36 @@ func (d Dates) productionDay(captured time.Time) time.Time {
 	return captured.UTC().Add(-d.DayBegins).Truncate(24 * time.Hour)
 }
 
-// addOffset adds the months of a field to a day, and then its days.
+// addOffset adds the months of a field to a day, then adds its days, and then rounds the result.
 func (d Dates) addOffset(produced time.Time, field Date) time.Time {
 	year, month, day := produced.Date()
 	last := time.Date(year, month+time.Month(field.Months)+1, 0, 0, 0, 0, 0, time.UTC)
 	excess := day - last.Day()
-	switch d.ShortMonth {
-	case "overflow":
-	case "first_day":
+	// A rounded date ignores ShortMonth, because an overflow of one day would move the date by a whole month.
+	switch isRounded := field.RoundTo != ""; {
+	case d.ShortMonth == "overflow" && !isRounded:
+	case d.ShortMonth == "first_day" && !isRounded:
 		excess = min(excess, 1)
 	default:
 		excess = min(excess, 0)
 	}
-	return last.AddDate(0, 0, excess+field.Days)
+	return round(last.AddDate(0, 0, excess+field.Days), field.RoundTo)
 }
 
-// Text writes a day in the date's format.
-func (d Date) Text(day time.Time) string {
+func round(day time.Time, to string) time.Time {
+	switch to {
+	case monthStart:
+		return day.AddDate(0, 0, 1-day.Day())
+	case monthEnd:
+		return day.AddDate(0, 1, -day.Day())
+	}
+	return day
+}
+
+// Text writes a day in the date's format, with English month names.
+func (d Date) Text(day time.Time) string { return d.text(day, english) }
+
+func (d Date) text(day time.Time, months monthList) string {
 	year, week := day.ISOWeek()
 	if !strings.Contains(d.Format, "WW") {
 		year = day.Year()
@@ -169,7 +243,7 @@ func (d Date) Text(day time.Time) string {
 		"YYYY": fmt.Sprintf("%04d", year),
 		"YY":   fmt.Sprintf("%02d", year%100),
 		"Y":    strconv.Itoa(year % 10),
-		"MMM":  strings.ToUpper(day.Format("Jan")),
+		"MMM":  months[day.Month()-1],
 		"MM":   day.Format("01"),
 		"DDD":  day.Format("002"),
 		"DD":   day.Format("02"),
