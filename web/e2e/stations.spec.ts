@@ -36,7 +36,14 @@ test.describe('on a node with a product', () => {
 
     await review.button('Set product and lot').click()
     await review.dialog.getByRole('combobox', { name: 'Product' }).selectOption(recipe)
+    await review.dialog.getByLabel('Lot').fill('L-0426')
+    await review.dialog.getByLabel('Expiry').fill('2029-01-31')
+    await review.button('Save').click()
+    await expect(card(page, 'Product and lot')).toContainText('2029-01-31')
+    await review.button('Set product and lot').click()
+    await expect(review.dialog.getByLabel('Expiry')).toHaveValue('2029-01-31')
     await review.dialog.getByLabel('Lot').fill('L-0427')
+    await expect(review.dialog.getByLabel('Expiry')).toHaveValue('')
     await review.button('Save').click()
     await expect(card(page, 'Product and lot')).toContainText('L-0427')
 

@@ -79,6 +79,7 @@ export const result = (
     cameraSettings: '',
     calibration: 0,
     localTime: '',
+    expiry: '',
     attempt: 1,
   },
   image: {

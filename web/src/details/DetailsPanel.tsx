@@ -157,6 +157,7 @@ function PartSection({ result: { id, frame, key, received } }: { result: Result 
         rows={[
           [t.serial, frame?.serial],
           [t.lot, frame?.lot],
+          [t.expiry, frame?.expiry],
           [t.workOrder, frame?.workOrder],
           [t.view, frame?.view],
           [t.cameraSettings, frame?.cameraSettings],

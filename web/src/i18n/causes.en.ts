@@ -40,6 +40,7 @@ export const causes: Record<keyof typeof reasons | keyof typeof guards, string> 
   OVEREXPOSED: 'Colour overexposed',
   NO_COLOUR: 'Image without colour',
   WHITE_PATCH: 'White patch not visible',
+  EXPIRY_UNKNOWN: 'No expiry for the lot',
   DAY_UNKNOWN: 'Day of capture unknown',
   NOTHING_TO_VERIFY: 'No lot or serial to verify',
   UNKNOWN_CHARACTER: 'Unknown character',

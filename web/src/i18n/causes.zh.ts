@@ -38,6 +38,7 @@ export const causes: typeof en = {
   OVEREXPOSED: '颜色过曝',
   NO_COLOUR: '图像没有颜色',
   WHITE_PATCH: '看不到白色参照块',
+  EXPIRY_UNKNOWN: '批次没有有效期',
   DAY_UNKNOWN: '拍摄日期不明',
   NOTHING_TO_VERIFY: '没有可核对的批次或序列号',
   UNKNOWN_CHARACTER: '字符不受支持',

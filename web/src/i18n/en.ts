@@ -160,6 +160,7 @@ export const en = (part: string) => ({
   },
   serial: 'Serial',
   lot: 'Lot',
+  expiry: 'Expiry',
   workOrder: 'Work order',
   view: 'View',
   cameraSettings: 'Camera settings',

@@ -152,6 +152,7 @@ export const zh = (part: string): Texts => ({
   },
   serial: '序列号',
   lot: '批次',
+  expiry: '有效期',
   workOrder: '工单',
   view: '视图',
   cameraSettings: '相机设置',

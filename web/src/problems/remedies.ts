@@ -128,6 +128,7 @@ const remedies: Partial<Record<Code, Place>> = {
   OVEREXPOSED: 'station',
   NO_COLOUR: 'station',
   WHITE_PATCH: 'checks',
+  EXPIRY_UNKNOWN: 'station',
   NOTHING_TO_VERIFY: 'station',
   UNKNOWN_CHARACTER: 'checks',
   FEATURE_OUTSIDE: 'checks',

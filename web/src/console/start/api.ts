@@ -22,7 +22,9 @@ export async function ensureStation(place: StationName, by: string): Promise<Sta
 export async function assign(station: Station, recipe: string, by: string): Promise<void> {
   const { job } = station
   if (job?.recipe === recipe) return
-  await setJob(station, { recipe, lot: job?.lot, workOrder: job?.workOrder, by })
+  // An expiry that was stated for another product does not stay.
+  const expiry = job?.recipe ? '' : job?.expiry
+  await setJob(station, { recipe, lot: job?.lot, expiry, workOrder: job?.workOrder, by })
 }
 
 export async function goLive(

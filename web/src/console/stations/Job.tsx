@@ -24,6 +24,7 @@ export function Job({ station, onChanged }: Props) {
   const facts = [
     [text.recipe, recipeOf(station) || text.noRecipe],
     [text.lot, job?.lot || '–'],
+    [text.expiry, job?.expiry],
     [text.workOrder, job?.workOrder],
     [text.expected, job?.expected],
     [text.setBy, job?.time && `${job.by}, ${formatDateTime(job.time)}`],
@@ -61,6 +62,10 @@ function JobDialog({ station, onChanged, onClose }: Props & { onClose(): void })
     workOrder: job?.workOrder ?? '',
     expected: job?.expected ? `${job.expected}` : '',
   })
+  // The expiry of the running order must not slip into the order of another lot or product.
+  const [typedExpiry, setTypedExpiry] = useState<string>()
+  const isSameLot = form.lot === job?.lot && form.recipe === job.recipe
+  const expiry = typedExpiry ?? (isSameLot ? job.expiry : '')
   const control = (key: keyof typeof form) => ({
     value: form[key],
     onChange: (event: ChangeEvent<HTMLInputElement | HTMLSelectElement>) =>
@@ -75,6 +80,7 @@ function JobDialog({ station, onChanged, onClose }: Props & { onClose(): void })
     const sameRecipe = form.recipe === (job?.recipe ?? '')
     const order: Partial<SetJobRequest> = {
       ...form,
+      expiry,
       // An inherited recipe binds no camera. A new lot must not change that.
       recipe: sameRecipe && job?.recipeKept && form.lot ? '' : form.recipe,
       product: sameRecipe ? job?.product : '',
@@ -99,9 +105,18 @@ function JobDialog({ station, onChanged, onClose }: Props & { onClose(): void })
       </Field>
       {!ends && (
         <>
-          <Field label={text.lot}>
-            <input {...control('lot')} />
-          </Field>
+          <div className="fields">
+            <Field label={text.lot}>
+              <input {...control('lot')} />
+            </Field>
+            <Field label={text.expiry}>
+              <input
+                type="date"
+                value={expiry}
+                onChange={({ target }) => setTypedExpiry(target.value)}
+              />
+            </Field>
+          </div>
           <div className="fields">
             <Field label={text.workOrder}>
               <input {...control('workOrder')} />

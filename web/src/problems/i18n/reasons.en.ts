@@ -32,6 +32,8 @@ export const reasons = {
     'The region or its white patch is overexposed, which changes the colour. Shorten the exposure.',
   NO_COLOUR: 'The image has no colour. Set the camera to a colour format.',
   WHITE_PATCH: 'The white patch is dark or outside the image. Uncover it, or correct its box.',
+  EXPIRY_UNKNOWN:
+    'The date cannot be verified, because this lot has no expiry. Set the station’s lot together with its expiry.',
   DAY_UNKNOWN:
     'The date cannot be verified, because the day of capture is in doubt. Check the camera’s clock.',
   NOTHING_TO_VERIFY:

@@ -21,6 +21,7 @@ export const reasons: typeof en = {
   OVEREXPOSED: '区域或其白色参照块过曝，颜色因此失真。请缩短曝光。',
   NO_COLOUR: '图像没有颜色。请将相机设为彩色格式。',
   WHITE_PATCH: '白色参照块过暗或在图像之外。请移开遮挡物，或更正其位置。',
+  EXPIRY_UNKNOWN: '此批次没有有效期，无法核对日期。请同时设置工位的批次和有效期。',
   DAY_UNKNOWN: '拍摄日期不确定，无法核对日期。请检查相机的时钟。',
   NOTHING_TO_VERIFY: '图像未附带应打印的批次或序列号。请设置工位的批次，或发送序列号。',
   UNKNOWN_CHARACTER: '文字模型不支持预期文本中的某个字符。请更正批次或序列号，或选择其他模型。',

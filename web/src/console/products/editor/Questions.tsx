@@ -76,7 +76,7 @@ function TextChoice({ question: { subject, options, chosen }, onChosen }: Choice
       <select value={chosen} onChange={({ target }) => onChosen(target.value)}>
         {options.map(({ id, date }) => (
           <option key={id} value={id}>
-            {date ? text.date(spelt(date), id) : text.options[id]}
+            {date ? text.date(spelt(date), id) : (text.options[id] ?? id)}
           </option>
         ))}
       </select>

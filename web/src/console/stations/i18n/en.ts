@@ -90,6 +90,7 @@ export const en = {
     end: 'None: end the job order',
     teachFirst: 'There is no product yet. Create one on the Products page.',
     lot: 'Lot',
+    expiry: 'Expiry',
     workOrder: 'Work order',
     expected: 'Planned parts',
     setBy: 'Set by',

@@ -80,6 +80,7 @@ export const zh: typeof en = {
     end: '无：结束当前作业',
     teachFirst: '还没有产品。请在“产品”页新建产品。',
     lot: '批次',
+    expiry: '有效期',
     workOrder: '工单',
     expected: '计划数量',
     setBy: '设置人',

@@ -223,12 +223,17 @@ export const en = {
   questions: {
     titles: byValue({
       number: 'What does each number mean?',
+      date_rule: 'How does this date change?',
+      month_names: 'Which month names does your printer use?',
       check_character: 'Does the code end in a check character?',
       object: 'Which outline is one object?',
       edge: 'Which edge is the part’s?',
     }),
     hints: byValue({
       number: 'A fixed number must be the same on every part. Free only the numbers that change.',
+      date_rule:
+        'The lot’s expiry is set at the station. A PLC’s selection of a product states none.',
+      month_names: 'With the wrong names, good parts will fail in another month.',
       check_character: 'Without a check character, the code cannot give a serial or lot.',
       object:
         'The first choice fails an empty pocket and half an object. With another choice, try both.',
@@ -239,6 +244,10 @@ export const en = {
       lot: 'The lot',
       serial: 'The serial',
       digits: 'Any digits',
+      daily: 'It moves on each day',
+      month_start: 'Always the first of a month',
+      month_end: 'Always the end of a month',
+      job_order: 'It is the lot’s expiry',
       yes: 'Yes, verify it',
       no: 'No, it is data',
       object_inner: 'What lies in the pocket',

@@ -202,12 +202,16 @@ export const zh: typeof en = {
   questions: {
     titles: {
       number: '各个数字表示什么？',
+      date_rule: '此日期如何变化？',
+      month_names: '喷码机使用哪套月份名称？',
       check_character: '此码的末位是校验字符吗？',
       object: '哪个轮廓是一个物体？',
       edge: '哪条边缘属于工件？',
     },
     hints: {
       number: '固定的数字在每个工件上都必须相同。请只放开会变化的数字。',
+      date_rule: '批次的有效期在工位上设置。PLC 选择产品时不会提供有效期。',
+      month_names: '若名称选错，良品会在其他月份被判为不合格。',
       check_character: '没有校验字符时，此码不能提供序列号或批号。',
       object: '第一个选项会将空泡罩和半个物体判为不合格。若选择其他选项，请试检这两种情况。',
       edge: '如果工件放在定位座中，请勿测量定位座。',
@@ -217,6 +221,10 @@ export const zh: typeof en = {
       lot: '批号',
       serial: '序列号',
       digits: '任意数字',
+      daily: '每天顺延',
+      month_start: '总是月初',
+      month_end: '总是月末',
+      job_order: '它是批次的有效期',
       yes: '是，进行校验',
       no: '否，它是数据',
       object_inner: '泡罩内的物体',

@@ -3,11 +3,22 @@ import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
 import { ChoiceSetting, NumberSetting, TextSetting } from '../../controls.tsx'
 import { keysAt, textAt } from '../../recipe.ts'
-import type { Path } from '../../yamlEdit.ts'
+import { removeValue, setValue, type Path } from '../../yamlEdit.ts'
 import { texts } from './i18n/index.ts'
 
-const dateKeys = ['date_format', 'offset_months', 'offset_days']
-const coderKeys = ['midnight_minutes', 'day_begins', 'short_month']
+const dateKeys = ['date_format', 'offset_months', 'offset_days', 'round_to', 'date_from']
+const coderKeys = ['midnight_minutes', 'day_begins', 'short_month', 'month_names']
+
+/** The lists that a proposal recognises, each with its country. The empty list means English. */
+const monthLists = [
+  ['', 'english'],
+  ['JA FE MR AL MA JN JL AU SE OC NO DE', 'canada'],
+  ['JAN FEB MRZ APR MAI JUN JUL AUG SEP OKT NOV DEZ', 'germany'],
+  ['JAN FEB MÄR APR MAI JUN JUL AUG SEP OKT NOV DEZ', 'germany'],
+  ['JAN FEV MAR AVR MAI JUN JUL AOU SEP OCT NOV DEC', 'france'],
+  ['JANV FÉVR MARS AVR MAI JUIN JUIL AOÛT SEPT OCT NOV DÉC', 'france'],
+  ['ENE FEB MAR ABR MAY JUN JUL AGO SEP OCT NOV DIC', 'spain'],
+] as const
 
 /** A date's keys stay in view after its field has left the line, so that they can be emptied. */
 function useDates(path: Path) {
@@ -24,18 +35,65 @@ function useDates(path: Path) {
 export function DateSettings({ path }: { path: Path }) {
   const text = useTexts(texts)
   const { hasDate, hasSecond } = useDates(path)
+  const { recipe, changeText } = useEditing()
+  const both = (key: string) =>
+    textAt(recipe, [...path, key]) + ' ' + textAt(recipe, [...path, 'date2', key])
+  const names = [...path, 'month_names']
+  // The lot's expiry already contains the shelf life and the rounding.
+  const setOrigin = (at: Path) => (origin: string) =>
+    changeText((yaml) =>
+      ['offset_months', 'offset_days', 'round_to'].reduce(
+        (rest, key) => removeValue(rest, [...at, key]),
+        setValue(yaml, [...at, 'date_from'], origin),
+      ),
+    )
   const row = (label: string, at: Path) => (
-    <div className="triple">
-      <TextSetting label={label} path={[...at, 'date_format']} />
-      <NumberSetting label={text.offsetMonths} path={[...at, 'offset_months']} placeholder="0" />
-      <NumberSetting label={text.offset} path={[...at, 'offset_days']} placeholder="0" />
-    </div>
+    <>
+      <div className="triple">
+        <TextSetting label={label} path={[...at, 'date_format']} />
+        <NumberSetting label={text.offsetMonths} path={[...at, 'offset_months']} placeholder="0" />
+        <NumberSetting label={text.offset} path={[...at, 'offset_days']} placeholder="0" />
+      </div>
+      <div className="pair">
+        <ChoiceSetting
+          label={text.dateFrom}
+          path={[...at, 'date_from']}
+          fallback="capture"
+          options={Object.entries(text.origins)}
+          onChosen={setOrigin(at)}
+        />
+        <ChoiceSetting
+          label={text.roundTo}
+          path={[...at, 'round_to']}
+          options={Object.entries(text.roundings)}
+        />
+      </div>
+    </>
   )
   return (
     <>
       {hasDate && row(text.dateFormat, path)}
       {hasSecond && row(text.secondFormat, [...path, 'date2'])}
-      {hasDate && <p className="muted">{text.dateHint}</p>}
+      {(both('date_format').includes('MMM') || keysAt(recipe, path).includes('month_names')) && (
+        <ChoiceSetting
+          label={text.monthNames}
+          path={names}
+          options={monthLists.map(([list, country]) => [
+            list.replaceAll(' ', ','),
+            `${text.countries[country]} ${list}`,
+          ])}
+          onChosen={(list) =>
+            changeText((yaml) =>
+              list ? setValue(yaml, names, list.split(',')) : removeValue(yaml, names),
+            )
+          }
+        />
+      )}
+      {hasDate && (
+        <p className="muted">
+          {both('date_from').includes('job_order') ? text.orderHint : text.dateHint}
+        </p>
+      )}
     </>
   )
 }

@@ -15,6 +15,24 @@ export const en = {
   dateHint: 'A date counts from today, so check the shelf life if the template is older.',
   offsetMonths: 'Months to add',
   offset: 'Days to add',
+  dateFrom: 'Counts from',
+  origins: { capture: 'Today', job_order: 'The lot’s expiry' },
+  orderHint:
+    'Set the expiry with the station’s lot, or parts are not inspected. A PLC’s selection of a product states no expiry.',
+  roundTo: 'Rounded to',
+  roundings: {
+    '': 'Not rounded',
+    month_start: 'First of the month',
+    month_end: 'End of the month',
+  },
+  monthNames: 'Month names',
+  countries: {
+    english: 'English',
+    canada: 'Canada:',
+    germany: 'Germany:',
+    france: 'France:',
+    spain: 'Spain:',
+  },
   secondFormat: 'Second date',
   dayBegins: 'The date changes at',
   dayBeginsHint:
