@@ -173,3 +173,24 @@ func TestPaddleKeepsBoxesInTheInput(t *testing.T) {
 		}
 	}
 }
+
+func TestAReconstructionIsPointedOut(t *testing.T) {
+	graph := func(in, out int64) *onnxtest.Graph {
+		var g onnxtest.Graph
+		g.Output("y", g.Op("Sigmoid", nil, g.Input("x", "float32", -1, in, 64, 64)), -1, out, 64, 64)
+		return &g
+	}
+	const want = "export the difference"
+	for _, channels := range []int64{1, 3} {
+		if _, got := values(t, graph(channels, channels), Options{}); !strings.Contains(got, want) {
+			t.Errorf("%d channels: got %q, want %q", channels, got, want)
+		}
+	}
+	anomaly := Options{Task: "anomaly"}
+	if _, err := Propose(graph(3, 3).Read(t), anomaly); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want a refusal that says %q", err, want)
+	}
+	if _, got := values(t, graph(3, 1), anomaly); strings.Contains(got, want) {
+		t.Errorf("the difference itself got the warning %q", got)
+	}
+}

@@ -71,6 +71,33 @@ func Propose(m *onnx.Model, o Options) (*Proposal, error) {
 	if err != nil {
 		return nil, err
 	}
+	p, err := f.propose()
+	switch warning := f.reconstructionWarning(); {
+	case warning == "":
+	case err != nil:
+		err = fmt.Errorf("%w; %s", err, warning)
+	default:
+		p.Warnings = slices.Insert(p.Warnings, 0, warning)
+	}
+	return p, err
+}
+
+// reconstructionWarning warns if an output has the shape of an input image, and otherwise returns "". The shape alone
+// cannot tell an autoencoder from a segmentation model that has as many classes as the image has channels.
+func (f *graphFacts) reconstructionWarning() string {
+	for _, out := range f.outputs {
+		fits := func(in imageInput) bool { return hasShape(out, in.Shape...) }
+		// An output without any fixed axis, such as the map of anomalib 1, would fit every input.
+		if slices.ContainsFunc(f.images, fits) && slices.Max(out.Shape[len(out.Shape)-3:]) > 0 {
+			return "the output " + formatTensor(out) + " has the input's shape, so it may be an autoencoder's " +
+				"reconstruction, which Assay cannot judge. If so, export the difference instead, for example " +
+				"(x - model(x)).abs().mean(1, keepdim=True), and import it with --task anomaly"
+		}
+	}
+	return ""
+}
+
+func (f *graphFacts) propose() (*Proposal, error) {
 	if err := f.checkSupported(); err != nil {
 		return nil, err
 	}
@@ -92,7 +119,7 @@ func Propose(m *onnx.Model, o Options) (*Proposal, error) {
 		}
 		p.merge(other)
 	}
-	p.chooseDecode(f.images, o)
+	p.chooseDecode(f.images, f.options)
 	return p, nil
 }
 
