@@ -66,6 +66,31 @@ func TestWrongSettingsFailAtTheStart(t *testing.T) {
 	}
 }
 
+func TestAFeatureInheritsTheStateOfItsRegister(t *testing.T) {
+	// The decimation always reads as 0, so the camera streams only if the source does not try to reset it to 1.
+	const description = `<Integer Name="DecimationHorizontal"><pValue>Raw</pValue></Integer>
+<IntConverter Name="Raw"><FormulaTo>0</FormulaTo><FormulaFrom>0</FormulaFrom><pValue>Register</pValue></IntConverter>
+<IntReg Name="Register">%s<Address>0x1f000</Address><Length>4</Length>
+<AccessMode>RW</AccessMode><pPort>Device</pPort></IntReg>
+<Integer Name="No"><Value>0</Value></Integer><Integer Name="Yes"><Value>1</Value></Integer>`
+	for state, streams := range map[string]bool{
+		"<pIsImplemented>No</pIsImplemented>":                           true,
+		"<pIsAvailable>No</pIsAvailable>":                               true,
+		"<pIsLocked>Yes</pIsLocked>":                                    true,
+		"<pIsImplemented>Yes</pIsImplemented><pIsLocked>No</pIsLocked>": false,
+	} {
+		t.Run(state, func(t *testing.T) {
+			cam := gvtest.Start(t, gvtest.Config{ExtraXML: fmt.Sprintf(description, state)})
+			if streams {
+				open(t, cam, genicam.Config{})
+				return
+			}
+			_, err := genicam.Open(genicam.Config{Device: cam.Address()}, nil)
+			wantMessage(t, err, "DecimationHorizontal")
+		})
+	}
+}
+
 func TestRoundedValueIsReported(t *testing.T) {
 	src := open(t, gvtest.Start(t, gvtest.Config{}),
 		genicam.Config{UserSet: "Default", Features: set("ExposureTime=805 Height=010")})

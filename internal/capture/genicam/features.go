@@ -176,19 +176,50 @@ func (n node) available() bool {
 	if n.kind == "" {
 		return false
 	}
-	yes, err := get(arv.Implemented, n.handle)
-	if yes != 0 {
-		yes, err = get(arv.Available, n.handle)
+	for _, handle := range n.valueChain() {
+		yes, err := get(arv.Implemented, handle)
+		if yes != 0 {
+			yes, err = get(arv.Available, handle)
+		}
+		if yes == 0 {
+			return isAway(err)
+		}
 	}
-	return yes != 0 || isAway(err)
+	return true
+}
+
+// valueChain returns the feature's node, the node behind its pValue, and so on down to the register. In GenICam, a
+// feature inherits "not implemented", "not available" and "locked" from these nodes, but Aravis 0.8.26 ignores them.
+func (n node) valueChain() (chain []object) {
+	for handle := n.handle; handle != 0 && !slices.Contains(chain, handle); {
+		chain = append(chain, handle)
+		link := propertiesOf(handle)["pValue"]
+		if link == 0 {
+			break
+		}
+		handle = arv.Linked(link)
+	}
+	return chain
+}
+
+// propertiesOf returns the XML elements within a node, by their tags.
+func propertiesOf(handle object) map[string]object {
+	properties := map[string]object{}
+	for child := arv.FirstChild(handle); child != 0; child = arv.NextSibling(child) {
+		properties[arv.Tag(child)] = child
+	}
+	return properties
 }
 
 func (n node) access() string {
-	locked, _ := get(arv.Locked, n.handle)
+	locked := slices.ContainsFunc(n.valueChain(), func(handle object) bool {
+		yes, _ := get(arv.Locked, handle)
+		return yes != 0
+	})
 	switch mode := arv.Access(n.handle); {
 	case n.kind == kindCommand || mode == accessWriteOnly:
 		return "WO"
-	case mode == accessReadOnly || locked != 0:
+	case mode == accessReadOnly || locked:
 		return "RO"
 	}
 	return "RW"

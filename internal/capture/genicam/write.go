@@ -66,10 +66,7 @@ func (n node) executeAndWait() (note string, _ error) {
 // isExecuting reports whether a command is still running. In GenICam, a command's register keeps the command's value
 // until then. A command whose register cannot be read counts as finished.
 func (n node) isExecuting() bool {
-	properties := map[string]object{}
-	for child := arv.FirstChild(n.handle); child != 0; child = arv.NextSibling(child) {
-		properties[arv.Tag(child)] = child
-	}
+	properties := propertiesOf(n.handle)
 	register, command := properties["pValue"], cmp.Or(properties["CommandValue"], properties["pCommandValue"])
 	if register == 0 || command == 0 || arv.Access(arv.Linked(register)) == accessWriteOnly {
 		return false

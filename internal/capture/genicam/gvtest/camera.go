@@ -47,6 +47,8 @@ type Config struct {
 	// MaxExposure, in microseconds, is the time to which a longer exposure is cut when the frame rate is written or
 	// the acquisition starts.
 	MaxExposure float32
+	// ExtraXML contains further nodes for the camera's GenICam description.
+	ExtraXML string
 	// Discoverable makes the camera answer discovery broadcasts from this computer.
 	Discoverable bool
 }

@@ -138,6 +138,7 @@ func describe(cfg Config) string {
 		fmt.Fprintf(&nodes, "<Port Name=\"%sPort\"><ChunkID>%x</ChunkID></Port>\n", name, id)
 		register(kind, name, 0, 8, name+"Port", index)
 	}
+	nodes.WriteString(cfg.ExtraXML)
 	line := ""
 	if cfg.LineChunks {
 		line = "ChunkScanLineSelector"
