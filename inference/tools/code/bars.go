@@ -1,12 +1,14 @@
 package code
 
 import (
+	"fmt"
 	"image"
 	"iter"
 	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inference/vision"
+	"github.com/assay-vision/assay/inspection"
 )
 
 const (
@@ -25,31 +27,96 @@ const (
 	scanPitch = 2
 )
 
+// placeTolerance is how far the centre of one reading may lie outside another reading of the same barcode, as a
+// fraction of the barcode's length. It is two modules of an EAN-13.
+const placeTolerance = 0.02
+
+// sighting is one reading of a barcode.
+type sighting struct {
+	Symbol
+	outline inspection.Polygon // outline surrounds the scan lines that gave the reading, in px of the region.
+}
+
+// covers reports whether the centre of another sighting lies on this barcode.
+func (s sighting) covers(other sighting) bool {
+	own, b := s.outline.Bounds(), other.outline.Bounds()
+	x, y := (b.X1+b.X2)/2, (b.Y1+b.Y2)/2
+	reach := placeTolerance * max(own.W(), own.H())
+	centre := inspection.Box{X1: x - reach, Y1: y - reach, X2: x + reach, Y2: y + reach}
+	return len(centre.Polygon().Clip(s.outline)) > 0
+}
+
 // readBars reads barcodes from the original image, and then from a copy with locally stretched contrast.
-func (l *library) readBars(im *image.Gray, format Format) ([]Symbol, error) {
+//
+// The library also scans shrunk copies of a large original. That finds blurred codes, but can distort sharp bars into
+// another valid code. A reading at full size therefore overrules a shrunk reading of the same place.
+func (l *library) readBars(im *image.Gray, spec *Spec) ([]Symbol, error) {
 	blocks := blocksOf(im)
 	directions := barDirections(blocks)
-	codes, err := l.decodeAll(nil, barVariants(im, directions), l.options[format])
+	anySize, err := l.scanBars(nil, im, directions, l.options[spec.Format])
 	if err != nil {
 		return nil, err
 	}
-	return l.decodeAll(codes, barVariants(stretched(im, blocks), directions), l.fullSizeBars[format])
+	fullSize, err := l.scanBars(nil, stretched(im, blocks), directions, l.fullSizeBars[spec.Format])
+	if err != nil {
+		return nil, err
+	}
+	found := distinctSymbols(slices.Concat(anySize, fullSize))
+	if codes := spec.normalise(found); len(codes) < 2 {
+		return codes, nil
+	}
+	// The library does not say at which size it has read a code, so scan the original again without shrinking.
+	if fullSize, err = l.scanBars(fullSize, im, directions, l.fullSizeBars[spec.Format]); err != nil {
+		return nil, err
+	}
+	fullSize = slices.DeleteFunc(fullSize, func(s sighting) bool { return spec.isFragment(s.Symbol, found) })
+	elsewhere := slices.DeleteFunc(anySize, func(s sighting) bool {
+		return slices.ContainsFunc(fullSize, func(full sighting) bool { return full.covers(s) })
+	})
+	return spec.normalise(distinctSymbols(append(fullSize, elsewhere...))), nil
 }
+
+// scanBars appends the readings in all variants of an image to `seen`.
+func (l *library) scanBars(seen []sighting, im *image.Gray, directions []float64, options uintptr) ([]sighting, error) {
+	for variant, toRegion := range barVariants(im, directions) {
+		if isTooSmall(variant) {
+			continue
+		}
+		err := l.visitResults(variant, options, func(result uintptr) {
+			seen = append(seen, sighting{l.symbol(result), l.Position(result).polygon(1).Map(toRegion)})
+		})
+		if err != nil {
+			return nil, fmt.Errorf("read a code: %w", err)
+		}
+	}
+	return seen, nil
+}
+
+func distinctSymbols(seen []sighting) (distinct []Symbol) {
+	for _, s := range seen {
+		distinct = appendIfNew(distinct, s.Symbol)
+	}
+	return distinct
+}
+
+// transform converts a point in a variant of an image to px of the image itself.
+type transform = func(inspection.Point) inspection.Point
 
 // barVariants yields the images in which to look for a barcode. zxing-cpp finds only dark bars, and scans only along
 // rows and columns. So besides im, barVariants yields copies rotated to make the bars vertical, and the negative of
 // each image.
-func barVariants(im *image.Gray, directions []float64) iter.Seq[*image.Gray] {
-	return func(yield func(*image.Gray) bool) {
-		if !yield(im) || !yield(inverted(im)) {
+func barVariants(im *image.Gray, directions []float64) iter.Seq2[*image.Gray, transform] {
+	return func(yield func(*image.Gray, transform) bool) {
+		same := func(p inspection.Point) inspection.Point { return p }
+		if !yield(im, same) || !yield(inverted(im), same) {
 			return
 		}
 		for _, degrees := range directions {
 			if math.Abs(math.Remainder(degrees, 90)) <= sameDirection {
 				continue
 			}
-			turned := scanLines(im, degrees)
-			if !yield(turned) || !yield(inverted(turned)) {
+			turned, back := scanLines(im, degrees)
+			if !yield(turned, back) || !yield(inverted(turned), back) {
 				return
 			}
 		}
@@ -130,7 +197,7 @@ func blockOrientation(im *image.Gray, left, top int) (degrees, strength float64)
 
 // scanLines samples im along parallel lines at the given angle, and returns an image with one row per line. Sampling is
 // bilinear. Beyond the edge of im it repeats the border pixels, which extends a barcode's quiet zone.
-func scanLines(im *image.Gray, degrees float64) *image.Gray {
+func scanLines(im *image.Gray, degrees float64) (*image.Gray, transform) {
 	sin, cos := math.Sincos(degrees * math.Pi / 180)
 	w, h := float64(im.Rect.Dx()), float64(im.Rect.Dy())
 	length := w*math.Abs(cos) + h*math.Abs(sin)
@@ -138,14 +205,19 @@ func scanLines(im *image.Gray, degrees float64) *image.Gray {
 	out := newGray(int(length), int(breadth/scanPitch))
 	source := vision.FromGray(im)
 	along := complex(cos, sin)
+	at := func(x, line float64) complex128 {
+		return complex(w+1, h+1)/2 + along*complex(x-length/2, line*scanPitch-breadth/2)
+	}
 	levels := make([]float64, out.Rect.Dx())
 	for line := range out.Rect.Dy() {
-		from := complex(w+1, h+1)/2 + along*complex(-length/2, float64(line*scanPitch)-breadth/2)
-		source.Profile(levels, from, along, 1)
+		source.Profile(levels, at(0, float64(line)), along, 1)
 		pixels := row(out, line)
 		for i, v := range levels {
 			pixels[i] = byte(v + 0.5)
 		}
 	}
-	return out
+	return out, func(p inspection.Point) inspection.Point {
+		z := at(p.X, p.Y)
+		return inspection.Point{X: real(z), Y: imag(z)}
+	}
 }

@@ -39,15 +39,20 @@ func (f Format) endsInCheckCharacter(text string) bool {
 	return sum%len(code39Alphabet) == strings.IndexByte(code39Alphabet, text[last])
 }
 
+// isFragment reports whether c is too short to be an ITF, or is only a piece of an ITF that was found too. A scan line
+// that leaves an ITF through its long side can give such a piece (a short scan).
+func (s *Spec) isFragment(c Symbol, found []Symbol) bool {
+	isPieceOf := func(whole Symbol) bool {
+		return len(c.Data) < len(whole.Data) && strings.Contains(whole.Text(), c.Text())
+	}
+	isShort := len(c.Data) < minITFDigits && (s.Length == 0 || len(c.Data) < s.Length)
+	return s.Format == ITF && (isShort || slices.ContainsFunc(found, isPieceOf))
+}
+
 // normalise corrects what the library has returned for a barcode.
 func (s *Spec) normalise(found []Symbol) (kept []Symbol) {
 	for _, c := range found {
-		// A scan line that leaves an ITF through its long side can give a valid piece of the text (a short scan).
-		isPieceOf := func(whole Symbol) bool {
-			return len(c.Data) < len(whole.Data) && strings.Contains(whole.Text(), c.Text())
-		}
-		isShort := len(c.Data) < minITFDigits && (s.Length == 0 || len(c.Data) < s.Length)
-		if s.Format == ITF && (isShort || slices.ContainsFunc(found, isPieceOf)) {
+		if s.isFragment(c, found) {
 			continue
 		}
 		if s.Format == UPCA { // The library returns the equivalent EAN-13, which has a leading zero.

@@ -32,19 +32,18 @@ func Read(im *image.Gray, spec *Spec) ([]Symbol, error) {
 	options := l.options[spec.Format]
 	switch {
 	case spec.Format.isLinear():
-		codes, err := l.readBars(im, spec.Format)
-		return spec.normalise(codes), err
+		return l.readBars(im, spec)
 	case spec.Dotted:
-		if codes, err := l.decodeAll(nil, dottedVariants(im, spec.ModulePx), options); err != nil || len(codes) > 0 {
+		if codes, err := l.decodeAll(dottedVariants(im, spec.ModulePx), options); err != nil || len(codes) > 0 {
 			return codes, err
 		}
 	}
-	return l.decodeAll(nil, slices.Values([]*image.Gray{im}), options)
+	return l.decodeAll(slices.Values([]*image.Gray{im}), options)
 }
 
-// decodeAll decodes each variant of an image, and appends any new codes to the slice `distinct`. It tries all variants
+// decodeAll decodes each variant of an image, and returns the distinct codes. It tries all variants
 // even after finding a code, because another variant may reveal a second code.
-func (l *library) decodeAll(distinct []Symbol, variants iter.Seq[*image.Gray], options uintptr) ([]Symbol, error) {
+func (l *library) decodeAll(variants iter.Seq[*image.Gray], options uintptr) (distinct []Symbol, _ error) {
 	for im := range variants {
 		if isTooSmall(im) {
 			continue
@@ -54,13 +53,17 @@ func (l *library) decodeAll(distinct []Symbol, variants iter.Seq[*image.Gray], o
 			return nil, fmt.Errorf("read a code: %w", err)
 		}
 		for _, c := range codes {
-			same := func(known Symbol) bool { return known.Text() == c.Text() }
-			if !slices.ContainsFunc(distinct, same) {
-				distinct = append(distinct, c)
-			}
+			distinct = appendIfNew(distinct, c)
 		}
 	}
 	return distinct, nil
+}
+
+func appendIfNew(distinct []Symbol, c Symbol) []Symbol {
+	if slices.ContainsFunc(distinct, func(known Symbol) bool { return known.Text() == c.Text() }) {
+		return distinct
+	}
+	return append(distinct, c)
 }
 
 func isTooSmall(im *image.Gray) bool { return min(im.Rect.Dx(), im.Rect.Dy()) < minSide }

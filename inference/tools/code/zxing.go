@@ -79,7 +79,7 @@ var formats = map[Format]uint32{
 type library struct {
 	zxing
 	options map[Format]uintptr
-	// fullSizeBars is the set of zxing options for reading barcodes in contrast-stretched images. It turns off
+	// fullSizeBars is the set of zxing options for reading barcodes at full size only. It turns off
 	// downscaling, which could distort the bars into a different valid code.
 	fullSizeBars map[Format]uintptr
 }
