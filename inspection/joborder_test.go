@@ -32,6 +32,9 @@ func TestJobOrderValidate(t *testing.T) {
 	for want, change := range map[string]func(*inspection.JobOrder){
 		"station":        func(o *inspection.JobOrder) { o.Station = "" },
 		"expected is -1": func(o *inspection.JobOrder) { o.Expected = -1 },
+		"but no lot":     func(o *inspection.JobOrder) { *o = inspection.JobOrder{Line: "l", Station: "s", Expiry: "2029-01-31"} },
+		"2029-02-30":     func(o *inspection.JobOrder) { o.Expiry = "2029-02-30" },
+		"9999-12-31":     func(o *inspection.JobOrder) { o.Expiry = "9999-12-31" },
 		"lot":            func(o *inspection.JobOrder) { o.Lot = "a\nb" },
 	} {
 		o := good

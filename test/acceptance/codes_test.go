@@ -54,6 +54,7 @@ func TestCodeBars(t *testing.T) {
 		{"generated Data Matrix in 5 MP", matrices, len(matrices)},
 		{"generated QR, Code 128 and dots, at 12 angles, dark and light", others, len(others)},
 		{"generated EAN, UPC, ITF and Code 39, at 12 angles, dark and light", generatedBarcodes(t), 120},
+		{"generated GS1 codes and month names, with the keys for dates", datedCodes(t), 36},
 	}
 	empty := imagesWithoutCodes(t, data, 425)
 	for _, tool := range []string{
@@ -75,6 +76,7 @@ func TestCodeBars(t *testing.T) {
 		}
 	}
 	n.Start().WaitReady()
+	n.MustAssay("job", "--line", "line-1", "--station", "aoi", "--lot", "L1", "--expiry", "2029-04-12")
 	cam := n.NewCamera("codes")
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer table.Flush()
@@ -239,6 +241,28 @@ func generatedCodes(t *testing.T) (matrices, others []codeCase) {
 		}
 	}
 	return matrices, others
+}
+
+// datedCodes returns codes that are right for a lot that expires on 12 April 2029.
+func datedCodes(t *testing.T) (cases []codeCase) {
+	for text, keys := range map[string]string{
+		"(01)04012345678901(17)290430": "round_to: month_end",
+		"(01)04012345678901(17)290401": "round_to: month_start",
+		"2029 AL 12": "pattern: '(?P<date>.*)', date_format: YYYY MMM DD, " +
+			"month_names: [JA, FE, MR, AL, MA, JN, JL, AU, SE, OC, NO, DE]",
+	} {
+		for i := range 12 {
+			m := codetest.Mark{Text: text, X: 128, Y: 128, ModulePx: 5, Degrees: float64(i * 31)}
+			cases = append(cases, codeCase{
+				name:      fmt.Sprintf("%+v", m),
+				image:     codetest.Raw(codetest.Draw(t, 256, 256, m)),
+				tool:      "{format: datamatrix, date_from: job_order, " + keys + "}",
+				texts:     []string{text},
+				onlyReads: true,
+			})
+		}
+	}
+	return cases
 }
 
 func generatedBarcodes(t *testing.T) (cases []codeCase) {

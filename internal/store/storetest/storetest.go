@@ -200,6 +200,7 @@ func Entry(seq uint64, v inspection.Verdict) inspection.Entry {
 			Serial:     fmt.Sprintf("SN%04d", seq),
 			RunID:      "run-1",
 			Lot:        "lot-1",
+			Expiry:     "2029-01-31",
 			WorkOrder:  "wo-1",
 			Product:    "board",
 			Recipe:     "board",

@@ -167,7 +167,8 @@ func (f fixture) setUpPlant() {
 	apply(checkedRecipe)
 	f.setUpTools()
 	for station, recipe := range map[string]string{"aoi": "plate", "final": "checked", "spare": "plate"} {
-		f.asEve("job", "--line", "line-1", "--station", station, "--recipe", recipe, "--lot", "LOT-1")
+		f.asEve("job", "--line", "line-1", "--station", station, "--recipe", recipe,
+			"--lot", "LOT-1", "--expiry", "2029-01-31")
 	}
 	f.asEve("stations", "setup", "line-1/spare", "--reason", "a new lens")
 	f.WaitReady()
