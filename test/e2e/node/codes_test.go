@@ -200,6 +200,45 @@ func TestAPeerReadsAndComparesCodes(t *testing.T) {
 	})
 }
 
+func TestAnExpiryBelongsToItsOrderAndLot(t *testing.T) {
+	t.Parallel()
+	a, b := startPair(t)
+	a.WriteRecipe("carton.yaml", `name: carton
+budget: 1m
+image: {size: [120, 120]}
+keep: {pass: all}
+regions: [{name: mark, tool: expiry, box: [0, 0, 120, 120]}]
+tools: {expiry: {code: {format: datamatrix, pattern: '(?P<date>.{6})-.', date_from: job_order}}}
+`)
+	a.WaitRecipeReady("carton")
+	b.WaitRecipeReady("carton")
+	cam := a.NewCamera("cam-1")
+	cases := []struct {
+		ordered, lot, recorded string
+		want                   inspection.Verdict
+	}{
+		{"2029-01-31", "", "2029-01-31", inspection.Pass},
+		{"2029-02-28", "L1", "2029-02-28", inspection.Fail},
+		{"2029-01-31", "L2", "", inspection.Undetermined},
+		{"", "", "", inspection.Undetermined},
+	}
+	for i, c := range cases {
+		a.MustAssay("job", "--line", "line-1", "--station", "aoi", "--lot", "L1", "--expiry", c.ordered)
+		im := codetest.Draw(t, 120, 120, codetest.Mark{Text: fmt.Sprint("290131-", i), X: 60, Y: 60, ModulePx: 5})
+		id := a.Judge(cam, inspection.Frame{Recipe: "carton", Lot: c.lot, Image: codetest.Raw(im)}).Answer.ID
+		a.WaitImageKept(id)
+		if r := b.Result(id); r.Effective.Verdict != c.want || r.Frame.Expiry != c.recorded {
+			t.Errorf("%+v: got %v (%s) with the expiry %q", c, r.Effective.Verdict, r.Primary().Detail, r.Frame.Expiry)
+		}
+	}
+	testutil.WantText(t, b.MustAssay("job", "--line", "line-1", "--station", "aoi"), "L1 (expires 2029-02-28)")
+
+	r, images := replayOn(b, `{"recipe": "carton", "filter": {"lot": "L1"}, "by": "eve"}`)
+	if r.GetReport().GetChanged() != 0 || len(images) != 3 {
+		t.Errorf("got %v, want 3 images judged again with their recorded expiry, and no change", r.GetReport())
+	}
+}
+
 func TestLinksFollowThePageURL(t *testing.T) {
 	t.Parallel()
 	n := testutil.NewNode(t, func(c *config.Config) { c.Delivery.PageURL = "https://aoi.plant/assay" })
