@@ -1,14 +1,12 @@
 package code
 
 import (
-	"fmt"
 	"image"
 	"iter"
 	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inference/vision"
-	"github.com/assay-vision/assay/inspection"
 )
 
 const (
@@ -27,25 +25,6 @@ const (
 	scanPitch = 2
 )
 
-// placeTolerance is how far the centre of one reading may lie outside another reading of the same barcode, as a
-// fraction of the barcode's length. It is two modules of an EAN-13.
-const placeTolerance = 0.02
-
-// sighting is one reading of a barcode.
-type sighting struct {
-	Symbol
-	outline inspection.Polygon // outline surrounds the scan lines that gave the reading, in px of the region.
-}
-
-// covers reports whether the centre of another sighting lies on this barcode.
-func (s sighting) covers(other sighting) bool {
-	own, b := s.outline.Bounds(), other.outline.Bounds()
-	x, y := (b.X1+b.X2)/2, (b.Y1+b.Y2)/2
-	reach := placeTolerance * max(own.W(), own.H())
-	centre := inspection.Box{X1: x - reach, Y1: y - reach, X2: x + reach, Y2: y + reach}
-	return len(centre.Polygon().Clip(s.outline)) > 0
-}
-
 // readBars reads barcodes from the original image, and then from a copy with locally stretched contrast.
 //
 // The library also scans shrunk copies of a large original. That finds blurred codes, but can distort sharp bars into
@@ -53,70 +32,82 @@ func (s sighting) covers(other sighting) bool {
 func (l *library) readBars(im *image.Gray, spec *Spec) ([]Symbol, error) {
 	blocks := blocksOf(im)
 	directions := barDirections(blocks)
-	anySize, err := l.scanBars(nil, im, directions, l.options[spec.Format])
+	codes, err := l.decodeAll(barVariants(im, directions), l.options[spec.Format])
 	if err != nil {
 		return nil, err
 	}
-	fullSize, err := l.scanBars(nil, stretched(im, blocks), directions, l.fullSizeBars[spec.Format])
+	sure, err := l.decodeAll(barVariants(stretched(im, blocks), directions), l.fullSizeBars[spec.Format])
 	if err != nil {
 		return nil, err
 	}
-	found := distinctSymbols(slices.Concat(anySize, fullSize))
-	if codes := spec.normalise(found); len(codes) < 2 {
-		return codes, nil
-	}
-	// The library does not say at which size it has read a code, so scan the original again without shrinking.
-	if fullSize, err = l.scanBars(fullSize, im, directions, l.fullSizeBars[spec.Format]); err != nil {
-		return nil, err
-	}
-	fullSize = slices.DeleteFunc(fullSize, func(s sighting) bool { return spec.isFragment(s.Symbol, found) })
-	elsewhere := slices.DeleteFunc(anySize, func(s sighting) bool {
-		return slices.ContainsFunc(fullSize, func(full sighting) bool { return full.covers(s) })
-	})
-	return spec.normalise(distinctSymbols(append(fullSize, elsewhere...))), nil
-}
-
-// scanBars appends the readings in all variants of an image to `seen`.
-func (l *library) scanBars(seen []sighting, im *image.Gray, directions []float64, options uintptr) ([]sighting, error) {
-	for variant, toRegion := range barVariants(im, directions) {
-		if isTooSmall(variant) {
-			continue
+	all := slices.Concat(codes, sure)
+	if found := spec.normalise(distinctSymbols(all)); len(found) > 1 {
+		var kept []sighting
+		for _, s := range codes {
+			if slices.ContainsFunc(sure, s.hasSameText) {
+				kept = append(kept, s)
+			} else {
+				kept = append(kept, l.recheck(s, spec)...)
+			}
 		}
-		err := l.visitResults(variant, options, func(result uintptr) {
-			seen = append(seen, sighting{l.symbol(result), l.Position(result).polygon(1).Map(toRegion)})
-		})
-		if err != nil {
-			return nil, fmt.Errorf("read a code: %w", err)
-		}
+		all = slices.Concat(kept, sure)
 	}
-	return seen, nil
+	return spec.normalise(distinctSymbols(all)), nil
 }
 
-func distinctSymbols(seen []sighting) (distinct []Symbol) {
-	for _, s := range seen {
-		distinct = appendIfNew(distinct, s.Symbol)
+// recheck returns the readings at full size of the place where a shrunk copy gave s. It returns s itself if there are
+// none, if s is a reading at full size, or after an error.
+func (l *library) recheck(s sighting, spec *Spec) []sighting {
+	options := l.fullSizeBars[spec.Format]
+	// The library does not say at which size it has read a code.
+	if whole, err := l.decode(s.variant, options); err != nil || slices.ContainsFunc(whole, s.hasSameText) {
+		return []sighting{s}
 	}
-	return distinct
+	// Comparing outlines would not do, because the outline of a code also spans another code that is stuck across it.
+	band, _ := s.variant.SubImage(s.middleBand()).(*image.Gray)
+	if isTooSmall(band) {
+		return []sighting{s}
+	}
+	band = compact(band)
+	there, _ := l.decodeAll(slices.Values([]*image.Gray{band, stretched(band, blocksOf(band))}), options)
+	there = slices.DeleteFunc(there, func(o sighting) bool { return spec.isFragment(o.Symbol, []Symbol{s.Symbol}) })
+	if len(there) == 0 {
+		return []sighting{s}
+	}
+	return there
 }
 
-// transform converts a point in a variant of an image to px of the image itself.
-type transform = func(inspection.Point) inspection.Point
+// middleBand returns the middle half of the scan lines that gave a barcode's reading, with room for its quiet zones.
+func (s sighting) middleBand() image.Rectangle {
+	along := func(from, to float64) (int, int) { return int(from - (to-from)/4), int(to + (to-from)/4) }
+	across := func(from, to float64) (int, int) {
+		middle, reach := int(from+to)/2, max(int(to-from)/4, minSide/2)
+		return middle - reach, middle + reach
+	}
+	inX, inY := along, across
+	if start, end := s.outline[0], s.outline[1]; math.Abs(end.Y-start.Y) > math.Abs(end.X-start.X) {
+		inX, inY = across, along
+	}
+	bounds := s.outline.Bounds()
+	left, right := inX(bounds.X1, bounds.X2)
+	top, bottom := inY(bounds.Y1, bounds.Y2)
+	return image.Rect(left, top, right, bottom).Add(s.variant.Rect.Min)
+}
 
 // barVariants yields the images in which to look for a barcode. zxing-cpp finds only dark bars, and scans only along
 // rows and columns. So besides im, barVariants yields copies rotated to make the bars vertical, and the negative of
 // each image.
-func barVariants(im *image.Gray, directions []float64) iter.Seq2[*image.Gray, transform] {
-	return func(yield func(*image.Gray, transform) bool) {
-		same := func(p inspection.Point) inspection.Point { return p }
-		if !yield(im, same) || !yield(inverted(im), same) {
+func barVariants(im *image.Gray, directions []float64) iter.Seq[*image.Gray] {
+	return func(yield func(*image.Gray) bool) {
+		if !yield(im) || !yield(inverted(im)) {
 			return
 		}
 		for _, degrees := range directions {
 			if math.Abs(math.Remainder(degrees, 90)) <= sameDirection {
 				continue
 			}
-			turned, back := scanLines(im, degrees)
-			if !yield(turned, back) || !yield(inverted(turned), back) {
+			turned := scanLines(im, degrees)
+			if !yield(turned) || !yield(inverted(turned)) {
 				return
 			}
 		}
@@ -197,7 +188,7 @@ func blockOrientation(im *image.Gray, left, top int) (degrees, strength float64)
 
 // scanLines samples im along parallel lines at the given angle, and returns an image with one row per line. Sampling is
 // bilinear. Beyond the edge of im it repeats the border pixels, which extends a barcode's quiet zone.
-func scanLines(im *image.Gray, degrees float64) (*image.Gray, transform) {
+func scanLines(im *image.Gray, degrees float64) *image.Gray {
 	sin, cos := math.Sincos(degrees * math.Pi / 180)
 	w, h := float64(im.Rect.Dx()), float64(im.Rect.Dy())
 	length := w*math.Abs(cos) + h*math.Abs(sin)
@@ -205,19 +196,14 @@ func scanLines(im *image.Gray, degrees float64) (*image.Gray, transform) {
 	out := newGray(int(length), int(breadth/scanPitch))
 	source := vision.FromGray(im)
 	along := complex(cos, sin)
-	at := func(x, line float64) complex128 {
-		return complex(w+1, h+1)/2 + along*complex(x-length/2, line*scanPitch-breadth/2)
-	}
 	levels := make([]float64, out.Rect.Dx())
 	for line := range out.Rect.Dy() {
-		source.Profile(levels, at(0, float64(line)), along, 1)
+		from := complex(w+1, h+1)/2 + along*complex(-length/2, float64(line*scanPitch)-breadth/2)
+		source.Profile(levels, from, along, 1)
 		pixels := row(out, line)
 		for i, v := range levels {
 			pixels[i] = byte(v + 0.5)
 		}
 	}
-	return out, func(p inspection.Point) inspection.Point {
-		z := at(p.X, p.Y)
-		return inspection.Point{X: real(z), Y: imag(z)}
-	}
+	return out
 }

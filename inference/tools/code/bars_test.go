@@ -70,7 +70,7 @@ func TestASecondCodeCountsEvenIfOnlyAShrunkCopyShowsIt(t *testing.T) {
 	l, _ := load()
 	want := []string{"4006381333931", "4087145743555"}
 	im := flawlessEAN(t, want[1], 70, 3.9)
-	// The second code touches the first one, and lies under a halftone screen that only shrinking removes.
+	// The second code covers the foot of the first one, and has a halftone screen that only shrinking removes.
 	second := row(flawlessEAN(t, want[0], 66, 6), 150)
 	for y := 200; y < 260; y++ {
 		for x, v := range second {

@@ -17,7 +17,7 @@ const minSide = 8
 // light on dark. Finding no code is not an error.
 //
 // Read neither changes nor keeps im, and is safe for concurrent use. Larger images take longer, and the call cannot be
-// aborted: see docs/how-to/codes.md.
+// aborted: see docs/how-to/recipes.md#read-a-code.
 //
 // The error wraps inspection.ErrNotReady if the library is missing, and inspection.ErrInvalid for an invalid spec.
 func Read(im *image.Gray, spec *Spec) ([]Symbol, error) {
@@ -34,36 +34,46 @@ func Read(im *image.Gray, spec *Spec) ([]Symbol, error) {
 	case spec.Format.isLinear():
 		return l.readBars(im, spec)
 	case spec.Dotted:
-		if codes, err := l.decodeAll(dottedVariants(im, spec.ModulePx), options); err != nil || len(codes) > 0 {
-			return codes, err
+		if seen, err := l.decodeAll(dottedVariants(im, spec.ModulePx), options); err != nil || len(seen) > 0 {
+			return distinctSymbols(seen), err
 		}
 	}
-	return l.decodeAll(slices.Values([]*image.Gray{im}), options)
+	seen, err := l.decodeAll(slices.Values([]*image.Gray{im}), options)
+	return distinctSymbols(seen), err
 }
 
-// decodeAll decodes each variant of an image, and returns the distinct codes. It tries all variants
-// even after finding a code, because another variant may reveal a second code.
-func (l *library) decodeAll(variants iter.Seq[*image.Gray], options uintptr) (distinct []Symbol, _ error) {
+// sighting is one reading of a code in one variant of an image.
+type sighting struct {
+	Symbol
+	variant *image.Gray
+	outline inspection.Polygon // outline is in px from the variant's top left corner.
+}
+
+func (s sighting) hasSameText(other sighting) bool { return s.Text() == other.Text() }
+
+// decodeAll decodes each variant of an image. It tries all variants even after finding a code, because another variant
+// may reveal a second code.
+func (l *library) decodeAll(variants iter.Seq[*image.Gray], options uintptr) (all []sighting, _ error) {
 	for im := range variants {
 		if isTooSmall(im) {
 			continue
 		}
-		codes, err := l.decode(im, options)
+		seen, err := l.decode(im, options)
 		if err != nil {
 			return nil, fmt.Errorf("read a code: %w", err)
 		}
-		for _, c := range codes {
-			distinct = appendIfNew(distinct, c)
-		}
+		all = append(all, seen...)
 	}
-	return distinct, nil
+	return all, nil
 }
 
-func appendIfNew(distinct []Symbol, c Symbol) []Symbol {
-	if slices.ContainsFunc(distinct, func(known Symbol) bool { return known.Text() == c.Text() }) {
-		return distinct
+func distinctSymbols(seen []sighting) (distinct []Symbol) {
+	for i, s := range seen {
+		if !slices.ContainsFunc(seen[:i], s.hasSameText) {
+			distinct = append(distinct, s.Symbol)
+		}
 	}
-	return append(distinct, c)
+	return distinct
 }
 
 func isTooSmall(im *image.Gray) bool { return min(im.Rect.Dx(), im.Rect.Dy()) < minSide }

@@ -155,9 +155,11 @@ func (l *library) optionsFor(format Format) uintptr {
 }
 
 // decode returns all symbols that the library finds in an image, without any preprocessing.
-func (l *library) decode(im *image.Gray, options uintptr) (codes []Symbol, err error) {
-	err = l.visitResults(im, options, func(result uintptr) { codes = append(codes, l.symbol(result)) })
-	return codes, err
+func (l *library) decode(im *image.Gray, options uintptr) (seen []sighting, err error) {
+	err = l.visitResults(im, options, func(result uintptr) {
+		seen = append(seen, sighting{l.symbol(result), im, l.Position(result).polygon(1)})
+	})
+	return seen, err
 }
 
 // visitResults decodes an image and calls visit for each result. A result is valid only during that call.
