@@ -55,9 +55,6 @@ func (b Bitmap) Erode(radius float64) Bitmap { return b.spread(false, radius) }
 // Dilate returns b dilated with a disc of the given radius in pixels.
 func (b Bitmap) Dilate(radius float64) Bitmap { return b.spread(true, radius) }
 
-// Close returns the morphological closing of b, which fills gaps that are up to 2*radius pixels wide.
-func (b Bitmap) Close(radius float64) Bitmap { return b.Dilate(radius).Erode(radius) }
-
 // spread returns a copy of b in which each pixel that equals `value` has passed that value on to all pixels within the
 // radius. The distances are exact, and the time does not depend on the radius.
 func (b Bitmap) spread(value bool, radius float64) Bitmap {

@@ -203,7 +203,7 @@ func TestMorphologyMatchesOpenCV(t *testing.T) {
 			for kind, got := range map[gocv.MorphType]Bitmap{
 				gocv.MorphErode:  r.bitmap.Erode(radius),
 				gocv.MorphDilate: r.bitmap.Dilate(radius),
-				gocv.MorphClose:  r.bitmap.Close(radius),
+				gocv.MorphClose:  r.bitmap.Dilate(radius).Erode(radius),
 			} {
 				gocv.MorphologyEx(r.binary, &want, kind, disc)
 				r.wantImage(fmt.Sprint(kind, " by ", radius), onesOf(got.Has), want, 0)

@@ -99,6 +99,9 @@ func (b Region) Complement(within image.Rectangle) (out Region) {
 
 // FillUp returns b with its holes filled.
 func (b Region) FillUp() Region {
+	if len(b) == 0 {
+		return nil
+	}
 	around := b.Bounds().Inset(-1)
 	return b.Complement(around).Components()[0].Complement(around)
 }

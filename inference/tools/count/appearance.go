@@ -3,7 +3,9 @@ package count
 import (
 	"cmp"
 	"fmt"
+	"image"
 	"math"
+	"slices"
 
 	"github.com/lucasb-eyer/go-colorful"
 
@@ -72,9 +74,10 @@ func (a appearance) MissingKeys() (missing []inspection.MissingKey) {
 }
 
 // compare sets the fault of an object that has another shape or colour.
-func (a appearance) compare(b *blob, pixels []int, s scene, crop *inspection.SavedCrop) {
+func (c checker) compare(b *blob, pixels vision.Region, s scene) {
+	a := &c.appearance
 	if a.shape != [len(shapeKeys)]levels{} {
-		b.shape = shapeOf(s.material, pixels, b.netArea)
+		b.shape = shapeOf(pixels, b.netArea)
 	}
 	for i, limits := range a.shape {
 		if limits != (levels{}) && (b.shape[i] < limits.low || b.shape[i] > limits.high) {
@@ -86,23 +89,25 @@ func (a appearance) compare(b *blob, pixels []int, s scene, crop *inspection.Sav
 	if a.maxDeltaE == 0 {
 		return
 	}
-	b.colour = s.colourOf(pixels, crop)
+	b.colour = s.colourOf(c.colourSamples(pixels))
 	if difference := a.colour.deltaE(b.colour); difference > a.maxDeltaE {
 		b.fault = fmt.Sprintf("%s: the difference is %.1f, and up to %g passes", otherColour, difference, a.maxDeltaE)
 	}
 }
 
 // shapeOf returns the features that shapeKeys names, for an object whose pixels include its holes.
-func shapeOf(m vision.Bitmap, pixels []int, netArea int) [len(shapeKeys)]float64 {
+func shapeOf(pixels vision.Region, netArea int) [len(shapeKeys)]float64 {
 	// The circle around the object leaves out the farthest pixels, so that a speck of dust does not widen it.
 	const enclosed, binsPerPx = 0.99, 8
-	n := float64(len(pixels))
-	centre, xx, yy, xy := secondMoments(m, pixels)
+	n := pixels.Area()
+	centre, xx, yy, xy := secondMoments(pixels)
 	spread := math.Hypot(xx-yy, 2*xy)
-	atDistance := make([]int32, binsPerPx*min(len(pixels)+m.W, m.W+m.H))
-	for _, at := range pixels {
-		d := position(m, at) - centre
-		atDistance[min(int(binsPerPx*math.Sqrt(real(d)*real(d)+imag(d)*imag(d))), len(atDistance)-1)]++
+	size := pixels.Bounds().Size()
+	atDistance := make([]int32, binsPerPx*(size.X+size.Y))
+	for _, r := range pixels {
+		for x := r.X1; x < r.X2; x++ {
+			atDistance[int(binsPerPx*math.Sqrt(squaredDistance(x, r.Y, centre)))]++
+		}
 	}
 	bins := 0
 	for within := 0.0; within < enclosed*n; bins++ {
@@ -135,20 +140,41 @@ func (c rgb) deltaE(seen rgb) float64 {
 	return deltaEUnit * convert(c).DistanceCIEDE2000(convert(seen))
 }
 
+// colourSamples returns every nth pixel of an object. A round object is walked row by row, and any other in the order
+// of a flood fill. The colours in existing recipes were measured with these orders.
+func (c checker) colourSamples(pixels vision.Region) (points []image.Point) {
+	const samples = 500
+	step := 1 + int(pixels.Area())/samples
+	if c.radius > 0 {
+		x := 0
+		for _, r := range pixels {
+			for x += r.X1; x < r.X2; x += step {
+				points = append(points, image.Pt(x, r.Y))
+			}
+			x -= r.X2
+		}
+		return points
+	}
+	box := pixels.Bounds()
+	m := vision.NewBitmap(box.Dx(), box.Dy())
+	vision.Paint(m.Set, m.W, relativeTo(box.Min, pixels), true)
+	for chunk := range slices.Chunk(m.FloodFill(pixels[0].X1-box.Min.X, make([]bool, len(m.Set))), step) {
+		points = append(points, box.Min.Add(image.Pt(chunk[0]%m.W, chunk[0]/m.W)))
+	}
+	return points
+}
+
 // colourOf returns the mean colour of an object. The blurred edge hardly counts, unless the object has nothing else.
-func (s scene) colourOf(pixels []int, crop *inspection.SavedCrop) (mean rgb) {
-	const samples, edgeWeight = 500, 0.001
-	frame := &crop.Pixels
-	origin := crop.Of.Rect().Min
+func (s scene) colourOf(samples []image.Point) (mean rgb) {
+	const edgeWeight = 0.001
+	frame := &s.Pixels
 	total := 0.0
-	for i := 0; i < len(pixels); i += 1 + len(pixels)/samples {
-		at := pixels[i]
+	for _, at := range samples {
 		weight := edgeWeight
-		if s.interior.HasIndex(at) {
+		if s.interior.Has(at.X, at.Y) {
 			weight = 1
 		}
-		x, y := origin.X+at%s.interior.W, origin.Y+at/s.interior.W
-		p := crop.Pose.ToFrame(inspection.Point{X: float64(x) + 0.5, Y: float64(y) + 0.5})
+		p := s.ToFrame(inspection.Point{X: float64(at.X) + 0.5, Y: float64(at.Y) + 0.5})
 		r, g, b := frame.RGB(min(max(int(p.X), 0), frame.Width-1), min(max(int(p.Y), 0), frame.Height-1))
 		total += weight
 		for k, v := range [...]uint8{r, g, b} {

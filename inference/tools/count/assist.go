@@ -1,6 +1,7 @@
 package count
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -26,13 +27,18 @@ var faultCodes = map[string]string{
 
 // Sketch outlines each blob that was found. A valid object is labelled with its number, and any other blob with what is
 // wrong with it.
-func (c checker) Sketch(crop *inspection.SavedCrop, output any) (marks []inspection.Mark) {
-	const maxMarks = 2000 // Limit the number of outlines, to keep the web page responsive.
+func (c checker) Sketch(crop *inspection.SavedCrop, output any) []inspection.Mark {
 	if found, _ := output.(census); !found.refusal.IsZero() {
 		return nil
 	}
+	crop, _ = c.correction.apply(crop)
+	return c.outlines(pictureOf(crop))
+}
+
+func (c checker) outlines(crop *picture) (marks []inspection.Mark) {
+	const maxMarks = 2000 // Limit the number of outlines, to keep the web page responsive.
 	number := 0
-	c.visitBlobs(crop, func(b blob, pixels []int) {
+	c.visitBlobs(crop, func(b blob, pixels vision.Region) {
 		fault, _, _ := strings.Cut(b.fault, ":")
 		mark := inspection.Mark{Role: inspection.MarkRejected, Label: cmp.Or(faultCodes[b.fault], faultCodes[fault])}
 		if b.fault == "" {
@@ -49,18 +55,18 @@ func (c checker) Sketch(crop *inspection.SavedCrop, output any) (marks []inspect
 		default:
 			mark = inspection.Mark{Role: inspection.MarkObject, Label: strconv.Itoa(number)}
 		}
-		mark.Points = hullOf(pixels, b.bounds, crop.Luma.Rect.Dx()).Map(crop.ToFrame)
+		mark.Points = hullOf(pixels, b.bounds).Map(crop.ToFrame)
 		marks = append(marks, mark)
 	})
 	return marks
 }
 
-// hullOf returns the convex hull of pixels, which are indices into an image of the given width.
-func hullOf(pixels []int, bounds image.Rectangle, width int) inspection.Polygon {
+// hullOf returns the convex hull of the pixels, which have the given bounds.
+func hullOf(pixels vision.Region, bounds image.Rectangle) inspection.Polygon {
 	rows := make([]image.Rectangle, bounds.Dy())
-	for _, at := range pixels {
-		row := &rows[at/width-bounds.Min.Y]
-		*row = row.Union(image.Rect(0, 0, 1, 1).Add(image.Pt(at%width, at/width)))
+	for _, r := range pixels {
+		row := &rows[r.Y-bounds.Min.Y]
+		*row = row.Union(image.Rect(r.X1, r.Y, r.X2, r.Y+1))
 	}
 	var corners []inspection.Point
 	for _, row := range slices.DeleteFunc(rows, image.Rectangle.Empty) {
@@ -92,20 +98,29 @@ const (
 func (c checker) Propose(ctx context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
 	refusal := errNoContrast
 	var open []inspection.Question
+	var searched []byte
 	for _, wanted := range []correction{{shading: true}, {}, {shading: true, maxRailArea: maxArea}} {
-		crop, used := wanted.apply(good.SavedCrop)
-		all, border := histogramsOf(crop)
-		threshold, darkMean, brightMean := all.Otsu()
-		if used == (correction{}) && used != wanted || brightMean-darkMean < minContrast {
+		corrected, used := wanted.apply(good.SavedCrop)
+		if used == (correction{}) && used != wanted {
 			continue
 		}
 		// A strip with holes crosses the region too, but must not be taken for a rail.
 		if wanted.maxRailArea > 0 && (used.maxRailArea == 0 || open != nil) {
 			break
 		}
-		background := border.Quantile(0.5)
+		luma := vision.FromGray(corrected.Luma).Pix
+		if bytes.Equal(luma, searched) { // In even light, the correction changes nothing.
+			continue
+		}
+		searched = luma
+		crop := pictureOf(corrected)
+		threshold, darkMean, brightMean := crop.histogram.Otsu()
+		if brightMean-darkMean < minContrast {
+			continue
+		}
+		background := crop.border().Histogram(crop.Luma).Quantile(0.5)
 		s := search{crop: crop, bright: background <= threshold, background: float64(background)}
-		switch readings := s.readings(ctx, all); {
+		switch readings := s.readings(ctx, crop.histogram); {
 		case len(readings) > 0 && (readings[0].id != readHoles || c.wantsHoles(good.Interview)):
 			return used.addTo(s.propose(readings, good.Interview)), nil
 		case len(readings) > 0:
@@ -156,14 +171,17 @@ func (c correction) addTo(p inspection.Proposal) inspection.Proposal {
 func (s search) question(readings []reading) inspection.Question {
 	q := inspection.Question{ID: objectQuestion, Kind: inspection.QuestionObject}
 	for _, r := range readings {
-		q.Options = append(q.Options, inspection.QuestionOption{ID: r.id, Marks: r.checker.Sketch(s.crop, nil)})
+		q.Options = append(q.Options, inspection.QuestionOption{ID: r.id, Marks: r.checker.outlines(s.crop)})
 	}
 	return q
 }
 
 // propose asks which of the readings is right, and returns the settings of that reading.
 func (s search) propose(readings []reading, interview *inspection.Interview) inspection.Proposal {
-	chosen := readings[interview.Ask(s.question(readings))]
+	chosen := readings[0]
+	if len(readings) > 1 {
+		chosen = readings[interview.Ask(s.question(readings))]
+	}
 	p := chosen.checker.proposal(len(chosen.objects))
 	s.proposeAppearance(chosen.checker, p)
 	return p
@@ -210,27 +228,21 @@ func (c checker) proposal(count int) inspection.Proposal {
 	return p
 }
 
-// histogramsOf returns grey-level histograms of the whole region and of its border.
-func histogramsOf(crop *inspection.SavedCrop) (all, border *vision.Histogram) {
-	all = new(vision.Histogram)
-	border = new(vision.Histogram)
-	area := crop.Of.Rect()
-	for span := range (inspection.Area{Polygon: crop.Of.Polygon}).Spans(area) {
-		from := span.Min.Sub(area.Min)
-		for i, v := range crop.Luma.Pix[crop.Luma.PixOffset(from.X, from.Y):][:span.Dx()] {
-			all[v]++
-			if i == 0 || i == span.Dx()-1 || from.Y == 0 || from.Y == area.Dy()-1 {
-				border[v]++
-			}
+// border returns the first and the last row of the region, and both ends of each other row.
+func (p *picture) border() vision.Region {
+	var inner vision.Region
+	for _, r := range p.domain {
+		if r.Y > 0 && r.Y < p.size.Y-1 && r.X2-r.X1 > 2 {
+			inner = append(inner, vision.Run{Y: r.Y, X1: r.X1 + 1, X2: r.X2 - 1})
 		}
 	}
-	return all, border
+	return p.domain.Difference(inner)
 }
 
 // search finds settings for the count tool from the image of a good part. The settings must accept every blob in that
 // image as an object.
 type search struct {
-	crop       *inspection.SavedCrop
+	crop       *picture
 	bright     bool
 	background float64 // grey level
 }
@@ -240,8 +252,8 @@ type search struct {
 func (s search) run(ctx context.Context, c checker) reading {
 	c.grey = anyGrey
 	c.maxArea = maxArea
-	solid := c.segment(s.crop.Luma, s.crop.Of).foreground
-	plain, area := typicalBlob(solid)
+	solid := c.segment(s.crop).foreground
+	plain, area := typicalBlob(solid, s.crop.size)
 	if area < minProposedArea {
 		return reading{}
 	}
@@ -250,7 +262,7 @@ func (s search) run(ctx context.Context, c checker) reading {
 		return s.fit(c)
 	}
 	solid = solid.FillUp()
-	filled, filledArea := typicalBlob(solid)
+	filled, filledArea := typicalBlob(solid, s.crop.size)
 	// Try several object radii:
 	//   - The radius measured with holes filled suits rings and shiny objects.
 	//   - The radius measured without filling suits touching objects, because filling also closes the gaps between
@@ -303,7 +315,7 @@ func (s search) objects(c checker) (all []blob) {
 	inner := s.crop.Luma.Rect.Inset(1)
 	suits := true
 	var longestWhole, longestCut float64
-	c.visitBlobs(s.crop, func(b blob, pixels []int) {
+	c.visitBlobs(s.crop, func(b blob, pixels vision.Region) {
 		all = append(all, b)
 		suits = suits && b.fault == ""
 		length := float64(max(b.bounds.Dx(), b.bounds.Dy()))
@@ -312,7 +324,7 @@ func (s search) objects(c checker) (all []blob) {
 			return
 		}
 		longestWhole = max(longestWhole, length)
-		roundness := float64(len(pixels)) / (math.Pi / 4 * length * length)
+		roundness := pixels.Area() / (math.Pi / 4 * length * length)
 		suits = suits && (c.radius == 0 || minRoundness <= roundness && roundness <= maxRoundness)
 	})
 	// An object that is cut off by the border should be no longer than a whole object. A longer blob at the border
@@ -343,15 +355,20 @@ func (s search) levelsOf(objects []blob) levels {
 
 // typicalBlob returns the radius and area of a typical blob in m. A blob's radius is that of the largest circle that
 // fits inside it. The typical blob has the median radius, with blobs weighted by area.
-func typicalBlob(m vision.Bitmap) (radius, area float64) {
+func typicalBlob(m vision.Region, imageSize image.Point) (radius, area float64) {
 	type size struct{ radius, area float64 }
 	var sizes []size
 	var total float64
-	depth := depths(m)
-	for pixels := range m.Blobs() {
-		deepest := slices.MaxFunc(pixels, func(a, b int) int { return cmp.Compare(depth[a], depth[b]) })
-		sizes = append(sizes, size{float64(depth[deepest]), float64(len(pixels))})
-		total += float64(len(pixels))
+	depths := m.Depths(imageSize)
+	for _, pixels := range m.Components() {
+		var deepest uint32 // Positive numbers sort like their bits, and integers are compared faster.
+		for _, r := range pixels {
+			for _, depth := range depths[r.Y*imageSize.X:][r.X1:r.X2] {
+				deepest = max(deepest, math.Float32bits(depth))
+			}
+		}
+		sizes = append(sizes, size{float64(math.Float32frombits(deepest)), pixels.Area()})
+		total += pixels.Area()
 	}
 	slices.SortFunc(sizes, func(a, b size) int { return cmp.Compare(a.radius, b.radius) })
 	for _, s := range sizes {
@@ -360,11 +377,4 @@ func typicalBlob(m vision.Bitmap) (radius, area float64) {
 		}
 	}
 	return 0, 0
-}
-
-// depths returns each pixel's distance from the background or the border, in px.
-func depths(m vision.Bitmap) []float32 {
-	outside := m.Complement()
-	outside.Fill(vision.Border(m.W, m.H))
-	return outside.DistanceTransform()
 }

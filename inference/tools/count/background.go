@@ -89,5 +89,5 @@ func railsOn(b *vision.Background) vision.Region {
 	for _, p := range vision.Rails(whole, float64(min(rails.W, rails.H)), standsOut) {
 		rails.Set[p.Y*rails.W+p.X] = true
 	}
-	return rails.Dilate(edgeWidth).Region()
+	return rails.Region().Dilate(edgeWidth, whole.Size())
 }

@@ -252,7 +252,8 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 	}
 	var found census
 	input := &inspection.SavedCrop{Of: crop.Region(), Luma: grey, Pixels: frame, Pose: pose}
-	c.visitBlobs(input, func(b blob, _ []int) {
+	input, _ = c.correction.apply(input)
+	c.visitBlobs(pictureOf(input), func(b blob, _ vision.Region) {
 		b.place = pose.BoxToFrame(inspection.BoxOf(b.bounds.Add(crop.Region().Rect().Min)))
 		if b.fault == "" {
 			found.objects = append(found.objects, b)
@@ -263,28 +264,27 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 	return found, nil
 }
 
-// visitBlobs measures each blob that is larger than dust, and passes it to visit. The callback must not keep the slice
-// of pixels.
-func (c checker) visitBlobs(crop *inspection.SavedCrop, visit func(b blob, pixels []int)) {
-	crop, _ = c.correction.apply(crop)
-	s := c.segment(crop.Luma, crop.Of)
-	add := func(pixels []int, material vision.Bitmap, fault string) {
-		if float64(len(pixels)) < dustShare*c.minArea {
+// visitBlobs measures each blob that is larger than dust, and passes it to visit.
+func (c checker) visitBlobs(p *picture, visit func(b blob, pixels vision.Region)) {
+	s := c.segment(p)
+	add := func(pixels, material vision.Region, fault string) {
+		outlined := pixels.Area()
+		if outlined < dustShare*c.minArea {
 			return
 		}
 		b := s.measure(pixels, material)
-		b.bounds = material.BoundsOf(pixels)
+		b.bounds = pixels.Bounds()
 		if c.fillHoles {
-			b.area = len(pixels)
+			b.area = int(outlined)
 		}
-		b.fault = cmp.Or(fault, c.faultOf(b, len(pixels), max(b.bounds.Dx(), b.bounds.Dy())))
+		b.fault = cmp.Or(fault, c.faultOf(b, int(outlined), max(b.bounds.Dx(), b.bounds.Dy())))
 		// A broken object has another shape too, but "too small" says more.
 		if b.fault == "" && c.minArea <= float64(b.area) && float64(b.area) <= c.maxArea {
-			c.compare(&b, pixels, s, crop)
+			c.compare(&b, pixels, s)
 		}
 		visit(b, pixels)
 	}
-	candidates, rest := c.separate(s.material.Clone())
+	candidates, rest := c.separate(s.material, s.size)
 	for _, pixels := range candidates {
 		add(pixels, s.material, "")
 	}
@@ -292,22 +292,22 @@ func (c checker) visitBlobs(crop *inspection.SavedCrop, visit func(b blob, pixel
 		add(pixels, s.material, notRound)
 	}
 	if c.grey != anyGrey {
-		for pixels := range s.foreignBlobs(candidates, c.smallestRadius()) {
+		for _, pixels := range s.foreignBlobs(candidates, c.smallestRadius()) {
 			add(pixels, s.foreground, otherGrey)
 		}
 	}
 }
 
-// separate splits m into candidate objects, and modifies m in the process. If the tool looks for round objects
-// (c.radius > 0), rest contains the blobs in which it found none.
-func (c checker) separate(m vision.Bitmap) (candidates, rest [][]int) {
+// separate splits m into candidate objects. If the tool looks for round objects (c.radius > 0), rest contains the blobs
+// in which it found none.
+func (c checker) separate(m vision.Region, size image.Point) (candidates, rest []vision.Region) {
 	if c.radius > 0 {
-		return roundObjects(m, c.radius)
+		return roundObjects(m, c.radius, size)
 	}
 	if c.fillHoles {
 		m = m.FillUp()
 	}
-	return blobs(m), nil
+	return m.Components(), nil
 }
 
 // faultOf returns the reason why b is not a valid object, or "" if b is valid. The argument `outlined` is the blob's

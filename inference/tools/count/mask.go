@@ -9,42 +9,36 @@ import (
 	"github.com/assay-vision/assay/inference/vision"
 )
 
-// blobs returns the pixels of each 4-connected area that is set.
-func blobs(m vision.Bitmap) (all [][]int) {
-	for pixels := range m.Blobs() {
-		all = append(all, slices.Clone(pixels))
-	}
-	return all
-}
-
 // moments returns the centroid of a set of pixels, and how closely the set resembles an ellipse. This ellipticity is
 // the set's area divided by the area of the ellipse with the same second moments. It is 1 for an ellipse, 0.83 for a
 // triangle, and less for the gap between three discs.
-func moments(m vision.Bitmap, pixels []int) (centre complex128, ellipticity float64) {
-	n := float64(len(pixels))
-	centre, xx, yy, xy := secondMoments(m, pixels)
+func moments(pixels vision.Region) (centre complex128, ellipticity float64) {
+	n := pixels.Area()
+	centre, xx, yy, xy := secondMoments(pixels)
 	return centre, n * n / (4 * math.Pi * math.Sqrt(xx*yy-xy*xy))
 }
 
 // secondMoments returns the centroid of a set of pixels, and the sums of the products of their offsets from it.
-func secondMoments(m vision.Bitmap, pixels []int) (centre complex128, xx, yy, xy float64) {
-	n := float64(len(pixels))
-	for _, at := range pixels {
-		centre += position(m, at)
+func secondMoments(pixels vision.Region) (centre complex128, xx, yy, xy float64) {
+	middle := func(r vision.Run) complex128 { return complex(float64(r.X1+r.X2-1)/2, float64(r.Y)) }
+	for _, r := range pixels {
+		centre += middle(r) * complex(float64(r.X2-r.X1), 0)
 	}
-	centre /= complex(n, 0)
-	xx = n / 12 // each pixel is a unit square, with a variance of 1/12
-	yy = xx
-	for _, at := range pixels {
-		d := position(m, at) - centre
-		xx += real(d) * real(d)
-		yy += imag(d) * imag(d)
-		xy += real(d) * imag(d)
+	centre /= complex(pixels.Area(), 0)
+	for _, r := range pixels { // A run is a rectangle of n x 1 px, with the variances n²/12 and 1/12.
+		n := float64(r.X2 - r.X1)
+		d := middle(r) - centre
+		xx += n * (real(d)*real(d) + n*n/12)
+		yy += n * (imag(d)*imag(d) + 1.0/12)
+		xy += n * real(d) * imag(d)
 	}
 	return centre, xx, yy, xy
 }
 
-func position(m vision.Bitmap, at int) complex128 { return complex(float64(at%m.W), float64(at/m.W)) }
+func squaredDistance(x, y int, to complex128) float64 {
+	d := complex(float64(x), float64(y)) - to
+	return real(d)*real(d) + imag(d)*imag(d)
+}
 
 const (
 	// coreRadius is how far blobs are eroded to separate touching objects, as a fraction of the object radius. This is
@@ -64,44 +58,41 @@ const (
 	minLoneEllipticity = 0.7
 )
 
-// fillRoundHoles fills the elliptic holes that are smaller than an object.
-func fillRoundHoles(m vision.Bitmap, radius float64) {
+// fillRoundHoles returns m with the elliptic holes that are smaller than an object filled.
+func fillRoundHoles(m vision.Region, radius float64, size image.Point) vision.Region {
 	objectArea := math.Pi * radius * radius
-	lone := vision.NewBitmap(m.W, m.H)
-	for blob := range m.Blobs() {
-		if float64(len(blob)) < 2*objectArea {
-			lone.Fill(blob)
-		}
-	}
-	for hole := range m.Complement().Blobs() {
-		if float64(len(hole)) > objectArea {
-			continue
-		}
+	isLarge := func(blob vision.Region) bool { return blob.Area() >= 2*objectArea }
+	lone := vision.Union(slices.DeleteFunc(m.Components(), isLarge)...)
+	whole := image.Rectangle{Max: size}
+	background := m.Complement(whole)
+	round := slices.DeleteFunc(background.Components(), func(hole vision.Region) bool {
 		least := minEllipticity
-		if above := hole[0] - m.W; above >= 0 && lone.HasIndex(above) && isEnclosed(m, hole) {
+		if lone.Has(hole[0].X1, hole[0].Y-1) && hole.Bounds().In(whole.Inset(1)) {
 			least = minLoneEllipticity
 		}
-		if _, ellipticity := moments(m, hole); ellipticity >= least {
-			m.Fill(hole)
-		}
-	}
-}
-
-// isEnclosed reports whether a connected area of background is a true hole, which does not touch the image's border.
-func isEnclosed(m vision.Bitmap, hole []int) bool {
-	return m.BoundsOf(hole).In(image.Rect(0, 0, m.W, m.H).Inset(1))
+		_, ellipticity := moments(hole)
+		return hole.Area() > objectArea || ellipticity < least
+	})
+	return background.Difference(vision.Union(round...)).Complement(whole)
 }
 
 // core is what is left of a round object after erosion.
 type core struct {
 	centre complex128
-	pixels []int
+	pixels vision.Region
 }
 
-func cores(m vision.Bitmap, radius float64) (all []core) {
-	for pixels := range m.Erode(coreRadius * radius).Blobs() {
-		centre, _ := moments(m, pixels)
-		all = append(all, core{centre, slices.Sorted(slices.Values(pixels))})
+// seed returns the core's first pixel.
+func (c core) seed() vision.Run {
+	first := c.pixels[0]
+	first.X2 = first.X1 + 1
+	return first
+}
+
+func cores(m vision.Region, radius float64, size image.Point) (all []core) {
+	for _, pixels := range m.Erode(coreRadius*radius, size).Components() {
+		centre, _ := moments(pixels)
+		all = append(all, core{centre, pixels})
 	}
 	return all
 }
@@ -113,7 +104,7 @@ func cores(m vision.Bitmap, radius float64) (all []core) {
 // there are fewer than two, it returns just c.
 func (c core) split(parts []core, radius float64) (apart []core) {
 	for _, part := range parts {
-		_, within := slices.BinarySearch(c.pixels, part.pixels[0])
+		within := c.pixels.Has(part.seed().X1, part.seed().Y)
 		overlaps := func(other core) bool { return cmplx.Abs(other.centre-part.centre) < minPitch*radius }
 		if within && !slices.ContainsFunc(apart, overlaps) {
 			apart = append(apart, part)
@@ -126,47 +117,94 @@ func (c core) split(parts []core, radius float64) (apart []core) {
 }
 
 // roundObjects separates round objects that touch, and returns the pixels of each. The result `rest` lists the blobs
-// that contain no round object. The function modifies m.
+// that contain no round object.
 //
 // It first fills round holes and cracks, so that a highlight cannot break up an object. It then erodes the blobs until
 // only a small core of each object remains. Finally, it assigns each pixel to the nearest core. Debris that touches an
 // object therefore adds to the object's area.
-func roundObjects(m vision.Bitmap, radius float64) (objects, rest [][]int) {
-	beforeClosing := cores(m, radius)
-	fillRoundHoles(m, radius)
-	m = m.Close(crackRadius * radius)
-	var centres []complex128
-	var queue []int
-	owner := slices.Repeat([]int32{-1}, len(m.Set))
-	for _, closed := range cores(m, radius) {
+func roundObjects(m vision.Region, radius float64, size image.Point) (objects, rest []vision.Region) {
+	beforeClosing := cores(m, radius, size)
+	m = fillRoundHoles(m, radius, size).Close(crackRadius*radius, size)
+	var all []core
+	var seeds vision.Region
+	objectOf := map[vision.Run]int{}
+	for _, closed := range cores(m, radius, size) {
 		for _, c := range closed.split(beforeClosing, radius) {
-			owner[c.pixels[0]] = int32(len(centres))
-			centres = append(centres, c.centre)
-			queue = append(queue, c.pixels[0])
+			objectOf[c.seed()] = len(all)
+			seeds = append(seeds, c.seed())
+			all = append(all, c)
 		}
 	}
-	distance := func(at int, object int32) float64 {
-		d := position(m, at) - centres[object]
-		return real(d)*real(d) + imag(d)*imag(d)
+	seeds = vision.Union(seeds)
+	objects = make([]vision.Region, len(all))
+	var touching []vision.Region
+	for _, blob := range m.Components() {
+		switch own := blob.Intersection(seeds); len(own) {
+		case 0:
+			rest = append(rest, blob)
+		case 1:
+			objects[objectOf[own[0]]] = blob
+		default:
+			touching = append(touching, blob)
+		}
 	}
-	for ; len(queue) > 0; queue = queue[1:] {
-		object := owner[queue[0]]
-		for _, next := range m.Neighbours(queue[0]) {
-			if !m.Set[next] || owner[next] == object {
-				continue
+	divide(vision.Union(touching...), all, objects)
+	return objects, rest
+}
+
+// divide shares out the pixels of m by region growing. It appends to objects[i] the pixels that are nearest to all[i].
+func divide(m vision.Region, all []core, objects []vision.Region) {
+	const outside, unowned, firstObject = 0, 1, 2
+	box := m.Bounds().Inset(-1)
+	w := box.Dx()
+	origin := box.Min.Y*w + box.Min.X
+	owner := make([]int32, w*box.Dy())
+	vision.Paint(owner, w, relativeTo(box.Min, m), unowned)
+	var front, next []image.Point
+	for i, c := range all {
+		if s := c.seed(); m.Has(s.X1, s.Y) {
+			owner[s.Y*w+s.X1-origin] = int32(firstObject + i)
+			front = append(front, image.Pt(s.X1, s.Y))
+		}
+	}
+	for ; len(front) > 0; front, next = next, front[:0] {
+		for _, p := range front {
+			object := owner[p.Y*w+p.X-origin]
+			for _, step := range &neighbours {
+				q := p.Add(step)
+				other := &owner[q.Y*w+q.X-origin]
+				if *other == object || *other == outside {
+					continue
+				}
+				if *other == unowned || squaredDistance(q.X, q.Y, all[object-firstObject].centre) <
+					squaredDistance(q.X, q.Y, all[*other-firstObject].centre) {
+					*other = object
+					next = append(next, q)
+				}
 			}
-			if owner[next] < 0 || distance(next, object) < distance(next, owner[next]) {
-				owner[next] = object
-				queue = append(queue, next)
+		}
+	}
+	for _, r := range m {
+		row := r.Y*w - origin
+		for x := r.X1; x < r.X2; x++ {
+			if object := owner[row+x]; object != owner[row+x+1] {
+				objects[object-firstObject] = append(
+					objects[object-firstObject],
+					vision.Run{Y: r.Y, X1: r.X1, X2: x + 1},
+				)
+				r.X1 = x + 1
 			}
 		}
 	}
-	objects = make([][]int, len(centres))
-	for at, object := range owner {
-		if object >= 0 {
-			objects[object] = append(objects[object], at)
-			m.Set[at] = false
-		}
+}
+
+var neighbours = [...]image.Point{{X: -1}, {X: 1}, {Y: -1}, {Y: 1}}
+
+// relativeTo returns m in coordinates that start at origin.
+func relativeTo(origin image.Point, m vision.Region) vision.Region {
+	moved := make(vision.Region, len(m))
+	for i, r := range m {
+		moved[i] = vision.Run{Y: r.Y - origin.Y, X1: r.X1 - origin.X, X2: r.X2 - origin.X}
 	}
-	return objects, blobs(m)
+	return moved
 }

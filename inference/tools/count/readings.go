@@ -3,12 +3,10 @@ package count
 import (
 	"cmp"
 	"context"
-	"image"
 	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inference/vision"
-	"github.com/assay-vision/assay/inspection"
 )
 
 // reading is one way to see the objects in the image of a good part. See ADR 0139.
@@ -87,7 +85,7 @@ func (s search) fillsMostPockets(contents, plain reading) bool {
 	pockets := plain.objects
 	if len(pockets) == 0 && len(contents.objects) > 0 {
 		anyBlob := checker{bright: s.bright, grey: anyGrey, minArea: contents.checker.minArea}
-		anyBlob.visitBlobs(s.crop, func(b blob, _ []int) { pockets = append(pockets, b) })
+		anyBlob.visitBlobs(s.crop, func(b blob, _ vision.Region) { pockets = append(pockets, b) })
 	}
 	filled := 0
 	for _, pocket := range pockets {
@@ -165,17 +163,20 @@ func (s search) palettes() (whole, inner palette) {
 			found[i].minShare = anyShare
 		}
 	}
-	solid := checker{tones: found, grey: anyGrey}.segment(s.crop.Luma, s.crop.Of).foreground
+	solid := checker{tones: found, grey: anyGrey}.segment(s.crop).foreground
 	solid = solid.FillUp()
 	var area, outline vision.Histogram
-	for at, depth := range depths(solid) {
-		if depth < edgeWidth {
-			continue
-		}
-		v := s.crop.Luma.Pix[at/solid.W*s.crop.Luma.Stride+at%solid.W]
-		area[v]++
-		if depth <= edgeWidth+1 {
-			outline[v]++
+	depths := solid.Depths(s.crop.size)
+	for _, r := range solid {
+		for i, depth := range depths[r.Y*s.crop.size.X:][r.X1:r.X2] {
+			if depth < edgeWidth {
+				continue
+			}
+			v := s.crop.Luma.Pix[r.Y*s.crop.Luma.Stride+r.X1+i]
+			area[v]++
+			if depth <= edgeWidth+1 {
+				outline[v]++
+			}
 		}
 	}
 	ofArea, ofOutline := found.shares(&area), found.shares(&outline)
@@ -229,10 +230,16 @@ func (s search) isScattered(tones palette, index, objects int) bool {
 			only[i].minShare = 0
 		}
 	}
-	patches := checker{tones: only, grey: anyGrey}.segment(s.crop.Luma, s.crop.Of).foreground.Components()
-	var all, largest float64
+	patches := checker{tones: only, grey: anyGrey}.segment(s.crop).foreground.Components()
+	areas := make([]float64, len(patches))
 	for i, pixels := range patches {
-		if all += float64(len(pixels)); i < objects {
+		areas[i] = pixels.Area()
+	}
+	slices.Sort(areas)
+	slices.Reverse(areas)
+	var all, largest float64
+	for i, area := range areas {
+		if all += area; i < objects {
 			largest = all
 		}
 	}
@@ -243,15 +250,17 @@ func (s search) isScattered(tones palette, index, objects int) bool {
 func (s search) plateaus() *vision.Histogram {
 	const maxStep = 12 // grey levels within 2 x 2 px
 	var flat vision.Histogram
-	luma, area := s.crop.Luma, s.crop.Of.Rect()
-	area.Max = area.Max.Sub(image.Pt(1, 1))
-	for span := range (inspection.Area{Polygon: s.crop.Of.Polygon}).Spans(area) {
-		from := span.Min.Sub(area.Min)
-		for i := range span.Dx() {
-			p := luma.Pix[luma.PixOffset(from.X+i, from.Y):]
-			block := []uint8{p[0], p[1], p[luma.Stride], p[luma.Stride+1]}
-			if slices.Max(block)-slices.Min(block) <= maxStep {
-				flat[p[0]]++
+	luma, size := s.crop.Luma, s.crop.size
+	for _, r := range s.crop.domain {
+		if r.Y == size.Y-1 {
+			break
+		}
+		upper := luma.Pix[r.Y*luma.Stride:][r.X1:min(r.X2+1, size.X)]
+		lower := luma.Pix[(r.Y+1)*luma.Stride+r.X1:][:len(upper)]
+		for x := 1; x < len(upper); x++ {
+			a, b, c, d := int(upper[x-1]), int(upper[x]), int(lower[x-1]), int(lower[x])
+			if max(a, b, c, d)-min(a, b, c, d) <= maxStep {
+				flat[a]++
 			}
 		}
 	}

@@ -2,7 +2,6 @@ package count
 
 import (
 	"image"
-	"iter"
 	"slices"
 
 	"github.com/assay-vision/assay/inference/vision"
@@ -24,58 +23,83 @@ const markRadius = 0.3
 // clippedFrom is the grey level from which a pixel is considered overexposed, allowing for JPEG rounding.
 const clippedFrom = 254
 
+// picture is a crop, with everything about it that does not depend on the tool's settings. A proposal tries many
+// settings on one picture.
+type picture struct {
+	*inspection.SavedCrop
+	size       image.Point
+	domain     vision.Region     // domain contains the pixels whose centres lie in the region's polygon.
+	histogram  *vision.Histogram // histogram counts the grey levels of the domain.
+	smooth     *image.Gray       // smooth is the crop, smoothed over 3 x 3 px to reduce noise.
+	selections map[selection]vision.Region
+}
+
+type selection struct {
+	of       *image.Gray
+	accepted [256]bool
+}
+
+// selected returns the pixels of the domain whose grey level in im is accepted. It remembers the result, because most
+// settings of a proposal lead to the same threshold.
+func (p *picture) selected(im *image.Gray, accepts func(grey uint8) bool) vision.Region {
+	key := selection{of: im}
+	for v := range key.accepted {
+		key.accepted[v] = accepts(uint8(v))
+	}
+	if _, known := p.selections[key]; !known {
+		p.selections[key] = p.domain.Select(im, accepts)
+	}
+	return p.selections[key]
+}
+
+func pictureOf(crop *inspection.SavedCrop) *picture {
+	area := crop.Of.Rect()
+	p := &picture{SavedCrop: crop, size: area.Size(), smooth: boxFilter(crop.Luma)}
+	p.selections = map[selection]vision.Region{}
+	for span := range (inspection.Area{Polygon: crop.Of.Polygon}).Spans(area) {
+		p.domain = append(p.domain, vision.Run{Y: span.Min.Y, X1: span.Min.X, X2: span.Max.X})
+	}
+	p.domain = vision.Union(relativeTo(area.Min, p.domain))
+	p.histogram = p.domain.Histogram(crop.Luma)
+	return p
+}
+
 // scene is a region of an image, divided into foreground and background.
 type scene struct {
-	smooth []uint8 // the grey levels, smoothed over 3 x 3 px to reduce noise
+	*picture
 	// foreground contains the pixels that pass the threshold: dark pixels for dark objects, bright pixels for bright
 	// objects.
-	foreground vision.Bitmap
-	interior   vision.Bitmap // interior is the foreground without the blurred band along its outline.
+	foreground vision.Region
+	interior   vision.Region // interior is the foreground without the blurred band along its outline.
 	// material is the subset of the foreground whose grey level matches the objects being counted, plus its blurred
 	// edges.
-	material vision.Bitmap
+	material vision.Region
 	tones    palette // tones is checker.tones in the light of this image.
 }
 
 // segment finds the pixels that belong to objects, in two steps. Thresholding first gives outlines that hardly depend
 // on the lighting. Areas that are too bright or too dark for an object are then removed, such as the empty space beside
 // a broken tablet in a blister pack.
-func (c checker) segment(grey *image.Gray, region inspection.Region) scene {
-	area := region.Rect()
-	m := vision.NewBitmap(area.Dx(), area.Dy())
-	pixels := func(visit func(at int, v uint8)) {
-		for span := range (inspection.Area{Polygon: region.Polygon}).Spans(area) {
-			from := span.Min.Sub(area.Min)
-			for i, v := range grey.Pix[grey.PixOffset(from.X, from.Y):][:span.Dx()] {
-				visit(from.Y*m.W+from.X+i, v)
-			}
-		}
-	}
-	s := scene{smooth: boxFilter(grey)}
-	var all vision.Histogram
-	if c.threshold == 0 {
-		pixels(func(_ int, v uint8) { all[v]++ })
-	}
+func (c checker) segment(p *picture) scene {
+	s := scene{picture: p}
+	var m vision.Region
 	if c.tones != nil {
-		s.tones = c.tones.inLightOf(&all)
-		var isObject [len(all)]bool
-		for v := range isObject {
-			i, _ := s.tones.nearest(v)
-			isObject[v] = s.tones[i].isObject()
-		}
-		pixels(func(at int, _ uint8) { m.Set[at] = isObject[s.smooth[at]] })
-		m = c.tones.withoutTransitions(m, max(edgeWidth, crackRadius*c.smallestRadius()))
-	} else if threshold, hasContrast := c.thresholdFor(&all); hasContrast {
-		pixels(func(at int, v uint8) { m.Set[at] = (v > threshold) == c.bright })
+		s.tones = c.tones.inLightOf(p.histogram)
+		m = p.selected(p.smooth, func(v uint8) bool {
+			i, _ := s.tones.nearest(int(v))
+			return s.tones[i].isObject()
+		})
+		m = c.tones.withoutTransitions(m, max(edgeWidth, crackRadius*c.smallestRadius()), p.size)
+	} else if threshold, hasContrast := c.thresholdFor(p.histogram); hasContrast {
+		m = p.selected(p.Luma, func(v uint8) bool { return (v > threshold) == c.bright })
 	}
 	if c.enclosed {
-		material := vision.NewBitmap(m.W, m.H)
-		pixels(func(at int, _ uint8) { material.Set[at] = !m.Set[at] })
+		material := p.domain.Difference(m)
 		m = material.FillUp().Difference(material)
 	}
 	s.foreground = m
 	s.material = m
-	s.interior = m.Erode(edgeWidth)
+	s.interior = m.Erode(edgeWidth, p.size)
 	if c.grey != anyGrey {
 		s.material = c.materialOf(s)
 	}
@@ -84,43 +108,49 @@ func (c checker) segment(grey *image.Gray, region inspection.Region) scene {
 
 // materialOf returns the foreground pixels that look like the objects being counted. It removes wide patches whose grey
 // level is outside c.grey. Narrow ones are kept, because they may be texture, blurred edges or markings.
-func (c checker) materialOf(s scene) vision.Bitmap {
-	matching := vision.BitmapOf(s.foreground.W, s.foreground.H, func(at int) bool {
-		return s.foreground.Set[at] && c.grey.contains(s.smooth[at])
-	})
+func (c checker) materialOf(s scene) vision.Region {
+	matching := s.foreground.Select(s.smooth, c.grey.contains)
 	// Fill narrow markings, such as a screw's slot, with a morphological closing. Erode first, so that specks of noise
 	// are not joined together.
 	mark := markRadius * c.smallestRadius()
-	withMarks := matching.Erode(edgeWidth).Dilate(edgeWidth + mark).Erode(mark).Union(matching)
-	other := s.foreground.Difference(withMarks.Dilate(edgeWidth)).Difference(c.withSlopes(s, matching))
-	near := s.foreground.Difference(other)
-	return near.Difference(s.interior.Difference(near).Dilate(edgeWidth))
+	other := s.foreground.Difference(matching.Dilate(edgeWidth, s.size))
+	if len(other) > 0 {
+		withMarks := matching.Erode(edgeWidth, s.size).Dilate(edgeWidth+mark, s.size).Erode(mark, s.size)
+		other = other.Difference(withMarks.Dilate(edgeWidth, s.size)).Intersection(c.beyondSlopes(s, matching))
+	}
+	return s.foreground.Difference(other).Difference(other.Intersection(s.interior).Dilate(edgeWidth, s.size))
 }
 
-// withSlopes returns the mask m, extended to include the objects' blurred edges. It adds neighbouring pixels as long as
-// they keep fading towards the background, so it does not spread into a flat grey area such as the bottom of a blister
+// beyondSlopes returns the foreground without the mask m and its blurred edges. An edge reaches as far as the pixels
+// keep fading towards the background, so it does not spread into a flat grey area such as the bottom of a blister
 // pocket.
-func (c checker) withSlopes(s scene, m vision.Bitmap) vision.Bitmap {
-	grown := m.Clone()
-	var follow func(at int)
-	follow = func(at int) {
-		for _, next := range m.Neighbours(at) {
-			slope := int(s.smooth[next]) - int(s.smooth[at])
+func (c checker) beyondSlopes(s scene, m vision.Region) vision.Region {
+	rest := s.foreground.Difference(m)
+	unreached := image.NewGray(s.smooth.Rect)
+	vision.Paint(unreached.Pix, s.size.X, rest, 1)
+	var follow func(p image.Point)
+	follow = func(p image.Point) {
+		for _, step := range &neighbours {
+			next := p.Add(step)
+			if unreached.GrayAt(next.X, next.Y).Y == 0 {
+				continue
+			}
+			slope := int(s.smooth.GrayAt(next.X, next.Y).Y) - int(s.smooth.GrayAt(p.X, p.Y).Y)
 			if c.bright {
 				slope = -slope
 			}
-			if slope >= minEdgeSlope && s.foreground.HasIndex(next) && !grown.HasIndex(next) {
-				grown.Set[next] = true
+			if slope >= minEdgeSlope {
+				unreached.Pix[unreached.PixOffset(next.X, next.Y)] = 0
 				follow(next)
 			}
 		}
 	}
-	for at, isSet := range m.Set {
-		if isSet {
-			follow(at)
+	for _, r := range m.Intersection(rest.Dilate(1, s.size)) {
+		for x := r.X1; x < r.X2; x++ {
+			follow(image.Pt(x, r.Y))
 		}
 	}
-	return grown
+	return rest.Select(unreached, func(v uint8) bool { return v > 0 })
 }
 
 // thresholdFor returns the grey level that separates objects from background. Unless the recipe fixes that level,
@@ -147,72 +177,62 @@ func (c checker) thresholdFor(h *vision.Histogram) (threshold uint8, hasContrast
 	return min(threshold, uint8(max((brightMean+objects)/2, c.grey.high))), hasContrast
 }
 
-// boxFilter blurs an image by averaging 3 x 3 pixels, and returns the result in row-major order. At the borders, the
-// outermost pixels are repeated.
-func boxFilter(grey *image.Gray) []uint8 {
+// boxFilter blurs an image by averaging 3 x 3 pixels. At the borders, the outermost pixels are repeated.
+func boxFilter(grey *image.Gray) *image.Gray {
 	size := grey.Rect.Size()
-	means := make([]uint8, 0, size.X*size.Y)
-	sums := make([]uint16, size.X)
+	means := image.NewGray(image.Rectangle{Max: size})
+	if means.Rect.Empty() {
+		return means
+	}
 	for y := range size.Y {
-		clear(sums)
-		for _, row := range [...]int{max(y-1, 0), y, min(y+1, size.Y-1)} {
-			for x, v := range grey.Pix[row*grey.Stride:][:size.X] {
-				sums[x] += uint16(v)
-			}
+		above := grey.Pix[max(y-1, 0)*grey.Stride:][:size.X]
+		here := grey.Pix[y*grey.Stride:][:size.X]
+		below := grey.Pix[min(y+1, size.Y-1)*grey.Stride:][:size.X]
+		out := means.Pix[y*size.X:][:size.X]
+		middle := uint32(above[0]) + uint32(here[0]) + uint32(below[0])
+		left := middle
+		for x := 1; x < size.X; x++ {
+			right := uint32(above[x]) + uint32(here[x]) + uint32(below[x])
+			out[x-1] = uint8((left + middle + right + 4) / 9)
+			left = middle
+			middle = right
 		}
-		for x := range sums {
-			means = append(means, uint8((sums[max(x-1, 0)]+sums[x]+sums[min(x+1, size.X-1)]+4)/9))
-		}
+		out[size.X-1] = uint8((left + 2*middle + 4) / 9)
 	}
 	return means
 }
 
 // measure returns a blob's area and grey levels, using only the pixels that are set in the mask `material`. The grey
 // levels exclude the blob's blurred edge, unless the blob is so thin that nothing else remains.
-func (s scene) measure(pixels []int, material vision.Bitmap) (b blob) {
-	var all, inner vision.Histogram
-	for _, at := range pixels {
-		if !material.Set[at] {
-			continue
-		}
-		b.netArea++
-		all[s.smooth[at]]++
-		if s.interior.Set[at] {
-			inner[s.smooth[at]]++
-		}
+func (s scene) measure(pixels, material vision.Region) (b blob) {
+	pixels = pixels.Intersection(material)
+	b.netArea = int(pixels.Area())
+	if within := pixels.Intersection(s.interior); len(within) > 0 {
+		pixels = within
 	}
-	if inner == (vision.Histogram{}) {
-		inner = all
-	}
+	inner := pixels.Histogram(s.smooth)
 	b.area = b.netArea
 	b.lower = inner.Quantile(0.25)
 	b.median = inner.Quantile(0.5)
 	b.upper = inner.Quantile(0.75)
-	b.toneShares = s.tones.shares(&inner)
+	b.toneShares = s.tones.shares(inner)
 	return b
 }
 
-// foreignBlobs yields the foreground blobs that are too light or too dark to be one of the objects. It skips blobs that
+// foreignBlobs lists the foreground blobs that are too light or too dark to be one of the objects. It skips blobs that
 // touch an object and are thinner than one, going by radius, because those are probably shadows or tray pockets.
-func (s scene) foreignBlobs(objects [][]int, radius float64) iter.Seq[[]int] {
-	inObject := vision.NewBitmap(s.material.W, s.material.H)
-	for _, pixels := range objects {
-		inObject.Fill(pixels)
+func (s scene) foreignBlobs(objects []vision.Region, radius float64) []vision.Region {
+	rest := s.foreground.Difference(s.material)
+	if len(rest) == 0 {
+		return nil
 	}
-	rest := s.foreground.Difference(s.material).Difference(inObject)
-	thick := rest.Erode(coreRadius * radius)
-	touchesObject := func(at int) bool {
-		beside := rest.Neighbours(at)
-		return slices.ContainsFunc(beside[:], inObject.HasIndex)
-	}
-	return func(yield func([]int) bool) {
-		for pixels := range rest.Blobs() {
-			isForeign := slices.ContainsFunc(pixels, thick.HasIndex) || !slices.ContainsFunc(pixels, touchesObject)
-			if isForeign && !yield(pixels) {
-				return
-			}
-		}
-	}
+	inObject := vision.Union(objects...)
+	rest = rest.Difference(inObject)
+	thick := rest.Erode(coreRadius*radius, s.size)
+	besideObject := inObject.Dilate(1, s.size)
+	return slices.DeleteFunc(rest.Components(), func(pixels vision.Region) bool {
+		return len(pixels.Intersection(thick)) == 0 && len(pixels.Intersection(besideObject)) > 0
+	})
 }
 
 // meanWithin returns the mean grey level of the pixels that fall within the given range. If there are none, it returns

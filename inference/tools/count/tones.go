@@ -1,6 +1,7 @@
 package count
 
 import (
+	"image"
 	"math"
 	"slices"
 
@@ -88,7 +89,7 @@ func (p palette) inLightOf(h *vision.Histogram) (best palette) {
 
 // withoutTransitions corrects a mask of objects. A blurred edge between two tones passes through the tones between
 // them, and so leaves a gap in an object or a thin ring in the background. Both are up to twice the radius wide.
-func (p palette) withoutTransitions(m vision.Bitmap, radius float64) vision.Bitmap {
+func (p palette) withoutTransitions(m vision.Region, radius float64, size image.Point) vision.Region {
 	liesBetweenOthers := func(is func(tone) bool) bool {
 		return slices.ContainsFunc(p, func(t tone) bool {
 			return is(t) && slices.ContainsFunc(p, func(o tone) bool { return !is(o) && o.grey < t.grey }) &&
@@ -96,10 +97,10 @@ func (p palette) withoutTransitions(m vision.Bitmap, radius float64) vision.Bitm
 		})
 	}
 	if liesBetweenOthers(tone.isBackground) {
-		m = m.Close(radius)
+		m = m.Close(radius, size)
 	}
 	if liesBetweenOthers(tone.isObject) { // a morphological opening
-		m = m.Erode(radius).Dilate(radius)
+		m = m.Erode(radius, size).Dilate(radius, size)
 	}
 	return m
 }
