@@ -28,7 +28,7 @@ func readGoldenSet(m *models.Model) ([]goldenExpectation, []GoldenInput, error) 
 		all    []goldenExpectation
 		inputs []GoldenInput
 	)
-	files, err := m.Contents()
+	files, err := m.GoldenFiles()
 	if err != nil {
 		return nil, nil, err
 	}

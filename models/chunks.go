@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -73,10 +74,10 @@ func (m *Model) Chunk(name string) ([]byte, error) {
 	return nil, err
 }
 
-// storedFolder is the folder of one model version in a Store. Its ReadFile method can read a single chunk, or
+// storedFolder is the folder of one model version in a Store. It can open a single chunk, or
 // reassemble a whole file from chunks.
 type storedFolder struct {
-	fs.FS
+	own   fs.FS
 	store fs.FS
 }
 
@@ -84,61 +85,104 @@ func (s *Store) folder(digest string) storedFolder {
 	return storedFolder{os.DirFS(s.dir(digest)), os.DirFS(s.cfg.Dir)}
 }
 
-// ReadFile implements fs.ReadFileFS.
-func (f storedFolder) ReadFile(name string) ([]byte, error) {
-	data, err := fs.ReadFile(f.FS, name)
+// Open implements fs.FS.
+func (f storedFolder) Open(name string) (fs.File, error) {
+	whole, err := f.own.Open(name)
 	if !errors.Is(err, fs.ErrNotExist) {
-		return data, err
+		return whole, err
 	}
 	if path.Dir(name) == sharedDir {
-		return fs.ReadFile(f.store, name)
+		return f.store.Open(name)
 	}
-	chunks, _ := fs.Glob(f.FS, name+".*.*") // valid file names contain no glob metacharacters
+	chunks, _ := fs.Glob(f.own, name+".*.*") // valid file names contain no glob metacharacters
 	for _, chunk := range chunks {
 		number, sum, _ := strings.Cut(strings.TrimPrefix(chunk, name+"."), ".")
 		offset, notNumber := strconv.Atoi(number)
 		if notNumber != nil || !isDigest(sum) {
 			continue
 		}
-		own, ownErr := fs.ReadFile(f.FS, chunk)
-		shared, sharedErr := fs.ReadFile(f.store, path.Join(sharedDir, sum))
+		own, err := fs.ReadFile(f.own, chunk)
+		if err != nil {
+			return nil, err
+		}
+		shared, err := f.store.Open(path.Join(sharedDir, sum))
+		if err != nil {
+			return nil, err
+		}
 		offset = min(max(offset, 0), len(own)) // clamp a corrupt offset; the digest check will report the damage
-		return bytes.Join([][]byte{own[:offset], shared, own[offset:]}, nil), errors.Join(ownErr, sharedErr)
+		content := io.MultiReader(bytes.NewReader(own[:offset]), shared, bytes.NewReader(own[offset:]))
+		return joinedFile{content, shared, int64(len(own))}, nil
 	}
 	return nil, err
 }
 
-// splitGraphs splits each uploaded ONNX file that contains a pretrained backbone into two files: the backbone's
-// weights, which versions share, and the rest.
-func (u *Upload) splitGraphs() error {
-	for _, f := range u.Files() {
-		if path.Ext(f.Name) != ".onnx" {
+// joinedFile is a graph that is read from its two chunks.
+type joinedFile struct {
+	io.Reader
+	shared   fs.File
+	ownBytes int64
+}
+
+func (f joinedFile) Close() error { return f.shared.Close() }
+
+func (f joinedFile) Stat() (fs.FileInfo, error) {
+	info, err := f.shared.Stat()
+	return joinedInfo{info, f.ownBytes}, err
+}
+
+type joinedInfo struct {
+	fs.FileInfo
+	ownBytes int64
+}
+
+func (i joinedInfo) Size() int64 { return i.FileInfo.Size() + i.ownBytes }
+
+// splitGraph replaces an uploaded ONNX file that contains a pretrained backbone with two files: the backbone's weights,
+// which versions share, and the rest.
+func (u *Upload) splitGraph(name string, data []byte) error {
+	if !u.has(name) { // addWhole has split the file already.
+		return nil
+	}
+	chunks := Chunks(name, data)
+	if len(chunks) == 1 {
+		return nil
+	}
+	if err := os.Remove(filepath.Join(u.dir, filepath.FromSlash(name))); err != nil {
+		return writeError("split "+name, err)
+	}
+	u.files = slices.DeleteFunc(u.files, func(f FileInfo) bool { return f.Name == name })
+	u.remaining += int64(len(data))
+	return u.addChunks(chunks)
+}
+
+func (u *Upload) addChunks(chunks map[string][]byte) error {
+	for _, name := range slices.Sorted(maps.Keys(chunks)) {
+		f := Describe(name, chunks[name])
+		if f.IsShared() && slices.Contains(u.files, f) { // Another graph in this upload has the same backbone.
 			continue
 		}
-		at := filepath.Join(u.dir, filepath.FromSlash(f.Name))
-		data, err := os.ReadFile(at)
-		if err != nil {
-			return writeError("read the uploaded file", err)
-		}
-		chunks := Chunks(f.Name, data)
-		if len(chunks) == 1 {
-			continue
-		}
-		if err := os.Remove(at); err != nil {
-			return writeError("split "+f.Name, err)
-		}
-		u.files = slices.DeleteFunc(u.files, func(other FileInfo) bool { return other == f })
-		u.remaining += f.Size
-		for _, name := range slices.Sorted(maps.Keys(chunks)) {
-			if u.has(name) { // Skip shared weights that another graph in this upload has already added.
-				continue
-			}
-			if err := u.add(Describe(name, chunks[name]), chunks[name]); err != nil {
-				return err
-			}
+		if err := u.add(f, chunks[name]); err != nil {
+			return err
 		}
 	}
 	return u.finish()
+}
+
+// linkShared gives the upload a hard link to the store's copy of a backbone, so that the backbone is not written again.
+// It returns false if the store has no intact copy, or the file system has no hard links.
+func (u *Upload) linkShared(f FileInfo, data []byte) bool {
+	at := filepath.Join(u.dir, sharedDir, f.SHA256)
+	stored := filepath.Join(u.store.cfg.Dir, sharedDir, f.SHA256)
+	if os.MkdirAll(filepath.Dir(at), 0o750) != nil || os.Link(stored, at) != nil {
+		return false
+	}
+	if got, err := fingerprintFile(os.DirFS(u.dir), f.Name); err != nil || got != FingerprintOf(data) {
+		_ = os.Remove(at) // If this fails, writing the file reports the error.
+		return false
+	}
+	u.files = append(u.files, f)
+	u.remaining -= f.Size
+	return true
 }
 
 // moveShared moves uploaded backbone weights into the folder that all model versions share. It overwrites any existing
@@ -152,6 +196,7 @@ func (u *Upload) moveShared() error {
 		err := errors.Join(
 			os.MkdirAll(dir, 0o750),
 			os.Rename(filepath.Join(u.dir, sharedDir, f.SHA256), filepath.Join(dir, f.SHA256)),
+			os.RemoveAll(filepath.Join(u.dir, sharedDir, f.SHA256)), // Renaming a hard link onto its twin leaves both.
 			atomicfile.SyncDir(dir),
 		)
 		if err != nil {

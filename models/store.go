@@ -26,7 +26,7 @@ type FileInfo struct {
 
 // Describe returns the FileInfo of a file with this content.
 func Describe(name string, data []byte) FileInfo {
-	sum := sha256.Sum256(data)
+	sum := checksum(data)
 	return FileInfo{
 		Name:   name,
 		Size:   int64(len(data)),
@@ -164,7 +164,7 @@ func (s *Store) Put(digest string, files []FileInfo, read func(FileInfo) ([]byte
 		return writeError("make a folder", err)
 	}
 	for _, f := range files {
-		data, err := s.folder(digest).ReadFile(f.Name)
+		data, err := fs.ReadFile(s.folder(digest), f.Name)
 		if err != nil || !f.IsShared() || Describe(f.Name, data) != f {
 			data, err = read(f)
 		}

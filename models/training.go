@@ -234,13 +234,9 @@ func (m *Model) TrainingFile(name string) ([]byte, error) { return m.readFile(na
 // Contents reads all of the version's files, including the training images, keyed by path. Like File, it verifies the
 // digest.
 func (m *Model) Contents() (map[string][]byte, error) {
-	files, err := m.checkedFiles()
+	out, err := m.checkedFiles(m.Manifest.Files()...)
 	if err != nil {
 		return nil, err
-	}
-	out := map[string][]byte{}
-	for _, f := range files {
-		out[f.name] = f.data
 	}
 	for _, im := range m.TrainingImages() {
 		if out[im.File] == nil {

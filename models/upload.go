@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash"
+	"io"
 	"os"
 	"path"
 	"path/filepath"
@@ -25,7 +26,8 @@ type Upload struct {
 	dir           string
 	loan          Loan
 	files         []FileInfo
-	remaining     int64 // bytes left before the upload's size limit
+	sent          []string // sent names the files as they were sent, before any was split into chunks.
+	remaining     int64    // bytes left before the upload's size limit
 	file          *incomingFile
 	release       func() // release frees this upload's slot in the Store.uploads semaphore. It is nil after Close.
 }
@@ -38,9 +40,9 @@ const maxFiles = 3*MaxGoldenImages + MaxTrainingImages + 16
 type incomingFile struct {
 	name      string
 	out       *os.File
-	sum       hash.Hash
-	want      string // the expected SHA-256, in hexadecimal
-	remaining int64  // bytes that are still to come
+	sum       hash.Hash // sum is nil if the bytes were verified before they were written.
+	want      string    // the expected SHA-256, in hexadecimal
+	remaining int64     // bytes that are still to come
 }
 
 // BeginUpload starts uploading a model version. The error wraps inspection.ErrInvalid (invalid name or version),
@@ -86,6 +88,14 @@ func (u *Upload) has(name string) bool {
 // File starts the next file, given its path within the version's folder, its size in bytes and its hexadecimal SHA-256.
 // The previous file must be complete. Errors wrap inspection.ErrInvalid or ErrDiskFull.
 func (u *Upload) File(name string, size int64, sha string) error {
+	err := u.create(name, size, sha)
+	if err == nil {
+		u.sent = append(u.sent, name)
+	}
+	return err
+}
+
+func (u *Upload) create(name string, size int64, sha string) error {
 	if err := u.finish(); err != nil {
 		return err
 	}
@@ -97,7 +107,7 @@ func (u *Upload) File(name string, size int64, sha string) error {
 			inspection.ErrInvalid,
 			name,
 		)
-	case u.has(name):
+	case u.has(name) || slices.Contains(u.sent, name):
 		return fmt.Errorf("%w: file %s is sent twice", inspection.ErrInvalid, name)
 	case size < 1 || size > u.remaining:
 		return fmt.Errorf("%w: file %s has %d bytes: want 1 to %d, as a version is limited to %d (models.upload_bytes)",
@@ -148,7 +158,9 @@ func (u *Upload) Write(b []byte) (int, error) {
 		return 0, err
 	}
 	n, err := f.out.Write(b)
-	f.sum.Write(b[:n])
+	if f.sum != nil {
+		f.sum.Write(b[:n])
+	}
 	f.remaining -= int64(n)
 	if err != nil {
 		return n, writeError("write "+f.name, err)
@@ -156,12 +168,30 @@ func (u *Upload) Write(b []byte) (int, error) {
 	return n, nil
 }
 
+// add writes a file or chunk that is in memory. If the data do not match f, Write or finish reports that.
 func (u *Upload) add(f FileInfo, data []byte) error {
-	if err := u.File(f.Name, f.Size, f.SHA256); err != nil {
+	verified := Describe(f.Name, data) == f
+	if verified && f.IsShared() && f.Size <= u.remaining && u.linkShared(f, data) {
+		return nil
+	}
+	if err := u.create(f.Name, f.Size, f.SHA256); err != nil {
 		return err
+	}
+	if verified {
+		u.file.sum = nil
 	}
 	_, err := u.Write(data)
 	return err
+}
+
+// addWhole adds a file that is in memory. A graph is split first, so that a known backbone is not hashed or written.
+func (u *Upload) addWhole(name string, data []byte) error {
+	chunks := Chunks(name, data)
+	if len(chunks) == 1 || slices.Contains(u.sent, name) || CheckGraphSize(int64(len(data))) != nil {
+		return streamFile(u, name, data)
+	}
+	u.sent = append(u.sent, name)
+	return u.addChunks(chunks)
 }
 
 // finish syncs and closes the current file, and verifies its size and checksum.
@@ -175,7 +205,10 @@ func (u *Upload) finish() error {
 	if cerr := f.out.Close(); err == nil {
 		err = cerr
 	}
-	got := hex.EncodeToString(f.sum.Sum(nil))
+	got := f.want
+	if f.sum != nil {
+		got = hex.EncodeToString(f.sum.Sum(nil))
+	}
 	switch {
 	case err != nil:
 		return writeError("write "+f.name, err)
@@ -198,13 +231,13 @@ func (u *Upload) Check() (inspection.ModelRef, error) {
 	if err != nil {
 		return inspection.ModelRef{}, err
 	}
-	return m.Ref, u.splitGraphs()
+	return m.Ref, nil
 }
 
 // check verifies that the uploaded files are exactly those that the manifest lists, and loads them as a model.
 func (u *Upload) check() (*Model, error) {
 	for _, name := range []string{ManifestFile, GraphFile} {
-		if !u.has(name) {
+		if !slices.Contains(u.sent, name) {
 			return nil, fmt.Errorf("%w: %s was not sent: a version needs %s and %s",
 				inspection.ErrInvalid, name, GraphFile, ManifestFile)
 		}
@@ -219,38 +252,42 @@ func (u *Upload) check() (*Model, error) {
 	}
 	listed := manifest.Files()
 	for _, name := range listed {
-		if !u.has(name) {
+		if !slices.Contains(u.sent, name) {
 			return nil, fmt.Errorf("%w: %s was not sent, but the manifest lists it", inspection.ErrInvalid, name)
 		}
 	}
-	for _, f := range u.files {
-		if !slices.Contains(listed, f.Name) {
-			return nil, fmt.Errorf("%w: the manifest does not list %s: leave it out", inspection.ErrInvalid, f.Name)
+	for _, name := range u.sent {
+		if !slices.Contains(listed, name) {
+			return nil, fmt.Errorf("%w: the manifest does not list %s: leave it out", inspection.ErrInvalid, name)
 		}
 	}
-	m, err := loadFolder(Root{Name: "upload", FS: os.DirFS(u.dir)}, ".", u.name, u.version)
+	staged := os.DirFS(u.dir)
+	m, err := loadFolder(Root{Name: "upload", FS: storedFolder{staged, staged}}, ".", u.name, u.version)
 	if err != nil {
 		return nil, err
 	}
 	return m, u.checkGraphs(m)
 }
 
-// checkGraphs rejects unsupported graphs before they reach ONNX Runtime.
+// checkGraphs rejects unsupported graphs before they reach ONNX Runtime, and splits the others into chunks.
 func (u *Upload) checkGraphs(m *Model) error {
 	for _, name := range m.Manifest.Files() {
 		if path.Ext(name) != ".onnx" {
 			continue
 		}
-		b, err := m.File(name)
+		read, err := m.checkedFiles(name)
 		if err != nil {
 			return err
 		}
-		file, err := CheckGraph(b)
+		file, err := CheckGraph(read[name])
 		if err == nil {
 			err = m.Manifest.Output.CheckScoreStep(file)
 		}
 		if err != nil {
 			return fmt.Errorf("file %s: %w", name, err)
+		}
+		if err := u.splitGraph(name, read[name]); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -265,7 +302,7 @@ func (u *Upload) Keep(digest string) error {
 	s := u.store
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.Intact(digest, u.files) {
+	if s.Has(digest) && s.Intact(digest, u.files) {
 		return nil
 	}
 	if err := s.remove(digest); err != nil {
@@ -319,6 +356,18 @@ func (u *Upload) Close() error {
 
 // WriteFile adds a complete file to an upload.
 func WriteFile(up inspection.ModelUpload, name string, data []byte) error {
+	if local, ok := up.(interface{ addWhole(string, []byte) error }); ok {
+		return local.addWhole(name, data)
+	}
+	return streamFile(up, name, data)
+}
+
+type fileReceiver interface {
+	io.Writer
+	File(name string, size int64, sha string) error
+}
+
+func streamFile(up fileReceiver, name string, data []byte) error {
 	f := Describe(name, data)
 	if err := up.File(f.Name, f.Size, f.SHA256); err != nil {
 		return err

@@ -1,7 +1,6 @@
 package ort
 
 import (
-	"crypto/sha256"
 	"errors"
 	"slices"
 	"sync"
@@ -9,6 +8,7 @@ import (
 	onnx "github.com/yalue/onnxruntime_go"
 
 	"github.com/assay-vision/assay/inference/provider"
+	"github.com/assay-vision/assay/models"
 	graphs "github.com/assay-vision/assay/models/onnx"
 )
 
@@ -18,12 +18,12 @@ type stage struct {
 	inputs, outputs []string
 	// passed lists the outputs that feed later stages. It is nil for the last stage.
 	passed []graphs.Tensor
-	// digest is the hash of the stage's graph. It is set only for a backbone, so that models with the same backbone can
+	// digest identifies the stage's graph. It is set only for a backbone, so that models with the same backbone can
 	// share one session.
-	digest [sha256.Size]byte
+	digest models.Fingerprint
 }
 
-func (s stage) isShared() bool { return s.digest != [sha256.Size]byte{} }
+func (s stage) isShared() bool { return s.digest != models.Fingerprint{} }
 
 // stagesOf splits a graph into three stages: preprocessing, backbone and head. The purpose is to let models share the
 // backbone's weights, which ONNX Runtime's Go binding allows only by sharing a whole session.
@@ -47,7 +47,7 @@ func (t target) stagesOf(g loadedGraph, inputs, outputs []string) []stage {
 		addOwn(ofAnySize(from), ofAnySize(to))
 		s := &stages[len(stages)-1]
 		s.passed = to
-		s.digest = sha256.Sum256(s.bytes)
+		s.digest = models.FingerprintOf(s.bytes)
 	}
 	addOwn(file.Inputs, slices.Concat(backbone.Inputs, backbone.Bypass))
 	addShared(backbone.Inputs, backbone.Outputs)
@@ -172,7 +172,7 @@ func (n network) destroy() (err error) {
 var backbones = sharedSessions{byKey: map[backboneKey]*sharedSession{}}
 
 type backboneKey struct {
-	digest   [sha256.Size]byte
+	digest   models.Fingerprint
 	threads  int
 	fastInt8 bool
 }

@@ -126,3 +126,30 @@ func TestTaughtModelsOfAnySizeShareTheirBackbone(t *testing.T) {
 		})
 	}
 }
+
+func TestStructureOfATaughtGraphIgnoresOnlyItsMemoryBank(t *testing.T) {
+	dino := must(taught.ReadDINO(taughttest.Backbone(t)))
+	structure := func(e taught.Extractor, patches int) string {
+		s := taught.Scorer{Threshold: float64(patches), LateRatio: 1}
+		for _, i := range e.BankMaps() {
+			bank := slices.Repeat([]float32{0.05}, patches*e.Widths()[i])
+			s.Banks = append(s.Banks, taught.Bank{Patches: bank, Weight: 1})
+		}
+		return string(must(onnx.Structure(must(e.Graph(s)))))
+	}
+	size := taught.SizeFor(1, taught.MinSide)
+	seen := map[string]bool{}
+	for i, e := range []taught.Extractor{
+		{Size: size},
+		{Size: taught.SizeFor(2, taught.MinSide)},
+		{Size: size, Int8: true},
+		{Size: size, Int8: true, DINO: dino},
+		{Size: size, Int8: true, DINO: dino, Selects: true},
+	} {
+		small := structure(e, 16)
+		if large := structure(e, 1200); seen[small] || small != large {
+			t.Errorf("graph %d: seen before: %v; got\n%s\n%s", i, seen[small], small, large)
+		}
+		seen[small] = true
+	}
+}

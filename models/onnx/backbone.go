@@ -1,6 +1,8 @@
 package onnx
 
 import (
+	"bytes"
+	"encoding/binary"
 	"encoding/json"
 	"slices"
 )
@@ -144,5 +146,10 @@ func Extract(file []byte, inputs, outputs []Tensor) (part []byte, ok bool) {
 		}
 		return nil
 	})
-	return appendBytes(part, modelGraphField, slices.Concat(kept...)), err == nil && len(needed) == 0
+	size := 0
+	for _, raw := range kept {
+		size += len(raw)
+	}
+	part = binary.AppendUvarint(binary.AppendUvarint(part, modelGraphField<<3|wireBytes), uint64(size))
+	return bytes.Join(slices.Insert(kept, 0, part), nil), err == nil && len(needed) == 0
 }
