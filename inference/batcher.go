@@ -24,6 +24,10 @@ type BatcherConfig struct {
 	MaxDelay time.Duration
 	// Yield locks each worker to an OS thread with a lower priority; see imaging.LowerThreadPriority.
 	Yield bool
+	// BelowLine is like Yield, but with the still lower priority of RunBelowLine.
+	BelowLine bool
+	// FirstWorker is added to the worker's index that Task.Fill receives, so that two batchers use different buffers.
+	FirstWorker int
 	// ReadAsync reads the results of a batch in other goroutines, so that the worker can start the next batch.
 	ReadAsync bool
 }
@@ -55,6 +59,8 @@ type TaskOptions struct {
 	Standing schedule.Standing
 	// Reservation is the capacity that was reserved for this sample before it was queued, or nil.
 	Reservation *schedule.Reservation[Session]
+
+	editor *editorLane // editor is nil unless the task belongs to a trial in the recipe editor.
 }
 
 func (o TaskOptions) yields() bool { return schedule.Yields(o.Priority, o.Deadline) }

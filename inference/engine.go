@@ -60,6 +60,7 @@ type Engine struct {
 	metrics      *metrics
 	threads      int
 	batcher      *Batcher // the CPU's batcher
+	editor       editorLane
 	workerStates []*workerState
 	limits       imaging.Limits
 	tileSlots    *prioritySemaphore // limits how many decoded frames are being cut into tiles or regions
@@ -148,7 +149,7 @@ func New(
 	if err != nil {
 		return nil, err
 	}
-	for range config.Threads {
+	for range config.Threads + editorThreads(config.Threads) {
 		w, err := imaging.NewWorker(config.Image)
 		if err != nil {
 			e.closeWorkerStates()
@@ -162,7 +163,7 @@ func New(
 		})
 	}
 	e.running, e.stop = context.WithCancel(context.Background())
-	if err := e.startDevices(config); err != nil {
+	if err := errors.Join(e.startDevices(config), e.startEditorLane(config)); err != nil {
 		return nil, errors.Join(err, e.Close())
 	}
 	if reg != nil {
@@ -176,6 +177,9 @@ func New(
 // ErrReduced, ErrClosed or ctx's error. A missing template is not an error: it results in a judgement with
 // inspection.ReasonReference.
 func (e *Engine) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
+	if job.Priority == inspection.PriorityLine {
+		defer close(e.editor.noteFrame())
+	}
 	j, err := e.fairness.judge(&job, func(standing schedule.Standing) (inspection.Judgement, error) {
 		return e.inspect(ctx, job, standing)
 	})
@@ -210,6 +214,9 @@ func (e *Engine) inspect(
 	}
 	opts := taskOptionsOf(&job)
 	opts.Standing = standing
+	if job.Trial != nil {
+		opts.editor = &e.editor
+	}
 	if in.model == nil {
 		return e.inspectTools(ctx, &job, opts, in, ref, reduction)
 	}
@@ -289,6 +296,9 @@ func (e *Engine) Close() error {
 	e.mu.Lock()
 	e.closed = true
 	e.mu.Unlock()
+	if e.editor.batcher != nil {
+		e.editor.batcher.Close()
+	}
 	for _, d := range e.accelerators() { // close the accelerators first, as their frames may fall back to the CPU
 		d.goCall(d.batcher.Close)
 		d.awaitIdleOrHung()

@@ -47,3 +47,12 @@ func threadCPUTime() time.Duration {
 	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &t)
 	return time.Duration(t.Nano())
 }
+
+// raiseNice lowers the priority of the calling thread. It ignores errors, because the inference workers have already
+// logged a warning if the system forbids that.
+func raiseNice(by int) {
+	const offset = 20 // The system call returns this number minus the nice value.
+	if value, err := unix.Getpriority(unix.PRIO_PROCESS, unix.Gettid()); err == nil {
+		_ = unix.Setpriority(unix.PRIO_PROCESS, unix.Gettid(), offset-value+by)
+	}
+}

@@ -12,3 +12,5 @@ func newOwnCore(_, _ int) *ownCore { return nil }
 func (*ownCore) pin(bool) {}
 
 func threadCPUTime() time.Duration { return 0 }
+
+func raiseNice(int) {}

@@ -230,7 +230,7 @@ func (e *Engine) cpuReplicaFor(ctx context.Context, l *loadedModel, graph string
 // planOn returns the fastest settings for a model on device d. It profiles the model if no plan is cached or remeasure
 // is true.
 func (e *Engine) planOn(ctx context.Context, l *loadedModel, d *device, remeasure bool) (plan.Plan, error) {
-	if p, ok := e.planner.Lookup(e.planKey(l, d)); ok && !remeasure {
+	if p, ok := e.cachedPlan(l, d); ok && !remeasure {
 		return p, nil
 	}
 	return detach(ctx, d, func(ctx context.Context) (plan.Plan, error) {
@@ -252,6 +252,17 @@ func (l *loadedModel) variantsOn(d *device) []string {
 		return l.variants
 	}
 	return float
+}
+
+// preferredVariant returns the variant to run if the timings do not decide, or "" for the first variant. On a CPU, an
+// int8 graph is nearly always the faster one.
+func (l *loadedModel) preferredVariant(d *device) string {
+	for _, variant := range l.variants {
+		if d.isCPU() && variant != models.DefaultVariant && isQuantized(l.source, variant) {
+			return variant
+		}
+	}
+	return ""
 }
 
 // isQuantized reports whether a graph uses 8-bit arithmetic. It returns false for an unreadable graph, because that

@@ -37,12 +37,12 @@ const warmUpWaitTimeout = 2 * time.Second
 // images. If no variant does, the error wraps inspection.ErrGolden.
 func (e *Engine) openPlanned(ctx context.Context, l *loadedModel, d *device) (*replica, error) {
 	if e.planning.Budget == 0 {
-		return e.openFirstValid(ctx, l, d)
+		return e.openFirstValid(ctx, l, d, "")
 	}
 	log := d.log.With("model", l.ref.Name, "version", l.ref.Version)
-	if p, ok := e.planner.Lookup(e.planKey(l, d)); ok {
+	if p, ok := e.cachedPlan(l, d); ok {
 		r, err := e.openWithPlan(ctx, l, d, p)
-		if !errors.Is(err, inspection.ErrGolden) {
+		if !new(variantRejections).add(p.Choice.Throughput.Variant, err) {
 			return r, err
 		}
 		log.Warn("the graph of the cached plan no longer gives the golden answers; the model is profiled again",
@@ -55,15 +55,18 @@ func (e *Engine) openPlanned(ctx context.Context, l *loadedModel, d *device) (*r
 	case errors.Is(err, inspection.ErrGolden):
 		return nil, err
 	case err != nil:
-		log.Warn("model is not profiled; its first graph runs with one thread per frame", "error", err)
-		return e.openFirstValid(ctx, l, d)
+		log.Warn("model is not profiled; it runs with one thread per frame", "error", err)
+		if errors.Is(err, inspection.ErrOverloaded) { // All graphs can be opened, but their times are unknown.
+			return e.openFirstValid(ctx, l, d, l.preferredVariant(d))
+		}
+		return e.openFirstValid(ctx, l, d, "")
 	}
 	if r, err := e.openWithPlan(ctx, l, d, p); !errors.Is(err, inspection.ErrGolden) {
 		return r, err
 	}
 	// The planned model variant failed its self-test at the largest batch size, which profiling does not check. Fall
 	// back to any variant that works.
-	return e.openFirstValid(ctx, l, d)
+	return e.openFirstValid(ctx, l, d, "")
 }
 
 // openWithPlan opens a model with the settings in p: the variant and the threading that profiling found fastest.
@@ -78,10 +81,14 @@ func (e *Engine) openWithPlan(ctx context.Context, l *loadedModel, d *device, p 
 }
 
 // openFirstValid opens the first model variant that gives the expected outputs for its test images. The session uses
-// one thread per batch.
-func (e *Engine) openFirstValid(ctx context.Context, l *loadedModel, d *device) (*replica, error) {
+// one thread per batch. The preferred variant, if there is one, is tried first.
+func (e *Engine) openFirstValid(ctx context.Context, l *loadedModel, d *device, preferred string) (*replica, error) {
 	var refused variantRejections
-	for _, variant := range l.variantsOn(d) {
+	variants := l.variantsOn(d)
+	if i := slices.Index(variants, preferred); i > 0 {
+		variants = slices.Concat(variants[i:], variants[:i])
+	}
+	for _, variant := range variants {
 		r, err := e.openVerified(ctx, l, d, variant, false, true)
 		if err == nil {
 			r.rejected = refused.list
@@ -146,7 +153,7 @@ func (e *Engine) withDriftMonitor(l *loadedModel, r *replica, p plan.Plan) Sessi
 	c := p.Choice
 	log.Info("model runs with its profiled settings", "graph", c.Throughput.Variant, "threads_per_frame", 1,
 		"batch", c.Throughput.Batch, "per_second", c.Throughput.Rate(), "intra_op_when_idle", c.Idle != nil,
-		"cached", p.Cached, "measured", p.Measured)
+		"cached", p.Cached, "inherited", p.Inherited, "measured", p.Measured)
 	gauge := prometheus.NewGauge(prometheus.GaugeOpts{Name: "unreported"})
 	if !l.forTensors {
 		gauge = e.metrics.drift.WithLabelValues(l.ref.Name, l.ref.Version, d.ID)
@@ -209,13 +216,16 @@ func (e *Engine) openGraph(
 	return newReplica(d, variant, watched), nil
 }
 
-// runWarmUp runs a warm-up as a background task on a device. On the CPU, it runs outside the worker pool if no worker
-// becomes free in time. On an accelerator, it always waits for the device's single worker.
+// runWarmUp runs a warm-up as a background task on a device. On the CPU, it runs outside the worker pool if a line is
+// running or no worker becomes free in time. On an accelerator, it always waits for the device's single worker.
 func (e *Engine) runWarmUp(ctx context.Context, d *device, threads int, run func() error) error {
 	if !d.isCPU() {
 		return d.batcher.RunBackground(ctx, false, func() error {
 			return d.watch(compileTimeout, run)
 		})
+	}
+	if threads == 1 && ctx.Err() == nil && e.editor.lineIsRunning() {
+		return RunBelowLine(run) // The largest batch would hold up a frame for several run times.
 	}
 	waitCtx, cancel := context.WithTimeout(ctx, warmUpWaitTimeout)
 	defer cancel()
@@ -262,6 +272,7 @@ func (e *Engine) profileVariants(ctx context.Context, l *loadedModel, d *device)
 		space.Batches = intersectSizes(space.Batches, r.session.BatchSizes())
 	}
 	space.Refused = refused.list
+	space.Preferred = l.preferredVariant(d)
 	if len(space.Variants) == 0 {
 		return plan.Plan{}, refused.err
 	}
@@ -276,7 +287,20 @@ func (e *Engine) profileVariants(ctx context.Context, l *loadedModel, d *device)
 		return plan.Plan{}, err
 	}
 	e.setLoadStep(l.source, "it is being profiled once, to find its fastest settings on this machine")
-	return e.planner.Measure(ctx, e.planKey(l, d), space, x)
+	p, err := e.planner.Measure(ctx, e.planKey(l.ref.Digest, l, d), space, x)
+	if err == nil {
+		e.planner.Share(p, e.planKey(l.source.Structure(), l, d))
+	}
+	return p, err
+}
+
+// cachedPlan returns the model version's own plan, or else takes over the plan of a version with the same structure.
+func (e *Engine) cachedPlan(l *loadedModel, d *device) (plan.Plan, bool) {
+	own := e.planKey(l.ref.Digest, l, d)
+	if p, ok := e.planner.Lookup(own); ok {
+		return p, true
+	}
+	return e.planner.Inherit(own, e.planKey(l.source.Structure(), l, d))
 }
 
 // profilingInput returns the model's first test image as tensors, to serve as realistic input for profiling. It returns
@@ -306,9 +330,9 @@ func intersectSizes(a, b []int) []int {
 	return out
 }
 
-func (e *Engine) planKey(l *loadedModel, d *device) plan.Key {
+func (e *Engine) planKey(model string, l *loadedModel, d *device) plan.Key {
 	key := plan.Key{
-		Model:   l.ref.Digest,
+		Model:   model,
 		Device:  d.ID,
 		CPU:     plan.CPUName(),
 		Cores:   runtime.NumCPU(),

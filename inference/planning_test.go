@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
+	"testing/fstest"
 	"testing/synctest"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/models/onnx"
 )
 
 // These constants say how long the fake timedRuntime takes for one sample, on one thread and on several.
@@ -230,6 +232,46 @@ func TestProfileOfUnloadedModelLeavesNothingOpen(t *testing.T) {
 		mustSucceed(t, e.Close())
 		if _, err := e.Profile(t.Context(), goldenModel, "", false); !errors.Is(err, inspection.ErrClosed) {
 			t.Errorf("closed: got %v, want ErrClosed", err)
+		}
+	})
+}
+
+// withWeights returns the repository of goldenModels, with a real graph that has the given weights.
+func withWeights(t *testing.T, weights ...float32) *models.Repository {
+	t.Helper()
+	contents, err := goldenModels(t).List()[0].Model.Contents()
+	mustSucceed(t, err)
+	graph := onnx.Extension{Weights: []onnx.Weight{{Name: "w", Shape: []int{len(weights)}, Floats: weights}}}
+	contents[models.GraphFile], err = onnx.Extend(onnx.Empty("g"), graph)
+	mustSucceed(t, err)
+	files := fstest.MapFS{}
+	for name, data := range contents {
+		files["spots/1/"+name] = &fstest.MapFile{Data: data}
+	}
+	repo, err := models.Open(models.Root{Name: "here", FS: files})
+	mustSucceed(t, err)
+	return repo
+}
+
+func TestVersionWithOtherWeightsInheritsThePlan(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rt := newTimedRuntime(fastParallelTime)
+		e := newPlanningEngine(t, rt, t.TempDir())
+		for _, c := range []struct {
+			weights  []float32
+			inherits bool
+		}{{[]float32{1, 2}, false}, {[]float32{3, 4}, true}, {[]float32{1, 2, 3}, false}} {
+			e.models = withWeights(t, c.weights...)
+			rt.options = nil
+			loadAndInspect(t, e, 1)
+			if p := profileOf(t, e, false).Plan; p.Inherited != c.inherits || (len(rt.options) == 1) != c.inherits {
+				t.Errorf("%+v: got inherited %v, after %d sessions", c, p.Inherited, len(rt.options))
+			}
+		}
+		e.models = withWeights(t, 5, 6)
+		rt.wrong = []string{models.DefaultVariant}
+		if _, err := e.Prepare(t.Context(), goldenRecipe()); !errors.Is(err, inspection.ErrGolden) {
+			t.Errorf("with wrong answers: got %v, want ErrGolden", err)
 		}
 	})
 }

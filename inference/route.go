@@ -125,6 +125,9 @@ func (t *route) device() string {
 // worker copies the buffers into a batch and runs it. This way decoding and inference do not block each other.
 func (t *route) do(ctx context.Context, opts TaskOptions, task Task) error {
 	r := t.replica
+	if r.device.isCPU() && opts.editor != nil {
+		return opts.editor.run(ctx, t, opts, task)
+	}
 	if r.device.isCPU() {
 		return r.run(ctx, opts, task)
 	}
@@ -157,10 +160,10 @@ func (t *route) do(ctx context.Context, opts TaskOptions, task Task) error {
 	return t.runOrFailOver(ctx, opts, task, slots)
 }
 
-// doAll is like do, but runs several tasks concurrently.
+// doAll is like do, but runs one or more tasks of a frame concurrently.
 func (t *route) doAll(ctx context.Context, tasks []queuedTask) {
 	r := t.replica
-	if r.device.isCPU() {
+	if r.device.isCPU() && tasks[0].opts.editor == nil {
 		r.device.batcher.doAll(ctx, r.session, tasks)
 		for _, q := range tasks {
 			if q.err == nil {
@@ -230,8 +233,8 @@ func (r *replica) stagingBuffer() (buffer *[]byte, slots [][]byte) {
 	return buffer, slots
 }
 
-// stage preprocesses a sample for an accelerator, by running task.Fill on a CPU worker. The tensors are written to
-// `slots`. Once stage has returned, no worker uses the task or the slots.
+// stage preprocesses a sample for an accelerator or a trial, by running task.Fill on a CPU worker. The tensors are
+// written to `slots`. Once stage has returned, no worker uses the task or the slots.
 func (t *route) stage(ctx context.Context, opts TaskOptions, task Task, slots [][]byte) error {
 	opts.Deadline, _ = t.latestAdmission(opts)
 	opts.Following = 0
@@ -241,7 +244,7 @@ func (t *route) stage(ctx context.Context, opts TaskOptions, task Task, slots []
 		slots: slots,
 		done:  make(chan struct{}),
 	}
-	err := t.model.cpu.device.batcher.Do(ctx, stagingSession{}, opts, s)
+	err := opts.stagingBatcher(t.model.cpu.device.batcher).Do(ctx, stagingSession{}, opts, s)
 	<-s.done
 	return err
 }

@@ -70,6 +70,7 @@ func planTools(in *instance, frame TaskOptions) (regions []*regionTask, groups [
 			opts := TaskOptions{Priority: frame.Priority, Deadline: frame.Deadline, Source: frame.Source}
 			opts.Source.Format = inspection.FormatRaw
 			opts.Source.Tool = g.Tool
+			opts.editor = frame.editor
 			groups = append(groups, &toolGroup{model: t.model, opts: opts})
 		}
 		groups[at].regions = append(groups[at].regions, t)
@@ -147,7 +148,7 @@ func (e *Engine) inspectTools(
 
 	f.refs.Add(1)
 	locating := &locateTask{frame: f, enqueued: enqueued}
-	if err := e.batcher.Do(ctx, stagingSession{}, f.locateOptions(), locating); err != nil {
+	if err := opts.stagingBatcher(e.batcher).Do(ctx, stagingSession{}, f.locateOptions(), locating); err != nil {
 		return inspection.Judgement{}, err
 	}
 	if f.notLocated == nil {
@@ -248,7 +249,7 @@ func (f *toolFrame) runGroup(ctx context.Context, g *toolGroup, regions []*regio
 		}
 		f.refs.Add(int64(len(tasks)))
 		if g.route == nil {
-			f.engine.batcher.doAll(ctx, stagingSession{}, tasks)
+			g.opts.stagingBatcher(f.engine.batcher).doAll(ctx, stagingSession{}, tasks)
 		} else {
 			g.route.doAll(ctx, tasks)
 		}

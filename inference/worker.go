@@ -33,6 +33,9 @@ func (w *worker) run() {
 		}
 		w.core = newOwnCore(w.id, b.config.Workers)
 	}
+	if b.config.BelowLine {
+		moveBelowLine()
+	}
 	quit := b.quit
 	for {
 		next := b.nextBatch(w.id)
@@ -189,7 +192,7 @@ func (w *worker) fill(batch Batch, size int, requests []*request) []*request {
 		}
 		slots := slotsOf(batch, size, len(filled))
 		start := time.Now()
-		fillSlots := func() error { return req.task.Fill(w.id, slots) }
+		fillSlots := func() error { return req.task.Fill(w.batcher.config.FirstWorker+w.id, slots) }
 		if err := w.guard(fillSlots); err != nil {
 			w.finish(req, err)
 			continue

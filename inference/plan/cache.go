@@ -52,6 +52,38 @@ func (p *Planner) Lookup(key Key) (Plan, bool) {
 	return found, true
 }
 
+// Share offers a measured plan to all model versions with the given structure. A plan that lacks a variant is not
+// shared, because that variant may work with other weights.
+func (p *Planner) Share(measured Plan, structure Key) {
+	if len(measured.Refused) == 0 {
+		measured.Key = structure
+		p.keep(measured)
+	}
+}
+
+// Inherit returns the plan that was shared for a structure. It also caches that plan under the version's own key, so
+// that the version keeps its graph when another version is measured again.
+func (p *Planner) Inherit(own, structure Key) (Plan, bool) {
+	found, ok := p.Lookup(structure)
+	if ok {
+		found.Key = own
+		found.Inherited = true
+		p.keep(found)
+	}
+	return found, ok
+}
+
+// keep caches a plan if it is complete.
+func (p *Planner) keep(plan Plan) {
+	if !plan.Complete || p.config.Dir == "" {
+		return
+	}
+	if err := p.save(plan); err != nil {
+		p.log.Warn("plan cannot be cached; the model is measured again at the next start",
+			"dir", p.config.Dir, "error", err)
+	}
+}
+
 func readCacheFile(path string, key Key) (Plan, error) {
 	b, err := os.ReadFile(path) //nolint:gosec // the name is a hash of our own in our own directory
 	if err != nil {

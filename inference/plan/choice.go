@@ -1,12 +1,16 @@
 package plan
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // These are the minimum speed-ups that justify a more complex setting. For example, 0.03 means 3 %.
 const (
-	// minGain is the gain in throughput needed to choose a larger batch or another variant of the graph.
-	minGain     = 0.03
-	minIdleGain = 0.10 // minIdleGain is the reduction in latency needed to use several threads for one run.
+	// minGain is the gain in throughput needed to choose a larger batch.
+	minGain        = 0.03
+	minVariantGain = 0.10 // minVariantGain is the gain in throughput needed to choose another variant of the graph.
+	minIdleGain    = 0.10 // minIdleGain is the reduction in latency needed to use several threads for one run.
 )
 
 // Choice contains the settings chosen for running a model.
@@ -23,9 +27,10 @@ type Choice struct {
 // busy.
 func Choose(s Surface, space SearchSpace) (Choice, bool) {
 	var c Choice
+	c.Throughput, _ = s.bestBatch(space.Preferred, space.Cores)
 	for _, v := range space.Variants {
 		best, ok := s.bestBatch(v, space.Cores)
-		if ok && (c.Throughput.Runs == 0 || isFaster(best, c.Throughput)) {
+		if ok && (c.Throughput.Runs == 0 || isClearlyFaster(best, c.Throughput)) {
 			c.Throughput = best
 		}
 	}
@@ -67,3 +72,10 @@ func (s Surface) bestBatch(variant string, cores int) (best Point, ok bool) {
 
 // isFaster reports whether a is faster than b by enough to matter.
 func isFaster(a, b Point) bool { return a.Rate() >= (1+minGain)*b.Rate() }
+
+// isClearlyFaster reports whether a is faster than b by more than the noise of the measurement. Other programs can only
+// slow a run down, so the median of a must beat even the fastest run of b.
+func isClearlyFaster(a, b Point) bool {
+	b.Median = cmp.Or(b.Fastest, b.Median)
+	return a.Rate() >= (1+minVariantGain)*b.Rate()
+}

@@ -53,6 +53,8 @@ type DriftMonitor struct {
 	pending      bool
 	pendingSince time.Time
 	drifted      bool
+	// firstRatios contains, in ascending order, the ratios of actual to planned time of an inherited plan's first runs.
+	firstRatios []float64
 }
 
 // runStats tracks the moving average of a model's run times, and keeps the most recent times.
@@ -133,6 +135,7 @@ func (w *DriftMonitor) Observe(parallel bool, batch int, took time.Duration) {
 	if !ok {
 		return
 	}
+	took = w.calibrated(took, fast, slow)
 	r := 1.0
 	switch {
 	case took > slow:
@@ -146,6 +149,20 @@ func (w *DriftMonitor) Observe(parallel bool, batch int, took time.Duration) {
 	w.ratio += ewmaWeight * (r - w.ratio)
 	w.gauge.Set(w.ratio)
 	w.updateDrift(time.Now())
+}
+
+// calibrated converts a run time to that of the model version on which the plan was measured. A version that has
+// inherited its plan may have a larger memory bank, which is not drift, so the median of its first runs sets the scale.
+func (w *DriftMonitor) calibrated(took, fast, slow time.Duration) time.Duration {
+	const runs = 32
+	if !w.plan.Inherited || took <= 0 {
+		return took
+	}
+	if len(w.firstRatios) < runs {
+		w.firstRatios = append(w.firstRatios, float64(took)/float64(min(max(took, fast), slow)))
+		slices.Sort(w.firstRatios)
+	}
+	return time.Duration(float64(took) / w.firstRatios[len(w.firstRatios)/2])
 }
 
 // mostlyIdle updates w.utilization after a model run, and reports whether the machine is mostly idle. Run times on an
@@ -230,6 +247,7 @@ func (w *DriftMonitor) SetPlan(p Plan) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.plan = p
+	w.firstRatios = nil
 	w.ratio = 0
 	w.pending = false
 	w.drifted = false

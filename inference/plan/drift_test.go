@@ -18,10 +18,10 @@ import (
 // next to another run, and 6 ms with two threads.
 func newTestMonitor() (w *DriftMonitor, log *bytes.Buffer, gauge prometheus.Gauge) {
 	surface := Surface{
-		{Setting{"default", 1, 1, 1}, 10 * ms, 11 * ms, 9},
-		{Setting{"default", 1, 2, 1}, 12 * ms, 13 * ms, 9},
-		{Setting{"default", 2, 1, 1}, 6 * ms, 7 * ms, 9},
-		{Setting{"int8", 1, 1, 1}, ms, ms, 9},
+		{Setting{"default", 1, 1, 1}, 10 * ms, 0, 11 * ms, 9},
+		{Setting{"default", 1, 2, 1}, 12 * ms, 0, 13 * ms, 9},
+		{Setting{"default", 2, 1, 1}, 6 * ms, 0, 7 * ms, 9},
+		{Setting{"int8", 1, 1, 1}, ms, 0, ms, 9},
 	}
 	log = &bytes.Buffer{}
 	gauge = prometheus.NewGauge(prometheus.GaugeOpts{Name: "ratio"})
@@ -170,4 +170,17 @@ func value(t *testing.T, g prometheus.Gauge) float64 {
 		t.Fatal(err)
 	}
 	return m.GetGauge().GetValue()
+}
+
+func TestLargerMemoryBankOfAnInheritedPlanIsNoDrift(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, _, _ := newTestMonitor()
+		w.plan.Inherited = true
+		if w.runs(time.Minute, false, 18*ms); w.Report().Drifted {
+			t.Error("a version that was slower from the start counts as drifted")
+		}
+		if w.runs(time.Minute, false, 27*ms); !w.Report().Drifted {
+			t.Error("a later slowdown is not noticed")
+		}
+	})
 }

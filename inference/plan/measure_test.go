@@ -310,3 +310,23 @@ func TestMeasureReturnsErrors(t *testing.T) {
 		t.Errorf("a negative budget: got %v, want ErrInvalid", err)
 	}
 }
+
+func TestPreferredVariantIsChosenWithinTheNoise(t *testing.T) {
+	space := twoCores("default", "int8")
+	space.Preferred = "int8"
+	float := summarize(Setting{"default", 1, 2, 1}, []time.Duration{90 * ms, 100 * ms, 110 * ms})
+	for name, c := range map[string]struct {
+		times []time.Duration
+		want  string
+	}{
+		"as fast":         {[]time.Duration{100 * ms, 100 * ms, 100 * ms}, "int8"},
+		"slightly slower": {[]time.Duration{106 * ms, 106 * ms, 106 * ms}, "int8"},
+		"disturbed":       {[]time.Duration{87 * ms, 150 * ms, 190 * ms}, "int8"},
+		"always slower":   {[]time.Duration{115 * ms, 120 * ms, 125 * ms}, "default"},
+	} {
+		got, _ := Choose(Surface{float, summarize(Setting{"int8", 1, 2, 1}, c.times)}, space)
+		if got.Throughput.Variant != c.want {
+			t.Errorf("int8 is %s: got %s, want %s", name, got.Throughput.Variant, c.want)
+		}
+	}
+}

@@ -35,7 +35,7 @@ func (c Config) orDefault() Config {
 
 // Key identifies the model and machine that a plan is valid for.
 type Key struct {
-	Model   string `json:"model"`             // digest of the model version
+	Model   string `json:"model"`             // digest of the model version, or of its structure
 	Device  string `json:"device"`            // device ID, such as cpu or cuda:0
 	Adapter string `json:"adapter,omitempty"` // a GPU's name and driver
 	CPU     string `json:"cpu"`               // CPU is the processor's name, as returned by CPUName.
@@ -54,6 +54,8 @@ type Plan struct {
 	Took     time.Duration `json:"took_ns"`
 	// Refused lists the variants that were not profiled because they give wrong results on this device.
 	Refused []RejectedVariant `json:"refused,omitempty"`
+	// Inherited is true if the plan was measured on another model version with the same structure.
+	Inherited bool `json:"inherited,omitempty"`
 	// Contended is true if other programs competed for the CPU during profiling. Such a plan expires after a day.
 	Contended bool `json:"contended,omitempty"`
 	Complete  bool `json:"-"` // Complete is true if no measurement is missing. Only complete plans are cached.
@@ -140,12 +142,7 @@ func (p *Planner) Measure(ctx context.Context, key Key, space SearchSpace, b Run
 			t.wall,
 		)
 	}
-	if complete && p.config.Dir != "" {
-		if err := p.save(out); err != nil {
-			p.log.Warn("plan cannot be cached; the model is measured again at the next start",
-				"dir", p.config.Dir, "error", err)
-		}
-	}
+	p.keep(out)
 	return out, nil
 }
 

@@ -20,6 +20,8 @@ type Setting struct {
 type Point struct {
 	Setting
 	Median time.Duration `json:"median_ns"`
+	// Fastest is the shortest run time. It is 0 in plans of version 0.3.0 and older.
+	Fastest time.Duration `json:"fastest_ns,omitempty"`
 	// P99 is the 99th percentile of the run times. With few runs, it equals the longest time.
 	P99  time.Duration `json:"p99_ns"`
 	Runs int           `json:"runs"` // number of timed runs
@@ -39,6 +41,7 @@ func summarize(s Setting, times []time.Duration) Point {
 	return Point{
 		Setting: s,
 		Median:  times[len(times)/2],
+		Fastest: times[0],
 		P99:     stats.Quantile(times, 0.99),
 		Runs:    len(times),
 	}
@@ -70,6 +73,8 @@ func (s Surface) sort(variants []string) {
 type SearchSpace struct {
 	// Variants names the graph variants to profile. If two are equally fast, the earlier one is chosen.
 	Variants []string
+	// Preferred names the variant that is chosen unless another one is clearly faster. It may be empty.
+	Preferred string
 	// Refused lists the variants that must not run. They are not profiled, but the plan records them.
 	Refused []RejectedVariant
 	// Cores is the maximum number of concurrent runs. It is the number of CPU threads, or 1 for a GPU.

@@ -4,9 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"math"
-	"runtime"
 
-	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -49,16 +48,7 @@ func (s *Service) atLowPriority(ctx context.Context, work func() error) error {
 		return err
 	}
 	defer leave()
-	done := make(chan error)
-	go func() {
-		// This thread is about to get a low priority, so other goroutines must not reuse it. Leaving it locked makes Go
-		// end the thread when this goroutine exits.
-		runtime.LockOSThread()
-		// Ignore the error. If the priority cannot be lowered, the engine has already logged a warning.
-		_ = imaging.LowerThreadPriority()
-		done <- inspection.CatchPanic(work)
-	}()
-	return <-done
+	return inference.RunBelowLine(work)
 }
 
 func fromProposal(p inspection.Proposal, err error) (settings, refusal string) {

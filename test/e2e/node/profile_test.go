@@ -39,8 +39,8 @@ func TestSecondStartUsesTheCachedPlan(t *testing.T) {
 	}
 	n.Stop()
 	kept, err := filepath.Glob(n.DataPath("plans", "*.json"))
-	if err != nil || len(kept) != 1 {
-		t.Fatalf("kept are %v, %v; want one plan", kept, err)
+	if err != nil || len(kept) != 2 {
+		t.Fatalf("kept are %v, %v; want a plan for the version, and one for its structure", kept, err)
 	}
 
 	n.Start().WaitReady()
@@ -67,7 +67,9 @@ func TestSecondStartUsesTheCachedPlan(t *testing.T) {
 	}
 	n.Stop()
 
-	testutil.WriteFile(t, kept[0], "noise")
+	for _, file := range kept {
+		testutil.WriteFile(t, file, "noise")
+	}
 	n.Start().WaitReady()
 	p := profile(n, false)
 	if p.GetCached() || !testutil.ContainsAll(n.Log(), "cached plan is ignored", filepath.Base(kept[0])) {
