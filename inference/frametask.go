@@ -153,7 +153,7 @@ func (s *frameTask) decode(t *workerState) error {
 		if !s.isPainted() {
 			foreground = nil
 		}
-		if err := s.locator.CutPainted(p, frame, pose, s.locator.Bounds(), foreground); err != nil {
+		if err := s.locator.CutForModel(p, frame, pose, s.locator.Bounds(), foreground, s.binning()); err != nil {
 			return err
 		}
 		s.facts.Pose = &pose
@@ -162,6 +162,14 @@ func (s *frameTask) decode(t *workerState) error {
 		s.lighting = trained.Deviation(t.imaging.MeanColour(p))
 	}
 	return nil
+}
+
+// binning returns the factor by which the part's crop is binned. Tiles are cut from a crop at full resolution.
+func (s *frameTask) binning() int {
+	if s.sharedImage != nil {
+		return 1
+	}
+	return s.in.model.binning(s.area())
 }
 
 // isPainted reports whether the model sees a painted background.

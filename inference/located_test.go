@@ -35,6 +35,9 @@ batch_sizes: [1, 2]
 	repo, err := models.Open(models.Root{Name: "test", FS: fstest.MapFS{
 		"glare/1/model.yaml": {Data: []byte(manifest)},
 		"glare/1/model.onnx": {Data: g.File(t)},
+
+		"binned/1/model.yaml": {Data: bytes.Replace([]byte(manifest), []byte("rgb"), []byte("rgb, decode: binned"), 1)},
+		"binned/1/model.onnx": {Data: g.File(t)},
 	}})
 	if err != nil {
 		t.Fatal(err)

@@ -50,6 +50,14 @@ func (l *loadedModel) seesOnlyInput() bool {
 	return len(l.specs) == 1 && !l.specs[0].NeedsReference() && l.madeFor.MaxDifference == 0
 }
 
+// binning returns the factor by which an area of a located part is binned for the model.
+func (l *loadedModel) binning(area image.Rectangle) int {
+	if !l.seesOnlyInput() {
+		return 1
+	}
+	return l.specs[0].Binning(area.Size())
+}
+
 // isSurfaceModel reports whether the model is of the kind that teaching makes for surface defects.
 func (l *loadedModel) isSurfaceModel() bool {
 	return l.source.Manifest.Task == models.TaskAnomaly && l.seesOnlyInput()

@@ -181,14 +181,17 @@ func (c *regionCrop) cut() (err error) {
 	if c.isCut {
 		return nil
 	}
-	f := c.task.frame
-	switch {
-	case !c.task.isPainted():
-		err = f.reference.cut(c.worker.crop, f.pixels, f.pose, c.task.area)
+	t := c.task
+	f := t.frame
+	switch locator := f.reference.locator; {
+	case t.model == nil || locator == nil:
+		err = f.reference.cut(c.worker.crop, f.pixels, f.pose, t.area)
+	case !t.isPainted():
+		err = locator.CutForModel(c.worker.crop, f.pixels, f.pose, t.area, nil, t.model.binning(t.area))
 	case f.reduction.from != nil:
-		err = reduced.Lacks("region " + c.task.region.Name + " needs the part's silhouette")
+		err = reduced.Lacks("region " + t.region.Name + " needs the part's silhouette")
 	default:
-		err = f.reference.locator.CutPainted(c.worker.crop, f.pixels, f.pose, c.task.area, f.foreground)
+		err = locator.CutForModel(c.worker.crop, f.pixels, f.pose, t.area, f.foreground, t.model.binning(t.area))
 	}
 	c.isCut = err == nil
 	return err

@@ -19,6 +19,7 @@ func specsOf(m models.Manifest) ([]imaging.Spec, error) {
 			ChannelsLast: in.Layout == models.NHWC,
 			Uint8:        in.Type == models.Uint8,
 			Scaled:       in.Decode == models.DecodeScaled,
+			Binned:       in.Decode == models.DecodeBinned,
 			Center:       in.Anchor != models.TopLeft,
 			Pad:          in.Pad,
 			PadWithMean:  in.PadWithMean,

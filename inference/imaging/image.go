@@ -25,8 +25,10 @@ type Image struct {
 	padded bool // padded is true if the source JPEG had surplus bytes before its markers.
 
 	// frameW and frameH are the size of the original frame. They are larger than w and h if the decoder scaled the
-	// frame down.
+	// frame down. For a binned crop, they are the size of the area that was cut out.
 	frameW, frameH int
+
+	binned []byte // binned is scratch space for WarpBinned.
 }
 
 // NewImage returns an empty image; Close frees it.
@@ -158,6 +160,8 @@ func (p *Image) convert(src *Image, channels int, code gocv.ColorConversionCode)
 	if err := p.allocate(src.w, src.h, channels); err != nil {
 		return err
 	}
+	p.frameW = src.frameW
+	p.frameH = src.frameH
 	return p.applyOpenCV(src, func(s gocv.Mat, d *gocv.Mat) error {
 		return gocv.CvtColor(s, d, code)
 	})

@@ -115,3 +115,15 @@ func checkPNG(data []byte) error {
 		at = end + pngCRCSize
 	}
 }
+
+// afterPNG returns the bytes that follow a PNG's end chunk, or nil if there is no such chunk.
+func afterPNG(data []byte) []byte {
+	for rest := data[min(len(pngSignature), len(data)):]; len(rest) >= pngChunkOverhead; {
+		isEnd := string(rest[pngLengthSize:][:pngTypeSize]) == pngChunkEnd
+		rest = rest[min(int64(binary.BigEndian.Uint32(rest))+pngChunkOverhead, int64(len(rest))):]
+		if isEnd {
+			return rest
+		}
+	}
+	return nil
+}

@@ -76,6 +76,7 @@ type Spec struct {
 	// Scaled allows a JPEG to be decoded at a reduced scale, as long as the result is no smaller than the resize
 	// target. It has no effect if a template is used.
 	Scaled bool
+	Binned bool // Binned allows a located part to be cut out at a reduced size. See Spec.Binning.
 	Resize Resize
 	Filter Filter
 	Center bool // Center puts a letterboxed image in the middle of the input instead of at the top left.
@@ -145,6 +146,9 @@ func (s Spec) ResizeKey() string {
 		s.Width, s.Height, s.Colour.Components(), s.Resize, s.Filter, s.Scaled)
 	if s.Resize == Letterbox {
 		key += fmt.Sprintf(" centre %t pad %g", s.Center, s.Pad)
+	}
+	if s.Binned {
+		key += " binned"
 	}
 	return key
 }

@@ -114,6 +114,14 @@ func (p *Image) IsRGB() bool { return false }
 // Warp is a stub for builds without OpenCV. It always returns an error.
 func (p *Image) Warp(*Image, image.Rectangle, inspection.Pose, Backdrop) error { return errMissing }
 
+// WarpBinned is a stub for builds without OpenCV. It always returns an error.
+func (p *Image) WarpBinned(*Image, image.Rectangle, inspection.Pose, Backdrop, int) error {
+	return errMissing
+}
+
+// DecodeCrop is a stub for builds without OpenCV. It always returns an error.
+func (w *Worker) DecodeCrop(inspection.Image, Spec, *Image) error { return errMissing }
+
 // Padded is a stub for builds without OpenCV. It returns false.
 func (p *Image) Padded() bool { return false }
 

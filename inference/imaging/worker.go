@@ -71,6 +71,19 @@ func (w *Worker) DecodeFor(im inspection.Image, specs []Spec, full bool, dst *Im
 	return w.decode(im, how, dst)
 }
 
+// DecodeCrop is like DecodeFor for a training image, but decodes its Spec.BinnedCopy if there is one. Never use it for
+// a camera's frame, because the copy could show something other than the recorded image.
+func (w *Worker) DecodeCrop(im inspection.Image, spec Spec, dst *Image) error {
+	binned, isBinned := spec.BinnedCopy(im)
+	if err := w.DecodeFor(binned, []Spec{spec}, false, dst); err != nil || !isBinned {
+		return err
+	}
+	full, err := ReadHeader(im, w.limits)
+	dst.frameW = full.Width
+	dst.frameH = full.Height
+	return err
+}
+
 // decoding says which shortcuts a decoder may take.
 type decoding struct {
 	colour Colour

@@ -95,17 +95,15 @@ func (c *Cutter) SurfaceCrops(
 		return nil, pose, err
 	}
 	whole := image.Rect(0, 0, c.frame.Width(), c.frame.Height())
-	cut := func(area image.Rectangle) error { return c.crop.Warp(c.frame, area, pose, imaging.Backdrop{}) }
+	var l *Locator
 	if c.ref.Align.Locates() {
-		l, err := c.locator(c.ref.KeyFor(key))
-		if err != nil {
+		if l, err = c.locator(c.ref.KeyFor(key)); err != nil {
 			return nil, pose, err
 		}
 		whole = l.Bounds()
 		if !painted {
 			c.foreground = nil
 		}
-		cut = func(area image.Rectangle) error { return l.CutPainted(c.crop, c.frame, pose, area, c.foreground) }
 	}
 	if len(areas) == 0 {
 		areas = []image.Rectangle{whole}
@@ -119,8 +117,8 @@ func (c *Cutter) SurfaceCrops(
 		if kept != nil && (painted || !kept.Covers(kept.WindowOf(area))) {
 			format = inspection.FormatReduced
 			data, err = kept.Crop(area, painted).Encode()
-		} else if err = cut(area); err == nil {
-			data, err = encodePNG(rasterOf(c.crop), png.BestSpeed)
+		} else {
+			data, err = c.cut(l, pose, area)
 		}
 		if err != nil {
 			return nil, pose, err
@@ -128,6 +126,29 @@ func (c *Cutter) SurfaceCrops(
 		crops = append(crops, inspection.Image{Format: format, Data: inspection.NewBuffer(nil, data)})
 	}
 	return crops, pose, nil
+}
+
+// cut encodes one area of the current frame. l is nil if the recipe locates no part. A large located crop is followed
+// by its binned copies, as imaging.Spec.BinnedCopy describes.
+func (c *Cutter) cut(l *Locator, pose inspection.Pose, area image.Rectangle) (data []byte, _ error) {
+	const level = png.BestSpeed
+	if l == nil {
+		if err := c.crop.Warp(c.frame, area, pose, imaging.Backdrop{}); err != nil {
+			return nil, err
+		}
+		return encodePNG(rasterOf(c.crop), level)
+	}
+	for i := range imaging.MaxBinning(area.Size()) {
+		if err := l.CutForModel(c.crop, c.frame, pose, area, c.foreground, i+1); err != nil {
+			return nil, err
+		}
+		file, err := encodePNG(rasterOf(c.crop), level)
+		if err != nil {
+			return nil, err
+		}
+		data = append(data, file...)
+	}
+	return data, nil
 }
 
 func (c *Cutter) decodeAndLocate(frame inspection.Image, key string, hasAreas bool) (none inspection.Pose, _ error) {

@@ -34,17 +34,12 @@ func (s *foregroundSearch) smoothFill() (fill [3]vision.Raster) {
 			offsets[node][k] += (float32(v-s.ground[k]) - offsets[node][k]) / rimCells[node]
 		}
 	}
-	const weight = 1 / (4 + 1.0/(fillDecay*fillDecay))
 	for sweep := range fillSweeps {
+		if sweep == fillSweeps-1 {
+			clear(rimCells) // The last sweep smooths the rim too.
+		}
 		for y := 1; y < h-1; y++ {
-			for i := y*w + 1; i < (y+1)*w-1; i++ {
-				if rimCells[i] > 0 && sweep < fillSweeps-1 { // The last sweep smooths the rim too.
-					continue
-				}
-				for k := range fill {
-					offsets[i][k] = weight * (offsets[i-1][k] + offsets[i+1][k] + offsets[i-w][k] + offsets[i+w][k])
-				}
-			}
+			relax(offsets[(y-1)*w:], offsets[y*w:][:w], offsets[(y+1)*w:], rimCells[y*w:])
 		}
 	}
 	for k := range fill {
@@ -56,26 +51,22 @@ func (s *foregroundSearch) smoothFill() (fill [3]vision.Raster) {
 	return fill
 }
 
-// fillRow writes the paint into a raster of one row, in blocks of `side` px. The centre of block i lies at
-// from + i*step, in cells. samples is scratch space with three values for each block.
-func (f *Foreground) fillRow(row vision.Raster, side int, from, step complex128, samples []float64) {
-	blocks := len(samples) / len(f.fill)
-	from = times(from, 1.0/fillPitch) + complex(fillPadding, fillPadding)
-	for k := range f.fill {
-		f.fill[k].Profile(samples[k*blocks:][:blocks], from, times(step, 1.0/fillPitch), 1)
-	}
-	n := row.Channels
-	for i := range blocks {
-		colour := vision.Colour{int(samples[i] + 0.5), int(samples[blocks+i] + 0.5), int(samples[2*blocks+i] + 0.5)}
-		if n == 1 {
-			colour[0] = colour.Luma()
-		} else if !row.RGB {
-			colour[0], colour[2] = colour[2], colour[0]
+// relax is a Gauss-Seidel sweep over one row of nodes, which leaves the nodes on the rim as they are. Each node must
+// wait for its left neighbour, so that neighbour stays in registers and is added last.
+func relax(above, row, below [][3]float32, rimCells []float32) {
+	const weight = 1 / (4 + 1.0/(fillDecay*fillDecay))
+	above, below, rimCells = above[:len(row)], below[:len(row)], rimCells[:len(row)]
+	var r, g, b float32
+	for x := 1; x < len(row)-1; x++ {
+		node := &row[x]
+		if rimCells[x] > 0 {
+			r, g, b = node[0], node[1], node[2]
+			continue
 		}
-		for x := i * side; x < min((i+1)*side, row.W); x++ {
-			for k := range n {
-				row.Pix[x*n+k] = uint8(colour[k])
-			}
-		}
+		up, down, right := &above[x], &below[x], &row[x+1]
+		r = weight * (up[0] + down[0] + right[0] + r)
+		g = weight * (up[1] + down[1] + right[1] + g)
+		b = weight * (up[2] + down[2] + right[2] + b)
+		node[0], node[1], node[2] = r, g, b
 	}
 }

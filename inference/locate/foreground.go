@@ -184,28 +184,19 @@ func (s *foregroundSearch) measureBackground() (texture float64) {
 
 // colour returns the mean colour of a cell's pixels.
 func (s *foregroundSearch) colour(x, y int) cellColour {
-	mean := &s.colours[y*s.w+x]
-	if mean.isKnown {
-		return *mean
+	if mean := s.colours[y*s.w+x]; mean.isKnown {
+		return mean
 	}
+	return s.measureCell(x, y)
+}
+
+func (s *foregroundSearch) measureCell(x, y int) cellColour {
 	r := scaled(image.Rect(x, y, x+1, y+1), s.pitch).Add(s.origin).Intersect(s.frame.Bounds())
-	n := s.frame.Channels
-	var red, green, blue int
-	for v := r.Min.Y; v < r.Max.Y; v++ {
-		row := s.frame.Pix[(v*s.frame.W+r.Min.X)*n:][:r.Dx()*n]
-		for i := 0; i < len(row); i += n {
-			red += int(row[i])
-			green += int(row[i+n/2])
-			blue += int(row[i+n-1])
-		}
-	}
-	if !s.frame.RGB {
-		red, blue = blue, red
-	}
+	red, green, blue := s.frame.Sum(r)
 	weight := 1 / float32(r.Dx()*r.Dy())
 	average := func(sum int) uint8 { return uint8(float32(sum)*weight + 0.5) }
-	*mean = cellColour{average(red), average(green), average(blue), true}
-	return *mean
+	s.colours[y*s.w+x] = cellColour{average(red), average(green), average(blue), true}
+	return s.colours[y*s.w+x]
 }
 
 // gradient applies the Prewitt operator to the channel that changes most. A step of height h has a gradient of h.
@@ -291,52 +282,4 @@ func (s *foregroundSearch) attachedEdges(texture float64) (edges []int) {
 		}
 	}
 	return edges
-}
-
-// paint gives the background's colour to all of a crop that is not foreground. The crop's first pixel lies at `corner`
-// in the template.
-func (f *Foreground) paint(crop vision.Raster, pose inspection.Pose, corner image.Point) {
-	n := crop.Channels
-	plain := vision.Raster{Pix: make([]byte, crop.W*n), W: crop.W, H: 1, Channels: n, RGB: crop.RGB}
-	// Alpha and paint are sampled once for each block of half a cell, which is too small for a model to see.
-	side := (f.pitch + 1) / 2
-	alphas := make([]float64, (crop.W+side-1)/side)
-	samples := make([]float64, len(f.fill)*len(alphas))
-	half := float64(side) / 2
-	step := cmplx.Rect(float64(side), pose.Angle*math.Pi/180)
-	toCells := 1 / float64(f.pitch)
-	inside := image.Rectangle{Max: f.frameSize}.Inset(side)
-	for top := 0; top < crop.H; top += side {
-		first := pose.ToFrame(inspection.Point{X: float64(corner.X) + half, Y: float64(corner.Y+top) + half})
-		from := times(complex(first.X-float64(f.origin.X), first.Y-float64(f.origin.Y)), toCells)
-		f.alpha.Profile(alphas, from, times(step, toCells), 1)
-		f.fillRow(plain, side, from, times(step, toCells), samples)
-		for i := range alphas {
-			if !image.Pt(int(first.X+float64(i)*real(step)), int(first.Y+float64(i)*imag(step))).In(inside) {
-				alphas[i] = 0
-			}
-		}
-		for start, end := 0, 0; start < len(alphas); start = end {
-			alpha := int(alphas[start] + 0.5)
-			for end < len(alphas) && int(alphas[end]+0.5) == alpha {
-				end++
-			}
-			for y := top; y < min(top+side, crop.H); y++ {
-				blend(crop.Pix[y*crop.W*n:][start*side*n:min(end*side, crop.W)*n], plain.Pix[start*side*n:], alpha)
-			}
-		}
-	}
-}
-
-// blend keeps alpha/255 of each byte of pixels, and takes the rest from plain.
-func blend(pixels, plain []byte, alpha int) {
-	switch alpha {
-	case math.MaxUint8:
-	case 0:
-		copy(pixels, plain)
-	default:
-		for i, v := range pixels {
-			pixels[i] = uint8((int(v)*alpha + int(plain[i])*(255-alpha) + 127) / 255)
-		}
-	}
 }

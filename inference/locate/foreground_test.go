@@ -124,7 +124,7 @@ func TestPaintHasTheChannelOrderOfTheCrop(t *testing.T) {
 		crop.W = 3
 		crop.H = 3
 		crop.Pix = make([]byte, 9*crop.Channels)
-		if f.paint(crop, inspection.Pose{}, f.origin); crop.Pix[len(crop.Pix)-1] != want {
+		if f.paint(crop, inspection.Pose{}, crop.Bounds().Add(f.origin)); crop.Pix[len(crop.Pix)-1] != want {
 			t.Errorf("got %+v, want %d as the last byte", crop, want)
 		}
 	}

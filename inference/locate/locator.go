@@ -205,7 +205,7 @@ func (l *Locator) Locate(frame *imaging.Image) (inspection.Pose, error) {
 	return pose, err
 }
 
-// LocateForeground is like Locate, but also returns the argument for CutPainted. The Foreground is nil unless the pose
+// LocateForeground is like Locate, but also returns the argument for CutForModel. The Foreground is nil unless the pose
 // is valid and the recipe has paint_background.
 func (l *Locator) LocateForeground(frame *imaging.Image) (_ inspection.Pose, foreground *Foreground, _ error) {
 	s, _ := l.scratch.Get().(*scratch)
@@ -326,31 +326,31 @@ func (l *Locator) polish(frame vision.Pyramid, m match) match {
 // frame. The error wraps inspection.ErrNotLocated if some of the inspected area lies outside the frame.
 // A silhouette is known to lie within the frame, so the rest of its crop gets the background colour instead.
 func (l *Locator) Cut(dst, frame *imaging.Image, pose inspection.Pose, area image.Rectangle) error {
+	return l.CutForModel(dst, frame, pose, area, nil, 1)
+}
+
+// CutForModel is like Cut, but shrinks the crop by `binning`, which comes from imaging.Spec.Binning. If the foreground
+// is not nil, all pixels outside it or beyond the frame get the colour of this frame's background.
+func (l *Locator) CutForModel(
+	dst, frame *imaging.Image, pose inspection.Pose, area image.Rectangle, foreground *Foreground, binning int,
+) error {
 	size := image.Pt(frame.Width(), frame.Height())
 	if l.blob == nil && len(l.mask) == 0 && !inFrame(inspection.BoxArea(inspection.BoxOf(area)), pose.ToFrame, size) {
 		return inspection.GuardErrorf(inspection.GuardAreaOutside,
 			"%w: the area %v of template %q lies partly outside the frame: move the part or the "+
 				"camera; if that is only background, give the recipe a mask", inspection.ErrNotLocated, area, l.key)
 	}
-	return dst.Warp(frame, area, pose, l.backdrop)
-}
-
-// CutPainted is like Cut, but gives the colour of this frame's background to all pixels outside the foreground, and to
-// those beyond the frame. If the foreground is nil, CutPainted is the same as Cut.
-func (l *Locator) CutPainted(
-	dst, frame *imaging.Image, pose inspection.Pose, area image.Rectangle, foreground *Foreground,
-) error {
 	if foreground == nil {
-		return l.Cut(dst, frame, pose, area)
+		return dst.WarpBinned(frame, area, pose, l.backdrop, binning)
 	}
 	backdrop := l.backdrop
 	for k, v := range foreground.ground {
 		backdrop.RGB[k] = uint8(v)
 	}
-	if err := dst.Warp(frame, area, pose, backdrop); err != nil {
+	if err := dst.WarpBinned(frame, area, pose, backdrop, binning); err != nil {
 		return err
 	}
-	foreground.paint(rasterOf(dst), pose, area.Min)
+	foreground.paint(rasterOf(dst), pose, area)
 	return nil
 }
 

@@ -29,19 +29,24 @@ func (b *belt) isObject(piece []int, set vision.Bitmap) bool {
 		own = append(own, b.sharpness(inner, outer))
 	}
 	sharp := softest * vision.Median(own)
-	alike := likeness(float64(len(piece)), float64(len(b.part))) > 0.5 && b.hasPartsShape(piece)
 	filled := b.explained.Only(piece).Region().FillUp()
-	var outline, solid int
+	var outline, crisp, solid int
 	for inner, outer := range b.crossings(piece, set) {
 		if b.explained.Set[outer] || filled.Has(outer%b.W, outer/b.W) {
 			continue
 		}
 		outline++
-		if b.sharpness(inner, outer) > sharp && (alike || b.isSolid(inner, outer, float64(len(piece))/b.area)) {
-			solid++
+		if b.sharpness(inner, outer) > sharp {
+			crisp++
+			if b.isSolid(inner, outer, float64(len(piece))/b.area) {
+				solid++
+			}
 		}
 	}
-	return 4*solid*solid >= len(piece) && 2*solid >= outline
+	suffices := func(n int) bool { return 4*n*n >= len(piece) && 2*n >= outline }
+	// The shapes are compared last, because that is slow.
+	return suffices(solid) ||
+		suffices(crisp) && likeness(float64(len(piece)), float64(len(b.part))) > 0.5 && b.hasPartsShape(piece)
 }
 
 // crossings yields pairs of pixel indices that straddle the outline of `piece`, one inside and one outside. Pixels that

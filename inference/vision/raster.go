@@ -213,6 +213,45 @@ func halveColourRow(out, upper, lower []byte, first, third uint64) (x int) {
 	return x
 }
 
+// Sum adds up each channel over a rectangle, which must lie within the raster. The sums of a grey raster are equal.
+func (r *Raster) Sum(area image.Rectangle) (red, green, blue int) {
+	if r.Channels == 1 {
+		grey := r.sumGrey(area)
+		return grey, grey, grey
+	}
+	for y := area.Min.Y; y < area.Max.Y; y++ {
+		for row := r.Pix[3*(y*r.W+area.Min.X):][:3*area.Dx()]; len(row) >= 3; row = row[3:] {
+			red += int(row[0])
+			green += int(row[1])
+			blue += int(row[2])
+		}
+	}
+	if !r.RGB {
+		red, blue = blue, red
+	}
+	return red, green, blue
+}
+
+// sumGrey walks down strips of eight columns. The loop is so short that the cache misses of several rows overlap.
+func (r *Raster) sumGrey(area image.Rectangle) (sum int) {
+	pixels, stride := r.Pix, r.W
+	for x := area.Min.X; x < area.Max.X; x += 8 {
+		columns := min(area.Max.X-x, 8)
+		mask := uint64(math.MaxUint64) >> (64 - 8*columns)
+		for i, end := area.Min.Y*stride+x, area.Max.Y*stride; i < end; i += stride {
+			if i+8 > len(pixels) {
+				for _, v := range pixels[i:][:columns] {
+					sum += int(v)
+				}
+				continue
+			}
+			v := binary.LittleEndian.Uint64(pixels[i:i+8]) & mask
+			sum += int((v&evenBytes + v>>8&evenBytes) * 0x0001000100010001 >> 48)
+		}
+	}
+	return sum
+}
+
 // Colour contains red, green and blue on a scale of 0 to 255. The channels of a grey pixel are equal.
 type Colour [3]int
 

@@ -28,10 +28,11 @@ const minContrast = 2
 // training images.
 // Decoding at reduced scale is chosen only if all good training images are JPEGs, and their most common size is much
 // larger than the model's input. It works only for JPEGs and changes the pixels slightly, and training must see the
-// same pixels as production.
+// same pixels as production. Binning is chosen if it shrinks the crop of a located part.
 func (m *Model) chooseInput(ctx context.Context, req Request, side int) error {
 	var ratios []float64
 	allJPEG := true
+	var binnable []image.Point
 	count := map[inspection.Size]int{}
 	for p, err := range req.Good {
 		if ctx.Err() != nil {
@@ -51,6 +52,9 @@ func (m *Model) chooseInput(ctx context.Context, req Request, side int) error {
 			ratios = append(ratios, float64(h.Width)/float64(h.Height))
 			count[inspection.Size{Width: h.Width, Height: h.Height}]++
 			allJPEG = allJPEG && p.Image.Format == inspection.FormatJPEG
+			if imaging.HasBinnedCopies(p.Image) && !req.Unbinned {
+				binnable = append(binnable, image.Pt(h.Width, h.Height))
+			}
 		}
 	}
 	m.Frames = slices.SortedFunc(maps.Keys(count), func(a, b inspection.Size) int {
@@ -68,10 +72,22 @@ func (m *Model) chooseInput(ctx context.Context, req Request, side int) error {
 		shrinkage = append(shrinkage, slices.Repeat([]float64{by}, n)...)
 	}
 	m.PixelSize = vision.Linear.Quantile(shrinkage, 0.5)
-	if allJPEG && req.BaseDecode == "" {
-		m.Decode = taught.InputOf(m.Size, "").ChooseDecode(m.Frames[0].Width, m.Frames[0].Height)
+	if req.BaseDecode == "" {
+		m.Decode = m.chooseDecode(allJPEG, binnable)
 	}
 	return nil
+}
+
+// chooseDecode returns a new model's decode mode. binnable lists the sizes of the crops that have binned copies.
+func (m *Model) chooseDecode(allJPEG bool, binnable []image.Point) models.Decode {
+	spec := imaging.Spec{Width: m.Size.Width, Height: m.Size.Height, Resize: imaging.Stretch, Binned: true}
+	switch {
+	case allJPEG:
+		return taught.InputOf(m.Size, "").ChooseDecode(m.Frames[0].Width, m.Frames[0].Height)
+	case slices.ContainsFunc(binnable, func(crop image.Point) bool { return spec.Binning(crop) > 1 }):
+		return models.DecodeBinned
+	}
+	return models.DecodeFull
 }
 
 // trainingSet holds the good images, resized to the model's input, with their measurements.
@@ -147,7 +163,7 @@ type loader struct {
 	decoded *imaging.Image
 	size    taught.Size
 	cells   models.Cells
-	scaled  bool // scaled allows JPEGs to be decoded at reduced resolution.
+	decode  models.Decode
 	// allowsBlank leaves the test for blank images to the caller.
 	allowsBlank bool
 	// names maps the SHA-256 of each loaded image's pixels to the image's name. It is used to detect duplicates.
@@ -170,7 +186,7 @@ func (m *Model) newLoader() (*loader, error) {
 		decoded: imaging.NewImage(),
 		size:    m.Size,
 		cells:   m.cells,
-		scaled:  m.Decode == models.DecodeScaled,
+		decode:  m.Decode,
 		names:   map[[sha256.Size]byte]string{},
 	}, nil
 }
@@ -191,14 +207,15 @@ func (l *loader) load(im inspection.Image, cell string) (loadedImage, error) {
 		Sources:      []imaging.Source{imaging.FromFrame},
 		ChannelsLast: true,
 		Uint8:        true,
-		Scaled:       l.scaled,
+		Scaled:       l.decode == models.DecodeScaled,
+		Binned:       l.decode == models.DecodeBinned,
 		Resize:       imaging.Stretch,
 		Filter:       imaging.Area,
 		Scale:        1,
 		Mean:         []float64{0, 0, 0},
 		Std:          []float64{1, 1, 1},
 	}
-	if err := l.worker.DecodeFor(im, []imaging.Spec{spec}, false, l.decoded); err != nil {
+	if err := l.worker.DecodeCrop(im, spec, l.decoded); err != nil {
 		return loadedImage{}, err
 	}
 	facts, err := l.worker.Measure(l.decoded)

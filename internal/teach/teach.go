@@ -88,6 +88,8 @@ type Request struct {
 	// BaseDecode is the decoding mode of the model version that is being retrained. New images must be decoded in the
 	// same way as the training images taken over from that version. It is required if any image has FromBase set.
 	BaseDecode models.Decode
+	// Unbinned keeps a new model from getting models.DecodeBinned.
+	Unbinned bool
 	// Turns is the number of angles at which each good image is used for training. Use more than 1 for parts whose
 	// orientation cannot be determined. The model then stores and searches up to four times as many image patches.
 	Turns int

@@ -147,6 +147,9 @@ func (s *Service) withCollection(ctx context.Context, r *inspection.Recipe, req 
 	if err != nil {
 		return nil, err
 	}
+	req.hasReducedDefect = slices.ContainsFunc(items, func(it inspection.TestItem) bool {
+		return it.Image.Format == inspection.FormatReduced && it.Kind.Truth() == inspection.TruthDefective
+	})
 	items = slices.DeleteFunc(items, func(it inspection.TestItem) bool { return it.Use != inspection.UseTeaching })
 	// An operator may have judged a part bad after an engineer had confirmed its image.
 	judgedBad, err := s.deps.TestSets.ShowBadParts(ctx, items)

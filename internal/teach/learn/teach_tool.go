@@ -201,6 +201,8 @@ func (s *Service) toolTask(r *inspection.Recipe, req NewProduct) (t worker.Train
 	if err == nil && req.IgnoreColour == nil {
 		t.Colour = cmp.Or(active.Manifest.Training.Colour, t.Colour)
 	}
+	// Speed is not worth the loss of a known defect, whose reduced image could not test a model with other sampling.
+	t.Unbinned = err == nil && req.hasReducedDefect && active.Manifest.Inputs[0].Decode != models.DecodeBinned
 	if err == nil && req.choosesGrade() {
 		if err := inherit(&t, active, req); err != nil {
 			return t, err

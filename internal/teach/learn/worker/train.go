@@ -43,6 +43,8 @@ type TrainTask struct {
 	Side  int    // Side is the side length of the model's input, in pixels. 0 selects a default.
 	// Colour says whether the model compares colours.
 	Colour models.ColourUse
+	// Unbinned is as in teach.Request.
+	Unbinned bool
 	// CycleTime is the time from one part to the next. It limits how slow the model may be.
 	CycleTime time.Duration
 	// ReviewShare is the fraction of good parts that may be sent to review. 0 selects a default.
@@ -137,6 +139,7 @@ func (t *TrainTask) request() (teach.Request, error) {
 		Backbone:  t.Backbone,
 		Side:      t.Side,
 		Colour:    t.Colour,
+		Unbinned:  t.Unbinned,
 		FloatOnly: t.ScreenOnly,
 	}
 	if graph := t.BaseFiles[models.GraphFile]; graph != nil {
