@@ -49,8 +49,8 @@ choice_tools() { # Real parts, dot grids and prints, through a node
   scripts/text-model.sh
   INSPECTION_DATA=$(realpath -m "${INSPECTION_DATA:-../shared/data}") \
     go_acceptance -p 1 \
-    -run '^(TestToolBars|TestProposalsOnPhotographs|TestEveryday.*|TestCirclesOfNIST|TestExampleOfAIAG|TestCapabilityOfWashers)$' \
-    ./inference/tools ./inference/tools/gauge ./internal/quality/study ./internal/report/spc ./test/acceptance
+    -run '^(TestToolBars|TestProposalsOnPhotographs|TestEveryday.*|TestPrintOn.*|TestCirclesOfNIST|TestExampleOfAIAG|TestCapabilityOfWashers)$' \
+    ./inference/tools ./inference/tools/{gauge,text} ./internal/quality/study ./internal/report/spc ./test/acceptance
 }
 
 choose SUITE "$1"

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/assay-vision/assay/inference/tools/internal/printed"
@@ -16,7 +17,7 @@ import (
 var _ inspection.Assistant = checker{}
 
 // Sketch puts a box around each character that was read.
-func (c checker) Sketch(crop *inspection.SavedCrop, output any) (marks []inspection.Mark) {
+func (c checker) Sketch(_ *inspection.SavedCrop, output any) (marks []inspection.Mark) {
 	seen, _ := output.(lattice)
 	for i, g := range seen.glyphs {
 		if g.character == ' ' {
@@ -30,7 +31,7 @@ func (c checker) Sketch(crop *inspection.SavedCrop, output any) (marks []inspect
 			half = min(half, math.Abs(seen.glyphs[i+1].x-g.x)/2)
 		}
 		box := inspection.Box{X1: (g.x - half) / seen.width, Y1: 0.1, X2: (g.x + half) / seen.width, Y2: 0.9}
-		outline := c.toRegion(box, crop.Of.Rect()).Polygon().Map(crop.Pose.ToFrame)
+		outline := box.Polygon().Map(seen.place.toFrame)
 		marks = append(marks, inspection.Mark{Role: inspection.MarkText, Points: outline, Label: string(g.character)})
 	}
 	return marks
@@ -39,12 +40,8 @@ func (c checker) Sketch(crop *inspection.SavedCrop, output any) (marks []inspect
 // Propose reads the text on a good part, and suggests it as the text to expect. It assumes that the text runs along the
 // region's longer side. The text stays literal, except for plausible dates and the numbers that the user has freed.
 func (c checker) Propose(ctx context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
-	turns := []int{0, 2}
-	if size := good.Luma.Rect.Size(); size.Y > size.X {
-		turns = []int{1, 3, 0}
-	}
 	var firstRefusal error
-	for _, c.quarterTurns = range turns {
+	for _, c := range c.candidates(good) {
 		c.line = ""
 		output, err := c.Run(good)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
@@ -73,9 +70,40 @@ func (c checker) Propose(ctx context.Context, good inspection.GoodPart) (inspect
 	return nil, cmp.Or(firstRefusal, errors.New("no text can be read: draw the region closely around one line"))
 }
 
+// candidates lists the settings with which Propose tries to read a good part, in the order of preference.
+func (c checker) candidates(good inspection.GoodPart) (all []checker) {
+	turns := []int{0, 2}
+	if size := good.Luma.Rect.Size(); size.Y > size.X {
+		turns = []int{1, 3, 0}
+	}
+	c.verifySigns = c.verifySigns || !c.statesSigns
+	stated := c.search
+	for _, c.quarterTurns = range turns {
+		if !stated.isDeclined() {
+			if c.search = stated.propose(good, c.quarterTurns); c.search.isOn() {
+				all = append(all, c)
+			}
+			c.search = search{}
+		}
+		all = append(all, c)
+	}
+	for _, joined := range slices.Clone(all) {
+		if !joined.joinDots {
+			joined.joinDots = true
+			all = append(all, joined)
+		}
+	}
+	return all
+}
+
 func (c checker) proposal() inspection.Proposal {
 	p := inspection.Proposal{"expect": c.line, "direction_deg": 90 * c.quarterTurns, "pass_at": c.passAt}
 	c.dates.AddTo(p)
+	c.search.addTo(p)
+	p["verify_signs"] = c.verifySigns
+	if c.joinDots {
+		p["join_dots"] = true
+	}
 	return p
 }
 

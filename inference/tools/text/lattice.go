@@ -2,6 +2,7 @@ package text
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -36,8 +37,7 @@ func foldAll(s string) string { return strings.Map(fold, s) }
 // fold(r).
 type alphabet map[rune]bool
 
-// lacks returns the distinct characters in text that the model cannot read. It ignores spaces and punctuation, because
-// the tool does not verify them.
+// lacks returns the distinct characters in text that the model cannot read. It ignores spaces and punctuation.
 func (a alphabet) lacks(text string) (unknown string) {
 	for _, r := range text {
 		needed := unicode.In(r, unicode.Letter, unicode.Number, unicode.Mark, unicode.Symbol)
@@ -51,6 +51,9 @@ func (a alphabet) lacks(text string) (unknown string) {
 
 // pattern is an expected text, normalised by fold, that may contain the wildcards "*" and "#". Literal text such as a
 // lot number needs no escaping, because fold removes all punctuation.
+//
+// Any signs may lie between two characters, unless the pattern has a rule there. A rule is a regular expression in angle
+// brackets. For example, `1<\.>5` matches 1.5 but not 15.
 type pattern string
 
 // The wildcards of a pattern.
@@ -61,11 +64,36 @@ const (
 
 func literal(text string) pattern { return pattern(foldAll(text)) }
 
-func (p pattern) matches(text string) bool {
-	// Apart from wildcards, a pattern contains only letters and digits, so nothing needs escaping.
-	expression := strings.NewReplacer(anyDigit, "[0-9]", anyText, ".+").Replace(string(p))
-	matches, _ := regexp.MatchString("^"+expression+"$", foldAll(text))
-	return matches
+// patternToken matches one character, wildcard or rule of a pattern.
+var patternToken = regexp.MustCompile(`<[^>]*>|.`)
+
+// resolve reports whether a text matches the pattern. If so, it returns the pattern with the matching characters in
+// place of each anyText. The text must be normalised by foldWithSigns.
+func (p pattern) resolve(text string) (_ pattern, matches bool) {
+	const anySigns, character = `[^\pL\pN]*`, `[\pL\pN]`
+	wildcards := strings.NewReplacer(anyDigit, "[0-9]", anyText, "("+character+"(?:.*"+character+")?)")
+	tokens := patternToken.FindAllString(string(p), -1)
+	expression, gap := "^", anySigns
+	for _, token := range tokens {
+		if token[0] == '<' {
+			gap = strings.Trim(token, "<>")
+			continue
+		}
+		expression += gap + wildcards.Replace(token)
+		gap = anySigns
+	}
+	compiled, err := regexp.Compile(expression + gap + "$")
+	if err != nil { // The pattern is absurdly long.
+		return "", false
+	}
+	groups := compiled.FindStringSubmatch(text)
+	if groups == nil {
+		return "", false
+	}
+	for _, group := range groups[1:] {
+		tokens[slices.Index(tokens, anyText)] = foldAll(group)
+	}
+	return pattern(strings.Join(tokens, "")), true
 }
 
 // lattice is the recogniser's output for one line of text.
@@ -81,53 +109,85 @@ type lattice struct {
 	// strayInk has a box for each patch of ink outside the recognised characters. The coordinates are fractions of
 	// the text line's size, until checker.Run converts them to frame pixels.
 	strayInk []inspection.Box
+	place    placement // place is where the line lies in the frame.
+	// notFound says why the search found no line to read. If it is set, only alphabet is valid.
+	notFound string
 }
 
-// position is the state that lattice.probability keeps for one character of the expected text.
+// position is one character of the expected text, or the end of that text.
 type position struct {
-	choices []rune
-	// reached[i] is the probability that the OCR model has read the expected text so far, and has just emitted
-	// choices[i].
-	reached []float64
-	// passed is the probability that the text has matched up to this character, and that the model has then emitted a
-	// CTC blank (no character).
-	passed float64
+	choices string
+	gap     *regexp.Regexp // gap matches the signs that may precede the position. If it is nil, any signs may.
 }
 
-// before returns the probability that the text matches up to p and that `next` can follow. It excludes the case that
-// the model has just output `next`, because CTC requires a blank between two equal characters.
-func (p position) before(next rune) float64 {
-	sum := p.passed
-	for i, r := range p.choices {
-		if r != next {
-			sum += p.reached[i]
+func (p position) follows(signs string) bool { return p.gap == nil || p.gap.MatchString(signs) }
+
+func (p pattern) positions() []position {
+	all := []position{{}}
+	for _, token := range patternToken.FindAllString(string(p), -1) {
+		if last := &all[len(all)-1]; token[0] == '<' {
+			last.gap = regexp.MustCompile("^" + strings.Trim(token, "<>") + "$")
+		} else {
+			last.choices = strings.Replace(token, anyDigit, "0123456789", 1)
+			all = append(all, position{})
+		}
+	}
+	return all
+}
+
+// progress is a state of lattice.probability.
+type progress struct {
+	matched int    // the number of characters that have been read
+	signs   string // the signs that have been read since the last character, if they are verified
+	last    rune   // the model's latest output; CTC counts a repeated output only once
+}
+
+// probability returns the probability that the line shows the given text. It uses the CTC forward algorithm (Graves et
+// al. 2006), and drops the states whose probability is negligible. The wildcard anyText is not supported.
+func (l lattice) probability(text pattern) (sum float64) {
+	if text == "" {
+		return 0
+	}
+	positions := text.positions()
+	states, next := map[progress]float64{{last: blank}: 1}, map[progress]float64{}
+	for _, step := range l.steps {
+		for s, p := range states {
+			s.advance(positions[s.matched], func(to progress) {
+				if q := p * step[to.last]; q > negligible/10 {
+					next[to] += q
+				}
+			})
+		}
+		states, next = next, states
+		clear(next)
+	}
+	for s, p := range states {
+		if s.matched == len(positions)-1 && positions[s.matched].follows(s.signs) {
+			sum += p
 		}
 	}
 	return sum
 }
 
-// probability returns the probability that the line shows the given text. It uses the CTC forward algorithm (Graves et
-// al. 2006). The wildcard anyDigit is handled with one state for each digit. The wildcard anyText is not supported.
-func (l lattice) probability(text pattern) float64 {
-	if text == "" {
-		return 0
-	}
-	positions := []position{{passed: 1}}
-	for _, r := range text {
-		choices := []rune{r}
-		if string(r) == anyDigit {
-			choices = []rune("0123456789")
-		}
-		positions = append(positions, position{choices: choices, reached: make([]float64, len(choices))})
-	}
-	for _, step := range l.steps {
-		for i := len(positions) - 1; i >= 0; i-- {
-			p := &positions[i]
-			p.passed = p.before(blank) * step[blank]
-			for k, r := range p.choices {
-				p.reached[k] = (p.reached[k] + positions[i-1].before(r)) * step[r]
-			}
+// advance visits each state that can follow s after one more output of the model.
+func (s progress) advance(expected position, visit func(progress)) {
+	visit(s)
+	change := func(to progress) {
+		if to.last != s.last {
+			visit(to)
 		}
 	}
-	return positions[len(positions)-1].before(blank)
+	change(progress{s.matched, s.signs, blank})
+	for _, sign := range signs {
+		to := progress{matched: s.matched, last: sign}
+		if expected.gap != nil {
+			to.signs = s.signs + string(sign)
+		}
+		change(to)
+	}
+	if expected.follows(s.signs) {
+		for _, r := range expected.choices {
+			change(progress{matched: s.matched + 1, last: r})
+		}
+	}
 }

@@ -16,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/image/draw"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -28,6 +29,9 @@ const (
 	minInputWidth = 320
 	maxInputWidth = 3200
 	negligible    = 1e-6
+	// dotBlur is the standard deviation, in pixels of the model's input, with which join_dots blurs. It is the same for
+	// every line, because trying several values until the text matches would let wrong print pass.
+	dotBlur = 1.4
 )
 
 // recogniser is a loaded text recognition model.
@@ -116,7 +120,7 @@ func openRecogniser(dir fs.FS, runtime inspection.NetworkRuntime) (*recogniser, 
 		r.alphabet[fold(first)] = true
 	}
 	// Read a blank line to check the graph and warm it up.
-	_, err = r.read(image.NewGray(image.Rect(0, 0, minInputWidth, inputHeight)), "")
+	_, err = r.read(image.NewGray(image.Rect(0, 0, minInputWidth, inputHeight)), checker{})
 	return r, err
 }
 
@@ -139,16 +143,22 @@ func readDictionary(dir fs.FS) ([]string, error) {
 }
 
 // read runs the network on an upright line of text. The network's input has the shape [1, 3, 48, W] with values from -1
-// to 1, and its output is [1, W/8, classes]. The argument `expected` is the recipe's text without placeholders, and is
-// used only to check for stray ink.
-func (r *recogniser) read(line *image.Gray, expected string) (l lattice, _ error) {
+// to 1, and its output is [1, W/8, classes]. The checker's expected text is used only to check for stray ink.
+func (r *recogniser) read(line *image.Gray, c checker) (l lattice, _ error) {
 	filled := min(max(line.Rect.Dx()*inputHeight/line.Rect.Dy(), 1), maxInputWidth)
 	scaled := image.NewRGBA(image.Rect(0, 0, filled, inputHeight)) // the scaler has a fast path only for RGBA
 	draw.BiLinear.Scale(scaled, scaled.Rect, line, line.Rect, draw.Src, nil)
 	width := max(filled, minInputWidth)
 	plane := make([]float32, width*inputHeight)
-	for i := range filled * inputHeight {
-		plane[i/filled*width+i%filled] = float32(scaled.Pix[4*i])/127.5 - 1
+	input := image.NewGray(scaled.Rect)
+	for i := range input.Pix {
+		input.Pix[i] = scaled.Pix[4*i]
+	}
+	if c.joinDots {
+		input = joinDots(input)
+	}
+	for i, grey := range input.Pix {
+		plane[i/filled*width+i%filled] = float32(grey)/127.5 - 1
 	}
 	output, shape, err := r.network(slices.Repeat(plane, 3), 1, 3, inputHeight, int64(width))
 	if err != nil {
@@ -168,8 +178,8 @@ func (r *recogniser) read(line *image.Gray, expected string) (l lattice, _ error
 		for i, p := range classes {
 			sum += math.Abs(float64(p))
 			if p > negligible {
-				step[fold(r.characters[i])] += float64(p)
-				if r.characters[i] == 'l' { // a lower-case l may be either an L or a 1
+				step[c.normalise(r.characters[i])] += float64(p)
+				if r.characters[i] == 'l' && c.normalise('l') != '1' { // a lower-case l may be either an L or a 1
 					step['1'] += float64(p)
 				}
 			}
@@ -193,8 +203,19 @@ func (r *recogniser) read(line *image.Gray, expected string) (l lattice, _ error
 	l.alphabet = r.alphabet
 	l.glyphs = glyphs
 	l.width = float64(filled)
-	l.strayInk = findStrayInk(scaled, glyphs, expected)
+	l.strayInk = findStrayInk(scaled, glyphs, c.fixedText())
 	return l, nil
+}
+
+// joinDots blurs the dots of a dot font into strokes, and then restores the line's contrast.
+func joinDots(line *image.Gray) *image.Gray {
+	joined := vision.GaussianBlur(line, dotBlur)
+	low, high := int(slices.Min(line.Pix)), int(slices.Max(line.Pix))
+	from, to := int(slices.Min(joined.Pix)), int(slices.Max(joined.Pix))
+	for i, grey := range joined.Pix {
+		joined.Pix[i] = byte(low + (int(grey)-from)*(high-low)/max(to-from, 1))
+	}
+	return joined
 }
 
 func turnLeft(im *image.Gray) *image.Gray {

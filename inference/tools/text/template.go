@@ -13,9 +13,14 @@ import (
 
 // template is the expected line of text, with fields such as {lot} and {date}.
 type template struct {
-	line  string
-	dates printed.Dates
+	line        string
+	dates       printed.Dates
+	verifySigns bool
+	alike       alike
 }
+
+// normalise maps a character that was read to the form in which the template compares it.
+func (t template) normalise(r rune) rune { return t.alike.of(foldWithSigns(r)) }
 
 var field = regexp.MustCompile(`\{(lot|serial|date2?|time|digits:[1-9][0-9]?)\}`)
 
@@ -50,7 +55,7 @@ func (t template) lines(m inspection.Marking) (right []rightLine, missing string
 	fixed := field.Split(t.line, -1)
 	for _, dates := range t.dates.At(m) {
 		values := map[string]string{"lot": m.Lot, "serial": m.Serial, "date": dates[0], "date2": dates[1]}
-		line := rightLine{fixed[0], literal(fixed[0])}
+		line := rightLine{fixed[0], t.fixedPattern(fixed, 0)}
 		for i, text := range field.FindAllString(t.line, -1) {
 			switch name := strings.Trim(text, "{}"); {
 			case freeDigits(name) > 0:
@@ -65,8 +70,9 @@ func (t template) lines(m inspection.Marking) (right []rightLine, missing string
 				line.pattern += literal(text)
 			}
 			line.text += text + fixed[i+1]
-			line.pattern += literal(fixed[i+1])
+			line.pattern += t.fixedPattern(fixed, i+1)
 		}
+		line.pattern = pattern(strings.Map(t.alike.of, string(line.pattern)))
 		right = append(right, line)
 	}
 	return slices.CompactFunc(right, func(a, b rightLine) bool { return a.pattern == b.pattern }), missing
@@ -84,6 +90,17 @@ func freeDigits(name string) int {
 
 // allows reports whether text matches the template. Fields with unknown values match any non-empty text.
 func (t template) allows(m inspection.Marking, text string) bool {
+	return t.resolve(m, text) != ""
+}
+
+// resolve returns the pattern that text matches, with the text's characters in the fields whose values are unknown. The
+// pattern is empty if the text does not match.
+func (t template) resolve(m inspection.Marking, text string) pattern {
 	right, _ := t.lines(m)
-	return slices.ContainsFunc(right, func(line rightLine) bool { return line.pattern.matches(text) })
+	for _, line := range right {
+		if p, matches := line.pattern.resolve(strings.Map(t.normalise, text)); matches {
+			return p
+		}
+	}
+	return ""
 }

@@ -6,7 +6,6 @@ package text
 import (
 	"cmp"
 	"fmt"
-	"image"
 	"path"
 	"strings"
 
@@ -21,9 +20,9 @@ func init() {
 
 type toolKeys struct {
 	// The tool verifies one line of text in each region. It reports the `text` that it read, the `expected` text, and
-	// the `probability` that the expected text is printed. It ignores case, spaces, punctuation and print quality, and
-	// does not distinguish O from 0 or I from 1. Ink that belongs to no character gives REVIEW with the defect
-	// `unexplained_ink`. Required.
+	// the `probability` that the expected text is printed. It ignores case, spaces and print quality, and does not
+	// distinguish O from 0 or I from 1. It ignores punctuation, except as `verify_signs` says. Ink that belongs to no
+	// character gives REVIEW with the defect `unexplained_ink`. Required.
 	Text textKeys `yaml:"text"`
 }
 
@@ -79,6 +78,29 @@ type textKeys struct {
 	// `text_doubtful`. If the probability is below 0.5 and a different text was read, the verdict is FAIL with
 	// `wrong_lot_or_date` or `text_wrong`. Values: 0.5 to 1. Default: 0.9.
 	PassAt float64 `yaml:"pass_at"`
+	// How far the print may wander from the region in each direction, up to five times the region's height. With this
+	// key or `search_deg`, the tool [finds the line](../how-to/print.md#print-that-wanders-or-slants) by its order among
+	// the lines. A missing or further line gives FAIL with `text_lines`. Values: px, 0 to 2000. Default: 0.
+	SearchPx float64 `yaml:"search_px"`
+	// How far the print may slant to either side. The line is straightened before it is read. Values: degrees, 0 to 30.
+	// Default: 0.
+	SearchDeg float64 `yaml:"search_deg"`
+	// The number of lines that the search must find above this line, as seen by a reader. Values: 0 to 8. Default: the
+	// number of text regions that are stacked above this region.
+	LinesAbove float64 `yaml:"lines_above"`
+	// The number of lines that the search must find below this line. Values: 0 to 8. Default: the number of text regions
+	// that are stacked below this region.
+	LinesBelow float64 `yaml:"lines_below"`
+	// Verifies the decimal signs, plus and minus of the numbers that are written out in `expect`, so that 1.5 and 15 do
+	// not pass for each other. A point and a comma are alike. The signs within a date, lot or serial stay free. Default:
+	// false, with a warning in the status if the line has such a number.
+	VerifySigns bool `yaml:"verify_signs"`
+	// Blurs the dots of a [dot font](../how-to/print.md#dot-fonts) into strokes before the line is read. Default: false.
+	JoinDots bool `yaml:"join_dots"`
+	// Pairs of characters that are not told apart, for a font in which the model confuses them. The recipe is refused if
+	// the pairs join two digits or two month names. Values: pairs with spaces between them, such as `"UV B8"`. Default:
+	// none.
+	Alike string `yaml:"alike"`
 }
 
 // The defect classes that this tool reports, in addition to inspection.ClassLotOrDate.
@@ -86,6 +108,7 @@ const (
 	ClassDoubtful       = "text_doubtful"
 	ClassWrong          = "text_wrong"
 	ClassUnexplainedInk = "unexplained_ink"
+	ClassLines          = "text_lines"
 )
 
 const reviewAt = 0.5
@@ -96,6 +119,9 @@ type checker struct {
 	model        string
 	quarterTurns int
 	passAt       float64
+	search       search
+	joinDots     bool
+	statesSigns  bool // statesSigns is true if the recipe has the key verify_signs, even with the value false.
 }
 
 func parse(tool recipe.Settings) inspection.Tool {
@@ -123,6 +149,11 @@ func parse(tool recipe.Settings) inspection.Tool {
 		s.Fail("direction_deg", "write 0, 90, 180 or 270", "%g is not a multiple of 90", direction)
 	}
 	c.parseDate(s)
+	c.search = parseSearch(s)
+	c.joinDots = s.Flag("join_dots")
+	c.verifySigns = s.Flag("verify_signs")
+	c.statesSigns = s.Has("verify_signs")
+	c.alike = parseAlike(s, c.dates.MonthNames())
 	return inspection.Tool{Checker: c}
 }
 
@@ -183,33 +214,28 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	grey, err := crop.Grey()
-	if err != nil {
-		return nil, err
-	}
-	for range c.quarterTurns {
-		grey = turnLeft(grey)
-	}
-	seen, err := model.read(grey, c.fixedText())
-	for i, patch := range seen.strayInk {
+	var line cutLine
+	if c.search.isOn() {
+		var fault string
+		if line, fault = c.search.find(crop, c.quarterTurns); fault != "" {
+			return lattice{alphabet: model.alphabet, notFound: fault}, nil
+		}
+	} else {
+		if line.grey, err = crop.Grey(); err != nil {
+			return nil, err
+		}
+		for range c.quarterTurns {
+			line.grey = turnLeft(line.grey)
+		}
 		_, pose := crop.Frame()
-		seen.strayInk[i] = pose.BoxToFrame(c.toRegion(patch, crop.Region().Rect()))
+		line.place = placeRegion(crop.Region().Rect(), pose, c.quarterTurns)
+	}
+	seen, err := model.read(line.grey, c)
+	seen.place = line.place
+	for i, patch := range seen.strayInk {
+		seen.strayInk[i] = patch.Polygon().Map(line.place.toFrame).Bounds()
 	}
 	return seen, err
-}
-
-// toRegion converts b to pixel coordinates in `region`, undoing any rotation of the text. The coordinates of b run from
-// 0 to 1 across the upright line of text.
-func (c checker) toRegion(b inspection.Box, region image.Rectangle) inspection.Box {
-	return b.Polygon().Map(func(p inspection.Point) inspection.Point {
-		for range c.quarterTurns {
-			p = inspection.Point{X: 1 - p.Y, Y: p.X}
-		}
-		return inspection.Point{
-			X: float64(region.Min.X) + p.X*float64(region.Dx()),
-			Y: float64(region.Min.Y) + p.Y*float64(region.Dy()),
-		}
-	}).Bounds()
 }
 
 // NumberNames implements inspection.Measurer.
@@ -246,8 +272,8 @@ func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 		for _, line := range right {
 			p += seen.probability(line.pattern)
 		}
-	} else if c.allows(o.Marking, seen.best) {
-		p = seen.probability(literal(seen.best))
+	} else {
+		p = seen.probability(c.resolve(o.Marking, seen.best))
 	}
 	shown := inspection.Rounded(min(p, 1), 3)
 	r.Values = append(r.Values, inspection.Value{Name: "expected", Text: expected},
@@ -255,6 +281,8 @@ func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	d := inspection.RegionDefect{Class: ClassWrong, Detail: fmt.Sprintf("read %q, expected %q", seen.best, expected)}
 	anyLotOrDate := inspection.Marking{Identity: inspection.Identity{Serial: o.Marking.Serial}}
 	switch {
+	case seen.notFound != "":
+		d = inspection.RegionDefect{Class: ClassLines, Detail: seen.notFound}
 	case *shown >= c.passAt && len(seen.strayInk) == 0:
 		return r
 	case *shown >= c.passAt:

@@ -40,15 +40,15 @@ func latticeOf(text string, last float64) lattice {
 		l.alphabet[r] = true
 	}
 	for _, r := range text {
-		l.steps = append(l.steps, map[rune]float64{blank: 1}, map[rune]float64{fold(r): 1})
+		l.steps = append(l.steps, map[rune]float64{blank: 1}, map[rune]float64{foldWithSigns(r): 1})
 	}
-	l.steps[len(l.steps)-1] = map[rune]float64{fold(rune(text[len(text)-1])): last, 'Z': 1 - last}
+	l.steps[len(l.steps)-1] = map[rune]float64{foldWithSigns(rune(text[len(text)-1])): last, 'Z': 1 - last}
 	return l
 }
 
 func TestVerdicts(t *testing.T) {
 	dates := printed.Dates{Fields: [2]printed.Date{{Format: "DD.MM.YY", Days: 30}}, Grace: 10 * time.Minute}
-	c := checker{template: template{"{serial} LOT {lot} {date}", dates}, passAt: 0.9}
+	c := checker{template: template{line: "{serial} LOT {lot} {date}", dates: dates}, passAt: 0.9}
 	at := func(minutes int) inspection.Marking {
 		taken := time.Date(2026, 12, 31, 0, minutes, 0, 0, time.UTC)
 		return inspection.Marking{Identity: inspection.Identity{Serial: "S7", Lot: "A0"}, Time: taken}
@@ -241,7 +241,7 @@ func TestRareSignExplainsInkOnlyIfItIsExpected(t *testing.T) {
 func TestInkIsPlacedInATurnedRegion(t *testing.T) {
 	// This box covers the upper half of the first letter. Its coordinates run from 0 to 1 across the line of text.
 	firstLetter := inspection.Box{X2: 0.25, Y2: 0.5}
-	got := checker{quarterTurns: 1}.toRegion(firstLetter, image.Rect(100, 10, 140, 210))
+	got := firstLetter.Polygon().Map(placeRegion(image.Rect(100, 10, 140, 210), inspection.Pose{}, 1).toFrame).Bounds()
 	if want := (inspection.Box{X1: 120, Y1: 10, X2: 140, Y2: 60}); got != want {
 		t.Errorf("got %v, want %v", got, want)
 	}

@@ -29,7 +29,7 @@ name: pack
 budget: %v
 image: {size: [400, 48]}
 regions: [{name: print, tool: lot, box: [0, 0, 400, 48]}]
-tools: {lot: {text: {expect: "LOT 4725", model: %s}}}
+tools: {lot: {text: {expect: "LOT 4725", verify_signs: true, model: %s}}}
 `, testutil.LongBudget, model)))
 		return refusal
 	}

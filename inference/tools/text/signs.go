@@ -1,0 +1,129 @@
+package text
+
+import (
+	"regexp"
+	"strings"
+	"unicode"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// signs lists the punctuation that a lattice keeps. A colon is never demanded. It is kept because the recogniser often
+// reads a colon as a point, which must not count as a surplus decimal sign.
+const signs = ".+-±:"
+
+// foldWithSigns is like fold, but maps each form of a sign to its entry in `signs`.
+func foldWithSigns(r rune) rune {
+	switch r {
+	case '.', ',', '·', '•', '．', '，', '。', '、':
+		return '.'
+	case '-', '‐', '‑', '−', '–', '—', '－':
+		return '-'
+	case '+', '＋':
+		return '+'
+	case ':', ';', '：', '；':
+		return ':'
+	case '±':
+		return r
+	}
+	return fold(r)
+}
+
+// fixedDate matches a date that is written out in the expected line, as its first group. It does not match 10.25, which
+// is more likely a number than a month and a year.
+var fixedDate = func() *regexp.Regexp {
+	const (
+		day   = `(?:0?[1-9]|[12]\d|3[01])`
+		month = `(?:0?[1-9]|1[0-2])`
+		name  = `[-./ ]*(?:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)[-./ ]*`
+		year  = `(?:20)?\d\d`
+	)
+	forms := []string{
+		day + "?" + name + "(?:" + day + "[-.,/ ]+)?" + year,
+		`(?:0[1-9]|1[0-2])(?:[-./ ]20|/)\d\d`,
+		`20\d\d[-./ ](?:0[1-9]|1[0-2])`,
+	}
+	for _, s := range []string{`\. ?`, "-", "/", " "} {
+		forms = append(forms, day+s+month+s+year, month+s+day+s+year, year+s+month+s+day)
+	}
+	r := regexp.MustCompile(`(?i)(?:^|\D)(` + strings.Join(forms, "|") + `)(?:$|[^\d.,]|[.,](?:\D|$))`)
+	r.Longest()
+	return r
+}()
+
+// fixedPattern returns the pattern for the text between two fields of the line, which is pieces[i].
+func (t template) fixedPattern(pieces []string, i int) (p pattern) {
+	text := pieces[i]
+	if !t.verifySigns || text == "" {
+		return literal(text)
+	}
+	inDate := make([]bool, len(text))
+	for from := 0; ; {
+		match := fixedDate.FindStringSubmatchIndex(text[from:])
+		if match == nil {
+			break
+		}
+		for k := match[2]; k < match[3]; k++ {
+			inDate[from+k] = true
+		}
+		from += match[3]
+	}
+	// Free digits continue a fixed number, as in 1.{digits:2}.
+	fields := field.FindAllString(t.line, -1)
+	sideOfField := func(k int) side {
+		return side{isDigit: 0 <= k && k < len(fields) && strings.HasPrefix(fields[k], "{digits")}
+	}
+	before, start := sideOfField(i-1), 0
+	for at, r := range text {
+		if fold(r) == blank {
+			continue
+		}
+		after := side{isDigit: unicode.IsDigit(r), isFixedNumber: unicode.IsDigit(r) && !inDate[at]}
+		p += gapPattern(before, text[start:at], after) + pattern(fold(r))
+		before, start = after, at+len(string(r))
+	}
+	return p + gapPattern(before, text[start:], sideOfField(i))
+}
+
+// side describes the character on one side of a gap, which is the punctuation between two letters or digits.
+type side struct{ isDigit, isFixedNumber bool }
+
+// gapPattern returns the rule for the signs in a gap, or nothing if the gap does not touch a fixed number.
+func gapPattern(before side, gap string, after side) pattern {
+	// Only the separators of a date are free, because 10/25 may also be a strength, for which 1.0/25 must not pass.
+	isWithinDigits := gap == "" && before.isDigit && after.isDigit
+	if !before.isFixedNumber && !after.isFixedNumber && !isWithinDigits {
+		return ""
+	}
+	free := ":*"
+	if !after.isDigit { // A point after a number changes nothing.
+		free = "[.:]*"
+	}
+	rule := free
+	for at, r := range gap {
+		// The point of an abbreviation, as in "NO. 5", is no decimal sign.
+		isDecimal := after.isDigit && (before.isDigit || gap[at:] == string(r))
+		switch sign := foldWithSigns(r); {
+		case sign == ':', sign == '.' && !isDecimal:
+			// The recogniser may read a point instead of this mark, but not in addition to it.
+			rule = strings.TrimSuffix(rule, ":*") + `(?:\.|` + free + ")"
+		case sign != blank:
+			rule += regexp.QuoteMeta(string(sign)) + free
+		}
+	}
+	return pattern("<" + rule + ">")
+}
+
+var _ inspection.KeyAdviser = checker{}
+
+// MissingKeys advises verify_signs if the line has a fixed number, and the recipe does not mention the key.
+func (c checker) MissingKeys() []inspection.MissingKey {
+	c.verifySigns = true
+	pieces := field.Split(c.line, -1)
+	for i, piece := range pieces {
+		if !c.statesSigns && c.fixedPattern(pieces, i) != literal(piece) {
+			return []inspection.MissingKey{{Key: "verify_signs", Escape: "1.5 in place of 15"}}
+		}
+	}
+	return nil
+}
