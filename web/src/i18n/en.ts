@@ -138,6 +138,7 @@ export const en = (part: string) => ({
     above_limit: 'Above the limit',
     text_doubtful: 'Print hard to read',
     unexplained_ink: 'Ink that is no known character',
+    text_lines: 'Missing, further or misplaced line',
     text_wrong: 'Wrong or missing print',
     wrong_lot_or_date: 'Wrong lot or date',
     rough_patch: 'Rough patch at the edge',

@@ -130,6 +130,7 @@ export const zh = (part: string): Texts => ({
     above_limit: '高于上限',
     text_doubtful: '印字不易辨认',
     unexplained_ink: '无法识别的墨迹',
+    text_lines: '印字缺行、多行或错位',
     text_wrong: '印字错误或缺失',
     wrong_lot_or_date: '批号或日期错误',
     rough_patch: '边缘处有粗糙区域',

@@ -10,6 +10,7 @@ const lightChanges = (p: Params) =>
 const escapes: Params = {
   aspect_ratio: 'an object of another shape',
   colour: 'an object of another colour',
+  verify_signs: '1.5 in place of 15',
   two_point_px: 'an oval or tapered part',
   thread: 'a screw with a missing or stripped thread',
   'grey_inside and grey_outside': 'an opening that is closed by flash',

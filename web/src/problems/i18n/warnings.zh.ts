@@ -10,6 +10,7 @@ const lightChanges = (p: Params) =>
 const escapes: Params = {
   aspect_ratio: '形状不同的物体',
   colour: '颜色不同的物体',
+  verify_signs: '把 15 印成 1.5 的工件',
   two_point_px: '椭圆或带锥度的工件',
   thread: '缺牙或滑牙的螺钉',
   'grey_inside and grey_outside': '孔被飞边封住的工件',

@@ -191,6 +191,13 @@ export const words = {
     date_from: 'date counts from',
     month_names: 'month names',
     midnight_minutes: 'minutes around midnight',
+    search_px: 'search margin',
+    search_deg: 'search angle',
+    lines_above: 'lines above',
+    lines_below: 'lines below',
+    verify_signs: 'check of signs',
+    join_dots: 'joining of dots',
+    alike: 'characters that count as alike',
     pass_at: 'lowest probability',
   }),
 }

@@ -189,6 +189,13 @@ export const words: typeof en = {
     date_from: '起算日',
     month_names: '月份名称',
     midnight_minutes: '午夜前后的分钟数',
+    search_px: '查找范围',
+    search_deg: '查找角度',
+    lines_above: '上方行数',
+    lines_below: '下方行数',
+    verify_signs: '符号校验',
+    join_dots: '连接墨点',
+    alike: '视为相同的字符',
     pass_at: '最低概率',
   },
 }

@@ -4,6 +4,7 @@ import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
 import { ChoiceSetting, NumberSetting, TextSetting } from '../../controls.tsx'
 import { CoderSettings, DateSettings } from './DateSettings.tsx'
+import { AlikeOffer, ReadingSettings } from './ReadingSettings.tsx'
 import { keysAt, textAt } from '../../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
 import { removeValue, setValue } from '../../yamlEdit.ts'
@@ -13,12 +14,13 @@ import { texts } from './i18n/index.ts'
 /** The default of pass_at. */
 const passAt = 0.9
 
-function PrintSettings({ path }: ToolFormProps) {
+function PrintSettings({ path, result }: ToolFormProps) {
   const text = useTexts(texts)
   const at = (key: string) => [...path, 'text', key]
   return (
     <>
       <TextSetting label={text.expect} hint={text.expectHint} path={at('expect')} required />
+      <AlikeOffer path={[...path, 'text']} result={result} />
       <DateSettings path={[...path, 'text']} />
       <NumberSetting label={text.passAt} path={at('pass_at')} step={0.01} fallback={passAt} />
     </>
@@ -33,6 +35,7 @@ function ReaderSettings({ path }: ToolFormProps) {
     changeText((yaml) => removeValue(setValue(yaml, at('model'), id), at('model_dir')))
   return (
     <>
+      <ReadingSettings path={[...path, 'text']} />
       <CoderSettings path={[...path, 'text']} />
       <ChoiceSetting
         label={text.direction}
@@ -61,6 +64,8 @@ export default {
         ? { ...value, min: Number(textAt(tool, ['text', 'pass_at'])) || passAt }
         : value,
     ),
+  notVerified: (settings, language) =>
+    settings.verify_signs ? texts[language].notVerifiedWithSigns : undefined,
   texts,
   cards: [
     {

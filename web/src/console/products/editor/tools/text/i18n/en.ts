@@ -8,6 +8,23 @@ export const en = {
   },
   notVerified:
     'This check does not verify print quality, O against 0, I against 1, or punctuation: 1.5 passes for 15.',
+  notVerifiedWithSigns:
+    'This check does not verify print quality, O against 0, I against 1, or punctuation outside fixed numbers.',
+  search: 'Find and straighten the line',
+  searchKeys: {
+    search_px: 'Wanders by, ± px',
+    search_deg: 'Slants by, ± degrees',
+    lines_above: 'Lines above it',
+    lines_below: 'Lines below it',
+  },
+  verifySigns: 'Verify decimal signs, plus and minus',
+  joinDots: 'Join the dots of the print',
+  alike: 'Characters that count as alike',
+  alikeHint: 'Write pairs, such as UV B8. They are then not told apart.',
+  confused: (a: string, b: string) =>
+    `${a} was read as ${b}. If this print is good, first try joining its dots. Characters that count as alike are not told apart.`,
+  declare: (a: string, b: string) => `Treat ${a} and ${b} as alike`,
+  declared: (pairs: string) => `These characters are not told apart: ${pairs}.`,
   expect: 'Expected line',
   expectHint:
     'On the line, {lot} and {serial} must be the part’s own; a file may have any. Any digits pass for {time} and {digits:3}.',
@@ -46,5 +63,5 @@ export const en = {
   notInstalled: 'Must be installed first',
   needsModel: 'Reading print needs the text model, which is not installed yet.',
   modelDir: 'Folder of the text model, on each node',
-  limitations: 'Not verified: punctuation, O against 0, I against 1, and print quality.',
+  limitations: 'Not verified: other punctuation, O against 0, I against 1, and print quality.',
 }

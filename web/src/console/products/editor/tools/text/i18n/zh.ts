@@ -5,6 +5,22 @@ export const zh: typeof en = {
     print: { title: '印字', example: '日期、批号或固定文字', where: '请紧贴一行印字拖出方框。' },
   },
   notVerified: '此检查项不校验印字质量、O 与 0、I 与 1 以及标点：1.5 会被当作 15 而合格。',
+  notVerifiedWithSigns: '此检查项不校验印字质量、O 与 0、I 与 1，以及固定数字之外的标点。',
+  search: '查找并摆正该行',
+  searchKeys: {
+    search_px: '偏移（± 像素）',
+    search_deg: '倾斜（± 度）',
+    lines_above: '上方行数',
+    lines_below: '下方行数',
+  },
+  verifySigns: '校验小数点和正负号',
+  joinDots: '连接点阵印字的墨点',
+  alike: '视为相同的字符',
+  alikeHint: '请成对填写，例如 UV B8。此后不再区分这些字符。',
+  confused: (a, b) =>
+    `${a} 被读成了 ${b}。如果印字无误，请先尝试连接墨点。视为相同的字符将不再区分。`,
+  declare: (a, b) => `将 ${a} 和 ${b} 视为相同`,
+  declared: (pairs) => `不区分以下字符：${pairs}。`,
   expect: '应有内容',
   expectHint:
     '在产线上，{lot} 和 {serial} 必须与工件一致，文件则不限。{time} 和 {digits:3} 接受任意数字。',
@@ -37,5 +53,5 @@ export const zh: typeof en = {
   notInstalled: '需要先安装',
   needsModel: '读取印字需要文字模型，该模型尚未安装。',
   modelDir: '各节点上文字模型的文件夹',
-  limitations: '不校验：标点、O 与 0、I 与 1，以及印字质量。',
+  limitations: '不校验：其他标点、O 与 0、I 与 1，以及印字质量。',
 }
