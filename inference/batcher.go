@@ -24,8 +24,8 @@ type BatcherConfig struct {
 	MaxDelay time.Duration
 	// Yield locks each worker to an OS thread with a lower priority; see imaging.LowerThreadPriority.
 	Yield bool
-	// BelowLine is like Yield, but with the still lower priority of RunBelowLine.
-	BelowLine bool
+	// WrapFill, if it is set, makes each call of Task.Fill, for example on another thread.
+	WrapFill func(fill func() error) error
 	// FirstWorker is added to the worker's index that Task.Fill receives, so that two batchers use different buffers.
 	FirstWorker int
 	// ReadAsync reads the results of a batch in other goroutines, so that the worker can start the next batch.

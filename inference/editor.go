@@ -34,7 +34,7 @@ func (e *Engine) startEditorLane(config Config) (err error) {
 		Workers:     editorThreads(config.Threads),
 		Queue:       config.Queue,
 		FirstWorker: config.Threads,
-		BelowLine:   true,
+		WrapFill:    e.RunBesideLine,
 	}, e.log, e.metrics)
 	return err
 }
@@ -91,22 +91,21 @@ func (l *editorLane) run(ctx context.Context, t *route, opts TaskOptions, task T
 	return err
 }
 
-// RunBelowLine calls work on a new thread whose priority is below that of the inference workers, and waits for it. A
-// panic is returned as an error.
-func RunBelowLine(work func() error) error {
+// RunBesideLine calls work on a new thread with a low priority, and waits for it. A panic is returned as an error.
+//
+// While a line is running, the thread gets a quarter of a core that it shares with an inference worker. With much less,
+// Go's garbage collector and locks would make the line wait for the starved thread. At other times the thread has the
+// workers' priority, so that other programs do not slow the editor down needlessly.
+func (e *Engine) RunBesideLine(work func() error) error {
+	nice := workerNice
+	if e.editor.lineIsRunning() {
+		nice *= 2
+	}
 	done := make(chan error)
 	go func() {
-		moveBelowLine()
+		runtime.LockOSThread() // A thread that stays locked ends with its goroutine, so nobody inherits its priority.
+		raiseNice(nice)
 		done <- inspection.CatchPanic(work)
 	}()
 	return <-done
-}
-
-// moveBelowLine gives the calling goroutine a thread of its own, which ends with the goroutine.
-func moveBelowLine() {
-	runtime.LockOSThread()
-	// At nice 10, a thread gets a quarter of a core that it shares with an inference worker. With much less, Go's
-	// garbage collector and locks would make the line wait for the starved thread.
-	const niceIncrement = 10
-	raiseNice(niceIncrement)
 }

@@ -177,7 +177,7 @@ func New(
 // ErrReduced, ErrClosed or ctx's error. A missing template is not an error: it results in a judgement with
 // inspection.ReasonReference.
 func (e *Engine) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
-	if job.Priority == inspection.PriorityLine {
+	if job.Priority == inspection.PriorityLine || !job.Deadline.IsZero() {
 		defer close(e.editor.noteFrame())
 	}
 	j, err := e.fairness.judge(&job, func(standing schedule.Standing) (inspection.Judgement, error) {

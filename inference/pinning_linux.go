@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/assay-vision/assay/inference/imaging"
 )
 
 // ownCore pins a worker to one CPU. The worker's goroutine must be locked to its OS thread.
@@ -47,6 +49,8 @@ func threadCPUTime() time.Duration {
 	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &t)
 	return time.Duration(t.Nano())
 }
+
+const workerNice = imaging.NiceIncrement
 
 // raiseNice lowers the priority of the calling thread. It ignores errors, because the inference workers have already
 // logged a warning if the system forbids that.

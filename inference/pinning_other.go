@@ -13,4 +13,6 @@ func (*ownCore) pin(bool) {}
 
 func threadCPUTime() time.Duration { return 0 }
 
+const workerNice = 0
+
 func raiseNice(int) {}

@@ -225,7 +225,7 @@ func (e *Engine) runWarmUp(ctx context.Context, d *device, threads int, run func
 		})
 	}
 	if threads == 1 && ctx.Err() == nil && e.editor.lineIsRunning() {
-		return RunBelowLine(run) // The largest batch would hold up a frame for several run times.
+		return e.RunBesideLine(run) // The largest batch would hold up a frame for several run times.
 	}
 	waitCtx, cancel := context.WithTimeout(ctx, warmUpWaitTimeout)
 	defer cancel()

@@ -33,9 +33,6 @@ func (w *worker) run() {
 		}
 		w.core = newOwnCore(w.id, b.config.Workers)
 	}
-	if b.config.BelowLine {
-		moveBelowLine()
-	}
 	quit := b.quit
 	for {
 		next := b.nextBatch(w.id)
@@ -192,8 +189,7 @@ func (w *worker) fill(batch Batch, size int, requests []*request) []*request {
 		}
 		slots := slotsOf(batch, size, len(filled))
 		start := time.Now()
-		fillSlots := func() error { return req.task.Fill(w.batcher.config.FirstWorker+w.id, slots) }
-		if err := w.guard(fillSlots); err != nil {
+		if err := w.guard(func() error { return w.fillSlots(req.task, slots) }); err != nil {
 			w.finish(req, err)
 			continue
 		}
@@ -201,6 +197,14 @@ func (w *worker) fill(batch Batch, size int, requests []*request) []*request {
 		filled = append(filled, req)
 	}
 	return filled
+}
+
+func (w *worker) fillSlots(task Task, slots [][]byte) error {
+	config := &w.batcher.config
+	if config.WrapFill != nil {
+		return config.WrapFill(func() error { return task.Fill(config.FirstWorker+w.id, slots) })
+	}
+	return task.Fill(config.FirstWorker+w.id, slots)
 }
 
 // retry reruns a failed batch sample by sample, so that one bad sample does not fail the others.

@@ -63,7 +63,7 @@ func printProfile(a *cli.App, p *assayv1.ProfileModelResponse) error {
 	}
 	how := "measured now"
 	if p.GetCached() {
-		how = "kept from an earlier start"
+		how = "kept from an earlier start or version"
 	}
 	fmt.Fprintf(a.Out, "\n%s@%s on %s, measured %s in %s, %s\n", p.GetModel().GetName(), p.GetModel().GetVersion(),
 		p.GetDevice(), cli.FormatTime(p.GetMeasured().AsTime()), p.GetElapsed().AsDuration().Round(time.Millisecond),

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"math"
 
-	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -48,7 +47,7 @@ func (s *Service) atLowPriority(ctx context.Context, work func() error) error {
 		return err
 	}
 	defer leave()
-	return inference.RunBelowLine(work)
+	return s.deps.Engine.RunBesideLine(work)
 }
 
 func fromProposal(p inspection.Proposal, err error) (settings, refusal string) {

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/plant/catalog"
@@ -35,7 +36,7 @@ type Deps struct {
 	Catalog *catalog.Catalog
 	// Engine runs the recipe that is being tried out. It must be the local engine, because the recipe is not saved yet
 	// and so is unknown to other nodes.
-	Engine  inspection.Inspector
+	Engine  *inference.Engine
 	Teacher *learn.Service
 	Store   *store.Store
 	Images  testset.Images
