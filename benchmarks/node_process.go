@@ -176,15 +176,7 @@ func (n *nodeProcess) startProfile(ctx context.Context, length time.Duration) (d
 	n.profiled[name]++
 	path := filepath.Join(n.config.profiles, fmt.Sprintf("%s-%d", name, n.profiled[name]))
 	end := make(chan error, 1)
-	go func() {
-		ctx, cancel := context.WithTimeout(ctx, length+30*time.Second)
-		defer cancel()
-		profile, err := n.get(ctx, fmt.Sprintf("/debug/pprof/profile?seconds=%d", max(1, int(length.Seconds()))))
-		if err == nil {
-			err = os.WriteFile(path+".pb.gz", []byte(profile), 0o644) //nolint:gosec // for everyone to read
-		}
-		end <- err
-	}()
+	go func() { end <- n.saveProfile(ctx, path+".pb.gz", length) }()
 	return func() error {
 		metrics, err := n.getQuickly(ctx, "/metrics")
 		if err == nil {
@@ -192,6 +184,17 @@ func (n *nodeProcess) startProfile(ctx context.Context, length time.Duration) (d
 		}
 		return errors.Join(err, <-end)
 	}
+}
+
+// saveProfile records a CPU profile of the given length in a file.
+func (n *nodeProcess) saveProfile(ctx context.Context, file string, length time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, length+30*time.Second)
+	defer cancel()
+	profile, err := n.get(ctx, fmt.Sprintf("/debug/pprof/profile?seconds=%d", max(1, int(length.Seconds()))))
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(file, []byte(profile), 0o644) //nolint:gosec // for everyone to read
 }
 
 // wakeUps is the number of context switches of the node's threads so far.

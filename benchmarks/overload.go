@@ -2,7 +2,9 @@ package benchmarks
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection/syncutil"
@@ -20,7 +22,7 @@ const (
 )
 
 // lastingOverload runs each node at twice its capacity for a long time. In a short burst, a node could look faster than
-// it is by putting off work.
+// it is by putting off work. The nodes run in the order A, B, B, A, so that a change of the host's speed affects both.
 func lastingOverload(ctx context.Context, s *suite) error {
 	c := scenario{id: idOverload, name: "load-2", load: 2, figures: []figure{inTime(0), unanswered(0)}}
 	a, err := s.openArena(ctx)
@@ -38,40 +40,59 @@ func lastingOverload(ctx context.Context, s *suite) error {
 	if err != nil {
 		return err
 	}
+	order := a.nodes()
+	slices.Reverse(order)
+	runs := map[string][][]turn{}
+	var guards []Row
+	var others []string
+	for _, node := range slices.Concat(a.nodes(), order) {
+		name := fmt.Sprintf("%s, run %d", c.name, len(runs[node.name])+1)
+		t, images, memory, err := overloadOnce(ctx, node, name, arrivals)
+		if err != nil {
+			return err
+		}
+		runs[node.name] = append(runs[node.name], split(t.outcomes, length, longRunParts))
+		if node.name == ourColumn {
+			guards = append(guards, images, memory)
+		} else {
+			others = append(
+				others,
+				fmt.Sprintf("%s lost %.0f images, and grew %s", node.name, images.Figure, memory.Raw),
+			)
+		}
+	}
+	// Each part of a node's first run is pooled with the same part of its second run, so a steady drift cancels out.
 	turns := map[string][]turn{}
-	var images, memory Row
-	for _, node := range a.nodes() {
-		from, err := node.tallyImages(ctx)
-		if err != nil {
-			return err
+	for name, two := range runs {
+		for i := range longRunParts {
+			turns[name] = append(turns[name], turn{outcomes: slices.Concat(two[0][i].outcomes, two[1][i].outcomes)})
 		}
-		stopWatching := watchMemory(ctx, node.node.PID())
-		t, err := node.play(ctx, arrivals)
-		first, peak := stopWatching()
-		if err != nil {
-			return err
-		}
-		to, err := node.tallyImages(ctx)
-		if err != nil {
-			return err
-		}
-		turns[node.name] = split(t.outcomes, length, longRunParts)
-		lost := imagesRow(c.id, c.name, from, to)
-		grown := fmt.Sprintf("from %.0f to at most %.0f MiB", first, peak)
-		if node.name != ourColumn {
-			images.note("%s lost %.0f", node.name, lost.Figure)
-			memory.note("%s grew %s", node.name, grown)
-			continue
-		}
-		images = lost
-		bound := Bar{Guard: memoryBoundMiB, AtMost: true}
-		memory = rowOf(c.id, c.name+": growth of resident memory", bound, "MiB", peak-first)
-		memory.Raw = grown
 	}
 	rows := c.rows(a.nodes(), turns)
-	rows[0].note("one run of %v each; load 1 is %.0f frames/s", length, full)
-	s.add(append(rows, images, memory)...)
+	rows[0].note("two runs of %v each, in the order A, B, B, A; load 1 is %.0f frames/s", length, full)
+	for _, text := range others {
+		rows[0].note("%s", text)
+	}
+	s.add(append(rows, guards...)...)
 	return nil
+}
+
+// overloadOnce sends the arrivals to a node, and also returns the rows for its lost images and its memory.
+func overloadOnce(
+	ctx context.Context, node *server, name string, arrivals loadgen.Schedule,
+) (t turn, images, memory Row, _ error) {
+	from, err := node.tallyImages(ctx)
+	if err != nil {
+		return t, images, memory, err
+	}
+	stopWatching := watchMemory(ctx, node.node.PID())
+	t, err = node.play(ctx, arrivals)
+	first, peak := stopWatching()
+	to, errTally := node.tallyImages(ctx)
+	bound := Bar{Guard: memoryBoundMiB, AtMost: true}
+	memory = rowOf(idOverload, name+": growth of resident memory", bound, "MiB", peak-first)
+	memory.Raw = fmt.Sprintf("from %.0f to at most %.0f MiB", first, peak)
+	return t, imagesRow(idOverload, name, from, to), memory, errors.Join(err, errTally)
 }
 
 // watchMemory samples a process's resident memory in the background. The returned function stops the sampling, and

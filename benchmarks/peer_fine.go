@@ -17,16 +17,13 @@ import (
 // ones. The frames to inspect show other commutators, and the first one is defective.
 func (w *peerWorkload) prepareFine(ctx context.Context) error {
 	const goodImages = 20
-	if _, err := os.Stat(filepath.Join(w.config.BackboneDir, teach.BackboneFile)); err != nil {
-		return notMeasuredError{"the backbone is missing: run make fine MODELS=" + w.config.BackboneDir}
-	}
 	w.model = "commutator"
 	w.keeps = taughtKeeps
-	bad, err := w.readCommutators("test/defect", 1)
+	bad, err := w.readPhotos("test/defect", 1)
 	if err != nil {
 		return err
 	}
-	good, err := w.readCommutators("test/good", largeFrames-1)
+	good, err := w.readPhotos("test/good", largeFrames-1)
 	if err != nil {
 		return err
 	}
@@ -34,7 +31,7 @@ func (w *peerWorkload) prepareFine(ctx context.Context) error {
 
 	images := filepath.Join(w.dir, "images")
 	for label, count := range map[string]int{"good": goodImages, "defect": w.badParts} {
-		frames, err := w.readCommutators("train/"+label, count)
+		frames, err := w.readPhotos("train/"+label, count)
 		if err == nil && count > 0 {
 			err = writeFrames(filepath.Join(images, label), frames)
 		}
@@ -45,15 +42,23 @@ func (w *peerWorkload) prepareFine(ctx context.Context) error {
 	if w.badParts == 0 {
 		images = filepath.Join(images, "good")
 	}
+	return w.teachFine(ctx, images, teach.AlignNone)
+}
+
+// teachFine writes a model of the grade fine and its recipe, from a folder of images.
+func (w *peerWorkload) teachFine(ctx context.Context, images string, align teach.AlignChoice) error {
+	if _, err := os.Stat(filepath.Join(w.config.BackboneDir, teach.BackboneFile)); err != nil {
+		return notMeasuredError{"the backbone is missing: run make fine MODELS=" + w.config.BackboneDir}
+	}
 	// The cycle time becomes the recipe's budget, which must allow for the wait behind the other frames in flight.
-	return runProgram(ctx, w.config.Program, "teach", "--grade=fine", "--align=none", "--cycle-time=60s",
+	return runProgram(ctx, w.config.Program, "teach", "--grade=fine", "--align="+string(align), "--cycle-time=60s",
 		"--set=models.dir="+w.config.BackboneDir, "--name="+w.model, "--models="+w.models(), "--recipes="+w.recipes(),
 		images)
 }
 
-// readCommutators returns the first `count` JPEG files in a folder of the commutators' data set, unchanged.
-func (w *peerWorkload) readCommutators(folder string, count int) (frames []inspection.Frame, _ error) {
-	folder = filepath.Join("teach/commutator", folder)
+// readPhotos returns the first `count` JPEG files in a folder of the data set that is named like the model, unchanged.
+func (w *peerWorkload) readPhotos(folder string, count int) (frames []inspection.Frame, _ error) {
+	folder = filepath.Join("teach", w.model, folder)
 	files, _ := filepath.Glob(filepath.Join(w.config.Data, folder, "*.jpg"))
 	if len(files) < count {
 		return nil, notMeasuredError{fmt.Sprintf("$INSPECTION_DATA/%s has fewer than %d images", folder, count)}

@@ -89,27 +89,32 @@ func writeFrames(dir string, frames []inspection.Frame) error {
 // photograph simulates a 5-megapixel camera by enlarging the scene and adding sensor noise. It also shifts the scene
 // sideways at random. The argument jitter is the largest shift, in pixels of the original scene.
 func photograph(scene *image.Gray, jitter float64, seed int) *image.Gray {
+	return photographAt(image.Pt(largeWidth, largeHeight), scene, jitter, seed)
+}
+
+// photographAt is like photograph for a sensor of the given size in px.
+func photographAt(sensor image.Point, scene *image.Gray, jitter float64, seed int) *image.Gray {
 	r := rand.New(rand.NewPCG(uint64(seed), largeWidth))
 	size := scene.Rect.Size()
-	scale := float64(size.Y) / largeHeight
-	left := (float64(size.X)-scale*largeWidth)/2 + jitter*r.Float64()
+	scale := float64(size.Y) / float64(sensor.Y)
+	left := (float64(size.X)-scale*float64(sensor.X))/2 + jitter*r.Float64()
 	// at splits a coordinate into a pixel index and a fraction, for linear interpolation. Coordinates outside the scene
 	// are clamped to its edge.
 	at := func(position float64, length int) (int, float64) {
 		whole, fraction := math.Modf(min(max(position, 0), float64(length)-1.001))
 		return int(whole), fraction
 	}
-	out := image.NewGray(image.Rect(0, 0, largeWidth, largeHeight))
+	out := image.NewGray(image.Rect(0, 0, sensor.X, sensor.Y))
 	row := make([]float64, size.X)
-	for y := range largeHeight {
+	for y := range sensor.Y {
 		j, v := at(float64(y)*scale, size.Y)
 		for i := range row {
 			row[i] = float64(scene.Pix[j*scene.Stride+i])*(1-v) + float64(scene.Pix[(j+1)*scene.Stride+i])*v
 		}
-		for x := range largeWidth {
+		for x := range sensor.X {
 			i, u := at(left+float64(x)*scale, size.X)
 			value := row[i]*(1-u) + row[i+1]*u + sensorNoise*r.NormFloat64()
-			out.Pix[y*largeWidth+x] = uint8(min(max(value+0.5, 0), 255))
+			out.Pix[y*sensor.X+x] = uint8(min(max(value+0.5, 0), 255))
 		}
 	}
 	return out

@@ -46,6 +46,8 @@ type PeerColumn struct {
 	Rates     []float64 `json:"frames_per_s"`
 	CPU       []float64 `json:"cpu_ms_per_frame"`
 	ClientCPU []float64 `json:"client_cpu_ms_per_frame"`
+	// Overhead is the part of CPU that is spent outside the network.
+	Overhead []float64 `json:"cpu_ms_outside_network,omitempty"`
 	// InTime is the fraction of frames that were answered correctly by their deadline.
 	InTime []float64 `json:"right_in_time,omitempty"`
 	Memory int64     `json:"memory_bytes,omitempty"`
@@ -89,6 +91,8 @@ type PeerRow struct {
 	// KeepingBar is the minimum ratio of a node's throughput when it saves the images of passed frames to its
 	// throughput when it does not.
 	KeepingBar float64 `json:"keeping_bar,omitempty"`
+	// OverheadBar is the highest acceptable ratio of a node's CPU time outside the network to that of the earlier commit.
+	OverheadBar float64 `json:"overhead_bar,omitempty"`
 	// Guard is the lowest acceptable value of Assay's throughput divided by mosec's.
 	Guard   float64      `json:"guard,omitempty"`
 	State   PeerState    `json:"state"`
@@ -116,6 +120,12 @@ func (r *PeerRow) ratios(name string) (out []float64) {
 	return out
 }
 
+// overhead compares the CPU time outside the network with that of the earlier commit.
+func (r *PeerRow) overhead() Row {
+	bar := Bar{Guard: r.OverheadBar, Goal: r.OverheadBar, AtMost: true}
+	return ratioRow(r.Name, "", bar, r.column(ourColumn).Overhead, r.column(beforeColumn).Overhead, shareFloor)
+}
+
 // judge sets r.State by comparing the results with their limits. The argument err is the error from running the
 // workload, if any.
 func (r *PeerRow) judge(err error) {
@@ -136,8 +146,11 @@ func (r *PeerRow) judge(err error) {
 		r.State = PeerNotMeasured
 	case err != nil:
 		r.State = PeerFailed
-	case before == Worse, guard(mosecColumn, r.Guard) == Worse, guard(keepsNoneColumn, r.KeepingBar) == Worse:
+	case before == Worse, guard(mosecColumn, r.Guard) == Worse, guard(keepsNoneColumn, r.KeepingBar) == Worse,
+		r.overhead().State == Worse:
 		r.State = PeerWorse
+	case r.overhead().State == GoalMissed:
+		r.State = PeerMissed
 	// If there are no mosec results to compare with, it is enough that Assay is no slower than its earlier build.
 	case len(ratios) == 0 && before == Pass:
 		r.State = PeerMet
@@ -211,6 +224,9 @@ func (r *PeerRow) details(w io.Writer) {
 		}},
 		{"server CPU, ms a frame", func(c PeerColumn) string {
 			return median("%.2f", c.CPU)
+		}},
+		{"of that, outside the network", func(c PeerColumn) string {
+			return median("%.2f", c.Overhead)
 		}},
 		{"client CPU, ms a frame", func(c PeerColumn) string {
 			return median("%.2f", c.ClientCPU)
@@ -356,6 +372,16 @@ func (r *PeerResults) Report(w io.Writer) {
 		if len(row.ratios(keepsNoneColumn)) > 0 {
 			fmt.Fprintf(w, "\n%s: %s of the frames/s of a node that keeps no passed frame; the guard is %.2f.\n",
 				row.Name, row.ratioCell(keepsNoneColumn), row.KeepingBar)
+		}
+		if o := row.overhead(); o.N > 0 {
+			fmt.Fprintf(
+				w,
+				"\n%s: the CPU time outside the network is %.2f of before, interval %.2f; the guard is %s.\n",
+				row.Name,
+				o.Figure,
+				o.Interval,
+				o.Guard,
+			)
 		}
 		if row.Problem != "" {
 			fmt.Fprintf(w, "\n%s, %s: %s\n", row.Name, row.State, row.Problem)

@@ -76,6 +76,13 @@ func TestPeerRowsAreJudgedByTheirBar(t *testing.T) {
 		row.Columns = append(row.Columns, PeerColumn{Name: beforeColumn, Rates: slices.Repeat([]float64{before}, 16)})
 		return row
 	}
+	outside := func(ms float64) PeerRow {
+		row := beside(150)
+		row.OverheadBar = 0.7
+		row.Columns[0].Overhead = slices.Repeat([]float64{ms}, 16)
+		row.Columns[2].Overhead = slices.Repeat([]float64{100}, 16)
+		return row
+	}
 	guarded := measuredRow(1, 16, 0)
 	guarded.Guard = 1.51
 	for name, c := range map[string]struct {
@@ -89,6 +96,8 @@ func TestPeerRowsAreJudgedByTheirBar(t *testing.T) {
 		"near before":     {beside(157), nil, PeerMet, false},
 		"behind before":   {beside(159), nil, PeerWorse, true},
 		"below its guard": {guarded, nil, PeerWorse, true},
+		"little overhead": {outside(69), nil, PeerMet, false},
+		"much overhead":   {outside(71), nil, PeerWorse, true},
 		"few rounds":      {measuredRow(1.51, 15, 0), nil, PeerNotJudged, false},
 		"frames refused":  {measuredRow(1, 16, 2), nil, PeerFailed, true},
 		"an error":        {measuredRow(1, 16, 0), errors.New("it ended"), PeerFailed, true},

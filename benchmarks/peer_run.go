@@ -86,11 +86,12 @@ func RunPeers(ctx context.Context, c PeersConfig) (*PeerResults, error) {
 	for _, row := range cases {
 		c.logf("%s: preparing", row.name)
 		result := PeerRow{
-			Name:       row.name,
-			Title:      row.title,
-			Goal:       row.goal,
-			Guard:      row.guard,
-			KeepingBar: row.keepingBar,
+			Name:        row.name,
+			Title:       row.title,
+			Goal:        row.goal,
+			Guard:       row.guard,
+			KeepingBar:  row.keepingBar,
+			OverheadBar: row.overheadBar,
 		}
 		err := compare(ctx, c, row, &result)
 		result.judge(err)
@@ -215,6 +216,9 @@ func (r *comparison) startNodeOn(
 	config.recipes = cmp.Or(config.recipes, work.recipes())
 	config.models = work.models()
 	config.benchmarkID = func() string { return r.work.name }
+	if work.overheadBar > 0 {
+		config.overrides = append(config.overrides, "listen.pprof=true")
+	}
 	child, err := startNodeProcess(ctx, config)
 	if err != nil {
 		return nil, err
@@ -238,7 +242,7 @@ func (r *comparison) startNodeOn(
 // startPeers starts the rival server, mosec, with its fastest configuration. Some workloads get up to two more
 // instances of mosec: one runs Assay's quantised model, and one uses a cheaper resize filter.
 func (r *comparison) startPeers(ctx context.Context) error {
-	if r.Python == "" {
+	if r.Python == "" || r.work.locates {
 		return nil
 	}
 	s := &contender{PeerColumn: PeerColumn{Name: mosecColumn, Version: r.Mosec}}
@@ -335,6 +339,27 @@ func (r *comparison) tunePeer(ctx context.Context, s *contender) error {
 	return err
 }
 
+// takeTurn measures one server's throughput once, and records the result.
+func (r *comparison) takeTurn(ctx context.Context, s *contender) error {
+	if node, isNode := s.target.(*nodeTarget); isNode && r.work.overheadBar > 0 {
+		l, outside, err := node.profiledTurn(ctx, r.Unit)
+		if err == nil {
+			s.record(l)
+			s.Overhead = append(s.Overhead, outside)
+		}
+		return err
+	}
+	profiled := func() error { return nil }
+	if s.target == target(r.node) {
+		profiled = r.node.startProfile(ctx, r.Unit)
+	}
+	l, err := closedLoop(ctx, s.target, r.Unit)
+	if err = errors.Join(err, profiled()); err == nil {
+		s.record(l)
+	}
+	return err
+}
+
 // round measures each server's throughput once. If r.detailed is set, it also measures how many frames each server
 // answers by their deadline. Odd rounds take the servers in reverse order.
 func (r *comparison) round(ctx context.Context, number int) error {
@@ -345,15 +370,9 @@ func (r *comparison) round(ctx context.Context, number int) error {
 		slices.Reverse(order)
 	}
 	for _, s := range order {
-		profiled := func() error { return nil }
-		if s.target == target(r.node) {
-			profiled = r.node.startProfile(ctx, r.Unit)
-		}
-		l, err := closedLoop(ctx, s.target, r.Unit)
-		if err := errors.Join(err, profiled(), ctx.Err()); err != nil {
+		if err := errors.Join(r.takeTurn(ctx, s), ctx.Err()); err != nil {
 			return fmt.Errorf("%s: %w", s.Name, err)
 		}
-		s.record(l)
 	}
 	if !r.detailed {
 		return nil

@@ -36,6 +36,10 @@ type peerCase struct {
 	// taughtByEach makes the earlier build teach its own model, so that the comparison includes changes to the graph.
 	taughtByEach bool
 	badParts     int // badParts is the number of defective parts from which prepareFine teaches.
+	// locates is true if the recipe cuts out the part. mosec cannot do that, so it does not take part.
+	locates bool
+	// overheadBar is as in PeerRow. Zero skips the measurement.
+	overheadBar float64
 }
 
 // peerCases returns the workloads on which Assay is compared with mosec.
@@ -72,6 +76,15 @@ func peerCases() []peerCase {
 			format:       inspection.FormatJPEG,
 			taughtByEach: true,
 			badParts:     10,
+		},
+		{
+			name:         "loose-raw",
+			title:        "default recipe for a loose screw, raw 5 MP Mono8 over TCP",
+			prepare:      (*peerWorkload).prepareLoose,
+			format:       inspection.FormatRaw,
+			taughtByEach: true,
+			locates:      true,
+			overheadBar:  0.7,
 		},
 		{
 			name:    "yolox-jpeg",
@@ -173,9 +186,15 @@ func newPeerWorkload(ctx context.Context, c PeersConfig, row peerCase) (*peerWor
 	}
 	w.manifest = m.Manifest()
 	w.reference = reference{reportAt: peerReportAt, detects: w.manifest.Task == models.TaskDetect}
+	seen := w.frames
+	if w.locates {
+		if seen, err = w.crops(); err != nil {
+			return nil, err
+		}
+	}
 	for g, variant := range w.manifest.VariantNames() {
 		m.Use(g)
-		_, found, err := m.Expected(w.frames, nil)
+		_, found, err := m.Expected(seen, nil)
 		if err != nil {
 			return nil, err
 		}

@@ -1,4 +1,4 @@
-# What bench.sh and bench-peers.sh share: the programs that they compare. Source it in the checkout's root.
+# What bench.sh, bench-peers.sh and bench-teach.sh share: the programs that they compare. Source it in the checkout's root.
 #
 #   BENCH_BEFORE=COMMIT   the earlier commit, which is built once; or an assayd; or none
 #   BENCH_BEFORE_FAILPOINTS=PROGRAM   with an assayd as BENCH_BEFORE: the same with -tags assay_failpoint
@@ -7,8 +7,8 @@
 # shellcheck disable=SC2034 # the scripts that source this file read its variables
 . scripts/env.sh
 
-# Release 0.1.0. Move this forward after a gain, so that the guards keep the gain.
-baseline=6e9ee323
+# Release 0.3.0. Move this forward after a gain, so that the guards keep the gain.
+baseline=2d588ff4
 mosec=0.9.8
 
 # build_node FILE [TAG] builds the assayd of the current directory.

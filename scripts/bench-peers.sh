@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures a node beside mosec on eight workloads (benchmarks/peer_workloads.go), prints the tables and keeps the results
+# Measures a node beside mosec on nine workloads (benchmarks/peer_workloads.go), prints the tables and keeps the results
 # in build/bench. It exits with 1 if a guard is broken. See bench-common.sh for BENCH_BEFORE and BENCH_MOSEC.
 # A run takes over 20 minutes, and the machine must have nothing else to do.
 #
@@ -10,7 +10,7 @@
 #   BENCH_OUT=benchmarks/results    where a run that is to be committed goes
 #   BENCH_PROFILES=DIR              CPU profiles of the node, for go tool pprof
 #   BENCH_CALM=COMMAND              what runs the measurement, for a machine that others use too
-#   INSPECTION_DATA=DIR             has models/yolox_nano and teach/commutator; default: ../shared/data
+#   INSPECTION_DATA=DIR             has models/yolox_nano, teach/commutator and teach/screw; default: ../shared/data
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/bench-common.sh
@@ -24,7 +24,7 @@ if [ -n "${BENCH_DEADLINES:-}" ]; then
   build_node build/bench/assayd-unrecorded assay_failpoint
 fi
 
-[[ ${CASES:-fine} != *fine* ]] || scripts/fine.sh --optional build/bench/fine
+[[ ! ${CASES:-fine} =~ fine|loose ]] || scripts/fine.sh --optional build/bench/fine
 
 export INSPECTION_DATA=${INSPECTION_DATA:-../shared/data}
 ${BENCH_CALM:-} build/bench/peers "${common[@]}" "${options[@]}" -mosec "$mosec"

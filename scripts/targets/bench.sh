@@ -11,9 +11,14 @@ choice_node() { # The default: throughput and deadlines beside mosec and an earl
   scripts/bench.sh
 }
 
-choice_peers() { # A node beside mosec on eight workloads (CASES=taught-raw, BENCH_QUICK=1); over 20 minutes
+choice_peers() { # A node beside mosec on nine workloads (CASES=taught-raw, BENCH_QUICK=1); over 20 minutes
   make -s setup
   scripts/bench-peers.sh
+}
+
+choice_teach() { # Teaching, loading and proposals beside an earlier commit, and a line beside them (CASES=first, BENCH_QUICK=1)
+  make -s setup
+  scripts/bench-teach.sh
 }
 
 choice_catalogue() { # Memory and start with many taught products, grade fine, reduced images (CASES=standard); 30 minutes

@@ -42,7 +42,7 @@ func run(ctx context.Context) error {
 		&cfg.Data,
 		"data",
 		os.Getenv("INSPECTION_DATA"),
-		"folder with models/yolox_nano and teach/commutator",
+		"folder with models/yolox_nano, teach/commutator and teach/screw",
 	)
 	flag.StringVar(&cfg.BackboneDir, "backbone", "build/bench/fine", "folder with the backbone of grade fine")
 	flag.StringVar(&cfg.Python, "python", "", "Python of an environment that has mosec (default: no mosec)")
