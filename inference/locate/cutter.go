@@ -131,7 +131,12 @@ func (c *Cutter) SurfaceCrops(
 // cut encodes one area of the current frame. l is nil if the recipe locates no part. A large located crop is followed
 // by its binned copies, as imaging.Spec.BinnedCopy describes.
 func (c *Cutter) cut(l *Locator, pose inspection.Pose, area image.Rectangle) (data []byte, _ error) {
-	const level = png.BestSpeed
+	// Compression takes longer than cutting, so only a large crop is compressed, to save memory.
+	const smallCrop = 500_000
+	level := png.BestSpeed
+	if area.Dx()*area.Dy() <= smallCrop {
+		level = png.NoCompression
+	}
 	if l == nil {
 		if err := c.crop.Warp(c.frame, area, pose, imaging.Backdrop{}); err != nil {
 			return nil, err
