@@ -32,6 +32,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 sys.path.append(str(ROOT / "scripts"))
 from child_node import ChildNode, end_with_parent  # noqa: E402
 
+OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 PRODUCT = "capsule"
 # The editor's work has starved if it has not finished beside a line within this many seconds.
 LONGEST_LINE = 180
@@ -85,7 +86,7 @@ class Node(ChildNode):
 
     def __init__(self, bench, program, product=None, settings=()):
         self.bench = bench
-        self.program = program
+        self.cli = program.with_name("assay") if program.with_name("assay").exists() else bench.cli
         home = bench.new_home()
         if product:
             shutil.copytree(product / "recipes", home / "recipes", dirs_exist_ok=True)
@@ -94,12 +95,12 @@ class Node(ChildNode):
         super().__init__(program, home / "data", home / "node.log", [*folders, *settings])
 
     def assay(self, *command):
-        return run(self.bench.cli, "--addr", self.grpc, *command)
+        return run(self.cli, "--addr", self.grpc, *command)
 
     def call(self, path, body=None, media="application/json"):
         request = urllib.request.Request(f"http://{self.http}/v1/{path}", body, {"Content-Type": media})
         try:
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=1800) as answer:
+            with OPENER.open(request, timeout=1800) as answer:
                 return json.load(answer)
         except urllib.error.HTTPError as error:
             raise RuntimeError(f"{path}: {error.read()[:1000]}") from error
@@ -141,7 +142,7 @@ class Node(ChildNode):
         self.wait_until(self.is_idle)
 
     def add_version(self, job):
-        """Runs a job that writes a new version. Returns its Cost until the node lists that version, and its whole Cost."""
+        """Runs a job that writes a new version. Returns the Cost until the node lists it, and the whole Cost."""
         known = self.versions()
         cost = stopwatch()
         with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -163,7 +164,10 @@ class Bench:
         self.cli = args.assay.resolve()
         self.programs = [pathlib.Path(program).resolve() for program in (args.assayd, args.before) if program]
         self.few, self.many, self.more, self.proposals = (6, 6, 4, 1) if args.quick else (20, 150, 10, 10)
-        self.options = {"cycle_time": "60s", **({"grade": "standard", "size": 128} if args.quick else {"grade": "fine"})}
+        self.options = {
+            "cycle_time": "60s",
+            **({"grade": "standard", "size": 128} if args.quick else {"grade": "fine"}),
+        }
         self.good = self.photos("capsule/train/good", self.many + self.more)
         self.frames = self.photos("capsule/test/good", 20)
         self.first_product = functools.cache(self.teach_first)
@@ -199,7 +203,15 @@ class Bench:
 
     def teach(self, program, home, images):
         flags = [f"--{key.replace('_', '-')}={value}" for key, value in self.options.items()]
-        run(program, "teach", f"--name={PRODUCT}", f"--models={home}/models", f"--recipes={home}/recipes", *flags, *images)
+        run(
+            program,
+            "teach",
+            f"--name={PRODUCT}",
+            f"--models={home}/models",
+            f"--recipes={home}/recipes",
+            *flags,
+            *images,
+        )
 
     def teach_first(self, program):
         """Teaches in a new folder, and so without a cache. Returns that folder and the Cost."""
@@ -272,7 +284,7 @@ def beside_editor(bench, node, rate, budget_ms):
     """Runs a line until the editor's jobs have finished. Returns the line's answers, and how many jobs finished."""
     wheels = bench.wheels
     flags = ["--json", "--loop=0", "--no-serial", "--camera=line", f"--rate={rate}", f"--budget={budget_ms:.0f}ms"]
-    command = [bench.cli, "--addr", node.grpc, "stream", "-r", PRODUCT, *flags, *bench.frames]
+    command = [node.cli, "--addr", node.grpc, "stream", "-r", PRODUCT, *flags, *bench.frames]
     log = node.log.with_name("line.json")
     with contextlib.ExitStack() as stack:
         editor, teacher = (stack.enter_context(concurrent.futures.ThreadPoolExecutor(1)) for _ in range(2))
@@ -298,7 +310,7 @@ def line(bench, threads):
         budget_ms = 5 * 1000 * threads / capacity["frames_per_second"]
         answers, finished = beside_editor(bench, node, rate, budget_ms)
     in_time = statistics.mean(a["source"].lower() == "model" and a["latency_ms"] <= budget_ms for a in answers)
-    name = f"a line with inference.threads={threads}: {len(answers)} frames at {rate:.1f}/s, % within {budget_ms:.0f} ms"
+    name = f"line-{threads}: {len(answers)} frames at {rate:.1f}/s, % within {budget_ms:.0f} ms"
     yield Row(name, [100 * in_time], least=98)
     yield Row("proposals and teachings that finished beside that line", [finished], least=bench.proposals + 1)
 
@@ -328,7 +340,7 @@ def print_row(row, is_quick):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--assayd", default=ROOT / "bin/assayd", help="the node to measure")
-    parser.add_argument("--assay", type=pathlib.Path, default=ROOT / "bin/assay", help="the command line")
+    parser.add_argument("--assay", type=pathlib.Path, default=ROOT / "bin/assay", help="unless one is beside the assayd")
     parser.add_argument("--before", help="the assayd of version 0.3.0")
     parser.add_argument("--backbone", default=ROOT / "bin/dinov2-small.onnx")
     parser.add_argument("--data", type=pathlib.Path, default=os.environ.get("INSPECTION_DATA", "../shared/data"))
