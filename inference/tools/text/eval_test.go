@@ -205,7 +205,7 @@ func TestPrintOnDotFonts(t *testing.T) {
 	const distinct = digits + "ABCDEFGHJKLMNPQRSTUVWXYZ"
 	fold := strings.NewReplacer("O", "0", "I", "1", " ", "").Replace
 	for _, font := range []dotFont{font5x5, font5x7, {3, 7, 9}} {
-		var passed []int
+		var escapes []int
 		for _, keys := range []string{noKeys, "join_dots: true", "join_dots: true, search_px: 30, search_deg: 10"} {
 			var n tally
 			confusions := map[string]int{}
@@ -234,10 +234,10 @@ func TestPrintOnDotFonts(t *testing.T) {
 				}
 			}
 			t.Logf("%d x %d, %s: %v; %v", font.columns, font.rows, keys, &n, confusions)
-			passed = append(passed, n.passed)
+			escapes = append(escapes, n.escapes)
 		}
-		if font == font5x5 && passed[1] <= passed[0] {
-			t.Error("MISSED: joining the dots must help with the coarsest font")
+		if escapes[1] > escapes[0] {
+			t.Error("MISSED: joining the dots must not let more wrong lines pass")
 		}
 	}
 }

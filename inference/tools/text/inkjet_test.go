@@ -113,6 +113,23 @@ func TestLineIsChosenByItsOrder(t *testing.T) {
 	}
 }
 
+// The gaps between the rows of dots fall differently on the search's pixels for each height of the box.
+func TestRowsOfDotsAreOneLine(t *testing.T) {
+	c := tooltest.Recipe(t, "text: {model_dir: /m, lines_below: 1, "+searchKeys+"A}").Tools["t"].Checker
+	for _, font := range []dotFont{font5x5, font5x7, {3, 7, 9}} {
+		for i, line := range []string{"LOT 9VX82N", "LOT Z958AG", "22 02 2027", "L7"} {
+			p := moved(440, 160, font.print(t, 20, 52.5, line, "EXP 8C92KD"), float64(i/2*3), 0)
+			for pad := 2.0; pad < float64(3*font.rows); pad += 2 {
+				box := inspection.Box{X1: 5, Y1: 50 - pad, X2: 430, Y2: 50 + float64(5*font.rows) + pad}
+				crop := &inspection.SavedCrop{Of: inspection.Region{Polygon: box.Polygon()}, Pixels: p}
+				if fault := text.FindLine(c, crop); fault != "" {
+					t.Errorf("%s in %v, with %g px around it: %s", line, font, pad, fault)
+				}
+			}
+		}
+	}
+}
+
 func TestProposedSearchFollowsLightPrintOnATurnedPart(t *testing.T) {
 	testenv.Need(t, load(lot))
 	dark := font5x7.print(t, 70, 82, lotLine, dateLine)

@@ -208,7 +208,7 @@ func (w *window) findLines() {
 		}
 	}
 	wasThin := false
-	for _, band := range peaks(profile, min(3, int(w.halfWidth/cellWidth/2)+1)) {
+	for _, band := range peaks(profile, min(2, int(w.halfWidth/cellWidth/2)+1)) {
 		band = span{band.from - float64(radius), band.to - float64(radius)}
 		isThin := band.size() < minLineHeight
 		if last := len(w.lines) - 1; last >= 0 && areOneLine(w.lines[last], band, isThin || wasThin) {
@@ -227,31 +227,29 @@ func (w *window) findLines() {
 // be wider if one of the bands is too thin to be a line.
 func areOneLine(upper, lower span, isThin bool) bool {
 	gap, height := lower.from-upper.to, lower.to-upper.from
-	if isThin {
-		return gap <= boxHeight/8 && height <= boxHeight
-	}
-	return gap <= height/10 && height <= 0.85*boxHeight
+	return height <= boxHeight && (gap <= height/10 || isThin && gap <= boxHeight/8)
 }
 
 // peaks returns the full width at half maximum of each peak that is at least `lowest` high, in ascending order. The
-// flank of a higher peak does not count, unless the flank is as wide as a line.
+// flank of a higher peak does not count, unless the flank is as wide as a line. The profile is overwritten.
 func peaks(profile []int, lowest int) (all []span) {
-	const taken = -1
 	for top := slices.Max(profile); top >= lowest; top = slices.Max(profile) {
 		from := slices.Index(profile, top)
 		to := from
-		for from > 0 && 2*profile[from-1] > top {
+		half := max((top+1)/2, lowest)
+		for from > 0 && profile[from-1] >= half {
 			from--
 		}
-		for to < len(profile)-1 && 2*profile[to+1] > top {
+		for to < len(profile)-1 && profile[to+1] >= half {
 			to++
 		}
-		isFlank := profile[max(from-1, 0)] == taken || profile[min(to+1, len(profile)-1)] == taken
-		if !isFlank || to-from >= boxHeight/2 {
+		// A row that is done contains the negated height of its peak.
+		beside := -min(profile[max(from-1, 0)], profile[min(to+1, len(profile)-1)])
+		if isFlank := 2*top < beside; !isFlank || to-from >= boxHeight/2 {
 			all = append(all, span{float64(from), float64(to + 1)})
 		}
 		for i := from; i <= to; i++ {
-			profile[i] = taken
+			profile[i] = -max(top, beside)
 		}
 	}
 	slices.SortFunc(all, func(a, b span) int { return int(a.from - b.from) })
