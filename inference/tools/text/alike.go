@@ -33,10 +33,25 @@ func (a alike) join(x, y rune) {
 	a[drop] = keep
 }
 
+// withAccentsOf returns a copy of a that ignores the accent on each vowel that has one in a month's name. The model is
+// unsure which accent it sees, so a flawless MÄR or AOÛT would otherwise go to review.
+func (a alike) withAccentsOf(months []string) alike {
+	out := alike{}
+	maps.Copy(out, a)
+	for _, forms := range []string{"AÀÁÂÃÄÅĀĂǍ", "EÈÉÊËĒĖĚ", "IÌÍÎÏĪǏ", "OÒÓÔÕÖŌŐǑ", "UÙÚÛÜŨŪŬŮŰǓ"} {
+		if accented := forms[1:]; strings.ContainsAny(strings.Join(months, ""), accented) {
+			for _, r := range accented {
+				out.join(fold(rune(forms[0])), r)
+			}
+		}
+	}
+	return out
+}
+
 // parseAlike reads the key alike. The argument months has the names in the tool's dates, or is nil if there are none.
 func parseAlike(s recipe.Settings, months []string) alike {
 	const example = `write pairs of letters or digits, as in "UV B8"`
-	a := alike{}
+	a := alike{}.withAccentsOf(months)
 	for pair := range strings.FieldsSeq(strings.ReplaceAll(s.Text("alike", example), ",", " ")) {
 		both := []rune(foldAll(pair))
 		if len(both) != 2 {
@@ -49,8 +64,8 @@ func parseAlike(s recipe.Settings, months []string) alike {
 	chained := maps.Clone(a)
 	chained.join('L', '1')
 	key, remedy := "alike", "remove a pair, and note that O counts as 0, and that I and l count as 1"
-	if len(a) == 0 {
-		key, remedy = "month_names", "choose names that differ by more than O and 0, or I, L and 1"
+	if !s.Has("alike") {
+		key, remedy = "month_names", "choose names that differ by more than accents, O and 0, or I, L and 1"
 	}
 	digits := slices.DeleteFunc(slices.Sorted(maps.Keys(chained)), func(r rune) bool { return !unicode.IsNumber(r) })
 	if months == nil { // The fixed text may still name a month.

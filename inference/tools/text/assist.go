@@ -111,6 +111,7 @@ func (c checker) proposal() inspection.Proposal {
 func (t *template) learn(text string, good inspection.GoodPart) {
 	text = strings.NewReplacer("{", "", "}", "").Replace(text)
 	t.line = t.dates.Ask(good, text, t.dates.FindNumbers(text, good.Time), fieldFor)
+	t.alike = t.alike.withAccentsOf(t.dates.MonthNames())
 }
 
 var timeOrDigits = regexp.MustCompile(`^\d\d:\d\d|\d{1,99}`)

@@ -26,3 +26,14 @@ func TestPrintedExpiryOfTheLot(t *testing.T) {
 		}
 	}
 }
+
+func TestAMonthNameIsKnownDespiteItsAccentOrAZero(t *testing.T) {
+	var learned template
+	learned.learn("EXP 14 A0ÛT 2028", inspection.GoodPart{Time: tenthOfMarch})
+	nextDay := inspection.Marking{Time: tenthOfMarch.AddDate(0, 0, 1)}
+	for line, want := range map[string]bool{"EXP 15 AOÚT 2028": true, "EXP 15 AOUT 2028": true, "EXP 15 OCT 2028": false} {
+		if got := learned.allows(nextDay, line); got != want {
+			t.Errorf("%s: got %v, want %v", line, got, want)
+		}
+	}
+}

@@ -67,7 +67,8 @@ func (d Dates) monthLists() []monthList {
 	return append([]monthList{own}, others...)
 }
 
-// monthPattern returns a regular expression for any name in the lists. It tries longer names first.
+// monthPattern returns a regular expression for any name in the lists. It tries longer names first, and
+// allows for the text model, which reads O as 0 and I as 1.
 func monthPattern(lists []monthList) string {
 	var names []string
 	for _, list := range lists {
@@ -77,17 +78,19 @@ func monthPattern(lists []monthList) string {
 	}
 	slices.Sort(names)
 	slices.Reverse(names)
-	return strings.Join(slices.Compact(names), "|")
+	return strings.NewReplacer("O", "[O0]", "I", "[I1]").Replace(strings.Join(slices.Compact(names), "|"))
 }
 
-// monthOf returns the number of the named month, from 1 to 12, or 0 if no list has the name.
-func monthOf(name string, lists []monthList) int {
+// monthOf returns the number of a month from 1 to 12, and its name as listed. The number is 0 if no list has it.
+func monthOf(read string, lists []monthList) (int, string) {
+	fold := strings.NewReplacer("0", "O", "1", "I").Replace
+	isRead := func(name string) bool { return strings.EqualFold(fold(name), fold(read)) }
 	for _, list := range lists {
-		if i := slices.Index(list[:], name); i >= 0 {
-			return i + 1
+		if i := slices.IndexFunc(list[:], isRead); i >= 0 {
+			return i + 1, list[i]
 		}
 	}
-	return 0
+	return 0, ""
 }
 
 // askMonthNames sets the list of names for the dates on a good part. One part often leaves the list open: for example,

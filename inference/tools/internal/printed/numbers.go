@@ -177,8 +177,9 @@ func readDate(order string, pieces []string, months []monthList) (r Reading, ok 
 	for i, name := range strings.Fields(order) {
 		values = append(values, pieces[2*i])
 		if name == "MMM" {
-			r.monthName = strings.ToUpper(values[i])
-			values[i] = strconv.Itoa(monthOf(r.monthName, months))
+			var month int
+			month, r.monthName = monthOf(values[i], months)
+			values[i] = strconv.Itoa(month)
 		}
 		pieces[2*i] = name
 	}
