@@ -350,16 +350,18 @@ test('each kind of check passes the template at once, and shows why a bad part f
     await page.getByLabel('Expected line').fill('EXP {date}')
     await page.getByLabel('Date format').fill('YYYY')
     await expect(bar(page, 'Result of print')).toContainText(/EXP 20\d\d.*Wrong or missing print/s)
+    await expectNoScrolling(page)
+    await auditConsole(review, 'product-text', { quick: true })
     await page.getByLabel('Date format').fill('YYYY MMM')
+    await panel(page).getByText('Advanced settings').click()
     await page.getByLabel('Month names').selectOption({ index: 1 })
     await expect(bar(page, 'Result of print')).toContainText(
       /EXP 20\d\d [A-Z]{2}(?![A-Z]{2}|[A-Z]\b)/,
     )
-    await page.getByLabel('Counts from').selectOption('The lot’s expiry')
+    await page.getByLabel('Date counts from').selectOption('The lot’s expiry')
     await expect(bar(page, 'Result of print')).toContainText('EXP {date}')
     await expect(panel(page)).toContainText('A PLC’s selection of a product states no expiry.')
-    await expectNoScrolling(page)
-    await auditConsole(review, 'product-text', { quick: true })
+    await auditConsole(review, 'product-text-dates', { quick: true })
   })
 })
 

@@ -29,15 +29,39 @@ function useDates(path: Path) {
     hasDate:
       /[{<]date[}>]/.test(line) || [...dateKeys, ...coderKeys].some((it) => keys.includes(it)),
     hasSecond: /[{<]date2[}>]/.test(line) || keys.includes('date2'),
+    fromOrder: [path, [...path, 'date2']].some(
+      (at) => textAt(recipe, [...at, 'date_from']) === 'job_order',
+    ),
   }
 }
 
 export function DateSettings({ path }: { path: Path }) {
   const text = useTexts(texts)
-  const { hasDate, hasSecond } = useDates(path)
+  const { hasDate, hasSecond, fromOrder } = useDates(path)
+  const row = (label: string, at: Path) => (
+    <div className="triple">
+      <TextSetting label={label} path={[...at, 'date_format']} />
+      <NumberSetting label={text.offsetMonths} path={[...at, 'offset_months']} placeholder="0" />
+      <NumberSetting label={text.offset} path={[...at, 'offset_days']} placeholder="0" />
+    </div>
+  )
+  return (
+    <>
+      {hasDate && row(text.dateFormat, path)}
+      {hasSecond && row(text.secondFormat, [...path, 'date2'])}
+      {hasDate && <p className="muted">{fromOrder ? text.orderHint : text.dateHint}</p>}
+    </>
+  )
+}
+
+/** Where each date counts from, how it is rounded, and how its months are named. */
+function DateRules({ path }: { path: Path }) {
+  const text = useTexts(texts)
+  const { hasSecond } = useDates(path)
   const { recipe, changeText } = useEditing()
-  const both = (key: string) =>
-    textAt(recipe, [...path, key]) + ' ' + textAt(recipe, [...path, 'date2', key])
+  const hasNames = [path, [...path, 'date2']].some((at) =>
+    textAt(recipe, [...at, 'date_format']).includes('MMM'),
+  )
   const names = [...path, 'month_names']
   // The lot's expiry already contains the shelf life and the rounding.
   const setOrigin = (at: Path) => (origin: string) =>
@@ -48,33 +72,26 @@ export function DateSettings({ path }: { path: Path }) {
       ),
     )
   const row = (label: string, at: Path) => (
-    <>
-      <div className="triple">
-        <TextSetting label={label} path={[...at, 'date_format']} />
-        <NumberSetting label={text.offsetMonths} path={[...at, 'offset_months']} placeholder="0" />
-        <NumberSetting label={text.offset} path={[...at, 'offset_days']} placeholder="0" />
-      </div>
-      <div className="pair">
-        <ChoiceSetting
-          label={text.dateFrom}
-          path={[...at, 'date_from']}
-          fallback="capture"
-          options={Object.entries(text.origins)}
-          onChosen={setOrigin(at)}
-        />
-        <ChoiceSetting
-          label={text.roundTo}
-          path={[...at, 'round_to']}
-          options={Object.entries(text.roundings)}
-        />
-      </div>
-    </>
+    <div className="pair">
+      <ChoiceSetting
+        label={label}
+        path={[...at, 'date_from']}
+        fallback="capture"
+        options={Object.entries(text.origins)}
+        onChosen={setOrigin(at)}
+      />
+      <ChoiceSetting
+        label={text.roundTo}
+        path={[...at, 'round_to']}
+        options={Object.entries(text.roundings)}
+      />
+    </div>
   )
   return (
     <>
-      {hasDate && row(text.dateFormat, path)}
-      {hasSecond && row(text.secondFormat, [...path, 'date2'])}
-      {(both('date_format').includes('MMM') || keysAt(recipe, path).includes('month_names')) && (
+      {row(text.dateFrom, path)}
+      {hasSecond && row(text.secondFrom, [...path, 'date2'])}
+      {(hasNames || keysAt(recipe, path).includes('month_names')) && (
         <ChoiceSetting
           label={text.monthNames}
           path={names}
@@ -89,11 +106,6 @@ export function DateSettings({ path }: { path: Path }) {
           }
         />
       )}
-      {hasDate && (
-        <p className="muted">
-          {both('date_from').includes('job_order') ? text.orderHint : text.dateHint}
-        </p>
-      )}
     </>
   )
 }
@@ -104,6 +116,7 @@ export function CoderSettings({ path }: { path: Path }) {
   if (!useDates(path).hasDate) return null
   return (
     <>
+      <DateRules path={path} />
       <div className="pair">
         <TextSetting label={text.dayBegins} path={[...path, 'day_begins']} placeholder="00:00" />
         <NumberSetting

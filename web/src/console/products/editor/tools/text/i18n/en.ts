@@ -32,7 +32,8 @@ export const en = {
   dateHint: 'A date counts from today, so check the shelf life if the template is older.',
   offsetMonths: 'Months to add',
   offset: 'Days to add',
-  dateFrom: 'Counts from',
+  dateFrom: 'Date counts from',
+  secondFrom: 'Second date counts from',
   origins: { capture: 'Today', job_order: 'The lot’s expiry' },
   orderHint:
     'Set the expiry with the station’s lot, or parts are not inspected. A PLC’s selection of a product states no expiry.',

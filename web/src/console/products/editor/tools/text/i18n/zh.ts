@@ -29,6 +29,7 @@ export const zh: typeof en = {
   offsetMonths: '顺延月数',
   offset: '顺延天数',
   dateFrom: '起算日',
+  secondFrom: '第二个日期的起算日',
   origins: { capture: '今天', job_order: '批次的有效期' },
   orderHint: '请在设置工位的批次时填写有效期，否则无法检测工件。PLC 选择产品时不会提供有效期。',
   roundTo: '取整到',
