@@ -97,6 +97,15 @@ def draw_stains(image, part, rng):
     return image * (1 - cv2.GaussianBlur(stains, (0, 0), radius / 5))[..., None]
 
 
+def without_shadow(image, part):
+    """Shrinks the mask to what sharp edges enclose. The mask of a screw includes its soft shadow, and material that
+    is drawn at the shadow's rim would not touch the screw.
+    """
+    edges = cv2.Canny(cv2.GaussianBlur(image, (0, 0), 1), 15, 50) & cv2.dilate(part, np.ones((5, 5)))
+    disc = cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (25, 25))
+    return part & cv2.erode(filled(cv2.dilate(edges, disc)), disc)
+
+
 def point_on_outline(part, rng):
     """Returns a random point of the outline and the direction away from the part's centre, as complex numbers."""
     outline = max(cv2.findContours(part, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_NONE)[0], key=len)[:, 0] @ [1, 1j]
@@ -116,12 +125,14 @@ def add_material(image, part, opacity):
 
 def draw_flash(image, part, rng):
     """Adds a defect: a disc of 25 % opacity, which sticks out by 5 % of the part's length."""
+    part = without_shadow(image, part)
     centre = pixel(point_on_outline(part, rng)[0])
     return add_material(image, part, cv2.circle(0 * part, centre, round(0.05 * length(part)), 64, cv2.FILLED))
 
 
 def draw_thread(image, part, rng):
     """Adds a defect: a thread of 1 px, which is 15 % as long as the part."""
+    part = without_shadow(image, part)
     start, outwards = point_on_outline(part, rng)
     end = start + 0.15 * length(part) * outwards
     return add_material(image, part, cv2.line(0 * part, pixel(start), pixel(end), 204, 1, cv2.LINE_AA))

@@ -1,6 +1,7 @@
 import { useEffect, useRef, useState } from 'react'
 import { Dialog } from '../../ui/Dialog.tsx'
 import type { Box, Point, TeachingReport } from '../../wire.gen.ts'
+import { cornersOf } from '../products/try/Stage.tsx'
 import { Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { BoxEditor } from './BoxEditor.tsx'
@@ -112,13 +113,6 @@ function TeachWith(props: { teaching: Teaching; change: Partial<Settings>; label
     </button>
   )
 }
-
-const cornersOf = ({ x1, y1, x2, y2 }: Box): Point[] => [
-  { x: x1, y: y1 },
-  { x: x2, y: y1 },
-  { x: x2, y: y2 },
-  { x: x1, y: y2 },
-]
 
 /** Lets the engineer draw the one box that is inspected, for parts that cannot be located. */
 function BoxOffer({ teaching }: Pick<Props, 'teaching'>) {
