@@ -245,6 +245,9 @@ func (s *foregroundSearch) attachedEdges(texture float64) (edges []int) {
 		safety   = 2.6 // It is also this many times as high as the belt's texture.
 		reach    = 2   // The cells of one edge may lie this far apart.
 		minCells = 4   // An edge with fewer cells beyond touchDistance is texture, or shows through the margin anyway.
+		// Together, those cells must exceed the threshold by this many times the texture. Otherwise single knots of a
+		// woven belt would be kept, and the model would learn that pale spots beside the part are normal.
+		minExcess = 12
 	)
 	least := max(faintest, safety*texture)
 	seen := make([]bool, len(s.nearness))
@@ -261,7 +264,7 @@ func (s *foregroundSearch) attachedEdges(texture float64) (edges []int) {
 			continue
 		}
 		before := len(edges)
-		far := 0
+		far, excess := 0, 0.0
 		for visit(start%s.w, start/s.w); len(chain) > 0; chain = chain[1:] {
 			cell := chain[0]
 			if s.distance(cell) > keepDistance {
@@ -270,6 +273,7 @@ func (s *foregroundSearch) attachedEdges(texture float64) (edges []int) {
 			x, y := cell%s.w, cell/s.w
 			if s.distance(cell) > touchDistance {
 				far++
+				excess += cmplx.Abs(s.gradient(x, y)) - safety*texture
 			}
 			for v := max(y-reach, 0); v < min(y+reach+1, s.h); v++ {
 				for u := max(x-reach, 0); u < min(x+reach+1, s.w); u++ {
@@ -277,7 +281,7 @@ func (s *foregroundSearch) attachedEdges(texture float64) (edges []int) {
 				}
 			}
 		}
-		if far < minCells {
+		if far < minCells || excess < minExcess*texture {
 			edges = edges[:before]
 		}
 	}
