@@ -54,7 +54,7 @@ func (l *editorLane) noteFrame() chan struct{} {
 	return f.judged
 }
 
-// lineIsRunning reports whether a production frame has arrived recently.
+// lineIsRunning reports whether a production frame has arrived in the last ten minutes.
 func (l *editorLane) lineIsRunning() bool {
 	const longestCycle = 10 * time.Minute
 	f := l.newest.Load()
@@ -93,9 +93,9 @@ func (l *editorLane) run(ctx context.Context, t *route, opts TaskOptions, task T
 
 // RunBesideLine calls work on a new thread with a low priority, and waits for it. A panic is returned as an error.
 //
-// While a line is running, the thread gets a quarter of a core that it shares with an inference worker. With much less,
-// Go's garbage collector and locks would make the line wait for the starved thread. At other times the thread has the
-// workers' priority, so that other programs do not slow the editor down needlessly.
+// While a line is running, the thread gets a quarter of a core that it shares with an inference worker. With a much
+// smaller share, Go's garbage collector and locks would make the line wait for the starved thread. At other times the
+// thread has the workers' priority, so that other programs do not slow the editor down needlessly.
 func (e *Engine) RunBesideLine(work func() error) error {
 	nice := workerNice
 	if e.editor.lineIsRunning() {

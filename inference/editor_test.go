@@ -90,6 +90,7 @@ func TestFrameWaitsForAtMostOneModelRunOfATrial(t *testing.T) {
 		editor.Go(func() { wantFail(t, e, trial) })
 		synctest.Wait()
 		for range 20 {
+			synctest.Wait() // The trial reaches the queue first, which is the worst case for the frame.
 			before := len(started)
 			wantFail(t, e, frame)
 			if runs := beforeLastStep - before; runs > 1 {
@@ -121,4 +122,14 @@ func TestFrameDoesNotWaitForAWarmUp(t *testing.T) {
 			return nil
 		}))
 	})
+}
+
+func TestDiscardedTrialSavesNoCrops(t *testing.T) {
+	e := toolsEngine(t, &spotRuntime{}, &spotRuntime{})
+	job := asTrial(spotJob(t, e, "brightness: {min: 100}"))
+	job.Trial = DiscardTrial
+	wantFail(t, e, job)
+	if saved := len(job.Trial.Regions); saved != 0 {
+		t.Errorf("got %d crops, want none", saved)
+	}
 }

@@ -297,10 +297,18 @@ func (e *Engine) profileVariants(ctx context.Context, l *loadedModel, d *device)
 // cachedPlan returns the model version's own plan, or else takes over the plan of a version with the same structure.
 func (e *Engine) cachedPlan(l *loadedModel, d *device) (plan.Plan, bool) {
 	own := e.planKey(l.ref.Digest, l, d)
-	if p, ok := e.planner.Lookup(own); ok {
-		return p, true
+	structure := e.planKey(l.source.Structure(), l, d)
+	p, ok := e.planner.Lookup(own)
+	if !ok {
+		return e.planner.Inherit(own, structure, d.isCPU() && e.editor.lineIsRunning())
 	}
-	return e.planner.Inherit(own, e.planKey(l.source.Structure(), l, d))
+	// Assay 0.3.0 shared no plans, and it may have passed over the preferred variant by chance.
+	if _, shared := e.planner.Lookup(structure); !shared {
+		if preferred := l.preferredVariant(d); preferred == "" || preferred == p.Choice.Throughput.Variant {
+			e.planner.Share(p, structure)
+		}
+	}
+	return p, true
 }
 
 // profilingInput returns the model's first test image as tensors, to serve as realistic input for profiling. It returns

@@ -275,3 +275,33 @@ func TestVersionWithOtherWeightsInheritsThePlan(t *testing.T) {
 		}
 	})
 }
+
+func TestUnsharedAndIncompletePlansArePassedOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		version := func(weight float32) *loadedModel {
+			l, err := newLoadedModel(withWeights(t, weight, 1).List()[0].Model)
+			mustSucceed(t, err)
+			return l
+		}
+		first, second := version(1), version(2)
+		rt := newTimedRuntime(fastParallelTime)
+		e := newPlanningEngine(t, rt, t.TempDir())
+		p := profileOf(t, e, true).Plan
+		wantPlan := func(name string, l *loadedModel, want bool) {
+			if _, got := e.cachedPlan(l, e.cpu); got != want {
+				t.Errorf("%s: got a plan: %v, want %v", name, got, want)
+			}
+		}
+		incomplete := p
+		incomplete.Complete = false
+		e.planner.Share(incomplete, e.planKey(first.source.Structure(), first, e.cpu))
+		close(e.editor.noteFrame())
+		wantPlan("an incomplete plan beside a line", second, true)
+		e.editor.newest.Store(nil)
+		wantPlan("an incomplete plan without a line", second, false)
+
+		e.planner.Share(p, e.planKey(first.ref.Digest, first, e.cpu)) // Assay 0.3.0 wrote only this file.
+		wantPlan("the version from before the upgrade", first, true)
+		wantPlan("the next version", second, true)
+	})
+}

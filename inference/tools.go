@@ -130,7 +130,9 @@ func (e *Engine) inspectTools(
 	enqueued := time.Now()
 	f := &toolFrame{engine: e, in: in, reference: ref, opts: opts, image: job.Frame.Image}
 	f.reduction = reduction
-	f.trial = job.Trial
+	if job.Trial != DiscardTrial {
+		f.trial = job.Trial
+	}
 	f.optics = job.Frame.Optics()
 	f.regions, f.groups = planTools(in, f.opts)
 	endReservations := f.reserve()

@@ -7,6 +7,10 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
+// DiscardTrial is the Trial of a job that must stay out of the way of production, but whose crops nobody needs. The
+// engine saves nothing in it.
+var DiscardTrial = &inspection.Trial{}
+
 // saveLuma keeps a greyscale copy of the crop for display in a recipe trial, because the worker will reuse the crop's
 // buffer. On error, the region is just not shown: a display problem must not change the verdict.
 func (c *regionCrop) saveLuma() {

@@ -55,16 +55,29 @@ func (p *Planner) Lookup(key Key) (Plan, bool) {
 // Share offers a measured plan to all model versions with the given structure. A plan that lacks a variant is not
 // shared, because that variant may work with other weights.
 func (p *Planner) Share(measured Plan, structure Key) {
-	if len(measured.Refused) == 0 {
-		measured.Key = structure
-		p.keep(measured)
+	if len(measured.Refused) > 0 {
+		return
+	}
+	measured.Key = structure
+	p.keep(measured)
+	if !measured.Complete {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.incomplete[structure] = measured
 	}
 }
 
 // Inherit returns the plan that was shared for a structure. It also caches that plan under the version's own key, so
 // that the version keeps its graph when another version is measured again.
-func (p *Planner) Inherit(own, structure Key) (Plan, bool) {
+//
+// A busy node also accepts an incomplete plan, because measuring again would hardly give a better one.
+func (p *Planner) Inherit(own, structure Key, busy bool) (Plan, bool) {
 	found, ok := p.Lookup(structure)
+	if !ok && busy {
+		p.mu.Lock()
+		found, ok = p.incomplete[structure]
+		p.mu.Unlock()
+	}
 	if ok {
 		found.Key = own
 		found.Inherited = true

@@ -24,10 +24,13 @@ type Choice struct {
 }
 
 // Choose selects the best settings from the measurements in s. It returns false if nothing was measured with all cores
-// busy.
+// busy, or if that measurement is missing for the preferred variant.
 func Choose(s Surface, space SearchSpace) (Choice, bool) {
 	var c Choice
 	c.Throughput, _ = s.bestBatch(space.Preferred, space.Cores)
+	if c.Throughput.Runs == 0 && slices.Contains(space.Variants, space.Preferred) {
+		return Choice{}, false
+	}
 	for _, v := range space.Variants {
 		best, ok := s.bestBatch(v, space.Cores)
 		if ok && (c.Throughput.Runs == 0 || isClearlyFaster(best, c.Throughput)) {

@@ -315,6 +315,9 @@ func TestPreferredVariantIsChosenWithinTheNoise(t *testing.T) {
 	space := twoCores("default", "int8")
 	space.Preferred = "int8"
 	float := summarize(Setting{"default", 1, 2, 1}, []time.Duration{90 * ms, 100 * ms, 110 * ms})
+	if got, ok := Choose(Surface{float}, space); ok {
+		t.Errorf("int8 was not timed: got %s, want no choice", got.Throughput.Variant)
+	}
 	for name, c := range map[string]struct {
 		times []time.Duration
 		want  string

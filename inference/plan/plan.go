@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -87,6 +88,10 @@ func (p Plan) CurveOf(variant string) []Point {
 type Planner struct {
 	config Config
 	log    *slog.Logger
+
+	mu sync.Mutex
+	// incomplete holds the newest incomplete plan of each structure. These plans are never written to disk.
+	incomplete map[Key]Plan
 }
 
 // New returns a planner. If c is invalid, the error wraps inspection.ErrInvalid and names the field.
@@ -95,7 +100,7 @@ func New(c Config, log *slog.Logger) (*Planner, error) {
 		return nil, fmt.Errorf("%w: plan: budget %v and longest run %v must not be negative",
 			inspection.ErrInvalid, c.Budget, c.LongestRun)
 	}
-	return &Planner{config: c.orDefault(), log: log}, nil
+	return &Planner{config: c.orDefault(), log: log, incomplete: map[Key]Plan{}}, nil
 }
 
 // Measure profiles a model, chooses its settings, and caches the plan if it is complete. The error wraps

@@ -208,7 +208,7 @@ func (s *Service) Try(
 	f.Recipe = resolved.Recipe.Name
 	f.Simulated = true // Keep this test image out of the lighting statistics for production.
 	job := inspection.Job{Frame: *f, Recipe: resolved.Recipe, Model: resolved.Model, Priority: inspection.PriorityBulk}
-	job.Trial = cmp.Or(seen, &inspection.Trial{}) // The engine keeps a job with a Trial out of the way of production.
+	job.Trial = cmp.Or(seen, inference.DiscardTrial)
 	// An uploaded image may have no lot or serial. OnlyStated makes the recipe check the printed lot or serial only if
 	// the request gave one.
 	if result == "" {
