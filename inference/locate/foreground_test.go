@@ -145,3 +145,30 @@ func TestRibsCountAsTextureWhereverThePartLies(t *testing.T) {
 		}
 	}
 }
+
+func TestKnotOfAWeaveIsPaintedOverButFlashIsKept(t *testing.T) {
+	const side, texture = 40, 8
+	// edgesOf returns the kept edges of a square that touches the part. The part fills the ten top rows.
+	edgesOf := func(size int, contrast byte) []int {
+		frame := vision.Raster{Pix: make([]byte, side*side), W: side, H: side, Channels: 1}
+		part := vision.NewBitmap(side, side)
+		for i := range frame.Pix {
+			x, y := i%side-10, i/side-13
+			part.Set[i] = i/side < 10
+			if min(x, y) >= 0 && max(x, y) < size {
+				frame.Pix[i] = contrast
+			}
+		}
+		s := foregroundSearch{Foreground: Foreground{pitch: 1}, frame: &frame, w: side, h: side, cellSize: 45}
+		s.nearness = make([]uint16, side*side)
+		s.colours = make([]cellColour, side*side)
+		s.addMargin(part)
+		return s.attachedEdges(texture)
+	}
+	if edges := edgesOf(5, 3*texture); len(edges) > 0 {
+		t.Errorf("%d cells of a knot are kept", len(edges))
+	}
+	if len(edgesOf(15, 3*texture)) == 0 || len(edgesOf(5, 6*texture)) == 0 {
+		t.Error("flash that is larger or brighter than a knot is painted over")
+	}
+}
