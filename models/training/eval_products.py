@@ -22,8 +22,10 @@ FLAGGED_SHARE = 0.1
 LOOSE_ESCAPES_BEFORE = 37.2
 # The baseline of image AUROC, as the mean of the first three draws. See "Selected patches" in benchmarks/taught.md.
 BASELINE = dict(zip(LOOSE + OTHERS, [90.2, 97.6, 96.3, 99.3, 98.3, 96.0, 93.8, 80.2, 95.9], strict=True))
-# The percentage of all bad test images that the baseline passes. While it is NaN, its bar reads "not measured".
-BASELINE_ESCAPES = np.nan
+# The percentage of all bad test images that the baseline passes.
+BASELINE_ESCAPES = 100 * 154 / 1452
+# The share of the images with each drawn defect that the baseline flags.
+BASELINE_DRAWN = {"pale flash": 203 / 219, "a thread": 210 / 219}
 
 
 def without_copies(tests, training):
@@ -176,6 +178,9 @@ def alteration_bars(rows):
     for label, limit in {"20 % less light": 5, "warmer light": 5, "ten chips": 10, "near the border": 10}.items():
         images, flagged, unaltered = count_altered(rows, "fine", label).sum(0)
         yield f"{label}: rise of false calls, points", 100 * (flagged - unaltered) / images, "<=", limit
+    for label, share in BASELINE_DRAWN.items():
+        images, flagged, _ = count_altered(rows, "fine", label).sum(0)
+        yield f"{label}: flagged minus baseline, points", 100 * (flagged / images - share), ">=", 0
 
 
 def pooled_escapes(rows):
