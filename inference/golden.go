@@ -325,6 +325,22 @@ func (e *Engine) RecordGolden(
 	return out, err
 }
 
+// GoldenRecordOf is like Engine.RecordGolden for a caller that has already run the model. The outputs must belong to one
+// image that has the size of the model's input.
+func GoldenRecordOf(m models.Manifest, outputs []decode.Output, reportAt float64) (GoldenRecord, error) {
+	decoder, err := decode.New(m)
+	if err != nil {
+		return GoldenRecord{}, err
+	}
+	unscaled := inspection.Placement{ScaleX: 1, ScaleY: 1, Width: m.Inputs[0].Width, Height: m.Inputs[0].Height}
+	a, err := decoder.Decode(outputs, 0, unscaled)
+	if err != nil {
+		return GoldenRecord{}, err
+	}
+	a.Candidates = a.Best()
+	return toGoldenRecord(a, reportAt), nil
+}
+
 // toGoldenRecord converts a model's output to the form stored in a manifest. It rounds scores to 0.0001 and boxes to
 // 0.01 px.
 func toGoldenRecord(a decode.Answer, reportAt float64) GoldenRecord {

@@ -17,8 +17,10 @@ import (
 	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -50,7 +52,8 @@ type teachFlags struct {
 	box       string
 
 	// warn prints a warning about converting an image of more than 8 bits per pixel (see --levels). It may be nil.
-	warn func(string)
+	warn  func(string)
+	cache *diskcache.Cache
 
 	grade       string
 	size        int
@@ -92,6 +95,8 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			worker.LowerPriority() // Teaching uses all cores, and a node may be running on this machine.
+			t.cache = node.TeachingCacheIn(cfg, t.models)
 			if t.classes {
 				return t.runClasses(cmd.Context(), cmd.OutOrStdout(), cfg, args)
 			}
@@ -116,6 +121,12 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 	return cmd
 }
 
+func (t teachFlags) config(cfg config.Config) teach.Config {
+	c := node.TeachConfig(cfg)
+	c.Cache = t.cache
+	return c
+}
+
 func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, paths []string) error {
 	newest, err := t.newestVersion()
 	if err != nil {
@@ -138,9 +149,9 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 	if err != nil {
 		return err
 	}
-	model, err := alignment.Train(ctx, node.TeachConfig(cfg), req, slog.New(slog.DiscardHandler))
+	model, err := alignment.Train(ctx, t.config(cfg), req, slog.New(slog.DiscardHandler))
 	if err == nil {
-		alignment, err = alignment.WithReference(node.TeachConfig(cfg), model, req.Good)
+		alignment, err = alignment.WithReference(t.config(cfg), model, req.Good)
 	}
 	if err != nil {
 		return fmt.Errorf("teach %s: %w", t.name, err)

@@ -17,7 +17,6 @@ import (
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/config"
-	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
@@ -74,11 +73,11 @@ func (t teachFlags) runClasses(ctx context.Context, out io.Writer, cfg config.Co
 		return err
 	}
 	fmt.Fprintf(out, "Learning %d classes from %d examples ...\n", len(req.Classes), len(req.Examples))
-	model, err := teach.TrainSorter(ctx, node.TeachConfig(cfg), req)
+	model, err := teach.TrainSorter(ctx, t.config(cfg), req)
 	if err != nil {
 		return fmt.Errorf("teach %s: %w", t.name, err)
 	}
-	files, _, err := model.Version(ctx, node.TeachConfig(cfg), models.Training{}, nil)
+	files, _, err := model.Version(ctx, t.config(cfg), models.Training{}, nil)
 	if err != nil {
 		return fmt.Errorf("write the model: %w", err)
 	}

@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/clients/go/camera"
-	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/cli/usage"
@@ -31,7 +30,7 @@ type crops struct {
 // models inspect.
 type cropSet struct {
 	recipe  *inspection.Recipe
-	cutter  *locate.Cutter
+	cutter  *teach.Cutter
 	byModel map[string]*crops // byModel maps the name of each model being trained to its training images.
 	frames  int
 	skipped []files.SkippedFile

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/clients/go/camera"
-	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/cli/usage"
@@ -61,9 +60,7 @@ func (t teachFlags) readExamples(
 	}
 	set := &cropSet{recipe: r, skipped: loose}
 	if r != nil && len(r.Regions) > 0 {
-		if set.cutter, err = locate.NewCutter(r.Reference); err != nil {
-			return nil, err
-		}
+		set.cutter = teach.NewCutter(r.Reference, t.cache)
 		defer set.cutter.Close()
 	} else if r != nil && r.Reference.Align.Locates() {
 		return nil, errors.New("the recipe locates the part, but has no region to cut out: " +
@@ -111,7 +108,7 @@ func (s *cropSet) examplesOf(dir, name string, f inspection.Frame) (examples []t
 	for _, g := range regions {
 		areas = append(areas, g.Rect())
 	}
-	crops, _, err := s.cutter.Crops(f.Image, f.ReferenceKey(), areas...)
+	crops, _, err := s.cutter.SurfaceCrops(f.Image, f.ReferenceKey(), false, areas...)
 	if err != nil {
 		return nil, err
 	}

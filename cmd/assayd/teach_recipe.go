@@ -17,13 +17,11 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inference"
-	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/config"
-	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/models"
 )
@@ -104,7 +102,7 @@ func (t teachFlags) runRecipe(ctx context.Context, out io.Writer, cfg config.Con
 	var tools []taughtTool
 	for _, name := range names {
 		req.Colour = t.colourUse(out, name, versions[name]-1)
-		model, err := trainTool(ctx, cfg, req.ForRecipe(r, name), set.byModel[name])
+		model, err := trainTool(ctx, t.config(cfg), req.ForRecipe(r, name), set.byModel[name])
 		if err != nil {
 			return fmt.Errorf("teach %s: %w", name, err)
 		}
@@ -160,10 +158,7 @@ func (t teachFlags) cutFolders(ctx context.Context, r *inspection.Recipe, names,
 	if err != nil {
 		return nil, err
 	}
-	cutter, err := locate.NewCutter(r.Reference)
-	if err != nil {
-		return nil, err
-	}
+	cutter := teach.NewCutter(r.Reference, t.cache)
 	defer cutter.Close()
 	set := &cropSet{recipe: r, cutter: cutter, byModel: map[string]*crops{}}
 	for _, name := range names {
@@ -192,7 +187,7 @@ func (t teachFlags) cutFolders(ctx context.Context, r *inspection.Recipe, names,
 }
 
 // trainTool trains one model.
-func trainTool(ctx context.Context, cfg config.Config, req teach.Request, c *crops) (*teach.Model, error) {
+func trainTool(ctx context.Context, cfg teach.Config, req teach.Request, c *crops) (*teach.Model, error) {
 	req.Defects = c.defects
 	req.Good = func(yield func(teach.GoodImage, error) bool) {
 		for _, im := range c.good {
@@ -201,7 +196,7 @@ func trainTool(ctx context.Context, cfg config.Config, req teach.Request, c *cro
 			}
 		}
 	}
-	return teach.Train(ctx, node.TeachConfig(cfg), req, slog.New(slog.DiscardHandler))
+	return teach.Train(ctx, cfg, req, slog.New(slog.DiscardHandler))
 }
 
 // reportTools prints how many parts each newly trained tool misjudges, and what the user should do next. The counts use

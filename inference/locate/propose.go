@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -74,6 +75,7 @@ func (s *Sample) Propose(ctx context.Context, always bool) (Proposal, error) {
 	if len(s.frames) < 2 {
 		return Proposal{}, fmt.Errorf("%d images can be read: give 20 or more", len(s.frames))
 	}
+	s.makeThumbnails()
 	seed, err := s.seed()
 	free := err == nil
 	frame := inspection.BoxOf(image.Rect(0, 0, s.frames[seed].Width(), s.frames[seed].Height()))
@@ -173,11 +175,12 @@ func (s *Sample) try(ctx context.Context, p *Proposal, enough func(int, int, str
 	}
 	var scores []float64
 	var refusal error
-	for _, frame := range s.frames {
+	find := func(_ int, frame *imaging.Image) (inspection.Pose, error) { return l.Locate(frame) }
+	for pose, err := range parallel.MapSeq(slices.All(s.frames), find) {
 		if err := ctx.Err(); err != nil {
 			return 0, err
 		}
-		if pose, err := l.Locate(frame); err != nil {
+		if err != nil {
 			refusal = err
 		} else {
 			scores = append(scores, pose.Score)

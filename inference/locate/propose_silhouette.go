@@ -14,6 +14,7 @@ import (
 	"gonum.org/v1/gonum/floats"
 
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -47,6 +48,7 @@ type blobSight struct {
 func (s *Sample) ProposeSilhouette(
 	ctx context.Context, more iter.Seq[inspection.Image], always bool,
 ) (Proposal, error) {
+	s.makeThumbnails()
 	sv, err := s.bestBlobSurvey(ctx)
 	if err != nil {
 		return Proposal{}, err
@@ -293,20 +295,16 @@ func (s *blobSurvey) moves() bool {
 func (s *blobSurvey) edgeShare(count func(p *blobSight, points []inspection.Point, on []bool) int) float64 {
 	const blur, safety = 3, 4
 	cell := float64(s.sample.cell)
-	shares := []float64{0}
-	for _, p := range s.parts {
-		if p.image < 0 {
-			continue
-		}
+	sampled := slices.DeleteFunc(slices.Clone(s.parts), func(p blobSight) bool { return p.image < 0 })
+	shares := parallel.Map(sampled, func(p blobSight) float64 {
 		grey := &s.sample.thumbnails[p.image].grey
 		inFrame := func(i int) inspection.Point {
 			return inspection.Point{X: (float64(i%grey.W) + 0.5) * cell, Y: (float64(i/grey.W) + 0.5) * cell}
 		}
 		part := vision.NewBitmap(grey.W, grey.H)
-		strengths := make([]float64, len(part.Set))
+		strengths := s.sample.thumbnails[p.image].strengths()
 		texture := []float64{0}
 		for i := range part.Set {
-			strengths[i] = math.Hypot(grey.Sobel(i%grey.W, i/grey.W))
 			if part.Set[i] = p.contains(inFrame(i)); !part.Set[i] && i%17 == 0 {
 				texture = append(texture, strengths[i])
 			}
@@ -319,9 +317,9 @@ func (s *blobSurvey) edgeShare(count func(p *blobSight, points []inspection.Poin
 			all += len(piece)
 			counted += count(&p, valuesOf(piece, inFrame), valuesOf(piece, part.HasIndex))
 		}
-		shares = append(shares, float64(counted)/float64(max(all, 1)))
-	}
-	return vision.Quantile(shares, 0.5)
+		return float64(counted) / float64(max(all, 1))
+	})
+	return vision.Quantile(append(shares, 0), 0.5)
 }
 
 // missedEdges returns the share of the edges that lie outside the silhouette.

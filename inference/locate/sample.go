@@ -8,6 +8,7 @@ import (
 	"gonum.org/v1/gonum/floats"
 
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -62,8 +63,14 @@ func (s *Sample) Add(im inspection.Image) error {
 	}
 	s.bytes += len(frame.Bytes())
 	s.frames = append(s.frames, frame)
-	s.thumbnails = append(s.thumbnails, newThumbnail(rasterOf(frame), s.cell))
 	return nil
+}
+
+// makeThumbnails makes the thumbnails of the frames that have none yet. Add leaves them out, so that all cores can
+// share this work.
+func (s *Sample) makeThumbnails() {
+	shrink := func(frame *imaging.Image) thumbnail { return newThumbnail(rasterOf(frame), s.cell) }
+	s.thumbnails = append(s.thumbnails, parallel.Map(s.frames[len(s.thumbnails):], shrink)...)
 }
 
 // Spinning reports whether the images are roughly square and show a round, centred part at varying angles. If so,
@@ -81,6 +88,7 @@ func (s *Sample) Spinning() bool {
 		maxAlike   = 0.3
 		maxStretch = 0.05
 	)
+	s.makeThumbnails()
 	var shares, offsets, alike, previous []float64
 	for _, t := range s.thumbnails {
 		w := float64(t.grey.W)
@@ -90,6 +98,9 @@ func (s *Sample) Spinning() bool {
 		}
 		centre, share, marks := t.rings()
 		shares = append(shares, share)
+		if 2*countFunc(shares, func(share float64) bool { return share < minRingShare }) > len(s.thumbnails)+1 {
+			return false // The remaining images cannot raise the median far enough.
+		}
 		offsets = append(offsets, distance(centre, inspection.Point{X: w / 2, Y: h / 2})/w)
 		if len(previous) == len(marks) {
 			alike = append(

@@ -7,6 +7,7 @@ import (
 	"math/cmplx"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -60,13 +61,12 @@ func newSurvey(ctx context.Context, sample *Sample, seed int, part inspection.Bo
 		return nil, fmt.Errorf("the part cannot be searched for: %w", err)
 	}
 	s.part = part
-	for i, frame := range sample.frames {
-		if err := ctx.Err(); err != nil {
-			return nil, err
-		}
-		poses := slices.DeleteFunc(s.search(&s.memory, rasterOf(frame)), func(m match) bool { return m.mirrored })
+	s.sights = make([]sight, len(sample.frames))
+	err = parallel.Try(ctx, len(sample.frames), func(memory *scratch, i int) error {
+		frame := sample.frames[i]
+		poses := slices.DeleteFunc(s.search(memory, rasterOf(frame)), func(m match) bool { return m.mirrored })
 		if len(poses) == 0 || poses[0].score < looseScore {
-			continue
+			return nil
 		}
 		best := poses[0]
 		// If several parts match about equally well, take the one nearest to where the template has it. Picking a
@@ -79,13 +79,18 @@ func newSurvey(ctx context.Context, sample *Sample, seed int, part inspection.Bo
 		}
 		poses = slices.DeleteFunc(poses, func(m match) bool { return !s.samePart(best, m) })
 		for k, m := range poses {
-			poses[k] = s.polish(s.memory.frame, m)
+			poses[k] = s.polish(memory.frame, m)
 		}
 		at := s.centre(best)
 		cell := float64(sample.cell)
 		beside := sample.thumbnails[i].beside(inspection.Point{X: at.X / cell, Y: at.Y / cell})
-		s.sights = append(s.sights, sight{image: i, poses: poses, beside: beside})
+		s.sights[i] = sight{image: i, poses: poses, beside: beside}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
+	s.sights = slices.DeleteFunc(s.sights, func(found sight) bool { return found.poses == nil })
 	return s, mostOf(len(s.sights), len(sample.frames), "the parts have no common shape")
 }
 

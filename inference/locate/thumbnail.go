@@ -2,6 +2,7 @@ package locate
 
 import (
 	"math"
+	"sync"
 
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
@@ -17,12 +18,15 @@ type thumbnail struct {
 	// part lists the pixels of the largest connected foreground area without a rail. It is nil if there is none.
 	part    []int
 	touches bool // the part touches a rail or the image's border
+	// strengths returns the length of each grey pixel's gradient. It is computed on first use.
+	strengths func() []float64
 }
 
 // newThumbnail shrinks a colour image by an integer factor, and separates the part from the background.
 func newThumbnail(frame vision.Raster, factor int) thumbnail {
 	small := frame.Shrink(float64(min(factor, frame.W)), float64(min(factor, frame.H)))
 	t := thumbnail{colour: small, grey: small.PaddedGrey(1), foreground: foregroundOf(small).CloseAndFill(1)}
+	t.strengths = sync.OnceValue(t.gradientLengths)
 	rails := vision.NewBitmap(small.W, small.H)
 	for _, p := range vision.Rails(small.Bounds(), float64(min(small.W, small.H)), t.foreground.Has) {
 		rails.Set[p.Y*small.W+p.X] = true
@@ -33,6 +37,14 @@ func newThumbnail(frame vision.Raster, factor int) thumbnail {
 	isOnRail := countFunc(t.part, rails.Dilate(3).HasIndex) > 0
 	t.touches = isOnRail || !t.foreground.BoundsOf(t.part).In(small.Bounds().Inset(1))
 	return t
+}
+
+func (t *thumbnail) gradientLengths() []float64 {
+	lengths := make([]float64, t.grey.W*t.grey.H)
+	for i := range lengths {
+		lengths[i] = math.Hypot(t.grey.Sobel(i%t.grey.W, i/t.grey.W))
+	}
+	return lengths
 }
 
 // foregroundOf returns the pixels that differ from the background by much more than most of the image's border does.

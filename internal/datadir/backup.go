@@ -186,6 +186,7 @@ func isExcluded(name string) bool {
 		ReserveFile,
 		RestoredDir,
 		TakeoverFile,
+		TeachingCacheDir,
 		lostAndFound,
 		filepath.Join(ImagesDir, ImagesTempDir),
 	}

@@ -35,6 +35,8 @@ const (
 	ImagesTempDir = "tmp"
 	// ModelsDir contains a folder for each model version and add-on, named after its digest.
 	ModelsDir = "models"
+	// TeachingCacheDir contains crops and features of taught images, which can be computed again at any time.
+	TeachingCacheDir = "teaching-cache"
 	// ReserveFile sets aside some disk space, which the node frees when the disk is full.
 	ReserveFile = "RESERVE"
 	// RestoredDir contains the restored files that were originally outside the data directory.

@@ -1,6 +1,8 @@
 package datadir
 
 import (
+	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -30,5 +32,18 @@ func TestOtherFilesAreAllButImagesAndDatabase(t *testing.T) {
 			}
 			time.Sleep(usageTTL)
 		}
+	})
+}
+
+func TestTeachingCacheCountsAsDiskUseAndIsInNoBackup(t *testing.T) {
+	dir := t.TempDir()
+	cache := filepath.Join(dir, TeachingCacheDir)
+	err := errors.Join(os.Mkdir(cache, 0o750), os.WriteFile(filepath.Join(cache, "a.entry"), make([]byte, 70), 0o600))
+	if got := new(OtherFiles).Bytes(t.Context(), dir); err != nil || got != 70 {
+		t.Errorf("got %d bytes, %v; want 70", got, err)
+	}
+	_ = walk(t.Context(), dir, ".", isExcluded, func(name string, _ error) error {
+		t.Errorf("a backup would contain %s", name)
+		return nil
 	})
 }

@@ -66,7 +66,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		Catalog:  n.catalog,
 		Models:   n.models.Repository(),
 		Versions: n.versions,
-		Worker:   worker.Runner{Config: TeachConfig(n.cfg)},
+		Worker:   worker.Runner{Config: workerConfig(n.cfg)},
 		Log:      n.log,
 	})
 	trials := trial.New(trial.Deps{

@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/datadir"
+	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/scratch"
 	"github.com/assay-vision/assay/internal/store"
@@ -218,5 +219,17 @@ func TestABackupReportsADamagedDatabase(t *testing.T) {
 	err = datadir.Backup(t.Context(), dir, io.Discard, datadir.BackupOptions{})
 	if _, ok := errors.AsType[*datadir.DamageError](err); !ok || !strings.Contains(err.Error(), path) {
 		t.Errorf("got %v, want a DamageError that names the database", err)
+	}
+}
+
+func TestTeachingCacheIsEvictedBeforeAnyImage(t *testing.T) {
+	d := newFullDisk(t, 0, 3*mib)
+	cache := diskcache.Cache{Dir: filepath.Join(d.dir, datadir.TeachingCacheDir), MaxBytes: 64 * mib}
+	for i := range 6 {
+		cache.Put(diskcache.KeyOf(i), make([]byte, mib))
+	}
+	d.wantAllImages()
+	if left := diskcache.Evict(cache.Dir, 64*mib); left == 0 || left > 4*mib {
+		t.Errorf("the cache has %d bytes left, want only what fits on the disk", left)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"math"
 
 	"github.com/assay-vision/assay/inference/imaging"
-	"github.com/assay-vision/assay/inference/locate"
+	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -80,36 +80,36 @@ const anyAngle = 180
 
 // proposeMaxAngle returns max_angle_deg for a new product. If all good parts point the same way, a reversed part is
 // something that teaching never saw, and must not pass. The angle of a symmetric part is unknown, so it gets no limit.
-func proposeMaxAngle(ref inspection.ReferenceSpec, good ...iter.Seq[inspection.Image]) (float64, error) {
+func proposeMaxAngle(ref inspection.ReferenceSpec, good ...iter.Seq[inspection.Image]) float64 {
 	// Parts point the same way if their angles differ by at most maxSpread degrees. A few parts must agree more
 	// closely, because they could do so by chance.
 	const maxSpread, spreadPerPart, margin = 90, 10, 45
 	if ref.Symmetry == inspection.Round || ref.Symmetry > 1 {
-		return anyAngle, nil
+		return anyAngle
 	}
-	cutter, err := locate.NewCutter(ref)
-	if err != nil {
-		return 0, err
-	}
+	cutter := NewCutter(ref, nil)
 	defer cutter.Close()
 	least, most := math.Inf(1), math.Inf(-1)
 	parts := 0.0
 	for _, images := range good {
-		for im := range images {
-			if pose, err := cutter.Locate(im, ""); err == nil {
+		frames := func(yield func(*Cutter, inspection.Image) bool) {
+			images(func(im inspection.Image) bool { return yield(cutter, im) })
+		}
+		for pose, err := range parallel.MapSeq(frames, (*Cutter).pose) {
+			if err == nil {
 				parts++
 				least = min(least, pose.Angle)
 				most = max(most, pose.Angle)
 			}
 			if most-least > maxSpread {
-				return anyAngle, nil
+				return anyAngle
 			}
 		}
 	}
 	if most-least > spreadPerPart*parts {
-		return anyAngle, nil
+		return anyAngle
 	}
-	return min(math.Round(max(math.Abs(least), math.Abs(most)))+margin, anyAngle), nil
+	return min(math.Round(max(math.Abs(least), math.Abs(most)))+margin, anyAngle)
 }
 
 // AngleLimit returns how many degrees a located part may be turned, or 0 if there is no limit.

@@ -10,9 +10,11 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/locate"
+	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -136,7 +138,7 @@ func ProposeAlignment(
 	p, err := chooseLocator(ctx, sample, images(false), choice)
 	p.Reference.PaintBackground = p.Reference.Align == inspection.AlignSilhouette && !options.WholeCrop
 	if err == nil && !options.AnyAngle {
-		p.Reference.MaxAngleDeg, err = proposeMaxAngle(p.Reference, images(true), images(false))
+		p.Reference.MaxAngleDeg = proposeMaxAngle(p.Reference, images(true), images(false))
 	}
 	switch {
 	case ctx.Err() != nil:
@@ -261,10 +263,7 @@ func (a Alignment) Train(ctx context.Context, cfg Config, req Request, log *slog
 		// Bad parts are often laid down by hand, and the angle limit must not keep the model from learning them.
 		a.Reference.MaxAngleDeg = anyAngle
 	}
-	cutter, err := locate.NewCutter(a.Reference)
-	if err != nil {
-		return nil, err
-	}
+	cutter := NewCutter(a.Reference, cfg.Cache)
 	defer cutter.Close()
 	c := &cropper{of: a, cutter: cutter, facts: map[string]inspection.ImageFacts{}, poses: map[string]inspection.Pose{}}
 	req.Good = c.good(req.Good)
@@ -384,7 +383,8 @@ func (p ScoredImage) HeatInFrame(at inspection.Point, frame inspection.Size) flo
 // which cropping would lose.
 type cropper struct {
 	of     Alignment
-	cutter *locate.Cutter
+	cutter *Cutter
+	mu     sync.Mutex // mu guards facts and poses while images are cropped.
 	// facts maps each good frame's name to its size, brightness and other properties before cropping.
 	facts map[string]inspection.ImageFacts
 	poses map[string]inspection.Pose
@@ -404,32 +404,38 @@ func (c *cropper) crop(name string, frame inspection.Image) (inspection.Image, e
 	}
 	pose.X += float64(c.of.Box.Min.X)
 	pose.Y += float64(c.of.Box.Min.Y)
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.poses[name] = pose
 	return crops[0], nil
 }
 
 func (c *cropper) good(frames iter.Seq2[GoodImage, error]) iter.Seq2[GoodImage, error] {
-	return func(yield func(GoodImage, error) bool) {
-		for im, err := range frames {
-			if _, measured := c.facts[im.Name]; err == nil && !measured {
-				c.facts[im.Name], err = c.cutter.Measure(im.Image)
-			}
-			if err == nil {
-				im.File = im.Image.Data.Bytes()
-				im.Image, err = c.crop(im.Name, im.Image)
-			}
-			if !yield(im, err) {
-				return
-			}
+	return parallel.MapSeq(frames, func(im GoodImage, err error) (GoodImage, error) {
+		if err != nil {
+			return im, err
 		}
-	}
+		facts, err := c.cutter.measure(im.Image)
+		if err != nil {
+			return im, err
+		}
+		c.mu.Lock()
+		c.facts[im.Name] = facts
+		c.mu.Unlock()
+		im.File = im.Image.Data.Bytes()
+		im.Image, err = c.crop(im.Name, im.Image)
+		return im, err
+	})
 }
 
 func (c *cropper) defects(frames []DefectImage) (crops []DefectImage) {
-	for _, d := range frames {
-		var err error
+	crop := func(_ int, d DefectImage) (_ DefectImage, err error) {
 		d.File = d.Image.Data.Bytes()
-		if d.Image, err = c.crop(d.Name, d.Image); err != nil {
+		d.Image, err = c.crop(d.Name, d.Image)
+		return d, err
+	}
+	for d, err := range parallel.MapSeq(slices.All(frames), crop) {
+		if err != nil {
 			c.skipped = append(c.skipped, SkippedImage{d.Name, err})
 			continue
 		}

@@ -3,12 +3,12 @@ package teach
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"math"
 	"math/rand/v2"
 	"slices"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
@@ -18,7 +18,8 @@ const coresetRounds = 8
 // features contains a feature vector for every patch (small square) of every training image. Patch p of image i has the
 // index i*patches + p.
 type features struct {
-	rt             inference.Runtime
+	rt             *ort.Runtime
+	cache          *diskcache.Cache
 	patches, width int
 	// images has one matrix per image. Each row is one patch's feature vector, with `width` values.
 	images [][]float32
@@ -36,6 +37,12 @@ type features struct {
 	colours    [][]float32
 	colourGain float32
 }
+
+// all returns the indices of all images.
+func (f features) all() []int { return taught.Indices(len(f.images)) }
+
+// tensor returns an image's features as the input of a graph.
+func (f features) tensor(image int) []byte { return diskcache.Bytes(f.images[image]) }
 
 func (f features) patch(index int) []float32 {
 	return f.images[index/f.patches][index%f.patches*f.width:][:f.width]
@@ -68,19 +75,21 @@ func (f features) coloursOf(indices ...int) []float32 {
 	return features{images: f.colours, patches: f.patches, width: taught.ColourWidth}.gather(indices)
 }
 
-// subtractColour lowers the cosines between the patch with the given index and other patches, whose colours are given.
-func (f features) subtractColour(cosines []float32, index int, others []float32) {
-	if f.colourGain > 0 {
-		own := f.colours[index/f.patches][index%f.patches*taught.ColourWidth:]
-		taught.SubtractColour(cosines, own, others, f.colourGain)
+func (f *features) colour(index int) []float32 {
+	return f.colours[index/f.patches][index%f.patches*taught.ColourWidth:]
+}
+
+// colourPenalty returns what their colours subtract from the cosine of the patches with the indices a and b.
+func (f *features) colourPenalty(a, b int) float32 {
+	if f.colourGain == 0 {
+		return 0
 	}
+	return taught.ColourPenalty(f.colour(a), f.colour(b), f.colourGain)
 }
 
 // distance returns the distance between the patches with the indices a and b.
 func (f features) distance(a, b int) float64 {
-	cosine := []float32{dot(f.patch(a), f.patch(b))}
-	f.subtractColour(cosine, a, f.coloursOf(b))
-	return cosineDistance(cosine[0])
+	return cosineDistance(dot(f.patch(a), f.patch(b)) - f.colourPenalty(a, b))
 }
 
 // sample picks up to `size` random patches, the same number from each image. It always picks at least one per image,
@@ -97,27 +106,13 @@ func (f features) sample(images []int, size int) (indices []int) {
 	return indices
 }
 
-// compare computes the cosine similarity of every patch to each patch in indices. It calls visit once per image, with a
-// matrix of f.patches rows and len(indices) columns.
-func (f features) compare(ctx context.Context, indices []int, visit func(image int, cosines []float32)) error {
-	file, err := taught.Similarity(f.patches, f.width, f.gather(indices), f.inInt8)
-	if err != nil {
-		return err
-	}
-	fill := func(i int, input []byte) error {
-		_, err := binary.Encode(input, binary.NativeEndian, f.images[i])
-		return err
-	}
-	colours := f.coloursOf(indices...)
-	return tensorGraph{
-		file:     file,
-		manifest: taught.SimilarityManifest(f.patches, f.width),
-	}.run(ctx, f.rt, len(f.images), fill, func(image int, cosines []float32) {
-		for p := range f.patches {
-			f.subtractColour(cosines[p*len(indices):][:len(indices)], image*f.patches+p, colours)
-		}
-		visit(image, cosines)
-	})
+// compare computes the cosine similarity, without colour, of every patch of the given images to each patch in indices.
+// It calls visit concurrently, once per image, with a matrix of f.patches rows and len(indices) columns.
+func (f features) compare(ctx context.Context, images, indices []int, visit func(image int, cosines []float32)) error {
+	build := func() ([]byte, error) { return taught.Similarity(f.patches, f.width, f.gather(indices), f.inInt8) }
+	input := func(k int) []byte { return f.tensor(images[k]) }
+	output := func(k int, cosines []float32) { visit(images[k], cosines) }
+	return tensorGraph{build: build}.run(ctx, f.rt, len(images), input, output)
 }
 
 // memoryBank is the set of good patches with which a model compares new images. While patches are being added, it
@@ -137,32 +132,37 @@ type memoryBank struct {
 
 // neighbours describes the members of a memory bank that are most similar to one patch.
 type neighbours struct {
-	part     int     // the physical part that the most similar member comes from
-	best     float32 // the cosine similarity to that member
-	runnerUp float32 // the highest cosine similarity to a member from any other part
+	Part     int     // the physical part that the most similar member comes from
+	Best     float32 // the cosine similarity to that member
+	RunnerUp float32 // the highest cosine similarity to a member from any other part
 }
 
-// include takes further members into account. Member k has the similarity cosines[k], and comes from parts[k].
-func (n *neighbours) include(cosines []float32, parts []int) {
+// include takes further members into account. Member k has the similarity cosines[k] minus colourPenalty(k), and comes
+// from parts[k].
+func (n *neighbours) include(cosines []float32, parts []int, colourPenalty func(k int) float32) {
 	for k, c := range cosines {
+		if c <= n.RunnerUp {
+			continue // Colour can only lower the similarity, so it need not be computed for most members.
+		}
+		c -= colourPenalty(k)
 		switch {
-		case c <= n.runnerUp:
-		case parts[k] == n.part:
-			n.best = max(n.best, c)
-		case c > n.best:
-			*n = neighbours{part: parts[k], best: c, runnerUp: n.best}
+		case c <= n.RunnerUp:
+		case parts[k] == n.Part:
+			n.Best = max(n.Best, c)
+		case c > n.Best:
+			*n = neighbours{Part: parts[k], Best: c, RunnerUp: n.Best}
 		default:
-			n.runnerUp = c
+			n.RunnerUp = c
 		}
 	}
 }
 
 // distanceWithout returns the distance to the nearest member that does not come from the given part.
 func (n *neighbours) distanceWithout(part int) float64 {
-	if part == n.part {
-		return cosineDistance(n.runnerUp)
+	if part == n.Part {
+		return cosineDistance(n.RunnerUp)
 	}
-	return cosineDistance(n.best)
+	return cosineDistance(n.Best)
 }
 
 func (f features) emptyBank() *memoryBank {
@@ -172,31 +172,18 @@ func (f features) emptyBank() *memoryBank {
 		features:        f,
 		nearestDistance: infinite,
 		heldOut:         slices.Clone(infinite),
-		neighbours:      slices.Repeat([]neighbours{{part: -1, best: lowest, runnerUp: lowest}}, len(infinite)),
+		neighbours:      slices.Repeat([]neighbours{{Part: -1, Best: lowest, RunnerUp: lowest}}, len(infinite)),
 	}
 }
 
-// bankLike returns a memory bank with the members and substitutes of `original`, but with the distances of f.
-func (f features) bankLike(ctx context.Context, original *memoryBank) (*memoryBank, error) {
+// bankLike returns a memory bank with the members and substitutes of `original`, but with the distances of f. It
+// computes them only for the given images.
+func (f features) bankLike(ctx context.Context, original *memoryBank, images []int) (*memoryBank, error) {
 	b := f.emptyBank()
-	if err := b.add(ctx, original.members); err != nil {
+	if err := b.add(ctx, images, original.members); err != nil {
 		return nil, err
 	}
-	return b, b.addSubstitutes(ctx, original.substitutes)
-}
-
-// coreset builds a memory bank of up to `size` patches from the given images. It starts with a random sample of
-// `random` patches, and then keeps adding the patches that are farthest from the bank (greedy k-center selection).
-// Random sampling alone could miss rare variations of good parts.
-func (f features) coreset(ctx context.Context, images []int, size, random int) (*memoryBank, error) {
-	b := f.emptyBank()
-	if len(images)*f.patches <= size {
-		random = size
-	}
-	if err := b.add(ctx, f.sample(images, random)); err != nil {
-		return nil, err
-	}
-	return b, b.grow(ctx, images, size-random)
+	return b, b.addSubstitutes(ctx, images, original.substitutes)
 }
 
 // grow adds up to count patches from the given images to the memory bank. It uses greedy k-center selection: each round
@@ -216,27 +203,28 @@ func (b *memoryBank) grow(ctx context.Context, images []int, count int) error {
 			cutoff := b.nearestDistance[candidates[step-1]]
 			substitutes = append(substitutes, b.findSubstitutes(candidates[step:], cutoff, substitutes)...)
 		}
-		if err := b.add(ctx, candidates[:step]); err != nil {
+		if err := b.add(ctx, b.all(), candidates[:step]); err != nil {
 			return err
 		}
 	}
-	return b.addSubstitutes(ctx, substitutes)
+	return b.addSubstitutes(ctx, b.all(), substitutes)
 }
 
-func (b *memoryBank) add(ctx context.Context, indices []int) error {
+// add makes the patches with the given indices members, and updates the distances of the given images.
+func (b *memoryBank) add(ctx context.Context, images, indices []int) error {
 	b.members = append(b.members, indices...)
 	parts := make([]int, len(indices))
 	for k, index := range indices {
 		b.nearestDistance[index] = -1
 		parts[k] = b.partOf(index)
 	}
-	return b.compare(ctx, indices, func(image int, cosines []float32) {
+	return b.compare(ctx, images, indices, func(image int, cosines []float32) {
 		at := image * b.patches
 		for row := range slices.Chunk(cosines, len(indices)) {
 			n := &b.neighbours[at]
-			n.include(row, parts)
+			n.include(row, parts, func(k int) float32 { return b.colourPenalty(at, indices[k]) })
 			b.heldOut[at] = min(b.heldOut[at], n.distanceWithout(b.partOf(at)))
-			b.nearestDistance[at] = min(b.nearestDistance[at], cosineDistance(n.best))
+			b.nearestDistance[at] = min(b.nearestDistance[at], cosineDistance(n.Best))
 			at++
 		}
 	})
@@ -244,15 +232,3 @@ func (b *memoryBank) add(ctx context.Context, indices []int) error {
 
 // cosineDistance is never negative, although rounding can give a cosine above 1.
 func cosineDistance(cosine float32) float64 { return max(1-float64(cosine), 0) }
-
-// maxCosine returns the largest cosine, or -1 if there are none. It avoids the built-in max, whose NaN handling is slow
-// in this hot loop.
-func maxCosine(cosines []float32) float32 {
-	best := float32(-1)
-	for _, c := range cosines {
-		if c > best {
-			best = c
-		}
-	}
-	return best
-}

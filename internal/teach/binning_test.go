@@ -45,11 +45,7 @@ func TestOnlyANewModelOfALargeLocatedPartIsBinned(t *testing.T) {
 		if err := m.chooseInput(t.Context(), c.req, c.req.Side); err != nil || m.Decode != c.want {
 			t.Fatalf("%s: got %s and %v, want %s", name, m.Decode, err, c.want)
 		}
-		l, err := m.newLoader()
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(l.close)
+		l := m.newLoader()
 		// The size must be the crop's, because the boxes of defects refer to it.
 		if im, err := l.load(
 			crop,

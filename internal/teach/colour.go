@@ -13,7 +13,7 @@ func (t *trainer) discolouration(ctx context.Context, s taught.Scorer) (_ [][]fl
 	for i, b := range t.banks {
 		if f := b.features; f.colourGain > 0 {
 			f.colourGain = 0
-			if plain[i].memoryBank, err = f.bankLike(ctx, b.memoryBank); err != nil {
+			if plain[i].memoryBank, err = f.bankLike(ctx, b.memoryBank, f.all()); err != nil {
 				return nil, err
 			}
 		}

@@ -49,7 +49,7 @@ func (t *trainer) groupAmong(ctx context.Context, images []int) bool {
 		embedding := taught.Embed(t.maps[0].images[i])
 		accumulate(p.Embedding[:], 1, embedding[:])
 	}
-	groups := taught.GroupDuplicates(ctx, parts)
+	groups := taught.GroupDuplicates(ctx, parts, t.cache)
 	if groups == nil {
 		return false
 	}

@@ -95,7 +95,7 @@ func TestGroupsOfDuplicates(t *testing.T) {
 				taught.PartImages{Images: []*image.NRGBA{im}, Embedding: taught.Embedding{float64(n)}},
 			)
 		}
-		if got := taught.GroupDuplicates(t.Context(), parts); !slices.Equal(got, c.want) {
+		if got := taught.GroupDuplicates(t.Context(), parts, nil); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got the groups %v, want %v", name, got, c.want)
 		}
 	}

@@ -57,7 +57,30 @@ func RecordGolden(
 	inputImages []GoldenImage,
 	log *slog.Logger,
 ) (*GoldenSet, error) {
-	return recordGolden(ctx, cfg, dir, reportAt, defaultTolerance(), inputImages, log)
+	v, err := openFolder(dir)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = os.RemoveAll(v.copy) }()
+	set := v.manifest.Golden
+	if len(set.Images) == 0 {
+		set.Tolerance = defaultTolerance()
+	}
+	set.ReportAt = max(reportAt, v.manifest.Output.ScoreFloor+set.Tolerance.Score)
+	set.Images = nil
+	answers, err := v.infer(ctx, cfg, set.ReportAt, inputImages, log)
+	if err != nil {
+		return nil, err
+	}
+	out, err := newGoldenSet(v.text, set, inputImages, answers)
+	if err != nil {
+		return nil, err
+	}
+	// The manifest's files are marked as stale below, and later deleted. Clear Training first, so that the training
+	// images are kept.
+	v.manifest.Training = models.Training{}
+	out.stale = v.manifest.Files()
+	return out, nil
 }
 
 func defaultTolerance() models.Tolerance {
@@ -69,36 +92,11 @@ func defaultTolerance() models.Tolerance {
 	}
 }
 
-// recordGolden implements RecordGolden. If the model version already has a golden set, that set's tolerance overrides
-// the given one.
-func recordGolden(
-	ctx context.Context,
-	cfg Config,
-	dir string,
-	reportAt float64,
-	tolerance models.Tolerance,
-	inputImages []GoldenImage,
-	log *slog.Logger,
+// newGoldenSet adds the images and the model's answers to `set`, and appends the set to the text of a manifest.
+func newGoldenSet(
+	manifest []byte, set models.Golden, inputImages []GoldenImage, answers []inference.GoldenRecord,
 ) (*GoldenSet, error) {
-	v, err := openFolder(dir)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = os.RemoveAll(v.copy) }()
-	set := v.manifest.Golden
-	if len(set.Images) == 0 {
-		set.Tolerance = tolerance
-	}
-	set.ReportAt = max(reportAt, v.manifest.Output.ScoreFloor+set.Tolerance.Score)
-	set.Images = nil
-	answers, err := v.infer(ctx, cfg, set.ReportAt, inputImages, log)
-	if err != nil {
-		return nil, err
-	}
-	// The manifest's files are marked as stale below, and later deleted. Clear Training first, so that the training
-	// images are kept.
-	v.manifest.Training = models.Training{}
-	out := &GoldenSet{Files: map[string][]byte{}, stale: v.manifest.Files()}
+	out := &GoldenSet{Files: map[string][]byte{}}
 	for i, a := range answers {
 		p := models.GoldenImage{
 			Image:  inference.GoldenFile(inputImages[i].Name, inputImages[i].Image),
@@ -120,7 +118,7 @@ func recordGolden(
 		set.Images = append(set.Images, p)
 	}
 	out.Section = set.Text()
-	out.Manifest = slices.Concat([]byte(strings.TrimRight(string(v.text), "\n")+"\n\n"), []byte(out.Section))
+	out.Manifest = slices.Concat([]byte(strings.TrimRight(string(manifest), "\n")+"\n\n"), []byte(out.Section))
 	recorded, err := models.ParseManifest(models.ManifestFile, out.Manifest)
 	if err != nil {
 		return nil, fmt.Errorf("the golden set: %w", err)

@@ -3,7 +3,6 @@ package teach
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"image"
@@ -12,7 +11,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/taught"
@@ -112,14 +114,24 @@ func (s trainingSet) hasBase() bool { return slices.Contains(s.fromBase, true) }
 // loadImages resizes each image to the model's input. Unreadable, blank and duplicate images go to m.Skipped.
 func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[GoodImage, error]) (trainingSet, error) {
 	var set trainingSet
-	for p, err := range images {
+	type loadedGood struct {
+		source GoodImage
+		loaded loadedImage
+	}
+	load := func(p GoodImage, err error) (loadedGood, error) {
+		g := loadedGood{source: p}
+		if err == nil {
+			g.loaded, err = l.load(p.Image, p.Cell)
+		}
+		return g, err
+	}
+	m.basePNGs = map[*image.NRGBA][]byte{}
+	for g, err := range parallel.MapSeq(images, load) {
 		if ctx.Err() != nil {
 			return set, ctx.Err()
 		}
-		var im loadedImage
-		if err == nil {
-			im, err = l.load(p.Image, p.Cell)
-		}
+		p := g.source
+		im := g.loaded
 		// Skip the duplicate check for low-contrast images, because plain areas of different parts can look identical.
 		if err == nil && im.facts.Contrast >= minContrast {
 			err = l.checkDuplicate(p.Name, im.resized)
@@ -130,6 +142,10 @@ func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[Good
 		if err != nil {
 			m.Skipped = append(m.Skipped, SkippedImage{p.Name, err})
 			continue
+		}
+		isUnchanged := p.Cell == "" && im.facts.Width == m.Size.Width && im.facts.Height == m.Size.Height
+		if p.FromBase && p.Image.Format == inspection.FormatPNG && isUnchanged {
+			m.basePNGs[im.resized] = p.Image.Data.Bytes()
 		}
 		set.fromBase = append(set.fromBase, p.FromBase)
 		set.added = append(set.added, p.Added)
@@ -146,28 +162,23 @@ func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[Good
 // load reads a request's images. It loads the bad images first, so that an image listed as both good and bad is treated
 // as bad.
 func (m *Model) load(ctx context.Context, req Request) (trainingSet, error) {
-	l, err := m.newLoader()
-	if err != nil {
-		return trainingSet{}, err
-	}
-	defer l.close()
+	l := m.newLoader()
 	if err := m.loadDefects(ctx, l, req.Defects); err != nil {
 		return trainingSet{}, err
 	}
 	return m.loadImages(ctx, l, req.Good)
 }
 
-// loader decodes and resizes images exactly as a node does during inspection.
+// loader decodes and resizes images exactly as a node does during inspection. Only its method load is safe for
+// concurrent use.
 type loader struct {
-	worker  *imaging.Worker
-	decoded *imaging.Image
-	size    taught.Size
-	cells   models.Cells
-	decode  models.Decode
+	size   taught.Size
+	cells  models.Cells
+	decode models.Decode
 	// allowsBlank leaves the test for blank images to the caller.
 	allowsBlank bool
-	// names maps the SHA-256 of each loaded image's pixels to the image's name. It is used to detect duplicates.
-	names map[[sha256.Size]byte]string
+	// names maps the hash of each loaded image's pixels to the image's name. It is used to detect duplicates.
+	names map[xxh3.Uint128]string
 }
 
 type loadedImage struct {
@@ -176,30 +187,25 @@ type loadedImage struct {
 	colour  [3]float64
 }
 
-func (m *Model) newLoader() (*loader, error) {
-	w, err := imaging.NewWorker(imaging.Limits{})
-	if err != nil {
-		return nil, err
-	}
+func (m *Model) newLoader() *loader {
 	return &loader{
-		worker:  w,
-		decoded: imaging.NewImage(),
-		size:    m.Size,
-		cells:   m.cells,
-		decode:  m.Decode,
-		names:   map[[sha256.Size]byte]string{},
-	}, nil
-}
-
-func (l *loader) close() {
-	l.decoded.Close()
-	l.worker.Close()
+		size:   m.Size,
+		cells:  m.cells,
+		decode: m.Decode,
+		names:  map[xxh3.Uint128]string{},
+	}
 }
 
 // load decodes an image and resizes it to the model's input size. If the image shows one cell of a grid, `cell` is its
 // name, and load encodes the cell's index in the pixels to tell the model which cell it is.
 func (l *loader) load(im inspection.Image, cell string) (loadedImage, error) {
-	defer l.decoded.Clear() // the decoded image may alias the caller's buffer
+	worker, err := imaging.NewWorker(imaging.Limits{})
+	if err != nil {
+		return loadedImage{}, err
+	}
+	defer worker.Close()
+	decoded := imaging.NewImage()
+	defer decoded.Close()
 	spec := imaging.Spec{
 		Width:        l.size.Width,
 		Height:       l.size.Height,
@@ -215,10 +221,10 @@ func (l *loader) load(im inspection.Image, cell string) (loadedImage, error) {
 		Mean:         []float64{0, 0, 0},
 		Std:          []float64{1, 1, 1},
 	}
-	if err := l.worker.DecodeCrop(im, spec, l.decoded); err != nil {
+	if err := worker.DecodeCrop(im, spec, decoded); err != nil {
 		return loadedImage{}, err
 	}
-	facts, err := l.worker.Measure(l.decoded)
+	facts, err := worker.Measure(decoded)
 	if err != nil {
 		return loadedImage{}, err
 	}
@@ -229,7 +235,7 @@ func (l *loader) load(im inspection.Image, cell string) (loadedImage, error) {
 	}
 	rgb := make([]byte, spec.SampleBytes())
 	resized := image.NewNRGBA(image.Rect(0, 0, spec.Width, spec.Height))
-	if _, err := l.worker.Fill(rgb, spec, l.decoded, nil, imaging.Shift{}); err != nil {
+	if _, err := worker.Fill(rgb, spec, decoded, nil, imaging.Shift{}); err != nil {
 		return loadedImage{}, err
 	}
 	for k := range spec.Width * spec.Height {
@@ -239,7 +245,7 @@ func (l *loader) load(im inspection.Image, cell string) (loadedImage, error) {
 	if cell != "" {
 		err = l.cells.Tag(resized.Pix, cell)
 	}
-	return loadedImage{resized, facts, l.worker.MeanColour(l.decoded)}, err
+	return loadedImage{resized, facts, worker.MeanColour(decoded)}, err
 }
 
 func blankError(facts inspection.ImageFacts) error {
@@ -249,7 +255,7 @@ func blankError(facts inspection.ImageFacts) error {
 
 // checkDuplicate remembers an image, and returns an error if an identical one was loaded before.
 func (l *loader) checkDuplicate(name string, im *image.NRGBA) error {
-	sum := sha256.Sum256(im.Pix)
+	sum := xxh3.Hash128(im.Pix)
 	if original, known := l.names[sum]; known {
 		return fmt.Errorf("the same image as %s", original)
 	}

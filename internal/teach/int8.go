@@ -1,13 +1,12 @@
 package teach
 
 import (
+	"cmp"
 	"context"
-	"image"
-	"log/slog"
 	"math"
 	"slices"
 
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
@@ -19,9 +18,38 @@ const MaxInt8Deviation = 0.04
 // that differs more is dropped, because a self-test lax enough to pass it would hardly detect a broken model.
 const maxInt8Error = 0.15
 
+// statisticImages is how many images suffice to estimate a mean or a median over a model's good images.
+const statisticImages = 32
+
+// evenSample returns at most statisticImages evenly spaced elements of a list, including its first and last.
+func evenSample(all []int) []int {
+	if len(all) <= statisticImages {
+		return all
+	}
+	sample := make([]int, statisticImages)
+	for k := range sample {
+		sample[k] = all[k*(len(all)-1)/(statisticImages-1)]
+	}
+	return sample
+}
+
+// int8Sample returns the good images on which the two graphs are compared. For each cell, they range evenly from the
+// most ordinary image to the most unusual one.
+func (t *trainer) int8Sample(exact evidence, good []int) (sample []int) {
+	distances := imageDistances(exact.nearest)
+	byDistance := func(a, b int) int { return cmp.Compare(distances[a], distances[b]) }
+	for _, images := range t.byCell(good) {
+		sample = append(sample, evenSample(slices.SortedStableFunc(slices.Values(images), byDistance))...)
+	}
+	slices.Sort(sample)
+	return sample
+}
+
 // quantize adds a faster int8 variant of the model, provided that it scores the training images almost like the float
 // model. Nothing is retrained: both variants use the same reference patches, classifier and threshold.
 func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good []int) error {
+	good = t.int8Sample(exact, good)
+	compared := slices.Concat(good, t.defective()) // Only these images get int8 distances.
 	s := m.float.scorer
 	e := t.extractor
 	e.Int8 = true
@@ -35,13 +63,13 @@ func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good [
 		b := &banks[i]
 		// The early banks come first, so they are complete when the first late bank needs its features.
 		if late := &maps[b.featureMap]; e.Selects && b.featureMap == taught.LateMap && late.selected == nil {
-			if *late, err = t.int8LateFeatures(ctx, e, *late, t.selectPatches(s, banks)); err != nil {
+			if *late, err = t.int8LateFeatures(ctx, e, *late, t.selectPatches(s, banks), compared); err != nil {
 				return err
 			}
 		}
 		f := maps[b.featureMap].of(b.indices)
 		f.colourGain = original.colourGain
-		if b.memoryBank, err = f.bankLike(ctx, original.memoryBank); err != nil {
+		if b.memoryBank, err = f.bankLike(ctx, original.memoryBank, b.local(compared)); err != nil {
 			return err
 		}
 		s.Banks[i].Patches = b.gather(b.members)
@@ -60,7 +88,7 @@ func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good [
 		}
 		s.Classifier = &c
 	}
-	m.Int8Deviation = m.compareGraphs(s, exact, rounded, slices.Concat(good, t.defective()))
+	m.Int8Deviation = m.compareGraphs(s, exact, rounded, compared)
 	if !(m.Int8Deviation <= MaxInt8Deviation) {
 		return nil
 	}
@@ -91,43 +119,25 @@ func (m *Model) compareGraphs(s taught.Scorer, exact, rounded evidence, images [
 	return math.Sqrt(squares / float64(len(images)))
 }
 
-// int8Error measures how far the int8 model's output deviates from the float model's on the given images. It returns
+// int8Error measures how far the int8 model's output deviates from the float model's for the same images. It returns
 // the worst score difference and the worst mean heatmap difference, or zeros if there is no int8 model.
 //
 // The error found in cross-validation would be misleading for training images. The final model contains their patches,
 // so their distances are near zero, where rounding matters most.
-func (m *Model) int8Error(ctx context.Context, cfg Config, images []*image.NRGBA) (score, heatmap float64, _ error) {
-	if m.Int8Graph == nil {
-		return 0, 0, nil
-	}
-	rt, err := ort.New(cfg.Runtime, slog.New(slog.DiscardHandler))
-	if err != nil {
-		return 0, 0, err
-	}
-	defer func() { _ = rt.Close() }()
-	fill := func(i int, input []byte) error {
-		taught.Tensor(input, images[i])
-		return nil
-	}
-	// Pass no defect classes, so that the model returns only the score and the heatmap.
-	manifest := m.float.extractor.Manifest(m.Decode, len(m.Images), len(m.Defects), nil)
-	var outputs [2][][]float32
-	for k, file := range [][]byte{m.Graph, m.Int8Graph} {
-		keep := func(_ int, out []float32) { outputs[k] = append(outputs[k], slices.Clone(out)) }
-		if err := (tensorGraph{file: file, manifest: manifest}).run(ctx, rt, len(images), fill, keep); err != nil {
-			return 0, 0, err
+func int8Error(exact, rounded [][]decode.Output) (score, heatmap float64) {
+	for i, outputs := range rounded {
+		for k, out := range outputs {
+			sum := 0.0
+			for at, v := range out.Data {
+				sum += math.Abs(float64(v - exact[i][k].Data[at]))
+			}
+			switch out.Name {
+			case taught.ScoreOutput:
+				score = max(score, sum)
+			case taught.MapOutput:
+				heatmap = max(heatmap, sum/float64(len(out.Data)))
+			}
 		}
 	}
-	for k, exact := range outputs[0] {
-		sum := 0.0
-		for i, rounded := range outputs[1][k] {
-			sum += math.Abs(float64(rounded - exact[i]))
-		}
-		if len(exact) == 1 {
-			score = max(score, sum)
-		} else {
-			heatmap = max(heatmap, sum/float64(len(exact)))
-		}
-	}
-	return score, heatmap, nil
+	return score, heatmap
 }

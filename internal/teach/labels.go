@@ -2,11 +2,12 @@ package teach
 
 import (
 	"context"
-	"encoding/binary"
 	"maps"
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/parallel"
+	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
@@ -133,33 +134,28 @@ func (l labelFeatures) read(dst []float32, image, patch int) {
 func (l labelFeatures) logits(ctx context.Context, networks []taught.Network, count int) ([][][]float64, error) {
 	patches := l[0].patches
 	width := l.width()
-	file, err := taught.Logits(patches, networks)
-	if err != nil {
-		return nil, err
-	}
-	joined := make([]float32, patches*width)
-	fill := func(i int, input []byte) error {
+	input := func(i int) []byte {
+		joined := make([]float32, patches*width)
 		for p := range patches {
 			l.read(joined[p*width:], i, p)
 		}
-		_, err := binary.Encode(input, binary.NativeEndian, joined)
-		return err
+		return diskcache.Bytes(joined)
 	}
 	out := make([][][]float64, len(networks))
-	visit := func(_ int, values []float32) {
+	for n := range out {
+		out[n] = make([][]float64, count)
+	}
+	visit := func(i int, values []float32) {
 		for n := range out {
 			one := make([]float64, patches)
 			for p := range one {
 				one[p] = float64(values[n*patches+p])
 			}
-			out[n] = append(out[n], one)
+			out[n][i] = one
 		}
 	}
-	err = tensorGraph{
-		file:     file,
-		manifest: taught.SimilarityManifest(patches, width),
-	}.run(ctx, l[0].rt, count, fill, visit)
-	return out, err
+	build := func() ([]byte, error) { return taught.Logits(patches, networks) }
+	return out, tensorGraph{build: build}.run(ctx, l[0].rt, count, input, visit)
 }
 
 // learnLabels trains a good/bad classifier, and adds it to s if it does well in cross-validation. It also trains s to
@@ -181,10 +177,10 @@ func (t *trainer) learnLabels(ctx context.Context, s *taught.Scorer, e *evidence
 		networks := make([]taught.Network, folds)
 		e.logits = make([][][]float64, folds)
 		for range taught.Rounds {
-			for fold, l := range learners {
-				l.Round(e.nearest, e.logits[fold])
-				networks[fold] = l.Network()
-			}
+			parallel.For(folds, func(fold int) {
+				learners[fold].Round(e.nearest, e.logits[fold])
+				networks[fold] = learners[fold].Network()
+			})
 			var err error
 			if e.logits, err = input.logits(ctx, networks, len(e.nearest)); err != nil {
 				return err

@@ -1,61 +1,54 @@
 package teach
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 
 	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
 // Score returns the anomaly scores (0 to 1) of count images, for choosing a threshold. It runs the float model on whole
 // images, without a recipe. An image that cannot be read or decoded gets inspection.NoScore.
 //
-// read(i) must return image i and, if the image shows a grid cell of a region, the cell's name.
+// read(i) must return image i and, if the image shows a grid cell of a region, the cell's name. It is called
+// concurrently.
 func (m *Model) Score(
 	ctx context.Context,
 	cfg Config,
 	count int,
 	read func(i int) (im inspection.Image, cell string, err error),
 ) ([]float64, error) {
-	l, err := m.newLoader()
-	if err != nil {
-		return nil, err
-	}
-	defer l.close()
+	l := m.newLoader()
 	rt, err := ort.New(cfg.Runtime, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = rt.Close() }()
-	scores := make([]float64, count)
-	fill := func(i int, input []byte) error {
+	scores := slices.Repeat([]float64{inspection.NoScore}, count)
+	fatal := make([]error, count)
+	decoding := make(chan struct{}, parallel.ReadAhead) // This semaphore bounds the memory for decoded frames.
+	input := func(i int) []byte {
+		decoding <- struct{}{}
+		defer func() { <-decoding }()
 		var loaded loadedImage
 		im, cell, err := read(i)
 		if err == nil {
 			loaded, err = l.load(im, cell)
 		}
-		switch {
-		case errors.Is(err, inspection.ErrUnavailable):
-			return err
-		case err == nil:
-			taught.Tensor(input, loaded.resized)
-		default:
-			scores[i] = inspection.NoScore
+		if errors.Is(err, inspection.ErrUnavailable) {
+			fatal[i] = err
 		}
-		return nil
-	}
-	graph := tensorGraph{
-		file:     m.Graph,
-		manifest: m.float.extractor.Manifest(m.Decode, len(m.Images), len(m.Defects), m.Classes),
-		output:   taught.ScoreOutput,
-	}
-	err = graph.run(ctx, rt, count, fill, func(i int, out []float32) {
-		if scores[i] != inspection.NoScore {
-			scores[i] = float64(out[0])
+		if err != nil {
+			return nil
 		}
-	})
-	return scores, err
+		return tensorOf(loaded.resized)
+	}
+	graph := tensorGraph{build: func() ([]byte, error) { return m.Graph, nil }}
+	err = graph.run(ctx, rt, count, input, func(i int, score []float32) { scores[i] = float64(score[0]) })
+	return scores, cmp.Or(err, cmp.Or(fatal...))
 }

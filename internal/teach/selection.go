@@ -2,9 +2,9 @@ package teach
 
 import (
 	"context"
-	"encoding/binary"
 	"slices"
 
+	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
@@ -20,44 +20,56 @@ func (t *trainer) selectPatches(s taught.Scorer, banks []cellBank) (selected [][
 // lateFeatures runs the selected patches of each image through the late layers. The argument states contains the early
 // layers' hidden states, in which the class token precedes the patches.
 func lateFeatures(ctx context.Context, e taught.Extractor, states features, selected [][]int) (features, error) {
-	file, err := e.LateFeatures()
-	if err != nil {
-		return features{}, err
-	}
 	late := states
-	late.images = nil
+	late.images = make([][]float32, len(selected))
 	late.patches = e.Selected()
 	late.selected = selected
 	late.allPatches = e.Size.Patches()
-	fill := func(i int, input []byte) error {
+	input := func(i int) []byte {
 		classToken := i * states.patches
 		tokens := []int{classToken}
 		for _, p := range selected[i] {
 			tokens = append(tokens, classToken+1+p)
 		}
-		_, err := binary.Encode(input, binary.NativeEndian, states.gather(tokens))
-		return err
+		return diskcache.Bytes(states.gather(tokens))
 	}
-	keep := func(_ int, out []float32) { late.images = append(late.images, slices.Clone(out)) }
-	graph := tensorGraph{file: file, manifest: taught.SimilarityManifest(1+late.patches, late.width)}
-	err = graph.run(ctx, states.rt, len(selected), fill, keep)
-	return late, err
+	keep := func(i int, out []float32) { late.images[i] = slices.Clone(out) }
+	return late, late.lateGraph(e).run(ctx, late.rt, len(selected), input, keep)
 }
 
-// int8LateFeatures is like lateFeatures for the int8 graph, which selects slightly different patches. The images are
-// scored with that selection, so that the comparison of the two graphs includes its effect. The memory bank stores the
-// same patches as the float graph's bank does.
+// allLateFeatures is like lateFeatures for all patches. To save memory, the result overwrites the hidden states.
+func allLateFeatures(ctx context.Context, e taught.Extractor, states features) (features, error) {
+	late := states
+	late.patches = e.Size.Patches()
+	keep := func(i int, out []float32) { late.images[i] = append(late.images[i][:0], out...) }
+	return late, late.lateGraph(e).run(ctx, late.rt, len(late.images), states.tensor, keep)
+}
+
+// lateGraph returns the graph that computes the late features f. Its input consists of the selected patches, so a
+// cached output is used exactly if the image and its selection are unchanged.
+func (f features) lateGraph(e taught.Extractor) tensorGraph {
+	build := func() ([]byte, error) { return e.LateFeatures(f.patches) }
+	return tensorGraph{build: build, cache: f.cache, key: e.Key("late features")}
+}
+
+// int8LateFeatures is like lateFeatures for the int8 graph, which selects slightly different patches. The images in
+// `compared` are scored with that selection, so that the comparison of the two graphs includes its effect. The memory
+// bank stores the same patches as the float graph's bank does.
 func (t *trainer) int8LateFeatures(
-	ctx context.Context, e taught.Extractor, states features, selected [][]int,
+	ctx context.Context, e taught.Extractor, states features, selected [][]int, compared []int,
 ) (features, error) {
 	n := len(selected)
-	states.images = slices.Repeat(states.images, 2)
-	late, err := lateFeatures(ctx, e, states, slices.Concat(selected, t.selected))
+	states.images = slices.Concat(states.images, pick(states.images, compared))
+	late, err := lateFeatures(ctx, e, states, slices.Concat(t.selected, pick(selected, compared)))
 	if err != nil {
 		return late, err
 	}
-	late.stored = late.images[n:]
-	late.images = late.images[:n]
+	scored := make([][]float32, n)
+	for k, i := range compared {
+		scored[i] = late.images[n+k]
+	}
+	late.stored = late.images[:n]
+	late.images = scored
 	late.selected = selected
 	return late, nil
 }

@@ -30,13 +30,7 @@ func trainFine(t *testing.T, req Request) *Model {
 // heatmapOf runs the float graph on an image of the input's size, and returns each patch's score.
 func heatmapOf(t *testing.T, m *Model, im *image.NRGBA) (heat []float32) {
 	t.Helper()
-	fill := func(_ int, input []byte) error {
-		taught.Tensor(input, im)
-		return nil
-	}
-	graph := tensorGraph{m.Graph, models.WithoutSections(m.Manifest, "variants"), taught.MapOutput}
-	must(0, graph.run(t.Context(), newRuntime(t), 1, fill, func(_ int, out []float32) { heat = slices.Clone(out) }))
-	return heat
+	return must(runModel(t.Context(), Config{}, m.Graph, []*image.NRGBA{im}))[0][1].Data
 }
 
 func TestGraphScoresSelectedAndDroppedPatchesAsTeachingDoes(t *testing.T) {

@@ -2,68 +2,133 @@ package teach
 
 import (
 	"context"
-	"errors"
-	"testing/fstest"
+	"image"
+	"log/slog"
+	"runtime"
+	"sync"
+	"time"
 
-	"github.com/assay-vision/assay/inference"
-	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/parallel"
+	"github.com/assay-vision/assay/internal/diskcache"
+	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
-// tensorGraph is an in-memory ONNX model with one input, together with the manifest needed to load it.
+// tensorGraph is an in-memory ONNX graph with one input, of which only the first output is read.
 type tensorGraph struct {
-	file, manifest []byte
-	output         string // name of the output to read; if empty, all outputs are read
+	// build returns the graph's file. It is not called if the cache has the outputs for all inputs.
+	build func() ([]byte, error)
+	// cache, if not nil, keeps the output for each input. The key must then identify the graph.
+	cache *diskcache.Cache
+	key   diskcache.Key
+	// onTime, if not nil, gets the CPU time of the run on input i. For a cached output, that is the original run's time.
+	onTime func(i int, took time.Duration)
 }
 
-// run runs the graph on count inputs, one at a time, with the same session options as a node. It calls fill to write
-// each input, and visit with each output. The output is valid only until visit returns.
+// run runs the graph on `count` inputs, on all cores. Both callbacks are called concurrently. If `input` returns nil,
+// that index is skipped. An output is valid only until visit returns.
 func (g tensorGraph) run(
-	ctx context.Context,
-	rt inference.Runtime,
-	count int,
-	fill func(i int, input []byte) error,
-	visit func(i int, out []float32),
-) (err error) {
-	repo, err := models.Open(models.Root{
-		Name: "training",
-		FS: fstest.MapFS{
-			"taught/1/" + models.GraphFile:    {Data: g.file},
-			"taught/1/" + models.ManifestFile: {Data: g.manifest},
-		},
+	ctx context.Context, rt *ort.Runtime, count int, input func(i int) []byte, visit func(i int, out []float32),
+) error {
+	var graph *ort.Graph
+	load := sync.OnceValue(func() error {
+		file, err := g.build()
+		if err == nil {
+			graph, err = rt.LoadGraph(file)
+		}
+		return err
 	})
-	if err != nil {
-		return err
-	}
-	m, err := repo.Get("taught", "")
-	if err != nil {
-		return err
-	}
-	session, err := rt.Open(ctx, m, inference.OpenOptions{MaxLeases: 1})
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, session.Close()) }()
-	batch, err := session.Lease(1)
-	if err != nil {
-		return err
-	}
-	defer batch.Release()
-	for i := range count {
-		if err := ctx.Err(); err != nil {
-			return err
+	defer func() {
+		if graph != nil {
+			_ = graph.Close()
 		}
-		if err := fill(i, batch.Inputs()[0]); err != nil {
-			return err
+	}()
+	type buffers struct {
+		outputs []decode.Output
+		entry   []byte // A cache entry contains the output, and then the run's time in nanoseconds, all as float32.
+	}
+	return parallel.Try(ctx, count, func(b *buffers, i int) (err error) {
+		in := input(i)
+		if in == nil {
+			return nil
 		}
-		outs, err := batch.Run()
-		if err != nil {
-			return err
+		var key diskcache.Key
+		if g.cache != nil {
+			key = diskcache.KeyOf(g.key, rt.Version(), in)
 		}
-		for _, out := range outs {
-			if g.output == "" || g.output == out.Name {
-				visit(i, out.Data)
+		var took time.Duration
+		var out []float32
+		if entry, found := g.cache.Get(key, b.entry); found {
+			b.entry = entry
+			values := diskcache.Values[float32](entry)
+			out = values[:len(values)-1]
+			took = time.Duration(values[len(out)])
+		} else {
+			if err := load(); err != nil {
+				return err
+			}
+			if took = cpuTime(func() { b.outputs, err = graph.Run(in, b.outputs) }); err != nil {
+				return err
+			}
+			if out = b.outputs[0].Data; g.cache != nil {
+				b.entry = append(b.entry[:0], diskcache.Bytes(out)...)
+				b.entry = append(b.entry, diskcache.Bytes([]float32{float32(took)})...)
+				g.cache.Put(key, b.entry)
 			}
 		}
+		if g.onTime != nil {
+			g.onTime(i, took)
+		}
+		visit(i, out)
+		return nil
+	})
+}
+
+// cpuTime returns the CPU time that f uses on the calling goroutine.
+func cpuTime(f func()) time.Duration {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	start := threadTime()
+	f()
+	return threadTime() - start
+}
+
+// runModel runs a finished model's graph on images of its input size, and returns all outputs for each image.
+func runModel(ctx context.Context, cfg Config, file []byte, images []*image.NRGBA) ([][]decode.Output, error) {
+	rt, err := ort.New(cfg.Runtime, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return nil, err
 	}
-	return nil
+	defer func() { _ = rt.Close() }()
+	graph, err := rt.LoadGraph(file)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = graph.Close() }()
+	outputs := make([][]decode.Output, len(images))
+	return outputs, parallel.Try(ctx, len(images), func(_ *struct{}, i int) (err error) {
+		outputs[i], err = graph.Run(tensorOf(images[i]), nil)
+		return err
+	})
+}
+
+func tensorOf(im *image.NRGBA) []byte {
+	tensor := make([]byte, 3*im.Rect.Dx()*im.Rect.Dy())
+	taught.Tensor(tensor, im)
+	return tensor
+}
+
+// countSteps returns a function that reports one more step to `progress`, which may be nil. Several goroutines may
+// call the result, but `progress` gets one call at a time, and none after ctx has ended.
+func countSteps(ctx context.Context, total int, progress func(done, total int)) func() {
+	var mu sync.Mutex
+	done := 0
+	return func() {
+		mu.Lock()
+		defer mu.Unlock()
+		if done++; progress != nil && ctx.Err() == nil {
+			progress(done, total)
+		}
+	}
 }

@@ -7,14 +7,12 @@ import (
 	"fmt"
 	"image"
 	"log/slog"
-	"math"
-	"runtime"
 	"slices"
 	"time"
 
-	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
 )
@@ -46,8 +44,8 @@ type Example struct {
 	Part  string
 	Image inspection.Image
 	File  []byte // File contains the original file from which Image was cropped. It is nil if Image is not a crop.
-	// Load may be set instead of Image, so that large images need not all be in memory. It is called several times. If
-	// it fails, the example is skipped.
+	// Load may be set instead of Image, so that large images need not all be in memory. It is called several times,
+	// and concurrently with the Load of other examples. If it fails, the example is skipped.
 	Load func() (inspection.Image, error)
 }
 
@@ -96,7 +94,7 @@ type SortModel struct {
 // TrainSorter teaches a classifier (ADR 0153). It chooses the pooling and the size by cross-validation, and takes the
 // smallest size that is equally accurate. An error about the request or its examples wraps inspection.ErrInvalid.
 func TrainSorter(ctx context.Context, cfg Config, req SortRequest) (best *SortModel, err error) {
-	dino, err := req.validate()
+	dino, err := req.validate(cfg.Cache)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +119,7 @@ func TrainSorter(ctx context.Context, cfg Config, req SortRequest) (best *SortMo
 		if err := m.load(ctx, req.Examples); err != nil {
 			return nil, err
 		}
-		if err := m.fit(ctx, rt, e, req); err != nil {
+		if err := m.fit(ctx, rt, cfg.Cache, e, req); err != nil {
 			return nil, err
 		}
 		if best == nil || m.sorter.Loss() < best.sorter.Loss()-tolerance {
@@ -151,7 +149,7 @@ func (r SortRequest) sides() []int {
 }
 
 // validate checks the request, and returns the backbone of the grade fine if the request uses that grade.
-func (r SortRequest) validate() (*taught.DINO, error) {
+func (r SortRequest) validate(cache *diskcache.Cache) (*taught.DINO, error) {
 	if n := len(r.Classes); n < inspection.MinSortClasses || n > inspection.MaxSortClasses {
 		return nil, fmt.Errorf("%w: a classifier needs %d to %d classes, and this one has %d",
 			inspection.ErrInvalid, inspection.MinSortClasses, inspection.MaxSortClasses, n)
@@ -165,41 +163,35 @@ func (r SortRequest) validate() (*taught.DINO, error) {
 			return nil, fmt.Errorf("%w: rename the class", err)
 		}
 	}
-	return Request{Grade: r.grade(), Backbone: r.Backbone, Side: r.Side}.validate()
+	return Request{Grade: r.grade(), Backbone: r.Backbone, Side: r.Side}.validate(cache)
 }
 
 // fit extracts the examples' features, and fits the regression.
-func (m *SortModel) fit(ctx context.Context, rt inference.Runtime, e taught.Extractor, req SortRequest) error {
-	file, err := e.SortFeatures()
-	if err != nil {
-		return err
+func (m *SortModel) fit(
+	ctx context.Context, rt *ort.Runtime, cache *diskcache.Cache, e taught.Extractor, req SortRequest,
+) error {
+	examples := make([]taught.SortExample, len(m.Examples))
+	times := make([]time.Duration, len(examples))
+	step := countSteps(ctx, len(examples), req.Progress)
+	graph := tensorGraph{
+		build:  e.SortFeatures,
+		cache:  cache,
+		key:    e.Key("sort features"),
+		onTime: func(i int, took time.Duration) { times[i] = took },
 	}
-	runtime.LockOSThread() // for threadTime
-	defer runtime.UnlockOSThread()
-	var examples []taught.SortExample
-	var start time.Duration
-	shortest := time.Duration(math.MaxInt64)
-	fill := func(i int, input []byte) error {
-		taught.Tensor(input, m.Examples[i].Resized)
-		start = threadTime()
-		return nil
-	}
-	keep := func(i int, features []float32) {
-		shortest = min(shortest, threadTime()-start)
-		examples = append(examples, taught.SortExample{
+	input := func(i int) []byte { return tensorOf(m.Examples[i].Resized) }
+	err := graph.run(ctx, rt, len(examples), input, func(i int, features []float32) {
+		examples[i] = taught.SortExample{
 			Features: slices.Clone(features),
 			Class:    m.classIndex(m.Examples[i].Class),
 			Group:    m.group(i),
-		})
-		if req.Progress != nil {
-			req.Progress(i+1, len(m.Examples))
 		}
-	}
-	graph := tensorGraph{file: file, manifest: e.FeaturesManifest()}
-	if err := graph.run(ctx, rt, len(m.Examples), fill, keep); err != nil {
+		step()
+	})
+	if err != nil {
 		return err
 	}
-	m.PartTime = shortest * time.Duration(max(req.RunsPerPart, 1))
+	m.PartTime = slices.Min(times) * time.Duration(max(req.RunsPerPart, 1))
 	m.Budget = max(defaultBudget, (2*m.PartTime + time.Second).Truncate(time.Second))
 	m.sorter, err = taught.FitSorter(ctx, e, len(m.Classes), examples)
 	return err

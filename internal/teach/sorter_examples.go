@@ -2,13 +2,15 @@ package teach
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -23,8 +25,8 @@ func (x Example) image() (inspection.Image, error) {
 // aspectRatio returns the median ratio of width to height among the readable examples.
 func (r SortRequest) aspectRatio() float64 {
 	var ratios []float64
-	for _, x := range r.Examples {
-		im, err := x.image()
+	read := func(_ int, x Example) (inspection.Image, error) { return x.image() }
+	for im, err := range parallel.MapSeq(slices.All(r.Examples), read) {
 		if err != nil {
 			continue // SortModel.load reports the error.
 		}
@@ -41,37 +43,35 @@ func (r SortRequest) aspectRatio() float64 {
 // load resizes the examples to the model's input, and checks that each class has enough of them. Unusable examples go
 // to m.Skipped. An image that appears in two classes stays in both, so that the confusion matrix shows the conflict.
 func (m *SortModel) load(ctx context.Context, examples []Example) error {
-	l, err := (&Model{Size: m.Size}).newLoader()
-	if err != nil {
-		return err
-	}
-	defer l.close()
+	l := (&Model{Size: m.Size}).newLoader()
 	l.allowsBlank = true
-	seen := map[string]map[[sha256.Size]byte]string{}
+	seen := map[string]map[xxh3.Uint128]string{}
 	for _, class := range m.Classes {
-		seen[class.Name] = map[[sha256.Size]byte]string{}
+		seen[class.Name] = map[xxh3.Uint128]string{}
 	}
-	for _, x := range examples {
+	load := func(_ int, x Example) (SortedExample, error) {
 		var im loadedImage
 		source, err := x.image()
 		if err == nil {
 			im, err = l.load(source, "")
 		}
+		return SortedExample{Name: x.Name, Class: x.Class, Resized: im.resized, source: x, facts: im.facts}, err
+	}
+	for x, err := range parallel.MapSeq(slices.All(examples), load) {
 		l.names = seen[x.Class]
 		switch {
 		case ctx.Err() != nil, errors.Is(err, inspection.ErrUnavailable):
 			return errors.Join(ctx.Err(), err)
 		case l.names == nil:
 			err = fmt.Errorf("its class %q is not one of the classes to teach", x.Class)
-		case err == nil && im.facts.Contrast >= minContrast:
-			err = l.checkDuplicate(x.Name, im.resized)
+		case err == nil && x.facts.Contrast >= minContrast:
+			err = l.checkDuplicate(x.Name, x.Resized)
 		}
 		if err != nil {
 			m.Skipped = append(m.Skipped, SkippedImage{x.Name, err})
 			continue
 		}
-		m.Examples = append(m.Examples,
-			SortedExample{Name: x.Name, Class: x.Class, Resized: im.resized, source: x, facts: im.facts})
+		m.Examples = append(m.Examples, x)
 	}
 	m.skipBlanks()
 	return m.checkCounts()

@@ -6,16 +6,13 @@ import (
 	"fmt"
 	"image"
 	"image/png"
-	"log/slog"
 	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
 
 	"github.com/assay-vision/assay/inference"
-	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -37,6 +34,7 @@ func (m *SortModel) Version(
 	for _, pair := range m.Confused {
 		t.Confused = append(t.Confused, pair[:])
 	}
+	var images []*image.NRGBA
 	for i, x := range m.Examples {
 		entry, known := origins[x.Name]
 		if !known {
@@ -45,10 +43,11 @@ func (m *SortModel) Version(
 		entry.File = fmt.Sprintf("%s/%04d.png", ExamplesFolder, i+1)
 		entry.Class = x.Class
 		entry.HeldOutClass = x.Answer
-		if files[entry.File], err = quickPNG(x.Resized); err != nil {
-			return nil, t, err
-		}
+		images = append(images, x.Resized)
 		t.Images = append(t.Images, entry)
+	}
+	if err := addPNGs(ctx, files, t.Images, images, nil); err != nil {
+		return nil, t, err
 	}
 	set, err := m.goldenSet(ctx, cfg, files)
 	if err != nil {
@@ -134,20 +133,14 @@ func (m *SortModel) goldenSet(ctx context.Context, cfg Config, files map[string]
 func sortScores(
 	ctx context.Context, cfg Config, files map[string][]byte, images []*image.NRGBA,
 ) (scores [][]float32, _ error) {
-	rt, err := ort.New(cfg.Runtime, slog.New(slog.DiscardHandler))
+	outputs, err := runModel(ctx, cfg, files[models.GraphFile], images)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = rt.Close() }()
-	fill := func(i int, input []byte) error {
-		taught.Tensor(input, images[i])
-		return nil
+	for _, out := range outputs {
+		scores = append(scores, out[0].Data)
 	}
-	graph := tensorGraph{file: files[models.GraphFile], manifest: files[models.ManifestFile]}
-	err = graph.run(ctx, rt, len(images), fill, func(_ int, out []float32) {
-		scores = append(scores, slices.Clone(out))
-	})
-	return scores, err
+	return scores, nil
 }
 
 // clearest returns the example for which its own class had the greatest lead in cross-validation.

@@ -1,15 +1,15 @@
 package teach
 
 import (
+	"cmp"
 	"context"
 	"math"
-	"runtime"
 	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
 )
@@ -17,7 +17,7 @@ import (
 // runTime estimates a model's time per image on one core, by timing an untrained model of the same size.
 //
 // It measures CPU time. Wall time would be too high on a busy machine, and a needlessly small model would be chosen.
-func runTime(ctx context.Context, rt inference.Runtime, e taught.Extractor, turns int) (time.Duration, error) {
+func runTime(ctx context.Context, rt *ort.Runtime, e taught.Extractor, turns int) (time.Duration, error) {
 	s := taught.Scorer{Threshold: 1}
 	for _, width := range pick(e.Widths(), e.BankMaps()) {
 		patches := slices.Repeat([]float32{0.01}, bankSize(e.Size, turns)*width)
@@ -28,18 +28,21 @@ func runTime(ctx context.Context, rt inference.Runtime, e taught.Extractor, turn
 	if err != nil {
 		return 0, err
 	}
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	var start time.Duration
-	shortest := time.Duration(math.MaxInt64)
-	before := func(int, []byte) error {
-		start = threadTime()
-		return nil
+	graph, err := rt.LoadGraph(file)
+	if err != nil {
+		return 0, err
 	}
-	after := func(int, []float32) { shortest = min(shortest, threadTime()-start) }
-	graph := tensorGraph{file, e.Manifest(models.DecodeFull, minImages, 0, nil), taught.ScoreOutput}
-	err = graph.run(ctx, rt, 2, before, after)
-	return shortest, err
+	defer func() { _ = graph.Close() }()
+	const runs = 3 // The first run is slow, because it allocates the memory.
+	black := make([]byte, 3*e.Size.Width*e.Size.Height)
+	shortest := time.Duration(math.MaxInt64)
+	for range runs {
+		shortest = min(shortest, cpuTime(func() { _, err = graph.Run(black, nil) }))
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return 0, err
+		}
+	}
+	return shortest, nil
 }
 
 // threadTime returns the CPU time used by the calling thread. If that is unavailable, it returns the wall-clock time.

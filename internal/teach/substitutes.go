@@ -12,8 +12,8 @@ import (
 // the threshold would be too high. Substitutes fill that gap, at a fraction of the cost of one bank for each part. They
 // are used only in cross-validation, and are not stored in the model.
 type substitute struct {
-	patch       int // an index as for features.patch
-	heldOutPart int
+	Patch       int // an index as for features.patch
+	HeldOutPart int
 }
 
 // needsSubstitutes reports whether the images show enough physical parts for substitutes to improve the threshold.
@@ -35,39 +35,41 @@ func (b *memoryBank) needsSubstitutes(images []int) bool {
 func (b *memoryBank) findSubstitutes(skipped []int, cutoff float64, earlier []substitute) (found []substitute) {
 	earlierFor := map[int][]int{}
 	for _, s := range earlier {
-		earlierFor[s.heldOutPart] = append(earlierFor[s.heldOutPart], s.patch)
+		earlierFor[s.HeldOutPart] = append(earlierFor[s.HeldOutPart], s.Patch)
 	}
 	for _, index := range skipped {
 		n := &b.neighbours[index]
 		isMember := b.nearestDistance[index] < 0
-		if isMember || n.part == b.partOf(index) || n.distanceWithout(n.part) <= cutoff {
+		if isMember || n.Part == b.partOf(index) || n.distanceWithout(n.Part) <= cutoff {
 			continue
 		}
 		covers := func(other int) bool { return b.distance(index, other) <= cutoff }
-		if others := earlierFor[n.part]; !slices.Contains(others, index) && !slices.ContainsFunc(others, covers) {
-			found = append(found, substitute{patch: index, heldOutPart: n.part})
+		if others := earlierFor[n.Part]; !slices.Contains(others, index) && !slices.ContainsFunc(others, covers) {
+			found = append(found, substitute{Patch: index, HeldOutPart: n.Part})
 		}
 	}
 	return found
 }
 
-// addSubstitutes updates the held-out distances of each part's patches with the substitutes for that part.
-func (b *memoryBank) addSubstitutes(ctx context.Context, substitutes []substitute) error {
+// addSubstitutes updates the held-out distances of the given images with the substitutes for each image's part.
+func (b *memoryBank) addSubstitutes(ctx context.Context, images []int, substitutes []substitute) error {
 	b.substitutes = append(b.substitutes, substitutes...)
 	// Blocks of the bank's size need no more memory than a search of the bank does.
 	for block := range slices.Chunk(substitutes, len(b.members)) {
 		indices := make([]int, len(block))
 		columnsFor := map[int][]int{}
 		for k, s := range block {
-			indices[k] = s.patch
-			columnsFor[s.heldOutPart] = append(columnsFor[s.heldOutPart], k)
+			indices[k] = s.Patch
+			columnsFor[s.HeldOutPart] = append(columnsFor[s.HeldOutPart], k)
 		}
-		err := b.compare(ctx, indices, func(image int, cosines []float32) {
+		isUnaffected := func(image int) bool { return columnsFor[b.partOf(image*b.patches)] == nil }
+		affected := slices.DeleteFunc(slices.Clone(images), isUnaffected)
+		err := b.compare(ctx, affected, indices, func(image int, cosines []float32) {
 			at := image * b.patches
 			columns := columnsFor[b.partOf(at)]
 			for row := range slices.Chunk(cosines, len(block)) {
 				for _, k := range columns {
-					b.heldOut[at] = min(b.heldOut[at], cosineDistance(row[k]))
+					b.heldOut[at] = min(b.heldOut[at], cosineDistance(row[k]-b.colourPenalty(at, indices[k])))
 				}
 				at++
 			}

@@ -10,11 +10,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
 )
@@ -26,6 +26,9 @@ const minImages = 3
 type Config struct {
 	Runtime ort.Config     // Runtime configures ONNX Runtime. This package always runs models on the CPU.
 	Limits  imaging.Limits // Limits restricts the size of the images in a model's self-test (golden set).
+	// Cache keeps crops, features and other intermediate results for the next training. It may be nil. The model is the
+	// same with and without it.
+	Cache *diskcache.Cache
 }
 
 // GoodImage is an image of a good part.
@@ -118,7 +121,7 @@ func (r Request) runs() int { return max(r.RunsPerPart, 1) }
 
 // validate checks the request. It also returns the network parsed from r.Backbone, or nil if training will not use that
 // network.
-func (r Request) validate() (dino *taught.DINO, err error) {
+func (r Request) validate(cache *diskcache.Cache) (dino *taught.DINO, err error) {
 	switch {
 	case r.Side != 0 && (r.Side < taught.MinSide || r.Side > taught.MaxSide):
 		err = fmt.Errorf("%w: an input size of %d px: want %d to %d",
@@ -129,7 +132,7 @@ func (r Request) validate() (dino *taught.DINO, err error) {
 	case r.CycleTime != 0 && (r.CycleTime < time.Millisecond || r.CycleTime > time.Hour):
 		err = fmt.Errorf("%w: a cycle time of %s: want 1ms to 1h", inspection.ErrInvalid, r.CycleTime)
 	case r.Grade == taught.Fine, r.chooses() && r.Backbone != nil:
-		if dino, err = taught.ReadDINO(r.Backbone); err != nil {
+		if dino, err = taught.ReadCachedDINO(r.Backbone, cache); err != nil {
 			err = fmt.Errorf("the backbone of grade fine: %w; `make fine` writes %s", err, BackboneFile)
 		}
 	case r.Grade != "" && r.Grade != taught.Standard:
@@ -144,8 +147,8 @@ type Model struct {
 	// Int8Graph is a quantised copy of Graph that runs faster on CPUs. It is nil if it was too inaccurate: either
 	// Int8Deviation exceeded MaxInt8Deviation, or the graph failed the golden set in Model.Version.
 	Int8Graph []byte
-	// Int8Deviation is the root mean square difference between the scores of Graph and Int8Graph on the training
-	// images.
+	// Int8Deviation is the root mean square difference between the scores of Graph and Int8Graph on the bad
+	// training images and a sample of the good ones.
 	Int8Deviation float64
 	Manifest      []byte // Manifest is the content of the file model.yaml.
 	Decode        models.Decode
@@ -182,8 +185,10 @@ type Model struct {
 	Hidden float64
 
 	// facts maps the name of each new good training image to its size, brightness and other properties.
-	facts       map[string]inspection.ImageFacts
-	fileKeys    map[string][]string // fileKeys maps each image's name to the models.ImageKeys of its whole frame.
+	facts    map[string]inspection.ImageFacts
+	fileKeys map[string][]string // fileKeys maps each image's name to the models.ImageKeys of its whole frame.
+	// basePNGs contains the file of each resized image that is inherited from the previous version.
+	basePNGs    map[*image.NRGBA][]byte
 	cells       models.Cells
 	float, int8 graphSource
 	turns       int
@@ -230,10 +235,10 @@ func (p ScoredImage) HeatAt(x, y int) float64 {
 // images deliberately.
 // Given at least MinDefects bad parts, Train also fits and cross-validates a classifier. See Threshold for how the
 // threshold is chosen.
-// Train runs on the calling goroutine, and is deterministic for a given Grade and Side. Errors wrap
+// Train uses all cores. For a given Grade and Side, it gives the same model on any number of cores. Errors wrap
 // inspection.ErrInvalid or ErrUnavailable, or come from ctx.
 func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Model, error) {
-	dino, err := req.validate()
+	dino, err := req.validate(cfg.Cache)
 	if err != nil {
 		return nil, err
 	}
@@ -259,7 +264,7 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 		took, err := timeOf(m, true)
 		return m, took, err
 	}
-	s.train = func(ctx context.Context, m *Model) error { return m.train(ctx, rt, req, backbones[m.Grade]) }
+	s.train = func(ctx context.Context, m *Model) error { return m.train(ctx, rt, cfg.Cache, req, backbones[m.Grade]) }
 	m, err := s.run(ctx)
 	if err == nil && !req.FloatOnly {
 		err = m.addInt8(ctx)
@@ -279,7 +284,9 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 }
 
 // train loads the images and fits the model. chooseInput must have been called first.
-func (m *Model) train(ctx context.Context, rt inference.Runtime, req Request, dino *taught.DINO) error {
+func (m *Model) train(
+	ctx context.Context, rt *ort.Runtime, cache *diskcache.Cache, req Request, dino *taught.DINO,
+) error {
 	set, err := m.load(ctx, req)
 	if err != nil {
 		return err
@@ -290,6 +297,7 @@ func (m *Model) train(ctx context.Context, rt inference.Runtime, req Request, di
 	}
 	t := &trainer{
 		rt:          rt,
+		cache:       cache,
 		extractor:   taught.Extractor{Size: m.Size, DINO: dino, Cells: m.cells},
 		set:         set,
 		defects:     m.Defects,
@@ -312,12 +320,7 @@ func (m *Model) train(ctx context.Context, rt inference.Runtime, req Request, di
 	t.numberParts(taught.Indices(len(set.images)))
 	t.extractor.Labelled = len(m.Defects) >= MinDefects
 	t.extractor.Selects = dino != nil && !t.extractor.Labelled
-	done := 0
-	step := func() {
-		if done++; req.Progress != nil {
-			req.Progress(done, len(t.parts)+1)
-		}
-	}
+	step := countSteps(ctx, len(t.parts)+1, req.Progress)
 	if t.maps, err = t.extract(ctx, t.extractor, step); err != nil {
 		return err
 	}

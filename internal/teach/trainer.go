@@ -5,9 +5,11 @@ import (
 	"image"
 	"slices"
 
-	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/locate"
+	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inference/vision"
+	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
@@ -27,7 +29,8 @@ const (
 
 // trainer fits a model. It refers to images by index: good images come first, then bad images, then rotated copies.
 type trainer struct {
-	rt          inference.Runtime
+	rt          *ort.Runtime
+	cache       *diskcache.Cache
 	extractor   taught.Extractor
 	set         trainingSet
 	defects     []LearnedDefect
@@ -105,38 +108,37 @@ func (t *trainer) numberParts(good []int) {
 
 // extract computes the feature vectors of every image with e's pretrained networks. It calls step after each image.
 func (t *trainer) extract(ctx context.Context, e taught.Extractor, step func()) (maps []features, err error) {
-	file, err := e.Features()
-	if err != nil {
-		return nil, err
-	}
+	// Always extract everything, so that the cached features still serve when a model gets labels or ignores colour.
+	full := taught.Extractor{Size: e.Size, DINO: e.DINO, Mask: e.Mask, Int8: e.Int8, Labelled: true, Colour: true}
 	for k, width := range e.Widths() {
 		maps = append(maps, features{
 			rt:      t.rt,
+			cache:   t.cache,
 			patches: e.Lengths()[k],
 			width:   width,
+			images:  make([][]float32, len(t.parts)),
 			parts:   t.parts,
 			inInt8:  e.Int8 && len(e.Cells) == 0,
 		})
 	}
-	fill := func(i int, input []byte) error {
-		taught.Tensor(input, t.image(i))
-		return nil
+	colours := make([][]float32, len(t.parts))
+	if e.Colour {
+		maps[e.BankMaps()[0]].colours = colours
 	}
-	err = tensorGraph{
-		file:     file,
-		manifest: e.FeaturesManifest(),
-	}.run(ctx, t.rt, len(t.parts), fill, func(_ int, out []float32) {
-		for k, f := range maps {
+	input := func(i int) []byte { return tensorOf(t.image(i)) }
+	graph := tensorGraph{build: full.Features, cache: t.cache, key: full.Key("features")}
+	err = graph.run(ctx, t.rt, len(t.parts), input, func(i int, out []float32) {
+		for _, f := range maps {
 			n := f.patches * f.width
-			maps[k].images = append(f.images, slices.Clone(out[:n]))
+			f.images[i] = slices.Clone(out[:n])
 			out = out[n:]
 		}
-		if e.Colour {
-			first := &maps[e.BankMaps()[0]]
-			first.colours = append(first.colours, slices.Clone(out))
-		}
+		colours[i] = slices.Clone(out[len(out)-e.Size.Patches()*taught.ColourWidth:])
 		step()
 	})
+	if err == nil && e.DINO != nil && !e.Selects {
+		maps[taught.LateMap], err = allLateFeatures(ctx, e, maps[taught.LateMap])
+	}
 	return maps, err
 }
 
@@ -156,21 +158,29 @@ func (t *trainer) screenAmong(ctx context.Context, images []int) (screening, err
 	excluded := make([]bool, n)
 	distances := make([]float64, n)
 	robust := make([]float64, n)
-	embeddings := make([]taught.Embedding, n)
+	// An inherited image is never reported as an outlier, and only helps to say what is usual. So a sample of those
+	// images is measured, and each of the others takes the values of the last sampled image before it.
+	fromBase := pick(t.set.fromBase, images)
+	inherited := slices.DeleteFunc(f.all(), func(i int) bool { return !fromBase[i] })
+	measured := slices.Concat(evenSample(inherited), falseIndices(fromBase))
 	sample := f.sample(falseIndices(excluded), screeningPatches)
-	err := f.compare(ctx, sample, func(i int, cosines []float32) {
-		nearest := make([]float32, 0, f.patches*n)
-		for ofOneImage := range slices.Chunk(cosines, len(sample)/n) {
-			nearest = append(nearest, maxCosine(ofOneImage))
-		}
+	build := func() ([]byte, error) { return taught.NearestInGroups(f.patches, f.width, f.gather(sample), n) }
+	input := f.of(measured).tensor
+	err := tensorGraph{build: build}.run(ctx, f.rt, len(measured), input, func(k int, nearest []float32) {
+		i := measured[k]
 		distances[i] = taught.Distance(taught.Distances(nearest, n, i))
 		robust[i] = taught.RobustDistance(nearest, n)
-		embeddings[i] = taught.Embed(f.images[i])
 	})
 	if err != nil {
 		return screening{}, err
 	}
-	outliers := taught.Outliers(robust, embeddings)
+	for k, i := range inherited {
+		if !slices.Contains(measured, i) {
+			distances[i] = distances[inherited[k-1]]
+			robust[i] = robust[inherited[k-1]]
+		}
+	}
+	outliers := taught.Outliers(robust, parallel.Map(f.images, taught.Embed))
 	if t.set.hasBase() {
 		return screening{excluded, outliers, distances}, nil
 	}

@@ -3,18 +3,18 @@ package teach
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"image"
-	"log/slog"
 	"maps"
 	"math"
 	"os"
 	"path/filepath"
 	"slices"
 
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/scratch"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -29,16 +29,14 @@ func (m *Model) Version(
 	origins map[string]models.TrainingImage,
 ) (map[string][]byte, models.Training, error) {
 	files := map[string][]byte{}
-	var err error
+	var images []*image.NRGBA
 	t.Images = nil
 	t.Turns = m.turns
 	t.Colour = m.Colour
 	t.HeldOut = m.independentParts()
 	t.FoundHeldOut = max(t.FoundHeldOut, t.HeldOut.Found)
-	keep := func(im image.Image, entry models.TrainingImage) {
-		data, encodeErr := quickPNG(im)
-		err = errors.Join(err, encodeErr)
-		files[entry.File] = data
+	keep := func(im *image.NRGBA, entry models.TrainingImage) {
+		images = append(images, im)
 		t.Images = append(t.Images, entry)
 	}
 	heldOut := map[string]float64{}
@@ -86,7 +84,7 @@ func (m *Model) Version(
 		entry.Missed = d.Score < ProposedScore
 		keep(d.Resized, entry)
 	}
-	if err != nil {
+	if err := addPNGs(ctx, files, t.Images, images, m.basePNGs); err != nil {
 		return nil, t, err
 	}
 	set, err := m.goldenSet(ctx, cfg, files, learned)
@@ -97,6 +95,28 @@ func (m *Model) Version(
 	maps.Copy(files, set.Files)
 	files[models.ManifestFile], err = models.WithTraining(set.Manifest, t)
 	return files, t, err
+}
+
+// addPNGs adds each image to `files`, under the name in the corresponding entry. It encodes only the images that have
+// no file in `known`.
+func addPNGs(
+	ctx context.Context,
+	files map[string][]byte,
+	entries []models.TrainingImage,
+	images []*image.NRGBA,
+	known map[*image.NRGBA][]byte,
+) error {
+	encoded := make([][]byte, len(images))
+	err := parallel.Try(ctx, len(images), func(_ *struct{}, i int) (err error) {
+		if encoded[i] = known[images[i]]; encoded[i] == nil {
+			encoded[i], err = quickPNG(images[i])
+		}
+		return err
+	})
+	for i, entry := range entries {
+		files[entry.File] = encoded[i]
+	}
+	return err
 }
 
 // independentParts returns the cross-validation results, counted in parts. If an earlier model helped to find the bad
@@ -134,10 +154,18 @@ func (m *Model) goldenSet(
 	})
 	images := []GoldenImage{{Name: "good-1", Image: files[typical[0]]}, {Name: "good-2", Image: files[typical[1]]}}
 	resized := []*image.NRGBA{learned[typical[0]].Resized, learned[typical[1]].Resized}
-	scoreError, heatmapError, err := m.int8Error(ctx, cfg, resized)
+	graphs := [][]byte{m.Graph, m.Int8Graph}
+	outputs := make([][][]decode.Output, len(graphs))
+	err := parallel.Try(ctx, len(graphs), func(_ *struct{}, k int) (err error) {
+		if graphs[k] != nil {
+			outputs[k], err = runModel(ctx, cfg, graphs[k], resized)
+		}
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
+	scoreError, heatmapError := int8Error(outputs[0], outputs[1])
 	if scoreError > maxInt8Error {
 		m.Int8Graph = nil
 		m.Manifest = fmt.Appendf(models.WithoutSections(m.Manifest, "variants"),
@@ -145,13 +173,8 @@ func (m *Model) goldenSet(
 		scoreError = 0
 		heatmapError = 0
 	}
-	temp, err := scratch.NewDir(os.TempDir(), "assay-teach-", scratch.SizeOf(m.Files()))
+	manifest, err := models.ParseManifest(models.ManifestFile, m.Manifest)
 	if err != nil {
-		return nil, err
-	}
-	defer temp.Close()
-	dir := filepath.Join(temp.Path, "taught", "1")
-	if err := WriteFiles(dir, m.Files()); err != nil {
 		return nil, err
 	}
 	// The self-test's expected outputs come from the float model, so widen the tolerance by the int8 model's measured
@@ -168,7 +191,14 @@ func (m *Model) goldenSet(
 	if len(m.Classes) > 0 {
 		reportAt = ProposedScore
 	}
-	return recordGolden(ctx, cfg, dir, reportAt, tolerance, images, slog.New(slog.DiscardHandler))
+	set := models.Golden{Tolerance: tolerance, ReportAt: max(reportAt, manifest.Output.ScoreFloor+tolerance.Score)}
+	answers := make([]inference.GoldenRecord, len(images))
+	for i, exact := range outputs[0] {
+		if answers[i], err = inference.GoldenRecordOf(manifest, exact, set.ReportAt); err != nil {
+			return nil, err
+		}
+	}
+	return newGoldenSet(m.Manifest, set, images, answers)
 }
 
 // BaseImages converts an existing model version's training images into input for retraining. The map `files` contains

@@ -1,6 +1,8 @@
 package onnx
 
-import "slices"
+import (
+	"slices"
+)
 
 // maxExactWeight is the largest int8 weight that cannot overflow a 16-bit kernel. Such a kernel adds two products of a
 // weight and a uint8, and 2*64*255 still fits in an int16.
@@ -17,17 +19,15 @@ func Int8CannotSaturate(file []byte, m *Model) bool {
 		return false
 	}
 	constants := unsharer{tensors: map[string][]byte{}}
-	if _, err := editGraph(file, constants.collect); err != nil {
-		return false
-	}
-	exact := len(constants.tensors) > 0
-	_, err := editGraph(file, func(f field) ([]byte, error) {
-		if f.number == graphNodeField {
-			exact = exact && isExactNode(f.body, constants.tensors)
+	fields := graphFields(file)
+	for _, f := range fields {
+		if _, err := constants.collect(f); err != nil {
+			return false
 		}
-		return nil, nil
+	}
+	return len(constants.tensors) > 0 && !slices.ContainsFunc(fields, func(f field) bool {
+		return f.number == graphNodeField && !isExactNode(f.body, constants.tensors)
 	})
-	return exact && err == nil
 }
 
 // isExactNode reports whether the encoded NodeProto n is safe from int8 saturation. int8s contains the graph's int8

@@ -50,7 +50,7 @@ func TestReadSafetensors(t *testing.T) {
 
 func FuzzWeights(f *testing.F) {
 	f.Add(safetensors(secondValue))
-	f.Add(body(7, body(5, Weight{Name: "a", Shape: []int{1}, Floats: []float32{1}}.bytes())))
+	f.Add(body(7, Weight{Name: "a", Shape: []int{1}, Floats: []float32{1}}.append(nil)))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		_, a := ReadSafetensors(file)
 		_, b := ReadWeights(file, "")

@@ -44,7 +44,11 @@ type Weight struct {
 // Extend returns a copy of an ONNX file with added nodes and weights, and with its inputs and outputs replaced. The IR
 // version and the existing opsets are unchanged. Tensor names are not checked until a runtime loads the graph.
 func Extend(file []byte, x Extension) ([]byte, error) {
-	graph, err := x.encode()
+	nodes, err := Extension{Nodes: x.Nodes}.encode()
+	if err != nil {
+		return nil, err
+	}
+	ends, err := Extension{Inputs: x.Inputs, Outputs: x.Outputs}.encode()
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +88,23 @@ func Extend(file []byte, x Extension) ([]byte, error) {
 		entry = appendString(entry, entryValueField, x.Metadata[key])
 		rest = appendBytes(rest, modelMetadataPropsField, entry)
 	}
-	return appendBytes(rest, modelGraphField, slices.Concat(first, own, graph)), nil
+	return appendGraph(rest, slices.Concat(first, own, nodes), x.Weights, ends), nil
+}
+
+// appendGraph appends a graph that consists of the encoded fields `before`, the weights, and the encoded fields `after`.
+// It computes the size first, so that the weights are copied only once.
+func appendGraph(model, before []byte, weights []Weight, after []byte) []byte {
+	size := len(before) + len(after)
+	for _, w := range weights {
+		size += len(w.header()) + w.dataSize()
+	}
+	model = appendFieldHeader(model, modelGraphField, size)
+	file := append(make([]byte, 0, len(model)+size), model...)
+	file = append(file, before...)
+	for _, w := range weights {
+		file = w.append(file)
+	}
+	return append(file, after...)
 }
 
 // encode returns the GraphProto fields that the extension adds.
@@ -111,7 +131,7 @@ func (x Extension) encode() (out []byte, err error) {
 		out = appendBytes(out, graphNodeField, b)
 	}
 	for _, w := range x.Weights {
-		out = appendBytes(out, graphInitializerField, w.bytes())
+		out = w.append(out)
 	}
 	for i, t := range slices.Concat(x.Inputs, x.Outputs) {
 		b, err := t.bytes()
@@ -152,8 +172,11 @@ func attribute(name string, value any) ([]byte, error) {
 	return appendVarint(b, attributeTypeField, int(kind)), nil
 }
 
-func (w Weight) bytes() []byte {
-	var b, data []byte
+func (w Weight) dataSize() int { return len(w.Uint8s) + len(w.Int8s) + 8*len(w.Ints) + 4*len(w.Floats) }
+
+// header returns the encoding of w as a field of a graph, up to where its values begin.
+func (w Weight) header() []byte {
+	var b []byte
 	for _, n := range w.Shape {
 		b = appendVarint(b, tensorDimsField, n)
 	}
@@ -165,8 +188,16 @@ func (w Weight) bytes() []byte {
 		kind = dataTypeInt8
 	case w.Uint8s != nil:
 		kind = dataTypeUint8
-		data = w.Uint8s
 	}
+	b = appendVarint(b, tensorDataTypeField, kind)
+	b = appendString(b, tensorNameField, w.Name)
+	b = appendFieldHeader(b, tensorRawDataField, w.dataSize())
+	return append(appendFieldHeader(nil, graphInitializerField, len(b)+w.dataSize()), b...)
+}
+
+// append appends w to the encoded fields of a graph.
+func (w Weight) append(graph []byte) []byte {
+	data := append(append(graph, w.header()...), w.Uint8s...)
 	for _, v := range w.Int8s {
 		data = append(data, byte(v))
 	}
@@ -176,9 +207,7 @@ func (w Weight) bytes() []byte {
 	for _, v := range w.Floats {
 		data = binary.LittleEndian.AppendUint32(data, math.Float32bits(v))
 	}
-	b = appendVarint(b, tensorDataTypeField, kind)
-	b = appendString(b, tensorNameField, w.Name)
-	return appendBytes(b, tensorRawDataField, data)
+	return data
 }
 
 func (t Tensor) bytes() ([]byte, error) {
@@ -215,7 +244,12 @@ func (f field) append(b []byte) []byte {
 }
 
 func appendBytes(b []byte, number uint64, body []byte) []byte {
-	return append(binary.AppendUvarint(binary.AppendUvarint(b, number<<3|wireBytes), uint64(len(body))), body...)
+	return append(appendFieldHeader(b, number, len(body)), body...)
+}
+
+// appendFieldHeader appends the key and the length of a field whose body has `size` bytes.
+func appendFieldHeader(b []byte, number uint64, size int) []byte {
+	return binary.AppendUvarint(binary.AppendUvarint(b, number<<3|wireBytes), uint64(size))
 }
 
 func appendString(b []byte, number uint64, s string) []byte {

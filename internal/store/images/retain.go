@@ -5,11 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/datadir"
+	"github.com/assay-vision/assay/internal/diskcache"
+	"github.com/assay-vision/assay/internal/scratch"
 )
 
 // evictionBatch is how many images are evicted in one transaction.
@@ -74,6 +78,9 @@ func (im *Store) freeSpace(ctx context.Context) error {
 		if err != nil || over <= 0 {
 			return err
 		}
+		if cause == causeMinFree && im.shrinkTeachingCache(over) {
+			continue
+		}
 		rows, err := im.index.EvictableFiles(ctx, evictionBatch)
 		if err != nil {
 			return fmt.Errorf("find images to evict: %w", err)
@@ -93,6 +100,15 @@ func (im *Store) freeSpace(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// shrinkTeachingCache tries to free `size` bytes of the images' disk, so that the cache costs no image. It reports
+// whether it has deleted anything.
+func (im *Store) shrinkTeachingCache(size int64) bool {
+	dir := filepath.Join(im.owner.DataDir, datadir.TeachingCacheDir)
+	cacheDisk, cacheErr := scratch.Measure(dir)
+	imageDisk, imageErr := scratch.Measure(im.dir)
+	return cacheErr == nil && imageErr == nil && cacheDisk.SameAs(imageDisk) && diskcache.Evict(dir, size) > 0
 }
 
 // bytesToFree returns how many bytes of images must be deleted, and why. It aims for `wanted` bytes more than the

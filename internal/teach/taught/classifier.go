@@ -62,7 +62,7 @@ func (b *builder) classify(c Classifier, nearest, discolouration, features strin
 }
 
 // Logits returns a graph that runs the networks on features of shape [n, 1, patches, width]. Its TensorOutput has the
-// shape [n, 1, networks, patches]. Load it with SimilarityManifest.
+// shape [n, 1, networks, patches].
 func Logits(patches int, networks []Network) ([]byte, error) {
 	b := &builder{}
 	width := networks[0].Hidden.inputs()

@@ -43,14 +43,11 @@ func ColourGain(distances []float64) float64 {
 	return 1 / (BankWeight(distances) * colourUnit * colourUnit)
 }
 
-// SubtractColour turns the cosines between one patch and several others into their similarities. The patch has the
-// colour `own`, and `others` contains one colour for each cosine.
-func SubtractColour(cosines, own, others []float32, gain float32) {
-	for k := range cosines {
-		red := own[0] - others[ColourWidth*k]
-		green := own[1] - others[ColourWidth*k+1]
-		cosines[k] -= gain * (red*red + green*green)
-	}
+// ColourPenalty returns by how much the similarity of two patches with the colours a and b is lower than their cosine.
+func ColourPenalty(a, b []float32, gain float32) float32 {
+	red := a[0] - b[0]
+	green := a[1] - b[1]
+	return gain * (red*red + green*green)
 }
 
 // patchColours adds the nodes that compute each patch's colour, of the shape [n, patches, ColourWidth]. They read the

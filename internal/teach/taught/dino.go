@@ -11,7 +11,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/onnx"
 )
@@ -73,7 +75,9 @@ func DINOShapes(width, grid int) map[string][]int {
 func layerName(i int) string { return fmt.Sprintf("encoder.layer.%d.", i) }
 
 // NewDINO builds the backbone from a checkpoint's weights, keyed by name. The error wraps inspection.ErrInvalid.
-func NewDINO(weights map[string]onnx.Weight) (*DINO, error) {
+func NewDINO(weights map[string]onnx.Weight) (*DINO, error) { return newDINO(weights, nil) }
+
+func newDINO(weights map[string]onnx.Weight, cache *diskcache.Cache) (*DINO, error) {
 	shape := weights[positions].Shape
 	if len(shape) != 3 || shape[1] < 2 || shape[2]%dinoHeads != 0 {
 		return nil, fmt.Errorf("%w: the file contains no DINOv2 weights", inspection.ErrInvalid)
@@ -84,25 +88,41 @@ func NewDINO(weights map[string]onnx.Weight) (*DINO, error) {
 		grid:    int(math.Sqrt(float64(shape[1] - 1))),
 	}
 	shapes := DINOShapes(d.width, d.grid)
-	sum := sha256.New()
+	var values [][]float32
 	for _, name := range slices.Sorted(maps.Keys(shapes)) {
 		if got := weights[name].Shape; !slices.Equal(got, shapes[name]) {
 			return nil, fmt.Errorf("%w: weight %s has the shape %v, want %v",
 				inspection.ErrInvalid, name, got, shapes[name])
 		}
-		if err := binary.Write(sum, binary.LittleEndian, weights[name].Floats); err != nil {
-			return nil, err
-		}
+		values = append(values, weights[name].Floats)
 	}
-	d.digest = hex.EncodeToString(sum.Sum(nil))
-	d.int8Layers = sync.OnceValue(d.quantize)
+	// The key is a much faster hash of the same values, so damaged weights never get the digest of intact ones.
+	if key := diskcache.KeyOf("digest", values); !cache.Load(key, &d.digest) {
+		sum := sha256.New()
+		var data []byte
+		for _, tensor := range values {
+			data = data[:0]
+			for _, v := range tensor {
+				data = binary.LittleEndian.AppendUint32(data, math.Float32bits(v))
+			}
+			sum.Write(data)
+		}
+		d.digest = hex.EncodeToString(sum.Sum(nil))
+		cache.Store(key, d.digest)
+	}
+	d.int8Layers = sync.OnceValue(func() []int8Layer {
+		return parallel.Map(Indices(dinoLayers), func(i int) int8Layer { return d.quantize(i, cache) })
+	})
 	return d, nil
 }
 
 // ReadDINO reads the DINOv2 weights from an ONNX file, which may come from DINO.File or be a trained Fine model. It
 // verifies the weights' checksum, because damaged weights would still give plausible scores. The error wraps
 // inspection.ErrInvalid.
-func ReadDINO(file []byte) (*DINO, error) {
+func ReadDINO(file []byte) (*DINO, error) { return ReadCachedDINO(file, nil) }
+
+// ReadCachedDINO is like ReadDINO, but keeps the weights' checksum and the quantised layers in a cache.
+func ReadCachedDINO(file []byte, cache *diskcache.Cache) (*DINO, error) {
 	m, err := onnx.Read(file)
 	if err != nil {
 		return nil, err
@@ -111,7 +131,7 @@ func ReadDINO(file []byte) (*DINO, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, err := NewDINO(weights)
+	d, err := newDINO(weights, cache)
 	if err == nil && d.digest != m.Metadata[digestKey] {
 		return nil, fmt.Errorf("%w: the DINOv2 weights do not match their checksum", inspection.ErrInvalid)
 	}

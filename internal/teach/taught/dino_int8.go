@@ -4,45 +4,54 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/models/onnx"
 )
 
 // int8Layer contains the quantised dense layers of one transformer layer.
-type int8Layer struct{ queryKeyValue, output, fc1, fc2 int8Dense }
+type int8Layer struct{ QueryKeyValue, Output, FC1, FC2 int8Dense }
 
 // int8Dense is a dense layer whose weights are quantised to 7 bits, with a separate scale for each output.
-type int8Dense struct{ weights, scales, bias onnx.Weight }
+// Its fields are exported for the cache.
+type int8Dense struct {
+	Name         string
+	Weights      []byte // Weights contains int8 values, with one row for each input.
+	Scales, Bias []float32
+}
 
-// quantize converts all layers to int8. It first folds the gains and biases of the layer norms and the layer scales
-// into the adjacent weights, and joins query, key and value into one product.
-func (d *DINO) quantize() (layers []int8Layer) {
-	for i := range dinoLayers {
-		layer := layerName(i)
-		values := func(name string) []float32 { return d.weights[layer+name].Floats }
-		dense := func(names ...string) (l Layer) {
-			for _, name := range names {
-				l.Weights = append(l.Weights, values(name+".weight")...)
-				l.Bias = append(l.Bias, values(name+".bias")...)
-			}
-			return l
-		}
-		queryKeyValue := dense("attention.attention.query", "attention.attention.key", "attention.attention.value")
-		queryKeyValue.foldInput(values("norm1.weight"), values("norm1.bias"))
-		output := dense("attention.output.dense")
-		output.foldOutput(values("layer_scale1.lambda1"))
-		fc1 := dense("mlp.fc1")
-		fc1.foldInput(values("norm2.weight"), values("norm2.bias"))
-		fc2 := dense("mlp.fc2")
-		fc2.foldOutput(values("layer_scale2.lambda1"))
-		prefix := dinoPrefix + layer + "int8."
-		layers = append(layers, int8Layer{
-			queryKeyValue: queryKeyValue.quantize(prefix + "qkv"),
-			output:        output.quantize(prefix + "output"),
-			fc1:           fc1.quantize(prefix + "fc1"),
-			fc2:           fc2.quantize(prefix + "fc2"),
-		})
+// quantize converts the layer with the given index to int8. It first folds the gains and biases of the layer norms and
+// the layer scales into the adjacent weights, and joins query, key and value into one product.
+func (d *DINO) quantize(index int, cache *diskcache.Cache) (quantized int8Layer) {
+	key := diskcache.KeyOf("int8 layer", d.digest, index)
+	if cache.Load(key, &quantized) {
+		return quantized
 	}
-	return layers
+	layer := layerName(index)
+	values := func(name string) []float32 { return d.weights[layer+name].Floats }
+	dense := func(names ...string) (l Layer) {
+		for _, name := range names {
+			l.Weights = append(l.Weights, values(name+".weight")...)
+			l.Bias = append(l.Bias, values(name+".bias")...)
+		}
+		return l
+	}
+	queryKeyValue := dense("attention.attention.query", "attention.attention.key", "attention.attention.value")
+	queryKeyValue.foldInput(values("norm1.weight"), values("norm1.bias"))
+	output := dense("attention.output.dense")
+	output.foldOutput(values("layer_scale1.lambda1"))
+	fc1 := dense("mlp.fc1")
+	fc1.foldInput(values("norm2.weight"), values("norm2.bias"))
+	fc2 := dense("mlp.fc2")
+	fc2.foldOutput(values("layer_scale2.lambda1"))
+	prefix := dinoPrefix + layer + "int8."
+	quantized = int8Layer{
+		QueryKeyValue: queryKeyValue.quantize(prefix + "qkv"),
+		Output:        output.quantize(prefix + "output"),
+		FC1:           fc1.quantize(prefix + "fc1"),
+		FC2:           fc2.quantize(prefix + "fc2"),
+	}
+	cache.Store(key, quantized)
+	return quantized
 }
 
 // foldInput changes l in place, so that it computes for x what it has so far computed for gain*x + bias.
@@ -72,24 +81,20 @@ func (l Layer) quantize(name string) int8Dense {
 	rounded := make([]int8, 0, len(l.Weights))
 	var scales []float32
 	for row := range slices.Chunk(l.Weights, l.inputs()) {
-		scale := max(slices.Max(row), -slices.Min(row), 1e-12) / maxBankValue
+		scale := max(maxAbs(row), 1e-12) / maxBankValue
 		scales = append(scales, scale)
 		for _, v := range row {
 			rounded = append(rounded, int8(math.RoundToEven(float64(v/scale))))
 		}
 	}
-	outputs := len(l.Bias)
-	return int8Dense{
-		weights: onnx.Weight{Name: name, Shape: []int{l.inputs(), outputs}, Int8s: transposed(rounded, l.inputs())},
-		scales:  onnx.Weight{Name: name + ".scale", Shape: []int{outputs}, Floats: scales},
-		bias:    onnx.Weight{Name: name + ".bias", Shape: []int{outputs}, Floats: l.Bias},
-	}
+	weights := diskcache.Bytes(transposed(rounded, l.inputs()))
+	return int8Dense{Name: name, Weights: weights, Scales: scales, Bias: l.Bias}
 }
 
 // int8Attention is like attention, for the layer with the given index.
 func (b dinoBuilder) int8Attention(x string, index int, shape string) string {
 	layer := b.int8Layers()[index]
-	joined := b.int8Linear(b.standardize(x), layer.queryKeyValue)
+	joined := b.int8Linear(b.standardize(x), layer.QueryKeyValue)
 	var inputs []string
 	for _, part := range b.node(onnx.Node{Op: "Split", Inputs: []string{joined}, Attributes: attrs{"axis": 1}}, 3) {
 		inputs = append(inputs, b.op("Reshape", part, shape))
@@ -100,13 +105,13 @@ func (b dinoBuilder) int8Attention(x string, index int, shape string) string {
 		Inputs:     inputs,
 		Attributes: attrs{"num_heads": dinoHeads},
 	}, 1)[0]
-	return b.int8Linear(b.reshape(y, -1, b.width), layer.output)
+	return b.int8Linear(b.reshape(y, -1, b.width), layer.Output)
 }
 
 // int8MLP is like mlp, for the layer with the given index.
 func (b dinoBuilder) int8MLP(x string, index int) string {
 	layer := b.int8Layers()[index]
-	return b.int8Linear(b.gelu(b.int8Linear(b.standardize(x), layer.fc1)), layer.fc2)
+	return b.int8Linear(b.gelu(b.int8Linear(b.standardize(x), layer.FC1)), layer.FC2)
 }
 
 // standardize adds a layer normalisation without gain and bias.
@@ -123,6 +128,10 @@ func (b dinoBuilder) standardize(x string) string {
 func (b dinoBuilder) int8Linear(x string, l int8Dense) string {
 	outputs := b.node(onnx.Node{Op: "DynamicQuantizeLinear", Inputs: []string{x}}, 3)
 	values, scale, zeroPoint := outputs[0], outputs[1], outputs[2]
-	sums := b.opWith("Cast", attrs{"to": onnxFloat}, b.op("MatMulInteger", values, b.constant(l.weights), zeroPoint))
-	return b.op("Add", b.op("Mul", sums, b.op("Mul", scale, b.constant(l.scales))), b.constant(l.bias))
+	n := len(l.Bias)
+	weights := onnx.Weight{Name: l.Name, Shape: []int{len(l.Weights) / n, n}, Int8s: diskcache.Values[int8](l.Weights)}
+	scales := onnx.Weight{Name: l.Name + ".scale", Shape: []int{n}, Floats: l.Scales}
+	bias := onnx.Weight{Name: l.Name + ".bias", Shape: []int{n}, Floats: l.Bias}
+	sums := b.opWith("Cast", attrs{"to": onnxFloat}, b.op("MatMulInteger", values, b.constant(weights), zeroPoint))
+	return b.op("Add", b.op("Mul", sums, b.op("Mul", scale, b.constant(scales))), b.constant(bias))
 }

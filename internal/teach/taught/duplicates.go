@@ -5,6 +5,8 @@ import (
 	"math"
 
 	"gonum.org/v1/gonum/floats"
+
+	"github.com/assay-vision/assay/inference/parallel"
 )
 
 const (
@@ -32,10 +34,9 @@ func NearDuplicates(images []*image.NRGBA) int {
 
 // NearDuplicateIndices returns the indices of the images that NearDuplicates counts.
 func NearDuplicateIndices(images []*image.NRGBA) map[int]bool {
-	thumbnails := make([]thumbnail, len(images))
+	thumbnails := parallel.Map(images, newThumbnail)
 	duplicate := map[int]bool{}
-	for i, im := range images {
-		thumbnails[i] = newThumbnail(im)
+	for i := range images {
 		for j := max(i-duplicateWindow, 0); j < i; j++ {
 			if (!duplicate[i] || !duplicate[j]) && thumbnails[i].matches(thumbnails[j]) {
 				duplicate[i] = true
@@ -58,15 +59,23 @@ func newThumbnail(im *image.NRGBA) thumbnail {
 	window := 3 * cell
 	t := thumbnail{w: im.Rect.Dx()/cell - 2, h: im.Rect.Dy()/cell - 2}
 	t.pix = make([]float32, t.w*t.h)
-	for i := range t.pix {
-		sum := 0
-		for y := range window {
-			row := im.Pix[(i/t.w*cell+y)*im.Stride+i%t.w*cell*4:]
-			for x := range window {
-				sum += int(row[4*x]) + int(row[4*x+1]) + int(row[4*x+2])
+	columns := make([]int, im.Rect.Dx()) // the sums over the rows of one window
+	for y := range t.h {
+		clear(columns)
+		for dy := range window {
+			row := im.Pix[(y*cell+dy)*im.Stride:]
+			for x := range columns {
+				p := row[4*x : 4*x+3]
+				columns[x] += int(p[0]) + int(p[1]) + int(p[2])
 			}
 		}
-		t.pix[i] = float32(sum) / float32(3*window*window)
+		for x := range t.w {
+			sum := 0
+			for _, column := range columns[x*cell:][:window] {
+				sum += column
+			}
+			t.pix[y*t.w+x] = float32(sum) / float32(3*window*window)
+		}
 	}
 	return t
 }

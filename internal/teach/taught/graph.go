@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/onnx"
 )
@@ -67,6 +68,14 @@ type Extractor struct {
 	Selects bool
 	// Colour adds each patch's colour to the search in the first of the BankMaps.
 	Colour bool
+}
+
+// Key identifies one of the extractor's graphs in a cache. It covers all of e's fields.
+func (e Extractor) Key(graph string) diskcache.Key {
+	if e.DINO == nil {
+		return diskcache.KeyOf(graph, e)
+	}
+	return diskcache.KeyOf(graph, e, e.DINO.digest)
 }
 
 // Widths returns the number of channels in each feature map that the extractor outputs.
@@ -134,7 +143,7 @@ func (e Extractor) Lengths() []int {
 	if e.DINO != nil && e.Int8 {
 		lengths[0] = 0 // Outliers are found in float, so nothing would read the small network's map.
 	}
-	if e.Selects {
+	if e.DINO != nil {
 		lengths[LateMap]++ // the class token
 	}
 	return lengths
@@ -144,7 +153,7 @@ func (e Extractor) Lengths() []int {
 // maps, each of shape [length, width] as given by Lengths and Widths. Every patch vector has unit length. With
 // e.Colour, the patches' colours follow, of the shape [patches, ColourWidth].
 //
-// With e.Selects, the late layers cannot run before the early memory bank exists. In place of LateMap, the graph then
+// Which patches go through the late layers may depend on the early memory bank. In place of LateMap, the graph therefore
 // outputs the early layers' hidden state, from which the caller takes the input of LateFeatures.
 func (e Extractor) Features() ([]byte, error) {
 	b := &builder{}
@@ -159,9 +168,6 @@ func (e Extractor) Features() ([]byte, error) {
 		state := d.earlyLayers(d.adapt(floatInput))
 		features[EarlyMap] = b.unit(d.patchFeatures(state))
 		features[LateMap] = state
-		if !e.Selects {
-			features[LateMap] = b.unit(d.patchFeatures(d.lateLayers(state, d.tokens())))
-		}
 	}
 	var flat []string
 	total := 0
@@ -192,6 +198,21 @@ func Similarity(patches, width int, bank []float32, inInt8 bool) ([]byte, error)
 	}
 	b.output(TensorOutput, cosines, -1, 1, patches, len(bank)/width)
 	return onnx.Extend(onnx.Empty("similarity"), b.Extension)
+}
+
+// NearestInGroups is like Similarity in float, but divides the bank into groups of equal size, and outputs only the
+// highest cosine for each group, in the shape [n, 1, patches, groups].
+func NearestInGroups(patches, width int, bank []float32, groups int) ([]byte, error) {
+	b := &builder{}
+	x := b.input(floatInput, models.Float32, -1, 1, patches, width)
+	size := len(bank) / width / groups
+	var maxima []string
+	for block := range slices.Chunk(bank, max(searchBlock/size, 1)*size*width) {
+		cosines := b.reshape(b.cosines(x, block, width), -1, len(block)/width/size, size)
+		maxima = append(maxima, b.reduce("ReduceMax", cosines))
+	}
+	b.output(TensorOutput, b.opWith("Concat", attrs{"axis": 1}, maxima...), -1, 1, patches, groups)
+	return onnx.Extend(onnx.Empty("nearest"), b.Extension)
 }
 
 // Graph builds the complete model, with the outputs ScoreOutput [n] and MapOutput [n, 1, height/Stride, width/Stride].
@@ -346,8 +367,13 @@ func (b *builder) cosines(x string, bank []float32, width int) string {
 func transposed[T any](rows []T, width int) []T {
 	count := len(rows) / width
 	out := make([]T, len(rows))
-	for i, v := range rows {
-		out[i%width*count+i/width] = v
+	const band = 16 // So many rows stay in the processor's cache while their columns are read.
+	for top := 0; top < count; top += band {
+		for column := range width {
+			for row := top; row < min(top+band, count); row++ {
+				out[column*count+row] = rows[row*width+column]
+			}
+		}
 	}
 	return out
 }

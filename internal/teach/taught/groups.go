@@ -6,8 +6,12 @@ import (
 	"image"
 	"math"
 	"slices"
+	"sync"
 
 	"gonum.org/v1/gonum/floats"
+
+	"github.com/assay-vision/assay/inference/parallel"
+	"github.com/assay-vision/assay/internal/diskcache"
 )
 
 // These constants decide which parts GroupDuplicates joins. README.md has the measurements.
@@ -39,20 +43,25 @@ type PartImages struct {
 // a third of the parts. All images must have the same size.
 //
 // The result is nil if the parts are too few or too much alike for their pixels to identify them, or if ctx has ended.
-func GroupDuplicates(ctx context.Context, parts []PartImages) []int {
+// The cache, which may be nil, keeps the differences between pairs of parts.
+func GroupDuplicates(ctx context.Context, parts []PartImages, cache *diskcache.Cache) []int {
 	if len(parts) < minGroups {
 		return nil
 	}
-	s := copySearch{parts, make([][][]thumbnail, len(parts))}
-	for i, p := range parts {
+	s := copySearch{parts: parts, cache: cache}
+	for _, p := range parts {
+		inputs := []any{"residuals"}
 		for _, im := range p.Images {
-			s.pyramids[i] = append(s.pyramids[i], newThumbnail(im).blurred().pyramid())
+			inputs = append(inputs, im.Rect, im.Pix)
 		}
+		s.keys = append(s.keys, diskcache.KeyOf(inputs...))
+		s.pyramids = append(s.pyramids, sync.OnceValue(p.pyramids))
 	}
 	groups := Indices(len(parts))
 	alike := 0
-	for i := range parts {
-		copies, isDistinct := s.copiesOf(i)
+	i := 0
+	search := func(i int, _ PartImages) ([]int, bool) { return s.copiesOf(i) }
+	for copies, isDistinct := range parallel.MapSeq(slices.All(parts), search) {
 		if !isDistinct {
 			alike++
 		}
@@ -62,6 +71,7 @@ func GroupDuplicates(ctx context.Context, parts []PartImages) []int {
 		for _, j := range copies {
 			joinGroups(groups, groups[i], groups[j])
 		}
+		i++
 	}
 	if len(slices.Compact(slices.Sorted(slices.Values(groups)))) < minGroups {
 		return nil
@@ -82,7 +92,23 @@ func joinGroups(groups []int, a, b int) {
 
 type copySearch struct {
 	parts    []PartImages
-	pyramids [][][]thumbnail // indexed by [part][image][level]
+	pyramids []func() [][]thumbnail // pyramids computes each part's PartImages.pyramids on first use.
+	cache    *diskcache.Cache
+	keys     []diskcache.Key // keys identifies each part's pixels.
+}
+
+// pyramids returns the part's thumbnails, indexed by [image][level].
+func (p PartImages) pyramids() (all [][]thumbnail) {
+	for _, im := range p.Images {
+		all = append(all, newThumbnail(im).blurred().pyramid())
+	}
+	return all
+}
+
+// comparison identifies one of the residuals in a part's cache entry.
+type comparison struct {
+	Other        diskcache.Key
+	TriesMirrors bool
 }
 
 // copiesOf returns the near duplicates of part i. isDistinct is false if many parts match it about equally well.
@@ -96,8 +122,15 @@ func (s copySearch) copiesOf(i int) (copies []int, isDistinct bool) {
 	residuals := map[int]float64{}
 	tooMany := min(max(len(s.parts)/3, 2), maxCopies+1)
 	var matches, misses int
+	known := map[comparison]float64{}
+	s.cache.Load(s.keys[i], &known)
+	cached := len(known)
 	for _, j := range others {
-		if residuals[j] = s.residual(i, j, misses < mirroredMisses); residuals[j] <= maxCopyResidual {
+		c := comparison{s.keys[j], misses < mirroredMisses}
+		if _, found := known[c]; !found {
+			known[c] = s.residual(i, j, c.TriesMirrors)
+		}
+		if residuals[j] = known[c]; residuals[j] <= maxCopyResidual {
 			matches++
 		} else {
 			misses++
@@ -105,6 +138,9 @@ func (s copySearch) copiesOf(i int) (copies []int, isDistinct bool) {
 		if misses == maxMisses || matches == tooMany {
 			break
 		}
+	}
+	if len(known) > cached {
+		s.cache.Store(s.keys[i], known)
 	}
 	others = others[:len(residuals)]
 	slices.SortStableFunc(others, func(a, b int) int { return cmp.Compare(residuals[a], residuals[b]) })
@@ -119,11 +155,11 @@ func (s copySearch) copiesOf(i int) (copies []int, isDistinct bool) {
 // residual returns the largest difference between corresponding images of two parts. All images must match, because a
 // plain region looks the same on different parts.
 func (s copySearch) residual(i, j int, triesMirrors bool) (worst float64) {
-	if len(s.pyramids[i]) != len(s.pyramids[j]) {
+	if len(s.pyramids[i]()) != len(s.pyramids[j]()) {
 		return math.Inf(1)
 	}
-	for k, fixed := range s.pyramids[i] {
-		moving := s.pyramids[j][k]
+	for k, fixed := range s.pyramids[i]() {
+		moving := s.pyramids[j]()[k]
 		best := fixed[0].worstResidual(register(fixed, moving))
 		if triesMirrors && best > maxCopyResidual {
 			for _, mirrored := range moving[0].mirrorImages() {

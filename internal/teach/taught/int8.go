@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/models/onnx"
 )
 
@@ -81,25 +82,36 @@ func (b *builder) int8Nearest(x string, bank []float32, width int) string {
 // rounding, and bisection finds the best stretch.
 func quantizeBank(bank []float32, width int) (values []int8, step float64) {
 	const maxStretch, bisections = 0.01, 8
-	largest := float32(minThreshold)
-	for _, v := range bank {
-		largest = max(largest, v, -v)
-	}
+	largest := max(maxAbs(bank), minThreshold)
 	step = float64(largest) * (1 + maxStretch) / maxBankValue
 	values = make([]int8, len(bank))
-	for at := 0; at < len(bank); at += width {
+	parallel.For(len(bank)/width, func(vector int) {
+		at := vector * width
 		stretch := 1.0
 		change := maxStretch
 		for range bisections {
 			cosine := 0.0
+			gain := stretch / step
 			for i, v := range bank[at : at+width] {
-				whole := math.RoundToEven(float64(v) * (stretch / step))
+				whole := math.RoundToEven(float64(v) * gain)
 				values[at+i] = int8(whole)
 				cosine += whole * float64(v)
 			}
 			change /= 2
 			stretch += math.Copysign(change, 1-cosine*step)
 		}
-	}
+	})
 	return values, step
+}
+
+// maxAbs returns the largest absolute value. It avoids the built-in max, whose handling of NaN is slow.
+func maxAbs(values []float32) (largest float32) {
+	for _, v := range values {
+		if v > largest {
+			largest = v
+		} else if -v > largest {
+			largest = -v
+		}
+	}
+	return largest
 }

@@ -109,22 +109,6 @@ func WithInt8(manifest []byte, deviation float64) []byte {
 	return fmt.Appendf(manifest, variantText, Int8Variant, Int8File, deviation)
 }
 
-const tensorManifestText = `task: anomaly
-inputs: [{name: %s, type: %s, layout: NCHW, color: %s, height: %d, width: %d, resize: stretch}]
-output: {decoder: anomaly, tensors: {map: ` + TensorOutput + `}}
-labels: [anomaly]
-`
-
-// FeaturesManifest returns a minimal manifest for loading the graph that Features builds.
-func (e Extractor) FeaturesManifest() []byte {
-	return fmt.Appendf(nil, tensorManifestText, Input, models.Uint8, models.RGB, e.Size.Height, e.Size.Width)
-}
-
-// SimilarityManifest returns a minimal manifest for loading a graph that Similarity or Logits builds.
-func SimilarityManifest(patches, width int) []byte {
-	return fmt.Appendf(nil, tensorManifestText, floatInput, models.Float32, models.Gray, patches, width)
-}
-
 const lightingText = `
 lighting: # of the good images; other lighting is named in results and in the status, and refuses nothing
   brightness: [%.2f, %.2f]

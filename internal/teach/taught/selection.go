@@ -76,13 +76,12 @@ func (s Scorer) SumTerms(early, late []float64, selected []int) []float64 {
 }
 
 // LateFeatures returns a graph that runs the late layers. It maps the hidden state of the class token and the selected
-// patches, [n, 1, 1+selected, width], to those patches' features of unit length, [n, 1, selected, width]. Load it with
-// SimilarityManifest.
-func (e Extractor) LateFeatures() ([]byte, error) {
+// patches, [n, 1, 1+selected, width], to those patches' features of unit length, [n, 1, selected, width].
+func (e Extractor) LateFeatures(selected int) ([]byte, error) {
 	b := e.dinoBuilder(&builder{})
-	tokens := 1 + e.Selected()
+	tokens := 1 + selected
 	state := b.reshape(b.input(floatInput, models.Float32, -1, 1, tokens, b.width), -1, tokens, b.width)
-	b.output(TensorOutput, b.unit(b.patchFeatures(b.lateLayers(state, tokens))), -1, 1, e.Selected(), b.width)
+	b.output(TensorOutput, b.unit(b.patchFeatures(b.lateLayers(state, tokens))), -1, 1, selected, b.width)
 	return onnx.Extend(onnx.Empty("late"), b.Extension)
 }
 

@@ -9,6 +9,8 @@ import (
 	"gonum.org/v1/gonum/blas/blas32"
 	"gonum.org/v1/gonum/floats"
 	"gonum.org/v1/gonum/mat"
+
+	"github.com/assay-vision/assay/inference/parallel"
 )
 
 // Pooling is the way in which a Sorter combines the features of an image's patches.
@@ -128,10 +130,12 @@ func (s *Sorter) gram(ctx context.Context, b block) (*mat.SymDense, error) {
 	for from := b.from; from < b.to && ctx.Err() == nil; from += chunk {
 		for i := range rows {
 			rows[i] = s.centred(i, from, min(from+chunk, b.to))
-			for k := range i + 1 {
+		}
+		parallel.For(len(rows), func(k int) {
+			for i := k; i < len(rows); i++ {
 				gram.SetSym(k, i, gram.At(k, i)+float64(dot(rows[i], rows[k])))
 			}
-		}
+		})
 	}
 	return gram, ctx.Err()
 }

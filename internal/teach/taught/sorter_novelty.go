@@ -7,6 +7,7 @@ import (
 
 	"gonum.org/v1/gonum/floats"
 
+	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inference/vision"
 )
 
@@ -84,11 +85,13 @@ func (s *Sorter) Calibrate(ctx context.Context) error {
 			}
 		}
 		chooseMembers()
-		for i, x := range s.examples {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			t.distances = append(t.distances, t.heldOut(i, x.Class))
+		t.distances = make([]float64, len(s.examples))
+		err := parallel.Try(ctx, len(s.examples), func(_ *struct{}, i int) error {
+			t.distances[i] = t.heldOut(i, s.examples[i].Class)
+			return nil
+		})
+		if err != nil {
+			return err
 		}
 		for i, x := range s.examples {
 			a := &s.HeldOut[i]

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/datadir"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/internal/testutil"
 )
@@ -63,5 +64,14 @@ func TestShutdownAbortsTraining(t *testing.T) {
 	wantError(t, testutil.Receive(t, "the request has ended", ended), "shutting down")
 	if l.Start(); workerPID() != 0 || l.product() != nil {
 		t.Error("a worker or a product is left")
+	}
+}
+
+func TestNodeCachesFeaturesInItsDataDirectory(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	must(l.create(goodCovers(8)))
+	if entries := must(filepath.Glob(l.DataPath(datadir.TeachingCacheDir, "*.entry"))); len(entries) < 8 {
+		t.Errorf("the cache has %d entries for 8 images", len(entries))
 	}
 }

@@ -5,15 +5,34 @@ import (
 	"fmt"
 	"image"
 	"slices"
+	"sync"
 
 	"github.com/assay-vision/assay/inference/imaging"
-	"github.com/assay-vision/assay/inference/locate"
+	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/diskcache"
+	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/models"
 )
 
+// cutState is shared by the goroutines that crop a task's images.
+type cutState struct {
+	cache   *diskcache.Cache
+	mu      sync.Mutex               // mu also guards TrainTask.placements.
+	cutters map[string]*teach.Cutter // cutters has one Cutter for each recipe name.
+	// recent contains the latest frames. All regions of a grid are cropped together, so that a frame is not fetched and
+	// decoded once per region.
+	recent []frameCrops
+}
+
+// frameCrops contains the crops of one frame, by region. They are computed on first use.
+type frameCrops struct {
+	first Frame // first names the frame, and the first of the regions.
+	crops func() (map[string]inspection.Image, error)
+}
+
 // cut crops an example's image to the area that the model sees, and maps the defect boxes into the crop. It is applied
-// to every new training image. If it fails, the example is skipped.
+// to every new training image. If it fails, the example is skipped. It is safe for concurrent use.
 func (t *TrainTask) cut(ctx context.Context, e Example, images Source) (inspection.Image, []inspection.Box, error) {
 	boxes := models.Boxes(e.Origin.Defects)
 	r := t.Recipes[e.Recipe]
@@ -21,63 +40,85 @@ func (t *TrainTask) cut(ctx context.Context, e Example, images Source) (inspecti
 		im, err := images(ctx, string(e.ID))
 		return im, boxes, err
 	}
-	if _, isCut := t.lastCrops[e.Frame]; !isCut {
-		if err := t.cutFrame(ctx, r, e.Frame, images); err != nil {
-			return inspection.Image{}, nil, err
-		}
+	cut, err := t.cropsOf(ctx, r, e.Frame, images)
+	if err != nil {
+		return inspection.Image{}, nil, err
 	}
+	crops, err := cut.crops()
+	if err != nil {
+		return inspection.Image{}, nil, err
+	}
+	t.cuts.mu.Lock()
+	defer t.cuts.mu.Unlock()
 	p := t.placements[e.Key()]
-	return t.lastCrops[e.Frame], boxesInCrop(boxes, p.pose, p.area), nil
+	return crops[e.Region], boxesInCrop(boxes, p.pose, p.area), nil
 }
 
-// cutFrame crops a region from a frame, storing the image in t.lastCrops and its position in t.placements. If the
-// region belongs to a grid, the grid's other regions are cropped too. This avoids fetching and decoding the frame once
-// per region.
-func (t *TrainTask) cutFrame(ctx context.Context, r *inspection.Recipe, f Frame, images Source) error {
-	im, err := images(ctx, string(f.ID))
-	if err != nil {
-		return err
-	}
+// cropsOf returns the crops of f's region and, if the region belongs to a grid, of the grid's other regions.
+func (t *TrainTask) cropsOf(ctx context.Context, r *inspection.Recipe, f Frame, images Source) (frameCrops, error) {
 	own := t.regionOf(f)
 	if own.Name != f.Region {
-		return fmt.Errorf("%w: recipe %s has no region %s", inspection.ErrInvalid, r.Name, f.Region)
+		return frameCrops{}, fmt.Errorf("%w: recipe %s has no region %s", inspection.ErrInvalid, r.Name, f.Region)
 	}
 	isCell := func(g inspection.Region) bool { return inspection.CellOf(g.Name) != inspection.Cell{} }
-	var names []string
-	var areas []image.Rectangle // If areas stays empty, the whole part is cropped as one image.
+	var regions []inspection.Region
 	for _, g := range r.Regions {
 		if g.Name == own.Name || g.Tool == own.Tool && g.View == own.View && isCell(own) && isCell(g) {
-			names = append(names, g.Name)
-			areas = append(areas, g.Rect())
+			regions = append(regions, g)
+			f.Region = regions[0].Name
 		}
 	}
-	cutter, err := t.cutter(r)
+	s := t.cuts
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if at := slices.IndexFunc(s.recent, func(c frameCrops) bool { return c.first == f }); at >= 0 {
+		return s.recent[at], nil
+	}
+	if len(s.recent) == parallel.ReadAhead {
+		s.recent = slices.Delete(s.recent, 0, 1)
+	}
+	cut := frameCrops{f, sync.OnceValues(func() (map[string]inspection.Image, error) {
+		return t.cutFrame(ctx, r, f, regions, images)
+	})}
+	s.recent = append(s.recent, cut)
+	return cut, nil
+}
+
+// cutFrame crops regions of one tool from a frame, and stores their positions in t.placements. Without regions, the
+// whole part is cropped as one image.
+func (t *TrainTask) cutFrame(
+	ctx context.Context, r *inspection.Recipe, f Frame, regions []inspection.Region, images Source,
+) (map[string]inspection.Image, error) {
+	im, err := images(ctx, string(f.ID))
 	if err != nil {
-		return err
+		return nil, err
+	}
+	var areas []image.Rectangle
+	for _, g := range regions {
+		areas = append(areas, g.Rect())
 	}
 	key := inspection.Frame{View: f.View, Reference: f.Reference}.ReferenceKey()
-	crops, pose, err := cutter.SurfaceCrops(im, key, r.PaintsFor(own.Tool), areas...)
+	crops, pose, err := t.cuts.cutter(r).SurfaceCrops(im, key, r.PaintsFor(t.regionOf(f).Tool), areas...)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if t.placements == nil {
-		t.placements = map[string]placement{}
-	}
-	t.lastCrops = map[Frame]inspection.Image{}
+	t.cuts.mu.Lock()
+	defer t.cuts.mu.Unlock()
+	byRegion := map[string]inspection.Image{}
 	for i, crop := range crops {
 		size, err := imaging.ReadHeader(crop, imaging.Limits{})
 		if err != nil {
-			return err
+			return nil, err
 		}
 		area := image.Rect(0, 0, size.Width, size.Height)
 		if len(areas) > 0 {
-			f.Region = names[i]
+			f.Region = regions[i].Name
 			area = area.Add(areas[i].Min)
 		}
 		t.placements[f.Key()] = placement{pose, area}
-		t.lastCrops[f] = crop
+		byRegion[f.Region] = crop
 	}
-	return nil
+	return byRegion, nil
 }
 
 // regionOf looks up f.Region in the frame's recipe. It returns the zero value if there is no such region.
@@ -115,25 +156,18 @@ func boxesInCrop(boxes []inspection.Box, pose inspection.Pose, area image.Rectan
 	return inside
 }
 
-// cutter returns the Cutter that locates and crops parts for recipe r. It is cached until closeCutters is called.
-func (t *TrainTask) cutter(r *inspection.Recipe) (*locate.Cutter, error) {
-	if c := t.cutters[r.Name]; c != nil {
-		return c, nil
+// cutter returns the Cutter that locates and crops parts for recipe r. It is kept until close is called.
+func (s *cutState) cutter(r *inspection.Recipe) *teach.Cutter {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.cutters[r.Name] == nil {
+		s.cutters[r.Name] = teach.NewCutter(r.Reference, s.cache)
 	}
-	c, err := locate.NewCutter(r.Reference)
-	if err != nil {
-		return nil, err
-	}
-	if t.cutters == nil {
-		t.cutters = map[string]*locate.Cutter{}
-	}
-	t.cutters[r.Name] = c
-	return c, nil
+	return s.cutters[r.Name]
 }
 
-func (t *TrainTask) closeCutters() {
-	for _, c := range t.cutters {
+func (s *cutState) close() {
+	for _, c := range s.cutters {
 		c.Close()
 	}
-	t.cutters = nil
 }

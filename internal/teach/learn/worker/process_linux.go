@@ -5,8 +5,25 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strconv"
 	"syscall"
 )
+
+const lowestPriority = 19 // as a nice value
+
+// LowerPriority gives the calling process the priority of a training process, as far as the system allows.
+func LowerPriority() {
+	// Linux priorities are per thread, and new threads inherit them. The second pass finds the threads that were
+	// started during the first.
+	for range 2 {
+		threads, _ := os.ReadDir("/proc/self/task")
+		for _, thread := range threads {
+			if id, err := strconv.Atoi(thread.Name()); err == nil {
+				_ = syscall.Setpriority(syscall.PRIO_PROCESS, id, lowestPriority)
+			}
+		}
+	}
+}
 
 // executable returns a path to the running program. The path works even after an upgrade has replaced the program's
 // file.
@@ -21,7 +38,7 @@ func startInBackground(cmd *exec.Cmd) error {
 	}
 	// Linux priorities are per thread, so set the priority for the process group, which covers all of the child's
 	// threads.
-	if err := syscall.Setpriority(syscall.PRIO_PGRP, cmd.Process.Pid, 19); err != nil {
+	if err := syscall.Setpriority(syscall.PRIO_PGRP, cmd.Process.Pid, lowestPriority); err != nil {
 		return errors.Join(err, cmd.Process.Kill(), cmd.Wait())
 	}
 	// Ignore errors, because a sandbox may forbid this setting.

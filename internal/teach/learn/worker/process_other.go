@@ -13,3 +13,6 @@ func executable() string {
 }
 
 func startInBackground(cmd *exec.Cmd) error { return cmd.Start() }
+
+// LowerPriority does nothing, because nodes run only on Linux.
+func LowerPriority() {}

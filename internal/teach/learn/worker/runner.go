@@ -16,6 +16,8 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
+	"sync"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/scratch"
@@ -86,7 +88,7 @@ func run(ctx context.Context, req request, images Source, choose Chooser) (reply
 	var stderr bytes.Buffer
 	cmd.Args[0] = os.Args[0]
 	cmd.Stderr = &stderr
-	cmd.Env = append(os.Environ(), "TMPDIR="+temp.Path, "GOMAXPROCS=1")
+	cmd.Env = append(os.Environ(), "TMPDIR="+temp.Path)
 	cmd.Cancel = func() error {
 		// Delete the files first, because killing the child releases the disk space reserved for them.
 		_ = os.RemoveAll(temp.Path)
@@ -126,12 +128,16 @@ func exchange(
 ) (reply, error) {
 	enc := gob.NewEncoder(to)
 	dec := gob.NewDecoder(from)
-	for next := any(req); ; {
+	var next any
+	for err := req.send(enc); ; err = enc.Encode(next) {
 		var r reply
-		if enc.Encode(next) != nil || dec.Decode(&r) != nil {
+		if err != nil || dec.Decode(&r) != nil {
 			return reply{}, errChildExited
 		}
 		if r.Done {
+			if r.Trained.Files, err = receiveFiles(dec); err != nil {
+				return reply{}, errChildExited
+			}
 			return r, nil
 		}
 		if r.Progress != nil {
@@ -182,14 +188,24 @@ func Serve(ctx context.Context, from io.Reader, to io.Writer) error {
 	defer cancel()
 	enc := gob.NewEncoder(to)
 	dec := gob.NewDecoder(from)
-	var req request
-	err := dec.Decode(&req)
+	// Go uses fewer threads than there are cores if the container has a CPU limit. A low priority does not protect the
+	// node there, because the kernel throttles the whole container once training has used up the quota.
+	if runtime.GOMAXPROCS(0) < runtime.NumCPU() {
+		runtime.GOMAXPROCS(1)
+	}
+	req, err := receiveRequest(dec)
 	if err != nil {
 		return fmt.Errorf("read the task: %w", err)
 	}
+	var pipes sync.Mutex
+	ask := func(question reply, answer any) error {
+		pipes.Lock()
+		defer pipes.Unlock()
+		return errors.Join(enc.Encode(question), dec.Decode(answer))
+	}
 	images := func(_ context.Context, key string) (inspection.Image, error) {
 		var d imageMessage
-		if err := errors.Join(enc.Encode(reply{Want: key}), dec.Decode(&d)); err != nil {
+		if err := ask(reply{Want: key}, &d); err != nil {
 			cancel()
 			return inspection.Image{}, err
 		}
@@ -210,13 +226,13 @@ func Serve(ctx context.Context, from io.Reader, to io.Writer) error {
 	}
 	choose := func(d Draft) float64 {
 		threshold := teach.ProposedScore
-		if enc.Encode(reply{Draft: &d}) != nil || dec.Decode(&threshold) != nil {
+		if ask(reply{Draft: &d}, &threshold) != nil {
 			cancel()
 		}
 		return threshold
 	}
 	progress := func(p Progress) {
-		if enc.Encode(reply{Progress: &p}) != nil || dec.Decode(new(bool)) != nil {
+		if ask(reply{Progress: &p}, new(bool)) != nil {
 			cancel()
 		}
 	}
@@ -235,5 +251,10 @@ func Serve(ctx context.Context, from io.Reader, to io.Writer) error {
 			NoRoom:  errors.Is(err, scratch.ErrNoRoom),
 		}
 	}
-	return enc.Encode(out)
+	files := out.Trained.Files
+	out.Trained.Files = nil
+	if err := enc.Encode(out); err != nil {
+		return err
+	}
+	return sendFiles(enc, files)
 }

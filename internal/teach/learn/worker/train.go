@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inference/imaging"
-	"github.com/assay-vision/assay/inference/locate"
+	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/taught"
@@ -61,10 +61,9 @@ type TrainTask struct {
 	// Classes is set to teach a classifier instead of a surface model. Origin.Class then names each example's class.
 	Classes []inspection.SortClass
 
-	cutters map[string]*locate.Cutter // cutters caches one Cutter per recipe name.
+	cuts *cutState
 	// placements records where each cropped image lies in its frame. It is keyed by Frame.Key.
 	placements map[string]placement
-	lastCrops  map[Frame]inspection.Image // lastCrops caches the regions that were cut from the most recent frame.
 }
 
 // Frame identifies a recorded frame or an uploaded file, or one region of such an image. ID is the key with which a
@@ -203,21 +202,23 @@ func (t *TrainTask) addImages(ctx context.Context, cfg teach.Config, req *teach.
 		d.Part = t.Parts[d.Name]
 		req.Defects = append(req.Defects, d)
 	}
+	cut := func(_ int, e Example) (teach.GoodImage, error) {
+		im, _, err := t.cut(ctx, e, images)
+		cell := models.CellOf(t.regionOf(e.Frame))
+		return teach.GoodImage{Name: e.Key(), Image: im, Part: t.Parts[e.Key()], Cell: cell, Added: e.Origin.Added}, err
+	}
 	req.Good = func(yield func(teach.GoodImage, error) bool) {
 		for _, g := range kept {
 			if g.Part = t.Parts[g.Name]; !yield(g, nil) {
 				return
 			}
 		}
-		for _, e := range good {
-			im, _, err := t.cut(ctx, e, images)
+		for g, err := range parallel.MapSeq(slices.All(good), cut) {
 			if err == nil {
 				var h imaging.Header
-				h, err = imaging.ReadHeader(im, cfg.Limits)
-				set.sizes[e.Key()] = inspection.Size{Width: h.Width, Height: h.Height}
+				h, err = imaging.ReadHeader(g.Image, cfg.Limits)
+				set.sizes[g.Name] = inspection.Size{Width: h.Width, Height: h.Height}
 			}
-			cell := models.CellOf(t.regionOf(e.Frame))
-			g := teach.GoodImage{Name: e.Key(), Image: im, Part: t.Parts[e.Key()], Cell: cell, Added: e.Origin.Added}
 			if !yield(g, err) {
 				return
 			}
@@ -231,7 +232,9 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 	if err != nil {
 		return out, err
 	}
-	defer t.closeCutters()
+	t.placements = map[string]placement{}
+	t.cuts = &cutState{cache: cfg.Cache, cutters: map[string]*teach.Cutter{}}
+	defer t.cuts.close()
 	if t.Classes != nil {
 		return t.trainSorter(ctx, cfg, images)
 	}
