@@ -5,6 +5,7 @@ package imaging
 import (
 	"fmt"
 	"slices"
+	"sync"
 
 	"gocv.io/x/gocv"
 
@@ -23,10 +24,13 @@ type Worker struct {
 	raw, stored, gray, small, fitted, boxed, shifted, fittedRef, tile, tileRef, spread Image
 }
 
+// disableThreads keeps each worker on one thread. It runs only once, because cv::setNumThreads is not thread-safe.
+var disableThreads = sync.OnceFunc(func() { gocv.SetNumThreads(1) })
+
 // NewWorker returns a worker, which the caller must close. As a side effect, it disables OpenCV's threading for the
 // whole process.
 func NewWorker(limits Limits) (*Worker, error) {
-	gocv.SetNumThreads(1) // each worker must use only one thread
+	disableThreads()
 	return &Worker{limits: limits.orDefault()}, nil
 }
 
