@@ -162,16 +162,16 @@ func TestSamplesOfManyInheritedImagesStillFindOutliersAndGiveAnInt8Graph(t *test
 	const inherited = 2*statisticImages + 6
 	var good []GoodImage
 	for i := range inherited + 2 {
-		im := grain(i, func(image.Point) float64 { return 20 })
+		im := grain(i, func(p image.Point) float64 { return float64(p.X % 32) })
 		if i == inherited {
-			clear(im.Pix[:len(im.Pix)/2])
+			im = marked("red left", 1)
 		}
 		good = append(good, asPNG(t, strconv.Itoa(i), im))
 		good[i].FromBase = i < inherited
 	}
 	m := trainFine(t, Request{Good: readable(good), BaseDecode: models.DecodeFull})
 	if !m.Images[inherited].KeptOutlier || m.Images[inherited+1].KeptOutlier {
-		t.Error("want only the half-black image reported as an outlier")
+		t.Errorf("want only the foreign image reported as an outlier; it was: %t", m.Images[inherited].KeptOutlier)
 	}
 	if m.Int8Graph == nil || !(m.Int8Deviation > 0) {
 		t.Errorf("the int8 graph deviates by %g, want a small, measured deviation", m.Int8Deviation)
