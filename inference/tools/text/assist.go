@@ -83,8 +83,8 @@ func (c checker) candidates(good inspection.GoodPart) (all []checker) {
 			if c.search = stated.propose(good, c.quarterTurns); c.search.isOn() {
 				all = append(all, c)
 			}
-			c.search = search{}
 		}
+		c.search = stated
 		all = append(all, c)
 	}
 	for _, joined := range slices.Clone(all) {

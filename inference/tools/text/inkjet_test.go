@@ -90,8 +90,9 @@ func TestLineIsChosenByItsOrder(t *testing.T) {
 		{lines: []string{lotLine, wrongDate}, degrees: 3, want: [2]string{"", text.ClassWrong}},
 		// The right date lies in the date's box, but is the first line.
 		{lines: []string{dateLine, wrongDate}, shift: 40i, want: [2]string{text.ClassWrong, text.ClassWrong}},
-		// The surplus digit lies outside the box.
-		{lines: []string{lotLine, dateLine + "7"}, shift: 28, want: [2]string{"", text.ClassWrong}},
+		// The surplus digit reaches out of the box, and then out of the frame.
+		{lines: []string{lotLine, dateLine + "7"}, shift: 12, want: [2]string{"", text.ClassWrong}},
+		{lines: []string{lotLine, dateLine + "7"}, shift: 64, want: notFound},
 		{lines: []string{"", dateLine}, want: notFound},
 		{lines: []string{lotLine, dateLine, wrongDate}, degrees: 2, want: notFound},
 		{lines: []string{lotLine, dateLine, "L4"}, shift: 20i, want: notFound},
@@ -126,6 +127,18 @@ func TestRowsOfDotsAreOneLine(t *testing.T) {
 					t.Errorf("%s in %v, with %g px around it: %s", line, font, pad, fault)
 				}
 			}
+		}
+	}
+}
+
+func TestStrongLineDoesNotHideAFaintOne(t *testing.T) {
+	c := tooltest.Recipe(t, "text: {model_dir: /m, "+searchKeys+"A}").Tools["t"].Checker
+	strong, faint := font5x7.print(t, 70, 82, dateLine), font5x7.print(t, 70, 127, lotLine)
+	region := inspection.Region{Polygon: inspection.Box{X1: 40, Y1: 116, X2: 600, Y2: 168}.Polygon()}
+	for _, share := range []float64{0, 0.22} {
+		p := tooltest.Render(640, 240, func(x, y float64) float64 { return strong(x, y) + share*(faint(x, y)-paper) })
+		if fault := text.FindLine(c, &inspection.SavedCrop{Of: region, Pixels: p}); (fault != "") != (share > 0) {
+			t.Errorf("with a line of %g times the contrast: got %q", share, fault)
 		}
 	}
 }

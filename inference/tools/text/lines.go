@@ -28,15 +28,17 @@ func (s span) has(v float64) bool { return s.from <= v && v < s.to }
 // window is the searched area around a region, and what was found in that area.
 type window struct {
 	axes
-	crop   inspection.Crop
-	frame  *vision.Raster
-	margin float64
-	corner complex128     // corner is the position of the top left corner of paper.
-	paper  *vision.Raster // paper shows the area without its print.
-	grain  float64        // grain is the usual difference between a blank pixel and its value in paper.
-	slant  complex128     // slant is the direction of the lines, as a unit vector.
-	ink    []complex128   // ink lists the pixels of the print, turned so that the lines are level.
-	lines  []span         // lines has the rows of each line in ink, from the top down.
+	crop     inspection.Crop
+	frame    *vision.Raster
+	margin   float64
+	corner   complex128     // corner is the position of the top left corner of paper.
+	paper    *vision.Raster // paper shows the area without its print.
+	grain    float64        // grain is the usual difference between a blank pixel and its value in paper.
+	contrast *image.Gray    // contrast is the difference between each pixel and its value in paper.
+	level    uint8          // level is the contrast above which a pixel is ink.
+	slant    complex128     // slant is the direction of the lines, as a unit vector.
+	ink      []complex128   // ink lists the pixels of the print, turned so that the lines are level.
+	lines    []span         // lines has the rows of each line in ink, from the top down.
 }
 
 // scan finds the lines in an area that has room for the expected neighbours, and for a further line on each side.
@@ -118,7 +120,9 @@ func (w *window) threshold(grey *vision.Raster, near image.Rectangle) vision.Reg
 	levels := vision.HistogramOf(within(contrast.Pix))
 	w.grain = float64(sign) * float64(levels.Quantile(0.4))
 	level, _, _ := levels.Otsu()
-	return vision.Threshold(contrast, max(level, minContrast))
+	w.contrast = contrast
+	w.level = max(level, minContrast)
+	return vision.Threshold(contrast, w.level)
 }
 
 // collectInk sets w.ink. It leaves out shapes that cannot be characters, such as a can's rim or a printed rule.
@@ -282,6 +286,37 @@ func (w *window) extent(line span) span {
 		}
 	}
 	return span{float64(all.Min.X), float64(all.Max.X)}
+}
+
+// hasFaintLine reports whether the region contains a line of about the given line's size, which was not counted
+// because stronger print has raised the threshold. A pack that was printed twice can have such a line.
+func (w *window) hasFaintLine(like span) bool {
+	faint := *w
+	faint.ink = nil
+	faint.lines = nil
+	level := max(float64(w.level)/4, minContrast) + 2*math.Abs(w.grain)
+	faint.collectInk(vision.Threshold(w.contrast, uint8(min(level, float64(w.level)))))
+	for i := range faint.ink {
+		faint.ink[i] /= w.slant
+	}
+	faint.ink = slices.DeleteFunc(faint.ink, func(p complex128) bool {
+		return slices.ContainsFunc(w.lines, func(l span) bool { return span{l.from - 2, l.to + 2}.has(imag(p)) })
+	})
+	faint.findLines()
+	return slices.ContainsFunc(faint.lines, func(l span) bool {
+		return math.Abs(l.middle()) < boxHeight/2 && math.Abs(l.size()/like.size()-1) < 0.3 &&
+			faint.extent(l).size() > w.extent(like).size()/2
+	})
+}
+
+// runsOut reports whether a line has left its region sideways so far that a further character could be out of sight.
+func (w *window) runsOut(line span) bool {
+	ink := w.extent(line)
+	return slices.ContainsFunc([]float64{ink.from, ink.to}, func(end float64) bool {
+		excess := math.Abs(end) - w.halfWidth
+		next := complex(end+math.Copysign(line.size()/2, end), line.middle())
+		return excess > w.margin+boxHeight/2 || excess > 2 && !w.isInFrame(next*w.slant)
+	})
 }
 
 // cutLine is an upright image of one line, and its place in the frame.

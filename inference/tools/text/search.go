@@ -134,8 +134,10 @@ func (s search) find(crop inspection.Crop, quarterTurns int) (_ cutLine, fault s
 	}
 	own := first + want.above
 	switch line := w.lines[own]; {
-	case math.Abs(line.middle()) > s.reach(w.axes):
+	case math.Abs(line.middle()) > s.reach(w.axes), w.runsOut(line):
 		return cutLine{}, "the line is further from its place than the search allows"
+	case math.Abs(line.middle()) > boxHeight/2 && w.hasFaintLine(line):
+		return cutLine{}, "the box contains a further, faint line"
 	case line.size() > 1.25*boxHeight:
 		return cutLine{}, "the print is higher than its box, so it is not one line"
 	}
@@ -157,13 +159,18 @@ func (s search) propose(good inspection.Crop, quarterTurns int) search {
 		return search{}
 	}
 	count := func(slack float64) neighbours {
-		first, end := blockOf(w.middles(), s.reach(w.axes), slack*s.link(w.axes))
+		first, end := blockOf(w.middles(), s.reach(w.axes), s.link(w.axes)+slack)
 		return neighbours{own - first, end - after}
 	}
-	s.stated = count(1)
+	s.stated = count(0)
+	if !s.isStated {
+		if count(-w.margin) != count(w.margin) {
+			return search{}
+		}
+		w.margin *= 2 // Print beside the region may wander into the margin.
+	}
 	ink := w.extent(w.lines[own])
-	if max(-ink.from, ink.to) > w.halfWidth+boxHeight/4 || s.stated.above+s.stated.below > mostLines ||
-		!s.isStated && count(0.8) != count(1.25) {
+	if max(-ink.from, ink.to) > w.halfWidth+boxHeight/4 || s.stated.above+s.stated.below > mostLines {
 		return search{}
 	}
 	return s
@@ -177,7 +184,7 @@ func (s search) addTo(p inspection.Proposal) {
 		"search_px": s.px, "search_deg": s.degrees, "lines_above": s.stated.above, "lines_below": s.stated.below,
 	} {
 		p[key] = nil
-		if s.isOn() {
+		if s.isOn() && value != fromLayout {
 			p[key] = value
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/assay-vision/assay/inference/tools/internal/printed"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -35,11 +36,12 @@ var fixedDate = func() *regexp.Regexp {
 	const (
 		day   = `(?:0?[1-9]|[12]\d|3[01])`
 		month = `(?:0?[1-9]|1[0-2])`
-		name  = `[-./ ]*(?:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)[-./ ]*`
+		name  = `(?:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)[-./ ]*`
 		year  = `(?:20)?\d\d`
 	)
 	forms := []string{
-		day + "?" + name + "(?:" + day + "[-.,/ ]+)?" + year,
+		"(?:" + day + `[-./ ]*|\b)` + name + "(?:" + day + "[-.,/ ]+)?" + year,
+		day + `[-./]\pL{2,4}[-./]20\d\d`,
 		`(?:0[1-9]|1[0-2])(?:[-./ ]20|/)\d\d`,
 		`20\d\d[-./ ](?:0[1-9]|1[0-2])`,
 	}
@@ -51,25 +53,39 @@ var fixedDate = func() *regexp.Regexp {
 	return r
 }()
 
+var unit = regexp.MustCompile(`(?i)^ ?(?:[%°]|(?:MCG|[MKµ]?G|ML|MM|IU|C)\b)`)
+
+// findDates marks the bytes of a text that belong to a date. Numbers before a unit, as in 10/20 MG, are no date.
+func findDates(text string) []bool {
+	inDate := make([]bool, len(text))
+	for from := 0; ; {
+		match := fixedDate.FindStringSubmatchIndex(text[from:])
+		if match == nil {
+			return inDate
+		}
+		const longestAmount = len("10-20-30")
+		isAmount := match[3]-match[2] <= longestAmount && unit.MatchString(text[from+match[3]:])
+		for k := match[2]; k < match[3]; k++ {
+			inDate[from+k] = !isAmount
+		}
+		from += match[3]
+	}
+}
+
 // fixedPattern returns the pattern for the text between two fields of the line, which is pieces[i].
 func (t template) fixedPattern(pieces []string, i int) (p pattern) {
 	text := pieces[i]
 	if !t.verifySigns || text == "" {
 		return literal(text)
 	}
-	inDate := make([]bool, len(text))
-	for from := 0; ; {
-		match := fixedDate.FindStringSubmatchIndex(text[from:])
-		if match == nil {
-			break
-		}
-		for k := match[2]; k < match[3]; k++ {
-			inDate[from+k] = true
-		}
-		from += match[3]
-	}
-	// Free digits continue a fixed number, as in 1.{digits:2}.
 	fields := field.FindAllString(t.line, -1)
+	for k, name := range printed.DateNames {
+		if i > 0 && fields[i-1] == "{"+name+"}" && strings.HasSuffix(t.dates.Fields[k].Format, ".") {
+			text = ":" + text // Like a colon, the last point of a date such as 10.03. may be read or missed.
+		}
+	}
+	inDate := findDates(text)
+	// Free digits continue a fixed number, as in 1.{digits:2}.
 	sideOfField := func(k int) side {
 		return side{isDigit: 0 <= k && k < len(fields) && strings.HasPrefix(fields[k], "{digits")}
 	}

@@ -24,7 +24,10 @@ func TestSignsOfFixedNumbers(t *testing.T) {
 		{"NO. 5", "NO 5|NO.5", "NO. .5"},
 		{"DOSE: 5", "DOSE 5|DOSE. 5|DOSE:5", "DOSE: .5"},
 		{"2.5-10 ML", "2,5-10 ML", "25-10 ML|2.510 ML"},
-		{"10/25 MG", "10/25 MG|10 25 MG", "10/2.5 MG"},
+		{"10/25 MG", "10/25 MG|10 25 MG", "10/2.5 MG|10.25 MG"},
+		{"CALAMAR -18", "CALAMAR -18", "CALAMAR 18"},
+		{"12-OKT-2029", "12 OKT 2029", "1.2 OKT 2029"},
+		{"{date} 12", "10.03.26. 12|100326 12", "10.03.26. -12"},
 		{"10.25 G", "10.25 G", "1025 G|102.5 G"},
 		{"1.{digits:2} KG", "1.25 KG", "125 KG"},
 		{"{lot} 0.5 L", "A-7 0.5 L|A7 0,5 L", "A7 05 L|A7 -0.5 L"},
@@ -34,7 +37,7 @@ func TestSignsOfFixedNumbers(t *testing.T) {
 	} {
 		keys := fmt.Sprintf("expect: %q", k.expect)
 		if strings.Contains(keys, "{date}") {
-			keys += ", date_format: DD.MM.YY"
+			keys += ", date_format: DD.MM.YY."
 		}
 		strict, lax := checkerWith(t, keys+", verify_signs: true"), checkerWith(t, keys)
 		if strict.MissingKeys() != nil || lax.MissingKeys() == nil {
