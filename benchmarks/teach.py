@@ -36,6 +36,7 @@ OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 PRODUCT = "capsule"
 # The editor's work has starved if it has not finished beside a line within this many seconds.
 LONGEST_LINE = 180
+MIN_FRAMES = 50  # In a shorter line, a single late frame would break the guard.
 COUNT_RECIPE = """name: wheel
 budget: 60s
 image: {size: [2448, 2048]}
@@ -295,6 +296,7 @@ def beside_editor(bench, node, rate, budget_ms):
         jobs = [editor.submit(node.propose, wheel) for wheel in wheels]
         jobs.append(teacher.submit(node.create, "other", bench.good[-bench.few :]))
         finished = [job.result() for job in concurrent.futures.wait(jobs, LONGEST_LINE).done]
+        node.wait_until(lambda: log.read_text().count("\n") >= MIN_FRAMES, timeout=LONGEST_LINE)
         if camera.poll() is not None:
             raise RuntimeError("the line has stopped early")
     *answers, _summary = map(json.loads, log.read_text().splitlines())
@@ -305,7 +307,7 @@ def line(bench, threads):
     program = bench.programs[0]
     with Node(bench, program, bench.first_product(program)[0], [f"inference.threads={threads}"]) as node:
         node.settle()
-        capacity = json.loads(node.assay("bench", "--json", "-r", PRODUCT, "--seconds=2", bench.frames[0].parent))
+        capacity = json.loads(node.assay("bench", "--json", "-r", PRODUCT, "--seconds=6", bench.frames[0].parent))
         rate = capacity["frames_per_second"] / 2
         budget_ms = 5 * 1000 * threads / capacity["frames_per_second"]
         answers, finished = beside_editor(bench, node, rate, budget_ms)
@@ -344,7 +346,7 @@ def main():
     parser.add_argument("--before", help="the assayd of version 0.3.0")
     parser.add_argument("--backbone", default=ROOT / "bin/dinov2-small.onnx")
     parser.add_argument("--data", type=pathlib.Path, default=os.environ.get("INSPECTION_DATA", "../shared/data"))
-    parser.add_argument("--cases", nargs="*", choices=CASES, help="default: all but learn")
+    parser.add_argument("--cases", nargs="*", choices=CASES, help="default: all")
     parser.add_argument("--quick", action="store_true", help="only show that the cases run, with a tiny model")
     args = parser.parse_args()
     failed = False
@@ -354,7 +356,7 @@ def main():
             print(f"{name}: {run(program, '--version').splitlines()[0]}")
         print(f"{len(os.sched_getaffinity(0))} cores, load average {os.getloadavg()[0]:.2f}\n")
         print("| | now | before | times as fast | guard | state |\n|---|---|---|---|---|---|", flush=True)
-        for case in args.cases or [case for case in CASES if case != "learn"]:
+        for case in args.cases or CASES:
             try:
                 for row in CASES[case](bench):
                     failed |= print_row(row, args.quick)

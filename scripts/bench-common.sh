@@ -29,13 +29,14 @@ elif [ -f "$before" ]; then
 elif before_commit=$(git rev-parse --quiet --verify --short=8 "$before^{commit}"); then
   before=$PWD/build/bench/$before_commit/assayd
   before_failpoints=$before-failpoints
-  [ -f "$before_failpoints" ] || (
+  [[ -f $before_failpoints && -f ${before%d} ]] || (
     echo "bench: building commit $before_commit to compare with (once)" >&2
     sources=$(mktemp -d)
     trap 'rm -rf "$sources"' EXIT
     git archive "$before_commit" | tar -x -C "$sources"
     cd "$sources" || exit
     build_node "$before"
+    go build -ldflags -w -o "${before%d}" ./cmd/assay
     build_node "$before_failpoints" assay_failpoint
   )
 else

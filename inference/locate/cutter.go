@@ -118,7 +118,7 @@ func (c *Cutter) SurfaceCrops(
 			format = inspection.FormatReduced
 			data, err = kept.Crop(area, painted).Encode()
 		} else {
-			data, err = c.cut(l, pose, area)
+			data, err = c.cut(l, pose, area, len(areas))
 		}
 		if err != nil {
 			return nil, pose, err
@@ -129,12 +129,12 @@ func (c *Cutter) SurfaceCrops(
 }
 
 // cut encodes one area of the current frame. l is nil if the recipe locates no part. A large located crop is followed
-// by its binned copies, as imaging.Spec.BinnedCopy describes.
-func (c *Cutter) cut(l *Locator, pose inspection.Pose, area image.Rectangle) (data []byte, _ error) {
-	// Compression takes longer than cutting, so only a large crop is compressed, to save memory.
+// by its binned copies, as imaging.Spec.BinnedCopy describes. count is the number of crops of this frame.
+func (c *Cutter) cut(l *Locator, pose inspection.Pose, area image.Rectangle, count int) (data []byte, _ error) {
+	// Compression takes longer than cutting, so only large or many crops are compressed, to save memory.
 	const smallCrop = 500_000
 	level := png.BestSpeed
-	if area.Dx()*area.Dy() <= smallCrop {
+	if count*area.Dx()*area.Dy() <= smallCrop {
 		level = png.NoCompression
 	}
 	if l == nil {

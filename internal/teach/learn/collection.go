@@ -141,15 +141,25 @@ func notTaught(why string, names []string) string {
 	return fmt.Sprintf("Not taught, because %s: %s", why, abbreviatedList(names))
 }
 
+// mustStayUnbinned reports whether the next version of a model must keep its full resolution. Speed is not worth the
+// loss of a known defect, whose reduced image could not test a model with other sampling.
+func (s *Service) mustStayUnbinned(ctx context.Context, r *inspection.Recipe, model string) (bool, error) {
+	active, err := s.deps.Models.Get(model, "")
+	if isUnbinned := err == nil && active.Manifest.Inputs[0].Decode != models.DecodeBinned; !isUnbinned {
+		return false, nil
+	}
+	_, items, err := s.deps.TestSets.Items(ctx, r.Name)
+	return slices.ContainsFunc(items, func(it inspection.TestItem) bool {
+		return it.Image.Format == inspection.FormatReduced && it.Kind.Truth() == inspection.TruthDefective
+	}), err
+}
+
 // withCollection adds the images that recipe r has for teaching to a request.
 func (s *Service) withCollection(ctx context.Context, r *inspection.Recipe, req *NewProduct) (notes []string, _ error) {
 	items, err := s.Collection(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	req.hasReducedDefect = slices.ContainsFunc(items, func(it inspection.TestItem) bool {
-		return it.Image.Format == inspection.FormatReduced && it.Kind.Truth() == inspection.TruthDefective
-	})
 	items = slices.DeleteFunc(items, func(it inspection.TestItem) bool { return it.Use != inspection.UseTeaching })
 	// An operator may have judged a part bad after an engineer had confirmed its image.
 	judgedBad, err := s.deps.TestSets.ShowBadParts(ctx, items)

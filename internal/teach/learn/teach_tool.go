@@ -79,7 +79,7 @@ func (s *Service) teachTool(
 	if err := s.checkTeachable(r, req.Name); err != nil {
 		return out, err
 	}
-	task, err := s.toolTask(r, req)
+	task, err := s.toolTask(ctx, r, req)
 	if err != nil {
 		return out, err
 	}
@@ -188,7 +188,7 @@ func (s *Service) checkTeachable(r *inspection.Recipe, name string) error {
 }
 
 // toolTask returns the training task for a recipe's model. The caller adds the examples.
-func (s *Service) toolTask(r *inspection.Recipe, req NewProduct) (t worker.TrainTask, err error) {
+func (s *Service) toolTask(ctx context.Context, r *inspection.Recipe, req NewProduct) (t worker.TrainTask, err error) {
 	if t, err = s.firstTask(req); err != nil {
 		return t, err
 	}
@@ -197,12 +197,13 @@ func (s *Service) toolTask(r *inspection.Recipe, req NewProduct) (t worker.Train
 	if t.Classes = classesOf(r, req.Name); t.Classes != nil {
 		return t, nil // A classifier inherits nothing, because cross-validation chooses its settings each time.
 	}
+	if t.Unbinned, err = s.mustStayUnbinned(ctx, r, req.Name); err != nil {
+		return t, err
+	}
 	active, err := s.deps.Models.Get(req.Name, "")
 	if err == nil && req.IgnoreColour == nil {
 		t.Colour = cmp.Or(active.Manifest.Training.Colour, t.Colour)
 	}
-	// Speed is not worth the loss of a known defect, whose reduced image could not test a model with other sampling.
-	t.Unbinned = err == nil && req.hasReducedDefect && active.Manifest.Inputs[0].Decode != models.DecodeBinned
 	if err == nil && req.choosesGrade() {
 		if err := inherit(&t, active, req); err != nil {
 			return t, err

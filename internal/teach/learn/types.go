@@ -187,8 +187,6 @@ type NewProduct struct {
 	// FromCollection makes TeachTool also teach from the images that the recipe's collection has for teaching.
 	FromCollection bool
 	items          []inspection.TestItem // those images, whose indices follow those of Results
-	// hasReducedDefect is true if the recipe's collection has a bad image that is kept only as a model saw it.
-	hasReducedDefect bool
 	// DryRun only checks the images for problems such as outliers, and saves nothing.
 	DryRun         bool
 	Evaluate       bool // Evaluate trains the model and returns the report, but saves nothing.
