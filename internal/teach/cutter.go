@@ -2,6 +2,8 @@ package teach
 
 import (
 	"image"
+	"sync"
+	"sync/atomic"
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/locate"
@@ -16,12 +18,20 @@ type Cutter struct {
 	cache *diskcache.Cache
 	key   diskcache.Key
 	idle  chan *locate.Cutter
+
+	cached    sync.Map     // cached contains the keys that this Cutter has looked up in the cache.
+	cropBytes atomic.Int64 // cropBytes is the size of the crops that it has returned.
 }
 
 // NewCutter returns a Cutter for a recipe's templates and alignment. The cache may be nil. The caller must close the
 // Cutter.
 func NewCutter(ref inspection.ReferenceSpec, cache *diskcache.Cache) *Cutter {
-	key := diskcache.KeyOf(ref, imaging.Versions())
+	keyed := ref
+	keyed.Templates = map[string]inspection.Template{}
+	for name, t := range ref.Templates { // A template's path changes when its recipe is saved.
+		keyed.Templates[name] = inspection.Template{Format: t.Format, Data: t.Data}
+	}
+	key := diskcache.KeyOf(keyed, imaging.Versions())
 	return &Cutter{ref: ref, cache: cache, key: key, idle: make(chan *locate.Cutter, parallel.ReadAhead)}
 }
 
@@ -32,11 +42,22 @@ func (c *Cutter) Close() {
 	}
 }
 
+// cacheFor returns the cache for an entry, or nil for a new entry once crops have taken half of the cache. All crops
+// are cut before the first features are computed, so large crops would otherwise leave no room for the features.
+func (c *Cutter) cacheFor(key diskcache.Key) *diskcache.Cache {
+	if _, known := c.cached.Load(key); c.cache == nil || !known && c.cropBytes.Load() > c.cache.MaxBytes/2 {
+		return nil
+	}
+	c.cached.Store(key, true)
+	return c.cache
+}
+
 // cachedCut returns the result of f for a frame. The arguments must name f, and list everything else that f reads.
 func cachedCut[T any](c *Cutter, frame inspection.Image, f func(*locate.Cutter) (T, error), args ...any) (T, error) {
 	data := frame.Data.Bytes()
 	frame.Data = nil
-	return diskcache.Memoize(c.cache, diskcache.KeyOf(args, c.key, frame, data), func() (result T, err error) {
+	key := diskcache.KeyOf(args, c.key, frame, data)
+	return diskcache.Memoize(c.cacheFor(key), key, func() (result T, err error) {
 		var own *locate.Cutter
 		select {
 		case own = <-c.idle:
@@ -75,6 +96,7 @@ func (c *Cutter) SurfaceCrops(
 	}
 	e, err := cachedCut(c, frame, cut, "crops", key, painted, areas)
 	for i, file := range e.Files {
+		c.cropBytes.Add(int64(len(file)))
 		crops = append(crops, inspection.Image{Format: e.Formats[i], Data: inspection.NewBuffer(nil, file)})
 	}
 	return crops, e.Pose, err

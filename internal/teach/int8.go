@@ -21,20 +21,20 @@ const maxInt8Error = 0.15
 // statisticImages is how many images suffice to estimate a mean or a median over a model's good images.
 const statisticImages = 32
 
-// evenSample returns at most statisticImages evenly spaced elements of a list, including its first and last.
+// evenSample returns at most statisticImages elements of a list, each from the middle of an equal stretch.
 func evenSample(all []int) []int {
 	if len(all) <= statisticImages {
 		return all
 	}
 	sample := make([]int, statisticImages)
 	for k := range sample {
-		sample[k] = all[k*(len(all)-1)/(statisticImages-1)]
+		sample[k] = all[(2*k+1)*len(all)/(2*statisticImages)]
 	}
 	return sample
 }
 
-// int8Sample returns the good images on which the two graphs are compared. For each cell, they range evenly from the
-// most ordinary image to the most unusual one.
+// int8Sample returns the good images on which the two graphs are compared. For each cell, they range evenly from
+// ordinary images to unusual ones.
 func (t *trainer) int8Sample(exact evidence, good []int) (sample []int) {
 	distances := imageDistances(exact.nearest)
 	byDistance := func(a, b int) int { return cmp.Compare(distances[a], distances[b]) }
@@ -48,6 +48,7 @@ func (t *trainer) int8Sample(exact evidence, good []int) (sample []int) {
 // quantize adds a faster int8 variant of the model, provided that it scores the training images almost like the float
 // model. Nothing is retrained: both variants use the same reference patches, classifier and threshold.
 func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good []int) error {
+	allGood := len(good)
 	good = t.int8Sample(exact, good)
 	compared := slices.Concat(good, t.defective()) // Only these images get int8 distances.
 	s := m.float.scorer
@@ -88,7 +89,12 @@ func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good [
 		}
 		s.Classifier = &c
 	}
-	m.Int8Deviation = m.compareGraphs(s, exact, rounded, compared)
+	// Repeat the sample, so that the good images keep their weight beside the bad ones.
+	repeated := make([]int, allGood)
+	for k := range repeated {
+		repeated[k] = good[k%len(good)]
+	}
+	m.Int8Deviation = m.compareGraphs(s, exact, rounded, slices.Concat(repeated, t.defective()))
 	if !(m.Int8Deviation <= MaxInt8Deviation) {
 		return nil
 	}

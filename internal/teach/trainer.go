@@ -159,10 +159,11 @@ func (t *trainer) screenAmong(ctx context.Context, images []int) (screening, err
 	distances := make([]float64, n)
 	robust := make([]float64, n)
 	// An inherited image is never reported as an outlier, and only helps to say what is usual. So a sample of those
-	// images is measured, and each of the others takes the values of the last sampled image before it.
+	// images is measured, and each of the others takes the values of a sampled image.
 	fromBase := pick(t.set.fromBase, images)
 	inherited := slices.DeleteFunc(f.all(), func(i int) bool { return !fromBase[i] })
-	measured := slices.Concat(evenSample(inherited), falseIndices(fromBase))
+	sampled := evenSample(inherited)
+	measured := slices.Concat(sampled, falseIndices(fromBase))
 	sample := f.sample(falseIndices(excluded), screeningPatches)
 	build := func() ([]byte, error) { return taught.NearestInGroups(f.patches, f.width, f.gather(sample), n) }
 	input := f.of(measured).tensor
@@ -176,8 +177,8 @@ func (t *trainer) screenAmong(ctx context.Context, images []int) (screening, err
 	}
 	for k, i := range inherited {
 		if !slices.Contains(measured, i) {
-			distances[i] = distances[inherited[k-1]]
-			robust[i] = robust[inherited[k-1]]
+			distances[i] = distances[sampled[k%len(sampled)]]
+			robust[i] = robust[sampled[k%len(sampled)]]
 		}
 	}
 	outliers := taught.Outliers(robust, parallel.Map(f.images, taught.Embed))

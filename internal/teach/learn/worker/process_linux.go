@@ -11,8 +11,9 @@ import (
 
 const lowestPriority = 19 // as a nice value
 
-// LowerPriority gives the calling process the priority of a training process, as far as the system allows.
+// LowerPriority gives the calling process the priority and the cores of a training process.
 func LowerPriority() {
+	limitCores()
 	// Linux priorities are per thread, and new threads inherit them. The second pass finds the threads that were
 	// started during the first.
 	for range 2 {

@@ -16,7 +16,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"runtime"
 	"sync"
 
 	"github.com/assay-vision/assay/inspection"
@@ -188,11 +187,7 @@ func Serve(ctx context.Context, from io.Reader, to io.Writer) error {
 	defer cancel()
 	enc := gob.NewEncoder(to)
 	dec := gob.NewDecoder(from)
-	// Go uses fewer threads than there are cores if the container has a CPU limit. A low priority does not protect the
-	// node there, because the kernel throttles the whole container once training has used up the quota.
-	if runtime.GOMAXPROCS(0) < runtime.NumCPU() {
-		runtime.GOMAXPROCS(1)
-	}
+	limitCores()
 	req, err := receiveRequest(dec)
 	if err != nil {
 		return fmt.Errorf("read the task: %w", err)
