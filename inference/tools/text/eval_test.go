@@ -144,6 +144,7 @@ func TestPrintOnBottlesAndPacks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	rows := regexp.MustCompile(`(?m)^([bp].*?),([^\r\n]*)`).FindAllStringSubmatch(string(table), -1)
 	pointInNumber := regexp.MustCompile(`\d ?[.,] ?\d`)
 	const search = "search_px: %d, search_deg: 10"
 	for _, c := range []struct {
@@ -162,7 +163,7 @@ func TestPrintOnBottlesAndPacks(t *testing.T) {
 		t.Run(fmt.Sprint(c.keys, " at ", c.degrees), func(t *testing.T) {
 			var n tally
 			var points, pointsRead int
-			for _, row := range regexp.MustCompile(`(?m)^([bp].*?),([^\r\n]*)`).FindAllStringSubmatch(string(table), -1) {
+			for _, row := range rows {
 				p := photograph(t, filepath.Join(dir, row[1]))
 				box := image.Rect(0, 0, p.Width, p.Height)
 				if c.degrees != 0 {

@@ -52,8 +52,8 @@ func (a alphabet) lacks(text string) (unknown string) {
 // pattern is an expected text, normalised by fold, that may contain the wildcards "*" and "#". Literal text such as a
 // lot number needs no escaping, because fold removes all punctuation.
 //
-// Any signs may lie between two characters, unless the pattern has a rule there. A rule is a regular expression in angle
-// brackets. For example, `1<\.>5` matches 1.5 but not 15.
+// Any signs may lie between two characters, unless the pattern has a rule there. A rule is a regular expression in
+// angle brackets. For example, `1<\.>5` matches 1.5 but not 15.
 type pattern string
 
 // The wildcards of a pattern.

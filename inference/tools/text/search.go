@@ -22,7 +22,7 @@ const (
 // search contains the settings for finding a line. With the zero value, the region is read as it was drawn.
 type search struct {
 	px, degrees float64
-	isStated    bool                  // isStated is true if the recipe has search_px or search_deg, even with the value 0.
+	isStated    bool                  // isStated is true if the recipe has search_px or search_deg, even as 0.
 	stated      neighbours            // stated has the count fromLayout where the recipe lacks the key.
 	drawn       map[string]neighbours // drawn counts the neighbouring text regions of each region, by its name.
 }

@@ -61,7 +61,8 @@ func TestSignsOfFixedNumbers(t *testing.T) {
 }
 
 func TestAlikeMustKeepDigitsAndMonthsApart(t *testing.T) {
-	const canadian = `expect: "{date}", date_format: YY MMM, month_names: [JA, FE, MR, AL, MA, JN, JL, AU, SE, OC, "NO", DE]`
+	const canadian = `expect: "{date}", date_format: YY MMM, ` +
+		`month_names: [JA, FE, MR, AL, MA, JN, JL, AU, SE, OC, "NO", DE]`
 	for keys, want := range map[string]string{
 		`expect: A, alike: "38"`:       "3 and 8",
 		`expect: A, alike: "B8 S5 sb"`: "5 and 8",

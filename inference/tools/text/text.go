@@ -79,8 +79,8 @@ type textKeys struct {
 	// `wrong_lot_or_date` or `text_wrong`. Values: 0.5 to 1. Default: 0.9.
 	PassAt float64 `yaml:"pass_at"`
 	// How far the print may wander from the region in each direction, up to five times the region's height. With this
-	// key or `search_deg`, the tool [finds the line](../how-to/print.md#print-that-wanders-or-slants) by its order among
-	// the lines. A missing or further line gives FAIL with `text_lines`. Values: px, 0 to 2000. Default: 0.
+	// key or `search_deg`, the tool [finds the line](../how-to/print.md#print-that-wanders-or-slants) by its order
+	// among the lines. A missing or further line gives FAIL with `text_lines`. Values: px, 0 to 2000. Default: 0.
 	SearchPx float64 `yaml:"search_px"`
 	// How far the print may slant to either side. The line is straightened before it is read. Values: degrees, 0 to 30.
 	// Default: 0.
@@ -88,18 +88,19 @@ type textKeys struct {
 	// The number of lines that the search must find above this line, as seen by a reader. Values: 0 to 8. Default: the
 	// number of text regions that are stacked above this region.
 	LinesAbove float64 `yaml:"lines_above"`
-	// The number of lines that the search must find below this line. Values: 0 to 8. Default: the number of text regions
-	// that are stacked below this region.
+	// The number of lines that the search must find below this line. Values: 0 to 8. Default: the number of text
+	// regions that are stacked below this region.
 	LinesBelow float64 `yaml:"lines_below"`
 	// Verifies the decimal signs, plus and minus of the numbers that are written out in `expect`, so that 1.5 and 15 do
-	// not pass for each other. A point and a comma are alike. The signs within a date, lot or serial stay free. Default:
-	// false, with a warning in the status if the line has such a number.
+	// not pass for each other. A point and a comma are alike. The signs within a date, lot or serial stay free.
+	// Default: false, with a warning in the status if the line has such a number.
 	VerifySigns bool `yaml:"verify_signs"`
-	// Blurs the dots of a [dot font](../how-to/print.md#dot-fonts) into strokes before the line is read. Default: false.
+	// Blurs the dots of a [dot font](../how-to/print.md#dot-fonts) into strokes before the line is read.
+	// Default: false.
 	JoinDots bool `yaml:"join_dots"`
-	// Pairs of characters that are not told apart, for a font in which the model confuses them. The recipe is refused if
-	// the pairs join two digits or two month names. Values: pairs with spaces between them, such as `"UV B8"`. Default:
-	// none.
+	// Pairs of characters that are not told apart, for a font in which the model confuses them. The recipe is refused
+	// if the pairs join two digits or two month names. Values: pairs with spaces between them, such as `"UV B8"`.
+	// Default: none.
 	Alike string `yaml:"alike"`
 }
 
