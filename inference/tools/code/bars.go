@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inference/vision"
+	"github.com/assay-vision/assay/inspection"
 )
 
 const (
@@ -63,35 +64,41 @@ func (l *library) recheck(s sighting, spec *Spec) []sighting {
 	if whole, err := l.decode(s.variant, options); err != nil || slices.ContainsFunc(whole, s.hasSameText) {
 		return []sighting{s}
 	}
-	// Comparing outlines would not do, because the outline of a code also spans another code that is stuck across it.
-	band, _ := s.variant.SubImage(s.middleBand()).(*image.Gray)
-	if isTooSmall(band) {
-		return []sighting{s}
+	// The outline of a code also spans another code that is stuck across it, so every band must be readable.
+	var all []sighting
+	for _, area := range s.bands() {
+		band, _ := s.variant.SubImage(area).(*image.Gray)
+		if isTooSmall(band) {
+			return []sighting{s}
+		}
+		band = compact(band)
+		there, _ := l.decodeAll(slices.Values([]*image.Gray{band, stretched(band, blocksOf(band))}), options)
+		there = slices.DeleteFunc(there, func(o sighting) bool { return spec.isFragment(o.Symbol, []Symbol{s.Symbol}) })
+		if len(there) == 0 {
+			return []sighting{s}
+		}
+		all = append(all, there...)
 	}
-	band = compact(band)
-	there, _ := l.decodeAll(slices.Values([]*image.Gray{band, stretched(band, blocksOf(band))}), options)
-	there = slices.DeleteFunc(there, func(o sighting) bool { return spec.isFragment(o.Symbol, []Symbol{s.Symbol}) })
-	if len(there) == 0 {
-		return []sighting{s}
-	}
-	return there
+	return all
 }
 
-// middleBand returns the middle half of the scan lines that gave a barcode's reading, with room for its quiet zones.
-func (s sighting) middleBand() image.Rectangle {
-	along := func(from, to float64) (int, int) { return int(from - (to-from)/4), int(to + (to-from)/4) }
-	across := func(from, to float64) (int, int) {
-		middle, reach := int(from+to)/2, max(int(to-from)/4, minSide/2)
-		return middle - reach, middle + reach
+// bands returns the first, the middle and the last tenth of the scan lines that gave a barcode's reading, with room for
+// its quiet zones.
+func (s sighting) bands() (areas []image.Rectangle) {
+	b, start, end := s.outline.Bounds(), s.outline[0], s.outline[1]
+	scansColumns := math.Abs(end.Y-start.Y) > math.Abs(end.X-start.X)
+	if scansColumns {
+		b = inspection.Box{X1: b.Y1, Y1: b.X1, X2: b.Y2, Y2: b.X2}
 	}
-	inX, inY := along, across
-	if start, end := s.outline[0], s.outline[1]; math.Abs(end.Y-start.Y) > math.Abs(end.X-start.X) {
-		inX, inY = across, along
+	height := max(int(b.H())/10, minSide)
+	for _, top := range []int{int(b.Y1), (int(b.Y1+b.Y2) - height) / 2, int(b.Y2) - height} {
+		area := image.Rect(int(b.X1-b.W()/4), top, int(b.X2+b.W()/4), top+height)
+		if scansColumns {
+			area = image.Rect(area.Min.Y, area.Min.X, area.Max.Y, area.Max.X)
+		}
+		areas = append(areas, area.Add(s.variant.Rect.Min))
 	}
-	bounds := s.outline.Bounds()
-	left, right := inX(bounds.X1, bounds.X2)
-	top, bottom := inY(bounds.Y1, bounds.Y2)
-	return image.Rect(left, top, right, bottom).Add(s.variant.Rect.Min)
+	return areas
 }
 
 // barVariants yields the images in which to look for a barcode. zxing-cpp finds only dark bars, and scans only along

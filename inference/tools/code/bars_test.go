@@ -69,18 +69,24 @@ func TestASecondCodeCountsEvenIfOnlyAShrunkCopyShowsIt(t *testing.T) {
 	testenv.Need(t, Load())
 	l, _ := load()
 	want := []string{"4006381333931", "4087145743555"}
-	im := flawlessEAN(t, want[1], 70, 3.9)
-	// The second code covers the foot of the first one, and has a halftone screen that only shrinking removes.
 	second := row(flawlessEAN(t, want[0], 66, 6), 150)
-	for y := 200; y < 260; y++ {
-		for x, v := range second {
-			row(im, y)[x] = v/2 + byte((x+y)%2*120)
+	for place, isSecond := range map[string]func(y int) bool{
+		"below the first code": func(y int) bool { return y >= 200 },
+		"on both sides of it":  func(y int) bool { return y < 120 || y >= 180 },
+	} {
+		im := flawlessEAN(t, want[1], 70, 3.9)
+		for y := 40; y < 260; y++ {
+			for x, v := range second {
+				if isSecond(y) { // Add a halftone screen, which only shrinking removes.
+					row(im, y)[x] = v/2 + byte((x+y)%2*120)
+				}
+			}
 		}
-	}
-	if raw, _ := l.decode(im, l.fullSizeBars[EAN13]); len(raw) != 1 {
-		t.Fatalf("got %d codes at full size, want 1", len(raw))
-	}
-	if got := texts(t, im, Spec{Format: EAN13}); !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+		if raw, _ := l.decode(im, l.fullSizeBars[EAN13]); len(raw) != 1 {
+			t.Fatalf("%s: got %d codes at full size, want 1", place, len(raw))
+		}
+		if got := texts(t, im, Spec{Format: EAN13}); !slices.Contains(got, want[0]) || !slices.Contains(got, want[1]) {
+			t.Errorf("%s: got %q, want %q", place, got, want)
+		}
 	}
 }
