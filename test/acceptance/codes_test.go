@@ -10,6 +10,7 @@ import (
 	_ "image/jpeg"
 	_ "image/png"
 	"io/fs"
+	"net/http"
 	"os"
 	"path"
 	"path/filepath"
@@ -21,6 +22,7 @@ import (
 	"github.com/assay-vision/assay/inference/tools/code/codetest"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/testutil"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // codeCase is a test case for reading barcodes. It has an image, the settings of the tool that searches the image, and
@@ -76,7 +78,8 @@ func TestCodeBars(t *testing.T) {
 		}
 	}
 	n.Start().WaitReady()
-	n.MustAssay("job", "--line", "line-1", "--station", "aoi", "--lot", "L1", "--expiry", "2029-04-12")
+	const order = `{"lot": "L1", "expiry": "2029-04-12", "by": "mes"}`
+	n.MustCall(http.MethodPut, "/v1/job?line=line-1&station=aoi", order, &assayv1.SetJobResponse{})
 	cam := n.NewCamera("codes")
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer table.Flush()

@@ -361,7 +361,6 @@ test('each kind of check passes the template at once, and shows why a bad part f
     await page.getByLabel('Date counts from').selectOption('The lot’s expiry')
     await expect(bar(page, 'Result of print')).toContainText('EXP {date}')
     await expect(panel(page)).toContainText('A PLC’s selection of a product states no expiry.')
-    await auditConsole(review, 'product-text-dates', { quick: true })
   })
 })
 

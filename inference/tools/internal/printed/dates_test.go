@@ -35,10 +35,11 @@ func TestProposedDateIsRightOnALaterDay(t *testing.T) {
 		{"2029-01-31", "2027-01-01", "daily", "date_rule", "2027-01-02", "2029-02-01"},
 		{"2029-01-31", "2027-01-01", "job_order", "date_rule", "2027-01-02", "2030-05-17"},
 		{"2027-01-31", "2027-01-31", "", "date_rule", "2027-02-01", "2027-02-01"},
-		{"EXP 01/2029", "2027-01-01", "", "", "2027-02-02", "02/2029"},
+		{"2027-01-01", "2027-01-02", "", "date_rule", "2027-01-09", "2027-01-08"},
+		{"EXP 01/2029", "2027-01-01", "", "date_rule", "2027-02-02", "02/2029"},
 		{"BB/MA 2027 AL 14", "2027-01-14", "", "", "2027-02-15", "2027 MA 15"},
 		{"28 AL 27", "2027-01-27", "", "", "2027-02-15", "28 MA 15"},
-		{"EXP 2028 AL", "2027-01-27", "", "", "2027-02-15", "2028 MA"},
+		{"EXP 2028 AL", "2027-01-27", "", "date_rule", "2027-02-15", "2028 MA"},
 		{"27 APR 28", "2027-01-27", "", "month_names", "2027-02-15", "15 MAY 28"},
 		{"14 NOV 2027", "2027-01-14", german, "month_names", "2027-02-15", "15 DEZ 2027"},
 		{"14. Mär 2027", "2027-01-14", "", "", "2027-08-15", "15. OKT 2027"},
@@ -65,6 +66,14 @@ func TestProposingAgainKeepsTheUsersChoices(t *testing.T) {
 		if got.learn(line, "2027-01-02", nil); got != want {
 			t.Errorf("%s: got %+v, want %+v", line, got, want)
 		}
+	}
+}
+
+func TestProposingAgainGivesEachDateItsOwnRule(t *testing.T) {
+	expiry, sellBy := Date{Format: "YYYY-MM-DD", FromOrder: true}, Date{Format: "YYYY-MM-DD", Days: 88}
+	d := Dates{Fields: [2]Date{expiry, sellBy}}
+	if d.learn("2027-03-31 EXP 2029-05-17", "2027-01-02", nil); d.Fields != [2]Date{sellBy, expiry} {
+		t.Errorf("got %+v, want the same rules in the order of the line", d.Fields)
 	}
 }
 

@@ -227,6 +227,13 @@ func (d *Dates) Ask(good inspection.GoodPart, text string, numbers []Number, wri
 		out.WriteString(write(text[end:n.From], Fixed) + write(piece, meaning))
 		end = n.To
 	}
+	if len(dates) == len(d.Fields) {
+		// The tool may number its dates against their order in the text, but the lot's expiry is the later date.
+		earlier := max(dates[0].Day.Compare(dates[1].Day), 0)
+		if f := d.Fields[earlier]; f.FromOrder && f.Months == 0 && f.Days == 0 {
+			slices.Reverse(d.Fields[:])
+		}
+	}
 	for i, r := range dates {
 		d.Fields[i] = d.askRule(good, asked[i], r, d.Fields[i])
 	}
@@ -256,28 +263,40 @@ func (n Number) options() []inspection.QuestionOption {
 	return append(others, dates...)
 }
 
-// askRule returns the rule that gives the date r on a good part. It asks the user if the date could be rounded, or if
-// the tool's current rule takes the date from the job order. `number` is the question that has led to r.
-func (d Dates) askRule(good inspection.GoodPart, number inspection.Question, r Reading, current Date) Date {
-	const daily, shortestMonth = "daily", 28
-	today := d.productionDay(good.Time)
-	days := int(r.Day.Sub(today).Hours() / 24)
+// daily is the rule of a date that moves on with the day of production.
+const daily = "daily"
+
+// rulesFor lists the plausible rules for the date r, starting with the most likely. `current` is the tool's rule now.
+func (d Dates) rulesFor(r Reading, today time.Time, current Date) []string {
+	// A day of production, or a shelf life of a few days, more likely meets the turn of the month by chance.
+	isDaily := r.Day.Sub(today).Abs() < 28*24*time.Hour
+	if current.Format != "" && d.addOffset(today, current).Equal(r.Day) {
+		isDaily = current.RoundTo == ""
+	}
+	hasDay := strings.Contains(r.Format, "DD")
 	rules := []string{daily}
 	for _, to := range []string{monthStart, monthEnd} {
-		switch {
-		case !strings.Contains(r.Format, "DD") || !round(r.Day, to).Equal(r.Day):
-		// A day of production, or a shelf life of a few days, more likely meets the turn of the month by chance.
-		case 0 <= days && days < shortestMonth && current.RoundTo != to:
-			rules = []string{daily, to}
-		default:
-			rules = []string{to, daily}
+		if hasDay && round(r.Day, to).Equal(r.Day) {
+			rules = append(rules, to)
 		}
 	}
-	if current.FromOrder {
-		rules = slices.Insert(rules, 0, jobOrder)
-	} else if len(rules) > 1 {
-		rules = append(rules, jobOrder)
+	if !isDaily {
+		slices.Reverse(rules)
 	}
+	switch {
+	case current.FromOrder:
+		return slices.Insert(rules, 0, jobOrder)
+	case len(rules) > 1 || !hasDay && r.Day.After(today):
+		return append(rules, jobOrder)
+	}
+	return rules
+}
+
+// askRule returns the rule that gives the date r on a good part. It asks the user if there are several plausible
+// rules. `number` is the question that has led to r.
+func (d Dates) askRule(good inspection.GoodPart, number inspection.Question, r Reading, current Date) Date {
+	today := d.productionDay(good.Time)
+	rules := d.rulesFor(r, today, current)
 	q := inspection.Question{ID: "rule:" + number.ID, Kind: inspection.QuestionDateRule, Subject: number.Subject}
 	for _, rule := range rules {
 		q.Options = append(q.Options, inspection.QuestionOption{ID: rule})
@@ -293,7 +312,7 @@ func (d Dates) askRule(good inspection.GoodPart, number inspection.Question, r R
 	case rule != daily:
 		inMonths.RoundTo = rule
 	case inMonths.Text(d.addOffset(today, inMonths)) != inMonths.Text(r.Day):
-		return Date{Format: r.Format, Days: days}
+		return Date{Format: r.Format, Days: int(r.Day.Sub(today).Hours() / 24)}
 	}
 	return inMonths
 }

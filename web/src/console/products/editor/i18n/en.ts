@@ -244,7 +244,7 @@ export const en = {
       lot: 'The lot',
       serial: 'The serial',
       digits: 'Any digits',
-      daily: 'It moves on each day',
+      daily: 'It follows the day of production',
       month_start: 'Always the first of a month',
       month_end: 'Always the end of a month',
       job_order: 'It is the lot’s expiry',

@@ -221,7 +221,7 @@ export const zh: typeof en = {
       lot: '批号',
       serial: '序列号',
       digits: '任意数字',
-      daily: '每天顺延',
+      daily: '随生产日期顺延',
       month_start: '总是月初',
       month_end: '总是月末',
       job_order: '它是批次的有效期',
