@@ -24,6 +24,9 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
+// lowerPriority affects the whole process for good, so tests that run the command in their own process replace it.
+var lowerPriority = worker.LowerPriority
+
 // goodFolder names the subfolder of a model version that contains the training images of good parts. The images are
 // stored at the model's input size, and are reused to train the next version.
 const goodFolder = "good"
@@ -95,7 +98,7 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			worker.LowerPriority() // Teaching uses all cores, and a node may be running on this machine.
+			lowerPriority() // Teaching uses all cores, and a node may be running on this machine.
 			t.cache = node.TeachingCacheIn(cfg, t.models)
 			if t.classes {
 				return t.runClasses(cmd.Context(), cmd.OutOrStdout(), cfg, args)

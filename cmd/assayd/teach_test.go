@@ -143,3 +143,8 @@ func TestTeachRejectsBadArguments(t *testing.T) {
 		t.Errorf("one image: %v, want to be told how many are needed", err)
 	}
 }
+
+func TestMain(m *testing.M) {
+	lowerPriority = func() {}
+	m.Run()
+}

@@ -223,6 +223,7 @@ test('each kind of check passes the template at once, and shows why a bad part f
   page,
   review,
 }) => {
+  test.slow() // This journey sets up and audits every kind of check.
   await node.addUser('root', '--role=admin')
   await open(review, node, 'root', 'products/lid')
   const kit = async (fault: Parameters<typeof drawKit>[0]) => {
