@@ -342,7 +342,9 @@ def print_row(row, is_quick):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--assayd", default=ROOT / "bin/assayd", help="the node to measure")
-    parser.add_argument("--assay", type=pathlib.Path, default=ROOT / "bin/assay", help="unless one is beside the assayd")
+    parser.add_argument(
+        "--assay", type=pathlib.Path, default=ROOT / "bin/assay", help="unless one is beside the assayd"
+    )
     parser.add_argument("--before", help="the assayd of version 0.3.0")
     parser.add_argument("--backbone", default=ROOT / "bin/dinov2-small.onnx")
     parser.add_argument("--data", type=pathlib.Path, default=os.environ.get("INSPECTION_DATA", "../shared/data"))

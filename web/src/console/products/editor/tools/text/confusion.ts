@@ -1,7 +1,8 @@
 // Finds the characters that the text model has confused in a good print.
 
 /** Normalises a text as the node does. It keeps fields such as {digits:2}. */
-const tokensOf = (text: string): string[] => text.toUpperCase().match(/\{.*?\}|[\p{L}\p{N}]/gu) ?? []
+const tokensOf = (text: string): string[] =>
+  text.toUpperCase().match(/\{.*?\}|[\p{L}\p{N}]/gu) ?? []
 const folded = (text: string) => text.replaceAll('O', '0').replaceAll('I', '1')
 
 function patternOf(token: string) {
