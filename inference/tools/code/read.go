@@ -17,7 +17,7 @@ const minSide = 8
 // light on dark. Finding no code is not an error.
 //
 // Read neither changes nor keeps im, and is safe for concurrent use. Larger images take longer, and the call cannot be
-// aborted: see docs/how-to/recipes.md#read-a-code.
+// aborted: see docs/how-to/codes.md.
 //
 // The error wraps inspection.ErrNotReady if the library is missing, and inspection.ErrInvalid for an invalid spec.
 func Read(im *image.Gray, spec *Spec) ([]Symbol, error) {

@@ -210,7 +210,8 @@ export const warnings = {
 
   // Stations
   LIGHT_CHANGED: (p: Params) =>
-    `The light has changed: the images of the camera ${p.camera} are ${lightChanges(p)} than those that were taught, so good parts may be flagged. Check the lamp and the exposure, or teach again in this light.` +
+    `The light has changed: the images of the camera ${p.camera} are ${lightChanges(p)} than those that were taught, so good parts may be flagged. ` +
+    'Check the lamp and the exposure, or teach again in this light.' +
     ('colour' in p
       ? ' If the light keeps changing its colour, teach again with “Ignore colour”.'
       : ''),

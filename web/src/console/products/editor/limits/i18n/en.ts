@@ -12,7 +12,8 @@ export const en = {
   tooFew: (checks: string, least: number) =>
     `Some limits of ${checks} stay as they are, because fewer than ${least} good images were measured and included. Add or include more images.`,
   conflicts: (checks: string) =>
-    `Some limits of ${checks} stay as they are, because the good images contradict a limit that you typed, or differ too much. Check those limits and the labels.`,
+    `Some limits of ${checks} stay as they are, because the good images contradict a limit that you typed, or differ too much. ` +
+    'Check those limits and the labels.',
   leftOut: 'Left out until you include them',
   include: 'Include',
   cleared: 'This image is good only because an operator cleared its call.',
