@@ -259,15 +259,19 @@ func (a Alignment) Train(ctx context.Context, cfg Config, req Request, log *slog
 	if !a.Crops() {
 		return Train(ctx, cfg, req, log)
 	}
+	forBadParts := a.Reference
 	if a.isProposed {
 		// Bad parts are often laid down by hand, and the angle limit must not keep the model from learning them.
-		a.Reference.MaxAngleDeg = anyAngle
+		forBadParts.MaxAngleDeg = anyAngle
 	}
+	// Good parts are cut with the recipe's own settings, so that teaching again finds their crops in the cache.
 	cutter := NewCutter(a.Reference, cfg.Cache)
 	defer cutter.Close()
+	badCutter := NewCutter(forBadParts, cfg.Cache)
+	defer badCutter.Close()
 	c := &cropper{of: a, cutter: cutter, facts: map[string]inspection.ImageFacts{}, poses: map[string]inspection.Pose{}}
 	req.Good = c.good(req.Good)
-	req.Defects = c.defects(req.Defects)
+	req.Defects = c.defects(badCutter, req.Defects)
 	m, err := Train(ctx, cfg, req, log)
 	if err != nil {
 		return nil, err
@@ -393,12 +397,12 @@ type cropper struct {
 	skipped []SkippedImage
 }
 
-func (c *cropper) crop(name string, frame inspection.Image) (inspection.Image, error) {
+func (c *cropper) crop(cutter *Cutter, name string, frame inspection.Image) (inspection.Image, error) {
 	var areas []image.Rectangle
 	if !c.of.Box.Empty() {
 		areas = append(areas, c.of.Box)
 	}
-	crops, pose, err := c.cutter.SurfaceCrops(frame, "", c.of.Reference.PaintBackground, areas...)
+	crops, pose, err := cutter.SurfaceCrops(frame, "", c.of.Reference.PaintBackground, areas...)
 	if err != nil {
 		return inspection.Image{}, err
 	}
@@ -423,15 +427,15 @@ func (c *cropper) good(frames iter.Seq2[GoodImage, error]) iter.Seq2[GoodImage, 
 		c.facts[im.Name] = facts
 		c.mu.Unlock()
 		im.File = im.Image.Data.Bytes()
-		im.Image, err = c.crop(im.Name, im.Image)
+		im.Image, err = c.crop(c.cutter, im.Name, im.Image)
 		return im, err
 	})
 }
 
-func (c *cropper) defects(frames []DefectImage) (crops []DefectImage) {
+func (c *cropper) defects(cutter *Cutter, frames []DefectImage) (crops []DefectImage) {
 	crop := func(_ int, d DefectImage) (_ DefectImage, err error) {
 		d.File = d.Image.Data.Bytes()
-		d.Image, err = c.crop(d.Name, d.Image)
+		d.Image, err = c.crop(cutter, d.Name, d.Image)
 		return d, err
 	}
 	for d, err := range parallel.MapSeq(slices.All(frames), crop) {

@@ -31,6 +31,9 @@ func NewCutter(ref inspection.ReferenceSpec, cache *diskcache.Cache) *Cutter {
 	for name, t := range ref.Templates { // A template's path changes when its recipe is saved.
 		keyed.Templates[name] = inspection.Template{Format: t.Format, Data: t.Data}
 	}
+	if keyed.Symmetry == 1 { // A saved recipe leaves this value out.
+		keyed.Symmetry = 0
+	}
 	key := diskcache.KeyOf(keyed, imaging.Versions())
 	return &Cutter{ref: ref, cache: cache, key: key, idle: make(chan *locate.Cutter, parallel.ReadAhead)}
 }
@@ -94,7 +97,7 @@ func (c *Cutter) SurfaceCrops(
 		}
 		return e, err
 	}
-	e, err := cachedCut(c, frame, cut, "crops", key, painted, areas)
+	e, err := cachedCut(c, frame, cut, "crops", c.ref.KeyFor(key), painted, areas)
 	for i, file := range e.Files {
 		c.cropBytes.Add(int64(len(file)))
 		crops = append(crops, inspection.Image{Format: e.Formats[i], Data: inspection.NewBuffer(nil, file)})
