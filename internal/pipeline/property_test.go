@@ -199,6 +199,8 @@ func (s *faultRun) resend(t *testing.T, b *fixture, seq uint64) {
 		if a, ok := s.deliver(t, b, s.job(seq, "a"), time.Hour); ok && a.Recorded {
 			return
 		}
+		// A full commit queue refuses a frame at once, and can drain only while the test's fake clock advances.
+		time.Sleep(budget)
 	}
 	t.Errorf("frame %d is still not recorded after 20 deliveries to a store that works", seq)
 }
