@@ -1,5 +1,6 @@
 // JSON requests to the node, and their errors.
 import { languageTag, textsFor } from '../i18n/index.ts'
+import { inPageWords } from '../problems/pageWords.ts'
 import type { Error as WireError } from '../wire.gen.ts'
 
 /** A change that the gate has refused, and kept as a draft. */
@@ -101,7 +102,7 @@ export async function fetchResponse(
 
   const { status } = response
   const body = (await response.json().catch(() => ({}))) as Partial<WireError>
-  const message = translate(body.code, body.message ?? `HTTP ${status}`)
+  const message = translate(body.code, inPageWords(body.message ?? `HTTP ${status}`))
   if (status === unauthorizedStatus) {
     dispatchEvent(new Event(loginRequiredEvent))
     throw new UnauthenticatedError(message) // not a refusal, so the caller tries again after the login

@@ -1,7 +1,9 @@
 import { FileText, Link } from 'lucide-react'
+import type { ReactNode } from 'react'
 import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
-import { formatDateTime, formatDuration, regionLabel, type Texts } from '../i18n/index.ts'
+import { formatDateTime, formatDuration, formatModels, regionLabel, type Texts } from '../i18n/index.ts'
+import { formatCameraSettings } from '../problems/pageWords.ts'
 import { isRealBudget } from '../state/budget.ts'
 import {
   activeDispositions,
@@ -15,8 +17,10 @@ import {
 import { kindOf } from '../state/kind.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
 import { EngineerDetails } from '../ui/EngineerDetails.tsx'
+import { Fold } from '../ui/Fold.tsx'
+import { ProductVersion } from '../ui/ProductVersion.tsx'
 import { locatedPose } from '../viewer/pose.ts'
-import type { ClassRule, ModelRef, Result } from '../wire.gen.ts'
+import type { ClassRule, Result } from '../wire.gen.ts'
 import { Comparisons } from './Comparisons.tsx'
 import { DispositionList } from './DispositionList.tsx'
 import { causeOf, explainClean, explainVerdict } from './explanation.ts'
@@ -125,8 +129,7 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
           [t.size, defect.hasScore ? formatSize(defect) : ''],
           [t.code, defect.code],
           [t.severity, defect.severity ? t.severityOutOfFive(defect.severity) : ''],
-          [t.region, [regionLabel(t, defect.region), defect.unit].filter(Boolean).join(', ')],
-          [t.tool, defect.tool],
+          [t.check, [regionLabel(t, defect.region) || defect.tool, defect.unit].filter(Boolean).join(', ')],
         ]}
       />
     </div>
@@ -160,7 +163,6 @@ function PartSection({ result: { id, frame, key, received } }: { result: Result 
           [t.expiry, frame?.expiry],
           [t.workOrder, frame?.workOrder],
           [t.view, frame?.view],
-          [t.cameraSettings, frame?.cameraSettings],
           [t.station, [key?.line, key?.station].filter(Boolean).join(' / ')],
           [t.time, received && formatDateTime(received)],
         ]}
@@ -180,7 +182,7 @@ function PartSection({ result: { id, frame, key, received } }: { result: Result 
 }
 
 function VerdictSection({ item }: { item: ReviewItem }) {
-  const { t, classLabel } = useApp()
+  const { t, language, classLabel } = useApp()
   const { result } = item
   const judgement = result.judgements.find((j) => j.model?.name) ?? result.judgements.at(0)
   const { recipe, model, detail, node, device } = judgement ?? {}
@@ -196,8 +198,11 @@ function VerdictSection({ item }: { item: ReviewItem }) {
       <LightingWarning key={item.id} result={result} />
       <DefinitionList
         rows={[
-          [t.product, recipe && t.recipeRevision(recipe.name, recipe.revision)],
-          [t.model, model?.name && formatModels(model)],
+          [t.product, recipe && <ProductVersion key={recipe.name} {...{ recipe, model }} at={judgement?.at} />],
+]} />
+<Fold title={t.inspectionDetails}><DefinitionList rows={[
+          [t.model, model?.name && formatModels(model, t)],
+[t.cameraSettings, formatCameraSettings(result.frame?.cameraSettings ?? '', language)],
           [t.calibration, String(result.frame?.calibration || '')],
           [t.turnedBy, pose && `${pose.angle.toFixed(1)}°`],
           [t.judgedOn, device && `${node}, ${device}`],
@@ -205,33 +210,25 @@ function VerdictSection({ item }: { item: ReviewItem }) {
           [t.budget, budget && formatBudget(1000 * parseFloat(budget), t)],
         ]}
       />
+</Fold>
       <EngineerDetails messages={[withoutLightingNote(detail)]} />
     </section>
   )
 }
 
 /** Rows without a value are left out. */
-function DefinitionList({ rows }: { rows: [string, string | null | undefined][] }) {
+function DefinitionList({ rows }: { rows: [string, ReactNode][] }) {
   const filled = rows.filter(([, value]) => value)
   return (
     <dl>
       {filled.map(([term, value]) => (
         <div key={term}>
           <dt>{term}</dt>
-          <dd title={value ?? ''}>{value}</dd>
+          <dd title={typeof value === 'string' ? value : undefined}>{value}</dd>
         </div>
       ))}
     </dl>
   )
-}
-
-/** The models of several tools come joined by "+". Mirrors inspection.ModelRef.Members. */
-export function formatModels({ name, version }: ModelRef): string {
-  const versions = version.split('+')
-  return name
-    .split('+')
-    .map((member, i) => `${member}@${versions[i]}`)
-    .join(', ')
 }
 
 function formatSize({ box: inFrame, templateBox, boxMm }: CalledDefect): string {

@@ -17,8 +17,8 @@ export function RegionList({ item }: { item: ReviewItem }) {
     <section>
       <h2>{t.checkedRegions}</h2>
       <ul className="region-list">
-        {regions.map(({ name, tool, verdict, values }) => (
-          <li key={name} title={`${t.tool}: ${tool}`}>
+        {regions.map(({ name, verdict, values }) => (
+          <li key={name}>
             <b>{regionLabel(t, name)}</b>
             <VerdictBadge verdict={parseVerdict(verdict)} />
             <ValueBars values={values} />

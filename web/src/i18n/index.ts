@@ -1,7 +1,8 @@
 // Chooses the texts of a language, and formats values in it.
 import { parseCell } from '../state/cell.ts'
 import { parseKind } from '../state/kind.ts'
-import type { Problem } from '../wire.gen.ts'
+import { membersOf } from '../state/versions.ts'
+import type { ModelRef, Problem } from '../wire.gen.ts'
 import { en, type Texts } from './en.ts'
 import { zh } from './zh.ts'
 
@@ -50,6 +51,18 @@ export const valueName = (name: string, t: Texts) => lookUp(t.valueNames, name).
 
 const lookUp = (labels: Record<string, string>, name: string) =>
   Object.hasOwn(labels, name) ? labels[name] : name
+
+/** A model's label in words: "gum@1" becomes "gum, version 1". */
+export function modelTitle(label: string, t: Texts): string {
+  const [name, version] = label.split('@')
+  return version ? t.withVersion(name, version) : name
+}
+
+/** Each model of a reference with its version. */
+export const formatModels = (ref: ModelRef, t: Texts) =>
+  membersOf(ref)
+    .map(({ name, version }) => t.withVersion(name, version))
+    .join(' · ')
 
 /** An RFC 3339 time as 2026-12-30 14:05, in the browser's time zone. Every language reads that order alike. */
 export function formatDateTime(at: string): string {

@@ -13,6 +13,7 @@ import { call, nonEmpty } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
 import type { Texts } from '../i18n/en.ts'
+import { modelTitle } from '../i18n/index.ts'
 import { Dialog } from '../ui/Dialog.tsx'
 import { usePolled } from '../ui/hooks.ts'
 import type { DefectSample, LineEvent, StatsGroup } from '../wire.gen.ts'
@@ -42,10 +43,10 @@ function describe(
   data: LineData,
   t: Texts,
 ): string {
-  const { release, revision, kinds } = t.changes
+  const { release, kinds } = t.changes
   const what =
     kind === 'release'
-      ? [release(recipe, subject.includes('@') ? subject : revision(subject))]
+      ? [release(recipe), subject.includes('@') && `${t.model} ${modelTitle(subject, t)}`]
       : [kinds[kind] ?? kind, station, recipe, subject]
   return [inZoneOf(data.samples.to, time!), ...what].filter(Boolean).join(' · ')
 }

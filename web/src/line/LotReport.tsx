@@ -4,9 +4,11 @@ import type { ReactNode } from 'react'
 import { call } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
 import { navigate, type Params } from '../app/route.ts'
+import { formatModels } from '../i18n/index.ts'
 import { parseVerdict } from '../state/item.ts'
 import { Dialog } from '../ui/Dialog.tsx'
 import { usePolled } from '../ui/hooks.ts'
+import { ProductVersion } from '../ui/ProductVersion.tsx'
 import { TextPrompt } from '../ui/TextPrompt.tsx'
 import type { ListResultsResponse } from '../wire.gen.ts'
 import { stats } from './api.ts'
@@ -181,8 +183,8 @@ function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
           titles={[statistics.station, t.product, text.model, text.frames, text.time]}
           rows={lot.revisions.map(({ station, recipe, model, frames: count, first, last }) => [
             station,
-            recipe?.name ? `${recipe.name}, ${t.changes.revision(String(recipe.revision))}` : '–',
-            model?.name ? `${model.name}@${model.version}` : '–',
+            recipe?.name ? <ProductVersion key={recipe.name} {...{ recipe, model }} at={first} /> : '–',
+            model?.name ? formatModels(model, t) : '–',
             formatCount(count),
             when(first, last),
           ])}

@@ -3,7 +3,7 @@ import { parseRoute, useRoute } from '../app/route.ts'
 import { texts } from './i18n/index.ts'
 import type { Params } from './i18n/sentences.ts'
 import { remedyOf } from './remedies.ts'
-import { sentenceOf, type Problem } from './sentence.ts'
+import { describeProblem, sentenceOf, type Problem } from './sentence.ts'
 import './style.css'
 
 interface Props {
@@ -25,7 +25,7 @@ export function ProblemText({ problem: given, params, withoutLink }: Props) {
         data-language={language}
         lang={sentence ? undefined : 'en'}
       >
-        {sentence ? withCode(sentence) : problem.text || problem.code}
+        {sentence ? withCode(sentence) : describeProblem(problem, language)}
       </span>
       {!withoutLink && <RemedyLink problem={problem} />}
     </>

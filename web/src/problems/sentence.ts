@@ -2,6 +2,7 @@
 import { formatDateTime, type Language } from '../i18n/index.ts'
 import { texts } from './i18n/index.ts'
 import type { Params, Sentences } from './i18n/sentences.ts'
+import { inPageWords } from './pageWords.ts'
 
 /** The fields of the API's Problem that the page needs. An older node gives only the text. */
 export interface Problem {
@@ -39,4 +40,4 @@ export function sentenceOf(problem: Problem, language: Language) {
 
 /** The sentence for a problem, or else the node's text. */
 export const describeProblem = (problem: Problem, language: Language) =>
-  sentenceOf(problem, language) ?? (problem.text || problem.code || '')
+  sentenceOf(problem, language) ?? inPageWords(problem.text || problem.code || '')

@@ -4,11 +4,10 @@ import { useState } from 'react'
 import { isReduced, previewURL } from '../api/images.ts'
 import { apiURL } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
-import { formatModels } from '../details/DetailsPanel.tsx'
 import { causeOf, explainClean } from '../details/explanation.ts'
 import { CauseText, useDefectText } from '../details/Reasons.tsx'
 import { formatValue, isMainValue, isOutside, valueName } from '../details/values.ts'
-import { formatDateTime, regionLabel } from '../i18n/index.ts'
+import { formatDateTime, formatModels, regionLabel } from '../i18n/index.ts'
 import { PlainTable } from '../line/PlainTable.tsx'
 import {
   activeDispositions,
@@ -19,6 +18,7 @@ import {
   type ReviewItem,
 } from '../state/item.ts'
 import { DispositionBadge, VerdictBadge } from '../ui/badges.tsx'
+import { ProductVersion } from '../ui/ProductVersion.tsx'
 import { texts } from './i18n/index.ts'
 
 /** Pixels. */
@@ -32,11 +32,10 @@ export function FrameReport({ item }: Props) {
   const { t } = useApp()
   const defectText = useDefectText()
   const { frame, key, judgements } = item.result
-  const { recipe, model } = judgements.find((j) => j.recipe?.name) ?? {}
+  const { recipe, model, at } = judgements.find((j) => j.recipe?.name) ?? {}
   const cause = causeOf(item.result)
   const facts = [
-    recipe && `${t.product} ${t.recipeRevision(recipe.name, recipe.revision)}`,
-    model?.name && `${t.model} ${formatModels(model)}`,
+    model?.name && `${t.model} ${formatModels(model, t)}`,
     frame?.calibration && `${t.calibration} ${frame.calibration}`,
   ]
   return (
@@ -46,7 +45,7 @@ export function FrameReport({ item }: Props) {
         <header>
           <h3>{frame?.view || key?.camera}</h3>
           <VerdictBadge verdict={item.verdict} />
-          <span className="muted">{facts.filter(Boolean).join(' · ')}</span>
+          <span className="muted">{recipe && <>{t.product} <ProductVersion {...{ recipe, model, at }} />{facts.some(Boolean) && ' · '}</>}{facts.filter(Boolean).join(' · ')}</span>
         </header>
         {cause && (
           <p>
@@ -138,7 +137,7 @@ function Values({ item }: Props) {
     )),
     <VerdictBadge key={name} verdict={parseVerdict(verdict)} />,
   ])
-  return <PlainTable titles={[text.check, text.values, t.verdict]} rows={rows} />
+  return <PlainTable titles={[t.check, text.values, t.verdict]} rows={rows} />
 }
 
 /** A decision that was undone stays in the list, and is marked. */

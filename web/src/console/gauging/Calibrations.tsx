@@ -68,7 +68,7 @@ export function Calibrations({ station }: { station: Station }) {
           { title: camera, cell: (c) => <b>{c.camera}</b> },
           { title: text.name, cell: (c) => c.name },
           {
-            title: text.revision,
+            title: text.version,
             cell: (c) => (
               <>
                 {c.revision} {isActive(c) && <Status tone="good">{text.active}</Status>}

@@ -2,8 +2,10 @@ import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { characteristicName, formatLimits, valueName } from '../../details/values.ts'
 import type { Texts } from '../../i18n/index.ts'
+import { formatModels } from '../../i18n/index.ts'
 import { formatPercent } from '../../line/format.ts'
 import { parseVerdict } from '../../state/item.ts'
+import { ProductVersion } from '../../ui/ProductVersion.tsx'
 import { formatterFor, RunChart } from '../../ui/RunChart.tsx'
 import type { Study, StudySample } from '../../wire.gen.ts'
 import { Card, Note, Status, type Tone } from '../ui/layout.tsx'
@@ -61,14 +63,14 @@ export function Conditions({ study }: { study: Study }) {
     <Card title={text.conditions}>
       <Facts
         rows={[
-          [t.product, t.recipeRevision(study.recipe!.name, study.recipe!.revision)],
-          [t.model, model?.name && `${model.name} ${model.version}`],
+          [t.product, <ProductVersion key={study.id} recipe={study.recipe!} model={model} at={study.at} />],
+          [t.model, model?.name && formatModels(model, t)],
           [camera, [optics.camera, study.view].filter(Boolean).join(', ')],
           [calibration.sensor, optics.sensor],
           [
             calibration.title,
             optics.calibration
-              ? `${calibration.revision} ${optics.calibration}`
+              ? `${calibration.version} ${optics.calibration}`
               : text.uncalibrated,
           ],
           [

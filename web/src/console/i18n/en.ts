@@ -3,8 +3,8 @@ export const en = {
   line: (n: number) => `Line ${n}`,
   unproven: {
     title: (name: string) => `${name} is not yet tested with bad parts.`,
-    tools: (names: string) => `This concerns these tools: ${names}.`,
-    remedy: 'It may miss many defects. Under Images, add bad parts that it has not learned.',
+    tools: (names: string) => `This concerns these checks: ${names}.`,
+    remedy: 'It may miss many defects. Under Images, add bad parts that were not used for teaching.',
     action: 'Test it',
     question: 'Go live anyway?',
   },

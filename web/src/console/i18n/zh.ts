@@ -4,8 +4,8 @@ export const zh: typeof en = {
   line: (n) => `第 ${n} 行`,
   unproven: {
     title: (name) => `${name} 尚未用不良品测试。`,
-    tools: (names) => `涉及的工具：${names}。`,
-    remedy: '它可能漏检很多。请在“图像”中添加未参与学习的不良品图像。',
+    tools: (names) => `涉及的检查项：${names}。`,
+    remedy: '它可能漏检很多。请在“图像”中添加未参与示教的不良品图像。',
     action: '去测试',
     question: '仍要投入生产吗？',
   },

@@ -1,6 +1,7 @@
 import { useState } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { modelTitle } from '../../i18n/index.ts'
 import type { ModelRef } from '../../wire.gen.ts'
 import { Card, ErrorText } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -13,7 +14,7 @@ const labelOf = ({ name, version }: ModelRef) => `${name}@${version}`
 
 /** Uploads a model, or takes one that no product uses yet. onChosen gets NAME@VERSION. */
 export function ModelChoice({ onChosen }: { onChosen(label: string): void }) {
-  const { operator } = useApp()
+  const { t, operator } = useApp()
   const text = useTexts(texts).model
   const [uploading, setUploading] = useState(false)
   const models = useResource(apiURL('/v1/models'))
@@ -33,7 +34,7 @@ export function ModelChoice({ onChosen }: { onChosen(label: string): void }) {
           .map(({ ref }) => labelOf(ref))
           .map((label) => (
             <Button key={label} onClick={() => onChosen(label)}>
-              {text.use(label)}
+              {text.use(modelTitle(label, t))}
             </Button>
           ))}
       </div>

@@ -1,4 +1,5 @@
 import { guards } from './guards.en.ts'
+import { keys } from './keys.en.ts'
 import { objections } from './objections.en.ts'
 import { reasons } from './reasons.en.ts'
 import { refusals } from './refusals.en.ts'
@@ -6,12 +7,13 @@ import { warnings } from './warnings.en.ts'
 
 export const en = {
   sentences: { warnings, objections, reasons, guards, refusals },
+  keys,
   original: 'Technical message',
   elsewhere: (n: number) => `Warnings that are shown on a station or product: ${n}`,
   /** The labels of the links in remedies.ts. */
   links: {
     part: 'Open the part',
-    checks: 'Edit the recipe',
+    checks: 'Edit the product',
     images: 'Add parts to test',
     thresholds: 'See the scores',
     learning: 'See what was learned',

@@ -6,18 +6,18 @@ import type { Params, Sentences } from './sentences.ts'
 const ofClass = (p: Params) => (p.class === '*' ? '' : ` (${p.class.replace('/*', '')})`)
 
 export const objections = {
-  GATE_NO_REPORT: 'The release rule needs a replay of this draft on a test set.',
+  GATE_NO_REPORT: 'The release rule needs a replay of this draft on the product’s images.',
   GATE_NEEDS_PERSON: 'The product has a release rule, so a person must release this draft.',
   GATE_ESCAPES: (p: Params) =>
-    `It does not find ${count(p.count, 'defective image')} of test set ${p.test_set}. The release rule allows fewer.`,
+    `It does not find ${count(p.count, 'defective image')} in “${p.test_set}”. The release rule allows fewer.`,
   GATE_FALSE_CALLS: (p: Params) =>
-    `It wrongly flags ${count(p.count, 'good image')} of test set ${p.test_set}. The release rule allows fewer.`,
+    `It wrongly flags ${count(p.count, 'good image')} in “${p.test_set}”. The release rule allows fewer.`,
   GATE_NO_DEFECTS:
-    'The release rule needs a test set with a defective image. Add one under Images.',
+    'The release rule needs a defective image. Add one under Images.',
   GATE_NO_GOOD_IMAGES:
     'The release rule needs good images that the model was not taught from. Add some under Images.',
   GATE_NOT_JUDGED: (p: Params) =>
-    `The replay could not judge ${count(p.count, 'image')} of test set ${p.test_set}. Run it again.`,
+    `The replay could not judge ${count(p.count, 'image')} in “${p.test_set}”. Run it again.`,
   GATE_REPLAY_FAILED: 'A replay that the gate needs has failed. Run it again.',
   GATE_PASSES_DEFECTS: (p: Params) =>
     `It would pass ${count(p.count, 'image')} with a confirmed defect that the active version finds.`,
@@ -42,7 +42,7 @@ export const objections = {
   GATE_NEEDS_KNOWN_PART: (p: Params) =>
     `After this change, no part passes at ${p.cameras} until you confirm the checks there with a known part. Have a good part ready before you release it.`,
   GATE_DROPS_TEST_SETS: (p: Params) =>
-    `It would no longer replace ${p.recipes}, and so would lose the test sets that it inherits. Undo that edit.`,
+    `It would no longer replace ${p.recipes}, and so would lose the images that it inherits. Undo that edit.`,
   REJECTS_GOOD_PARTS: (p: Params) =>
     `Every flagged part fails without a review${ofClass(p)}, so about ${p.percent} % of good parts will fail. This was measured on ${p.parts} parts.`,
   REJECT_AT_REMOVED: (p: Params) =>

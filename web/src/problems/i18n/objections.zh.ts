@@ -3,15 +3,15 @@ import type { objections as en } from './objections.en.ts'
 const ofClass = (key: string) => (key === '*' ? '' : `（${key.replace('/*', '')}）`)
 
 export const objections: typeof en = {
-  GATE_NO_REPORT: '发布规则要求先在测试集上回放此草稿。',
+  GATE_NO_REPORT: '发布规则要求先用产品的图像回放此草稿。',
   GATE_NEEDS_PERSON: '该产品设有发布规则，此草稿必须由人员发布。',
   GATE_ESCAPES: (p) =>
-    `测试集 ${p.test_set} 中有 ${p.count} 张缺陷图像未被检出，超出发布规则的限制。`,
+    `“${p.test_set}”中有 ${p.count} 张缺陷图像未被检出，超出发布规则的限制。`,
   GATE_FALSE_CALLS: (p) =>
-    `测试集 ${p.test_set} 中有 ${p.count} 张良品图像被误报，超出发布规则的限制。`,
-  GATE_NO_DEFECTS: '发布规则要求测试集中有缺陷图像。请在“图像”中添加。',
+    `“${p.test_set}”中有 ${p.count} 张良品图像被误报，超出发布规则的限制。`,
+  GATE_NO_DEFECTS: '发布规则要求至少有一张缺陷图像。请在“图像”中添加。',
   GATE_NO_GOOD_IMAGES: '发布规则要求有未用于示教的良品图像。请在“图像”中添加。',
-  GATE_NOT_JUDGED: (p) => `回放未能判定测试集 ${p.test_set} 中的 ${p.count} 张图像。请重新运行。`,
+  GATE_NOT_JUDGED: (p) => `回放未能判定“${p.test_set}”中的 ${p.count} 张图像。请重新运行。`,
   GATE_REPLAY_FAILED: '发布所需的回放失败。请重新运行。',
   GATE_PASSES_DEFECTS: (p) => `它会放过 ${p.count} 张有已确认缺陷的图像，而当前版本能检出。`,
   GATE_CALLS_ELSEWHERE: (p) => `在 ${p.count} 张图像中，它虽报出其他缺陷，却漏掉了已确认的缺陷。`,
@@ -30,7 +30,7 @@ export const objections: typeof en = {
     `Assay 无法设置以下相机的曝光或增益，其工位将没有工件能通过：${p.cameras}`,
   GATE_NEEDS_KNOWN_PART: (p) =>
     `此更改生效后，须先在 ${p.cameras} 用已知工件确认检查项，否则没有工件能通过。发布前请备好一个良品。`,
-  GATE_DROPS_TEST_SETS: (p) => `它将不再替代 ${p.recipes}，因而失去继承的测试集。请撤销该项修改。`,
+  GATE_DROPS_TEST_SETS: (p) => `它将不再替代 ${p.recipes}，因而失去继承的图像。请撤销该项修改。`,
   REJECTS_GOOD_PARTS: (p) =>
     `被报出的工件不经复判即判为不良${ofClass(p.class)}，因此约 ${p.percent} % 的良品会被判为不良（按 ${p.parts} 件测得）。`,
   REJECT_AT_REMOVED: (p) =>

@@ -22,14 +22,14 @@ export const reasons = {
     'The part was not located. Check that the camera sees one whole part of this product.',
   WRONG_SHAPE: 'The part has a wrong length or shape, or something sticks out from it.',
   REGION_OUTSIDE:
-    'The region reaches beyond the image. Move the part into view, or draw the region smaller.',
-  CHECK_REFUSED: 'The check could not judge its region. Try this image in the product’s editor.',
-  REGION_TOO_SMALL: 'The region is too small. Draw it larger, and along the part.',
+    'The box reaches beyond the image. Move the part into view, or draw the box smaller.',
+  CHECK_REFUSED: 'The check could not judge its box. Try this image in the product’s editor.',
+  REGION_TOO_SMALL: 'The box is too small. Draw it larger, and along the part.',
   ALL_BLACK: 'The whole image is black. Check the lamp.',
   ALL_WHITE: 'The whole image is white. Shorten the exposure.',
   ONLY_NOISE: 'The image shows only noise. Check the camera, its gain and its cable.',
   OVEREXPOSED:
-    'The region or its white patch is overexposed, which changes the colour. Shorten the exposure.',
+    'The box or its white patch is overexposed, which changes the colour. Shorten the exposure.',
   NO_COLOUR: 'The image has no colour. Set the camera to a colour format.',
   WHITE_PATCH: 'The white patch is dark or outside the image. Uncover it, or correct its box.',
   EXPIRY_UNKNOWN:
@@ -40,28 +40,28 @@ export const reasons = {
     'The image came without the lot or serial that should be printed. Set the station’s lot, or send the serial.',
   UNKNOWN_CHARACTER:
     'The text model does not know a character of the expected text. Correct the lot or serial, or choose another model.',
-  FEATURE_OUTSIDE: 'The edge or circle lies outside the region. Draw the region around it.',
+  FEATURE_OUTSIDE: 'The edge or circle lies outside the box. Draw the box around it.',
   WRONG_POLARITY:
-    'The object lies outside its two edges. Swap dark and bright, or move the region.',
+    'The object lies outside its two edges. Swap dark and bright, or move the box.',
   SCALE_MISSING: 'Millimetres need a scale. Calibrate the camera, or measure a master with it.',
   MASTERS_IMPLAUSIBLE:
     'The masters contradict each other or the scale. Check their sizes, and measure them again.',
   MASTER_MISSING:
     'No master was measured with this camera and its present settings. Measure a master again.',
   SENSOR_CHANGED:
-    'The camera’s region or binning has changed since its calibration. Set it back, or calibrate again.',
+    'The camera’s crop or binning has changed since its calibration. Set it back, or calibrate again.',
   OUTSIDE_CALIBRATION:
     'An edge lies outside the calibrated area. Move the part, or calibrate with a dot grid that fills the image.',
   SEVERAL_EDGES:
-    'Several edges run along the feature, as at a chamfer. Choose the inner or the outer edge, or draw the region tighter.',
+    'Several edges run along the feature, as at a chamfer. Choose the inner or the outer edge, or draw the box tighter.',
   NO_CLEAR_EDGE:
-    'No clear edge was found. Check the region, the light, and whether the object is dark or bright.',
+    'No clear edge was found. Check the box, the light, and whether the object is dark or bright.',
   RAGGED_EDGE:
-    'A second, ragged edge runs along the feature. Look for flash, or draw the region tighter.',
+    'A second, ragged edge runs along the feature. Look for flash, or draw the box tighter.',
   EDGE_TOO_SHORT:
     'Too little of the edge was found for a two-point size. Check the part, or measure more of its edge.',
   NO_WHOLE_PITCH:
-    'The region does not show one whole pitch. Check the thread’s pitch, or draw the region longer.',
+    'The box does not show one whole pitch. Check the thread’s pitch, or draw the box longer.',
   DEFECT: 'A defect was found.',
   COUNT: 'There are more defects than the product allows.',
   CONTAINED: 'The part had passed. A containment holds it until you decide.',

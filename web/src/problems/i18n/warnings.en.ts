@@ -25,7 +25,7 @@ const escapesWithout = (keys: string) =>
 export const warnings = {
   // The node as a whole
   NO_RECIPE_YET: 'There is no product yet. Create one to begin inspecting.',
-  RECIPES_BEING_READ: 'The node is reading its recipes. Wait a moment.',
+  RECIPES_BEING_READ: 'The node is reading its products. Wait a moment.',
   NODE_STOPPING: 'The node is shutting down.',
   DATA_UNREADABLE:
     'The node cannot read its data. Check the disk and the permissions of the data folder.',
@@ -89,7 +89,7 @@ export const warnings = {
   REVISION_REPLACED: (p: Params) =>
     `The database has lost a change that ${p.author} made to ${p.name}. Check whether the change must be repeated.`,
   REVISION_LOST:
-    'The database has lost a revision that this node cannot supply. Start the other nodes, or make the change again.',
+    'The database has lost a change that this node cannot supply. Start the other nodes, or make the change again.',
 
   // Keys and certificates
   KEY_EXPIRES: (p: Params) =>
@@ -172,11 +172,11 @@ export const warnings = {
   RECIPE_UNUSABLE: (p: Params) =>
     `The product ${p.recipe} cannot be loaded, so none of its parts passes. Correct its checks or its model.`,
   RECIPE_FOLDER_UNREADABLE:
-    'The folder of recipe files cannot be read, so the active recipes stay as they are. Check the folder and its permissions.',
+    'The folder of product files cannot be read, so the active products stay as they are. Check the folder and its permissions.',
   RECIPE_FILE_UNUSED: (p: Params) =>
-    `The recipe file \`${p.file}\` is not in effect. Correct the file, or release its draft if it has one.`,
+    `The product file \`${p.file}\` is not in effect. Correct the file, or release its draft if it has one.`,
   RECIPE_WITHOUT_IMAGE_SIZE: (p: Params) =>
-    `No part of ${p.recipe} can pass, because the recipe does not say for which image size it was made. State the size in the recipe.`,
+    `No part of ${p.recipe} can pass, because the product does not say for which image size it was made. Add the size to the product.`,
   RECIPE_UNPROVEN: (p: Params) =>
     `The product ${p.recipe} is not yet tested with bad parts, so it may miss many defects.`,
   MODEL_UNVALIDATED: (p: Params) =>
@@ -184,7 +184,7 @@ export const warnings = {
   MODEL_SKIPS_PIXELS: (p: Params) =>
     `The images are shrunk so much for the model ${p.model} that thin defects can be missed. Inspect them in tiles, or use a version of the model that shrinks with antialiasing.`,
   MODEL_CONTRADICTED: (p: Params) =>
-    `Version ${p.version} of the model ${p.model} learned a part as good, and that decision no longer stands. It may pass such defects. Learn again or roll back, and check the parts that it passed.`,
+    `Version ${p.version} of the model ${p.model} learned a part as good, and that decision no longer stands. It may pass such defects. Teach again or roll back, and check the parts that it passed.`,
   FORMER_MODEL_CONTRADICTED: (p: Params) =>
     `The replaced version ${p.version} of the model ${p.model} learned a part as good, and that decision no longer stands. Check any parts that it passed.`,
   THRESHOLDS_STALE: (p: Params) =>
@@ -198,9 +198,9 @@ export const warnings = {
   TOOL_AWAITS_KNOWN_PART: (p: Params) =>
     `A check of ${p.recipe} is not confirmed for one of its cameras. Take an image of a known good part, and confirm it at the station.`,
   BINDING_NOT_SAVED:
-    'The node has not yet saved to which camera a recipe belongs. Check the database.',
+    'The node has not yet saved to which camera a product belongs. Check the database.',
   BINDING_CONFLICT: (p: Params) =>
-    `The camera ${p.camera} has used ${p.recipe} since ${p.since}, although that recipe belongs to another camera. Check the parts that it has passed.`,
+    `The camera ${p.camera} has used ${p.recipe} since ${p.since}, although that product belongs to another camera. Check the parts that it has passed.`,
   CONTAINMENT_JUDGING: (p: Params) =>
     `Some parts are refused until a containment has judged their images (${p.count}) again.`,
   CONTAINMENT_AWAITS_IMAGES: (p: Params) =>
@@ -216,7 +216,7 @@ export const warnings = {
       ? ' If the light keeps changing its colour, teach again with “Ignore colour”.'
       : ''),
   CAMERA_AUTO_BRIGHTNESS: (p: Params) =>
-    `The camera ${p.camera} sets its own brightness, so ${p.recipe} may pass a bad part. Give the recipe an exposure time and a gain.`,
+    `The camera ${p.camera} sets its own brightness, so ${p.recipe} may pass a bad part. Give the product an exposure time and a gain.`,
   CAMERA_OTHER_RECIPE: (p: Params) =>
     `The camera ${p.camera} inspects ${p.used}, but the last job order named ${p.ordered}. Correct the job order.`,
   CAMERA_SENDS_OLD_IMAGES: (p: Params) =>
@@ -226,9 +226,9 @@ export const warnings = {
   SERIAL_TOO_FREQUENT: (p: Params) =>
     `Many parts had the serial ${p.serial}, so none passes under it. Check whether the reader sends this text for a code that it cannot read.`,
   STATION_NEAR_LIMIT:
-    'The station runs almost as fast as its parts can be judged. Use a smaller model, fewer regions or a longer budget, or add a node.',
+    'The station runs almost as fast as its parts can be judged. Use a smaller model, fewer checks or a longer budget, or add a node.',
   STATION_LATE: (p: Params) =>
-    `Of the last ${p.frames} images, ${p.late} did not get a verdict in time. Use a smaller model, fewer regions or a longer budget, or add a node.`,
+    `Of the last ${p.frames} images, ${p.late} did not get a verdict in time. Use a smaller model, fewer checks or a longer budget, or add a node.`,
   STATION_HAS_SUSPECTS: (p: Params) =>
     `The parts of ${p.recipe} from before a failed challenge are suspect. Hold them or free them.`,
   STATION_CHALLENGE_FAILED: (p: Params) =>

@@ -25,7 +25,7 @@ const escapesWithout = (keys: string) =>
 export const warnings: typeof en = {
   // The node as a whole
   NO_RECIPE_YET: '还没有产品。请先创建一个产品，再开始检测。',
-  RECIPES_BEING_READ: '节点正在读取配方，请稍候。',
+  RECIPES_BEING_READ: '节点正在读取产品，请稍候。',
   NODE_STOPPING: '节点正在关闭。',
   DATA_UNREADABLE: '节点无法读取数据。请检查磁盘和数据文件夹的权限。',
   DATA_DISK_FULL: '磁盘已满，无法记录结果，工件均无法通过。请释放磁盘空间。',
@@ -72,7 +72,7 @@ export const warnings: typeof en = {
   CONFIGURATION_COPY_INCOMPLETE: '节点未能保存全厂配置的本地副本。请检查其磁盘。',
   REVISION_REPLACED: (p) =>
     `数据库丢失了 ${p.author} 对 ${p.name} 所做的更改。请确认是否需要重新更改。`,
-  REVISION_LOST: '数据库丢失了一个修订版，此节点无法补回。请启动其他节点，或重新更改。',
+  REVISION_LOST: '数据库丢失了一项更改，此节点无法补回。请启动其他节点，或重新更改。',
 
   // Keys and certificates
   KEY_EXPIRES: (p) => `${p.name} 的密钥有效期至 ${p.until}。请创建新密钥，并吊销旧密钥。`,
@@ -142,18 +142,18 @@ export const warnings: typeof en = {
     `${p.tools} 缺少建议的设置，因此可能放行${escapesWithout(p.missing)}。请在编辑器中补全该检查项的设置。`,
   RECIPE_LOADING: (p) => `正在加载产品 ${p.recipe}，请稍候。`,
   RECIPE_UNUSABLE: (p) => `产品 ${p.recipe} 无法加载，其工件均无法通过。请更正其检查项或模型。`,
-  RECIPE_FOLDER_UNREADABLE: '无法读取配方文件夹，已启用的配方保持不变。请检查该文件夹及其权限。',
+  RECIPE_FOLDER_UNREADABLE: '无法读取产品文件夹，已启用的产品保持不变。请检查该文件夹及其权限。',
   RECIPE_FILE_UNUSED: (p) =>
-    `配方文件 \`${p.file}\` 未生效。请更正该文件；如果它已生成草稿，请发布草稿。`,
+    `产品文件 \`${p.file}\` 未生效。请更正该文件；如果它已生成草稿，请发布草稿。`,
   RECIPE_WITHOUT_IMAGE_SIZE: (p) =>
-    `配方未注明适用的图像尺寸，${p.recipe} 的工件均无法通过。请在配方中注明尺寸。`,
+    `产品未注明适用的图像尺寸，${p.recipe} 的工件均无法通过。请在产品中注明尺寸。`,
   RECIPE_UNPROVEN: (p) => `产品 ${p.recipe} 尚未用不良品测试，可能漏检很多缺陷。`,
   MODEL_UNVALIDATED: (p) =>
     `模型 ${p.model} 报出的缺陷尚未有人确认。请检测一个不良品，并确认其缺陷。`,
   MODEL_SKIPS_PIXELS: (p) =>
     `图像为适应模型 ${p.model} 被大幅缩小，细小缺陷可能漏检。请分块检测，或改用带抗锯齿缩放的模型版本。`,
   MODEL_CONTRADICTED: (p) =>
-    `模型 ${p.model} 的版本 ${p.version} 曾把一个工件当作良品学习，而该判定已被推翻，此类缺陷可能漏检。请重新学习或回滚，并复查它放行的工件。`,
+    `模型 ${p.model} 的版本 ${p.version} 曾把一个工件当作良品学习，而该判定已被推翻，此类缺陷可能漏检。请重新示教或回滚，并复查它放行的工件。`,
   FORMER_MODEL_CONTRADICTED: (p) =>
     `模型 ${p.model} 已被替换的版本 ${p.version} 曾把一个工件当作良品学习，而该判定已被推翻。请复查它放行的工件。`,
   THRESHOLDS_STALE: (p) => `${p.recipe} 的阈值是为较早的模型设置的。请检查后重新保存。`,
@@ -163,9 +163,9 @@ export const warnings: typeof en = {
     `点检件 ${p.serial} 可能因灰尘而不合格，从而掩盖检查项的漏检。请注明它的哪个测量值必须不合格。`,
   TOOL_AWAITS_KNOWN_PART: (p) =>
     `${p.recipe} 的检查项尚未针对某台相机确认。请拍摄一个已知样件，并在工位上确认。`,
-  BINDING_NOT_SAVED: '节点尚未保存配方与相机的绑定。请检查数据库。',
+  BINDING_NOT_SAVED: '节点尚未保存产品与相机的绑定。请检查数据库。',
   BINDING_CONFLICT: (p) =>
-    `相机 ${p.camera} 自 ${p.since} 起使用 ${p.recipe}，但该配方绑定的是另一台相机。请复查它放行的工件。`,
+    `相机 ${p.camera} 自 ${p.since} 起使用 ${p.recipe}，但该产品绑定的是另一台相机。请复查它放行的工件。`,
   CONTAINMENT_JUDGING: (p) => `围堵重新判定完 ${p.count} 张图像之前，相关工件无法通过。`,
   CONTAINMENT_AWAITS_IMAGES: (p) =>
     `围堵从节点 ${p.node} 取得 ${p.count} 张图像之前，相关工件无法通过。请启动该节点，或扣留这些工件。`,
@@ -173,10 +173,10 @@ export const warnings: typeof en = {
 
   // Stations
   LIGHT_CHANGED: (p) =>
-    `光照已改变：相机 ${p.camera} 的图像与学习时相比${lightChanges(p)}，良品可能被误报。请检查光源和曝光，或在当前光照下重新学习。` +
+    `光照已改变：相机 ${p.camera} 的图像与示教时相比${lightChanges(p)}，良品可能被误报。请检查光源和曝光，或在当前光照下重新示教。` +
     ('colour' in p ? '如果光照的颜色经常变化，请勾选“忽略颜色”后重新示教。' : ''),
   CAMERA_AUTO_BRIGHTNESS: (p) =>
-    `相机 ${p.camera} 会自动调节亮度，${p.recipe} 可能放行不良品。请在配方中设置曝光时间和增益。`,
+    `相机 ${p.camera} 会自动调节亮度，${p.recipe} 可能放行不良品。请在产品中设置曝光时间和增益。`,
   CAMERA_OTHER_RECIPE: (p) =>
     `相机 ${p.camera} 正在检测 ${p.used}，但最近的作业指定的是 ${p.ordered}。请更正作业。`,
   CAMERA_SENDS_OLD_IMAGES: (p) =>
@@ -186,9 +186,9 @@ export const warnings: typeof en = {
   SERIAL_TOO_FREQUENT: (p) =>
     `许多工件的序列号都是 ${p.serial}，它们均无法通过。请检查读码器是否在读码失败时发送此文本。`,
   STATION_NEAR_LIMIT:
-    '工位速度已接近检测能力的上限。请使用更小的模型、更少的区域或更长的时限，或增加节点。',
+    '工位速度已接近检测能力的上限。请使用更小的模型、更少的检查项或更长的时限，或增加节点。',
   STATION_LATE: (p) =>
-    `最近 ${p.frames} 张图像中有 ${p.late} 张未能及时判定。请使用更小的模型、更少的区域或更长的时限，或增加节点。`,
+    `最近 ${p.frames} 张图像中有 ${p.late} 张未能及时判定。请使用更小的模型、更少的检查项或更长的时限，或增加节点。`,
   STATION_HAS_SUSPECTS: (p) => `点检失败之前的 ${p.recipe} 工件存疑。请扣留或解锁这些工件。`,
   STATION_CHALLENGE_FAILED: (p) => `${p.recipe} 的点检失败。请查明原因后重新检测点检件。`,
   STATION_CHALLENGE_OVERDUE: (p) => `${p.recipe} 的点检已逾期。请检测点检件。`,

@@ -1,5 +1,6 @@
 import type { en } from './en.ts'
 import { guards } from './guards.zh.ts'
+import { keys } from './keys.zh.ts'
 import { objections } from './objections.zh.ts'
 import { reasons } from './reasons.zh.ts'
 import { refusals } from './refusals.zh.ts'
@@ -7,11 +8,12 @@ import { warnings } from './warnings.zh.ts'
 
 export const zh: typeof en = {
   sentences: { warnings, objections, reasons, guards, refusals },
+  keys,
   original: '技术信息（英文）',
   elsewhere: (n) => `显示在工位或产品上的警告：${n}`,
   links: {
     part: '打开工件',
-    checks: '编辑配方',
+    checks: '编辑产品',
     images: '添加测试图像',
     thresholds: '查看得分',
     learning: '查看学习情况',

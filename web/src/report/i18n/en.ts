@@ -1,12 +1,12 @@
 export const en = {
   title: (serial: string) => `Part report: ${serial}`,
   truncated: (n: number) => `This serial has more runs than the latest ${n}, which are listed.`,
-  interlock: 'The interlock’s present answer',
+  interlock: 'May this part pass now?',
   answer: 'Answer',
   allowed: 'May pass',
   refused: 'May not pass',
-  noAnswer: 'The interlock does not answer, so the part may not pass at present.',
-  cannotAsk: 'The interlock cannot be asked, because the part has no serial of its own.',
+  noAnswer: 'The node does not answer, so the part may not pass at present.',
+  cannotAsk: 'There is no answer, because the part has no serial of its own.',
   run: (n: number, station: string) => `Run ${n} at ${station}`,
   missingViews: (views: string) => `No image arrived for these views: ${views}.`,
   absent: (n: number) => `Results of this run that were deleted or cannot be listed: ${n}.`,
@@ -19,7 +19,6 @@ export const en = {
     IMAGE_STATE_LOST: 'The image is lost.',
   },
   download: 'Download the image',
-  check: 'Check',
   values: 'Values and limits',
   by: 'By',
 }

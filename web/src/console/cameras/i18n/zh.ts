@@ -23,9 +23,9 @@ export const zh: typeof en = {
   device: '设备',
   address: '地址',
   computer: '计算机',
-  frames: '帧数',
+  frames: '图像数',
   simulated: (frames) => `${frames}（模拟）`,
-  lost: '丢帧',
+  lost: '丢失的图像',
   verdicts: '最近判定',
 
   stage: '实时图像。用方向键移动对焦框，按住 Shift 可调整大小。',
@@ -46,7 +46,7 @@ export const zh: typeof en = {
   black: '欠曝像素',
   mean: '平均灰度',
   white: '过曝像素',
-  clippedHint: '欠曝或过曝区域中的缺陷无法看到。',
+  clippedHint: '欠曝或过曝处的缺陷无法看到。',
 
   settings: '相机设置',
   overridden: (settings) =>
@@ -55,7 +55,7 @@ export const zh: typeof en = {
   settingsInFile: '请在其计算机上的 cameras.yaml 文件中或在相机本身进行设置。',
   exposure: '曝光时间',
   gain: '增益',
-  rate: '帧率',
+  rate: '采集速率',
   trigger: '触发方式',
   triggers: { free: '连续采集', software: '软件触发' },
   input: (name) => `输入 ${name}`,

@@ -42,7 +42,7 @@ export const en = {
     isNearLimit: 'Answers may soon come too late.',
     isLate: 'Some images were not inspected in time, so their parts did not pass.',
     remedies:
-      'Use a smaller model or fewer regions, give the product a longer time budget, or add another computer.',
+      'Use a smaller model or fewer checks, give the product a longer time budget, or add another computer.',
     basis: (images: number, late: number) =>
       `Based on ${count(images, 'recent image')}, with ${late} late.`,
     meaning:
@@ -75,7 +75,7 @@ export const en = {
   live: {
     title: (name: string) => `Go live at ${name}?`,
     action: 'Go live',
-    effect: 'From now on each frame is a part. Good parts pass, and all count in the yield.',
+    effect: 'From now on each image is a part. Good parts pass, and all count in the yield.',
     since: (time: string, by: string, reason: string) => `live since ${time}, by ${by}: ${reason}`,
     notYet: 'Good parts cannot pass yet.',
     noCamera: 'No camera is connected.',
@@ -100,7 +100,7 @@ export const en = {
   cameras: {
     title: 'Cameras',
     others:
-      'These cameras send frames through a program of their own, so they have no live image here.',
+      'These cameras send images through a program of their own, so they have no live image here.',
     othersLabel: 'Cameras without an agent',
     name: 'Camera',
     state: 'State',
@@ -110,17 +110,17 @@ export const en = {
     computer: 'Computer',
   },
   frames: {
-    title: 'Setup frames',
-    none: 'No frame has arrived yet.',
+    title: 'Setup images',
+    none: 'No image has arrived yet.',
     kept: (n: number, hours: number) =>
-      `Setup frames are not reviewed, counted or delivered. The last ${n} frames of each camera are kept for ${hours} hours.`,
+      `Setup images are not reviewed, counted or delivered. The last ${n} images of each camera are kept for ${hours} hours.`,
     verdicts: 'Each shows the verdict that it would get in production.',
     teach: 'New product',
-    image: 'The setup frame',
+    image: 'The setup image',
   },
   checks: {
-    title: 'Checks with challenge parts',
-    stopped: 'A check with challenge parts has stopped this station.',
+    title: 'Challenges',
+    stopped: 'A challenge has stopped this station.',
     remedy:
       'Check the lens, the light and the product’s settings. Then run all challenge parts again, which ends the stop.',
     suspect: (from: string, to: string) =>
@@ -139,11 +139,11 @@ export const en = {
         'The audit log marks it as an override.',
     },
     notInSetup: 'Challenge parts prove nothing in setup mode. Run them after going live.',
-    check: 'Check',
+    check: 'Challenge',
     phases: byValue({ good: 'Good', due: 'Due', overdue: 'Overdue', failed: 'Failed' }),
-    lastGood: 'Last good check',
+    lastGood: 'Last good challenge',
     awaited: 'Challenge parts to run',
-    resume: 'Resume without a check',
+    resume: 'Resume without a challenge',
     resumeAction: 'Resume',
     override:
       'Do this only if a challenge part is lost or damaged. The audit log marks it as an override. ' +

@@ -39,7 +39,7 @@ export const zh: typeof en = {
     late: '已超时',
     isNearLimit: '检测结果可能即将超时。',
     isLate: '部分图像未能按时检测，相应工件未被放行。',
-    remedies: '请改用更小的模型或减少区域，延长产品的时间预算，或增加一台计算机。',
+    remedies: '请改用更小的模型或减少检查项，延长产品的时间预算，或增加一台计算机。',
     basis: (images, late) => `依据最近 ${images} 张图像，其中 ${late} 张超时。`,
     meaning: '可达速度是 99 % 按时完成的估计值，前提是工件均匀到达且其他工位速度不变。',
   },
@@ -88,7 +88,7 @@ export const zh: typeof en = {
   },
   cameras: {
     title: '相机',
-    others: '这些相机通过自己的程序发送图像，因此这里没有实时画面。',
+    others: '这些相机通过自己的程序发送图像，因此这里没有实时图像。',
     othersLabel: '未使用采集程序的相机',
     name: '相机',
     state: '状态',

@@ -22,9 +22,9 @@ export const en = {
     uptime: (time: string) => `up for ${time}`,
     load: 'Load',
     cameras: 'Cameras connected',
-    inFlight: 'Frames being judged',
-    wait: 'Waiting time for a new frame',
-    frames: 'Frames since start',
+    inFlight: 'Images being judged',
+    wait: 'Waiting time for a new image',
+    frames: 'Images since start',
     late: 'Late verdicts since start',
     devices: 'Devices',
     inService: 'In service',
@@ -38,10 +38,10 @@ export const en = {
     ofBudget: (used: string, budget: string) => `${used} of ${budget}`,
     budgetLasts: 'Space for images lasts',
     days: (n: string) => `${n} d`,
-    alone: 'This node works alone, and judges the frames of all its cameras.',
-    judgedBy: 'Who judged whose frames',
+    alone: 'This node works alone, and judges the images of all its cameras.',
+    judgedBy: 'Who judged whose images',
     judgedByHint:
-      'A busy node passes frames to a node that answers sooner. Each row counts from the start of its node.',
+      'A busy node passes images to a node that answers sooner. Each row counts from the start of its node.',
     receivedBy: 'Cameras connected to',
     judge: (node: string) => `Judged by ${node}`,
   },
@@ -119,7 +119,7 @@ export const en = {
       },
       late_answers: {
         name: 'Late verdicts',
-        when: (l: Limits) => `${l.count} of the last ${l.of} frames get no verdict in time.`,
+        when: (l: Limits) => `${l.count} of the last ${l.of} images get no verdict in time.`,
       },
       no_frames: {
         name: 'No images',
@@ -283,6 +283,6 @@ export const en = {
       'The restored node connects to no device until an admin confirms the takeover, so you can rehearse a restore while the line runs.',
     afterRestore:
       'After a restore, the interlock refuses all earlier parts, until they are inspected again or freed.',
-    cluster: 'This node keeps its results in PostgreSQL. Back that database up with its own tools.',
+    cluster: 'This node keeps its results in PostgreSQL. Back that database up with its own programs.',
   },
 }
