@@ -7,6 +7,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/inspection/truth"
 )
 
 // Loss is the reason why the first-pass yield lacks a part. It is a kind, such as "late", or a kind with a name, such
@@ -27,6 +28,15 @@ const (
 	// LossNotRecorded stands for the parts that a version before 0.3.0 has counted. It is never stored.
 	LossNotRecorded Loss = "not_recorded"
 )
+
+// These values select parts by an operator's decision when lost parts are listed. No part is counted under them.
+const (
+	GoodStopped Loss = "good_stopped" // The part is in Parts.FirstGood, but not in Parts.FirstPass.
+	BadPassed   Loss = "bad_passed"   // The part is in Parts.Escaped.
+)
+
+// unnamedClass is the class of a defect that a taught model has found but cannot name.
+const unnamedClass = "anomaly"
 
 // frameLossOrder ranks the kinds that a frame can have. The part's own faults come first, because such a part would
 // also have been lost at a healthy station.
@@ -90,6 +100,26 @@ func FrameLoss(r *inspection.Result) (loss Loss) {
 		return LossLate
 	}
 	return LossNotJudged.named(string(cmp.Or(unreviewed.Reason, inspection.ReasonSourceGap)))
+}
+
+// NamedLoss returns the frame's [FrameLoss] under the class that an operator has given the defect, such as
+// "defect:Stain" for "defect:anomaly". It returns "" if no operator has named another class. Among several defects of
+// that kind the worst one decides, but false calls and anomalies that still have no name are passed over.
+func NamedLoss(r *inspection.Result) Loss {
+	loss := FrameLoss(r)
+	for _, d := range truth.Defects(r) {
+		isCause := loss == LossDefect.named(d.Kind()) || loss == LossValue.named(d.Kind())
+		if !isCause || !d.Called || d.Decision == inspection.FalseCall {
+			continue
+		}
+		if class, _ := d.Named(); class != d.Class {
+			return LossDefect.named(class)
+		}
+		if d.Class != unnamedClass {
+			break
+		}
+	}
+	return ""
 }
 
 func judgementLoss(j inspection.Judgement) Loss {

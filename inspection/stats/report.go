@@ -24,14 +24,19 @@ const (
 	ByClass       Dimension = "class"
 	ByLocation    Dimension = "location"
 	ByReason      Dimension = "reason"
+	// ByNamedReason is like ByReason, but counts a part under its [NamedLoss] if it has one.
+	ByNamedReason Dimension = "named_reason"
 )
 
 var dimensions = []Dimension{
-	"", ByQuarterHour, ByHour, ByDay, ByLot, ByLine, ByStation, ByRecipe, ByClass, ByLocation, ByReason,
+	"", ByQuarterHour, ByHour, ByDay, ByLot, ByLine, ByStation, ByRecipe, ByClass, ByLocation, ByReason, ByNamedReason,
 }
 
 // IsTime reports whether the dimension's groups are periods of time.
 func (by Dimension) IsTime() bool { return by == ByQuarterHour || by == ByHour || by == ByDay }
+
+// IsReason reports whether the dimension's groups are reasons for lost parts.
+func (by Dimension) IsReason() bool { return by == ByReason || by == ByNamedReason }
 
 // Query selects the production statistics for a report. Empty filters match everything.
 type Query struct {
@@ -49,7 +54,7 @@ func (q Query) Validate() error {
 	switch {
 	case !slices.Contains(dimensions, q.By):
 		return fmt.Errorf(
-			"%w: by %q: use hour, quarter_hour, day, lot, line, station, recipe, class, location or reason",
+			"%w: by %q: use hour, quarter_hour, day, lot, line, station, recipe, class, location, reason or named_reason",
 			inspection.ErrInvalid,
 			q.By,
 		)
@@ -158,7 +163,7 @@ type Group struct {
 	Area *inspection.Box `json:"area,omitempty"`
 	Figures
 	Limits *Limits `json:"limits,omitempty"` // the control limits for FailedShare; nil if there are no parts
-	// Lost counts the first runs that were lost for Reason. It is set only when grouping ByReason.
+	// Lost counts the first runs that were lost for Reason. It is set only when grouping by a reason.
 	Lost int64 `json:"lost,omitempty"`
 }
 
@@ -223,7 +228,7 @@ func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
 		g.add(s)
 		g.Lost += s.Lost
 	}
-	if q.By == ByReason {
+	if q.By.IsReason() {
 		r.balanceLosses()
 	}
 	r.Total.derive()
@@ -255,7 +260,7 @@ func (by Dimension) compare(a, b *Group) int {
 		order = a.From.Compare(b.From)
 	case ByClass, ByLocation:
 		order = cmp.Compare(b.Called+b.Defects.Missed, a.Called+a.Defects.Missed)
-	case ByReason:
+	case ByReason, ByNamedReason:
 		order = cmp.Or(cmp.Compare(b.Lost, a.Lost), cmp.Compare(a.Reason, b.Reason))
 	case ByLine, ByStation, ByRecipe:
 	}
