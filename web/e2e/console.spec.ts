@@ -11,7 +11,7 @@ test("the operator's views load no console code", async ({ node, page, review })
     loaded.push(text)
   })
   // A class of the console's frame, and a text of its first page.
-  const marks = ['console-page', 'Setup frames']
+  const marks = ['console-page', 'Setup images']
   const marksLoaded = async () => {
     const code = (await Promise.all(loaded)).join()
     return marks.filter((mark) => code.includes(mark))

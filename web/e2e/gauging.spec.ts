@@ -138,7 +138,7 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
     await expect(page.getByText('Acceptable', { exact: true })).toBeVisible()
     await expect(card(page, 'Result')).toContainText(/Cg\d+\.\d\dCgk\d+\.\d\d/)
     await expect(card(page, 'Conditions')).toContainText(
-      /washer.* 2CameraL1\/gauge\/top.*Revision 1/,
+      /washer.* 2CameraL1\/gauge\/top.*Version 1/,
     )
     await auditConsole(review, 'gauging-report')
     await page.emulateMedia({ media: 'print' })

@@ -2,6 +2,7 @@
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { extname } from 'node:path'
 import type { Page } from '@playwright/test'
+import { inPageWords } from '../src/problems/pageWords.ts'
 import type { TaughtImageResponse } from '../src/wire.gen.ts'
 import { audit, layoutFaults } from './support/audit.ts'
 import { photoDir } from './support/environment.ts'
@@ -294,7 +295,7 @@ test('without a good image the part has the whole width, and only engineers see 
   review,
 }) => {
   await inspect(node, 4000, [badImages(node)[0]], unknownProduct, notJudged)
-  const { detail } = (await node.result('SN-4000')).judgements[0]
+  const detail = inPageWords((await node.result('SN-4000')).judgements[0].detail)
   await review.open(node, { hash: 'results?serial=SN-4000' })
   await page.getByText('Details for engineers').click()
   await expect(page.getByText(detail)).toBeVisible()

@@ -41,7 +41,7 @@ test('a part says why it did not pass, and its report has every run', async ({
     return (await node.result(serial)).id
   }
   const run = (n: number) => page.getByRole('region', { name: `Run ${n} at` })
-  const answer = page.getByRole('region', { name: 'The interlock’s present answer' })
+  const answer = page.getByRole('region', { name: 'May this part pass now?' })
 
   await review.open(node, { hash: `results?id=${await inspect('empty', [], 'W0')}` })
   await expect(review.details).toContainText('W0rim: No clear edge was found.')
@@ -59,7 +59,7 @@ test('a part says why it did not pass, and its report has every run', async ({
   await page.getByRole('link', { name: 'Part report' }).click()
   await expect(answer).toContainText('May not pass An operator judged the part bad.')
   await expect(run(1)).toContainText('The image is too dark')
-  await expect(run(2)).toContainText(/washer, rev\. 1.*rim: Diameter 1[67][.\d]* mm, limit 16\.2/)
+  await expect(run(2)).toContainText(/washer, version 1.*rim: Diameter 1[67][.\d]* mm, limit 16\.2/)
   await expect(run(2)).toContainText(/limits 15\.8 to 16\.2.*Defect 1 · measuredAnna/)
   await expect(run(2).locator('.report-image rect')).toHaveCount(1)
   const link = run(2).getByRole('link', { name: 'Download the image' })
@@ -84,5 +84,5 @@ test('a part says why it did not pass, and its report has every run', async ({
 
   await page.route('**/v1/interlock?*', (route) => route.abort())
   await page.reload()
-  await expect(answer).toContainText('The interlock does not answer')
+  await expect(answer).toContainText('The node does not answer')
 })

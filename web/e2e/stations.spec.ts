@@ -32,7 +32,7 @@ test.describe('on a node with a product', () => {
     await review.dialog.getByLabel('Line').fill('demo')
     await review.dialog.getByLabel('Station').fill('aoi')
     await review.button('Create station').click()
-    await expect(card(page, 'Setup frames')).toBeVisible()
+    await expect(card(page, 'Setup images')).toBeVisible()
 
     await review.button('Set product and lot').click()
     await review.dialog.getByRole('combobox', { name: 'Product' }).selectOption(recipe)
@@ -51,7 +51,7 @@ test.describe('on a node with a product', () => {
     const boards = readBoards(node)
     const samples = boards.splice(0, 3)
     await inspectBoards(node, samples, { budget: '5m' }) // files without a budget have no capacity
-    await expect(card(page, 'Setup frames').locator('img')).toHaveCount(samples.length)
+    await expect(card(page, 'Setup images').locator('img')).toHaveCount(samples.length)
     expect(await node.results()).toEqual([])
     await expect(card(page, 'Capacity')).toContainText('Needs 30 images')
     await auditConsole(review, 'stations-setup')
@@ -126,8 +126,8 @@ test.describe('at a station that a challenge part has stopped', () => {
       await expect(handshake.getByRole('row', { name: board.serial })).toContainText(
         /NG.*score \d\.\d\d, threshold 0\.\d\d.*This is a challenge part/,
       )
-      const stop = 'A check with challenge parts has stopped this station.'
-      await expect(card(page, 'Checks with challenge parts')).toContainText(stop)
+      const stop = 'A challenge has stopped this station.'
+      await expect(card(page, 'Challenges')).toContainText(stop)
       await expect(page.getByRole('main').getByRole('button')).toHaveCount(0)
       await expect(page.getByRole('main').getByRole('alert')).toHaveCount(0)
       await auditConsole(review, 'stations-stopped')
@@ -135,9 +135,9 @@ test.describe('at a station that a challenge part has stopped', () => {
       const engineer = await newReviewPage('')
       await engineer.open(node, { hash: 'stations/demo/aoi' })
       await engineer.logIn('eva')
-      await engineer.button('Resume without a check').click()
+      await engineer.button('Resume without a challenge').click()
       await confirm(engineer.page, 'Resume')
-      await expect(card(page, 'Checks with challenge parts')).not.toContainText(stop)
+      await expect(card(page, 'Challenges')).not.toContainText(stop)
 
       await expect(engineer.button('Free the suspect parts')).toBeVisible()
       await auditConsole(engineer, 'stations-suspects')
@@ -151,7 +151,7 @@ test.describe('at a station that a challenge part has stopped', () => {
 
       await engineer.button('Switch to setup').click()
       await confirm(engineer.page, 'Switch to setup')
-      await expect(card(page, 'Setup frames')).toBeVisible()
+      await expect(card(page, 'Setup images')).toBeVisible()
     } finally {
       await node.dispose()
     }

@@ -222,11 +222,12 @@ test('a warning is shown once, at its subject, and leads to its remedy', async (
   await expect(light).toHaveCount(0)
   expect(wordingFaults).toEqual([])
 
-  // A newer node's code falls back to its text. This also proves that the tests notice a command.
-  warn('NEWER', {}, "run 'assay mend'")
+  // A newer node's code falls back to its text. This also proves that the tests notice a command and a key.
+  warn('NEWER', {}, "run 'assay mend reject_at'")
   await review.navigate('system/nodes')
-  await expect(page.getByText("run 'assay mend'")).toBeVisible()
+  await expect(page.getByText("run 'assay mend reject_at'")).toBeVisible()
   await expect.poll(() => wordingFaults.join()).toContain('a shell command')
+  await expect.poll(() => wordingFaults.join()).toContain('a recipe key: {"text"')
   wordingFaults.length = 0
 })
 

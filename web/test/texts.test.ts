@@ -4,6 +4,7 @@ import { basename, dirname, resolve } from 'node:path'
 import { parseSync } from 'vite'
 import { describe, expect, test } from 'vitest'
 import { textsFor, type Language } from '../src/i18n/index.ts'
+import { brokenRules, notations, otherWords } from './wording.ts'
 
 const files = readdirSync('src', { recursive: true, encoding: 'utf8' })
 const folders = files.filter((file) => basename(file) === 'i18n')
@@ -45,9 +46,9 @@ const rules: Record<Language, Record<string, RegExp>> = {
     'say template': /reference image/i,
     'say consumer': /receiver/i,
     'say log in, and admin': /sign(ed)? in|administrator/i,
-    'a recipe has revisions': /(revision of|retire|edit|change) (a|the|this) product/i,
+    'words that a newcomer does not understand': /held.out|first runs|weakest step/i,
     'say fail, NG, bad or eject': /\breject(s|ed|ing|ion)?\b/i,
-    'say challenge part, and challenge': /master (part|check)/i,
+    'say challenge part, and challenge': /master (part|check)|checks? with challenge/i,
     'the gate blocks a draft': /gate (has )?(refus|h[eo]ld)/i,
     'only a part is held': /(entry|file|folder|set|node) (that )?holds/i,
     'a part is freed': /releas\w+ (a |the |this )?part/i,
@@ -129,9 +130,39 @@ test('translations stand only in a folder i18n', () => {
 interface SyntaxNode {
   type?: string
   name?: { name: string }
+  operator?: string
+  quasis?: { value: { cooked: string } }[]
   openingElement?: SyntaxNode
   value?: string | SyntaxNode
 }
+
+/** Every string in a syntax tree, with a placeholder for each value in a template. */
+function stringsIn(node: SyntaxNode | null): string[] {
+  if (typeof node !== 'object' || !node || node.type === 'ImportDeclaration') return []
+  if (node.type === 'Property') return stringsIn(node.value as SyntaxNode)
+  if (node.type === 'BinaryExpression' && node.operator !== '+') return []
+  if (node.type === 'Literal') return [String(node.value)]
+  const own = node.quasis ? [node.quasis.map(({ value }) => value.cooked).join('<0>')] : []
+  return [...own, ...Object.values(node).flatMap(stringsIn)]
+}
+
+// This reads the source, because calling a text's function shows only one of its branches.
+test('every text has the page’s word for each thing, and no recipe key', () => {
+  const strings = files
+    .filter((file) => folders.includes(dirname(file)) && /(en|zh)\.ts$/.test(file))
+    .flatMap((file) => stringsIn(parseSync(file, read(file)).program).map((text) => ({ file, text })))
+  expect(strings).toContainEqual({ file: 'i18n/en.ts', text: '<0>, version <0>' })
+  const faults = strings.flatMap(({ file, text }) =>
+    brokenRules({ ...otherWords, ...notations }, text).map((rule) => `${file}: ${rule}: ${text}`),
+  )
+  expect(faults).toEqual([])
+})
+
+test('the node’s English reaches the page only through NodeText', () => {
+  const withEnglish = files.filter((file) => file.endsWith('.tsx') && read(file).includes('lang="en"'))
+  // The others show YAML, or the names of fields in a PLC's software.
+  expect(withEnglish.map((file) => basename(file, '.tsx')).toSorted()).toEqual(['Comparison', 'EtherNetIp', 'Models', 'NodeText', 'YamlEditor'])
+})
 
 /** The literal texts that markup shows, except commands and keys. */
 function literalsIn(node: SyntaxNode | null): unknown[] {

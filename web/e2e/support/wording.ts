@@ -1,6 +1,6 @@
-// Watches every warning, objection, reason and refusal that any browser test brings to the page.
+// Watches every text that any browser test brings to the page.
 import type { BrowserContext } from '@playwright/test'
-import { wordingFaults } from '../../test/wording.ts'
+import { brokenRules, notations, wordFaults, wordingFaults } from '../../test/wording.ts'
 
 /** Runs in the page. */
 function reportProblems(): void {
@@ -24,11 +24,41 @@ function reportProblems(): void {
   new MutationObserver(report).observe(document, changes)
 }
 
-/** Adds to `faults` whenever a page of the context shows a faulty message. */
+/** Runs in the page. Reports each new text that is a message of the node, or may contain a key or a version. */
+function reportTexts(): void {
+  // These show a file, a command or a record of the audit log as it is.
+  const verbatim = 'code, pre, style, textarea, .yaml-editor, .cm-tooltip, .versions-diff, [data-verbatim]'
+  const reported = new Set<string>()
+  const visit = (node: Node) => {
+    node.childNodes.forEach(visit)
+    const parent = node.parentElement
+    if (!(node instanceof Text) || !parent?.isConnected || parent.closest(verbatim)) return
+    const isMessage = parent.matches('span[lang=en], [data-problem], p.error')
+    if (!isMessage && !/[_@]|[a-z\]]\.[a-z]|rev\./.test(node.data)) return
+    const shown = JSON.stringify({ text: node.data, isMessage })
+    if (!reported.has(shown)) console.debug(`text shown: ${shown}`)
+    reported.add(shown)
+  }
+  new MutationObserver((changes) => {
+    for (const { type, target, addedNodes } of changes) {
+      if (type === 'characterData') visit(target)
+      else addedNodes.forEach(visit)
+    }
+  }).observe(document, { subtree: true, childList: true, characterData: true })
+}
+
+const textFaults = ({ text, isMessage }: { text: string; isMessage: boolean }) => [
+  ...brokenRules(notations, text),
+  ...(isMessage ? wordFaults(text) : []),
+]
+
+/** Adds to `faults` whenever a page of the context shows a faulty text. */
 export async function watchWording(context: BrowserContext, faults: string[]): Promise<void> {
   context.on('console', (message) => {
-    const [, json] = message.text().split('problem shown: ')
-    if (json) faults.push(...wordingFaults(JSON.parse(json)).map((fault) => `${fault}: ${json}`))
+    const [, kind, json] = /^(problem|text) shown: (.*)/s.exec(message.text()) ?? []
+const faultsOf = kind === 'text' ? textFaults : wordingFaults
+    if (json) faults.push(...faultsOf(JSON.parse(json)).map((fault) => `${fault}: ${json}`))
   })
   await context.addInitScript(reportProblems)
+  await context.addInitScript(reportTexts)
 }

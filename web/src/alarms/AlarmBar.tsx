@@ -2,6 +2,7 @@ import { ChevronRight } from 'lucide-react'
 import { useState } from 'react'
 import { createPortal } from 'react-dom'
 import { useApp } from '../app/context.ts'
+import { NodeText } from '../problems/NodeText.tsx'
 import { Dialog } from '../ui/Dialog.tsx'
 import type { Identity } from '../wire.gen.ts'
 import { icons, NoticeList, NoticeText } from './NoticeList.tsx'
@@ -38,9 +39,9 @@ function Bar({ notices, identity }: { notices: Notice[]; identity: Identity }) {
   const extra = ({ detail, link }: Notice) =>
     isEngineer && (
       <>
-        <p className="muted" lang="en">
+        <p className="muted"><NodeText>
           {detail}
-        </p>
+        </NodeText></p>
         {link && (
           <button className="notice-link" onClick={() => open(link)}>
             {t.alarms.openStation}

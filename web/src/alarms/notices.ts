@@ -1,5 +1,6 @@
 // What the alarm bar shows, and in which order.
 import { formatProblem, type Texts } from '../i18n/index.ts'
+import { inPageWords } from '../problems/pageWords.ts'
 import type { Alarm, Problem, StoppedStation } from '../wire.gen.ts'
 
 /** The most urgent first. */
@@ -37,7 +38,7 @@ export function alarmNotice(alarm: Alarm, t: Texts, classLabel: (name: string) =
     level: alarm.acknowledgedBy ? 'acknowledged' : 'new',
     place: placeOf(alarm),
     title: text?.title(subject) ?? alarm.kind,
-    hint: text?.hint ?? alarm.message,
+    hint: text?.hint ?? inPageWords(alarm.message),
     detail: alarm.message,
     alarm,
   }

@@ -1,5 +1,6 @@
 import { useState } from 'react'
 import { call } from '../api/routes.ts'
+import { NodeText } from '../problems/NodeText.tsx'
 import { usePolled, useRequest } from '../ui/hooks.ts'
 import { useApp } from './context.ts'
 
@@ -21,7 +22,7 @@ export function Takeover() {
   return (
     <div className="takeover">
       <p>
-        <b>{t.takeover.title}</b> {t.takeover.hint} {error && <b lang="en">{error}</b>}
+        <b>{t.takeover.title}</b> {t.takeover.hint} {error && <b><NodeText>{error}</NodeText></b>}
       </p>
       {role === 'admin' ? (
         <button className="button-secondary" disabled={busy} onClick={() => run(confirm)}>

@@ -3,6 +3,7 @@ import { call } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
 import { usePolled } from '../ui/hooks.ts'
 import { texts } from './i18n/index.ts'
+import { NodeText } from './NodeText.tsx'
 import { ProblemText } from './ProblemText.tsx'
 import { sentenceOf, type Problem } from './sentence.ts'
 import { concerns, onePerCause, onePerProduct, type Subject } from './subjects.ts'
@@ -58,7 +59,7 @@ function OriginalText({ warning }: { warning: Problem }) {
   return (
     <details onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>{texts[language].original}</summary>
-      {isOpen && <p lang="en">{warning.text}</p>}
+      {isOpen && <p><NodeText>{warning.text}</NodeText></p>}
     </details>
   )
 }

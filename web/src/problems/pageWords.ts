@@ -46,9 +46,13 @@ function keyInWords(token: string): string | undefined {
   return last ? `“${isKey(last) ? keys[last] : last}” of ${owner}` : owner
 }
 
-function tokenInWords(token: string): string {
+function nounOnPage(token: string): string | undefined {
   const noun = nouns.get(token.toLowerCase())
-  if (noun) return /^[A-Z]/.test(token) ? noun[0].toUpperCase() + noun.slice(1) : noun
+  return noun && /^[A-Z]/.test(token) ? noun[0].toUpperCase() + noun.slice(1) : noun
+}
+
+/** Writes out a key or a model's label, and returns any other token unchanged. */
+function writeOut(token: string): string {
   const [, model, version] = /^([\w-]+)@(\d+)$/.exec(token) ?? []
   if (model) return `${model} (version ${version})`
   return keyInWords(token.replace(/^"(\w+)"$/, '$1')) ?? token
@@ -67,21 +71,27 @@ const tokens = new RegExp(
   'gu',
 )
 
-/** This key has no underscore, and is also a verb, so only the words after it tell that the key is meant. */
-const alignKey = /(?<![\w.])align(?=: | is | (to )?(rigid|none|silhouette|translation))/g
+/** The key align is also a verb, so only its values tell that the key is meant. */
+const alignment = /(?<![\w.])align(: | to | is | )((?:(?:rigid|none|silhouette|translation)(?:, | or )?)+)/g
+
+const alignmentInWords = (_: string, joint: string, values: string) =>
+  `“${keys.align}”${joint}${values.replace('rigid', 'edges').replace('translation', 'small shift')}`
 
 /** For example, "the recipe lacks min_area_px" becomes "the product lacks “smallest object”". */
 export function inPageWords(message: string): string {
   let previous = ''
   return message
-    .replaceAll(alignKey, `“${keys.reference} ${keys.align}”`)
+    .replaceAll(alignment, alignmentInWords)
     .replaceAll(tokens, (token) => {
       // In "recipe frame", the second word is a name that a person chose.
       const isName = /^(recipe|tool|region|class|model|view) (frame|tool)$/.test(`${previous} ${token}`)
       previous = token
-      return isName ? `“${token}”` : tokenInWords(token)
+      return isName ? `“${token}”` : (nounOnPage(token) ?? writeOut(token))
     })
 }
+
+/** For the reason of a change. The node may have put keys into it, but the words of a person must stay. */
+export const withoutKeys = (reason: string) => reason.replaceAll(tokens, writeOut)
 
 /** A product's camera settings, which the node writes like "exposure_us=500 gain=2". */
 export const formatCameraSettings = (settings: string, language: Language) =>

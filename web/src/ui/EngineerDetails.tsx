@@ -1,4 +1,5 @@
 import { useApp } from '../app/context.ts'
+import { NodeText } from '../problems/NodeText.tsx'
 
 /** The node's messages. They are collapsed, because an operator at the node's own PC counts as an engineer. */
 export function EngineerDetails({ messages }: { messages: (string | undefined)[] }) {
@@ -8,9 +9,9 @@ export function EngineerDetails({ messages }: { messages: (string | undefined)[]
     <details className="engineer-details">
       <summary>{t.forEngineers}</summary>
       {messages.map((message, i) => (
-        <p key={i} lang="en">
+        <p key={i}><NodeText>
           {message}
-        </p>
+        </NodeText></p>
       ))}
     </details>
   )

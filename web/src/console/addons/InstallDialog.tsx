@@ -1,6 +1,7 @@
 import { useState } from 'react'
 import { longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { Dialog } from '../../ui/Dialog.tsx'
 import { useRequest, type Work } from '../../ui/hooks.ts'
 import type { InstallAddonResponse } from '../../wire.gen.ts'
@@ -80,7 +81,7 @@ export function InstallDialog({ kind, onClose }: { kind: AddonKind; onClose(id?:
         ))}
       {installed && (
         <Note tone="warning">
-          {text.notEverywhere} <span lang="en">{installed.warnings.join('; ')}</span>
+          {text.notEverywhere} <NodeText>{installed.warnings.join('; ')}</NodeText>
         </Note>
       )}
       <ErrorText error={error} />

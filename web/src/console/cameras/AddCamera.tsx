@@ -2,6 +2,8 @@ import { RefreshCw } from 'lucide-react'
 import { Activity, useId, useState, type FormEvent } from 'react'
 import { apiURL, call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
+import { Fold } from '../../ui/Fold.tsx'
 import type { Agent, NewCamera } from '../../wire.gen.ts'
 import { ErrorText, Field, Note, Status } from '../ui/layout.tsx'
 import { useLastKnown } from '../ui/useLastKnown.ts'
@@ -76,12 +78,12 @@ function StartAgent({ onCancel }: Pick<Props, 'onCancel'>) {
     <div className="camera-add">
       <p>{text.startAgent}</p>
       <pre className="camera-command">assay cameras run</pre>
-      <p className="muted">
+      <Fold title={text.otherWays}><p className="muted">
         {text.otherComputer} <code>assay --as station.assay cameras run</code>
       </p>
       <p className="muted">
         {text.noHardware} <code>assay-lab camera</code>
-      </p>
+      </p></Fold>
       <div className="button-row">
         <output className="grow">
           <Status tone="neutral">{text.waitingForAgent}</Status>
@@ -171,7 +173,7 @@ function CameraForm(props: Props & { agent: Agent; setup: boolean; freeName: str
         </div>
         {found.value?.problem && (
           <Note tone="warning">
-            <span lang="en">{found.value.problem}</span>
+            <NodeText>{found.value.problem}</NodeText>
           </Note>
         )}
         <div className="camera-options" role="radiogroup" aria-labelledby={group}>

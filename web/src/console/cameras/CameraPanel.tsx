@@ -2,6 +2,7 @@ import { Plus, Trash2, Zap } from 'lucide-react'
 import { Activity, useState } from 'react'
 import { call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import type { Verdict } from '../../state/item.ts'
 import { VerdictBadge } from '../../ui/badges.tsx'
 import type { PixelRect } from '../../wire.gen.ts'
@@ -125,7 +126,7 @@ function CameraDetails(props: { camera: Camera; setup: boolean; onChanged(): voi
       {camera.silent && <Note tone="bad">{text.agentSilent(camera.agent.host)}</Note>}
       {problems.map((problem) => (
         <Note key={problem} tone="bad">
-          <span lang="en">{problem}</span>
+          <NodeText>{problem}</NodeText>
         </Note>
       ))}
       {camera.serialFromName !== undefined && <SerialSource camera={camera} setup={setup} />}

@@ -2,6 +2,8 @@
 import { useState, type FormEvent } from 'react'
 import { call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
+import { formatCameraSettings } from '../../problems/pageWords.ts'
 import type { CameraChange, CameraNumber, CameraSettings, PixelRect } from '../../wire.gen.ts'
 import { usePolled } from '../../ui/hooks.ts'
 import { ErrorText, Field, Note } from '../ui/layout.tsx'
@@ -57,7 +59,7 @@ function regionOf(box: PixelRect, { x, y, width, height }: CameraSettings): Edit
 }
 
 export function Settings({ camera, setup, box, onChanged }: Props) {
-  const { isEngineer } = useApp()
+  const { isEngineer, language } = useApp()
   const text = useTexts(texts)
   const change = useChange(setup)
   const [edits, setEdits] = useState<Edits>({})
@@ -129,12 +131,12 @@ export function Settings({ camera, setup, box, onChanged }: Props) {
         </fieldset>
         {regionKeys.some((key) => key in edits) && <Note tone="warning">{text.cropHint}</Note>}
         {settings.recipeSettings.includes('=') && (
-          <Note tone="warning">{text.overridden(settings.recipeSettings)}</Note>
+          <Note tone="warning">{text.overridden(formatCameraSettings(settings.recipeSettings, language))}</Note>
         )}
         {settings.notes.map((note) => (
-          <p key={note} className="muted" lang="en">
+          <p key={note} className="muted"><NodeText>
             {note}
-          </p>
+          </NodeText></p>
         ))}
         <ErrorText error={change.error} />
         {isEngineer && (

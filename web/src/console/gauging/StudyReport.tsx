@@ -1,3 +1,4 @@
+import type { ReactNode } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { characteristicName, formatLimits, valueName } from '../../details/values.ts'
@@ -38,7 +39,7 @@ export function Progress({ study: { report, plan, taken } }: { study: Study }) {
 }
 
 /** Rows without a value are left out. */
-const Facts = ({ rows }: { rows: [string, string | false | undefined][] }) => (
+const Facts = ({ rows }: { rows: [string, ReactNode][] }) => (
   <dl>
     {rows
       .filter(([, value]) => value)

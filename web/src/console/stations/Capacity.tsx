@@ -1,4 +1,5 @@
 import { apiURL } from '../../api/routes.ts'
+import { Explanation } from '../../ui/Explanation.tsx'
 import type { StationCapacity } from '../../wire.gen.ts'
 import { secondsOf, useFormats } from '../system/format.ts'
 import { Card, Note, Status } from '../ui/layout.tsx'
@@ -91,9 +92,9 @@ export function Capacity({ capacity }: Props) {
           </div>
         ))}
       </dl>
-      <p className="muted">
-        {text.basis(capacity.frames, capacity.lateFrames)} {most && text.meaning}
-      </p>
+      <Explanation>
+{text.basis(capacity.frames, capacity.lateFrames)} {most && text.meaning}
+</Explanation>
     </Card>
   )
 }

@@ -3,6 +3,7 @@ import { useState } from 'react'
 import { apiURL, call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { formatDateTime } from '../../i18n/index.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import type { Challenge, FreeSuspectsRequest, Station, SuspectRange } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Card, Note, Status, type Tone } from '../ui/layout.tsx'
@@ -46,7 +47,7 @@ function Suspects(props: { station: Station; range: SuspectRange; onChanged(): v
     <>
       <Note tone="warning">
         <b>{summary}</b> {text.suspectRemedy}
-        <p lang="en">{range.failure}</p>
+        <p><NodeText>{range.failure}</NodeText></p>
       </Note>
       {isEngineer && (
         <div className="button-row">
@@ -107,9 +108,9 @@ export function Checks({ station, onChanged }: { station: Station; onChanged(): 
         <Note tone="bad">
           <b>{text.stopped}</b> {text.remedy}
           {failed.map(({ recipe, failure }) => (
-            <p key={recipe} lang="en">
+            <p key={recipe}><NodeText>
               {failure}
-            </p>
+            </NodeText></p>
           ))}
         </Note>
       )}

@@ -1,4 +1,5 @@
 // The live state of an EtherNet/IP port, and the numbers to type into the PLC's module dialog.
+import { NodeText } from '../../problems/NodeText.tsx'
 import type { Station } from '../../wire.gen.ts'
 import { Note, Status } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
@@ -44,7 +45,7 @@ export function EtherNetIp(props: { station: Station; address: string; unit: num
       {link?.plc && <p className="muted">{text.connection(link.plc, rpi, link.timeouts)}</p>}
       {link?.problem && (
         <Note tone="bad">
-          <span lang="en">{link.problem}</span>
+          <NodeText>{link.problem}</NodeText>
         </Note>
       )}
       <table>

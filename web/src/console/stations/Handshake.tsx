@@ -5,8 +5,10 @@ import { describeDefect } from '../../details/explanation.ts'
 import { CauseText } from '../../details/Reasons.tsx'
 import { formatAge, formatTime } from '../../i18n/index.ts'
 import { useClassLabel } from '../../line/useClassLabel.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { ProblemText } from '../../problems/ProblemText.tsx'
 import { EngineerDetails } from '../../ui/EngineerDetails.tsx'
+import { Explanation } from '../../ui/Explanation.tsx'
 import { usePolled } from '../../ui/hooks.ts'
 import type { HandshakeRequest, Station } from '../../wire.gen.ts'
 import { Card, Note, Status } from '../ui/layout.tsx'
@@ -55,7 +57,7 @@ export function Handshake({ station }: { station: Station }) {
   ].filter(([, value]) => value)
   return (
     <Card title={text.title}>
-      <p className="muted">{inSetup(station) ? text.stepsInSetup : text.steps}</p>
+      {inSetup(station) && <p className="muted">{text.stepsInSetup}</p>}
       {modbus?.heartbeatStopped && <Note tone="bad">{text.heartbeatStopped}</Note>}
       {facts.length > 0 && (
         <dl>
@@ -69,7 +71,7 @@ export function Handshake({ station }: { station: Station }) {
       )}
       {problem ? (
         <Note tone="bad">
-          <span lang="en">{problem}</span>
+          <NodeText>{problem}</NodeText>
         </Note>
       ) : (
         <Table
@@ -97,7 +99,7 @@ export function Handshake({ station }: { station: Station }) {
           ]}
         />
       )}
-    </Card>
+    <Explanation>{text.steps}</Explanation></Card>
   )
 }
 

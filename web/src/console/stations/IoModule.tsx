@@ -2,6 +2,7 @@
 import { useState, type ReactNode } from 'react'
 import { apiURL, call, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import type { IoModule as Module, Station, StationIo } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
@@ -129,7 +130,7 @@ function Wiring({ station, io, module }: { station: Station; io: StationIo; modu
       </p>
       {signals.problem && (
         <Note tone="bad">
-          <span lang="en">{signals.problem}</span>
+          <NodeText>{signals.problem}</NodeText>
         </Note>
       )}
       {inSetup(station) && (
@@ -170,7 +171,7 @@ function Wiring({ station, io, module }: { station: Station; io: StationIo; modu
       )}
       {signals.ngReason && (
         <p className="muted">
-          {text.ngReason} <span lang="en">{signals.ngReason}</span>
+          {text.ngReason} <NodeText>{signals.ngReason}</NodeText>
         </p>
       )}
     </>

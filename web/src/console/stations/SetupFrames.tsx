@@ -11,6 +11,7 @@ import { formatTime } from '../../i18n/index.ts'
 import { parseVerdict, toReviewItem } from '../../state/item.ts'
 import { VerdictBadge } from '../../ui/badges.tsx'
 import { Dialog } from '../../ui/Dialog.tsx'
+import { Explanation } from '../../ui/Explanation.tsx'
 import { QueuedImage } from '../../ui/QueuedImage.tsx'
 import type { Result, Station } from '../../wire.gen.ts'
 import { Card, Loaded } from '../ui/layout.tsx'
@@ -43,11 +44,7 @@ export function SetupFrames({ station, canTeach }: { station: Station; canTeach:
       <Loaded from={list}>
         {({ frames, keptFrames, keptFor }) => (
           <>
-            <p className="muted">
-              {frames.length === 0 && `${text.none} `}
-              {text.kept(keptFrames, parseFloat(keptFor ?? '0') / 3600)}
-              {frames.some(isJudged) && ` ${text.verdicts}`}
-            </p>
+            {frames.length === 0 && <p className="muted">{text.none}</p>}
             <div
               className="station-frames"
               onPointerEnter={() => setHeld(frames)}
@@ -65,7 +62,10 @@ export function SetupFrames({ station, canTeach }: { station: Station; canTeach:
                   {isJudged(frame) && <WouldBe frame={frame} />}
                 </button>
               ))}
-            </div>
+            </div><Explanation>
+              {text.kept(keptFrames, parseFloat(keptFor ?? '0') / 3600)}
+              {frames.some(isJudged) && ` ${text.verdicts}`}
+            </Explanation>
           </>
         )}
       </Loaded>

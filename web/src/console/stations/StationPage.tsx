@@ -5,6 +5,7 @@ import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { path } from '../../app/route.ts'
 import { formatDateTime, formatProblem } from '../../i18n/index.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { WarningList, Warnings } from '../../problems/Warnings.tsx'
 import { RunScreen } from '../../run/RunScreen.tsx'
 import { EngineerDetails } from '../../ui/EngineerDetails.tsx'
@@ -106,9 +107,9 @@ export function StationPage({ name, capacity, side, canTeach, isAdmin, onChanged
             <Notes station={station} />
             {capacity && <CapacityWarning capacity={capacity} />}
             <KnownPart station={station} />
-            {!inSetup(station) && <RunScreen {...nameOf(station)} />}
             <Warnings {...nameOf(station)} except={shownElsewhere(station, isEngineer)} />
             <Unproven recipes={recipesOf(station)} />
+            {!inSetup(station) && <RunScreen {...nameOf(station)} />}
             <Checks station={station} onChanged={changed} />
             <Job station={station} onChanged={changed} />
             <Card title={text.cameras.title}>
@@ -199,7 +200,7 @@ function OtherCameras({ station }: { station: Station }) {
             cell: ({ fault }) => (
               <>
                 <Status tone={fault ? 'bad' : 'good'}>{fault ? text.fault : text.connected}</Status>{' '}
-                <span lang="en">{fault}</span>
+                <NodeText>{fault}</NodeText>
               </>
             ),
           },

@@ -2,6 +2,7 @@
 import { useId, useState } from 'react'
 import { call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import type { Station } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Field, Note } from '../ui/layout.tsx'
@@ -67,7 +68,7 @@ export function SwitchMode({ station, onChanged, onClose }: Props<Station>) {
     (station.cameras.length === 0 && text.live.noCamera) ||
     (!recipeOf(station) && text.live.noRecipe) ||
     (station.stopped && text.checks.stopped) ||
-    (station.reason && <span lang="en">{station.reason}</span>)
+    (station.reason && <NodeText>{station.reason}</NodeText>)
   return (
     <FormDialog
       title={title(titleOf(station))}

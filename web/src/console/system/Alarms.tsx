@@ -6,6 +6,8 @@ import { apiURL, call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import type { ViewProps } from '../../app/views.ts'
 import { displayName, hasEngineerRole } from '../../auth/api.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
+import { inPageWords } from '../../problems/pageWords.ts'
 import type { Alarm } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Card, Loaded, Status } from '../ui/layout.tsx'
@@ -24,9 +26,9 @@ export function Alarms({ identity, operator }: ViewProps) {
   const [removed, setRemoved] = useState<Alarm>()
   const extra = ({ alarm, detail }: Notice) => (
     <>
-      <p className="muted" lang="en">
+      <p className="muted"><NodeText>
         {detail}
-      </p>
+      </NodeText></p>
       {alarm?.kind === 'camera_away' && hasEngineerRole(identity) && (
         <button className="notice-link" onClick={() => setRemoved(alarm)}>
           {text.removed}
@@ -104,7 +106,7 @@ function History({ active }: { active: Alarm[] }) {
               { title: text.station, cell: (a) => placeOf(a) || text.wholePlant },
               {
                 title: text.alarm,
-                cell: (a) => <span title={a.message}>{alarmNotice(a, t, classLabel).title}</span>,
+                cell: (a) => <span title={inPageWords(a.message)}>{alarmNotice(a, t, classLabel).title}</span>,
               },
               { title: text.acknowledged, cell: acknowledgement },
             ]}

@@ -5,6 +5,7 @@ import { useApp } from '../../app/context.ts'
 import { navigate, type Params } from '../../app/route.ts'
 import type { ViewProps } from '../../app/views.ts'
 import { canChangeRecipes } from '../../auth/api.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { Dialog } from '../../ui/Dialog.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import type { AuditEntry, VerifyAuditResponse } from '../../wire.gen.ts'
@@ -51,13 +52,14 @@ function Log({ params }: { params: Params }) {
       </a>
     </>
   )
+  // An entry is a record that a hash covers, so the page shows it in the words of the API.
   const what = (entry: AuditEntry) => (
-    <>
+    <div data-verbatim>
       {entry.subject} {entry.override && <Status tone="warning">{text.override}</Status>}
       <p className="muted system-clamped">
         {[entry.reason && `“${entry.reason}”`, entry.detail].filter(Boolean).join(' · ')}
       </p>
-    </>
+    </div>
   )
   const more = (entry: AuditEntry) => (
     <button
@@ -166,7 +168,7 @@ function EntryDialog({ entry, onClose }: { entry: AuditEntry; onClose(): void })
             value && (
               <div key={name}>
                 <dt className="muted">{name}</dt>
-                <dd>{value}</dd>
+                <dd data-verbatim>{value}</dd>
               </div>
             ),
         )}
@@ -217,7 +219,7 @@ function VerifyDialog({ onClose }: { onClose(): void }) {
           {report && (
             <Note tone={report.intact ? 'good' : 'bad'}>
               <b>{report.intact ? text.intact(count(report.entries)) : text.broken}</b>
-              <p lang="en">{[report.fault, ...report.notes].join(' ')}</p>
+              <p><NodeText>{[report.fault, ...report.notes].join(' ')}</NodeText></p>
               {report.head && (
                 <p>
                   {text.keepHead} <code>{report.head}</code>

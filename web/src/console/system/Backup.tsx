@@ -3,6 +3,7 @@ import { useState } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import type { ViewProps } from '../../app/views.ts'
 import { WarningList } from '../../problems/Warnings.tsx'
+import { Explanation } from '../../ui/Explanation.tsx'
 import { Card, Loaded, Note } from '../ui/layout.tsx'
 import { NeedsAdmin } from '../ui/NeedsAdmin.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -24,7 +25,6 @@ export function Backup({ identity }: ViewProps) {
           <>
             <Card title={text.make}>
               <p>{text.contents}</p>
-              <p>{text.cameras}</p>
               <label className="check">
                 <input
                   type="checkbox"
@@ -44,6 +44,7 @@ export function Backup({ identity }: ViewProps) {
                   {text.download}
                 </a>
               </div>
+<p className="muted">{text.cameras}</p>
               <WarningList
                 isBad
                 warnings={codedWarnings.filter(({ code }) => code.startsWith('BACKUP_'))}
@@ -52,8 +53,7 @@ export function Backup({ identity }: ViewProps) {
             <Card title={text.restore}>
               <p>{text.restoreHint}</p>
               <code>assayd restore FILE</code>
-              <p>{text.takeover}</p>
-              <p>{text.afterRestore}</p>
+              <p>{text.afterRestore}</p><Explanation>{text.takeover}</Explanation>
             </Card>
           </>
         )

@@ -1,6 +1,7 @@
 import { useState } from 'react'
 import { apiURL, call } from '../../api/routes.ts'
 import type { ViewProps } from '../../app/views.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import type { Delivery, RedeliverRequest } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Card, Field, Loaded, Note, Status } from '../ui/layout.tsx'
@@ -82,7 +83,7 @@ function Consumer(props: { delivery: Delivery; mayResend: boolean; onResent(): v
       </div>
       {failingSince && (
         <Note tone="bad">
-          {text.failingHint} <span lang="en">{lastError}</span>
+          {text.failingHint} <NodeText>{lastError}</NodeText>
         </Note>
       )}
       {resentFrom && <Note tone="good">{text.resent(time(resentFrom))}</Note>}
@@ -95,7 +96,7 @@ function Consumer(props: { delivery: Delivery; mayResend: boolean; onResent(): v
           columns={[
             { title: text.refusedAt, cell: ({ at }) => time(at) },
             { title: text.part, cell: ({ id }) => <code>{id}</code> },
-            { title: text.answer, cell: ({ error }) => <span lang="en">{error}</span> },
+            { title: text.answer, cell: ({ error }) => <NodeText>{error}</NodeText> },
           ]}
         />
       )}

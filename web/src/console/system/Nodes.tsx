@@ -2,9 +2,11 @@ import type { ReactNode } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { formatAge } from '../../i18n/index.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { WarningList } from '../../problems/Warnings.tsx'
 import { texts as problemTexts } from '../../problems/i18n/index.ts'
 import { concernsNode, onePerCause } from '../../problems/subjects.ts'
+import { Explanation } from '../../ui/Explanation.tsx'
 import type { GetStatusResponse, ListNodesResponse, NodeReport, Problem } from '../../wire.gen.ts'
 import { Card, Loaded, Note, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
@@ -88,7 +90,7 @@ function NodeCard({ node, shown }: { node: NodeReport; shown: Problem[] }) {
       )}
       {error && (
         <Note tone="bad">
-          <span lang="en">{error}</span>
+          <NodeText>{error}</NodeText>
         </Note>
       )}
       <WarningList warnings={warnings} />
@@ -183,7 +185,6 @@ function JudgedBy({ nodes }: { nodes: NodeReport[] }) {
     )
   return (
     <Card title={text.judgedBy}>
-      <p className="muted">{text.judgedByHint}</p>
       <Table
         label={text.judgedBy}
         rows={rows.toSorted((a, b) => a.name.localeCompare(b.name))}
@@ -198,6 +199,6 @@ function JudgedBy({ nodes }: { nodes: NodeReport[] }) {
           })),
         ]}
       />
-    </Card>
+    <Explanation>{text.judgedByHint}</Explanation></Card>
   )
 }

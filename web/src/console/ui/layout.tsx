@@ -1,6 +1,7 @@
 // The parts of which each console page is built.
 import { useId, type ReactNode } from 'react'
 import { useApp } from '../../app/context.ts'
+import { inPageWords } from '../../problems/pageWords.ts'
 import type { Resource } from './useResource.ts'
 
 interface PageProps {
@@ -112,7 +113,7 @@ export const Note = ({ tone, children }: { tone: Tone; children: ReactNode }) =>
 export const ErrorText = ({ error }: { error?: string }) =>
   error ? (
     <p className="error" role="alert">
-      {error}
+      {inPageWords(error)}
     </p>
   ) : null
 

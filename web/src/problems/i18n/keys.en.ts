@@ -32,7 +32,7 @@ export const keys = byValue({
   replaces: 'successor of',
   reference: 'locating',
   folder: 'folder',
-  align: 'method',
+  align: 'how the part is found',
   max_shift_px: 'largest shift',
   max_angle_deg: 'largest rotation',
   paint_background: 'hidden background',

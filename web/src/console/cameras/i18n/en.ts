@@ -98,6 +98,7 @@ export const en = {
   another: 'Add another camera',
   engineersAdd: 'An engineer can add a camera.',
   startAgent: 'Run the camera agent on the computer that the camera is connected to:',
+  otherWays: 'With a login, on another computer, or without a camera',
   otherComputer:
     'If that is not this node’s computer, or this page has a login, give it a key with the role camera:',
   noHardware: 'No camera at hand? Simulate one:',

@@ -95,6 +95,7 @@ export const zh: typeof en = {
   another: '再添加一台相机',
   engineersAdd: '工程师可以添加相机。',
   startAgent: '请在连接相机的计算机上运行采集程序：',
+  otherWays: '需要登录、使用其他计算机或没有相机时',
   otherComputer: '若与本节点不在同一台计算机上，或本页面需要登录，则需要 camera 角色的密钥：',
   noHardware: '手边没有相机？可以模拟一台：',
   waitingForAgent: '正在等待采集程序…',

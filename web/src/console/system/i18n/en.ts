@@ -271,7 +271,7 @@ export const en = {
     contents:
       'One file has this node’s results, products, models, settings and accounts. The line keeps running.',
     cameras:
-      'The file has the cameras of the node’s own agent (assayd --cameras). It does not have those of an agent that runs separately, as a service or on another computer, so copy that agent’s cameras.yaml yourself.',
+      'The file lacks the cameras of an agent that runs as a service or on another computer, so copy that agent’s cameras.yaml yourself.',
     withImages: (mb: number) => `With the images of results (${mb} MB)`,
     secret:
       'It also has keys and certificates, so keep it secret. The audit log records the download.',

@@ -253,7 +253,7 @@ export const zh: typeof en = {
     make: '创建备份',
     contents: '一个文件包含此节点的结果、产品、模型、设置和账户。产线照常运行。',
     cameras:
-      '备份包含节点自带采集程序（assayd --cameras）的相机，但不包含单独运行的采集程序（作为服务或在其他计算机上）的相机，请自行复制该采集程序的 cameras.yaml。',
+      '文件不含以服务方式或在其他计算机上运行的采集程序的相机，请自行复制该采集程序的 cameras.yaml。',
     withImages: (mb) => `包含结果的图像（${mb} MB）`,
     secret: '其中还有密钥和证书，请妥善保密。审计日志会记录此次下载。',
     download: '下载备份',
