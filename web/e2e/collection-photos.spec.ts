@@ -205,7 +205,7 @@ test('commutators are taught, tested, improved, run and learned', async ({
     await look(review, 'testing')
     const mistakes = await mistakesIn(page, 'Test result')
     await expect(tilesOf(page, 'Mistakes').first()).toBeInViewport()
-    await expect(page.locator('.product-quality')).toContainText('of 39 bad')
+    await expect(page.locator('.product-quality')).toContainText('of 39, false calls')
     await job.endJob('see the mistakes', 14)
     await look(review, 'mistakes')
     await job.uncounted(async () => {
@@ -225,7 +225,7 @@ test('commutators are taught, tested, improved, run and learned', async ({
     await job.uncounted(() => markCracks(review))
     await teachAgain(review)
     await look(review, 'draft', top)
-    await expect(page.locator('.thresholds')).toContainText('commutator@2')
+    await expect(page.locator('.thresholds')).toContainText('commutator, version 2')
     print(`with bad parts: ${JSON.stringify(await mistakesIn(page, 'At this threshold'))}`)
     await dragUntil(page, 2)
     const mistakes = await mistakesIn(page, 'At this threshold')
@@ -236,7 +236,7 @@ test('commutators are taught, tested, improved, run and learned', async ({
       .click()
     await expect(tilesOf(page, /^Good, 0/)).not.toHaveCount(0)
     await look(review, 'threshold', page.locator('.thresholds'))
-    const promise = await page.getByText('Learning keeps your choice').innerText()
+    const promise = await page.getByText('the new model may also flag').innerText()
     print(promise)
     share = /[\d.]+\s%/.exec(promise)![0]
     await release(review, 'Taught with cracks')
@@ -255,9 +255,9 @@ test('commutators are taught, tested, improved, run and learned', async ({
     for (const more of await result.getByRole('button', { name: 'Show more' }).all()) {
       await more.click()
     }
-    const tiles = await tilesOf(page, 'Mistakes').filter({ hasText: 'For testing' }).allInnerTexts()
+    const tiles = await tilesOf(page, 'Mistakes').filter({ hasNotText: 'For teaching' }).allInnerTexts()
     const predicted = tiles.map(
-      (it) => `${it.includes('Good') ? 'good' : 'defect'}-${it.slice(0, 3)}`,
+      (it) => `${it.includes('False call') ? 'good' : 'defect'}-${it.slice(0, 3)}`,
     )
     const path = await openFolder(review)
     for (const kind of ['good', 'defect']) {
@@ -291,20 +291,20 @@ test('commutators are taught, tested, improved, run and learned', async ({
     expect(falseCalls).not.toEqual([])
     for (const it of await node.openResults()) await decide(node, it)
     await openTab(page, 'Images')
-    const learning = review.section('Learning')
-    await review.button('Learn from today’s decisions').click()
+    const learning = review.section('Operators’ decisions')
+    await review.button('Teach again with decisions').click()
     // Learning teaches a version, and then judges every bad image with both versions.
     await learning.locator('.badge, .error:not(:empty)').waitFor({ timeout: 3 * long.timeout })
-    const report = await learning.innerText()
-    print(report)
-    expect(report).toContain('Activate version 3')
+    const report = await learning.textContent()
+    print(report!)
+    expect(report).toContain('Activate the new model')
     expect.soft(report).toContain(`The review share is ${share}`)
     expect.soft(report).toContain('not learned, because they are reserved for testing')
     await look(review, 'learned', learning)
-    await review.button(/^Activate version/).click()
+    await review.button('Activate the new model').click()
     // Until the new version is being tested, the table still has the counts of the old version.
     await expect(page.getByText(/^Testing: /)).toBeVisible(long)
-    await expect(page.locator('.thresholds')).toContainText('commutator@3', long)
+    await expect(page.locator('.thresholds')).toContainText('commutator, version 3', long)
     const learned = await mistakesIn(page, 'Test result')
     print(`after learning: ${JSON.stringify(learned)}`)
     expect.soft(learned.flagged).toBeLessThanOrEqual(dragged.flagged + 2)
@@ -317,20 +317,20 @@ test('commutators are taught, tested, improved, run and learned', async ({
     await expect(
       page.getByRole('table', { name: 'Released versions' }).locator('tbody tr'),
     ).toHaveText([
-      /^Version 4ActiveRollback.*commutator@2/,
-      /^Version 3.*Model.*commutator@3/,
-      /^Version 2.*Model · Threshold.*commutator@2/,
+      /^Version 4ActiveRollback.*commutator, version 2/,
+      /^Version 3.*Model.*commutator, version 3/,
+      /^Version 2.*Model · Threshold.*commutator, version 2/,
       /^Version 1/,
     ])
     await job.endJob('run, learn and roll back', Infinity)
     await look(review, 'versions')
     await openTab(page, 'Images')
-    await expect(page.locator('.thresholds')).toContainText('commutator@2')
+    await expect(page.locator('.thresholds')).toContainText('commutator, version 2')
     await expect.poll(() => mistakesIn(page, 'Test result'), long).toEqual(dragged)
   })
   await page.getByRole('link', { name: 'Products' }).click()
   await expect(page.getByRole('link', { name: 'commutator Active' })).toContainText(
-    /of 91 parts.*of 39 bad/,
+    /of 91 parts.*of 39, false calls/,
   )
   await look(review, 'products')
 })
@@ -386,9 +386,9 @@ test('capsules are collected from a folder, confirmed and taught', async ({
   }
   await expect(review.button('For teaching 160')).toBeVisible()
   await teachAgain(review)
-  await expect(countsOf(page, 'At this threshold', 'Taught, held out')).toHaveText([/ of 1[56]\d$/])
+  await expect(countsOf(page, 'At this threshold', 'Taught images')).toHaveText([/ of 1[56]\d$/])
   print(
-    `capsules flagged, held out: ${await countsOf(page, 'Test result', 'Taught, held out').innerText()}`,
+    `capsules flagged, held out: ${await countsOf(page, 'Test result', 'Taught images').innerText()}`,
   )
   await expect(result).toContainText('Add more bad parts')
   await expect(result).not.toContainText('Teach more good parts')

@@ -8,6 +8,7 @@ import {
   expectTested,
   teachAgain,
   tilesOf,
+  wordsShown,
 } from './support/collection.ts'
 import { expect, test } from './support/fixtures.ts'
 import { openTab } from './support/journey.ts'
@@ -49,9 +50,21 @@ test('images are tested, relabelled, collected and taught on one tab', async ({
     await addImages(page, 'Bad images for testing', bad)
     await expectTested(review, 14)
     await expect(countsOf(page, 'Test result')).toHaveText(['1 of 1', '0 of 3'])
-    await expect(advice).toContainText(/good parts. You have 10.*bad parts.*You have 3/)
+    const mistake = tilesOf(page, 'Mistakes').first()
+    await expect(mistake.locator('rect').first()).toBeVisible()
+    await expect(mistake.locator('img')).toHaveAttribute('src', /box=/)
+    await expect(mistake.locator('img')).not.toHaveJSProperty('naturalWidth', 0)
+    const quality = page.getByText('Missed 0 of 3, false calls 1 of 1')
+    const limit = page.getByText('Up to 7 in 10 bad parts could be missed.')
+    await expect(quality).toBeVisible()
+    await expect(limit).toBeHidden()
     await auditConsole(review, 'images-covers')
-    await tilesOf(page, 'Mistakes').first().click()
+    await quality.click()
+    await expect(limit).toBeVisible()
+    await quality.click()
+    await page.getByText('What would help next').click()
+    await expect(advice).toContainText(/good parts. You have 10.*bad parts.*You have 3/)
+    await mistake.click()
     await expect(review.dialog).toContainText(basename(mislabelled))
     await expect(review.dialog.getByLabel('Heatmap')).toBeChecked()
     await review.button('Label as bad').click()
@@ -76,6 +89,7 @@ test('images are tested, relabelled, collected and taught on one tab', async ({
   await test.step('a test image is taught only once it is moved, with a reason', async () => {
     await addImages(page, 'Bad images for teaching', [bad[0]])
     await expect(page.getByText('Also a test image')).toContainText(basename(bad[0]))
+    await review.button('Bad 4').click()
     for (const file of bad.slice(0, 2)) await page.getByLabel(`Select ${basename(file)}`).check()
     await review.button('Use for teaching').click()
     await giveReason('Use for teaching: 2 images')
@@ -94,24 +108,33 @@ test('images are tested, relabelled, collected and taught on one tab', async ({
     await expect(review.button('Good 13')).toBeVisible()
   })
 
+  await test.step('the tab says little until it is asked', async () => {
+    await page.reload()
+    await expectTested(review, 17)
+    await expect(page.getByRole('table', { name: 'At this threshold' })).toBeVisible()
+    await expect(review.section('Operators’ decisions')).toBeVisible()
+    await expect(page.getByText(/^Missed \d of/)).toBeVisible()
+    expect(await wordsShown(page)).toBeLessThanOrEqual(200)
+  })
+
   await test.step('a new model and its threshold are one release', async () => {
     await page.getByLabel('Ignore colour').check()
     await teachAgain(review)
     // Both versions are counted on the same parts.
     await expect(countsOf(page, 'Test result').locator('..')).toHaveText('0 of 2 → 0 of 2')
-    await expect(countsOf(page, 'At this threshold', 'Taught, held out')).toHaveText([
+    await expect(countsOf(page, 'At this threshold', 'Taught images')).toHaveText([
       /of 13$/,
       /of 2$/,
     ])
     await page.getByRole('slider', { name: 'Review at' }).press('ArrowRight')
-    await expect(page.getByText(/Learning keeps your choice|margin is not kept/)).toBeVisible()
+    await expect(page.getByText('If you teach again')).toBeVisible()
     await page.getByLabel('Reason for the change').fill('More parts')
     for (const consent of await page.getByLabel(/^I accept/).all()) await consent.check()
     await review.button(/^Release the draft/).click()
     await expect(page.getByText('Released. The new version')).toBeVisible()
     await openTab(page, 'Versions')
     await expect(page.getByRole('row', { name: /^Version 2 Active/ })).toContainText(
-      /Model · Threshold.*lid@2/,
+      /Model · Threshold.*lid, version 2/,
     )
   })
 
@@ -136,12 +159,12 @@ test('images are tested, relabelled, collected and taught on one tab', async ({
     await review.dialog.getByText('Advanced').click()
     await expect(review.dialog.getByLabel('Ignore colour')).toBeChecked()
     await review.dialog.getByRole('button', { name: 'Teach', exact: true }).click()
-    await expect(review.dialog).toContainText(/flagged \d+ of 13 good parts/)
+    await expect(review.dialog).toContainText(/false calls \d+ of 13/)
     await review.button('Done').click()
   })
 
   await page.getByRole('link', { name: 'Products' }).click()
   const tile = page.getByRole('link', { name: 'lid Active' })
-  await expect(tile).toContainText(/L1 \/ lids.* % of 4 parts.*Found 2 of 2 bad parts/)
+  await expect(tile).toContainText(/L1 \/ lids.* % of 4 parts.*Missed 0 of 2/)
   await expect(tile.locator('img')).not.toHaveJSProperty('naturalWidth', 0)
 })

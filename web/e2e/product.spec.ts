@@ -117,7 +117,7 @@ test('a product gets a template and a taught tool, is tried after each edit, and
     await review.button('Accept the guess').click()
     await expect(page.getByText(/Taught from [789] examples/)).toBeVisible()
     await expect(review.dialog).toContainText(
-      /Found 1 of 1 bad parts.*had already flagged 1.*Boxes: 1/,
+      /Missed 0 of 1.*had already flagged 1.*Boxes: 1/,
     )
     await auditConsole(review, 'teach-tool', { quick: true })
     await review.button('Done').click()

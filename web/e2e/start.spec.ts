@@ -158,7 +158,7 @@ test.describe('a node without configuration', () => {
     // Somebody creates the plant's first station while the teaching runs.
     await node.post('v1/stations', { line: 'L1', station: 'other', by: 'Li' })
     const report = review.section('What the model finds')
-    const found = /Found \d+ of \d+ bad parts/
+    const found = /Missed \d+ of \d+/
     await expect(report).toContainText(found, { timeout: 4 * waitTimeout })
     await expect(page.getByText('30 of 30 chosen')).toBeVisible()
     const [quality] = found.exec(await report.innerText())!

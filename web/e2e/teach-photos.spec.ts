@@ -84,12 +84,12 @@ test("an engineer teaches from photos, and a reviewer's false calls are learned"
   await clearQueue(reviewer, listResults, (serial) => defective.map(serialOf).includes(serial))
   await reviewer.page.close()
 
-  await submit(engineer, 'Learn from today’s decisions')
-  await expect(page.getByText('The new version is better')).toBeVisible()
+  await submit(engineer, 'Teach again with decisions')
+  await expect(page.getByText('The new model is better')).toBeVisible()
   // These were neither learned nor compared on.
   const newFalseCalls = await calledAmong(cells('train/good', 0, 2).slice(20))
   await engineer.screenshot('photos')
-  await submit(engineer, 'Activate version 2')
+  await submit(engineer, 'Activate the new model')
   expect((await calledAmong(newFalseCalls)).length).toBeLessThan(newFalseCalls.length)
   expect(await calledAmong(defective)).toEqual(defective)
 

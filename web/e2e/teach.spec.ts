@@ -124,26 +124,27 @@ test('a product is taught from dropped images, learns a false call, and passes t
   await test.step('learn', async () => {
     await page.goto(`${node.url}#products/pump-cover`)
     await openTab(page, 'Images')
-    await submit(review, 'Learn from today’s decisions')
-    await expect(page.getByText('The new version is better')).toBeVisible()
+    await submit(review, 'Teach again with decisions')
+    await expect(page.getByText('The new model is better')).toBeVisible()
     // The stamp is new to the model.
-    await expect(page.getByAltText('An outlier that was learned as good')).not.toHaveCount(0)
+    await expect(page.getByAltText('An outlier that was taught as good')).not.toHaveCount(0)
     const found = page.getByRole('row', { name: 'All confirmed defects found' })
     await expect(found.getByRole('cell')).toHaveText(['2 of 2', '2 of 2'])
-    const escapes = page.getByRole('row', { name: 'Escapes, of defective parts' }).first()
-    await expect(escapes.getByRole('cell')).toHaveText(['unknown', '–', '–']) // a model chose both
-    await expect(review.section('Measured on the line')).toContainText(/decided spot checks: [1-9]/)
 
     expect(await inspect(node, [stamped[4]]), 'a proposal does not judge').toEqual(['REVIEW'])
-    await review.section('Learning').evaluate((it) => it.scrollIntoView())
+    await review.section('Operators’ decisions').evaluate((it) => it.scrollIntoView())
     await auditConsole(review, 'proposal', { findFaults: axeViolations })
-    await review.section('Measured on the line').scrollIntoViewIfNeeded()
+    await page.getByText('Expected rates and details').click()
+    const escapes = page.getByRole('row', { name: 'Missed, of bad parts' }).first()
+    await expect(escapes.getByRole('cell')).toHaveText(['unknown', '–', '–']) // a model chose both
+    await page.getByText('Measured on the line').click()
+    await expect(page.getByText(/decided spot checks: [1-9]/)).toBeVisible()
     await review.screenshot('line-rates')
   })
 
   await test.step('activate', async () => {
-    await submit(review, 'Activate version 2')
-    await expect(page.getByText('Version 2 is active.')).toBeVisible()
+    await submit(review, 'Activate the new model')
+    await expect(page.getByText('The new model is active.')).toBeVisible()
     // stamped[4] was neither learned nor compared on. stamped[5] would be called without its stamp too.
     // It goes last: twice in a row, it would be taken for a frozen camera.
     const verdicts = await inspect(node, [...defective.slice(2), stamped[4]])
@@ -264,7 +265,7 @@ test('bad parts get boxes, and the engineer sees what is missed before the produ
   })
 
   await test.step('look at the misses', async () => {
-    await expect(result).toContainText(/Found [456] of 8 bad parts.*flagged [01] of 10 good parts/)
+    await expect(result).toContainText(/Missed [234] of 8, false calls [01] of 10/)
     await expect(result.getByRole('listitem')).toHaveText([
       /^Light and optics/,
       /^Boxes/,
@@ -287,7 +288,7 @@ test('bad parts get boxes, and the engineer sees what is missed before the produ
     }
     await submit(review, 'Teach again')
     await expect(result).toContainText(
-      /Found 4 of 4 bad parts, so up to 6 in 10.*flagged [01] of 14 good.*too few bad parts.*17 in all/,
+      /Missed 0 of 4, false calls [01] of 14Up to 6 in 10.*too few bad parts.*17 in all/,
     )
     await expect(result.getByRole('listitem')).toHaveCount(0)
     await submit(review, 'Create product')

@@ -62,7 +62,7 @@ test('sliders move by pointer and keyboard, and a saved revision does what was f
 
   await expect(review.button(save)).toBeDisabled()
   await page.getByLabel('Reason for the change').fill('Operators check weak shorts')
-  await page.getByText('What would have happened').click()
+  await page.getByText('Confidence and details').click()
   const expectedRow = [
     'current',
     await valueOf(reviewAt),
@@ -71,7 +71,7 @@ test('sliders move by pointer and keyboard, and a saved revision does what was f
     await forecast(page, 'Flagged for review'),
     await forecast(page, 'Failed'),
     0, // unknown
-    await forecast(page, 'Defective, missed'),
+    await forecast(page, 'Missed'),
   ]
   await review.button(save).click()
   // The node started from a copy of its data, and revision numbers jump after a restore.
@@ -99,7 +99,7 @@ test('missing defects needs consent, and a change by somebody else is not overwr
   await reviewSlider(page).press('End')
   await page.getByLabel('Reason for the change').fill('trial')
   await expect(review.button(save)).toBeDisabled()
-  await page.getByLabel(/^I accept: Defect.* missed/).check()
+  await page.getByLabel(/^I accept: (Missed|Defect missed)/).check()
 
   // The page would soon load the new revision by itself, so hold the scores back until the save has been refused.
   let releaseScores!: () => void
@@ -115,9 +115,10 @@ test('missing defects needs consent, and a change by somebody else is not overwr
   expect(await node.cli(['recipes', 'history', recipe])).not.toContain('trial')
 
   // The other person's revision arrives. What was typed stays, but the consent was given to other figures.
+  await page.getByText('About this chart').click()
   await review.button('Reload').click()
   releaseScores()
-  await expect(page.getByLabel(/^I accept: Defect.* missed/)).not.toBeChecked()
+  await expect(page.getByLabel(/^I accept: (Missed|Defect missed)/)).not.toBeChecked()
   await expect(page.getByLabel('Reason for the change')).toHaveValue('trial')
   await expect(page.getByLabel('Fail automatically')).not.toBeChecked()
 })

@@ -93,8 +93,8 @@ test('a blind draft is replayed, overridden, rolled back and contained', async (
   await expect(main).toContainText(
     `It would pass ${defective.length} images with a confirmed defect`,
   )
-  await expect(main).toContainText(`Found ${defective.length} of ${defective.length} bad parts`)
-  const before = main.getByRole('figure', { name: 'Before: Revision 1' })
+  await expect(main).toContainText(`Missed 0 of ${defective.length}`)
+  const before = main.getByRole('figure', { name: 'Before: Version then active' })
   const after = main.getByRole('figure', { name: 'After: Draft' })
   await expect(before).toContainText('Fail')
   await expect(after).toContainText('Pass')
@@ -221,6 +221,7 @@ test('an edit under a rule asks for a reason, which the release shows', async ({
   )
   await openAs(review, node, 'ann', `products/${recipe}/images`)
   const { serial } = readBoards(node).find(({ defects }) => defects.length === 0)!
+  await review.button('All 5').click()
   await page.getByRole('button', { name: serial }).first().click()
   await review.button('Label as bad').click()
   const prompt = page.getByRole('dialog', { name: 'Give a reason' })
@@ -248,12 +249,13 @@ test('test images are added and removed, and models are uploaded', async ({
   const main = page.getByRole('main')
   await openAs(review, node, 'ann', `versions/${recipe}/tests`) // a link of release 0.1.0
   const [board] = readBoards(node)
-  await review.button('Add to a test set').click()
+  await page.getByText('More ways to add').click()
+  await review.button('Add decided parts or separate images').click()
   await review.dialog.getByLabel('Bad images').setInputFiles(board.file)
-  await review.dialog.getByLabel('Name of a separate set').fill('golden')
+  await review.dialog.getByLabel('Keep apart under this name').fill('golden')
   await review.screenshot('versions-add')
   await confirm(review, 'Add')
-  await expect(review.section(`Test set ${recipe}:golden`)).toContainText('Added: 1')
+  await expect(review.section(`Images “${recipe}:golden”`)).toContainText('Added: 1')
   await expect(review.button('All 1')).toBeVisible()
   await main.getByRole('button', { name: board.serial }).click()
   await review.screenshot('versions-item')
@@ -264,7 +266,7 @@ test('test images are added and removed, and models are uploaded', async ({
     .fill('Wrong label')
   await page.keyboard.press('Enter')
   await expect(review.button('All 1')).toBeHidden()
-  await page.getByLabel('Test set', { exact: true }).selectOption(recipe)
+  await page.getByLabel('Images shown', { exact: true }).selectOption(recipe)
   await expect(review.button('All 5')).toBeVisible()
 
   // A folder with a version that finds nothing.
@@ -276,21 +278,21 @@ test('test images are added and removed, and models are uploaded', async ({
   await review.screenshot('versions-files')
   await review.button('Read the model').click()
   await confirm(review, 'Upload', 'Trained again')
-  await review.button('Activate: pcb-pair@2').click()
+  await review.button('Activate: pcb-pair, version 2').click()
   await confirm(review, 'Activate', 'New lot')
   await expect(main).toContainText('The gate blocked the change')
-  await expect(review.section('Changes')).toContainText('pcb-pair@1 → pcb-pair@2')
+  await expect(review.section('Changes')).toContainText('pcb-pair: version 1 → 2')
   await review.button('Override…').click()
   await review.dialog.getByLabel('I accept this').check()
   await confirm(review, 'Override and release', 'A test')
   await openTab(page, 'Versions')
   await expect(main.getByRole('row', { name: /^Version 2 Active Model/ })).toContainText(
-    'pcb-pair@2',
+    'pcb-pair, version 2',
   )
   await review.button('Roll back').click()
-  await expect(review.dialog).toContainText('pcb-pair@2 → pcb-pair@1')
+  await expect(review.dialog).toContainText('pcb-pair: version 2 → 1')
   await confirm(review, 'Roll back', 'It is blind')
-  await expect(main.getByRole('row', { name: /^pcb-pair@1 Active/ })).toBeVisible()
+  await expect(main.getByRole('row', { name: /^pcb-pair, version 1 Active/ })).toBeVisible()
   await review.screenshot('versions-models')
 
   // A bare graph, whose class names are unknown.
@@ -312,7 +314,7 @@ test('test images are added and removed, and models are uploaded', async ({
   await review.dialog.getByRole('button', { name: /^Line \d+/ }).click()
   await page.keyboard.insertText('# ')
   await confirm(review, 'Upload', 'A trial')
-  await review.button('Remove: yolox-nano@1').click()
+  await review.button('Remove: yolox-nano, version 1').click()
   await confirm(review, 'Remove', 'The trial is over')
   await expect(review.section('yolox-nano')).toBeHidden()
 })

@@ -86,7 +86,7 @@ test.each([
   [
     'a region before the others',
     washer.replace('regions:', 'regions:\n  - {name: b, tool: rim}'),
-    ['Adds the region “b”'],
+    ['Adds the box “b”'],
   ],
   [
     'a rollback to a model',

@@ -54,6 +54,8 @@ type image struct {
 	kept       replay.ReplayImage // kept is the outcome of the automatic test.
 	// classes contains the labelled class of each region that the version sorts.
 	classes map[string]inspection.SortClass
+	// marks has the boxes of the called defects.
+	marks []inspection.Box
 }
 
 func (im image) outcome() assayv1.TestOutcome {
@@ -181,7 +183,9 @@ func (r *result) score(kept replay.Scores) {
 			if isBad && scorer.Score(im.item.Frame.View, *j, nil).Verdict == inspection.Pass {
 				im.heldOut = nil
 			}
-			im.verdict = scorer.Score(im.item.Frame.View, *j, im.heldOut).Verdict
+			atStation := scorer.Score(im.item.Frame.View, *j, im.heldOut)
+			im.verdict = atStation.Verdict
+			im.marks = scorer.CalledBoxes(atStation)
 			im.Image = scorer.Score(im.item.Frame.View, im.kept.WithoutOtherCalls(*j), im.heldOut)
 		}
 	}

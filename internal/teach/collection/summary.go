@@ -141,6 +141,9 @@ func seenSize(im image, defect inspection.Box, tool string, m *models.Model) ins
 	return inspection.Box{}
 }
 
+// maxMarks limits the boxes of one listed image, because a page of the list has up to 1000 images.
+const maxMarks = 8
+
 func fromImage(im image) *assayv1.CollectionImage {
 	m := &assayv1.CollectionImage{
 		Item:    testset.FromItem(im.item),
@@ -150,6 +153,7 @@ func fromImage(im image) *assayv1.CollectionImage {
 		Source:  proto.EnumByName[assayv1.ScoreSource](im.source),
 		Problem: im.kept.Problem,
 		Part:    im.item.Part,
+		Marks:   proto.MapSlice(im.marks[:min(len(im.marks), maxMarks)], proto.FromBox),
 
 		Misclassified: im.misclassified(),
 	}

@@ -84,6 +84,17 @@ func (s Scorer) Score(view string, j inspection.Judgement, heldOut []inspection.
 	return im
 }
 
+// CalledBoxes returns the boxes of the image's defects that the recipe's thresholds call, the highest score first. A
+// held-out score has no box.
+func (s Scorer) CalledBoxes(im Image) (boxes []inspection.Box) {
+	for _, c := range im.frame.candidates {
+		if c.Box != (inspection.Box{}) && c.verdictAlone(s.rescorer.recipe) != inspection.Pass {
+			boxes = append(boxes, c.Box)
+		}
+	}
+	return boxes
+}
+
 // keptFrame rescores a judgement. A verdict that no defect explains, such as that for a misshapen part, stays whatever
 // the thresholds are.
 func (r *rescorer) keptFrame(view string, j inspection.Judgement) (f frame) {

@@ -281,17 +281,18 @@ func (r *rescorer) sample(class string, run trace.Run, found inspection.Truth, f
 	return s
 }
 
+// verdictAlone returns the verdict that the recipe would give if the candidate were the only defect.
+func (c candidate) verdictAlone(r *inspection.Recipe) inspection.Verdict {
+	if c.key == noThreshold {
+		return c.Verdict
+	}
+	alone := inspection.ScoredPart{Score: c.Score, CountScore: inspection.NoScore, Others: inspection.Pass}
+	return alone.Verdict(thresholdsOf(r, c.key))
+}
+
 func (s *sample) addOthers(class string, f frame, n *counter) {
 	for _, c := range f.candidates {
-		alone := inspection.ScoredPart{
-			Score:      c.Score,
-			CountScore: inspection.NoScore,
-			Others:     inspection.Pass,
-		}
-		v := alone.Verdict(thresholdsOf(n.recipe, c.key))
-		if c.key == noThreshold {
-			v = c.Verdict
-		}
+		v := c.verdictAlone(n.recipe)
 		if c.key == class || v == inspection.Pass {
 			continue
 		}

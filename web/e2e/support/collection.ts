@@ -42,9 +42,15 @@ export async function drawBox(review: ReviewPage, size: number[], [x, y, width, 
   await expect(boxes).toHaveCount(before + 1)
 }
 
-/** The cells "Good, flagged" and "Bad, passed" of a source in one of the two tables. */
+/** The cells "False calls" and "Missed" of a source in one of the two tables. */
 export const countsOf = (page: Page, table: string, source = 'Test images') =>
   page.getByRole('table', { name: table }).getByRole('row', { name: source }).locator('b')
 
 export const tilesOf = (page: Page, name: string | RegExp) =>
   page.getByRole('list', { name }).getByRole('button')
+
+/** Counts the words and numbers of a product's header and open tab, however far one must scroll. Folded text does not count. */
+export async function wordsShown(page: Page): Promise<number> {
+  const text = await page.getByRole('main').innerText()
+  return text.split(/\s+/).filter((it) => /[\p{L}\d]/u.test(it)).length
+}

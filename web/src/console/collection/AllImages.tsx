@@ -1,4 +1,5 @@
 import { useState } from 'react'
+import { Fold } from '../../ui/Fold.tsx'
 import { apiURL, longCall } from '../../api/routes.ts'
 import type { TestSetAddition } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
@@ -20,8 +21,8 @@ type Filter = keyof typeof filters
 export function AllImages(props: TabProps) {
   const { recipe, user } = props
   const text = useTexts(texts)
-  const { name, entries, reload } = useShownSet()
-  const [chosen, setChosen] = useState<Filter>('all')
+  const { name, isCollection, entries, reload } = useShownSet()
+  const [chosen, setChosen] = useState<Filter>()
   const [dialog, setDialog] = useState<'add' | 'delete'>()
   const [addition, setAddition] = useState<TestSetAddition>()
   const list = useResource(apiURL('/v1/testsets', { query: { recipe: recipe.name } }))
@@ -32,7 +33,9 @@ export function AllImages(props: TabProps) {
   const isOwn = name === recipe.name
   const matching = (filter: Filter) => entries.filter(({ item }) => filters[filter](item))
   const offered = (Object.keys(filters) as Filter[]).filter((it) => matching(it).length > 0)
-  const filter = offered.includes(chosen) ? chosen : 'all'
+  // A collection already shows its mistakes above, so its other images wait until a filter is pressed.
+  const isFolded = isCollection && !chosen
+  const filter = offered.find((it) => it === chosen) ?? 'all'
 
   const show = (to: string) => {
     if (to !== name) go(linkTo(recipe.name, 'images', { set: to }))
@@ -65,30 +68,34 @@ export function AllImages(props: TabProps) {
       {user.canChange && !isOwn && (
         <Button onClick={() => setDialog('delete')}>{text.delete}</Button>
       )}
-      {user.canChange && recipe.active && (
-        <Button onClick={() => setDialog('add')}>{text.add}</Button>
-      )}
     </>
   )
   return (
     <Card title={isOwn ? text.allImages : text.namedSet(name)} actions={actions}>
-      <p className="muted">{isOwn ? text.own : text.other}</p>
+      {!isOwn && <p className="muted">{text.other}</p>}
       {addition?.set?.name === name && <Added addition={addition} />}
       {!!set?.missing && <Note tone="warning">{text.missing(set.missing)}</Note>}
       {dropped > 0 && <p>{text.dropped(dropped)}</p>}
-      <Choices
+      <Choices<Filter>
         label={text.filter}
         options={offered.map((it) => [it, `${text.filters[it]} ${matching(it).length}`])}
-        value={filter}
+        value={isFolded ? undefined : filter}
         onChange={setChosen}
       />
       <ImageGrid
         key={name + filter}
         label={text.allImages}
-        entries={matching(filter)}
+        entries={isFolded ? [] : matching(filter)}
         pageSize={24}
         selectable
       />
+<Fold title={text.more}>
+<p>{text.own}</p>
+<div className="button-row">
+      {user.canChange && recipe.active && (
+        <Button onClick={() => setDialog('add')}>{text.add}</Button>
+      )}
+</div></Fold>
       {dialog === 'delete' && (
         <FormDialog
           title={text.deleteTitle(name)}

@@ -3,11 +3,12 @@ import { shortName } from '../../api/enums.ts'
 import { CauseText } from '../../details/Reasons.tsx'
 import { QueuedImage } from '../../ui/QueuedImage.tsx'
 import { Status } from '../ui/layout.tsx'
+import { Marks } from '../versions/MarkedImage.tsx'
 import { Button } from '../versions/parts.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 import { itemURL, useShownSet } from './context.ts'
-import { hasImage, isForTeaching, labelOf, nameOf, scoreOf, type Entry } from './images.ts'
+import { areaAround, hasImage, isForTeaching, labelOf, nameOf, scoreOf, type Entry } from './images.ts'
 import { ItemActions } from './ItemActions.tsx'
 
 const tones = { good: 'good', bad: 'bad', unlabelled: 'neutral' } as const
@@ -24,14 +25,32 @@ export function EntryStatus({ entry: { item, outcome, verdict } }: { entry: Entr
   return <Status tone={outcome === 'TEST_OUTCOME_MISSED' ? 'bad' : 'warning'}>{mistake}</Status>
 }
 
+/** A mistake is enlarged around what the product has called and what a person has marked. Other images are whole. */
+function TileImage({ entry: { item, outcome, marks: called = [] } }: { entry: Entry }) {
+  const { name } = useShownSet()
+  const isMistake = outcome === 'TEST_OUTCOME_MISSED' || outcome === 'TEST_OUTCOME_FLAGGED'
+  const boxes = [...called, ...item.boxes]
+  if (!isMistake || boxes.length === 0 || !item.image?.width) {
+    return <QueuedImage lazy alt="" src={itemURL(name, item, 240)} />
+  }
+  const area = areaAround(boxes, item.image)
+  const src = itemURL(name, item, 240, area)
+  const marks = boxes.map((box, i) => ({ box, className: i < called.length ? 'review' : 'drawn' }))
+  return (
+    <span className="versions-image">
+      <QueuedImage key={src} lazy alt="" src={src} />
+      <Marks area={area} marks={marks} />
+    </span>
+  )
+}
+
 function Tile({ entry, onOpen }: { entry: Entry; onOpen(): void }) {
   const text = useTexts(texts)
-  const { name, isCollection } = useShownSet()
-  const { item, problem, source } = entry
-  const use = isForTeaching(item) ? text.uses.teaching : text.uses.testing
+  const { isCollection } = useShownSet()
+  const { item, problem } = entry
   return (
     <button className="collection-tile" onClick={onOpen}>
-      {hasImage(item) ? <QueuedImage lazy alt="" src={itemURL(name, item, 240)} /> : <i />}
+      {hasImage(item) ? <TileImage entry={entry} /> : <i />}
       <span className="caption">
         <span title={nameOf(item)}>{nameOf(item)}</span> <b>{scoreOf(entry)}</b>
       </span>
@@ -39,9 +58,7 @@ function Tile({ entry, onOpen }: { entry: Entry; onOpen(): void }) {
       {item.classes.length > 0 && (
         <b>{[...new Set(item.classes.map((it) => it.name))].join(', ')}</b>
       )}
-      {isCollection && labelOf(item) !== 'unlabelled' && (
-        <span className="muted">{source === 'SCORE_SOURCE_HELD_OUT' ? text.heldOut : use}</span>
-      )}
+      {isCollection && isForTeaching(item) && <span className="muted">{text.filters.teaching}</span>}
       {(problem || item.missing) && (
         <span className="problem">
           {entry.cause ? (
@@ -65,7 +82,7 @@ interface Props {
   children?(shown: Entry[]): ReactNode
 }
 
-/** Uncropped thumbnails, each of which opens its image. */
+/** Thumbnails, each of which opens its image. */
 export function ImageGrid({ label, entries, pageSize, children, ...props }: Props) {
   const text = useTexts(texts)
   const { user, open } = useShownSet()

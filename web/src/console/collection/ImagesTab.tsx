@@ -53,7 +53,7 @@ function VersionChoice({
 }) {
   const text = useTexts(texts)
   const drafts = testableDrafts(recipe)
-  if (drafts.length === 0) return <p className="muted grow">{text.intro}</p>
+  if (drafts.length === 0) return <span className="grow" />
   return (
     <div className="button-row grow">
       <div className="field">

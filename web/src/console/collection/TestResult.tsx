@@ -1,3 +1,4 @@
+import { Fold } from '../../ui/Fold.tsx'
 import { shortName } from '../../api/enums.ts'
 import type { CollectionSummary } from '../../wire.gen.ts'
 import { Reason } from '../products/try/TryResult.tsx'
@@ -44,14 +45,13 @@ function Advice({ summary }: { summary: CollectionSummary }) {
   }
   return (
     summary.advice.length > 0 && (
-      <Note tone="neutral">
-        <b>{text.title}</b>
+      <Fold title={text.title}>
         <ul aria-label={text.title}>
           {summary.advice.map((it) => (
             <li key={it}>{sentences[shortName(it, 'ADVICE_')]}</li>
           ))}
         </ul>
-      </Note>
+</Fold>
     )
   )
 }
@@ -66,9 +66,7 @@ export function TestResult({
 }) {
   const text = useTexts(texts).result
   const { entries } = useShownSet()
-  const groups = mistakenOutcomes.map((it) => entries.filter(({ outcome }) => outcome === it))
-  const [missed, flagged, notJudged] = groups.map(({ length }) => length)
-  const mistakes = groups.flat()
+  const mistakes = mistakenOutcomes.flatMap((it) => entries.filter(({ outcome }) => outcome === it))
   const misclassified = entries.filter((it) => it.misclassified?.length)
   if (summary.images === summary.unlabelled) {
     return (
@@ -81,7 +79,7 @@ export function TestResult({
     <Card title={text.title}>
       <div className="collection-result">
         <div>
-          {mistakes.length > 0 && <p>{text.mistakeCounts(missed, flagged, notJudged)}</p>}
+          {summary.notJudged > 0 && <b>{text.notJudged(summary.notJudged)}</b>}
           {mistakes.length + misclassified.length + summary.pending === 0 && (
             <Note tone="good">{text.noMistake}</Note>
           )}

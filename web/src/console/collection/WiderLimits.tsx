@@ -1,4 +1,5 @@
 import { useMemo, useState } from 'react'
+import { Fold } from '../../ui/Fold.tsx'
 import { longCall } from '../../api/routes.ts'
 import { useRequest } from '../../ui/hooks.ts'
 import type { WiderLimit, WidenLimitsResponse } from '../../wire.gen.ts'
@@ -80,11 +81,10 @@ export function WiderLimits({ onWidened }: { onWidened(draft: string): void }) {
         </>
       )}
       {offer && !pending && offer.stillRefused.length > 0 && (
-        <details>
-          <summary>{text.stillRefused(offer.stillRefused.length)}</summary>
+        <Fold title={text.stillRefused(offer.stillRefused.length)}>
           <p>{text.stillRefusedHint}</p>
           <Images label={text.stillRefused(offer.stillRefused.length)} ids={offer.stillRefused} />
-        </details>
+        </Fold>
       )}
     </Card>
   )

@@ -1,6 +1,6 @@
 import { createContext, useContext } from 'react'
 import { apiURL } from '../../api/routes.ts'
-import type { TestItem } from '../../wire.gen.ts'
+import type { Box, TestItem } from '../../wire.gen.ts'
 import type { User } from '../versions/api.ts'
 import type { Entry } from './images.ts'
 
@@ -24,5 +24,5 @@ export const SetContext = createContext<ShownSet | null>(null)
 export const useShownSet = () => useContext(SetContext)!
 
 /** The width is the maximum, in pixels. */
-export const itemURL = (set: string, { id }: Pick<TestItem, 'id'>, width: number) =>
-  apiURL('/v1/testsets/{name}/items/{id}/view', { path: { name: set, id }, query: { width } })
+export const itemURL = (set: string, { id }: Pick<TestItem, 'id'>, width: number, crop?: Box) =>
+  apiURL('/v1/testsets/{name}/items/{id}/view', { path: { name: set, id }, query: { width, box: crop && [crop.x1, crop.y1, crop.x2, crop.y2].join() } })

@@ -1,5 +1,7 @@
 // What the page says of a collection's images. Names and meaning: proto/assay/v1/collections.proto. Pure functions.
+import type { Size } from '../../viewer/geometry.ts'
 import type {
+  Box,
   CollectionImage,
   SourceCounts,
   TestItem,
@@ -22,6 +24,23 @@ export const isForTeaching = ({ use }: TestItem) => use === 'IMAGE_USE_TEACHING'
 export const hasImage = ({ image }: TestItem) => image?.state === 'IMAGE_STATE_KEPT'
 
 export const scoreOf = ({ score = -1 }: { score?: number }) => (score < 0 ? '' : score.toFixed(2))
+
+/** The part of an image that shows all the marks, with enough around them to tell where on the part they lie. */
+export function areaAround(marks: Box[], { width, height }: Size): Box {
+  const xs = marks.flatMap(({ x1, x2 }) => [x1, x2])
+  const ys = marks.flatMap(({ y1, y2 }) => [y1, y2])
+  const extent = (edges: number[]) => Math.max(...edges) - Math.min(...edges)
+  const side = Math.max(1.5 * extent(xs), 1.5 * extent(ys), Math.min(width, height) / 3)
+  const span = (edges: number[], limit: number) => {
+    const length = Math.min(Math.ceil(side), limit)
+    const centred = Math.round(Math.min(...edges) + (extent(edges) - length) / 2)
+    const start = Math.max(0, Math.min(centred, limit - length))
+    return [start, start + length]
+  }
+  const [x1, x2] = span(xs, width)
+  const [y1, y2] = span(ys, height)
+  return { x1, y1, x2, y2 }
+}
 
 export const filters = {
   all: () => true,

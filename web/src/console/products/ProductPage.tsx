@@ -110,7 +110,7 @@ export function ProductPage(props: Props) {
         <ProductState product={recipe} />
         <div className="product-quality">
           {active && user.seesReports && (
-            <ProductQuality recipe={active} isTaught={isTaught} tested={tested} />
+            <ProductQuality recipe={active} isTaught={isTaught} tested={tested} withLimits />
           )}
         </div>
         <Tabs

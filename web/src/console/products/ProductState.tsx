@@ -38,10 +38,12 @@ interface QualityProps {
   tested: ReturnType<typeof useSummary>
   /** Undefined if the user may not read the results of teaching. */
   isTaught?: boolean
+  /** A click on the counts shows their confidence limits. */
+  withLimits?: boolean
 }
 
 /** The collection's result. Without a bad part there, a replay on another test set or the first teaching may say more. */
-export function ProductQuality({ recipe, tested, isTaught }: QualityProps) {
+export function ProductQuality({ recipe, tested, isTaught, withLimits }: QualityProps) {
   const text = useTexts(texts)
   const { name } = recipe.ref
   const { counts = [], notJudged = 0, pending = 0, relabelled = 0 } = tested.value?.summary ?? {}
@@ -52,7 +54,7 @@ export function ProductQuality({ recipe, tested, isTaught }: QualityProps) {
   ).value?.replays
   const ofCollection = (
     <>
-      <QualityCounts counts={quality} /> {notJudged > 0 && <b>{text.notJudged(notJudged)}</b>}{' '}
+      <QualityCounts counts={quality} withLimits={withLimits} /> {notJudged > 0 && <b>{text.notJudged(notJudged)}</b>}{' '}
       {pending > 0 && <b>{text.notTested(pending)}</b>}
     </>
   )
@@ -61,13 +63,13 @@ export function ProductQuality({ recipe, tested, isTaught }: QualityProps) {
   if (quality.badParts > 0) return ofCollection
   if (!replays) return null
   const measured = lastMeasured(replays, recipe)
-  if (measured?.isCurrent) return <QualityCounts counts={measured.counts} />
+  if (measured?.isCurrent) return <QualityCounts counts={measured.counts} withLimits={withLimits} />
   if (quality.goodParts > 0) return ofCollection
-  if (isTaught) return <TaughtQuality product={name} />
+  if (isTaught) return <TaughtQuality product={name} withLimits={withLimits} />
   if (measured) {
     return (
       <>
-        <b>{text.beforeLastChange}</b> <QualityCounts counts={measured.counts} />
+        <b>{text.beforeLastChange}</b> <QualityCounts counts={measured.counts} withLimits={withLimits} />
       </>
     )
   }

@@ -1,4 +1,5 @@
 import { useEffect, useRef, useState } from 'react'
+import { Fold } from '../../ui/Fold.tsx'
 import { Dialog } from '../../ui/Dialog.tsx'
 import type { Box, Point, TeachingReport } from '../../wire.gen.ts'
 import { cornersOf } from '../products/try/Stage.tsx'
@@ -54,8 +55,7 @@ export function ModelInput({ report, teaching, pxPerMm }: Props & { pxPerMm?: nu
           {image}
         </button>
         <div>
-          <b>{text.asSeen}</b>
-          {scale}
+          <Fold title={text.asSeen}>{scale}</Fold>
           {backgroundPainted && <p>{text.backgroundHidden}</p>}
           {report.align === 'silhouette' && (
             <TeachWith
@@ -196,8 +196,7 @@ export function InspectedArea({ report, teaching }: Props) {
         </div>
       ) : (
         <div>
-          <b>{align === 'rigid' ? text.foundByEdges : text.foundBySilhouette}</b>
-          <p>{text.cropHint}</p>
+          <Fold title={align === 'rigid' ? text.foundByEdges : text.foundBySilhouette}>{text.cropHint}</Fold>
           {offer(text.useWholeImage, { align: 'none' })}
           {maxAngleDeg > 0 && (
             <>

@@ -1,4 +1,5 @@
 import { useEffect, useRef } from 'react'
+import { Fold } from '../../ui/Fold.tsx'
 import { apiURL } from '../../api/routes.ts'
 import type { TeachingCandidate, TeachingReport } from '../../wire.gen.ts'
 import { InstallAddon, useAddon } from '../addons/Addon.tsx'
@@ -102,11 +103,11 @@ function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingRepor
       <div className="teach-report">
         <div>
           <Note tone={badParts === report.selected || missesMany ? 'warning' : 'neutral'}>
-            <p className="teach-counts">
-              <QualityCounts counts={report} />
-            </p>
+            <div className="teach-counts">
+<QualityCounts counts={report} withLimits>{text.heldOut}</QualityCounts>
+</div>
             {badParts > 0 && !missesMany && needed > badParts && <p>{text.tooFewBad(needed)}</p>}
-            <p>{badParts > 0 ? text.heldOut : text.noBadParts}</p>
+            {badParts === 0 && <p>{text.noBadParts}</p>}
             {report.selected > 0 && <p>{text.selected(report.selected)}</p>}
           </Note>
           <div className="button-row">
@@ -136,8 +137,7 @@ function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingRepor
           ) : (
             fallback && <MissingBackbone teaching={teaching} />
           )}
-          <details className="teach-advanced">
-            <summary>{text.advancedResult}</summary>
+          <Fold title={text.advancedResult}>
             <Candidates candidates={candidates} />
             <p>{text.speed(Number(report.partsPerSecond.toPrecision(2)))}</p>
             {badParts > 0 && (
@@ -146,7 +146,7 @@ function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingRepor
                 {report.boxes > 0 && !report.classifier && text.noClassifier}
               </p>
             )}
-          </details>
+          </Fold>
         </div>
         <div>
           <InspectedArea report={report} teaching={teaching} />

@@ -1,3 +1,5 @@
+import { Fragment, type ReactNode } from 'react'
+import { Fold } from '../../ui/Fold.tsx'
 import { apiURL } from '../../api/routes.ts'
 import type { HeldOutParts } from '../../wire.gen.ts'
 import { useResource } from '../ui/useResource.ts'
@@ -8,36 +10,46 @@ import { texts } from './i18n/index.ts'
 /** Milliseconds. The node reads each product's decisions for the answer. */
 const pollInterval = 30_000
 
-/** Errors on physical parts, each with its upper 95 % limit. It renders inline text. */
-export function QualityCounts({ counts }: { counts: HeldOutParts }) {
-  const text = useTexts(texts)
+interface CountsProps {
+  counts: HeldOutParts
+  /** A click on the counts shows their upper 95 % limits. Without this, the counts are inline text. */
+  withLimits?: boolean
+  /** Is shown below the limits. */
+  children?: ReactNode
+}
+
+/** Errors on physical parts, such as "Missed 2 of 30, false calls 2 of 40". */
+export function QualityCounts({ counts, withLimits, children }: CountsProps) {
+  const text = useTexts(texts).quality
   const { badParts, found, goodParts, falseCalls } = counts
+  const missed = badParts - found
+  let title = text.both(missed, badParts, falseCalls, goodParts)
+  if (goodParts === 0) title = text.onlyBad(missed, badParts)
+  if (badParts === 0) title = text.onlyGood(falseCalls, goodParts)
+  if (!withLimits) return title
   return (
-    <>
-      <span>
-        {badParts > 0
-          ? text.found(found, badParts, upperLimit(badParts - found, badParts))
-          : text.untested}
-      </span>{' '}
-      {goodParts > 0 && (
-        <span>{text.flagged(falseCalls, goodParts, upperLimit(falseCalls, goodParts))}</span>
-      )}
-    </>
+    <Fold title={title}>
+      {badParts > 0 && <p>{text.missedLimit(upperLimit(missed, badParts))}</p>}
+      {goodParts > 0 && <p>{text.falseCallLimit(upperLimit(falseCalls, goodParts))}</p>}
+      <p className="muted">
+        {text.limitHint} {children}
+      </p>
+    </Fold>
   )
 }
 
 /** What teaching measured for each taught model of a product. Only a user who may manage products gets it. */
-export function TaughtQuality({ product }: { product: string }) {
+export function TaughtQuality({ product, withLimits }: { product: string; withLimits?: boolean }) {
   const text = useTexts(texts)
   const all = useResource(apiURL('/v1/products'), pollInterval).value?.products ?? []
   const own = all.filter(({ recipes }) => recipes.includes(product))
   return own.map(
     ({ model, heldOut }) =>
       heldOut && (
-        <span key={model.name}>
+        <Fragment key={model.name}>
           {text.whenTaught(own.length > 1 ? model.name : '')}{' '}
-          <QualityCounts counts={heldOut} />{' '}
-        </span>
+          <QualityCounts counts={heldOut} withLimits={withLimits} />{' '}
+        </Fragment>
       ),
   )
 }

@@ -1,3 +1,4 @@
+import { Fold } from '../../ui/Fold.tsx'
 import { InstallAddon, useAddon } from '../addons/Addon.tsx'
 import { Field } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
@@ -28,8 +29,7 @@ export function SettingsFields({ teaching, share = 10, ignoresColour = false }: 
       <Field label={text.cycleTime} hint={text.cycleTimeHint}>
         <input type="number" min={0} step="any" placeholder="1" {...bind('cycleTime')} />
       </Field>
-      <details className="teach-advanced">
-        <summary>{text.advanced}</summary>
+      <Fold title={text.advanced}>
         <Field label={text.reviewShare} hint={text.reviewShareHint}>
           <input
             type="number"
@@ -53,7 +53,7 @@ export function SettingsFields({ teaching, share = 10, ignoresColour = false }: 
           </select>
         </Field>
         <InstallAddon kind="backbone" />
-      </details>
+      </Fold>
     </>
   )
 }

@@ -1,4 +1,5 @@
-import { useMemo, useState, type FormEvent } from 'react'
+import { useMemo, useState, type FormEvent, type ReactNode } from 'react'
+import { Fold } from '../../ui/Fold.tsx'
 import type { Changed } from '../../problems/Warnings.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import { useShownSet } from '../collection/context.ts'
@@ -18,7 +19,6 @@ import {
   neverReject,
   reaches,
   simulate,
-  toYAML,
 } from './outcome.ts'
 import { EscapeRates, OutcomeTable, risks } from './OutcomeTable.tsx'
 import { ScoreChart } from './ScoreChart.tsx'
@@ -33,6 +33,8 @@ interface Props {
   canSave: boolean
   onDraft(id: string): void
   onReleased(changed: Changed): void
+  /** Says where the scores come from. It is folded away with the other explanations of the chart. */
+  children: ReactNode
 }
 
 /** The node is asked when a line has rested for so long. Milliseconds. */
@@ -66,7 +68,7 @@ function ReviewShare({
   )
 }
 
-function Counts({ scores: { parts, current }, at }: { scores: ClassScores; at: Thresholds }) {
+function Counts({ scores: { parts, current }, at, children }: { scores: ClassScores; at: Thresholds; children: ReactNode }) {
   const text = useTexts(texts)
   const counts = countBySource(parts, at)
   const before = equalThresholds(at, current.thresholds)
@@ -77,11 +79,14 @@ function Counts({ scores: { parts, current }, at }: { scores: ClassScores; at: T
     parts.length > 0 && (
       <section aria-label={text.atThreshold}>
         <h2>{text.atThreshold}</h2>
-        <SourceTable label={text.atThreshold} {...{ counts, before }} withLimits />
+        <SourceTable label={text.atThreshold} {...{ counts, before }} />
         {undecided.length > 0 && (
           <p>{text.undecided(countFlagged(undecided, at), undecided.length)}</p>
         )}
-        {counts.some(isFairSample) && <p className="muted">{text.limitHint}</p>}
+        <Fold title={text.details}>
+{counts.some(isFairSample) && <><SourceTable label={text.limits} counts={counts.filter(isFairSample)} withLimits /><p className="muted">{text.limitHint}</p></>}
+{children}
+</Fold>
       </section>
     )
   )
@@ -96,6 +101,7 @@ export function Editor({
   canSave,
   onDraft,
   onReleased,
+  children,
 }: Props) {
   const text = useTexts(texts)
   const release = useReleaseTexts()
@@ -138,6 +144,9 @@ export function Editor({
     (isMoved || !!report.draft) &&
     reason.trim() !== '' &&
     (regressions.length === 0 || accepted === draft)
+  const leftOut = (['otherModel', 'otherSettings', 'notJudged'] as const).flatMap((reason) =>
+    report[reason] ? [text[reason](report[reason])] : [],
+  )
   const setAutoReject = (enabled: boolean) => {
     const start = current.rejectAt === neverReject && proposal ? proposal.thresholds : current
     const rejectAt = Math.max(Math.min(start.rejectAt, 1), draft.reviewAt)
@@ -175,8 +184,8 @@ export function Editor({
   return (
     <div className="editor">
       <div>
-        <section aria-label={text.scores}>
-          <h2>{text.scores}</h2>
+        <section aria-label={text.title}>
+          <h2>{text.title}</h2>
           <ScoreChart
             parts={parts}
             current={current}
@@ -184,9 +193,7 @@ export function Editor({
             reportAt={reportAt}
             onChange={setDraft}
           />
-          <p className="muted">
-            {text.chartHint} {text.floor(reportAt)}
-          </p>
+          {leftOut.length > 0 && <p className="muted">{text.leftOut(leftOut)}</p>}
           <div className="controls">
             <label className="checkbox">
               <input
@@ -197,42 +204,26 @@ export function Editor({
               {text.reject}
             </label>
             <span className="grow" />
-            <button
-              className="button-secondary"
-              disabled={equalThresholds(draft, current)}
-              onClick={() => setDraft(undefined)}
-            >
-              {text.reset}
-            </button>
-            <button
-              className="button-secondary"
-              disabled={!proposal || equalThresholds(draft, proposal.thresholds)}
-              onClick={() => setDraft(proposal!.thresholds)}
-            >
-              {text.useProposal}
-            </button>
-          </div>
-          <p className="muted">
-            {proposal ? (
-              <>
-                {text.proposal(proposal.thresholds.reviewAt)}{' '}
-                {proposal.thresholds.rejectAt !== neverReject &&
-                  text.proposedFail(proposal.thresholds.rejectAt)}
-              </>
-            ) : (
-              text.noProposal
-            )}
-          </p>
-          <details>
-            <summary>{text.wouldHave(parts.length)}</summary>
-            <OutcomeTable current={before} draft={after} />
-            <EscapeRates scores={scores} />
-          </details>
+            <button className="button-secondary" disabled={!isMoved} onClick={() => setDraft(undefined)}>{text.reset}</button>
+{proposal && <button className="button-secondary" disabled={equalThresholds(draft, proposal.thresholds)} onClick={() => setDraft(proposal.thresholds)}>{text.useProposal}</button>}
+</div>
+<Fold title={text.about}>
+<p>{text.chartHint} {text.floor(reportAt)}</p>
+<p>
+{proposal ? text.proposal(proposal.thresholds.reviewAt) : text.noProposal}{' '}
+{proposal && proposal.thresholds.rejectAt !== neverReject && text.proposedFail(proposal.thresholds.rejectAt)}
+</p>
+{children}
+</Fold>
         </section>
       </div>
       <div>
-        <Counts scores={scores} at={draft} />
-        {canSave ? (
+        <Counts scores={scores} at={draft}>
+<b>{text.wouldHave(parts.length)}</b>
+<OutcomeTable current={before} draft={after} />
+<EscapeRates scores={scores} />
+</Counts>
+        {canSave && (isMoved || report.draft) && (
           <form onSubmit={save}>
             <label>
               {text.reason}
@@ -267,11 +258,9 @@ export function Editor({
               <ReviewShare {...{ report, scores, operator }} thresholds={draft} />
             )}
           </form>
-        ) : (
-          <section>
-            <p>{text.cannotSave(scores.class)}</p>
-            <pre>{toYAML(draft)}</pre>
-          </section>
+        )}
+{!canSave && isMoved && (
+          <Note tone="neutral">{text.cannotSave}</Note>
         )}
       </div>
     </div>

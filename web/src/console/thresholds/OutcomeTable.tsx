@@ -1,3 +1,4 @@
+import { Fold } from '../../ui/Fold.tsx'
 import { PartImages } from '../collection/PartImages.tsx'
 import type { ClassScores, Rate } from '../../wire.gen.ts'
 import { texts } from './i18n/index.ts'
@@ -44,12 +45,9 @@ export function OutcomeTable({ current, draft }: { current: Outcome; draft: Outc
       {risks.map(
         (name) =>
           draft[name].length > 0 && (
-            <details key={name}>
-              <summary>
-                {text.figure[name]} ({draft[name].length})
-              </summary>
+            <Fold key={name} title={`${text.figure[name]} (${draft[name].length})`}>
               <PartImages label={text.figure[name]} parts={draft[name]} />
-            </details>
+            </Fold>
           ),
       )}
     </>

@@ -37,7 +37,6 @@ export function ScoreChart({
       <div className="score-chart">
         <Histograms parts={parts} chosen={shown?.label} onChosen={setBar} />
         <div className="score-axis">
-          <i className="unrecorded" style={{ width: percent(props.reportAt) }} />
           <i
             className="zone reviewAt"
             style={{

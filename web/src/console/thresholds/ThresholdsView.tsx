@@ -1,11 +1,10 @@
 import { useEffect, useState } from 'react'
 import { useApp } from '../../app/context.ts'
 import type { Params } from '../../app/route.ts'
-import { languageTag } from '../../i18n/index.ts'
+import { formatModels, languageTag } from '../../i18n/index.ts'
 import { ChangeWarnings, type Changed } from '../../problems/Warnings.tsx'
 import type { Recipe } from '../../wire.gen.ts'
 import { ErrorText, Note } from '../ui/layout.tsx'
-import { modelLabels } from '../versions/api.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 import { readScores, type Report } from './api.ts'
@@ -56,7 +55,7 @@ export function ThresholdsView({
   canSave,
   onSaved,
 }: Props) {
-  const { language, operator } = useApp()
+  const { t, language, operator } = useApp()
   const text = useTexts(texts)
   const last = params.last ?? '1000'
   const { report, error, reload } = useScores(recipe.ref.name, last, draft, evidence)
@@ -75,7 +74,7 @@ export function ThresholdsView({
     return tool ? `${tool}: ${label}` : label
   }
   const select = (name: 'class' | 'last', value: string, options: string[][]) =>
-    options.length > 1 && (
+(
       <label>
         {text[name]}
         <select
@@ -90,9 +89,6 @@ export function ThresholdsView({
         </select>
       </label>
     )
-  const leftOut = (['otherModel', 'otherSettings', 'notJudged'] as const).flatMap((reason) =>
-    report[reason] ? [text[reason](report[reason])] : [],
-  )
   const onReleased = (changed: Changed) => {
     setReleased({ count: released.count + 1, changed })
     reload()
@@ -100,28 +96,7 @@ export function ThresholdsView({
   }
   return (
     <div className="thresholds">
-      <div className="controls">
-        <div>
-          <h2>{text.title}</h2>
-          <p className="muted">
-            {text.basis(modelLabels(report.model).join(', '))}
-            {leftOut.length > 0 && <b> {text.leftOut(leftOut)}</b>}
-          </p>
-        </div>
-        {select(
-          'class',
-          scores.class,
-          report.classes.map((it) => [it.class, titleOf(it.class)]),
-        )}
-        {select(
-          'last',
-          last,
-          [...new Set(['100', '1000', '10000', last])].map((n) => [n]),
-        )}
-        <button className="button-secondary" onClick={reload}>
-          {text.reload}
-        </button>
-      </div>
+{report.classes.length > 1 && <div className="controls">{select('class', scores.class, report.classes.map((it) => [it.class, titleOf(it.class)]))}</div>}
       <ErrorText error={error} />
       {released.count > 0 && !draft && (
         <Note tone="good">
@@ -135,7 +110,13 @@ export function ThresholdsView({
         {...{ report, scores, operator, canSave, onReleased }}
         reportAt={recipe.reportAt}
         onDraft={onSaved}
-      />
+>
+<p>{text.basis(formatModels(report.model, t))}</p>
+<div className="controls">
+{select('last', last, [...new Set(['100', '1000', '10000', last])].map((n) => [n]))}
+<button className="button-secondary" onClick={reload}>{text.reload}</button>
+</div>
+</Editor>
     </div>
   )
 }

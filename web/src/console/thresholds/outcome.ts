@@ -110,6 +110,3 @@ export function moveThreshold(
 
 export const equalThresholds = (a: Thresholds, b: Thresholds) =>
   a.reviewAt === b.reviewAt && a.rejectAt === b.rejectAt
-
-export const toYAML = (thresholds: Thresholds) =>
-  `review_at: ${thresholds.reviewAt}${thresholds.rejectAt === neverReject ? '' : `, reject_at: ${thresholds.rejectAt}`}`

@@ -1,5 +1,6 @@
 // Compares any two releases or drafts of a product: in words, by their templates, and as YAML.
 import { memo, useState } from 'react'
+import { Fold } from '../../ui/Fold.tsx'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import type { Release, TemplateFile } from '../../wire.gen.ts'
@@ -128,8 +129,7 @@ function Differences({ before, after }: { before: Content; after: Content }) {
       <ChangeList before={before} after={after} />
       <References changes={references} />
       {!sameText && (
-        <details className="versions-yaml">
-          <summary>{text.asYaml}</summary>
+        <Fold title={text.asYaml}>
           {before.yaml && (
             <label className="check">
               <input type="checkbox" checked={whole} onChange={() => setWhole(!whole)} />
@@ -137,7 +137,7 @@ function Differences({ before, after }: { before: Content; after: Content }) {
             </label>
           )}
           <YamlDiff before={before.yaml} after={after.yaml} whole={whole} />
-        </details>
+        </Fold>
       )}
     </>
   )

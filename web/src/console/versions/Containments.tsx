@@ -47,7 +47,8 @@ function PlanDialog(props: TabProps & { onPlanned(id: string): void; onClose(): 
   }
   return (
     <FormDialog title={text.plan} submit={text.search} onSubmit={submit} onClose={props.onClose}>
-      <p>{text.planEffect}</p>
+      <p>{text.summary}</p>
+<p>{text.planEffect}</p>
       <FramesFields value={frames} onChange={setFrames} />
     </FormDialog>
   )
@@ -236,7 +237,6 @@ export function Containments(props: TabProps) {
   return (
     <>
       <Card title={all.tabs.containment} actions={plan}>
-        <p className="muted">{text.summary}</p>
         <Loaded from={list}>
           {({ containments }) => (
             <Table

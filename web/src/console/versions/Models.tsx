@@ -1,5 +1,6 @@
 // The versions of a recipe's models, or of all models.
 import { useState } from 'react'
+import { formatModels } from '../../i18n/index.ts'
 import { shortName } from '../../api/enums.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
@@ -36,7 +37,7 @@ function ManifestDialog({ model, onClose }: { model: ModelRef; onClose(): void }
     60_000,
   )
   return (
-    <Dialog title={`${labelOf(model)}: model.yaml`} onClose={onClose}>
+    <Dialog title={`${formatModels(model, t)}: model.yaml`} onClose={onClose}>
       <Loaded from={details}>
         {({ manifest }) => (
           // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- a keyboard must be able to scroll it
@@ -62,6 +63,7 @@ interface Change {
 function ChangeDialog(props: Props & { change: Change; onClose(): void }) {
   const { recipe, user, reload, onClose } = props
   const { action, model, base } = props.change
+  const { t } = useApp()
   const text = useTexts(texts).models
   const submit = async (reason: string) => {
     if (action === 'remove') {
@@ -79,7 +81,7 @@ function ChangeDialog(props: Props & { change: Change; onClose(): void }) {
   }
   return (
     <FormDialog
-      title={text.titles[action](labelOf(model))}
+      title={text.titles[action](formatModels(model, t))}
       submit={text[action]}
       withReason
       onSubmit={submit}
@@ -106,6 +108,7 @@ function VersionState({ model }: { model: Model }) {
 
 function ModelCard({ name, versions, ...props }: Props & { name: string; versions: Model[] }) {
   const { recipe, recipes, user } = props
+  const { t } = useApp()
   const all = useTexts(texts)
   const text = all.models
   const [change, setChange] = useState<Change>()
@@ -128,7 +131,7 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
 
   const ask = (action: Change['action'], { ref }: Model) => (
     <Button
-      label={labelOf(ref)}
+      label={formatModels(ref, t)}
       onClick={() => setChange({ action, model: ref, base: activation?.revision })}
     >
       {text[action]}
@@ -137,7 +140,7 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
   const test = ({ ref }: Model, on: RecipeHistory) =>
     saving.run(async () => {
       const models = [labelOf(ref)]
-      const draft = await saveDraft({ models, by: user.by, reason: text.testReason(models[0]) })
+      const draft = await saveDraft({ models, by: user.by, reason: text.testReason(formatModels(ref, t)) })
       go(linkTo(on.name, 'revisions', { draft: draft.id }))
     })
   const actions = (it: Model) =>
@@ -146,7 +149,7 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
         {users.length === 0 && (
           <a
             className="button-primary"
-            aria-label={`${text.createProduct}: ${labelOf(it.ref)}`}
+            aria-label={`${text.createProduct}: ${formatModels(it.ref, t)}`}
             href={href('products', {
               new: 'true',
               check: 'model',
@@ -158,7 +161,7 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
           </a>
         )}
         {!it.active && follower && (
-          <Button label={labelOf(it.ref)} onClick={() => test(it, follower)}>
+          <Button label={formatModels(it.ref, t)} onClick={() => test(it, follower)}>
             {text.test}
           </Button>
         )}
@@ -170,7 +173,7 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
     )
   const version = ({ ref }: Model) => (
     <button className="versions-link" title={text.manifest} onClick={() => setManifest(ref)}>
-      {labelOf(ref)}
+      {formatModels(ref, t)}
     </button>
   )
   const lastOf = ({ ref }: Model) => entries.find((it) => it.to === ref.version)
@@ -221,6 +224,7 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
 
 export function Models(props: Props) {
   const { recipe, user, params } = props
+  const { t } = useApp()
   const { models: text, tabs, upload } = useTexts(texts)
   const list = useResource(apiURL('/v1/models'))
   const [uploaded, setUploaded] = useState<ModelRef>()
@@ -264,7 +268,7 @@ export function Models(props: Props) {
       )}
       {uploaded && (
         <Note tone="good">
-          <p role="status">{upload.done(labelOf(uploaded))}</p>
+          <p role="status">{upload.done(formatModels(uploaded, t))}</p>
         </Note>
       )}
       <Loaded from={list}>{cards}</Loaded>

@@ -114,7 +114,7 @@ function BeforeAndAfter({ image, replay, recipe }: Props & { image: ReplayImage 
       </div>
       {image.problem && <p lang="en">{image.problem}</p>}
       <div className="versions-pair">
-        {baseline && side(text.before(all.revision(baseline.recipe.revision)), image.baseline)}
+        {baseline && side(text.before(text.baseline), image.baseline)}
         {side(text.after(replay.draftId ? text.draft : text.again), image.draft)}
       </div>
     </>

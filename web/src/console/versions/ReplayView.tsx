@@ -77,8 +77,7 @@ function Scores(props: { replay: Replay; of: ReplayComparison; title: string; ti
     },
   ]
   if (baseline) {
-    const title = all.revision(baseline.recipe.revision)
-    sides.unshift({ title, score: of.baseline, latency: report?.baselineLatency })
+    sides.unshift({ title: text.baseline, score: of.baseline, latency: report?.baselineLatency })
   }
   const time = ({ latency }: Side) =>
     latency?.images ? (

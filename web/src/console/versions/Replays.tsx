@@ -1,5 +1,6 @@
 // The replays of a recipe.
 import { useState } from 'react'
+import { ProductVersion } from '../../ui/ProductVersion.tsx'
 import { apiURL } from '../../api/routes.ts'
 import type { Replay } from '../../wire.gen.ts'
 import { Card, Loaded } from '../ui/layout.tsx'
@@ -36,7 +37,7 @@ export function ReplayList({
         {text.draft(draftNumber(recipe, it.draftId))}
       </a>
     ) : (
-      text.revision(it.draft.recipe.revision)
+      <ProductVersion recipe={it.draft.recipe} model={it.draft.model} at={it.startedAt} />
     )
   return (
     <Table

@@ -1,5 +1,7 @@
 // A product's tab "Versions": its drafts, its one history of releases, and the changes that need no draft.
 import { useState } from 'react'
+import { formatModels } from '../../i18n/index.ts'
+import { useApp } from '../../app/context.ts'
 import { longCall } from '../../api/routes.ts'
 import type { Draft, Release } from '../../wire.gen.ts'
 import { ExportProduct } from '../products/Archive.tsx'
@@ -150,6 +152,7 @@ function Drafts({ recipe }: { recipe: RecipeHistory }) {
 }
 
 function History(props: TabProps) {
+  const { t } = useApp()
   const { recipe, user } = props
   const text = useTexts(texts)
   const [all, setAll] = useState(false)
@@ -179,7 +182,7 @@ function History(props: TabProps) {
             .join(' · ')}
         </b>{' '}
         <span className="muted">
-          {[text.revision(it.revision), modelsOf(it)].filter(Boolean).join(' · ')}
+          {it.models.map((model) => text.history.model(formatModels(model, t))).join(' · ')}
         </span>
       </span>
     )

@@ -48,7 +48,7 @@ export function Stamp({ by, at }: { by: string; at: string | null }) {
 export function Choices<T extends string>(props: {
   label: string
   options: [value: NoInfer<T>, title: string][]
-  value: T
+  value?: T
   onChange(value: NoInfer<T>): void
 }) {
   return (

@@ -186,6 +186,15 @@ function followRenames(old: Recipe, now: Recipe, words: Words): string[] {
   })
 }
 
+/** Names each model that has another version. A model that comes or goes is reported with its check. */
+function describeModels(before: string, after: string, words: Words): string[] {
+  const [old, now] = [before, after].map((all) => all.split(', ').map((it) => it.split('@')))
+  return [...new Set(now.map(([name]) => name))].flatMap((name) => {
+    const [from, to] = [old, now].map((all) => all.filter((it) => it[0] === name).map((it) => it[1]).join(', '))
+    return from && from !== to ? [words.modelVersion(name, from, to)] : []
+  })
+}
+
 /** What is removed comes first. Of a new product, only the checks are listed. */
 export function describeChanges(before: Version, after: Version, words: Words): Change[] {
   const old = normalise(before.yaml)
@@ -203,8 +212,8 @@ export function describeChanges(before: Version, after: Version, words: Words): 
       else if (!was) added.push(words.template(name))
       else if (was.sha256 !== is.sha256) edits.push(words.replaces(words.template(name)))
     }
-    if (before.models && after.models && before.models !== after.models) {
-      edits.push(words.modelVersion(before.models, after.models))
+    if (before.models && after.models) {
+      edits.push(...describeModels(before.models, after.models, words))
     }
   }
   return [

@@ -2,7 +2,6 @@
 import { byValue, count } from '../../../i18n/helpers.ts'
 
 export const en = {
-  intro: 'Each image is tested as soon as you add it.',
   tested: 'Tested version',
   activeVersion: 'Active version',
   draft: (n: number) => `Draft ${n}, not released`,
@@ -12,21 +11,16 @@ export const en = {
     bad: 'Bad',
     unlabelled: 'Not confirmed',
   },
-  uses: {
-    teaching: 'For teaching',
-    testing: 'For testing',
-  },
   mistake: byValue({
-    missed: 'Bad, passed',
-    flagged: 'Good, flagged',
+    missed: 'Missed',
+    flagged: 'False call',
     not_judged: 'Not judged',
   }),
   stoppedByAccident: 'Bad, stopped for another fault',
-  heldOut: 'Taught, held out',
   heldOutHint:
     'This image was taught, so its score comes from a model that had not seen it. The heatmap and the verdict below come from the finished model, which knows the image.',
   learnedHint:
-    'The model has learned this part, so the score is too good. Teach again to get a fair score.',
+    'The model was taught with this part, so the score is too good. Teach again to get a fair score.',
   score: (score: string) => `Score ${score}`,
   judging: 'Judging the image',
   heatmap: 'Heatmap',
@@ -80,10 +74,10 @@ export const en = {
     teaching: (names: string) => `Also a test image, and therefore not taught: ${names}.`,
     testing: (names: string) => `Already used for teaching, and therefore no test image: ${names}.`,
   },
-  added: (added: number, known: number) => `Added: ${added}. Already there: ${known}.`,
+  added: (added: number, known: number) => `Added: ${added}.${known ? ` Already there: ${known}.` : ''}`,
   noTruth: (n: number) => `Left out, because no decision says what the image shows: ${n}.`,
   missing: (n: number) => `Entries whose image is not kept, and cannot be tested: ${n}.`,
-  dropped: (n: number) => `The set is full, and has dropped ${count(n, 'older image')}.`,
+  dropped: (n: number) => `Older images that were dropped to make room: ${n}.`,
   strip: {
     selected: (n: number) => `${n} selected`,
     arriving: (n: number) => `Adding ${count(n, 'image')}…`,
@@ -101,8 +95,7 @@ export const en = {
     stop: 'Stop collecting',
     collected: 'Collected images',
     toConfirm: (n: number) => `${count(n, 'image')} to confirm`,
-    confirmHint:
-      'A part that passed is not always good, so the highest scores come first. Label or remove each bad part, and confirm the rest. No verdict changes.',
+    confirmHint: 'Label or remove each bad part, and confirm the rest. The highest scores come first.',
     moving: 'You can confirm once all images have arrived and are tested.',
     confirm: (n: number) => `Confirm these ${n} as good`,
   },
@@ -148,8 +141,7 @@ export const en = {
     needsEngineer: (n: number) =>
       `Images that will be tested when an engineer opens this page: ${n}.`,
     mistakes: 'Mistakes',
-    mistakeCounts: (missed: number, flagged: number, notJudged: number) =>
-      `Bad images that pass: ${missed}. Good images that do not: ${flagged}. Not judged: ${notJudged}.`,
+    notJudged: (n: number) => `Not judged: ${n}`,
     misclassified: 'Images that get another class than their label',
     noMistake: 'No image is misjudged.',
     comparison: 'Active version → draft',
@@ -161,14 +153,14 @@ export const en = {
     moreBad: (n: number) =>
       `Add more bad parts that a person has found. You have ${n}, and fewer than 30 say little about the next defect.`,
     smallerRegion:
-      'Check a smaller region, or divide it into a grid. A marked defect is narrower than three of the model’s pixels.',
+      'Check a smaller box, or divide it into a grid. A marked defect is narrower than three of the model’s pixels.',
   },
   allImages: 'All images',
-  testSet: 'Test set',
-  namedSet: (name: string) => `Test set ${name}`,
-  own: 'The collection also grows with the operators’ decisions. Every change is checked on its bad images, whatever their use.',
-  other:
-    'This set is separate from the product’s collection. To test on it, run a replay under Versions.',
+  testSet: 'Images shown',
+  namedSet: (name: string) => `Images “${name}”`,
+  more: 'More ways to add',
+  own: 'The operators’ decisions add images too. Every change is tested on the product’s bad images, whatever their use.',
+  other: 'These images are kept apart from the product’s own. To test on them, run a replay under Versions.',
   filter: 'Filter',
   filters: {
     all: 'All',
@@ -177,9 +169,9 @@ export const en = {
     teaching: 'For teaching',
     testing: 'For testing',
     escape: 'Missed on the line',
-    falseCall: 'Wrongly flagged on the line',
+    falseCall: 'False calls on the line',
   },
-  add: 'Add to a test set',
+  add: 'Add decided parts or separate images',
   addAction: 'Add',
   source: 'Source',
   sources: {
@@ -193,9 +185,8 @@ export const en = {
     view: 'View',
     reference: 'Template',
   },
-  label: 'Name of a separate set',
-  labelHint: (name: string) =>
-    `For example “golden”. Empty: the images go into the collection of ${name}.`,
-  delete: 'Delete set',
-  deleteTitle: (name: string) => `Delete test set ${name}`,
+  label: 'Keep apart under this name',
+  labelHint: (name: string) => `For example “golden”. Without a name, they join the images of ${name}.`,
+  delete: 'Delete these images',
+  deleteTitle: (name: string) => `Delete the images “${name}”`,
 }

@@ -1,7 +1,6 @@
 import type { en } from './en.ts'
 
 export const zh: typeof en = {
-  intro: '图像添加后会立即测试。',
   tested: '被测版本',
   activeVersion: '当前版本',
   draft: (n) => `草稿 ${n}，未发布`,
@@ -11,17 +10,12 @@ export const zh: typeof en = {
     bad: '不良',
     unlabelled: '未确认',
   },
-  uses: {
-    teaching: '用于示教',
-    testing: '用于测试',
-  },
   mistake: {
-    missed: '不良却通过',
-    flagged: '良品被误报',
+    missed: '漏检',
+    flagged: '误报',
     not_judged: '未判定',
   },
   stoppedByAccident: '不良，因其他缺陷被拦下',
-  heldOut: '已示教，留出得分',
   heldOutHint:
     '此图像已用于示教，因此其得分来自未见过它的模型。热力图和下方的判定来自已学过此图像的最终模型。',
   learnedHint: '模型已学过此工件，因此得分过于乐观。重新示教可得到公正的得分。',
@@ -78,10 +72,10 @@ export const zh: typeof en = {
     teaching: (names) => `同时也是测试图像，因此不用于示教：${names}。`,
     testing: (names) => `已用于示教，因此不作为测试图像：${names}。`,
   },
-  added: (added, known) => `已添加：${added}。原本已有：${known}。`,
+  added: (added, known) => `已添加：${added}。${known ? `原本已有：${known}。` : ''}`,
   noTruth: (n) => `因没有针对该图像的判定而未添加：${n}。`,
   missing: (n) => `图像未保留、无法测试的条目：${n}。`,
-  dropped: (n) => `测试集已满，已舍弃 ${n} 张较早的图像。`,
+  dropped: (n) => `为腾出空间而舍弃的较早图像：${n} 张。`,
   strip: {
     selected: (n) => `已选 ${n} 张`,
     arriving: (n) => `正在添加 ${n} 张图像…`,
@@ -98,8 +92,7 @@ export const zh: typeof en = {
     stop: '停止收集',
     collected: '已收集的图像',
     toConfirm: (n) => `${n} 张图像待确认`,
-    confirmHint:
-      '通过的工件不一定是良品，因此得分最高的排在最前。请标记或移除不良品，再确认其余图像。判定不会改变。',
+    confirmHint: '请标记或移除不良品，再确认其余图像。得分最高的排在最前。',
     moving: '全部图像到达并完成测试后即可确认。',
     confirm: (n) => `确认这 ${n} 张为良品`,
   },
@@ -141,8 +134,7 @@ export const zh: typeof en = {
     stopped: '测试已停止，五分钟后将重试。',
     needsEngineer: (n) => `工程师打开此页面后才会测试的图像：${n}。`,
     mistakes: '误判',
-    mistakeCounts: (missed, flagged, notJudged) =>
-      `通过的不良图像：${missed}。未通过的良品图像：${flagged}。未判定：${notJudged}。`,
+    notJudged: (n) => `未判定：${n}`,
     misclassified: '类别与标注不符的图像',
     noMistake: '没有误判的图像。',
     comparison: '当前版本 → 草稿',
@@ -152,13 +144,14 @@ export const zh: typeof en = {
     moreGood: (n, advised) => `请示教更多良品。现有 ${n} 件，产线宜有约 ${advised} 件。`,
     moreBad: (n) =>
       `请添加更多由人工发现的不良品。现有 ${n} 件，少于 30 件难以说明下一个缺陷能否检出。`,
-    smallerRegion: '请缩小检查区域，或将其分割为网格。有已标记的缺陷窄于模型的三个像素。',
+    smallerRegion: '请缩小检查项的框，或将其分割为网格。有已标记的缺陷窄于模型的三个像素。',
   },
   allImages: '全部图像',
-  testSet: '测试集',
-  namedSet: (name) => `测试集 ${name}`,
-  own: '图像集也会随操作员的判定自动增加。每次更改都会用其中的不良图像检查，无论其用途。',
-  other: '此测试集独立于产品的图像集。如需用它测试，请在“版本”中运行回放。',
+  testSet: '显示的图像',
+  namedSet: (name) => `图像“${name}”`,
+  more: '其他添加方式',
+  own: '操作员的判定也会添加图像。每次更改都会用产品的不良图像测试，无论其用途。',
+  other: '这些图像与产品自身的图像分开保存。如需用它们测试，请在“版本”中运行回放。',
   filter: '筛选',
   filters: {
     all: '全部',
@@ -169,7 +162,7 @@ export const zh: typeof en = {
     escape: '产线漏检',
     falseCall: '产线误报',
   },
-  add: '添加到测试集',
+  add: '添加已判定的工件或单独保存的图像',
   addAction: '添加',
   source: '来源',
   sources: {
@@ -183,8 +176,8 @@ export const zh: typeof en = {
     view: '视图',
     reference: '模板',
   },
-  label: '独立测试集的名称',
-  labelHint: (name) => `例如“golden”。留空则加入 ${name} 的图像集。`,
-  delete: '删除测试集',
-  deleteTitle: (name) => `删除测试集 ${name}`,
+  label: '以此名称单独保存',
+  labelHint: (name) => `例如“golden”。留空则加入 ${name} 的图像。`,
+  delete: '删除这些图像',
+  deleteTitle: (name) => `删除图像“${name}”`,
 }

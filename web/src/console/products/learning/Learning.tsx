@@ -1,4 +1,5 @@
-import { useState } from 'react'
+import { useState, type ReactNode } from 'react'
+import { Fold } from '../../../ui/Fold.tsx'
 import { shortName } from '../../../api/enums.ts'
 import { previewURL } from '../../../api/images.ts'
 import { href } from '../../../app/route.ts'
@@ -25,10 +26,15 @@ export function Learning({
   product,
   operator,
   onChanged,
+  isOneOfSeveral,
+  children,
 }: {
   product: Product
   operator: string
   onChanged(): void
+  /** The product has several taught models, so the card names its own. */
+  isOneOfSeveral: boolean
+  children: ReactNode
 }) {
   const text = useTexts(texts)
   const release = useReleaseTexts()
@@ -57,12 +63,12 @@ export function Learning({
   return (
     <section className="card learning">
       <h2>{text.learning}</h2>
-      <p className="muted">{text.model(`${name}@${version}`, product.images)}</p>
+      {isOneOfSeveral && <b>{name}</b>}
       <ChangeWarnings of={changed} />
       <div className="choices">
         <p>{text.decisions(product.newDecisions.good, product.newDecisions.defective)}</p>
         <button
-          className={report?.version ? 'button-secondary' : 'button-primary'}
+          className="button-secondary"
           disabled={request.busy}
           onClick={learn}
         >
@@ -75,7 +81,7 @@ export function Learning({
         {request.busy ? (
           text.working
         ) : (
-          <LearningStatus report={report} activated={activated === version ? version : undefined} />
+          <LearningStatus report={report} activated={activated === version} />
         )}
       </p>
       {report && (
@@ -84,12 +90,6 @@ export function Learning({
           {report.inReview > 0 && <p className="hint">{text.inReview(report.inReview)}</p>}
           {report.expected && (
             <>
-              <RateTable
-                title={text.expected}
-                rates={report.expected}
-                seen={(rate) => text.outOf(rate.count, rate.of)}
-              />
-              <p className="muted">{text.onlyIndependent}</p>
               {!report.expected.escapes.of && <p className="hint">{text.findEscapes}</p>}
               <Comparison report={report} />
               <Candidate report={report} />
@@ -107,7 +107,7 @@ export function Learning({
               disabled={request.busy || activated === report.version}
               onClick={() => activate(report.version)}
             >
-              {text.activate(report.version)}
+              {text.activate}
             </button>
           )}
         </>
@@ -142,6 +142,7 @@ export function Learning({
           </button>
         </div>
       )}
+{children}
     </section>
   )
 }
@@ -151,11 +152,11 @@ function LearningStatus({
   activated,
 }: {
   report?: LearningReport | null
-  activated?: string
+  activated: boolean
 }) {
   const text = useTexts(texts)
-  if (activated !== undefined) {
-    return <VerdictBadge verdict="PASS">{text.activated(activated)}</VerdictBadge>
+  if (activated) {
+    return <VerdictBadge verdict="PASS">{text.activated}</VerdictBadge>
   }
   return (
     report && (
@@ -198,8 +199,8 @@ function Comparison({ report }: { report: LearningReport }) {
         <thead>
           <tr>
             <th>{text.measure}</th>
-            <th>{text.active(report.base)}</th>
-            <th>{report.version ? text.version(report.version) : text.candidate}</th>
+            <th>{text.active}</th>
+            <th>{text.candidate}</th>
           </tr>
         </thead>
         <tbody>
@@ -236,10 +237,6 @@ function Comparison({ report }: { report: LearningReport }) {
   )
 }
 
-/** A reject_at above 1 means never. */
-const thresholdsText = ({ reviewAt, rejectAt }: Thresholds) =>
-  `review_at ${reviewAt}${rejectAt > 1 ? '' : `, reject_at ${rejectAt}`}`
-
 /** What the candidate has learned, and what its activation changes. */
 function Candidate({ report }: { report: LearningReport }) {
   const text = useTexts(texts)
@@ -249,14 +246,23 @@ function Candidate({ report }: { report: LearningReport }) {
     report.classes.length > 0 && text.namesClasses(report.classes.join(', ')),
     text.threshold(report.threshold.toFixed(2)),
     text.reviewShare(Number((100 * report.reviewShare).toFixed(1)), report.lineParts),
-    report.lineParts > 0 && report.candidate.callRate < report.active.callRate && text.callsFewer,
   ]
-  const changes = report.changes.map(({ recipe, class: name, widen, from, to }) =>
-    text.change(recipe, widen ? `${name} → *` : name, thresholdsText(to), thresholdsText(from)),
-  )
+  const callsFewer = report.lineParts > 0 && report.candidate.callRate < report.active.callRate
+  // A fail threshold above 1 means never.
+  const describe = ({ reviewAt, rejectAt }: Thresholds) =>
+    rejectAt > 1 ? text.reviewAt(reviewAt) : text.reviewAndFailAt(reviewAt, rejectAt)
+  const changes = report.changes.map(({ recipe, class: name, widen, from, to }) => {
+    const rule = (widen ? `${name} → *` : name).replace('*', text.allDefects)
+    return text.change(recipe, rule, describe(to), describe(from))
+  })
   return (
     <>
-      <p className="muted">{facts.filter(Boolean).join(' ')}</p>
+<Fold title={text.details}>
+<RateTable title={text.expected} rates={report.expected!} seen={(rate) => text.outOf(rate.count, rate.of)} />
+<p>{text.onlyIndependent}</p>
+<p>{facts.filter(Boolean).join(' ')}</p>
+</Fold>
+{callsFewer && <p className="hint">{text.callsFewer}</p>}
       {[...report.notes, ...(report.version ? changes : [])].map((note) => (
         <p key={note} className="hint">
           {note}

@@ -22,10 +22,11 @@ export function LearningCards({ recipe, taught, onChanged }: Props) {
   return (
     <>
       <ErrorText error={taught.error} />
-      {own.map((product) => (
-        <Learning key={product.model.name} {...{ product, operator, onChanged }} />
-      ))}
-      {own.length > 0 && <LineRates model={own[0].model} />}
+{own.map((product, i) => (
+<Learning key={product.model.name} {...{ product, operator, onChanged }} isOneOfSeveral={own.length > 1}>
+{i === 0 && <LineRates model={product.model} />}
+</Learning>
+))}
     </>
   )
 }

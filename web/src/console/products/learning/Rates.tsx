@@ -1,4 +1,5 @@
 import { Fragment } from 'react'
+import { Fold } from '../../../ui/Fold.tsx'
 import { usePolled } from '../../../ui/hooks.ts'
 import type { ErrorRates, ModelRef, Rate } from '../../../wire.gen.ts'
 import { api } from './api.ts'
@@ -54,9 +55,10 @@ export function LineRates({ model }: { model: ModelRef }) {
   const text = useTexts(texts)
   const { value, error } = usePolled(() => api.lineRates(model.name), pollInterval, model.digest)
   return (
-    <section className="card learning">
-      <h2>{text.onTheLine}</h2>
-      {value?.map(({ recipe, rates, called, passed, spotCheckEvery, returned, escapesAtLeast }) => (
+    <>
+{value?.map(({ recipe, returned, escapesAtLeast }) => escapesAtLeast > 0 && <p key={recipe} className="hint">{text.atLeast(percent(escapesAtLeast), returned)}</p>)}
+<Fold title={text.onTheLine}>
+      {value?.map(({ recipe, rates, called, passed, spotCheckEvery }) => (
         <Fragment key={recipe}>
           <RateTable
             title={`${text.recipes} ${recipe}`}
@@ -72,13 +74,13 @@ export function LineRates({ model }: { model: ModelRef }) {
             )}{' '}
             {passed.waiting > 0 && text.checksWait(passed.waiting)}
           </p>
-          {escapesAtLeast > 0 && <p>{text.atLeast(percent(escapesAtLeast), returned)}</p>}
           {rates.escapes.of === 0 && (
-            <p className="hint">{spotCheckEvery ? text.decideSpotChecks : text.noSpotChecks}</p>
+            <p>{spotCheckEvery ? text.decideSpotChecks : text.noSpotChecks}</p>
           )}
         </Fragment>
       ))}
+</Fold>
       {error && <p className="error">{error}</p>}
-    </section>
+    </>
   )
 }

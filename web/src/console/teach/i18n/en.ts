@@ -27,8 +27,7 @@ export const en = {
   },
   choose: 'Choose files',
   stop: (n: number, total: number) => `Stop (${n} of ${total})`,
-  notKept: (n: number) =>
-    `Frames without a full-size image: ${n}. Use setup mode, or set keep: {pass: all} in the station’s current recipe.`,
+  notKept: (n: number) => `Images that were not kept at full size: ${n}. Put the station into setup mode, and take them again.`,
   unreadable: (names: string) => `Not added, because they are no readable 8-bit images: ${names}`,
   labels: { good: 'Good', bad: 'Bad', out: 'Leave out' },
   chosen: (n: number, total: number) => `${n} of ${total} chosen`,
@@ -88,21 +87,20 @@ export const en = {
   abort: 'Stop',
   result: 'What the model finds',
   stale: 'Changed since: teach again',
-  heldOut:
-    'Each part was judged by a model that had not seen it. “Up to” is the limit at 95 % confidence, for parts like these.',
-  noBadParts: 'What it misses is unknown. Add bad parts to find out.',
+  heldOut: 'Each part was judged by a model that had not seen it.',
+  noBadParts: 'Add bad parts to find out what it misses.',
   selected: (n: number) =>
     `A model had already flagged ${n} of the bad parts. Those are the easy ones, so it may miss more than this says.`,
   missed: 'Missed',
-  falseCall: 'Wrongly flagged',
+  falseCall: 'False call',
   showMisses: (n: number) => `Show misses (${n})`,
-  showFalseCalls: (n: number) => `Show wrongly flagged (${n})`,
+  showFalseCalls: (n: number) => `Show false calls (${n})`,
   showLeftOut: (n: number) => `Show images not counted (${n})`,
   showUnmarked: (n: number) => `Add missing boxes (${n})`,
   thresholdRise: (regions: number, factor: string) =>
-    `Each of a part’s ${regions} regions or views can be wrongly flagged, which pushes the threshold up. ` +
-    `A defect must stand out ${factor} times as much as with a single region, so faint defects may pass. ` +
-    'Add images of bad parts, review more good parts, or use fewer regions.',
+    `Each of a part’s ${regions} areas or views can be wrongly flagged, which pushes the threshold up. ` +
+    `A defect must stand out ${factor} times as much as with a single area, so faint defects may pass. ` +
+    'Add images of bad parts, review more good parts, or use fewer areas.',
   missesMany: 'It misses more than a fifth. This helps, in this order:',
   tried: 'Grades and sizes tried',
   input: 'Input, px',
@@ -137,11 +135,7 @@ export const en = {
   settings: 'Settings',
   advanced: 'Advanced',
   advancedResult: 'Advanced: the models that were tried',
-  found: (found: number, bad: number, [n, of]: Odds) =>
-    `Found ${found} of ${bad} bad parts, so up to ${n} in ${of} others could be missed.`,
-  flagged: (flagged: number, good: number, [n, of]: Odds) =>
-    `Wrongly flagged ${flagged} of ${good} good parts, so up to ${n} in ${of} could be flagged.`,
-  untested: 'Not yet tested with bad parts.',
+  quality: {	both: (missed: number, bad: number, falseCalls: number, good: number) => `Missed ${missed} of ${bad}, false calls ${falseCalls} of ${good}`, onlyBad: (missed: number, bad: number) => `Missed ${missed} of ${bad}`, onlyGood: (falseCalls: number, good: number) => `False calls ${falseCalls} of ${good}. Not yet tested with bad parts.`, missedLimit: ([n, of]: Odds) => `Up to ${n} in ${of} bad parts could be missed.`, falseCallLimit: ([n, of]: Odds) => `Up to ${n} in ${of} good parts could be wrongly flagged, which is a false call.`, limitHint: '“Up to” is the limit at 95 % confidence, for parts like these.'},
   whenTaught: (model: string) => (model ? `When ${model} was taught:` : 'When taught:'),
   tooFewBad: (needed: number) =>
     `These are too few bad parts to tell whether it misses less than a fifth. ${needed} in all would do, if it finds all the new ones.`,
@@ -202,14 +196,13 @@ export const en = {
   discard: 'Discard',
   teachTitle: (tool: string) => `Teach ${tool}`,
   teachIntro:
-    'Give one whole image each of 20 or more good parts. The check learns from its own areas in them.',
-  teachAnew:
-    'The new version knows only the images for teaching, and none of the decisions that were learned.',
+    'Give one whole image each of 20 or more good parts. The check is taught from its own areas in them.',
+  teachAnew: 'The new model knows only the images for teaching, and none of the operators’ decisions.',
   unusedImages: (n: number) => `Good images in the filmstrip that are not taught yet: ${n}.`,
   fromCollection: (good: number) =>
     `Start from the product’s images for teaching, which show ${good} good parts`,
   badRegions:
-    'On a bad part, draw a box in each area that is bad. Its other areas are not learned.',
+    'On a bad part, draw a box in each area that is bad. Its other areas are not taught.',
   budgetRaised: (ms: number) =>
     `The time allowed for an image was too short for this model, and is now ${ms} ms.`,
   taught: (n: number) =>
@@ -219,7 +212,7 @@ export const en = {
   steps: {
     locate: 'Find the part',
     screen: 'Compare the images',
-    learn: (n: number) => `Learn model ${n}`,
+    learn: (n: number) => `Teach the model, attempt ${n}`,
     finish: 'Finish the model',
     load: 'Load the model',
   },

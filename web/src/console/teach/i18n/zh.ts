@@ -21,19 +21,18 @@ export const zh: typeof en = {
   drop: { good: '良品：将图像拖到此处。', bad: '不良品（如有）：将图像拖到此处。' },
   choose: '选择文件',
   stop: (n, total) => `停止（${n} / ${total}）`,
-  notKept: (n) =>
-    `${n} 帧未保存全尺寸图像。请使用调试模式，或在该工位当前的配方中设置 keep: {pass: all}。`,
+  notKept: (n) => `${n} 张图像未以全尺寸保存。请将工位切换到调试模式后重新采集。`,
   unreadable: (names) => `以下文件不是可读的 8 位图像，未添加：${names}`,
   labels: { good: '良品', bad: '不良', out: '排除' },
   chosen: (n, total) => `已选 ${n} / ${total}`,
   fewImages: '良品图像少于 20 张时，误报可能较多。',
-  hidesMost: '忽略区域遮住了图像的大部分。请缩小区域，或确认。',
+  hidesMost: '忽略范围遮住了图像的大部分。请缩小范围，或确认。',
   acceptHidden: (percent) =>
-    `忽略区域遮住了图像内容的 ${percent} %。我接受该区域内的缺陷不会被检出。`,
-  regions: '忽略区域',
-  regionsHint: '拖动框选每件都不同的位置，例如日期码。区域内的缺陷不会被检出。',
-  region: (n) => `区域 ${n}`,
-  addRegion: '添加区域',
+    `忽略范围遮住了图像内容的 ${percent} %。我接受该范围内的缺陷不会被检出。`,
+  regions: '忽略范围',
+  regionsHint: '拖动框选每件都不同的位置，例如日期码。范围内的缺陷不会被检出。',
+  region: (n) => `范围 ${n}`,
+  addRegion: '添加范围',
   remove: '删除',
   edge: {
     x1: '左',
@@ -79,8 +78,8 @@ export const zh: typeof en = {
   abort: '停止',
   result: '模型的检出情况',
   stale: '已有更改：请重新示教',
-  heldOut: '每个工件都由未见过它的模型判定。“最多”是针对同类工件的 95 % 置信上限。',
-  noBadParts: '漏检情况未知。请添加不良品来验证。',
+  heldOut: '每个工件都由未见过它的模型判定。',
+  noBadParts: '请添加不良品，以了解漏检情况。',
   selected: (n) => `其中 ${n} 件不良品此前已被模型报出，属于较易检出的缺陷，因此实际漏检可能更多。`,
   missed: '漏检',
   falseCall: '误报',
@@ -89,9 +88,9 @@ export const zh: typeof en = {
   showLeftOut: (n) => `查看未计入的图像（${n}）`,
   showUnmarked: (n) => `补画缺陷框（${n}）`,
   thresholdRise: (regions, factor) =>
-    `工件的 ${regions} 个区域或视图都可能误报，因此阈值被抬高。` +
-    `缺陷的显著程度须达到单个区域时的 ${factor} 倍，轻微缺陷可能漏检。` +
-    '请添加不良品图像、提高良品复判比例，或减少区域。',
+    `工件的 ${regions} 个范围或视图都可能误报，因此阈值被抬高。` +
+    `缺陷的显著程度须达到单个范围时的 ${factor} 倍，轻微缺陷可能漏检。` +
+    '请添加不良品图像、提高良品复判比例，或减少范围。',
   missesMany: '漏检超过五分之一。请按以下顺序改进：',
   tried: '已尝试的等级和尺寸',
   input: '输入（像素）',
@@ -124,11 +123,7 @@ export const zh: typeof en = {
   settings: '设置',
   advanced: '高级',
   advancedResult: '高级：已尝试的模型',
-  found: (found, bad, [n, of]) =>
-    `${bad} 件不良品中检出 ${found} 件，因此每 ${of} 件最多可能漏检 ${n} 件。`,
-  flagged: (flagged, good, [n, of]) =>
-    `${good} 件良品中误报 ${flagged} 件，因此每 ${of} 件最多可能误报 ${n} 件。`,
-  untested: '尚未用不良品测试。',
+  quality: {both: (missed, bad, falseCalls, good) => `漏检 ${missed} / ${bad}，误报 ${falseCalls} / ${good}`, onlyBad: (missed, bad) => `漏检 ${missed} / ${bad}`, onlyGood: (falseCalls, good) => `误报 ${falseCalls} / ${good}。尚未用不良品测试。`, missedLimit: ([n, of]) => `每 ${of} 件不良品最多可能漏检 ${n} 件。`, falseCallLimit: ([n, of]) => `每 ${of} 件良品最多可能误报 ${n} 件。`, limitHint: '“最多”是针对同类工件的 95 % 置信上限。'},
   whenTaught: (model) => (model ? `${model} 示教时：` : '示教时：'),
   tooFewBad: (needed) =>
     `不良品太少，无法判断漏检是否低于五分之一。若新增的全部检出，总共 ${needed} 件即可。`,
@@ -143,16 +138,16 @@ export const zh: typeof en = {
   smallDefect: '缺陷对模型而言过小',
   showSmall: (n) => `查看过小的缺陷（${n}）`,
   tooSmall:
-    '部分已标注的缺陷缩小后不足模型的三个像素。请靠近拍摄、只检查较小的区域或将区域划分为网格，或为每个工件留出更多时间。',
+    '部分已标注的缺陷缩小后不足模型的三个像素。请靠近拍摄、只检查较小的范围或将范围划分为网格，或为每个工件留出更多时间。',
   guessOnBackground: '此推测框似乎位于背景上。请拖动框选真正的缺陷。',
   defectIsThere: '缺陷确在此处',
   backgroundVaries: '各图像的背景不一致。',
-  tighten: '如果良品在背景处被误报，请让检查区域更贴近工件。',
+  tighten: '如果良品在背景处被误报，请让检查范围更贴近工件。',
   outlineHint:
     '模型可以忽略此轮廓以外的内容。轮廓外的缺陷不会被检出，因此每个工件都必须位于轮廓内。轮廓不一定有帮助，请比较前后的结果。',
   foundByEdges: '按边缘定位并裁出每个工件。',
   foundBySilhouette: '按剪影定位并裁出每个工件。',
-  cropHint: '阴影区域不会被检查。如果工件伸入该区域，或旁边还有其他工件，则不会判为合格。',
+  cropHint: '阴影范围不会被检查。如果工件伸入该范围，或旁边还有其他工件，则不会判为合格。',
   useWholeImage: '检查整幅图像',
   wholeInspected: '已按您的选择检查整幅图像。',
   useCrop: '裁出工件',
@@ -180,11 +175,11 @@ export const zh: typeof en = {
   resume: '继续示教',
   discard: '放弃',
   teachTitle: (tool) => `示教 ${tool}`,
-  teachIntro: '请提供 20 个以上良品的完整图像，每件一张。此检查只学习图像中属于它的区域。',
-  teachAnew: '新版本只学习用于示教的图像，不包含此前学过的判定。',
+  teachIntro: '请提供 20 个以上良品的完整图像，每件一张。此检查项只使用图像中属于它的范围。',
+  teachAnew: '新模型只使用示教图像，不包含操作员的判定。',
   unusedImages: (n) => `图像列表中尚未用于示教的良品图像：${n} 张。`,
   fromCollection: (good) => `以产品的示教图像为基础（含 ${good} 件良品）`,
-  badRegions: '对于不良品，请在每个不良区域内画框。其余区域不会被学习。',
+  badRegions: '对于不良品，请在每个不良范围内画框。其余范围不用于示教。',
   budgetRaised: (ms) => `每张图像的时限对此模型过短，已改为 ${ms} 毫秒。`,
   taught: (n) => `已从 ${n} 个样例示教。点击“完成”后，这些图像将用于测试以后的更改。`,
   leftOut: '以下图像未被采用：',
@@ -192,7 +187,7 @@ export const zh: typeof en = {
   steps: {
     locate: '查找工件',
     screen: '比较图像',
-    learn: (n) => `学习第 ${n} 个候选模型`,
+    learn: (n) => `示教模型（第 ${n} 次尝试）`,
     finish: '完成模型',
     load: '加载模型',
   },

@@ -3,18 +3,17 @@ import { count } from '../../../i18n/helpers.ts'
 
 export const en = {
   class: 'Class',
-  last: 'Last parts',
+  last: 'Parts from the line',
   reload: 'Reload',
   leftOut: (reason: string[]) => `Left out: ${reason.join(', ')}.`,
   notJudged: (n: number) => `${n} not judged`,
   otherModel: (n: number) => `${n} of another model version`,
   otherSettings: (n: number) => `${n} of another template, alignment or tiling`,
-  title: 'Threshold',
+  title: 'Drag the threshold',
+  about: 'About this chart',
   wildcard: 'All defects',
   otherClasses: 'All other defects',
-  scores: 'Scores of good and bad parts',
-  basis: (model: string) =>
-    `The product’s images and the line’s latest parts, as model ${model} scores them.`,
+  basis: (model: string) => `The chart shows the product’s images and the line’s latest parts. Model: ${model}.`,
   chartHint:
     'Drag a line, or use the arrow keys (with Shift: 0.001). Click a bar to see its images. Each row has its own scale.',
   floor: (at: number) => `Scores below ${at} are not recorded.`,
@@ -23,28 +22,29 @@ export const en = {
   proposal: (at: number) => `The proposal is to review at ${at}.`,
   proposedFail: (at: number) => `Parts would fail at ${at}.`,
   atThreshold: 'At this threshold',
+  details: 'Confidence and details',
+  limits: 'Confidence limits',
   source: 'Source',
   sources: {
     chosen: 'Test images',
-    held_out: 'Taught, held out',
+    held_out: 'Taught images',
     recorded: 'Kept from the line',
-    learned: 'Taught, no fair test',
+    learned: 'Known to the model, so no fair test',
     line: 'Latest parts',
   },
-  flagged: 'Good, flagged',
-  missed: 'Bad, passed',
+  flagged: 'False calls',
+  missed: 'Missed',
   outOf: (n: number, of: number) => `${n} of ${of}`,
   upTo: (percent: number) => `up to ${percent} %`,
-  undecided: (flagged: number, of: number) =>
-    `Parts that nobody has decided: ${flagged} of ${of} flagged.`,
+  undecided: (flagged: number, of: number) => `Undecided: ${flagged} of ${of} flagged.`,
   limitHint:
-    '“Up to” is the limit at 95 % confidence. It is too low if you choose the threshold on these same images, and an unknown kind of defect may score lower.',
-  keepsShare: (percent: number, parts: number) =>
-    `Learning keeps your choice: a new model may flag ${percent} % of good parts, as measured on ${parts}.`,
+    '“Up to” is the limit at 95 % confidence. It is too low if you choose the threshold on these same images, ' +
+    'and an unknown kind of defect may score lower. ' +
+    'Each taught image was scored by a model that had not seen it.',
+  keepsShare: (percent: number, parts: number) => `If you teach again, the new model may also flag ${percent} % of good parts, as measured on ${parts}.`,
   undecidedCountAsGood: (n: number) =>
     `Fewer than 50 good parts are confirmed, so the flagged parts that nobody has decided count as good: ${n}.`,
-  marginNotKept: (parts: number) =>
-    `This threshold flags none of the ${parts} good parts. A new model’s threshold will lie just above all good scores, so your margin is not kept.`,
+  marginNotKept: (parts: number) => `If you teach again, set this threshold again too. Teaching moves it down to just above the ${parts} good parts.`,
   save: 'Save and release',
   releaseDraft: 'Release the draft with this threshold',
   saved: 'Released. The new version is active at all stations.',
@@ -71,9 +71,9 @@ export const en = {
     review: 'Flagged for review',
     fail: 'Failed',
     unknown: 'Unknown: score not recorded',
-    missed: 'Defective, missed',
+    missed: 'Missed',
     onlyByOthers: 'Defect missed, part flagged for another',
-    falseCalls: 'Good, wrongly flagged',
+    falseCalls: 'False calls',
     falseRejects: 'Good, failed',
     saved: 'Good, no longer flagged',
     undecidedReleased: 'Undecided, no longer flagged',
@@ -91,6 +91,5 @@ export const en = {
   saving: 'Saving…',
   confirmedPasses: (score: string) =>
     `a confirmed defect that scored ${score} is no longer flagged`,
-  cannotSave: (name: string) =>
-    `Only an engineer with access to all lines may save. In the recipe, class ${name} needs:`,
+  cannotSave: 'Only an engineer with access to all lines may save this threshold.',
 }

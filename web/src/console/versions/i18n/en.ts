@@ -10,7 +10,6 @@ export const en = {
     containment: 'Containment',
     models: 'Model versions',
   },
-  revision: (n: number) => `Revision ${n}`,
   draft: (id: number | string) => `Draft ${id}`,
   openDrafts: (n: number) => count(n, 'draft'),
   active: 'Active',
@@ -43,6 +42,7 @@ export const en = {
     name: 'Version',
     showAll: (n: number) => `Show all ${n}`,
     changed: 'What changed',
+    model: (title: string) => `Model ${title}`,
     changes: {
       rollback: 'Rollback',
       checksChanged: 'Checks',
@@ -67,14 +67,14 @@ export const en = {
     action: 'Retire',
     title: (name: string) => `Retire ${name}`,
     effect:
-      'No station can use this product afterwards. Its revisions, results and test sets are kept, ' +
+      'No station can use this product afterwards. Its versions, results and images are kept, ' +
       'and you can bring it back.',
     force: 'Even if a station has used it in the last 10 minutes. That station will stop.',
   },
   drafts: {
     title: 'Drafts',
     name: 'Draft',
-    none: 'No draft is open. A change that you save as a draft under Checks appears here.',
+    none: 'No draft is open.',
     showClosed: (n: number) => `Show ${n} closed`,
     onlyOpen: 'Hide closed',
     states: {
@@ -127,9 +127,9 @@ export const en = {
       'A replay shows what it would change.',
     notChecked: 'Not checked yet',
     pending: (sets: string) =>
-      `There is no current replay on test set ${sets}. Run one now, or the release runs it first.`,
+      `There is no current replay on the images “${sets}”. Run one now, or the release runs it first.`,
     blocked: 'This draft cannot be released as it is',
-    needsSecondPerson: 'This draft passed its checks, and needs a second person',
+    needsSecondPerson: 'This draft passed its tests, and needs a second person',
     seeReport: 'See the replay',
     sign: 'Sign as author',
     onlyAdmin: 'Only an admin can override the release rule.',
@@ -142,14 +142,14 @@ export const en = {
   replays: {
     name: (id: string) => `Replay ${id}`,
     ofDraft: 'All replays of this draft',
-    none: 'There is no replay yet. A replay tests a version on recorded parts, on live parts, or on a separate test set.',
+    none: 'There is no replay yet.',
     start: 'Run a replay',
     run: 'Start',
     effect:
       'A replay judges images again, and compares the verdicts. It changes nothing on the line.',
     judgeWith: 'Judged by',
     images: 'Images',
-    sources: { testSet: 'Test set', recorded: 'Recorded images', live: 'Live images' },
+    sources: { testSet: 'Labelled images', recorded: 'Recorded images', live: 'Live images' },
     sourceHints: {
       testSet:
         'Images that are known to be good or defective. Only these count for a release rule.',
@@ -163,7 +163,7 @@ export const en = {
       `Images that will stay unjudged: ${n}. They were kept reduced and lack pixels that are needed now, or their node is away.`,
     noSets: 'This product has no test images yet. Add some under Images, or use recorded images.',
     setSize: (defective: number, good: number) => `${defective} defective, ${good} good`,
-    onSet: (name: string) => `Test set ${name}`,
+    onSet: (name: string) => `Images “${name}”`,
     share: 'Share of the parts, %',
     hours: 'Duration, h',
     states: { running: 'Running', done: 'Done', failed: 'Failed', cancelled: 'Cancelled' },
@@ -180,7 +180,7 @@ export const en = {
     skipped: 'Skipped under load',
     gaps: (missing: number, unjudged: number) =>
       `The rates leave out images that are not kept (${missing}) or could not be judged (${unjudged}).`,
-    emptySet: 'The test set has no image to replay.',
+    emptySet: 'There is no image to replay.',
     noFrames: 'There is no matching image of this product.',
     images: 'Images',
     unseen: 'Images that are new to the model',
@@ -188,13 +188,14 @@ export const en = {
     truths: (defective: number, good: number, unknown: number) =>
       `${defective} defective, ${good} good, ${unknown} undecided`,
     draft: 'Draft',
+    baseline: 'Version then active',
     again: 'This test',
     missed: 'Defects passed',
     escapes: 'Missed, of bad parts that a person chose',
     unknown: 'unknown',
     noIndependent:
-      'The escape rate needs defects that no model has selected or learned. Add bad samples of your own to a test set.',
-    falseCalls: 'Wrongly flagged (good, but not passed)',
+      'The escape rate needs defects that no model has selected or learned. Add bad parts of your own under Images.',
+    falseCalls: 'False calls',
     refused: 'Defective, not judged',
     passed: 'Passed',
     time: 'Time: median / p99',
@@ -232,7 +233,7 @@ export const en = {
     classes: (n: number) => count(n, 'class', 'classes'),
     usedBy: (names: string) => `used by ${names}`,
     unused: 'used by no product',
-    pinned: 'The recipe names a version of this model. To use another, edit the recipe.',
+    pinned: 'The product names a version of this model. To use another, change the model under Checks.',
     failed: 'Cannot load',
     loading: 'Loading',
     runsOn: (devices: string) => `Loaded on ${devices}`,
@@ -249,11 +250,11 @@ export const en = {
     effects: {
       activate:
         'Every product that follows this model switches to this version. ' +
-        'A learned version brings its proposed thresholds. With any other, the product keeps its own. ' +
+        'A version taught with decisions brings its proposed thresholds. With any other, the product keeps its own. ' +
         'The version is loaded and checked first, which can take minutes. If the gate objects, it is kept as a draft.',
       rollback:
         'Every product that follows this model switches back. ' +
-        'A product revision that was released together with the present version goes back too.',
+        'Any change that was released together with the present version goes back too.',
       remove: 'Its files are deleted on all nodes. To use it again, you must upload it again.',
     },
   },

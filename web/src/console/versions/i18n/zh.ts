@@ -9,7 +9,6 @@ export const zh: typeof en = {
     containment: '围堵',
     models: '模型版本',
   },
-  revision: (n) => `修订版 ${n}`,
   draft: (id) => `草稿 ${id}`,
   openDrafts: (n) => `${n} 个草稿`,
   active: '当前使用',
@@ -25,7 +24,7 @@ export const zh: typeof en = {
   onlyAllLines: '回放报告涵盖所有产线，而您的账户仅限于部分产线。',
   summary: {
     retired: '此产品已停用，任何工位都不能使用它。历史记录仍然保留。',
-    notReleased: '此产品尚未发布任何修订版。',
+    notReleased: '此产品尚未发布任何版本。',
   },
   frames: {
     from: '开始时间',
@@ -42,6 +41,7 @@ export const zh: typeof en = {
     name: '版本',
     showAll: (n) => `显示全部 ${n} 个`,
     changed: '更改项',
+    model: (title) => `模型 ${title}`,
     changes: {
       rollback: '回滚',
       checksChanged: '检查项',
@@ -62,13 +62,13 @@ export const zh: typeof en = {
   retire: {
     action: '停用',
     title: (name) => `停用 ${name}`,
-    effect: '停用后任何工位都不能使用此产品。其修订版、结果和测试集仍会保留，可随时恢复。',
+    effect: '停用后任何工位都不能使用此产品。其版本、结果和图像仍会保留，可随时恢复。',
     force: '即使最近 10 分钟内有工位用过它也停用。该工位将停止。',
   },
   drafts: {
     title: '草稿',
     name: '草稿',
-    none: '没有待处理的草稿。在“检查项”中保存为草稿的更改会显示在这里。',
+    none: '没有待处理的草稿。',
     showClosed: (n) => `显示 ${n} 个已关闭的草稿`,
     onlyOpen: '隐藏已关闭的',
     states: { open: '未发布', stale: '已过时', released: '已发布', discarded: '已放弃' },
@@ -111,7 +111,7 @@ export const zh: typeof en = {
     nothingToCheck:
       '没有可供检查的依据：既无发布规则，也无已确认的缺陷。回放可以显示它带来的变化。',
     notChecked: '尚未检查',
-    pending: (sets) => `测试集 ${sets} 还没有最新的回放。可以现在运行，否则发布时会先运行。`,
+    pending: (sets) => `图像“${sets}”还没有最新的回放。可以现在运行，否则发布时会先运行。`,
     blocked: '此草稿目前不能发布',
     needsSecondPerson: '检查已通过，等待第二人发布',
     seeReport: '查看回放',
@@ -126,15 +126,15 @@ export const zh: typeof en = {
   replays: {
     name: (id) => `回放 ${id}`,
     ofDraft: '此草稿的全部回放',
-    none: '还没有回放。回放可用已记录的工件、实时工件或独立测试集来测试某个版本。',
+    none: '还没有回放。',
     start: '运行回放',
     run: '开始',
     effect: '回放会重新判定图像并比较结果，不影响产线。',
     judgeWith: '判定依据',
     images: '图像',
-    sources: { testSet: '测试集', recorded: '已记录的图像', live: '实时图像' },
+    sources: { testSet: '已标注的图像', recorded: '已记录的图像', live: '实时图像' },
     sourceHints: {
-      testSet: '已知为良品或有缺陷的图像。只有测试集的回放计入发布规则。',
+      testSet: '已知为良品或有缺陷的图像。只有这些图像的回放计入发布规则。',
       recorded: '产线检测过的图像。合格工件以产品保留的图像为限。',
       live: '草稿同时判定从现在起到达的图像，其结果仅作记录。',
     },
@@ -144,7 +144,7 @@ export const zh: typeof en = {
       `${n} 张图像将无法判定：它们以缩减形式保存，缺少现在所需的像素，或其节点离线。`,
     noSets: '此产品还没有测试图像。请在“图像”中添加，或使用已记录的图像。',
     setSize: (defective, good) => `缺陷 ${defective}，良品 ${good}`,
-    onSet: (name) => `测试集 ${name}`,
+    onSet: (name) => `图像“${name}”`,
     share: '工件比例（%）',
     hours: '时长（小时）',
     states: { running: '运行中', done: '已完成', failed: '失败', cancelled: '已取消' },
@@ -161,19 +161,20 @@ export const zh: typeof en = {
     skipped: '因负载跳过',
     gaps: (missing, unjudged) =>
       `比率不含未保留的图像（${missing}）和未能判定的图像（${unjudged}）。`,
-    emptySet: '测试集中没有可回放的图像。',
+    emptySet: '没有可回放的图像。',
     noFrames: '此产品没有符合条件的图像。',
     images: '图像',
     unseen: '模型未见过的图像',
     learned: '用于示教模型的图像',
     truths: (defective, good, unknown) => `缺陷 ${defective}，良品 ${good}，未确认 ${unknown}`,
     draft: '草稿',
+    baseline: '当时的版本',
     again: '重新判定',
     missed: '漏检数',
     escapes: '漏检率（人工挑选的不良品）',
     unknown: '未知',
-    noIndependent: '漏检率需要未经模型挑选或学习的缺陷。请将人工挑选的不良样品加入测试集。',
-    falseCalls: '误报（良品却未合格）',
+    noIndependent: '漏检率需要未经模型挑选或学习的缺陷。请在“图像”中添加人工挑选的不良品。',
+    falseCalls: '误报',
     refused: '有缺陷，未判定',
     passed: '合格',
     time: '耗时：中位数 / p99',
@@ -211,7 +212,7 @@ export const zh: typeof en = {
     classes: (n) => `${n} 个类别`,
     usedBy: (names) => `用于 ${names}`,
     unused: '没有产品使用',
-    pinned: '配方指定了此模型的版本。如需使用其他版本，请编辑配方。',
+    pinned: '产品指定了此模型的版本。如需使用其他版本，请在“检查项”中更改模型。',
     failed: '无法加载',
     loading: '加载中',
     runsOn: (devices) => `已加载到 ${devices}`,
@@ -228,7 +229,7 @@ export const zh: typeof en = {
     effects: {
       activate:
         '跟随此模型的所有产品都会切换到该版本。' +
-        '学习得到的版本会带上其建议阈值；其他版本沿用产品现有的阈值。' +
+        '用判定示教得到的版本会带上其建议阈值；其他版本沿用产品现有的阈值。' +
         '系统会先加载并检查该版本，可能需要几分钟。若发布检查不通过，将保存为草稿。',
       rollback: '跟随此模型的所有产品都会切换回去。与当前版本一同发布的产品也会回退。',
       remove: '所有节点上的文件都将被删除。如需再次使用，必须重新上传。',
