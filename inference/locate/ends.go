@@ -183,7 +183,7 @@ func axesOf(outline, hull []inspection.Point) (axes []complex128) {
 			axes = append(axes, axis)
 		}
 	}
-	sides := sidesOf(thinHalves(outline, len(outline)/2, straightness))
+	sides := sidesOf(vision.Simplify(outline, straightness))
 	slices.SortStableFunc(sides, func(a, b complex128) int { return int(cmplx.Abs(b)) - int(cmplx.Abs(a)) })
 	for _, side := range sides {
 		if cmplx.Abs(side) >= minSide*float64(len(outline)) {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 )
@@ -17,32 +18,10 @@ func simplify(polygon []inspection.Point, tolerance float64) []inspection.Point 
 		ring[i] = inspection.Point{X: math.Round(p.X), Y: math.Round(p.Y)}
 	}
 	ring = append(ring, ring[0])
-	if out := thinHalves(ring, len(ring)/2, tolerance); len(out) >= 3 && recipe.PolygonProblem(out) == "" {
+	if out := vision.Simplify(ring, tolerance); len(out) >= 3 && recipe.PolygonProblem(out) == "" {
 		return out
 	}
 	return inspection.ConvexHull(ring)
-}
-
-// thin simplifies a line with the Ramer-Douglas-Peucker algorithm. The result omits the line's last point.
-func thin(line []inspection.Point, tolerance float64) []inspection.Point {
-	first := line[0]
-	last := line[len(line)-1]
-	furthest := 0
-	limit := tolerance * distance(first, last)
-	for i, p := range line {
-		if d := math.Abs((last.X-first.X)*(p.Y-first.Y) - (last.Y-first.Y)*(p.X-first.X)); d > limit {
-			furthest = i
-			limit = d
-		}
-	}
-	if furthest == 0 {
-		return []inspection.Point{first}
-	}
-	return thinHalves(line, furthest, tolerance)
-}
-
-func thinHalves(line []inspection.Point, split int, tolerance float64) []inspection.Point {
-	return append(thin(line[:split+1], tolerance), thin(line[split:], tolerance)...)
 }
 
 // mapped returns a copy of the area with the function `to` applied to each corner.

@@ -123,10 +123,13 @@ func (b Bitmap) Components() [][]int {
 // Contour traces the boundary of a connected component clockwise, and returns it as a polygon. The argument `first`
 // must be the leftmost pixel of the component's top row.
 func (b Bitmap) Contour(first int) []inspection.Point {
+	return traceContour(image.Pt(first%b.W, first/b.W), b.Has)
+}
+
+func traceContour(start image.Point, has func(x, y int) bool) []inspection.Point {
 	// The trace walks along the lines between pixels. rightOf[heading] is the offset from the current position to the
 	// pixel ahead on the right.
 	rightOf := [4]image.Point{{}, {X: -1}, {X: -1, Y: -1}, {Y: -1}}
-	start := image.Pt(first%b.W, first/b.W)
 	var corners []inspection.Point
 	for at, heading := start, 0; ; {
 		corners = append(corners, inspection.Point{X: float64(at.X), Y: float64(at.Y)})
@@ -136,9 +139,9 @@ func (b Bitmap) Contour(first int) []inspection.Point {
 		right := at.Add(rightOf[heading])
 		left := at.Add(rightOf[(heading+3)%4])
 		switch {
-		case !b.Has(right.X, right.Y):
+		case !has(right.X, right.Y):
 			heading = (heading + 1) % 4
-		case b.Has(left.X, left.Y):
+		case has(left.X, left.Y):
 			heading = (heading + 3) % 4
 		}
 	}

@@ -55,24 +55,10 @@ func (c checker) outlines(crop *picture) (marks []inspection.Mark) {
 		default:
 			mark = inspection.Mark{Role: inspection.MarkObject, Label: strconv.Itoa(number)}
 		}
-		mark.Points = hullOf(pixels, b.bounds).Map(crop.ToFrame)
+		mark.Points = inspection.Polygon(pixels.Outline()).Map(crop.ToFrame)
 		marks = append(marks, mark)
 	})
 	return marks
-}
-
-// hullOf returns the convex hull of the pixels, which have the given bounds.
-func hullOf(pixels vision.Region, bounds image.Rectangle) inspection.Polygon {
-	rows := make([]image.Rectangle, bounds.Dy())
-	for _, r := range pixels {
-		row := &rows[r.Y-bounds.Min.Y]
-		*row = row.Union(image.Rect(r.X1, r.Y, r.X2, r.Y+1))
-	}
-	var corners []inspection.Point
-	for _, row := range slices.DeleteFunc(rows, image.Rectangle.Empty) {
-		corners = append(corners, inspection.BoxOf(row).Polygon()...)
-	}
-	return inspection.ConvexHull(corners)
 }
 
 const (

@@ -3,6 +3,8 @@ package count
 import (
 	"maps"
 	"testing"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 func TestEachWrongBlobIsADefect(t *testing.T) {
@@ -13,5 +15,20 @@ func TestEachWrongBlobIsADefect(t *testing.T) {
 	}
 	if want := map[string]int{"below_limit r/smallest_area": 2, ClassUnknownObject: 2}; !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestAnOutlineFollowsANotch(t *testing.T) {
+	notched := func(x, y float64) float64 { return max(disc(100, 60, 30)(x, y), -disc(125, 60, 15)(x, y)) }
+	marks := tray(notched).Sketch(t, whole, "count: {object: dark, min_area_px: 2000, min: 1, max: 1}")
+	objects := marks[inspection.MarkObject]
+	if len(objects) != 1 {
+		t.Fatalf("got the marks %v, want one object", marks)
+	}
+	outline := inspection.Area{Polygon: objects[0].Points}
+	for x, want := range map[float64]bool{68: false, 72: true, 108: true, 112: false, 120: false} {
+		if got := outline.Contains(inspection.Point{X: x, Y: 60}); got != want {
+			t.Errorf("the outline contains (%v, 60): got %v, want %v", x, got, want)
+		}
 	}
 }
