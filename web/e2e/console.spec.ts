@@ -22,6 +22,6 @@ test("the operator's views load no console code", async ({ node, page, review })
   await expect(page.getByRole('button', { name: 'Print' })).toBeVisible()
   expect(await marksLoaded()).toEqual([])
 
-  await page.getByRole('link', { name: 'Console' }).click()
+  await page.getByRole('link', { name: 'Stations', exact: true }).click()
   await expect.poll(marksLoaded).toEqual(marks)
 })

@@ -91,7 +91,7 @@ test('images are uploaded once, and serve the editor, the test and teaching', as
   })
 
   await test.step('many are labelled at once, and calling a bad one good needs a reason', async () => {
-    await review.button('Label many images').click()
+    await review.button('Show all 12').click()
     await sample('bad-0').click()
     await sample('bad-4').click({ modifiers: ['Shift'] })
     await review.button('Label as bad').click()
@@ -107,6 +107,7 @@ test('images are uploaded once, and serve the editor, the test and teaching', as
 
   await test.step('teaching takes the good ones', async () => {
     await addCheck(review, /^Surface/, size, [40, 40, 440, 440])
+    await expect(panel(page).getByRole('combobox', { name: 'Model' })).not.toContainText(/pcb-pair|steel/)
     await review.button('Teach').click()
     await chooseGrade(review, 'fast')
     await page.getByLabel('Seconds from one part').fill('60')

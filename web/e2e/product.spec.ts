@@ -3,7 +3,7 @@ import { appendFileSync, cpSync, writeFileSync } from 'node:fs'
 import type { Page } from '@playwright/test'
 import { auditConsole } from './support/audit.ts'
 import { addCheck, bar, canvas, expectNoScrolling, expectVerdict } from './support/editor.ts'
-import { field, marks, panel, placeOf, tryFiles } from './support/editor.ts'
+import { cutOffOptions, field, marks, panel, placeOf, tryFiles } from './support/editor.ts'
 import { expect, test } from './support/fixtures.ts'
 import { openTab, saveAndRelease, saveDraft } from './support/journey.ts'
 import type { AssayNode } from './support/node.ts'
@@ -62,8 +62,8 @@ const unfold = (page: Page) => page.getByText('Advanced settings').click()
 
 async function openYaml(review: ReviewPage) {
   await review.button('Advanced').click()
-  await review.button('Recipe as YAML').click()
-  return review.page.getByRole('textbox', { name: 'Recipe as YAML' })
+  await review.button('Product as YAML').click()
+  return review.page.getByRole('textbox', { name: 'Product as YAML' })
 }
 
 async function replaceTemplate(review: ReviewPage, file: string) {
@@ -319,6 +319,7 @@ test('each kind of check passes the template at once, and shows why a bad part f
     await page.getByLabel('Box 2: Which edge').selectOption('inner')
     await page.getByLabel('Side of a good part').selectOption('behind')
     await expect(bar(page, 'Distance')).toContainText('Distance -')
+    expect(await cutOffOptions(page)).toEqual([])
     await auditConsole(review, 'product-distance', { quick: true })
     const text = await openYaml(review)
     await text.press('Control+End') // only the lines near the visible ones are rendered
@@ -403,7 +404,7 @@ test('shapes follow mouse, keyboard and fingers, and no edit is lost', async ({
     await panel(page).getByRole('button', { name: 'Template', exact: true }).click()
     await review.button('Draw a pattern').click()
     await page.keyboard.press('Enter')
-    await expect(page.getByLabel('Position of the part')).toHaveValue('rigid')
+    await expect(review.button(/^Parts of an exact shape/)).toHaveAttribute('aria-pressed', 'true')
     // The pattern shows only the round bore. The node notices when it loads the recipe.
     await expect(page.locator('.panel-foot')).toContainText('symmetry')
     await page.setViewportSize({ width: 820, height: 1100 })
@@ -417,7 +418,7 @@ test('shapes follow mouse, keyboard and fingers, and no edit is lost', async ({
     await asked
     await expect(review.button('Discard edits')).toBeEnabled()
     appendFileSync(node.path('recipes/lid.yaml'), 'max_defects: 7\n')
-    await review.button(/^Apply my edits to revision/).click()
+    await review.button('Apply my edits to the active version').click()
     await expect(await openYaml(review)).toContainText(
       /box: \[2\d\d, 3\d\d, 3\d\d, 3[67]\d\]\} +# its print differs.*max_defects: 7/,
     )

@@ -69,8 +69,9 @@ test('teaching shows its crop, and the editor offers both locators', async ({
   await review.screenshot('product-cut-out')
   await review.button('Change how the part is located').click()
   await expect(page.locator('.canvas-title')).toContainText('this one is cut out')
-  await expect(page.getByLabel('Position of the part')).toHaveValue('silhouette')
+  await expect(review.button(/^Parts whose shape varies/)).toHaveAttribute('aria-pressed', 'true')
   await expect(page.getByLabel('Hide the background')).toBeChecked()
+await page.getByText('Limits of the search').click()
   await page.getByLabel('Largest length').fill('200')
   await auditConsole(review, 'product-silhouette', { findFaults: axeViolations })
   await page.getByLabel('Symmetry').selectOption('')
@@ -79,8 +80,11 @@ test('teaching shows its crop, and the editor offers both locators', async ({
   await expect(review.button(/^A dimension/)).toBeHidden()
   await review.button('Change how the part is located').click()
   await review.button(/Parts of an exact shape/).click()
-  await expect(page.getByLabel('Position of the part')).toHaveValue('rigid')
+  await expect(review.button(/^Parts of an exact shape/)).toHaveAttribute('aria-pressed', 'true')
   await expect(page.getByLabel('Largest length')).toBeHidden()
+  await page.getByLabel('Symmetry').selectOption('2')
+  await page.getByLabel('Number of poses').fill('36')
+  await expect(page.getByLabel('Symmetry')).toHaveValue('36')
 })
 
 test('parts that point the same way get an angle limit, which one click lifts', async ({

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { formatAge, formatDuration, pickLabel, textsFor } from '../src/i18n/index.ts'
+import { formatAge, formatDuration, formatFixed, pickLabel, textsFor } from '../src/i18n/index.ts'
 
 test("a class has the recipe's label in the language, else the English one, else the model's name", () => {
   const labels = { en: 'Short circuit', 'zh-CN': '短路' }
@@ -17,4 +17,8 @@ test('an age is given in its largest unit', () => {
 test('a duration is rounded to a unit that a person can read', () => {
   const texts = [12.4, 2512, 59_900, 3_599_993].map((ms) => formatDuration(ms, textsFor('en')))
   expect(texts).toEqual(['12 ms', '2.5 s', '1 min', '1 h'])
+})
+
+test('a number that rounds to zero has no sign', () => {
+  expect([-0.04, -0.06, 12].map((it) => formatFixed(it, 1))).toEqual(['0.0', '-0.1', '12.0'])
 })

@@ -28,7 +28,7 @@ func Handler(cameras Cameras, metrics http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", metrics)
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintln(w, "This is a camera agent. Its cameras are on a node's page, under Console > Stations.")
+		fmt.Fprintln(w, "This is a camera agent. Its cameras are on a node's page, under Stations.")
 	})
 	mux.HandleFunc("GET /api/status", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")

@@ -33,7 +33,7 @@ func (c *command) runCommand() *cobra.Command {
 		Long: "Stream all configured cameras until interrupted. A camera that fails affects no other. The " +
 			"file is read again\n" +
 			"when it changes and on SIGHUP; cameras whose settings are unchanged keep streaming.\n\n" +
-			"Without a file, the agent starts with no camera. Add one on a node's page, under Console > Stations,\n" +
+			"Without a file, the agent starts with no camera. Add one on a node's page, under Stations,\n" +
 			"which also has the live image and the settings. Changes there are written to the file.\n\n" +
 			"Exit status: 0 every frame and gap was recorded, 3 some were not, 1 an error, 2 wrong usage.",
 		Example: "  assay cameras run --config /etc/assay/cameras.yaml",
@@ -100,7 +100,7 @@ func (c *command) run(ctx context.Context, listen string, log *slog.Logger) erro
 	if c.JSON {
 		_ = c.PrintJSON(map[string]string{"listen": addr.String()}) // keep running even if stdout is closed
 	} else {
-		fmt.Fprintln(c.Out, "The agent runs. See and add its cameras on a node's page, under Console > Stations.")
+		fmt.Fprintln(c.Out, "The agent runs. See and add its cameras on a node's page, under Stations.")
 	}
 	if err := a.Run(ctx); err != nil {
 		return &cli.CheckError{Reason: err.Error()}

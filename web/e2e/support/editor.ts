@@ -69,6 +69,21 @@ export async function expectNoScrolling(page: Page): Promise<void> {
   await expect(page.locator('.recipe-editor')).toBeInViewport({ ratio: 1 })
 }
 
+/** Returns the chosen options that are too wide for their lists. */
+export const cutOffOptions = (page: Page) =>
+  panel(page)
+    .getByRole('combobox')
+    .evaluateAll((lists: HTMLSelectElement[]) => {
+      const paddingAndArrow = 24
+      const pen = new OffscreenCanvas(1, 1).getContext('2d')!
+      return lists.flatMap((list) => {
+        const { fontSize, fontFamily } = getComputedStyle(list)
+        pen.font = `${fontSize} ${fontFamily}`
+        const { text } = list.selectedOptions[0]
+        return pen.measureText(text).width > list.clientWidth - paddingAndArrow ? [text] : []
+      })
+    })
+
 /** Audits the editor at 1280 x 800. A run for screenshots adds a large screen, with the themes swapped. */
 export async function auditEditor(review: ReviewPage, view: string): Promise<void> {
   const { page } = review

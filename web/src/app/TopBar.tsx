@@ -22,7 +22,6 @@ export function TopBar(props: Props) {
   const { settings, hasConsole, activeTab, views, actions } = props
   const { t, snapshot, operator } = useApp()
   const { scope } = snapshot
-  const inConsole = consoleViews.some((name) => name === activeTab)
   const status = nodeStatus(snapshot)
   const reviewLink = scope.list === 'results' ? '#' : href(scope.list, paramsOf(scope))
   return (
@@ -45,12 +44,7 @@ export function TopBar(props: Props) {
           {view.title(t)}
         </a>
       ))}
-      {hasConsole && !inConsole && (
-        <a className="tab" href="#stations">
-          {t.console}
-        </a>
-      )}
-      {hasConsole && inConsole && (
+      {hasConsole && (
         <nav className="console-tabs" aria-label={t.console}>
           {consoleViews.map((name) => (
             <a key={name} className="tab" href={`#${name}`} aria-current={activeTab === name}>

@@ -2,7 +2,7 @@ import { FileText, Link } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
-import { formatDateTime, formatDuration, formatModels, regionLabel, type Texts } from '../i18n/index.ts'
+import { formatDateTime, formatDuration, formatFixed, formatModels, regionLabel, type Texts } from '../i18n/index.ts'
 import { formatCameraSettings } from '../problems/pageWords.ts'
 import { isRealBudget } from '../state/budget.ts'
 import {
@@ -204,7 +204,7 @@ function VerdictSection({ item }: { item: ReviewItem }) {
           [t.model, model?.name && formatModels(model, t)],
 [t.cameraSettings, formatCameraSettings(result.frame?.cameraSettings ?? '', language)],
           [t.calibration, String(result.frame?.calibration || '')],
-          [t.turnedBy, pose && `${pose.angle.toFixed(1)}°`],
+          [t.turnedBy, pose && `${formatFixed(pose.angle, 1)}°`],
           [t.judgedOn, device && `${node}, ${device}`],
           [t.verdictAfter, formatLatency(result, announced?.at ?? judgement?.at, t)],
           [t.budget, budget && formatBudget(1000 * parseFloat(budget), t)],

@@ -77,6 +77,10 @@ export const formatTime = (
   options?: Intl.DateTimeFormatOptions,
 ) => new Date(at).toLocaleTimeString(localeOf(language), options)
 
+/** Like toFixed, but a negative number that rounds to zero loses its sign. Use it for every number that can be negative. */
+export const formatFixed = (number: number, decimals: number) =>
+  Number(number.toFixed(decimals)).toFixed(decimals)
+
 /** A duration in the largest unit that fits. */
 export function formatAge(milliseconds: number, t: Texts): string {
   const seconds = Math.max(0, Math.round(milliseconds / 1000))

@@ -19,6 +19,7 @@ import {
 } from '../state/item.ts'
 import { DispositionBadge, VerdictBadge } from '../ui/badges.tsx'
 import { ProductVersion } from '../ui/ProductVersion.tsx'
+import { placeLabels } from '../viewer/labels.ts'
 import { texts } from './i18n/index.ts'
 
 /** Pixels. */
@@ -111,14 +112,23 @@ function Marks({ item, width, height }: Props & { width: number; height: number 
   )
   const marks = [...item.defects.map(({ box }, i) => ({ box, label: `${i + 1}` })), ...drawn]
   const fontSize = Math.max(width, height) / 24
+  // The report is scaled for the screen and for paper, so the labels are sized in pixels of the image.
+  const labels = marks.map(({ box: { x1, y1, x2, y2 }, label }) => ({
+    kind: 'defect' as const,
+    subject: { x: x1, y: y1, width: x2 - x1, height: y2 - y1 },
+    width: fontSize * label.length * (/\p{Script=Han}/u.test(label) ? 1 : 0.7),
+    height: fontSize,
+  }))
   return (
     <svg viewBox={`0 0 ${width} ${height}`} fontSize={fontSize} aria-hidden="true">
-      {marks.map(({ box: { x1, y1, x2, y2 }, label }, i) => (
+      {placeLabels(labels, { width, height }).map((place, i) => (
         <g key={i}>
-          <rect x={x1} y={y1} width={x2 - x1} height={y2 - y1} />
-          <text x={Math.min(x1, width - fontSize)} y={Math.max(fontSize, y1 - fontSize / 4)}>
-            {label}
-          </text>
+          <rect {...labels[i].subject} />
+          {place && (
+            <text x={place.x + place.width / 2} y={place.y + place.height / 2}>
+              {marks[i].label}
+            </text>
+          )}
         </g>
       ))}
     </svg>

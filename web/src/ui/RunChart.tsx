@@ -1,5 +1,6 @@
 // Small charts of measured values, for the screen and for paper.
 import type { ReactNode } from 'react'
+import { formatFixed } from '../i18n/index.ts'
 
 /** A horizontal line. Without a value it is left out. */
 export interface Level {
@@ -9,7 +10,7 @@ export interface Level {
 
 /** Formats numbers so that a hundredth of a span shows. */
 export const formatterFor = (span: number) => (x: number) =>
-  span > 0 ? x.toFixed(Math.min(Math.max(2 - Math.floor(Math.log10(span)), 0), 9)) : String(x)
+  span > 0 ? formatFixed(x, Math.min(Math.max(2 - Math.floor(Math.log10(span)), 0), 9)) : String(x)
 
 /** Labels closer than this would overlap. Percent of the height. */
 const labelHeight = 11

@@ -2,6 +2,7 @@ import { useApp } from '../app/context.ts'
 import { failingFirst, formatReading, hasLimits, isOutside, valueName } from '../details/values.ts'
 import type { RegionResult } from '../wire.gen.ts'
 import { imageToPane, type Point } from './geometry.ts'
+import { labelFor } from './labels.ts'
 import type { Viewport } from './useViewport.ts'
 
 /** What tools have measured from, and each region's failing or first value. It belongs in an svg.overlay. */
@@ -22,13 +23,12 @@ export function FoundEdges({ regions, viewport }: { regions: RegionResult[]; vie
       })
       .join('')
     const value = failingFirst(values).find(hasLimits)
-    const below = box && toPane({ x: (box.x1 + box.x2) / 2, y: box.y2 })
     return (
       <g key={name} className="found-edges">
         {outline && <path d={outline} className="halo" />}
         {outline && <path d={outline} className="edge" data-testid="edge" />}
-        {value && below && (
-          <text x={below.x} y={below.y - 6}>
+        {value && box && (
+          <text {...labelFor('value', imageToPane(transform, box, paneSize))}>
             {isOutside(value)
               ? `${valueName(value.name, t)} ${formatReading(value)}`
               : formatReading(value)}

@@ -1,4 +1,4 @@
-import { useEffect, useState, type ComponentProps, type ReactNode } from 'react'
+import { useEffect, useLayoutEffect, useState, type ComponentProps, type ReactNode } from 'react'
 import { isReduced, imageOf } from '../api/images.ts'
 import { useApp } from '../app/context.ts'
 import type { Texts } from '../i18n/index.ts'
@@ -8,6 +8,7 @@ import { QueuedImage } from '../ui/QueuedImage.tsx'
 import type { Box } from '../wire.gen.ts'
 import { Heatmap } from './Heatmap.tsx'
 import { ImageLayer, ImageLoading } from './ImageLayer.tsx'
+import { arrangeLabels } from './labels.ts'
 import { toCSSFilter, type Layers } from './layers.ts'
 import { isZoomed, Minimap } from './Minimap.tsx'
 import { DefectOverlay, MissedDefectOverlay, ScaleBar } from './overlays.tsx'
@@ -63,6 +64,10 @@ function PartPane(props: PaneProps & { draftBox?: Box; children: ReactNode }) {
   const title = partPaneTitle(layers, reference, t)
   const missedBoxes = store.decisionsOf(item).missed.flatMap((disposition) => disposition.box ?? [])
   if (draftBox) missedBoxes.push(draftBox)
+  useLayoutEffect(() => {
+    const pane = viewport.paneRef.current!
+    arrangeLabels(pane, pane.querySelectorAll('.pane-label, .scale-bar, .minimap, .box.missed'))
+  })
   return (
     <div className="pane" role="figure" aria-label={t.thisPart} ref={viewport.paneRef}>
       <div className="adjusted" style={{ filter: toCSSFilter(layers.adjustments) }}>

@@ -4,14 +4,12 @@ import type { CalledDefect, ReviewItem } from '../state/item.ts'
 import { kindOf } from '../state/kind.ts'
 import type { Box } from '../wire.gen.ts'
 import { imageToPane, scaleBar, type Point, type Size } from './geometry.ts'
+import { labelFor, type Rect } from './labels.ts'
 import { maskToPath } from './mask.ts'
 import type { Viewport } from './useViewport.ts'
 
-/** CSS pixels between a defect and its outline, and from the top of a label to the outline. */
+/** CSS pixels between a defect and its outline. */
 const outlineMargin = 5
-const labelHeight = 24
-
-type Rect = Point & Size
 
 interface Marker {
   defect: CalledDefect
@@ -132,13 +130,12 @@ function DefectLabel({
   marker: Marker
 }) {
   const label = useApp().classLabel(item, kindOf(defect), defect.tool)
-  const position = { left: Math.max(0, rect.x), top: Math.max(0, rect.y - labelHeight) }
   // The key guards against page translators: see VerdictBadge.
   return (
     <span
       key={`${isSelected} ${label}`}
       className={`defect-label verdict-${defect.verdict}${isSelected ? ' selected' : ''}`}
-      style={position}
+      {...labelFor(isSelected ? 'selectedDefect' : 'defect', rect)}
     >
       <b>{index + 1}</b>
       {isSelected && (

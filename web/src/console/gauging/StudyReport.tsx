@@ -3,7 +3,7 @@ import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { characteristicName, formatLimits, valueName } from '../../details/values.ts'
 import type { Texts } from '../../i18n/index.ts'
-import { formatModels } from '../../i18n/index.ts'
+import { formatFixed, formatModels } from '../../i18n/index.ts'
 import { formatPercent } from '../../line/format.ts'
 import { parseVerdict } from '../../state/item.ts'
 import { ProductVersion } from '../../ui/ProductVersion.tsx'
@@ -125,7 +125,7 @@ export function Report({ study }: { study: Study }) {
   const { unit, min = 0, max = 0 } = study.value!
   const format = (name: string, x: number) => {
     if (inUnit.includes(name)) return `${formatterFor(figures.sd ?? figures.grr)(x)} ${unit}`
-    if (ratios.includes(name)) return x.toFixed(2)
+    if (ratios.includes(name)) return formatFixed(x, 2)
     return name === 'ndc' ? String(x) : formatPercent(x)
   }
   const band = 0.1 * (max - min)

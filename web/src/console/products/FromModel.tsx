@@ -3,6 +3,7 @@ import { useEffect, useMemo, useState } from 'react'
 import { stringify } from 'yaml'
 import { apiURL, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { modelTitle } from '../../i18n/index.ts'
 import { useRequest } from '../../ui/hooks.ts'
 import type { Model } from '../../wire.gen.ts'
 import { addImages } from '../collection/additions.ts'
@@ -75,7 +76,7 @@ function Form({
   manifest,
   onCreated,
 }: Props & { model: Model; manifest: unknown }) {
-  const { operator: by } = useApp()
+  const { t, operator: by } = useApp()
   const text = useTexts(texts).fromModel
   const request = useRequest()
   const [name, setName] = useState(proposedName)
@@ -140,7 +141,7 @@ function Form({
         recipes: [{ yaml: recipeText(name, budgetFor(judged)) }],
         models: [`${model.ref.name}@${added.model!.version}`],
         by,
-        reason: text.reason(label),
+        reason: text.reason(modelTitle(label, t)),
       }
       const { draft } = await longCall('POST /v1/drafts', {
         body: toForm(change, templates),
@@ -165,7 +166,7 @@ function Form({
   return (
     <div className="columns">
       <div className="side">
-        <Card title={text.model(label)}>
+        <Card title={text.model(modelTitle(label, t))}>
           <fieldset disabled={request.busy}>
             <Field label={text.name} hint={isTaken ? text.taken : undefined}>
               <input

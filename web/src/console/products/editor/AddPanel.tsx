@@ -1,4 +1,5 @@
 import { useApp } from '../../../app/context.ts'
+import { Fold } from '../../../ui/Fold.tsx'
 import { InstallAddon } from '../../addons/Addon.tsx'
 import { Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
@@ -78,11 +79,7 @@ export function AddPanel({ bench }: { bench: Bench }) {
       <p className="instruction" role="status">
         {added.pending ? text.proposing : (where ?? text.drawHint.region)}
       </p>
-      {added.pending ? (
-        <progress aria-label={text.proposing} />
-      ) : (
-        <p className="muted">{text.keyboardHint}</p>
-      )}
+      {added.pending && <progress aria-label={text.proposing} />}
       {!card?.isRound && (
         <label className="check">
           <input
@@ -127,6 +124,7 @@ export function AddPanel({ bench }: { bench: Bench }) {
           </button>
         )}
       </div>
+<Fold title={text.withoutMouse}><p className="muted">{text.keyboardHint}</p></Fold>
     </>
   )
 }

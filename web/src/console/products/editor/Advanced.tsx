@@ -4,7 +4,7 @@ import { Card, Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { computeTime } from '../try/TryResult.tsx'
 import { describeProblem, useEditing } from './context.ts'
-import { ChoiceSetting, FlagSetting, NumberSetting, TextSetting } from './controls.tsx'
+import { ChoiceSetting, FlagSetting, Help, NumberSetting, TextSetting } from './controls.tsx'
 import { texts } from './i18n/index.ts'
 import { setScaleOrigin } from './origin.ts'
 import { PlcValues } from './PlcValues.tsx'
@@ -69,7 +69,6 @@ function Limits() {
   return (
     <fieldset disabled={readOnly}>
       <Card title={text.time}>
-        <p className="muted">{text.timeHint}</p>
         <div className="pair">
           <NumberSetting
             label={text.budget}
@@ -85,9 +84,8 @@ function Limits() {
             options={Object.entries(text.fallbacks)}
           />
         </div>
-      </Card>
+      <Help>{text.timeHint}</Help></Card>
       <Card title={text.imageLimits}>
-        <p className="muted">{text.imageLimitsHint}</p>
         <div className="pair">
           <NumberSetting label={text.minMean} {...limit('min_mean', stats?.mean)} />
           <NumberSetting label={text.maxMean} {...limit('max_mean', stats?.mean)} />
@@ -111,7 +109,7 @@ function Limits() {
           )}
         </div>
         <FlagSetting label={text.refuseRepeated} path={['image', 'refuse_repeated']} />
-      </Card>
+      <Help>{text.imageLimitsHint}</Help></Card>
       <Card title={text.defectsAndImages}>
         <div className="pair">
           <NumberSetting

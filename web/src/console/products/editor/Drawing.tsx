@@ -3,6 +3,7 @@ import { useRef, useState, type KeyboardEvent, type PointerEvent } from 'react'
 import { cellName } from '../../../state/cell.ts'
 import { parseVerdict } from '../../../state/item.ts'
 import { paneToImage, type Point, type Size } from '../../../viewer/geometry.ts'
+import { labelFor, rectAround } from '../../../viewer/labels.ts'
 import { identity, toFrame, type Pose } from '../../../viewer/pose.ts'
 import type { TryImageResponse } from '../../../wire.gen.ts'
 import { Sketch, useLayers } from '../try/Sketch.tsx'
@@ -215,11 +216,7 @@ export function Drawing({
         const outline = (isSelected && dragged) || shape
         const points = pointsOf(outline)
         const cells = judgedCells(shape, outline, response)
-        const [left, top] = boundsOf(outline)
-        const at = toPane(
-          viewport,
-          toFrame(pose, { x: isCircle(outline) ? circleIn(outline).x : left, y: top }),
-        )
+        const rect = rectAround(outline.corners.map((it) => toPane(viewport, toFrame(pose, it))))
         const move = (to: Point, from: Point) =>
           moved(shape, { x: to.x - from.x, y: to.y - from.y }, size)
         return (
@@ -237,7 +234,7 @@ export function Drawing({
               </g>
             ))}
             {(isSelected || shape.kind === 'region') && canMove(shape) && (
-              <text x={at.x + 2} y={at.y < 20 ? at.y + 15 : at.y - 6}>
+              <text {...labelFor('name', rect)}>
                 {shape.label}
               </text>
             )}

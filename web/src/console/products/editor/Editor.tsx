@@ -209,9 +209,9 @@ function Overtaken({ active }: { active: NonNullable<Props['active']> }) {
   return (
     <Note tone="warning">
       <div className="button-row">
-        <p className="grow">{text.overtaken(active.revision, edit.base)}</p>
+        <p className="grow">{text.overtaken}</p>
         <button className="button-secondary" disabled={!base.value && !base.error} onClick={rebase}>
-          {merged ? text.merge(active.revision) : text.overwrite(active.revision)}
+          {merged ? text.merge : text.overwrite}
         </button>
       </div>
     </Note>

@@ -5,28 +5,29 @@ const bracket = 'M-17-13H17V-1H-3V13H-17ZM-13-6a3 3 0 1 0 6 0a3 3 0 1 0-6 0'
 
 /** Each picture shows two good parts on a belt: identical brackets, or beans that differ. */
 const parts = {
+  none: [bracket, bracket],
   rigid: [bracket, bracket],
   silhouette: [
     'M-17 0C-17-14-4-13 3-10S18-11 17 1 4 13-3 11-17 12-17 0Z',
     'M-16 3C-19-9-8-13-2-6S16-14 17-2 8 12 0 12-14 11-16 3Z',
   ],
 }
-const poses = ['translate(32 30) rotate(-12)', 'translate(88 30) rotate(28)']
+const turns = [-12, 28]
 
-/** Offers the two locators by the kind of part that each is for. */
+/** Offers a fixed position and the two locators, by the kind of part that each is for. */
 export function LocatorChoice(props: { align: string; onChosen(align: string): void }) {
   const text = useTexts(texts)
   return (
     <div className="locator-choice">
-      {(['rigid', 'silhouette'] as const).map((align) => (
+      {(['none', 'rigid', 'silhouette'] as const).map((align) => (
         <button
           key={align}
           aria-pressed={align === props.align}
           onClick={() => props.onChosen(align)}
         >
           <svg viewBox="0 0 120 60" aria-hidden="true">
-            {poses.map((pose, i) => (
-              <g key={pose} transform={pose}>
+            {turns.map((turn, i) => (
+              <g key={turn} transform={`translate(${32 + 56 * i} 30) rotate(${align === 'none' ? 0 : turn})`}>
                 <path d={parts[align][i]} fillRule="evenodd" />
                 <rect x="-22" y="-17" width="44" height="34" />
               </g>

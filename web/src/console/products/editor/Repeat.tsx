@@ -1,4 +1,5 @@
 // The form that repeats a region in rows and columns, and says what that costs.
+import { Fold } from '../../../ui/Fold.tsx'
 import { Field, Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { computeTime } from '../try/TryResult.tsx'
@@ -53,13 +54,12 @@ export function Repeat({ bench, shape }: { bench: Bench; shape: ShownShape }) {
         </div>
       )}
       {isNumbers(valueAt(editing.recipe, pitch), 2) && (
-        <details className="exact-pitch">
-          <summary>{text.exactPitch}</summary>
+        <Fold title={text.exactPitch}>
           <div className="pair">
             <NumberSetting label={text.rowPitch} path={[...pitch, 1]} step={0.5} required />
             <NumberSetting label={text.columnPitch} path={[...pitch, 0]} step={0.5} required />
           </div>
-        </details>
+        </Fold>
       )}
       {cells > 1 && bench.tool && <Cost cells={cells} />}
     </EditingContext>

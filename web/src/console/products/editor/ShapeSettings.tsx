@@ -1,5 +1,6 @@
 // The forms of a shape and of the locator.
 import { Copy } from 'lucide-react'
+import { Fold } from '../../../ui/Fold.tsx'
 import type { Size } from '../../../viewer/geometry.ts'
 import { Field } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
@@ -148,7 +149,27 @@ function Purpose({ region }: { region: Path }) {
   )
 }
 
-const symmetries = Array.from({ length: 119 }, (_, i) => String(i + 2))
+/** Only the locator by edges can handle more than two poses that look alike. */
+function Symmetry({ byEdges }: { byEdges: boolean }) {
+  const text = useTexts(texts)
+  const path = ['reference', 'symmetry']
+  const value = valueAt(useEditing().recipe, path)
+  const hasNumber = byEdges && typeof value === 'number'
+  return (
+    <>
+      <ChoiceSetting
+        label={text.symmetry}
+        path={path}
+        options={[
+          ['', text.notSymmetric],
+          [hasNumber ? String(value) : '2', byEdges ? text.severalPoses : text.twoPoses],
+          ['round', text.round],
+        ]}
+      />
+      {hasNumber && <NumberSetting label={text.poses} path={path} required />}
+    </>
+  )
+}
 
 export function LocatorSettings() {
   const text = useTexts(texts)
@@ -158,15 +179,20 @@ export function LocatorSettings() {
   const choose = (chosen: string) => changeText((yaml) => setAlign(yaml, chosen), 'align')
   return (
     <>
-      <ChoiceSetting
-        label={text.align}
-        path={at('align')}
-        fallback="none"
-        hint={text.alignHint[align]}
-        options={Object.entries(text.aligns)}
-        onChosen={choose}
-      />
-      <LocatorChoice align={align} onChosen={choose} />
+      <LocatorChoice align={isLocator(align) ? align : 'none'} onChosen={choose} />
+      {isLocator(align) ? (
+        <Symmetry byEdges={align === 'rigid'} />
+      ) : (
+        <label className="check">
+          <input
+            type="checkbox"
+            checked={align === 'translation'}
+            onChange={({ target }) => choose(target.checked ? 'translation' : 'none')}
+          />
+          {text.correctShift}
+        </label>
+      )}
+      {align === 'translation' && <p className="muted">{text.correctShiftHint}</p>}
       {align === 'silhouette' && (
         <FlagSetting
           label={text.hideBackground}
@@ -178,6 +204,8 @@ export function LocatorSettings() {
         />
       )}
       {align !== 'none' && (
+<Fold title={text.searchLimits}>
+{isLocator(align) && <p className="muted">{text.alignHint[align]}</p>}
         <div className="pair">
           <NumberSetting
             label={text.maxShift}
@@ -202,18 +230,6 @@ export function LocatorSettings() {
                   step={0.05}
                 />
               )}
-              <ChoiceSetting
-                label={text.symmetry}
-                path={at('symmetry')}
-                options={[
-                  ['', text.notSymmetric],
-                  ...(align === 'rigid' ? symmetries : ['2']).map((n): [string, string] => [
-                    n,
-                    text.poses(n),
-                  ]),
-                  ['round', text.round],
-                ]}
-              />
               {(['area_px', 'length_px'] as const).flatMap((key) =>
                 listAt(recipe, at(key))
                   .slice(0, 2)
@@ -235,7 +251,7 @@ export function LocatorSettings() {
               )}
             </>
           )}
-        </div>
+        </div></Fold>
       )}
     </>
   )

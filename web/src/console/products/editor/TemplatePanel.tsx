@@ -1,5 +1,6 @@
 import { Trash2 } from 'lucide-react'
 import { useState } from 'react'
+import { formatFixed } from '../../../i18n/index.ts'
 import type { Size } from '../../../viewer/geometry.ts'
 import { Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
@@ -22,20 +23,13 @@ export function TemplatePanel({ bench }: { bench: Bench }) {
   if (!template.bitmap && !template.pending) return <p>{text.needsTemplate}</p>
   return (
     <>
-      {!readOnly && (
-        <>
-          <h2>{text.replace}</h2>
-          <ReferenceChooser onResized={setResized} />
-        </>
-      )}
-      {resized && <Note tone="warning">{text.resized(resized.width, resized.height)}</Note>}
       <h2>{text.locator}</h2>
       {shrunk.length > 0 && <Note tone="neutral">{text.shrunk(shrunk.join(', '))}</Note>}
       {whole.length > 0 && <Note tone="warning">{text.stillWhole(whole.join(', '))}</Note>}
       <fieldset disabled={readOnly}>
         <LocatorSettings />
       </fieldset>
-      {pose && <p>{text.located(pose.angle.toFixed(1), pose.score.toFixed(2))}</p>}
+      {pose && <p>{text.located(formatFixed(pose.angle, 1), pose.score.toFixed(2))}</p>}
       {!readOnly && (
         <div className="pair">
           {(['pattern', 'mask'] as const).map((kind) => (
@@ -67,6 +61,13 @@ export function TemplatePanel({ bench }: { bench: Bench }) {
         <More>
           <ShapeSettings bench={bench} shape={bench.selected} />
         </More>
+      )}
+      {!readOnly && (
+        <>
+          <h2>{text.replace}</h2>
+      {resized && <Note tone="warning">{text.resized(resized.width, resized.height)}</Note>}
+          <ReferenceChooser onResized={setResized} />
+        </>
       )}
     </>
   )

@@ -89,7 +89,7 @@ export const en = {
   archive: {
     export: 'Export product',
     exportHint:
-      'One file has the recipe, its templates and its models. Calibrations, the masters of gauges and measured escape rates stay here.',
+      'One file has the product’s settings, its templates and its models. Calibrations, the masters of gauges and measured escape rates stay here.',
     withTestSet: 'With its images, which show serials and defects',
     tooLarge: (images: number, room: number) =>
       `The images will not fit: they have ${images} MiB, and the file has room for ${room} MiB. Export the product without them, or remove some under Images.`,

@@ -78,7 +78,7 @@ export const zh: typeof en = {
   },
   archive: {
     export: '导出产品',
-    exportHint: '一个文件包含配方及其模板和模型。标定、量具的样件和实测漏检率不会导出。',
+    exportHint: '一个文件包含产品的设置、模板和模型。标定、量具的样件和实测漏检率不会导出。',
     withTestSet: '包含产品图像，其中有序列号和缺陷',
     tooLarge: (images, room) =>
       `图像放不下：图像共 ${images} MiB，而文件只能容纳 ${room} MiB。请不带图像导出，或在“图像”中移除一些。`,

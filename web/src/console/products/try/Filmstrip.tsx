@@ -1,5 +1,5 @@
 // Many test images with their verdicts. The node judges one at a time, behind the line's frames, and records nothing.
-import { Pause, Play, Tags, X } from 'lucide-react'
+import { Pause, Play, X } from 'lucide-react'
 import { memo, useEffect, useMemo, useRef, useState, type MouseEvent, type ReactNode } from 'react'
 import { RefusedError } from '../../../api/http.ts'
 import { useApp } from '../../../app/context.ts'
@@ -124,6 +124,8 @@ interface Props {
 
 /** With fewer images, all verdicts are seen at a glance. */
 const minImagesToFilter = 5
+/** With more images, the thumbnails are narrow, and show only their verdicts. */
+const maxWideThumbnails = 6
 
 export function Filmstrip({ samples, recipe, labelling, children }: Props) {
   const text = useTexts(texts)
@@ -175,7 +177,7 @@ export function Filmstrip({ samples, recipe, labelling, children }: Props) {
   )
   const hint = labelling ? text.dropToKeep : text.drop
   return (
-    <section className="filmstrip" aria-label={text.filmstrip}>
+    <section className={`filmstrip ${images.length > maxWideThumbnails ? 'crowded' : ''}`} aria-label={text.filmstrip}>
       {children}
       {images.length === 0 || isGrid ? (
         <p className="muted grow">{isGrid ? text.gridHint : hint}</p>
@@ -221,14 +223,13 @@ export function Filmstrip({ samples, recipe, labelling, children }: Props) {
         <IconButton title={text.clear} Icon={X} onClick={samples.clear} />
       )}
       {images.length > 0 && labelling && (
-        <IconButton
-          title={isGrid ? text.closeGrid : text.openGrid}
-          Icon={isGrid ? X : Tags}
+        <button
+ className="button-secondary show-all"
           onClick={() => {
             setWantsGrid(!isGrid)
             labelling.select([])
           }}
-        />
+        >{isGrid ? text.closeGrid : text.openGrid(images.length)}</button>
       )}
       <div className="strip-overlay">
         <div className="strip-notes">

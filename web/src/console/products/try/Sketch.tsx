@@ -8,6 +8,7 @@ import { hasScore, parseVerdict } from '../../../state/item.ts'
 import { applyColormap } from '../../../viewer/colormap.ts'
 import { FoundEdges } from '../../../viewer/FoundEdges.tsx'
 import type { Point } from '../../../viewer/geometry.ts'
+import { labelFor, rectAround } from '../../../viewer/labels.ts'
 import { identity } from '../../../viewer/pose.ts'
 import type { Viewport } from '../../../viewer/useViewport.ts'
 import type { Judgement, RegionResult, SketchMark, TryImageResponse } from '../../../wire.gen.ts'
@@ -79,7 +80,7 @@ export function Sketch({ response, viewport }: { response: TryImageResponse; vie
       {defects.map((defect) => {
         const corners = defect.polygon.length > 2 ? defect.polygon : cornersOf(defect.box!)
         const score = hasScore(defect, judgement) ? ` ${defect.score.toFixed(2)}` : ''
-        const { x, bottom } = extentOf(corners.map((corner) => toPane(viewport, corner)))
+        const rect = rectAround(corners.map((corner) => toPane(viewport, corner)))
         return (
           <g
             key={defect.id}
@@ -87,23 +88,15 @@ export function Sketch({ response, viewport }: { response: TryImageResponse; vie
             className={`verdict-${parseVerdict(defect.verdict)}`}
           >
             <Outline points={toPoints(viewport, corners)} />
-            <Label x={x} y={bottom + (defect.region && !score ? 36 : 16)} viewport={viewport}>
+            <text {...labelFor('defect', rect)}>
               {faultName(response, defect.class, language, defect.tool) ||
                 builtInLabel(defect.class, t) + score}
-            </Label>
+            </text>
           </g>
         )
       })}
     </g>
   )
-}
-
-function extentOf(points: Point[]) {
-  const xs = points.map(({ x }) => x)
-  const ys = points.map(({ y }) => y)
-  const top = Math.min(...ys)
-  const bottom = Math.max(...ys)
-  return { x: (Math.min(...xs) + Math.max(...xs)) / 2, y: (top + bottom) / 2, top, bottom }
 }
 
 const Outline = ({ points }: { points: string }) => (
@@ -112,19 +105,6 @@ const Outline = ({ points }: { points: string }) => (
     <polygon className="line" points={points} />
   </>
 )
-
-/** A centred text, which moves inwards where the pane's edge would cut it. */
-function Label({ x, y, viewport, children }: Point & { viewport: Viewport; children: string }) {
-  const { width, height } = viewport.paneSize
-  const reach = 30
-  const half = Math.min(5.5 * children.length, width / 2)
-  if (x < 0 || x > width || y < -reach || y > height + reach) return null
-  return (
-    <text x={Math.max(half, Math.min(x, width - half))} y={Math.max(14, Math.min(y, height - 5))}>
-      {children}
-    </text>
-  )
-}
 
 /** A path with a dot for each point that is at least so far from the dot before. */
 function dots(points: Point[], pitch: number): string {
@@ -171,26 +151,32 @@ function Mark(props: { mark: SketchMark; region: RegionResult; viewport: Viewpor
         <g data-mark={role} className={isOutside(value) ? 'verdict-FAIL' : 'verdict-PASS'}>
           <circle className="halo" cx={x} cy={y} r={16} />
           <circle className="line" cx={x} cy={y} r={16} />
-          <Label x={x} y={y + 34} viewport={viewport}>
+          <text {...labelFor('defect', { x: x - 16, y: y - 16, width: 32, height: 32 })}>
             {`${valueName(label, t)} ${formatReading(value)}`}
-          </Label>
+          </text>
         </g>
       )
     }
     case 'object':
     case 'rejected':
     case 'text': {
-      const { x, y, top, bottom } = extentOf(points)
+      const rect = rectAround(points)
       const verdict = { object: 'PASS', rejected: 'FAIL', text: parseVerdict(region.verdict) }[role]
       const isCharacter = role === 'text' && label.length === 1 // boxes would hide the print
-      const hasRoom = role !== 'object' || bottom - top > 18
+      const hasRoom = role !== 'object' || rect.height > 18
+      // A good object has its number in its middle, and the characters of a line must stay in their row.
+      const y = rect.y + (isCharacter ? rect.height + 22 : rect.height / 2 + 5)
+      const place =
+        isCharacter || role === 'object'
+          ? { className: 'centred', x: rect.x + rect.width / 2, y }
+          : labelFor('defect', rect)
       return (
         <g data-mark={role} className={`verdict-${verdict}`}>
           {!isCharacter && <Outline points={toPoints(viewport, mark.points)} />}
           {hasRoom && (
-            <Label x={x} y={role === 'text' ? bottom + 22 : y + 5} viewport={viewport}>
+            <text {...place}>
               {role === 'rejected' ? (text.rejected[label] ?? label) : label}
-            </Label>
+            </text>
           )}
         </g>
       )
@@ -203,7 +189,7 @@ function Mark(props: { mark: SketchMark; region: RegionResult; viewport: Viewpor
       return (
         <g data-mark={role}>
           <rect x={x} y={corner.y} width={swatchSide} height={swatchSide} fill={label} />
-          <text x={x + swatchSide / 2} y={corner.y + swatchSide + 15}>
+          <text className="centred" x={x + swatchSide / 2} y={corner.y + swatchSide + 15}>
             {text.swatches[role]}
           </text>
         </g>

@@ -4,6 +4,7 @@ import { useLayoutEffect, useMemo, useRef, useState, type KeyboardEvent } from '
 import type { PointerEventHandler, ReactNode } from 'react'
 import { constrain, fitImage, imageToPane, zoomAt } from '../../../viewer/geometry.ts'
 import type { Point, Size, Transform } from '../../../viewer/geometry.ts'
+import { arrangeLabels } from '../../../viewer/labels.ts'
 import { useGestures } from '../../../viewer/useGestures.ts'
 import type { Viewport } from '../../../viewer/useViewport.ts'
 import type { Box } from '../../../wire.gen.ts'
@@ -17,6 +18,9 @@ import { useAnswer } from './useAnswer.ts'
 const zoomStep = 1.5
 /** CSS pixels for each arrow key. */
 const panStep = 60
+/** Selects what lies on the image at a fixed place, so that labels must give way to it. */
+const labelObstacles =
+  '.zoom-buttons, .handle, .sketch :is(rect, .centred), .editor-canvas > :not(.recipe-stage)'
 
 export const arrows: Record<string, Point | undefined> = {
   ArrowLeft: { x: -1, y: 0 },
@@ -150,6 +154,12 @@ export function Stage({
       context.drawImage(picture, x, y, width, height)
     }
   }, [layers, transform.x, transform.y, transform.zoom, paneSize])
+
+  useLayoutEffect(() => {
+    const pane = viewport.paneRef.current!
+    const surroundings = pane.closest('.recipe-stage')!.parentElement!
+    arrangeLabels(pane, surroundings.querySelectorAll(labelObstacles))
+  })
 
   const buttons = [
     { title: text.zoomIn, Icon: ZoomIn, keys: '+=', run: () => viewport.zoomBy(zoomStep) },

@@ -11,7 +11,8 @@ import { kindOf } from '../../../state/kind.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
 import { EngineerDetails } from '../../../ui/EngineerDetails.tsx'
 import { ValueBar } from '../../../ui/ValueBar.tsx'
-import type { Size } from '../../../viewer/geometry.ts'
+import { imageToPane, type Size } from '../../../viewer/geometry.ts'
+import { labelFor } from '../../../viewer/labels.ts'
 import { toFrame } from '../../../viewer/pose.ts'
 import type { Box, Defect, Judgement, RegionResult, TryImageResponse } from '../../../wire.gen.ts'
 import { Note } from '../../ui/layout.tsx'
@@ -19,7 +20,7 @@ import { useTexts } from '../../ui/useTexts.ts'
 import { pictureOf, type StripImage } from './api.ts'
 import { texts } from './i18n/index.ts'
 import { poseOf, Sketch, useLayers } from './Sketch.tsx'
-import { cornersOf, Stage, toPane, toPoints, useBitmap, useImageViewport } from './Stage.tsx'
+import { cornersOf, Stage, toPoints, useBitmap, useImageViewport } from './Stage.tsx'
 
 /** The widest view that the node makes. Pixels. */
 export const maxViewWidth = 4096
@@ -94,7 +95,7 @@ export function TryResult({
         {boxes?.map((box, i) => (
           <g key={i}>
             <polygon className="marked-defect" points={toPoints(viewport, cornersOf(box))} />
-            <text className="box-number" dy={-5} {...toPane(viewport, cornersOf(box)[0])}>
+            <text className="box-number" {...labelFor('selectedDefect', imageToPane(viewport.transform, box, viewport.paneSize))}>
               {i + 1}
             </text>
           </g>

@@ -1,7 +1,7 @@
 // The form of a tool that reads a code.
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
-import { ChoiceSetting, FlagSetting, NumberSetting, TextSetting } from '../../controls.tsx'
+import { ChoiceSetting, FlagSetting, Help, NumberSetting, TextSetting } from '../../controls.tsx'
 import { CoderSettings, DateSettings } from '../text/DateSettings.tsx'
 import { parseRecipe, textAt, type Recipe } from '../../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
@@ -67,7 +67,7 @@ function CodeSettings({ path, follow }: ToolFormProps) {
           onChosen={setList('matches')}
         />
       </div>
-      <p className="muted">{text.patternHint}</p>
+      <Help>{text.patternHint}</Help>
       <DateSettings path={[...path, 'code']} />
       {hasOptionalCheck && (
         <div className="pair">

@@ -14,6 +14,9 @@ import { removeValue, renameKey, setValue, valueAt, type Path } from '../../yaml
 import { disc, plate } from '../pictures.ts'
 import { texts } from './i18n/index.ts'
 
+/** Every node has these models for its demos. They know nothing of a plant's own parts, so no check offers them. */
+const sampleModels = ['pcb-pair@1', 'steel@1']
+
 function ModelSettings({ tool, path }: ToolFormProps) {
   const text = useTexts(texts)
   const editorText = useTexts(editorTexts)
@@ -34,21 +37,10 @@ function ModelSettings({ tool, path }: ToolFormProps) {
       model?.labels.find((known) => !classes.includes(known)) ?? freeName('class', classes)
     changeText((yaml) => setValue(yaml, [...path, 'classes', label], { review_at: 0.5 }))
   }
-  const names = [...new Set(models.map(({ ref }) => ref.name))]
+  const offered = models.filter(({ ref }) => !sampleModels.includes(`${ref.name}@${ref.version}`))
+  const names = [...new Set(offered.map(({ ref }) => ref.name))]
   return (
     <>
-      <ChoiceSetting
-        label={text.model}
-        path={[...path, 'model']}
-        hint={pending ? text.newVersion(pending) : model && text.activeVersion(model.ref.version)}
-        options={names.map((known) => [known, known])}
-        onChosen={(chosen) => changeText((yaml) => setValue(yaml, [...path, 'model'], chosen))}
-      />
-      {!name && (
-        <a className="button-secondary" href="#products?upload=1">
-          {text.upload}
-        </a>
-      )}
       {isMissing && canTeach && <Note tone="warning">{text.needsTeaching}</Note>}
       {outdated.includes(name) && <Note tone="warning">{editorText.outdated}</Note>}
       {!readOnly && (
@@ -70,6 +62,18 @@ function ModelSettings({ tool, path }: ToolFormProps) {
             </button>
           )}
         </div>
+      )}
+      <ChoiceSetting
+        label={text.model}
+        path={[...path, 'model']}
+        hint={pending ? text.newVersion(pending) : model && text.activeVersion(model.ref.version)}
+        options={names.map((known) => [known, known])}
+        onChosen={(chosen) => changeText((yaml) => setValue(yaml, [...path, 'model'], chosen))}
+      />
+      {!name && (
+        <a className="button-secondary" href="#products?upload=1">
+          {text.upload}
+        </a>
       )}
       {classes.map((label, i) => (
         <ClassRule key={i} path={[...path, 'classes', label]} labels={classes} />

@@ -67,7 +67,7 @@ export const en = {
   },
   takeAppearance: 'Take the edges from the template',
   profileHint: 'Allow for the depth of the thread or neck.',
-  minContrast: 'Weakest step, grey levels',
+  minContrast: 'Lowest edge contrast',
   edge: 'Which edge',
   edgeHint: 'A chamfer or a tube has several edges. Burrs count on all of them.',
   onlyEdge: 'There is only one',
@@ -81,7 +81,7 @@ export const en = {
   turns: { clockwise: 'Clockwise', anticlockwise: 'Anticlockwise' },
   shape: 'Shape',
   shapes: {
-    edge: 'Straight edge',
+    edge: 'Edge',
     circle: 'Circle',
   },
   featuresHint: 'Move boxes 1 and 2 onto the two features.',

@@ -65,7 +65,7 @@ export const zh: typeof en = {
   },
   takeAppearance: '从模板获取边缘特征',
   profileHint: '请计入螺纹或颈部本身的深度。',
-  minContrast: '最小灰度差',
+  minContrast: '最低边缘对比度',
   edge: '测量哪条边缘',
   edgeHint: '倒角或管件有多条边缘。每条边缘上的毛刺都会计入。',
   onlyEdge: '只有一条',

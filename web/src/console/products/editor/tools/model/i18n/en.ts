@@ -18,7 +18,7 @@ export const en = {
   activeVersion: (v: string) => `Version ${v} is active.`,
   newVersion: (v: string) => `Version ${v} is released with the draft.`,
   useVersion: (v: string) => `Use version ${v}`,
-  needsTeaching: 'Draw all regions of this tool. Then teach it from good parts.',
+  needsTeaching: 'Draw all boxes of this check. Then teach it from good parts.',
   ruleFor: (label: string) => `Rule for ${label}`,
   allClasses: 'Every defect',
   otherClasses: 'Every other class',

@@ -18,7 +18,7 @@ export const zh: typeof en = {
   activeVersion: (v) => `版本 ${v} 已启用。`,
   newVersion: (v) => `版本 ${v} 将随草稿一起发布。`,
   useVersion: (v) => `使用版本 ${v}`,
-  needsTeaching: '先画好此工具的所有区域，再用良品示教。',
+  needsTeaching: '先画好此检查项的所有方框，再用良品示教。',
   ruleFor: (label) => `${label} 的规则`,
   allClasses: '所有缺陷',
   otherClasses: '其他所有类别',

@@ -26,7 +26,7 @@ export const en = {
   newClass: 'New class',
   addClass: 'Add the class',
   removeClass: 'Remove the class',
-  isDemanded: 'A region demands this class',
+  isDemanded: 'A check demands this class',
   passes: 'Passes',
   give: (name: string) => `Give the selected example the class ${name}`,
   examples: 'Examples',

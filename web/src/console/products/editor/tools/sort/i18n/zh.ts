@@ -25,7 +25,7 @@ export const zh: typeof en = {
   newClass: '新类别',
   addClass: '添加类别',
   removeClass: '删除类别',
-  isDemanded: '有区域要求此类别',
+  isDemanded: '有检查项要求此类别',
   passes: '合格',
   give: (name) => `将所选示例标为 ${name}`,
   examples: '示例',
