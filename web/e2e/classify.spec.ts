@@ -218,7 +218,7 @@ test('caps are sorted, and a new kind is taught from unsure parts', async ({
     await page.goto(`${node.url}?lang=en#products/valve`)
     await panel(page).getByRole('button', { name: 'Template', exact: true }).click()
     await review.button(/^Parts of an exact shape/).click()
-await page.getByText('Limits of the search').click()
+    await page.getByText('Limits of the search').click()
     await page.getByRole('spinbutton', { name: 'Largest angle, °' }).fill('20')
     await review.button('Checks').click()
     await review.button('Classes and examples').click()

@@ -107,7 +107,9 @@ test('images are uploaded once, and serve the editor, the test and teaching', as
 
   await test.step('teaching takes the good ones', async () => {
     await addCheck(review, /^Surface/, size, [40, 40, 440, 440])
-    await expect(panel(page).getByRole('combobox', { name: 'Model' })).not.toContainText(/pcb-pair|steel/)
+    await expect(panel(page).getByRole('combobox', { name: 'Model' })).not.toContainText(
+      /pcb-pair|steel/,
+    )
     await review.button('Teach').click()
     await chooseGrade(review, 'fast')
     await page.getByLabel('Seconds from one part').fill('60')

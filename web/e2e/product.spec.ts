@@ -116,9 +116,7 @@ test('a product gets a template and a taught tool, is tried after each edit, and
     await review.dialog.getByRole('button', { name: 'Teach' }).click()
     await review.button('Accept the guess').click()
     await expect(page.getByText(/Taught from [789] examples/)).toBeVisible()
-    await expect(review.dialog).toContainText(
-      /Missed 0 of 1.*had already flagged 1.*Boxes: 1/,
-    )
+    await expect(review.dialog).toContainText(/Missed 0 of 1.*had already flagged 1.*Boxes: 1/)
     await auditConsole(review, 'teach-tool', { quick: true })
     await review.button('Done').click()
     await expect(review.dialog).toBeHidden()

@@ -71,7 +71,7 @@ test('teaching shows its crop, and the editor offers both locators', async ({
   await expect(page.locator('.canvas-title')).toContainText('this one is cut out')
   await expect(review.button(/^Parts whose shape varies/)).toHaveAttribute('aria-pressed', 'true')
   await expect(page.getByLabel('Hide the background')).toBeChecked()
-await page.getByText('Limits of the search').click()
+  await page.getByText('Limits of the search').click()
   await page.getByLabel('Largest length').fill('200')
   await auditConsole(review, 'product-silhouette', { findFaults: axeViolations })
   await page.getByLabel('Symmetry').selectOption('')

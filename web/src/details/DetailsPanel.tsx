@@ -2,7 +2,14 @@ import { FileText, Link } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
-import { formatDateTime, formatDuration, formatFixed, formatModels, regionLabel, type Texts } from '../i18n/index.ts'
+import {
+  formatDateTime,
+  formatDuration,
+  formatFixed,
+  formatModels,
+  regionLabel,
+  type Texts,
+} from '../i18n/index.ts'
 import { formatCameraSettings } from '../problems/pageWords.ts'
 import { isRealBudget } from '../state/budget.ts'
 import {
@@ -129,7 +136,10 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
           [t.size, defect.hasScore ? formatSize(defect) : ''],
           [t.code, defect.code],
           [t.severity, defect.severity ? t.severityOutOfFive(defect.severity) : ''],
-          [t.check, [regionLabel(t, defect.region) || defect.tool, defect.unit].filter(Boolean).join(', ')],
+          [
+            t.check,
+            [regionLabel(t, defect.region) || defect.tool, defect.unit].filter(Boolean).join(', '),
+          ],
         ]}
       />
     </div>
@@ -198,19 +208,27 @@ function VerdictSection({ item }: { item: ReviewItem }) {
       <LightingWarning key={item.id} result={result} />
       <DefinitionList
         rows={[
-          [t.product, recipe && <ProductVersion key={recipe.name} {...{ recipe, model }} at={judgement?.at} />],
-]} />
-<Fold title={t.inspectionDetails}><DefinitionList rows={[
-          [t.model, model?.name && formatModels(model, t)],
-[t.cameraSettings, formatCameraSettings(result.frame?.cameraSettings ?? '', language)],
-          [t.calibration, String(result.frame?.calibration || '')],
-          [t.turnedBy, pose && `${formatFixed(pose.angle, 1)}°`],
-          [t.judgedOn, device && `${node}, ${device}`],
-          [t.verdictAfter, formatLatency(result, announced?.at ?? judgement?.at, t)],
-          [t.budget, budget && formatBudget(1000 * parseFloat(budget), t)],
+          [
+            t.product,
+            recipe && (
+              <ProductVersion key={recipe.name} {...{ recipe, model }} at={judgement?.at} />
+            ),
+          ],
         ]}
       />
-</Fold>
+      <Fold title={t.inspectionDetails}>
+        <DefinitionList
+          rows={[
+            [t.model, model?.name && formatModels(model, t)],
+            [t.cameraSettings, formatCameraSettings(result.frame?.cameraSettings ?? '', language)],
+            [t.calibration, String(result.frame?.calibration || '')],
+            [t.turnedBy, pose && `${formatFixed(pose.angle, 1)}°`],
+            [t.judgedOn, device && `${node}, ${device}`],
+            [t.verdictAfter, formatLatency(result, announced?.at ?? judgement?.at, t)],
+            [t.budget, budget && formatBudget(1000 * parseFloat(budget), t)],
+          ]}
+        />
+      </Fold>
       <EngineerDetails messages={[withoutLightingNote(detail)]} />
     </section>
   )

@@ -4,11 +4,14 @@ import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
 import { characteristicName, formatLimits } from '../details/values.ts'
 import type { Texts } from '../i18n/index.ts'
+import { formatFixed } from '../i18n/index.ts'
 import { usePolled } from '../ui/hooks.ts'
 import { formatterFor, Histogram, RunChart, type Level } from '../ui/RunChart.tsx'
 import type { Characteristic } from '../wire.gen.ts'
 import type { LineData } from './api.ts'
 import { PlainTable } from './PlainTable.tsx'
+
+const formatIndex = (index?: number) => (index === undefined ? '–' : formatFixed(index, 2))
 
 /** Each request reads up to 1000 results of a recipe. Milliseconds. */
 const pollInterval = 30_000
@@ -73,7 +76,7 @@ export function Characteristics({ data }: { data: LineData }) {
                 <td>{meanOf(c)}</td>
                 {names.map((name) => (
                   <td key={name} className={(c[name] ?? Infinity) < capableFrom ? 'line-poor' : ''}>
-                    {c[name]?.toFixed(2) ?? '–'}
+                    {formatIndex(c[name])}
                   </td>
                 ))}
               </tr>
@@ -145,7 +148,7 @@ export function Capabilities({ of, truncated }: { of: Characteristic[]; truncate
   const limited = of.filter(hasLimits)
   if (limited.length === 0) return null
   const index = (x?: number) => (
-    <b className={(x ?? Infinity) < capableFrom ? 'line-poor' : ''}>{x?.toFixed(2) ?? '–'}</b>
+    <b className={(x ?? Infinity) < capableFrom ? 'line-poor' : ''}>{formatIndex(x)}</b>
   )
   return (
     <section className="line-card" aria-label={text.title}>

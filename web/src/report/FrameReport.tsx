@@ -46,7 +46,15 @@ export function FrameReport({ item }: Props) {
         <header>
           <h3>{frame?.view || key?.camera}</h3>
           <VerdictBadge verdict={item.verdict} />
-          <span className="muted">{recipe && <>{t.product} <ProductVersion {...{ recipe, model, at }} />{facts.some(Boolean) && ' · '}</>}{facts.filter(Boolean).join(' · ')}</span>
+          <span className="muted">
+            {recipe && (
+              <>
+                {t.product} <ProductVersion {...{ recipe, model, at }} />
+                {facts.some(Boolean) && ' · '}
+              </>
+            )}
+            {facts.filter(Boolean).join(' · ')}
+          </span>
         </header>
         {cause && (
           <p>

@@ -64,15 +64,16 @@ export function Conditions({ study }: { study: Study }) {
     <Card title={text.conditions}>
       <Facts
         rows={[
-          [t.product, <ProductVersion key={study.id} recipe={study.recipe!} model={model} at={study.at} />],
+          [
+            t.product,
+            <ProductVersion key={study.id} recipe={study.recipe!} model={model} at={study.at} />,
+          ],
           [t.model, model?.name && formatModels(model, t)],
           [camera, [optics.camera, study.view].filter(Boolean).join(', ')],
           [calibration.sensor, optics.sensor],
           [
             calibration.title,
-            optics.calibration
-              ? `${calibration.version} ${optics.calibration}`
-              : text.uncalibrated,
+            optics.calibration ? `${calibration.version} ${optics.calibration}` : text.uncalibrated,
           ],
           [
             text.subject,

@@ -124,7 +124,9 @@ export function AddPanel({ bench }: { bench: Bench }) {
           </button>
         )}
       </div>
-<Fold title={text.withoutMouse}><p className="muted">{text.keyboardHint}</p></Fold>
+      <Fold title={text.withoutMouse}>
+        <p className="muted">{text.keyboardHint}</p>
+      </Fold>
     </>
   )
 }

@@ -84,7 +84,8 @@ function Limits() {
             options={Object.entries(text.fallbacks)}
           />
         </div>
-      <Help>{text.timeHint}</Help></Card>
+        <Help>{text.timeHint}</Help>
+      </Card>
       <Card title={text.imageLimits}>
         <div className="pair">
           <NumberSetting label={text.minMean} {...limit('min_mean', stats?.mean)} />
@@ -109,7 +110,8 @@ function Limits() {
           )}
         </div>
         <FlagSetting label={text.refuseRepeated} path={['image', 'refuse_repeated']} />
-      <Help>{text.imageLimitsHint}</Help></Card>
+        <Help>{text.imageLimitsHint}</Help>
+      </Card>
       <Card title={text.defectsAndImages}>
         <div className="pair">
           <NumberSetting

@@ -234,9 +234,7 @@ export function Drawing({
               </g>
             ))}
             {(isSelected || shape.kind === 'region') && canMove(shape) && (
-              <text {...labelFor('name', rect)}>
-                {shape.label}
-              </text>
+              <text {...labelFor('name', rect)}>{shape.label}</text>
             )}
           </g>
         )

@@ -27,7 +27,10 @@ export function LocatorChoice(props: { align: string; onChosen(align: string): v
         >
           <svg viewBox="0 0 120 60" aria-hidden="true">
             {turns.map((turn, i) => (
-              <g key={turn} transform={`translate(${32 + 56 * i} 30) rotate(${align === 'none' ? 0 : turn})`}>
+              <g
+                key={turn}
+                transform={`translate(${32 + 56 * i} 30) rotate(${align === 'none' ? 0 : turn})`}
+              >
                 <path d={parts[align][i]} fillRule="evenodd" />
                 <rect x="-22" y="-17" width="44" height="34" />
               </g>

@@ -204,54 +204,55 @@ export function LocatorSettings() {
         />
       )}
       {align !== 'none' && (
-<Fold title={text.searchLimits}>
-{isLocator(align) && <p className="muted">{text.alignHint[align]}</p>}
-        <div className="pair">
-          <NumberSetting
-            label={text.maxShift}
-            path={at('max_shift_px')}
-            placeholder={text.noLimit}
-          />
-          {isLocator(align) && (
-            <>
-              <NumberSetting label={text.maxAngle} path={at('max_angle_deg')} placeholder="180" />
-              {align === 'rigid' ? (
-                <NumberSetting
-                  label={text.minScore}
-                  path={at('min_score')}
-                  placeholder="0.6"
-                  step={0.05}
-                />
-              ) : (
-                <NumberSetting
-                  label={text.silhouetteThreshold}
-                  path={at('silhouette_threshold')}
-                  placeholder="0.35"
-                  step={0.05}
-                />
-              )}
-              {(['area_px', 'length_px'] as const).flatMap((key) =>
-                listAt(recipe, at(key))
-                  .slice(0, 2)
-                  .map((_, i) => (
-                    <NumberSetting
-                      key={key + i}
-                      label={text.silhouetteLimits[key][i]}
-                      path={[...at(key), i]}
-                      required
-                    />
-                  )),
-              )}
-              {listAt(recipe, at('mask')).length > 0 && (
-                <NumberSetting
-                  label={text.maskMargin}
-                  path={at('mask_margin_px')}
-                  placeholder="8"
-                />
-              )}
-            </>
-          )}
-        </div></Fold>
+        <Fold title={text.searchLimits}>
+          {isLocator(align) && <p className="muted">{text.alignHint[align]}</p>}
+          <div className="pair">
+            <NumberSetting
+              label={text.maxShift}
+              path={at('max_shift_px')}
+              placeholder={text.noLimit}
+            />
+            {isLocator(align) && (
+              <>
+                <NumberSetting label={text.maxAngle} path={at('max_angle_deg')} placeholder="180" />
+                {align === 'rigid' ? (
+                  <NumberSetting
+                    label={text.minScore}
+                    path={at('min_score')}
+                    placeholder="0.6"
+                    step={0.05}
+                  />
+                ) : (
+                  <NumberSetting
+                    label={text.silhouetteThreshold}
+                    path={at('silhouette_threshold')}
+                    placeholder="0.35"
+                    step={0.05}
+                  />
+                )}
+                {(['area_px', 'length_px'] as const).flatMap((key) =>
+                  listAt(recipe, at(key))
+                    .slice(0, 2)
+                    .map((_, i) => (
+                      <NumberSetting
+                        key={key + i}
+                        label={text.silhouetteLimits[key][i]}
+                        path={[...at(key), i]}
+                        required
+                      />
+                    )),
+                )}
+                {listAt(recipe, at('mask')).length > 0 && (
+                  <NumberSetting
+                    label={text.maskMargin}
+                    path={at('mask_margin_px')}
+                    placeholder="8"
+                  />
+                )}
+              </>
+            )}
+          </div>
+        </Fold>
       )}
     </>
   )

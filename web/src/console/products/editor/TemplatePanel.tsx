@@ -65,7 +65,7 @@ export function TemplatePanel({ bench }: { bench: Bench }) {
       {!readOnly && (
         <>
           <h2>{text.replace}</h2>
-      {resized && <Note tone="warning">{text.resized(resized.width, resized.height)}</Note>}
+          {resized && <Note tone="warning">{text.resized(resized.width, resized.height)}</Note>}
           <ReferenceChooser onResized={setResized} />
         </>
       )}

@@ -177,7 +177,10 @@ export function Filmstrip({ samples, recipe, labelling, children }: Props) {
   )
   const hint = labelling ? text.dropToKeep : text.drop
   return (
-    <section className={`filmstrip ${images.length > maxWideThumbnails ? 'crowded' : ''}`} aria-label={text.filmstrip}>
+    <section
+      className={`filmstrip ${images.length > maxWideThumbnails ? 'crowded' : ''}`}
+      aria-label={text.filmstrip}
+    >
       {children}
       {images.length === 0 || isGrid ? (
         <p className="muted grow">{isGrid ? text.gridHint : hint}</p>
@@ -224,12 +227,14 @@ export function Filmstrip({ samples, recipe, labelling, children }: Props) {
       )}
       {images.length > 0 && labelling && (
         <button
- className="button-secondary show-all"
+          className="button-secondary show-all"
           onClick={() => {
             setWantsGrid(!isGrid)
             labelling.select([])
           }}
-        >{isGrid ? text.closeGrid : text.openGrid(images.length)}</button>
+        >
+          {isGrid ? text.closeGrid : text.openGrid(images.length)}
+        </button>
       )}
       <div className="strip-overlay">
         <div className="strip-notes">

@@ -82,7 +82,12 @@ export function ImageChooser({ label, prompt, compact, ...props }: Props) {
         }}
       />
       <div className="button-row">
-        <button type="button" className="button-secondary" title={compact ? prompt : undefined} onClick={() => input.current!.click()}>
+        <button
+          type="button"
+          className="button-secondary"
+          title={compact ? prompt : undefined}
+          onClick={() => input.current!.click()}
+        >
           {compact && <ImagePlus size={17} />}
           {compact ? prompt : chooseFiles}
         </button>

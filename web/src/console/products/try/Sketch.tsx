@@ -174,9 +174,7 @@ function Mark(props: { mark: SketchMark; region: RegionResult; viewport: Viewpor
         <g data-mark={role} className={`verdict-${verdict}`}>
           {!isCharacter && <Outline points={toPoints(viewport, mark.points)} />}
           {hasRoom && (
-            <text {...place}>
-              {role === 'rejected' ? (text.rejected[label] ?? label) : label}
-            </text>
+            <text {...place}>{role === 'rejected' ? (text.rejected[label] ?? label) : label}</text>
           )}
         </g>
       )

@@ -95,7 +95,13 @@ export function TryResult({
         {boxes?.map((box, i) => (
           <g key={i}>
             <polygon className="marked-defect" points={toPoints(viewport, cornersOf(box))} />
-            <text className="box-number" {...labelFor('selectedDefect', imageToPane(viewport.transform, box, viewport.paneSize))}>
+            <text
+              className="box-number"
+              {...labelFor(
+                'selectedDefect',
+                imageToPane(viewport.transform, box, viewport.paneSize),
+              )}
+            >
               {i + 1}
             </text>
           </g>

@@ -35,7 +35,11 @@ export const en = {
     silhouette:
       'The part must stand out from the background. Dimensions cannot be measured, and further checks need an oblong part whose ends differ.',
   }),
-  locatorFor: { none: 'Parts in a fixed position', rigid: 'Parts of an exact shape', silhouette: 'Parts whose shape varies' },
+  locatorFor: {
+    none: 'Parts in a fixed position',
+    rigid: 'Parts of an exact shape',
+    silhouette: 'Parts whose shape varies',
+  },
   locatorExamples: {
     none: 'Held by a nest or a stop',
     rigid: 'Machined, stamped or moulded parts',

@@ -23,7 +23,7 @@ function PrintSettings({ path, result }: ToolFormProps) {
       <AlikeOffer path={[...path, 'text']} result={result} />
       <DateSettings path={[...path, 'text']} />
       <NumberSetting label={text.passAt} path={at('pass_at')} step={0.01} fallback={passAt} />
-<Help>{text.expectHint}</Help>
+      <Help>{text.expectHint}</Help>
     </>
   )
 }
