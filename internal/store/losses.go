@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
@@ -17,27 +18,87 @@ const countedRun = "p.master = 0 AND (p.complete = 1 OR p.closed = 1)"
 
 func storableLoss(l stats.Loss) stats.Loss { return stats.Loss(keyText(string(l))) }
 
-// noteLoss updates run.frameLoss with one of the run's frames, which is new or has changed.
+// nameSeparator joins a reason and its stats.NamedLoss in the columns parts.frame_loss, parts.loss and
+// stats_losses.reason. The two share a column, so that a node of version 0.3.0 subtracts exactly what a newer node has
+// added (ADR 0161).
+const nameSeparator = "\t"
+
+// unpackLoss returns the reason in a stored loss. If `named` is true, it prefers the stats.NamedLoss.
+func unpackLoss(stored stats.Loss, named bool) stats.Loss {
+	reason, name, hasName := strings.Cut(string(stored), nameSeparator)
+	if named && hasName {
+		return stats.Loss(name)
+	}
+	return stats.Loss(reason)
+}
+
+// noteLoss updates run.frameLoss with one of the run's frames, which is new or has changed. An operator's name for the
+// reason stays for as long as the reason does.
 func (run *runRow) noteLoss(r *inspection.Result) {
-	run.frameLoss = stats.FirstLoss(run.frameLoss, storableLoss(stats.FrameLoss(r)))
+	reason := unpackLoss(run.frameLoss, false)
+	if first := stats.FirstLoss(reason, storableLoss(stats.FrameLoss(r))); first != reason {
+		run.frameLoss = first
+	}
+}
+
+// nameLoss updates the operator's name in run.frameLoss. It needs all frames of the run that have a disposition.
+func (run *runRow) nameLoss(reviewed []*resultRow) {
+	run.frameLoss = unpackLoss(run.frameLoss, false)
+	var name stats.Loss
+	for _, r := range reviewed {
+		if storableLoss(stats.FrameLoss(&r.Result)) == run.frameLoss {
+			name = stats.FirstLoss(name, stats.NamedLoss(&r.Result))
+		}
+	}
+	if name != "" {
+		run.frameLoss = storableLoss(run.frameLoss + nameSeparator + name)
+	}
+}
+
+// selectLoss restricts the filter to the runs of a reason. The SQL may select too many runs, such as those that only
+// inherit their verdict, so the caller must also apply `keep`.
+func (s *filterSQL) selectLoss(reason stats.Loss, named bool) (keep func(*runRow) bool) {
+	if reason == stats.GoodStopped {
+		s.terms = append(s.terms, rowByRow("p.run = 1 AND p.overruled > 0"))
+		return func(run *runRow) bool { return run.stored.FirstGood > run.stored.FirstPass }
+	}
+	if reason == stats.BadPassed {
+		s.terms = append(s.terms, rowByRow("p.overruled < 0 AND p.loss <> 'held'"))
+		return func(run *runRow) bool { return run.stored.Escaped > 0 }
+	}
+	const (
+		text   = "CAST(%[1]s AS TEXT)"
+		begins = "substr(p.loss, 1, length(" + text + ") + 1) = " + text + " || '" + nameSeparator + "'"
+		ends   = "substr(p.loss, length(p.loss) - length(" + text + ")) = '" + nameSeparator + "' || " + text
+	)
+	switch {
+	case reason == stats.LossNotRecorded:
+		s.terms = append(s.terms,
+			rowByRow(countedRun, "p.loss = '' AND p.run = 1 AND (p.verdict <> 'PASS' OR p.overruled <> 0)"))
+	case named:
+		s.addTerm("(p.loss = "+text+" OR "+ends+")", keyText(string(reason)))
+	default:
+		s.addTerm("(p.loss = "+text+" OR "+begins+")", keyText(string(reason)))
+	}
+	return func(run *runRow) bool { return run.stored.Lost() > 0 }
 }
 
 // ListLostParts returns one page of the runs that match q and that the statistics count under a reason, newest first.
-// Each run is represented by the frame that shows the reason, or else by its strictest frame. A page may be shorter
-// than q.Limit although another page follows. The cost depends on the number of runs that match q.
-func (s *Store) ListLostParts(ctx context.Context, q trace.RunQuery, reason stats.Loss) (inspection.Page, error) {
+// If `named` is true, the reason is one of stats.ByNamedReason. Each run is represented by the frame that shows the
+// reason, or else by its strictest frame. A page may be shorter than q.Limit although another page follows. The cost
+// depends on the number of runs that match q.
+func (s *Store) ListLostParts(
+	ctx context.Context,
+	q trace.RunQuery,
+	reason stats.Loss,
+	named bool,
+) (inspection.Page, error) {
 	sel, err := newRunFilter(s.dialect(), q)
 	if err != nil {
 		return inspection.Page{}, err
 	}
-	if reason == stats.LossNotRecorded {
-		// This also selects runs that only inherit their verdict. They are not lost, and are left out below.
-		sel.terms = append(sel.terms,
-			rowByRow(countedRun, "p.loss = '' AND p.run = 1 AND (p.verdict <> 'PASS' OR p.overruled <> 0)"))
-	} else {
-		sel.addTerm("p.loss = %s", keyText(string(reason)))
-	}
-	runs, err := s.listRuns(ctx, q, sel, func(run *runRow) bool { return run.stored.Lost() > 0 })
+	keep := sel.selectLoss(reason, named)
+	runs, err := s.listRuns(ctx, q, sel, keep)
 	if err != nil {
 		return inspection.Page{}, err
 	}
@@ -59,7 +120,8 @@ func (s *Store) ListLostParts(ctx context.Context, q trace.RunQuery, reason stat
 
 func frameShowing(reason stats.Loss, frames []inspection.Result) inspection.Result {
 	for _, r := range frames {
-		if storableLoss(stats.FrameLoss(&r)) == reason {
+		loss := storableLoss(stats.FrameLoss(&r))
+		if loss == reason || stats.NamedLoss(&r) == reason || reason == stats.GoodStopped && loss != "" {
 			return r
 		}
 	}

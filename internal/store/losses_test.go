@@ -18,11 +18,16 @@ type lostFrames map[stats.Loss]string
 
 func wantLosses(t *testing.T, s *store.Store, want lostFrames) {
 	t.Helper()
+	wantLossesBy(t, s, stats.ByReason, want)
+}
+
+func wantLossesBy(t *testing.T, s *store.Store, by stats.Dimension, want lostFrames) {
+	t.Helper()
 	got := lostFrames{}
-	for _, g := range report(t.Context(), t, s, stats.Query{By: stats.ByReason}).Groups {
+	for _, g := range report(t.Context(), t, s, stats.Query{By: by}).Groups {
 		var seqs []uint64
 		for q, more := (trace.RunQuery{Line: "L1", Limit: 2}), true; more; more = q.Cursor != "" {
-			page, err := s.ListLostParts(t.Context(), q, g.Reason)
+			page, err := s.ListLostParts(t.Context(), q, g.Reason, by == stats.ByNamedReason)
 			noError(t, err)
 			for _, r := range page.Results {
 				seqs = append(seqs, r.Frame.Key.Seq)
@@ -56,6 +61,29 @@ func TestLossOfSeveralViewsIsCountedOnce(t *testing.T) {
 		record(t, s, e)
 	}
 	wantLosses(t, s, lostFrames{"defect:short": "[2]"})
+}
+
+func TestLossTakesTheClassThatAnOperatorNames(t *testing.T) {
+	s := storetest.Open(t, t.TempDir())
+	recordView := func(seq uint64, view string) {
+		e := storetest.Entry(seq, inspection.Fail)
+		e.Part.Views = []string{"top", "bottom"}
+		e.Frame.Serial = "SN0001"
+		e.Frame.View = view
+		record(t, s, e)
+	}
+	// The operator names the defect before the part's second image arrives.
+	recordView(1, "top")
+	_, err := s.Dispose(t.Context(), storetest.Key(1).ID(),
+		inspection.Disposition{ID: "name", Kind: inspection.RealDefect, DefectID: 1, Class: "污渍", Operator: "ann"})
+	noError(t, err)
+	recordView(2, "bottom")
+	record(t, s, storetest.Entry(3, inspection.Fail))
+	wantLossesBy(t, s, stats.ByNamedReason, lostFrames{"defect:污渍": "[1]", "defect:short": "[3]"})
+	wantLosses(t, s, lostFrames{"defect:short": "[3 1]"})
+
+	decideFrame(t, s, 1, "withdrawn", "name")
+	wantLossesBy(t, s, stats.ByNamedReason, lostFrames{"defect:short": "[3 1]"})
 }
 
 func TestLossEndsWhenALateImageIsSentAgain(t *testing.T) {

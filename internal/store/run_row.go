@@ -24,6 +24,7 @@ type runRow struct {
 	// overruled is the net number of frames that dispositions have turned into PASS. Only flushStats writes it.
 	overruled int64
 	// frameLoss is the stats.FirstLoss of the run's frames. It is kept in the row, so that a commit reads no other frame.
+	// An operator's name may follow the reason, here and in loss: see unpackLoss.
 	frameLoss stats.Loss
 	// loss is the reason under which the statistics count the run, or "". Only trackRun sets it.
 	loss stats.Loss

@@ -95,7 +95,8 @@ func wantRecount(ctx context.Context, t failer, s *store.Store, line string) {
 			}
 		}
 	}
-	wantListedLosses(ctx, t, s, line)
+	wantListedLosses(ctx, t, s, line, stats.ByReason)
+	wantListedLosses(ctx, t, s, line, stats.ByNamedReason)
 	results := map[inspection.ResultID]inspection.Result{}
 	for q, more := (inspection.Query{Line: line}), true; more; {
 		page, err := s.List(ctx, q)
@@ -127,12 +128,17 @@ func wantRecount(ctx context.Context, t failer, s *store.Store, line string) {
 }
 
 // wantListedLosses checks that every lost part has a recorded reason, and is listed under that reason.
-func wantListedLosses(ctx context.Context, t failer, s *store.Store, line string) {
-	r := report(ctx, t, s, stats.Query{By: stats.ByReason, Line: line})
+func wantListedLosses(ctx context.Context, t failer, s *store.Store, line string, by stats.Dimension) {
+	r := report(ctx, t, s, stats.Query{By: by, Line: line})
+	parts := r.Total.Parts
+	counts := map[stats.Loss]int64{stats.GoodStopped: parts.FirstGood - parts.FirstPass, stats.BadPassed: parts.Escaped}
 	for _, g := range r.Groups {
-		page, err := s.ListLostParts(ctx, trace.RunQuery{Line: line, Limit: 1000}, g.Reason)
-		if check(t, err); g.Reason == stats.LossNotRecorded || int64(len(page.Results)) != min(g.Lost, 1000) {
-			t.Fatalf("%s: %d parts are counted, and %d are listed", g.Reason, g.Lost, len(page.Results))
+		counts[g.Reason] = g.Lost
+	}
+	for reason, n := range counts {
+		page, err := s.ListLostParts(ctx, trace.RunQuery{Line: line, Limit: 1000}, reason, by == stats.ByNamedReason)
+		if check(t, err); reason == stats.LossNotRecorded || int64(len(page.Results)) != min(n, 1000) {
+			t.Fatalf("%s: %d parts are counted, and %d are listed", reason, n, len(page.Results))
 		}
 	}
 	// Look at the table too, because a report would hide an excess.
@@ -255,6 +261,9 @@ func randomChange(ctx context.Context, rt *rapid.T, s *store.Store, e inspection
 	default:
 		d.Kind = inspection.DispositionKind(what)
 		d.DefectID = map[string]int{"real": 1, "false_call": 1}[what]
+		if what == "real" {
+			d.Class = oneOf(rt, "class", "污渍", "open", "")
+		}
 		if r, _ := s.Get(ctx, e.Key.ID()); what == "withdrawn" && len(r.Dispositions) > 0 {
 			d.Of = r.Dispositions[len(r.Dispositions)-1].ID
 		}

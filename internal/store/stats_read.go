@@ -47,7 +47,7 @@ func (s *Store) ReadStatistics(ctx context.Context, q stats.Query) (sums stats.S
 	if q.By == stats.ByLocation {
 		tables = append(tables, locationStats)
 	}
-	if q.By == stats.ByReason {
+	if q.By.IsReason() {
 		tables = append(tables, lossStats)
 	}
 	var reads readBatch
@@ -69,6 +69,9 @@ func (s *Store) ReadStatistics(ctx context.Context, q stats.Query) (sums stats.S
 		return stats.Sums{}, fmt.Errorf("store: read statistics: %w", err)
 	}
 	unpackCodes(sums.Rows)
+	for i := range sums.Rows {
+		sums.Rows[i].Reason = unpackLoss(sums.Rows[i].Reason, q.By == stats.ByNamedReason)
+	}
 	return sums, nil
 }
 

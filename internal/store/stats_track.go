@@ -151,7 +151,7 @@ func (t *Tx) recountResults() error {
 }
 
 // updateOverruled recomputes the "overruled" column for the part in row n. The column is the net number of the part's
-// frames that operators changed to PASS.
+// frames that operators changed to PASS. It also updates the run's reason, which an operator may have named.
 func (t *Tx) updateOverruled(n int64) error {
 	run, err := runByNumber(n).First(t.ctx, t)
 	if err != nil || run == nil { // The part may have been deleted because of its age.
@@ -169,6 +169,7 @@ func (t *Tx) updateOverruled(n int64) error {
 		overruled += stats.Overruled(&r.Result)
 		run.noteLoss(&r.Result)
 	}
+	run.nameLoss(rs)
 	if overruled == run.overruled && frameLoss == run.frameLoss {
 		return nil
 	}

@@ -52,7 +52,7 @@ test('the Line page says why photographs of capsules were lost', async ({ page, 
     await node.stream(photos.splice(0, 40), { recipe: 'capsule' })
     await review.open(node, { hash: 'line' })
     const losses = review.section('Why parts were lost')
-    await expect(losses).toContainText('of 40 first runs lost')
+    await expect(losses).toContainText('of 40 parts')
     await expect(review.button('Turn the alarms on')).toBeHidden()
 
     for (const { folder, count, label } of faults) {

@@ -1,5 +1,6 @@
 // A line loses parts for one reason after the other, and the Line page names each reason.
 import { mkdirSync, writeFileSync } from 'node:fs'
+import { calledDefects, Kind } from './support/api.ts'
 import { audit, axeViolations } from './support/audit.ts'
 import { expect, test } from './support/fixtures.ts'
 import { AssayNode, notJudged } from './support/node.ts'
@@ -71,7 +72,7 @@ async function runLine(node: AssayNode, review: ReviewPage) {
   const losses = review.section('Why parts were lost')
   const rows = losses.locator('ol').getByRole('link')
   const expectReasons = async (firstRuns: number) => {
-    await expect(losses).toContainText(`26 of ${firstRuns} first runs lost`)
+    await expect(losses).toContainText(`26 of ${firstRuns} parts`)
     await expect(rows.locator('span:first-child')).toHaveText(reasons.map((it) => it.label))
     await expect(rows.locator('b')).toHaveText(reasons.map((it) => String(it.count)))
   }
@@ -86,7 +87,7 @@ async function runLine(node: AssayNode, review: ReviewPage) {
     await node.waitUntilReady()
     await node.stream(good, flags)
     await review.open(node, { hash: 'line' })
-    await expect(losses).toContainText('0 of 5 first runs lost')
+    await expect(losses).toContainText('0 of 5 parts')
     await expect(review.button('By 15 min')).toHaveAttribute('aria-pressed', 'true')
   })
 
@@ -137,6 +138,34 @@ async function runLine(node: AssayNode, review: ReviewPage) {
     await expect(review.section('Counts')).toBeVisible()
     await expectReasons(43)
     await review.screenshot('losses-lot')
+  })
+
+  await test.step('decisions count as parts, and a named class becomes the reason', async () => {
+    const decide = async (serial: string, decision: object) =>
+      node.post(`v1/results/${(await node.result(serial)).id}/dispositions`, {
+        operator: 'Li',
+        dispositions: [{ id: 'decision', ...decision }],
+      })
+    const [worst] = calledDefects(await node.result('large-0'))
+    await decide('large-0', { kind: Kind.real, defectId: worst.id, class: 'Flash' })
+    await decide('large-1', { kind: Kind.judgedGood })
+    await decide('large-2', { kind: Kind.judgedGood })
+    await decide('good-0', { kind: Kind.judgedBad })
+    const totals = page.locator('.line-totals')
+    const partsBehind = {
+      'Good parts stopped': [/^large-[12]/, /^large-[12]/],
+      'Bad parts passed': [/^good-0/],
+      Flash: [/^large-0/],
+    }
+    for (const view of ['line', 'line?line=line-1&lot=L-1']) {
+      for (const [hasText, serials] of Object.entries(partsBehind)) {
+        await review.navigate(view)
+        await expect(totals.locator('b')).toHaveText(['37.2 %', '43', '2', '1'])
+        await expect(totals).not.toContainText('Previous shift')
+        await totals.getByRole('link').or(rows).filter({ hasText }).click()
+        await expect(page.locator('.line-lost-parts').getByRole('link')).toHaveText(serials)
+      }
+    }
   })
 }
 

@@ -141,6 +141,7 @@ test('one key names a class, which colleagues, the Pareto chart and the export t
   await review.navigate('line?from=2020-01-01T00:00')
   const pareto = review.section('Defects by class')
   await expect(pareto.getByRole('rowheader')).toHaveText(['Anomaly', 'Burr', 'Dent', 'Scratch'])
+  await expect(review.section('Why parts were lost')).toContainText('Burr')
   await review.screenshot('pareto')
   await pareto.getByRole('row', { name: /^Burr/ }).getByRole('link', { name: '2' }).click()
   await expect(gridCards(review)).toHaveCount(2)

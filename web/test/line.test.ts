@@ -3,7 +3,9 @@ import {
   failsTooOften,
   formatDateAndClock,
   formatPercent,
+  imageTitle,
   inZoneOf,
+  isDimension,
   partsPerMinute,
   placeEvents,
 } from '../src/line/format.ts'
@@ -17,6 +19,20 @@ test('a share is never rounded to none or to all', () => {
     '> 99.9 %',
     '100.0 %',
   ])
+})
+
+test('only lengths and angles have a capability', () => {
+  const units = ['mm', 'px', '°', '', '%', 'px²']
+  expect(units.filter((unit) => isDimension({ value: { unit } }))).toEqual(['mm', 'px', '°'])
+})
+
+test('an image is named by its product, and by what tells it from the others', () => {
+  const all = [
+    { station: 'gum', recipe: 'gum', reference: 'part' },
+    { station: 'aoi', recipe: 'board', view: 'top' },
+    { station: 'aoi', recipe: 'board', view: 'bottom' },
+  ]
+  expect(all.map((it) => imageTitle(it, all))).toEqual(['gum', 'board · top', 'board · bottom'])
 })
 
 test('the rate falls while a station stands still', () => {

@@ -3,15 +3,14 @@ import { call, nonEmpty } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
 import { characteristicName, formatLimits } from '../details/values.ts'
-import type { Texts } from '../i18n/index.ts'
-import { formatFixed } from '../i18n/index.ts'
+import { formatFixed, type Texts } from '../i18n/index.ts'
+import { Explanation } from '../ui/Explanation.tsx'
 import { usePolled } from '../ui/hooks.ts'
 import { formatterFor, Histogram, RunChart, type Level } from '../ui/RunChart.tsx'
 import type { Characteristic } from '../wire.gen.ts'
 import type { LineData } from './api.ts'
+import { isDimension, joinNames } from './format.ts'
 import { PlainTable } from './PlainTable.tsx'
-
-const formatIndex = (index?: number) => (index === undefined ? '–' : formatFixed(index, 2))
 
 /** Each request reads up to 1000 results of a recipe. Milliseconds. */
 const pollInterval = 30_000
@@ -23,11 +22,15 @@ const minForCapability = 20
 const hasLimits = ({ value }: Characteristic) => (value!.min ?? value!.max) !== undefined
 const nameOf = ({ region, value }: Characteristic, t: Texts) =>
   characteristicName(region, value!.name, t)
-const placeOf = (c: Characteristic) => [c.camera, c.recipe, c.view].filter(Boolean).join(' · ')
+const placeOf = (c: Characteristic) => joinNames([c.recipe, ...c.camera.split('/').slice(1), c.view])
 const meanOf = (c: Characteristic) =>
   `${formatterFor(10 * c.meanMovingRange)(c.mean)} ${c.value!.unit}`
 const keyOf = (c: Characteristic) =>
-  [placeOf(c), c.region, c.value!.name, c.value!.unit, c.value!.min, c.value!.max].join()
+  [c.camera, c.recipe, c.view, c.region, c.value!.name, c.value!.unit, c.value!.min, c.value!.max].join()
+
+const Index = ({ value }: { value?: number }) => (
+  <span className={(value ?? Infinity) < capableFrom ? 'line-poor' : ''}>{value === undefined ? '–' : formatFixed(value, 2)}</span>
+)
 
 /** What tools have measured: a row for each number, and the charts of the chosen one. */
 export function Characteristics({ data }: { data: LineData }) {
@@ -45,7 +48,7 @@ export function Characteristics({ data }: { data: LineData }) {
   const all = value?.characteristics.toSorted((a, b) => +hasLimits(b) - +hasLimits(a)) ?? []
   const chosen = all.find((c) => keyOf(c) === chosenKey) ?? all.at(0)
   if (!chosen && !error) return null
-  const names = Object.keys(indices) as (keyof typeof indices)[]
+  const names = all.some(isDimension) ? (Object.keys(indices) as (keyof typeof indices)[]) : []
   return (
     <section className="line-card line-control" aria-label={text.title}>
       <h2>{text.title}</h2>
@@ -55,7 +58,7 @@ export function Characteristics({ data }: { data: LineData }) {
         <table>
           <thead>
             <tr>
-              {[text.value, text.count, text.outside, text.mean, ...Object.values(indices)].map(
+              {[text.value, text.count, text.outside, text.mean, ...names.map((name) => indices[name])].map(
                 (title) => (
                   <th key={title}>{title}</th>
                 ),
@@ -75,9 +78,7 @@ export function Characteristics({ data }: { data: LineData }) {
                 <td className={c.outside ? 'line-poor' : ''}>{hasLimits(c) ? c.outside : '–'}</td>
                 <td>{meanOf(c)}</td>
                 {names.map((name) => (
-                  <td key={name} className={(c[name] ?? Infinity) < capableFrom ? 'line-poor' : ''}>
-                    {formatIndex(c[name])}
-                  </td>
+                  <td key={name}>{isDimension(c) && <Index value={c[name]} />}</td>
                 ))}
               </tr>
             ))}
@@ -141,19 +142,16 @@ function ToleranceHistogram({ of: c }: { of: Characteristic }) {
   )
 }
 
-/** The histogram and the capability of each value that has limits, for a lot report. */
+/** The histogram of each value that has limits, and the capability of each dimension, for a lot report. */
 export function Capabilities({ of, truncated }: { of: Characteristic[]; truncated: boolean }) {
   const { t } = useApp()
   const text = t.characteristics
   const limited = of.filter(hasLimits)
   if (limited.length === 0) return null
-  const index = (x?: number) => (
-    <b className={(x ?? Infinity) < capableFrom ? 'line-poor' : ''}>{formatIndex(x)}</b>
-  )
+  const indicesOf = (c: Characteristic) => (isDimension(c) ? (['cpk', 'ppk'] as const) : [])
   return (
     <section className="line-card" aria-label={text.title}>
       <h2>{text.title}</h2>
-      <p className="muted">{text.capabilityHint(capableFrom)}</p>
       {truncated && <p className="line-note">{text.truncated}</p>}
       <div className="line-capabilities">
         {limited.map((c) => (
@@ -163,10 +161,10 @@ export function Capabilities({ of, truncated }: { of: Characteristic[]; truncate
             </p>
             <p className="muted">{placeOf(c)}</p>
             <PlainTable
-              titles={[text.count, text.outside, text.mean, indices.cpk, indices.ppk]}
-              rows={[[c.count, c.outside, meanOf(c), index(c.cpk), index(c.ppk)]]}
+              titles={[text.count, text.outside, text.mean, ...indicesOf(c).map((name) => indices[name])]}
+              rows={[[c.count, c.outside, meanOf(c), ...indicesOf(c).map((name) => <Index key={name} value={c[name]} />)]]}
             />
-            {c.cpk === undefined && (
+            {isDimension(c) && c.cpk === undefined && (
               <p className="muted">
                 {c.count < minForCapability ? text.tooFew(minForCapability) : text.noSpread}
               </p>
@@ -175,6 +173,7 @@ export function Capabilities({ of, truncated }: { of: Characteristic[]; truncate
           </article>
         ))}
       </div>
+      {limited.some(isDimension) && <Explanation>{text.capabilityHint(capableFrom)}</Explanation>}
     </section>
   )
 }

@@ -3,7 +3,7 @@ import { previewURL, templatePreviewURL } from '../api/images.ts'
 import { useApp } from '../app/context.ts'
 import { kindOf } from '../state/kind.ts'
 import type { LineData } from './api.ts'
-import { formatCount, groupByImage, imagesLink } from './format.ts'
+import { formatCount, groupByImage, imagesLink, imageTitle } from './format.ts'
 import { useClassLabel } from './useClassLabel.ts'
 import type { StatsGroup } from '../wire.gen.ts'
 
@@ -123,7 +123,7 @@ export function DefectMap({ data }: { data: LineData }) {
   const [shown, groups] =
     locationsByImage.find(([image]) => image === selectedImage) ?? locationsByImage[0]
   const src = backgroundURL(data, groups[0])
-  const imageNames = locationsByImage.map(([image]) => image).sort()
+  const images = locationsByImage.toSorted(([a], [b]) => a.localeCompare(b))
   const spots = groups.map((group) => {
     const { x1, y1, x2, y2 } = group.area!
     const { station, recipe, view, reference } = group
@@ -163,9 +163,9 @@ export function DefectMap({ data }: { data: LineData }) {
           value={shown}
           onChange={(event) => setSelectedImage(event.target.value)}
         >
-          {imageNames.map((image) => (
+          {images.map(([image, [group]]) => (
             <option key={image} value={image}>
-              {image}
+              {imageTitle(group, data.locations)}
             </option>
           ))}
         </select>

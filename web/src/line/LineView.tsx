@@ -47,6 +47,8 @@ function Figures({ route: { params }, operator, identity }: ViewProps) {
     pollInterval(params),
     href(operator, params),
   )
+  // Until the chosen figures have arrived, a link would lead to those before.
+  const isOutdated = href('', data?.params ?? {}) !== href('', params)
   const placeholder = error ? t.statistics.title : t.loading
   return (
     <main className="line-view printable">
@@ -57,26 +59,50 @@ function Figures({ route: { params }, operator, identity }: ViewProps) {
         </p>
       )}
       {data && (
-        // Until the chosen figures have arrived, a link would lead to those before.
-        <div className="line-figures" inert={href('', data.params) !== href('', params)}>
-          <Totals data={data} />
-          <Losses data={data}>
-            {!isOver(data.samples) && (
-              <Warnings line={data.filter.line} station={data.filter.station} codes={lightCodes} />
-            )}
-            <AlarmOffer key={href('', data.filter)} data={data} identity={identity} />
-          </Losses>
-          <Stations data={data} />
-          <div className="line-cards">
+        <>
+          <div className="line-figures" inert={isOutdated}>
+            <Totals
+              figures={data.samples.total}
+              filter={data.filter}
+              previous={{ title: t.statistics.previous[data.period], figures: data.previous.total }}
+            />
+            <Losses data={data}>
+              {!isOver(data.samples) && (
+                <Warnings line={data.filter.line} station={data.filter.station} codes={lightCodes} />
+              )}
+              <AlarmOffer key={href('', data.filter)} data={data} identity={identity} />
+            </Losses>
+            <Stations data={data} />
+          </div>
+          <Groupings data={data} />
+          <div className="line-cards" inert={isOutdated}>
             <YieldChart data={data} />
             <Pareto data={data} />
             <DefectMap data={data} />
             <ControlChart data={data} />
-            <Characteristics data={data} />{' '}
-          </div>{' '}
-        </div>
+            <Characteristics data={data} />
+          </div>
+        </>
       )}
     </main>
+  )
+}
+
+/** Starts from the URL, because the URL has the last choice at once, and the data only later. */
+const changeView = (data: LineData, change: Params) =>
+  navigate('line', { line: data.filter.line, ...parseRoute(location.hash).params, ...change })
+
+/** Chooses the steps of the charts. */
+function Groupings({ data }: { data: LineData }) {
+  const { t } = useApp()
+  return (
+    <div className="line-choice line-groupings">
+      {data.groupings.map((by) => (
+        <button key={by} className="tool-button" aria-pressed={by === data.by} onClick={() => changeView(data, { by })}>
+          {t.statistics.by[by]}
+        </button>
+      ))}
+    </div>
   )
 }
 
@@ -84,9 +110,7 @@ function Heading({ data, params }: { data: LineData; params: Params }) {
   const { t } = useApp()
   const { line = data.filter.line, station } = params
   const { from, to, now } = data.samples
-  // The URL has the last choice at once, and the data only later.
-  const update = (change: Params) =>
-    navigate('line', { line, ...parseRoute(location.hash).params, ...change })
+  const update = (change: Params) => changeView(data, change)
   const [isChoosingLot, setIsChoosingLot] = useState(false)
   // Noon of the next week's last day is that day with any daylight saving.
   const next = Date.parse(to) + (data.period === 'week' ? 6.5 * 86400_000 : 0)
@@ -139,18 +163,6 @@ function Heading({ data, params }: { data: LineData; params: Params }) {
         )}
       </select>
       <span className="line-choice">
-        {data.groupings.map((by) => (
-          <button
-            key={by}
-            className="tool-button"
-            aria-pressed={by === data.by}
-            onClick={() => update({ by })}
-          >
-            {t.statistics.by[by]}
-          </button>
-        ))}
-      </span>
-      <span className="line-choice">
         <button
           className="tool-button"
           aria-label={t.statistics.earlier}
@@ -191,9 +203,8 @@ function Heading({ data, params }: { data: LineData; params: Params }) {
         <FileText size={17} />
         <span>{t.lotReport.title}</span>
       </button>
-      <button className="tool-button" onClick={() => print()}>
+      <button className="tool-button" aria-label={t.statistics.print} title={t.statistics.print} onClick={() => print()}>
         <Printer size={17} />
-        <span>{t.statistics.print}</span>
       </button>
       {isChoosingLot && (
         <LotDialog filter={{ ...data.filter, line }} onClose={() => setIsChoosingLot(false)} />

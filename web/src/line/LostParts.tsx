@@ -20,7 +20,7 @@ const pageSize = 48
 async function loadLostParts({ reason, line, station, lot, from, to, page }: Params) {
   const query = { reason, line, station, lot, from, to, page_size: pageSize, page_token: page }
   const [parts, { recipes }, period] = await Promise.all([
-    call('GET /v1/lost-parts', { query: nonEmpty(query) }),
+    call('GET /v1/lost-parts', { query: { ...nonEmpty(query), named: true } }),
     call('GET /v1/recipes'),
     // Only the statistics tell the plant's time zone.
     stats({ line, at: from }),

@@ -7,6 +7,7 @@ import { navigate, type Params } from '../app/route.ts'
 import { formatModels } from '../i18n/index.ts'
 import { parseVerdict } from '../state/item.ts'
 import { Dialog } from '../ui/Dialog.tsx'
+import { Explanation } from '../ui/Explanation.tsx'
 import { usePolled } from '../ui/hooks.ts'
 import { ProductVersion } from '../ui/ProductVersion.tsx'
 import { TextPrompt } from '../ui/TextPrompt.tsx'
@@ -24,6 +25,7 @@ import {
 } from './format.ts'
 import { Losses } from './Losses.tsx'
 import { PlainTable } from './PlainTable.tsx'
+import { Totals } from './Totals.tsx'
 
 /** Milliseconds. */
 const pollInterval = 60_000
@@ -63,7 +65,7 @@ async function loadLot(filter: LotName) {
   const products = [...new Set(lot.revisions.flatMap(({ recipe }) => recipe?.name || []))]
   const [counts, losses, classes, { recipes }, held, waiting, measured] = await Promise.all([
     stats({ ...all, by: 'station' }),
-    stats({ ...all, by: 'reason' }),
+    stats({ ...all, by: 'named_reason' }),
     stats({ ...all, by: 'class' }),
     call('GET /v1/recipes'),
     call('GET /v1/results', { query: { ...query, held: true } }),
@@ -137,7 +139,7 @@ function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
     hint?: string,
   ) => (
     <Section title={title(totalSize)}>
-      {hint && totalSize > 0 && <p className="muted">{hint}</p>}
+      {hint && totalSize > 0 && <Explanation>{hint}</Explanation>}
       <PlainTable
         titles={[text.serial, statistics.station, text.time, text.outcome]}
         rows={results.map(({ frame, key, received, effective }) => [
@@ -154,6 +156,7 @@ function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
   )
   return (
     <>
+      <Totals figures={lot.counts.total} filter={lot.filter} />
       <Section title={text.counts}>
         <PlainTable
           titles={[

@@ -7,7 +7,7 @@ import { parseVerdict } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
 import { QueuedImage } from '../ui/QueuedImage.tsx'
 import type { LineData, StationState } from './api.ts'
-import { formatPercent, imagesLink, isOver, partsPerMinute } from './format.ts'
+import { formatCount, formatPercent, imagesLink, isOver, partsPerMinute } from './format.ts'
 import type { StatsFigures } from '../wire.gen.ts'
 
 /** From this share of the budget on, the answer time is a warning. */
@@ -91,6 +91,7 @@ function StationCard({
         )}
         <div className="line-row">
           <span>{answers ? t.statistics.p99(formatAnswerTime(answers, t)) : '–'}</span>
+          {!!answers?.late && <span className="line-poor">{t.statistics.late(formatCount(answers.late))}</span>}
         </div>
       </a>
     </li>

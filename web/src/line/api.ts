@@ -40,8 +40,6 @@ export interface LineData {
   lines: string[]
   /** Selects the results that the figures count. */
   filter: Params
-  /** Frames of this period and of the one before that await review. */
-  waiting: number[]
   samples: StatsReport
   previous: StatsReport
   /** The lost parts by their reason. */
@@ -158,11 +156,10 @@ export async function loadLine(params: Params): Promise<LineData> {
     ran,
     events,
     stations,
-    ...open
   ] = await Promise.all([
     loadSamples(filter, period, params.by),
     stats({ ...where, ...before }),
-    stats({ ...filter, by: 'reason' }),
+    stats({ ...filter, by: 'named_reason' }),
     stats({ ...filter, by: 'class' }),
     stats({ ...filter, by: 'location' }),
     call('GET /v1/recipes'),
@@ -173,18 +170,13 @@ export async function loadLine(params: Params): Promise<LineData> {
         (name) => loadStation(line!, name, to, groups),
       ),
     ),
-    ...[filter, { ...where, from: earlier.from, to: from }].map((figures) =>
-      call('GET /v1/results', { query: nonEmpty({ ...figures, open: true, page_size: 1 }) }),
-    ),
   ])
   const lines = distinct([line, ...known.map((group) => group.line)])
-  const waiting = open.map((page) => page.totalSize)
   return {
     params,
     period,
     lines,
     filter,
-    waiting,
     ...samples,
     previous,
     losses,

@@ -3,6 +3,8 @@ import { href, type Params } from '../app/route.ts'
 import type { LineData } from './api.ts'
 import type { LineEvent, StatsFigures, StatsGroup, StatsReport } from '../wire.gen.ts'
 
+type ImageKey = Pick<StatsGroup, 'station' | 'recipe' | 'view' | 'reference'>
+
 /** A share with one decimal. It never rounds to none or to all. */
 export function formatPercent(share: number | null | undefined): string {
   if (typeof share !== 'number') return '–'
@@ -18,6 +20,25 @@ export const partCount = (figures: StatsFigures) =>
 
 /** The first runs that the first-pass yield lacks. */
 export const lostCount = ({ parts }: StatsFigures) => parts.firstRuns - parts.firstPass
+
+/** The parts that did not pass their first run by themselves, and that a person has then judged good. */
+export const goodStopped = ({ parts }: StatsFigures) => parts.firstGood - parts.firstPass
+
+/** Only lengths and angles get a Cpk. The limits of a brightness or a count are not a tolerance of the process. */
+export const isDimension = ({ value }: { value?: { unit: string } | null }) =>
+  ['mm', 'px', '°'].includes(value?.unit ?? '')
+
+/** Joins names, each once, because a station and its camera are often named after their product. */
+export const joinNames = (names: (string | undefined)[]) =>
+  [...new Set(names)].filter(Boolean).join(' · ')
+
+/** Names an image by its product, and by whatever else tells it from the other images. */
+export function imageTitle(image: ImageKey, all: ImageKey[]): string {
+  const differs = (field: keyof ImageKey) =>
+    all.some((other) => other.recipe === image.recipe && other[field] !== image[field])
+  const fields = (['station', 'view', 'reference'] as const).filter(differs)
+  return [image.recipe, ...fields.map((field) => image[field])].filter(Boolean).join(' · ')
+}
 
 /** Whether a sample lies above the upper control limit. Below the lower one it is unusual too, but no bad news. */
 export const failsTooOften = ({
