@@ -106,4 +106,4 @@ func demoCommand(a *cli.App, o *demo.Options, run demo.Func, cmd *cobra.Command)
 }
 
 // assayPath returns the path of the assay program, for use in the example commands that the demos print.
-func assayPath() string { return cli.SiblingPath(cli.ProgramPath(), "assay") }
+func assayPath() string { return usage.Sibling(cli.ProgramPath(), "assay") }

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -169,6 +168,8 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 		model.Size.Width, model.Size.Height)
 	printChoice(out, model.Choice)
 	printSpeedNotes(out, model)
+	_, err = os.Stat(t.recipeFile())
+	replacesRecipe := newest > 0 && os.IsNotExist(err)
 	if err := t.writeRecipe(out, model, alignment); err != nil {
 		return err
 	}
@@ -182,7 +183,7 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 	t.warnAboutMissedDefects(out, model)
 	printThresholdRise(out, t.name, model)
 	printFallbacks(out, model.Choice)
-	t.printNextSteps(out, version)
+	t.printNextSteps(out, t.name, map[string]int{t.name: version}, replacesRecipe)
 	if len(model.Defects) > 0 {
 		fmt.Fprintf(
 			out,
@@ -349,39 +350,6 @@ func (t teachFlags) writeRecipe(out io.Writer, model *teach.Model, alignment tea
 			"Parts that are unlike the good images get REVIEW. No part gets FAIL until you set reject_at.\n",
 		file, model.Choice.Budget)
 	return nil
-}
-
-// printNextSteps prints the commands that the user must run to inspect parts with the new model version.
-func (t teachFlags) printNextSteps(out io.Writer, version int) {
-	self := os.Args[0]
-	assay := filepath.Join(filepath.Dir(self), "assay")
-	if version == 1 {
-		fmt.Fprintf(
-			out,
-			"\nNext, start a node:\n  %s --set models.dir=%s --set recipes.dir=%s\n"+
-				"and, when it says that the recipe is active, show it new parts from another terminal:\n"+
-				"  %s stream --recipe %s new-images/\n",
-			self,
-			shellQuote(t.models),
-			shellQuote(t.recipes),
-			assay,
-			t.name,
-		)
-	}
-	fmt.Fprintf(out,
-		"\nIf a node is already running, add the model with:\n"+
-			"  %s models push %s\n"+
-			"  %s models activate %s@%d\n",
-		assay, shellQuote(filepath.Join(t.modelDir(), strconv.Itoa(version))), assay, t.name, version)
-}
-
-// shellQuote quotes a path for a POSIX shell. A path without special characters is returned unchanged.
-func shellQuote(path string) string {
-	const special = " \t\n'\"\\$`&|;<>()*?[]{}!#~"
-	if path != "" && !strings.ContainsAny(path, special) {
-		return path
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }
 
 // warnOnce returns a function that prints each distinct warning only once.

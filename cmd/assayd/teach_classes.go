@@ -91,11 +91,15 @@ func (t teachFlags) runClasses(ctx context.Context, out io.Writer, cfg config.Co
 		return err
 	}
 	printSorter(out, model)
-	if t.recipe == "" {
-		t.printNextSteps(out, newest+1)
-	} else {
-		fmt.Fprintln(out, "\nAdd the model to a running node with 'assay models push' and 'assay models activate'.")
+	product := t.name
+	if r != nil {
+		product = r.Name
+		if !slices.Equal(r.Sorter.Classes, model.Classes) {
+			fmt.Fprintln(out, "\nBefore you go on, copy the new list of classes above into the recipe.")
+		}
 	}
+	// The classes may have changed, and a node refuses a model that lacks a class of its recipe.
+	t.printNextSteps(out, product, map[string]int{t.name: newest + 1}, newest > 0)
 	return nil
 }
 

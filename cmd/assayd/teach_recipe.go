@@ -6,8 +6,6 @@ import (
 	"io"
 	"log/slog"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -116,7 +114,11 @@ func (t teachFlags) runRecipe(ctx context.Context, out io.Writer, cfg config.Con
 			return err
 		}
 	}
-	return t.reportTools(out, r, tools)
+	if err := t.reportTools(out, r, tools); err != nil {
+		return err
+	}
+	t.printNextSteps(out, r.Name, versions, false)
+	return nil
 }
 
 // nextVersions returns the next version number of each model to be taught. It skips models that cannot be taught, such
@@ -199,8 +201,8 @@ func trainTool(ctx context.Context, cfg teach.Config, req teach.Request, c *crop
 	return teach.Train(ctx, cfg, req, slog.New(slog.DiscardHandler))
 }
 
-// reportTools prints how many parts each newly trained tool misjudges, and what the user should do next. The counts use
-// the recipe's thresholds, and parts that were held out from training.
+// reportTools prints how many parts each newly trained tool misjudges. The counts use the recipe's thresholds, and
+// parts that were held out from training.
 func (t teachFlags) reportTools(out io.Writer, r *inspection.Recipe, tools []taughtTool) error {
 	fmt.Fprintln(out, "\nEach tool was tested on parts that it had not seen. The limits have 95 % confidence.")
 	var warnings []string
@@ -237,10 +239,6 @@ func (t teachFlags) reportTools(out io.Writer, r *inspection.Recipe, tools []tau
 		printThresholdRise(out, tool.name, tool.model)
 	}
 	printToolChoices(out, r, tools)
-	fmt.Fprintf(out, "\nNext, start a node:\n"+
-		"  %s --set models.dir=%s --set recipes.dir=%s\n"+
-		"If a node is already running, add each model with 'assay models push' and 'assay models activate'.\n",
-		os.Args[0], shellQuote(t.models), shellQuote(filepath.Dir(t.recipe)))
 	return nil
 }
 

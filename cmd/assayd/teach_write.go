@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/scratch"
@@ -98,7 +99,7 @@ func (t teachFlags) reportOutliers(out io.Writer, model *teach.Model) error {
 		line := fmt.Sprintf("  %.2f  %s\n", p.Score, p.Name)
 		if p.Excluded {
 			outliers = append(outliers, line)
-			names = append(names, shellQuote(t.fileOf(p.Name)))
+			names = append(names, usage.ShellPath(t.fileOf(p.Name)))
 		} else if !model.Validation.Labelled || p.KeptOutlier {
 			// List the images that look unusual but were still used in training, unless the validation report covers
 			// them.
@@ -109,10 +110,9 @@ func (t teachFlags) reportOutliers(out io.Writer, model *teach.Model) error {
 		fmt.Fprintf(
 			out,
 			"\nThese are unlike the rest (an empty fixture, a bad part, another product?) and were left out:\n"+
-				"%sIf the parts are good after all, add them once a node runs:\n  %s learn %s %s\n",
+				"%sIf the parts are good after all, add them once a node runs:\n  %s %s\n",
 			strings.Join(outliers, ""),
-			os.Args[0],
-			t.name,
+			t.learnCommand(),
 			strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), " "),
 		)
 	}

@@ -144,6 +144,9 @@ func ProgramPath() string {
 	}
 	if cwd, err := os.Getwd(); err == nil {
 		if rel, err := filepath.Rel(cwd, program); err == nil && !strings.HasPrefix(rel, "..") {
+			if filepath.Dir(rel) == "." { // A shell would look for a bare name on the PATH.
+				return "." + string(filepath.Separator) + rel
+			}
 			return rel
 		}
 	}
@@ -186,12 +189,4 @@ func WriteFile(name string, write func(w io.Writer) error) error {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
 	return nil
-}
-
-// SiblingPath returns the path of the program named `other` in the same directory as the executable `me`.
-func SiblingPath(me, other string) string {
-	if dir := filepath.Dir(me); dir != "." {
-		return filepath.Join(dir, other)
-	}
-	return "." + string(filepath.Separator) + other
 }

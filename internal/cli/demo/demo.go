@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -279,7 +278,7 @@ func (g *groundTruthScore) report(out io.Writer, sum *cli.Summary) (failedCheck,
 
 // printLiveHints suggests things to try while the node is running.
 func printLiveHints(a *cli.App, n *childnode.Node, dir, recipe string) {
-	node := cli.ProgramPath() + " --addr " + n.GRPC
+	node := usage.ShellPath(cli.ProgramPath()) + " --addr " + n.GRPC
 	PrintHints(a, "Where to look next, while the node is up:", Hints{
 		{node + " results --verdict FAIL,REVIEW", "what was recorded; 'results ID' shows one with its evidence"},
 		{node + " status", "the node's health"},
@@ -297,20 +296,18 @@ func printLiveHints(a *cli.App, n *childnode.Node, dir, recipe string) {
 // printFinalHints suggests commands to try after the demo. Any settings are added as --set flags to the suggested
 // assayd command.
 func printFinalHints(a *cli.App, demo, dir string, kept bool, settings ...string) {
-	next := Hints{{cli.ProgramPath() + " " + demo + " --stay 600", "the same, and the node stays up for ten minutes"}}
+	again := usage.ShellPath(cli.ProgramPath()) + " " + demo
+	next := Hints{{again + " --stay 600", "the same, and the node stays up for ten minutes"}}
 	if kept {
-		node := filepath.Join(filepath.Dir(cli.ProgramPath()), "assayd")
-		if !strings.Contains(node, string(filepath.Separator)) {
-			node = "." + string(filepath.Separator) + node
-		}
+		node := usage.Sibling(cli.ProgramPath(), "assayd")
 		dirs := []string{"node.data_dir=" + filepath.Join(dir, "data"), "recipes.dir=" + filepath.Join(dir, "recipes")}
 		for _, s := range append(dirs, settings...) {
-			node += " --set " + s
+			node += " --set " + usage.ShellPath(s)
 		}
 		next = append(next, [2]string{node, "a node with the demo's recipe and what was recorded"})
 	} else {
 		next = append(next,
-			[2]string{cli.ProgramPath() + " " + demo + " --dir my-demo", "keeps the node's recipe and data in my-demo"})
+			[2]string{again + " --dir my-demo", "keeps the node's recipe and data in my-demo"})
 	}
 	PrintHints(a, "The node has done its work and ends now. Where to look next:", next)
 }

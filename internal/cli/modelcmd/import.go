@@ -355,9 +355,11 @@ func printImport(a *cli.App, result importResult) error {
 	}
 	fmt.Fprintf(a.Out, "\nOn a new node, with a recipe in my-recipes that says model: %s\n", name)
 	fmt.Fprintf(a.Out, "  %s --set models.dir=%s --set recipes.dir=my-recipes\n",
-		cli.SiblingPath(a.Program, "assayd"), cli.Sanitize(repository))
-	fmt.Fprintf(a.Out, "\nOn a node that runs\n  %s models push %s\n", a.Program, cli.Sanitize(dir))
-	_, err := fmt.Fprintf(a.Out, "  %s models activate %s@%s --reason imported\n", a.Program, name, filepath.Base(dir))
+		usage.Sibling(a.Program, "assayd"), cli.Sanitize(usage.ShellPath(repository)))
+	assay := usage.ShellPath(a.Program)
+	fmt.Fprintf(a.Out, "\nOn a node that runs\n  %s models push %s\n", assay, cli.Sanitize(usage.ShellPath(dir)))
+	fmt.Fprintf(a.Out, "  %s models activate %s@%s --reason imported\n", assay, name, filepath.Base(dir))
+	_, err := fmt.Fprintln(a.Out, "If no recipe there names the model yet, write one, and use 'assay recipes apply'.")
 	return err
 }
 

@@ -75,9 +75,6 @@ func applyCommand(a *cli.App) *cobra.Command {
 			if err := flags.Validate(); err != nil && (!draft || flags.Base < 0) {
 				return err
 			}
-			if len(models) > 0 && !draft {
-				return fmt.Errorf("%w: --model needs --draft: save both, and release the draft", usage.Err)
-			}
 			if flags.Base != 0 && len(paths) > 1 {
 				return fmt.Errorf("%w: --base applies to one recipe: apply one file at a time", usage.Err)
 			}
@@ -85,8 +82,16 @@ func applyCommand(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if draft {
-				return saveDraft(a, cmd, files, models, flags)
+			if draft || len(models) > 0 {
+				d, err := saveDraft(a, cmd, files, models, flags)
+				if err != nil {
+					return err
+				}
+				if draft {
+					return printSavedDraft(a, d)
+				}
+				return releaseFiles(a, cmd, files,
+					&assayv1.ReleaseDraftRequest{Id: d.GetId(), By: flags.By, Reason: flags.Reason, Override: override})
 			}
 			// Collect the errors, so that one outdated file does not stop the other files from being applied.
 			var errs []error
@@ -98,7 +103,7 @@ func applyCommand(a *cli.App) *cobra.Command {
 	}
 	flags.Register(cmd, "the file's first line")
 	cmd.Flags().BoolVar(&draft, "draft", false, "only save the files as a draft")
-	cmd.Flags().StringArrayVar(&models, "model", nil, "with --draft: NAME@VERSION to activate together with the files")
+	cmd.Flags().StringArrayVar(&models, "model", nil, "NAME@VERSION to activate together with the files")
 	cmd.Flags().BoolVar(&override, "override", false, cli.OverrideHelp)
 	cmd.MarkFlagsMutuallyExclusive("draft", "override")
 	return cmd

@@ -12,7 +12,13 @@ import (
 )
 
 // saveDraft saves recipe files and model versions on the node as one draft, without activating them.
-func saveDraft(a *cli.App, cmd *cobra.Command, files []recipeFile, models []string, flags cli.ChangeFlags) error {
+func saveDraft(
+	a *cli.App,
+	cmd *cobra.Command,
+	files []recipeFile,
+	models []string,
+	flags cli.ChangeFlags,
+) (*assayv1.Draft, error) {
 	var messages []*assayv1.ApplyRecipeRequest
 	for _, f := range files {
 		more := cli.RecipeMessages(f.recipe, f.text)
@@ -21,20 +27,46 @@ func saveDraft(a *cli.App, cmd *cobra.Command, files []recipeFile, models []stri
 	}
 	conn, err := a.Dial()
 	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(cmd.Context(), changeTimeout)
+	defer cancel()
+	req := &assayv1.SaveDraftRequest{Models: models, By: flags.By, Reason: flags.Reason}
+	return a.SaveDraft(ctx, conn, req, messages)
+}
+
+// releaseFiles releases a draft that was saved from the files, and updates their first lines.
+func releaseFiles(a *cli.App, cmd *cobra.Command, files []recipeFile, req *assayv1.ReleaseDraftRequest) error {
+	conn, err := a.Dial()
+	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(cmd.Context(), changeTimeout)
 	defer cancel()
-	d, err := a.SaveDraft(ctx, conn, &assayv1.SaveDraftRequest{Models: models, By: flags.By, Reason: flags.Reason},
-		messages)
+	resp, err := assayv1.NewDraftServiceClient(conn).ReleaseDraft(ctx, req)
 	if err != nil {
-		return err
+		return a.WrapError("release draft "+req.GetId(), err)
 	}
+	for _, r := range resp.GetRecipes() {
+		for _, f := range files {
+			if f.recipe.Name == r.GetName() {
+				cli.UpdateBaseLine(cmd, f.path, f.text, r.GetNumber())
+			}
+		}
+	}
+	if a.JSON {
+		return a.PrintProto(resp)
+	}
+	return printRelease(a, req.GetId(), resp)
+}
+
+func printSavedDraft(a *cli.App, d *assayv1.Draft) error {
 	if a.JSON {
 		return a.PrintProto(d)
 	}
-	_, err = fmt.Fprintf(a.Out, "Draft %s is saved: %s. Nothing has changed on the line.\n"+
+	_, err := fmt.Fprintf(a.Out, "Draft %s is saved: %s. Nothing has changed on the line.\n"+
 		"To test it:    assay replay %[1]s\nTo release it: assay recipes release %[1]s --reason TEXT\n",
 		d.GetId(), labelOf(d))
 	printStale(a, d)

@@ -8,6 +8,7 @@ import (
 	"image/draw"
 	"image/png"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -37,19 +38,39 @@ regions:
 tools: {cap: {model: halves, sort: [{name: red, number: 5, pass: true}, {name: green, number: 9, pass: true}]}}
 `
 
+// typeNextSteps runs the commands that "./assayd teach" has printed for a running node, in a shell whose working
+// directory is dir. It returns their output.
+func typeNextSteps(t *testing.T, n *testutil.Node, dir, printed string) string {
+	t.Helper()
+	script := []string{`./assay() { "$PROGRAM" --addr "$NODE" "$@"; }`}
+	_, steps, _ := strings.Cut(printed, "If a node is already running")
+	for line := range strings.Lines(steps) {
+		if strings.HasPrefix(line, "  ") {
+			script = append(script, line)
+		}
+	}
+	cmd := exec.Command("bash", "-ec", strings.Join(script, "\n"))
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "PROGRAM="+testutil.Program(t, "assay"), "NODE="+n.Addr())
+	return testutil.MustRun(t, cmd)
+}
+
 func TestClassifierIsTaughtFromFoldersAndItsClassIsRecorded(t *testing.T) {
 	t.Parallel()
 	n := testutil.NewChildNode(t)
-	n.Config.Models.Dir = t.TempDir()
+	dir := t.TempDir()
 	caps := t.TempDir()
 	writeCaps(t, filepath.Join(caps, "red/all"), color.RGBA{200, 40, 40, 255})
 	writeCaps(t, filepath.Join(caps, "green/all"), color.RGBA{40, 160, 40, 255})
 	teach := func(args ...string) string {
-		args = append([]string{"teach", "--grade=standard", "--models", n.Config.Models.Dir, caps}, args...)
-		out, _ := testutil.Command(t, "assayd", args...).CombinedOutput()
+		args = append([]string{"teach", "--grade=standard", "--models=-Li's $models", caps}, args...)
+		cmd := testutil.Command(t, "assayd", args...)
+		cmd.Args[0] = "./assayd"
+		cmd.Dir = dir
+		out, _ := cmd.CombinedOutput()
 		return string(out)
 	}
-	recipes := "--recipes=" + n.Config.Recipes.Dir
+	const recipes = "--recipes=my recipes (new)"
 	if out := teach(
 		"--name=caps",
 		recipes,
@@ -57,13 +78,17 @@ func TestClassifierIsTaughtFromFoldersAndItsClassIsRecorded(t *testing.T) {
 		strings.Contains(out, "--recursive") {
 		t.Errorf("without the flag, teach says %q, want the advice --classes alone", out)
 	}
-	testutil.WantText(t, teach("--name=caps", recipes, "--classes", "--pass=red"),
-		`"red", number: 2, pass: true`, "UNSURE", "less accurate", "never shown")
-	halves := filepath.Join(n.Config.Recipes.Dir, "halves.yaml")
-	testutil.WriteFile(t, halves, halvesRecipe)
-	testutil.WantText(t, teach("--classes", "--recipe", halves), "from 16 examples", "9 green")
-
 	n.Start().WaitReady()
+	first := teach("--name=caps", recipes, "--classes", "--pass=red")
+	testutil.WantText(t, first, `"red", number: 2, pass: true`, "UNSURE", "less accurate", "never shown")
+	typeNextSteps(t, n, dir, first)
+	halves := filepath.Join(dir, "two halves.yaml")
+	testutil.WriteFile(t, halves, halvesRecipe)
+	second := teach("--classes", "--recipe", halves)
+	testutil.WantText(t, second, "from 16 examples", "9 green")
+	typeNextSteps(t, n, dir, second)
+
+	n.WaitReady()
 	assay := func(args ...string) string {
 		out, errs, _ := n.Assay(args...)
 		return out + errs
@@ -86,5 +111,11 @@ func TestClassifierIsTaughtFromFoldersAndItsClassIsRecorded(t *testing.T) {
 
 	// The new class sorts first, and green is gone. Even so, red keeps its number, and green's is not used again.
 	testutil.NoError(t, os.RemoveAll(filepath.Join(caps, "green")))
-	testutil.WantText(t, teach("--name=caps", recipes, "--classes"), `"red", number: 2,`, `"blue", number: 3,`)
+	again := teach("--name=caps", recipes, "--classes")
+	testutil.WantText(t, again, `"red", number: 2,`, `"blue", number: 3,`)
+	file := filepath.Join(dir, "my recipes (new)", "caps.yaml")
+	text := string(testutil.ReadFile(t, file))
+	testutil.WriteFile(t, file, strings.Replace(text, `"green", number: 1`, `"blue", number: 3`, 1))
+	testutil.WantText(t, typeNextSteps(t, n, dir, again), "caps@2 is active", "caps: revision 2 is active")
+	testutil.WantText(t, string(testutil.ReadFile(t, file)), "based on revision 2")
 }
