@@ -22,14 +22,26 @@ const minForCapability = 20
 const hasLimits = ({ value }: Characteristic) => (value!.min ?? value!.max) !== undefined
 const nameOf = ({ region, value }: Characteristic, t: Texts) =>
   characteristicName(region, value!.name, t)
-const placeOf = (c: Characteristic) => joinNames([c.recipe, ...c.camera.split('/').slice(1), c.view])
+const placeOf = (c: Characteristic) =>
+  joinNames([c.recipe, ...c.camera.split('/').slice(1), c.view])
 const meanOf = (c: Characteristic) =>
   `${formatterFor(10 * c.meanMovingRange)(c.mean)} ${c.value!.unit}`
 const keyOf = (c: Characteristic) =>
-  [c.camera, c.recipe, c.view, c.region, c.value!.name, c.value!.unit, c.value!.min, c.value!.max].join()
+  [
+    c.camera,
+    c.recipe,
+    c.view,
+    c.region,
+    c.value!.name,
+    c.value!.unit,
+    c.value!.min,
+    c.value!.max,
+  ].join()
 
 const Index = ({ value }: { value?: number }) => (
-  <span className={(value ?? Infinity) < capableFrom ? 'line-poor' : ''}>{value === undefined ? '–' : formatFixed(value, 2)}</span>
+  <span className={(value ?? Infinity) < capableFrom ? 'line-poor' : ''}>
+    {value === undefined ? '–' : formatFixed(value, 2)}
+  </span>
 )
 
 /** What tools have measured: a row for each number, and the charts of the chosen one. */
@@ -58,11 +70,15 @@ export function Characteristics({ data }: { data: LineData }) {
         <table>
           <thead>
             <tr>
-              {[text.value, text.count, text.outside, text.mean, ...names.map((name) => indices[name])].map(
-                (title) => (
-                  <th key={title}>{title}</th>
-                ),
-              )}
+              {[
+                text.value,
+                text.count,
+                text.outside,
+                text.mean,
+                ...names.map((name) => indices[name]),
+              ].map((title) => (
+                <th key={title}>{title}</th>
+              ))}
             </tr>
           </thead>
           <tbody>
@@ -161,8 +177,20 @@ export function Capabilities({ of, truncated }: { of: Characteristic[]; truncate
             </p>
             <p className="muted">{placeOf(c)}</p>
             <PlainTable
-              titles={[text.count, text.outside, text.mean, ...indicesOf(c).map((name) => indices[name])]}
-              rows={[[c.count, c.outside, meanOf(c), ...indicesOf(c).map((name) => <Index key={name} value={c[name]} />)]]}
+              titles={[
+                text.count,
+                text.outside,
+                text.mean,
+                ...indicesOf(c).map((name) => indices[name]),
+              ]}
+              rows={[
+                [
+                  c.count,
+                  c.outside,
+                  meanOf(c),
+                  ...indicesOf(c).map((name) => <Index key={name} value={c[name]} />),
+                ],
+              ]}
             />
             {isDimension(c) && c.cpk === undefined && (
               <p className="muted">

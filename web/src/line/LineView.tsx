@@ -68,7 +68,11 @@ function Figures({ route: { params }, operator, identity }: ViewProps) {
             />
             <Losses data={data}>
               {!isOver(data.samples) && (
-                <Warnings line={data.filter.line} station={data.filter.station} codes={lightCodes} />
+                <Warnings
+                  line={data.filter.line}
+                  station={data.filter.station}
+                  codes={lightCodes}
+                />
               )}
               <AlarmOffer key={href('', data.filter)} data={data} identity={identity} />
             </Losses>
@@ -98,7 +102,12 @@ function Groupings({ data }: { data: LineData }) {
   return (
     <div className="line-choice line-groupings">
       {data.groupings.map((by) => (
-        <button key={by} className="tool-button" aria-pressed={by === data.by} onClick={() => changeView(data, { by })}>
+        <button
+          key={by}
+          className="tool-button"
+          aria-pressed={by === data.by}
+          onClick={() => changeView(data, { by })}
+        >
           {t.statistics.by[by]}
         </button>
       ))}
@@ -203,7 +212,12 @@ function Heading({ data, params }: { data: LineData; params: Params }) {
         <FileText size={17} />
         <span>{t.lotReport.title}</span>
       </button>
-      <button className="tool-button" aria-label={t.statistics.print} title={t.statistics.print} onClick={() => print()}>
+      <button
+        className="tool-button"
+        aria-label={t.statistics.print}
+        title={t.statistics.print}
+        onClick={() => print()}
+      >
         <Printer size={17} />
       </button>
       {isChoosingLot && (

@@ -186,7 +186,11 @@ function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
           titles={[statistics.station, t.product, text.model, text.frames, text.time]}
           rows={lot.revisions.map(({ station, recipe, model, frames: count, first, last }) => [
             station,
-            recipe?.name ? <ProductVersion key={recipe.name} {...{ recipe, model }} at={first} /> : '–',
+            recipe?.name ? (
+              <ProductVersion key={recipe.name} {...{ recipe, model }} at={first} />
+            ) : (
+              '–'
+            ),
             model?.name ? formatModels(model, t) : '–',
             formatCount(count),
             when(first, last),

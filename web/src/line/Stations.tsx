@@ -91,7 +91,9 @@ function StationCard({
         )}
         <div className="line-row">
           <span>{answers ? t.statistics.p99(formatAnswerTime(answers, t)) : '–'}</span>
-          {!!answers?.late && <span className="line-poor">{t.statistics.late(formatCount(answers.late))}</span>}
+          {!!answers?.late && (
+            <span className="line-poor">{t.statistics.late(formatCount(answers.late))}</span>
+          )}
         </div>
       </a>
     </li>
