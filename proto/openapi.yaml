@@ -4331,7 +4331,7 @@ paths:
       parameters:
         - name: reason
           in: query
-          description: A value of StatsGroup.reason. Required.
+          description: 'A value of StatsGroup.reason. Required. Two more values select parts by an operator''s decision: good_stopped lists those in PartCounts.first_good but not in first_pass, and bad_passed those in PartCounts.escaped.'
           schema:
             type: string
         - name: line
@@ -4372,6 +4372,11 @@ paths:
           description: The previous page's next_page_token.
           schema:
             type: string
+        - name: named
+          in: query
+          description: Set this if `reason` comes from the statistics by named_reason, which use the classes that operators have named.
+          schema:
+            type: boolean
       responses:
         "200":
           description: OK
@@ -11514,6 +11519,11 @@ components:
           items:
             type: string
           description: The regions that get another class than an engineer has given them. Such an image may still have the right verdict.
+        marks:
+          type: array
+          items:
+            $ref: '#/components/schemas/Box'
+          description: The boxes of up to 8 called defects, the most serious first, in pixels of the image. A held-out score has no box.
       required:
         - item
         - outcome
@@ -11524,6 +11534,7 @@ components:
         - part
         - reason
         - misclassified
+        - marks
     CollectionSummary:
       type: object
       properties:
@@ -19383,7 +19394,7 @@ components:
           description: The name of the measurement that was outside its limits. It is set only when grouping by class. The classes below_limit and above_limit then get one row per region and measurement. Defects counted by Assay 0.1.0 lack these names, and get a separate row.
         reason:
           type: string
-          description: Why the first-pass yield lacks these parts, such as "defect:crack", "not_judged:TOO_DARK" or "late". It is set only when grouping by reason. docs/reference/statistics.md lists the reasons, and later versions may add others.
+          description: Why the first-pass yield lacks these parts, such as "defect:crack", "not_judged:TOO_DARK" or "late". It is set only when grouping by reason or named_reason. docs/reference/statistics.md lists the reasons, and later versions may add others.
         lost:
           type: integer
           description: The number of first runs that were lost for `reason`. The rows add up to the total's first_runs minus first_pass.

@@ -4872,6 +4872,8 @@ export interface components {
             cause?: components["schemas"]["Problem"];
             /** @description The regions that get another class than an engineer has given them. Such an image may still have the right verdict. */
             misclassified: string[];
+            /** @description The boxes of up to 8 called defects, the most serious first, in pixels of the image. A held-out score has no box. */
+            marks: components["schemas"]["Box"][];
         };
         /** @description How one version of a product does on the whole collection. */
         CollectionSummary: {
@@ -9162,7 +9164,7 @@ export interface components {
             region?: string;
             /** @description The name of the measurement that was outside its limits. It is set only when grouping by class. The classes below_limit and above_limit then get one row per region and measurement. Defects counted by Assay 0.1.0 lack these names, and get a separate row. */
             value?: string;
-            /** @description Why the first-pass yield lacks these parts, such as "defect:crack", "not_judged:TOO_DARK" or "late". It is set only when grouping by reason. docs/reference/statistics.md lists the reasons, and later versions may add others. */
+            /** @description Why the first-pass yield lacks these parts, such as "defect:crack", "not_judged:TOO_DARK" or "late". It is set only when grouping by reason or named_reason. docs/reference/statistics.md lists the reasons, and later versions may add others. */
             reason?: string;
             /**
              * Format: int64
@@ -14045,7 +14047,7 @@ export interface operations {
     listLostParts: {
         parameters: {
             query?: {
-                /** @description A value of StatsGroup.reason. Required. */
+                /** @description A value of StatsGroup.reason. Required. Two more values select parts by an operator's decision: good_stopped lists those in PartCounts.first_good but not in first_pass, and bad_passed those in PartCounts.escaped. */
                 reason?: string;
                 /** @description Required. */
                 line?: string;
@@ -14059,6 +14061,8 @@ export interface operations {
                 page_size?: number;
                 /** @description The previous page's next_page_token. */
                 page_token?: string;
+                /** @description Set this if `reason` comes from the statistics by named_reason, which use the classes that operators have named. */
+                named?: boolean;
             };
             header?: never;
             path?: never;

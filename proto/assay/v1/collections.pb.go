@@ -573,6 +573,8 @@ type CollectionImage struct {
 	Cause *Problem `protobuf:"bytes,22,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
 	// The regions that get another class than an engineer has given them. Such an image may still have the right verdict.
 	Misclassified []string `protobuf:"bytes,40,rep,name=misclassified,proto3" json:"misclassified,omitempty"`
+	// The boxes of up to 8 called defects, the most serious first, in pixels of the image. A held-out score has no box.
+	Marks         []*Box `protobuf:"bytes,41,rep,name=marks,proto3" json:"marks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -673,6 +675,13 @@ func (x *CollectionImage) GetCause() *Problem {
 func (x *CollectionImage) GetMisclassified() []string {
 	if x != nil {
 		return x.Misclassified
+	}
+	return nil
+}
+
+func (x *CollectionImage) GetMarks() []*Box {
+	if x != nil {
+		return x.Marks
 	}
 	return nil
 }
@@ -1477,7 +1486,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x04good\x18\x02 \x01(\x05R\x04good\x12\x18\n" +
 	"\aflagged\x18\x03 \x01(\x05R\aflagged\x12\x10\n" +
 	"\x03bad\x18\x04 \x01(\x05R\x03bad\x12\x16\n" +
-	"\x06missed\x18\x05 \x01(\x05R\x06missed\"\x80\x03\n" +
+	"\x06missed\x18\x05 \x01(\x05R\x06missed\"\xa5\x03\n" +
 	"\x0fCollectionImage\x12&\n" +
 	"\x04item\x18\x01 \x01(\v2\x12.assay.v1.TestItemR\x04item\x12/\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x15.assay.v1.TestOutcomeR\aoutcome\x12+\n" +
@@ -1488,7 +1497,8 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x04part\x18\a \x01(\tR\x04part\x12\x16\n" +
 	"\x06reason\x18\b \x01(\tR\x06reason\x12,\n" +
 	"\x05cause\x18\x16 \x01(\v2\x11.assay.v1.ProblemH\x00R\x05cause\x88\x01\x01\x12$\n" +
-	"\rmisclassified\x18( \x03(\tR\rmisclassifiedB\b\n" +
+	"\rmisclassified\x18( \x03(\tR\rmisclassified\x12#\n" +
+	"\x05marks\x18) \x03(\v2\r.assay.v1.BoxR\x05marksB\b\n" +
 	"\x06_cause\"U\n" +
 	"\x15TestCollectionRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
@@ -1608,9 +1618,10 @@ var file_assay_v1_collections_proto_goTypes = []any{
 	(ScoreSource)(0),                   // 22: assay.v1.ScoreSource
 	(*TestItem)(nil),                   // 23: assay.v1.TestItem
 	(Verdict)(0),                       // 24: assay.v1.Verdict
-	(*TeachToolResponse)(nil),          // 25: assay.v1.TeachToolResponse
-	(*GetScoresResponse)(nil),          // 26: assay.v1.GetScoresResponse
-	(*TryImageResponse)(nil),           // 27: assay.v1.TryImageResponse
+	(*Box)(nil),                        // 25: assay.v1.Box
+	(*TeachToolResponse)(nil),          // 26: assay.v1.TeachToolResponse
+	(*GetScoresResponse)(nil),          // 27: assay.v1.GetScoresResponse
+	(*TryImageResponse)(nil),           // 28: assay.v1.TryImageResponse
 }
 var file_assay_v1_collections_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.GetCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
@@ -1627,28 +1638,29 @@ var file_assay_v1_collections_proto_depIdxs = []int32{
 	24, // 11: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
 	22, // 12: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
 	21, // 13: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
-	4,  // 14: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
-	25, // 15: assay.v1.TeachCollectionResponse.taught:type_name -> assay.v1.TeachToolResponse
-	15, // 16: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
-	2,  // 17: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
-	7,  // 18: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
-	9,  // 19: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
-	10, // 20: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
-	11, // 21: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
-	13, // 22: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
-	16, // 23: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
-	3,  // 24: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
-	8,  // 25: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
-	26, // 26: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
-	27, // 27: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
-	12, // 28: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
-	14, // 29: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
-	17, // 30: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
-	24, // [24:31] is the sub-list for method output_type
-	17, // [17:24] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	25, // 14: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
+	4,  // 15: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
+	26, // 16: assay.v1.TeachCollectionResponse.taught:type_name -> assay.v1.TeachToolResponse
+	15, // 17: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
+	2,  // 18: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
+	7,  // 19: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
+	9,  // 20: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
+	10, // 21: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
+	11, // 22: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
+	13, // 23: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
+	16, // 24: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
+	3,  // 25: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
+	8,  // 26: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
+	27, // 27: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
+	28, // 28: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
+	12, // 29: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
+	14, // 30: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
+	17, // 31: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
+	25, // [25:32] is the sub-list for method output_type
+	18, // [18:25] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_collections_proto_init() }

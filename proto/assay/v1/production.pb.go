@@ -376,7 +376,8 @@ func (x *LineEvent) GetSubject() string {
 
 type ListLostPartsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A value of StatsGroup.reason. Required.
+	// A value of StatsGroup.reason. Required. Two more values select parts by an operator's decision: good_stopped lists
+	// those in PartCounts.first_good but not in first_pass, and bad_passed those in PartCounts.escaped.
 	Reason string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Required.
 	Line string `protobuf:"bytes,2,opt,name=line,proto3" json:"line,omitempty"`
@@ -389,7 +390,9 @@ type ListLostPartsRequest struct {
 	// 1 to 1000; 0 means 100.
 	PageSize int32 `protobuf:"varint,7,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// The previous page's next_page_token.
-	PageToken     string `protobuf:"bytes,8,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	PageToken string `protobuf:"bytes,8,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// Set this if `reason` comes from the statistics by named_reason, which use the classes that operators have named.
+	Named         bool `protobuf:"varint,9,opt,name=named,proto3" json:"named,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -478,6 +481,13 @@ func (x *ListLostPartsRequest) GetPageToken() string {
 		return x.PageToken
 	}
 	return ""
+}
+
+func (x *ListLostPartsRequest) GetNamed() bool {
+	if x != nil {
+		return x.Named
+	}
+	return false
 }
 
 type ListLostPartsResponse struct {
@@ -953,7 +963,7 @@ const file_assay_v1_production_proto_rawDesc = "" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x18\n" +
 	"\astation\x18\x03 \x01(\tR\astation\x12\x16\n" +
 	"\x06recipe\x18\x04 \x01(\tR\x06recipe\x12\x18\n" +
-	"\asubject\x18\x05 \x01(\tR\asubject\"\x86\x02\n" +
+	"\asubject\x18\x05 \x01(\tR\asubject\"\x9c\x02\n" +
 	"\x14ListLostPartsRequest\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
@@ -963,7 +973,8 @@ const file_assay_v1_production_proto_rawDesc = "" +
 	"\x02to\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12\x1b\n" +
 	"\tpage_size\x18\a \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\b \x01(\tR\tpageToken\"i\n" +
+	"page_token\x18\b \x01(\tR\tpageToken\x12\x14\n" +
+	"\x05named\x18\t \x01(\bR\x05named\"i\n" +
 	"\x15ListLostPartsResponse\x12(\n" +
 	"\x06frames\x18\x01 \x03(\v2\x10.assay.v1.ResultR\x06frames\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x8a\x01\n" +

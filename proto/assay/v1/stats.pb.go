@@ -361,7 +361,8 @@ type StatsGroup struct {
 	// names, and get a separate row.
 	Value *string `protobuf:"bytes,22,opt,name=value,proto3,oneof" json:"value,omitempty"`
 	// Why the first-pass yield lacks these parts, such as "defect:crack", "not_judged:TOO_DARK" or "late". It is set only
-	// when grouping by reason. docs/reference/statistics.md lists the reasons, and later versions may add others.
+	// when grouping by reason or named_reason. docs/reference/statistics.md lists the reasons, and later versions may add
+	// others.
 	Reason *string `protobuf:"bytes,23,opt,name=reason,proto3,oneof" json:"reason,omitempty"`
 	// The number of first runs that were lost for `reason`. The rows add up to the total's first_runs minus first_pass.
 	Lost          *uint32 `protobuf:"varint,24,opt,name=lost,proto3,oneof" json:"lost,omitempty"`
