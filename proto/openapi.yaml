@@ -3991,6 +3991,7 @@ paths:
               - class
               - location
               - reason
+              - named_reason
         - name: period
           in: query
           description: 'A named period to report on, as an alternative to `from` and `to`. Default: shift.'
