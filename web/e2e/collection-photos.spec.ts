@@ -255,7 +255,9 @@ test('commutators are taught, tested, improved, run and learned', async ({
     for (const more of await result.getByRole('button', { name: 'Show more' }).all()) {
       await more.click()
     }
-    const tiles = await tilesOf(page, 'Mistakes').filter({ hasNotText: 'For teaching' }).allInnerTexts()
+    const tiles = await tilesOf(page, 'Mistakes')
+      .filter({ hasNotText: 'For teaching' })
+      .allInnerTexts()
     const predicted = tiles.map(
       (it) => `${it.includes('False call') ? 'good' : 'defect'}-${it.slice(0, 3)}`,
     )

@@ -68,6 +68,7 @@ test('teaching again offers wider limits, and says what will fail', async ({
   await widen.click()
   await expect(widen).toBeHidden()
   await expectTested(review, 13)
+  await review.button('All 13').click()
   await expect(page.getByText('Good images that are refused')).toBeHidden()
 
   await page

@@ -94,7 +94,7 @@ test('a blind draft is replayed, overridden, rolled back and contained', async (
     `It would pass ${defective.length} images with a confirmed defect`,
   )
   await expect(main).toContainText(`Missed 0 of ${defective.length}`)
-  const before = main.getByRole('figure', { name: 'Before: Version then active' })
+  const before = main.getByRole('figure', { name: 'Before: Released version' })
   const after = main.getByRole('figure', { name: 'After: Draft' })
   await expect(before).toContainText('Fail')
   await expect(after).toContainText('Pass')

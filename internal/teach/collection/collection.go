@@ -54,7 +54,7 @@ type image struct {
 	kept       replay.ReplayImage // kept is the outcome of the automatic test.
 	// classes contains the labelled class of each region that the version sorts.
 	classes map[string]inspection.SortClass
-	// marks has the boxes of the called defects.
+	// marks has the boxes that the page draws on the image. See thresholds.Scorer.Marks.
 	marks []inspection.Box
 }
 
@@ -185,7 +185,7 @@ func (r *result) score(kept replay.Scores) {
 			}
 			atStation := scorer.Score(im.item.Frame.View, *j, im.heldOut)
 			im.verdict = atStation.Verdict
-			im.marks = scorer.CalledBoxes(atStation)
+			im.marks = scorer.Marks(atStation)
 			im.Image = scorer.Score(im.item.Frame.View, im.kept.WithoutOtherCalls(*j), im.heldOut)
 		}
 	}

@@ -84,11 +84,17 @@ func (s Scorer) Score(view string, j inspection.Judgement, heldOut []inspection.
 	return im
 }
 
-// CalledBoxes returns the boxes of the image's defects that the recipe's thresholds call, the highest score first. A
-// held-out score has no box.
-func (s Scorer) CalledBoxes(im Image) (boxes []inspection.Box) {
+// Marks returns the boxes of the image's defects that the recipe's thresholds call, the highest score first. A
+// held-out score has no box. For an image that passes, Marks returns the box that came closest to being called.
+func (s Scorer) Marks(im Image) (boxes []inspection.Box) {
 	for _, c := range im.frame.candidates {
-		if c.Box != (inspection.Box{}) && c.verdictAlone(s.rescorer.recipe) != inspection.Pass {
+		if c.Box == (inspection.Box{}) {
+			continue
+		}
+		if im.Verdict == inspection.Pass {
+			return []inspection.Box{c.Box}
+		}
+		if c.verdictAlone(s.rescorer.recipe) != inspection.Pass {
 			boxes = append(boxes, c.Box)
 		}
 	}

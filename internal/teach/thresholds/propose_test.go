@@ -55,7 +55,7 @@ func TestProposalFromLabelledImages(t *testing.T) {
 	}
 }
 
-func TestCalledBoxesFollowThePresentThreshold(t *testing.T) {
+func TestMarksFollowThePresentThreshold(t *testing.T) {
 	const text = `classes: {"*": {review_at: %g, reject_at: %g}}`
 	j := new(fakeLine).revise(text, 0.5, 0.9).judge(candidates{at("a", 0.4, 10), at("a", 0.6, 30)}).Judgements[0]
 	for _, c := range []struct {
@@ -65,13 +65,13 @@ func TestCalledBoxesFollowThePresentThreshold(t *testing.T) {
 	}{
 		{0.3, nil, "[30 10]"},
 		{0.5, nil, "[30]"},
-		{0.7, nil, "[]"},
+		{0.7, nil, "[30]"}, // The image passes, and this box came closest.
 		{0.5, []inspection.Defect{{Class: "a", Score: 0.8}}, "[]"},
 	} {
 		r, _, _ := new(fakeLine).revise(text, c.reviewAt, 0.9).Resolve("")
 		s := NewScorer(r)
 		var left []float64
-		for _, box := range s.CalledBoxes(s.Score("", j, c.heldOut)) {
+		for _, box := range s.Marks(s.Score("", j, c.heldOut)) {
 			left = append(left, box.X1)
 		}
 		if got := fmt.Sprint(left); got != c.want {

@@ -13,7 +13,7 @@ import { Added } from './AddImages.tsx'
 import { AddImagesDialog } from './AddImagesDialog.tsx'
 import { useShownSet } from './context.ts'
 import { ImageGrid } from './ImageGrid.tsx'
-import { filters } from './images.ts'
+import { filters, mistakenOutcomes } from './images.ts'
 
 type Filter = keyof typeof filters
 
@@ -21,7 +21,7 @@ type Filter = keyof typeof filters
 export function AllImages(props: TabProps) {
   const { recipe, user } = props
   const text = useTexts(texts)
-  const { name, isCollection, entries, reload } = useShownSet()
+  const { name, entries, reload } = useShownSet()
   const [chosen, setChosen] = useState<Filter>()
   const [dialog, setDialog] = useState<'add' | 'delete'>()
   const [addition, setAddition] = useState<TestSetAddition>()
@@ -33,8 +33,8 @@ export function AllImages(props: TabProps) {
   const isOwn = name === recipe.name
   const matching = (filter: Filter) => entries.filter(({ item }) => filters[filter](item))
   const offered = (Object.keys(filters) as Filter[]).filter((it) => matching(it).length > 0)
-  // A collection already shows its mistakes above, so its other images wait until a filter is pressed.
-  const isFolded = isCollection && !chosen
+  // While the test result shows mistakes, the other images wait until a filter is pressed.
+  const isFolded = !chosen && entries.some(({ outcome }) => mistakenOutcomes.includes(outcome!))
   const filter = offered.find((it) => it === chosen) ?? 'all'
 
   const show = (to: string) => {
@@ -83,19 +83,20 @@ export function AllImages(props: TabProps) {
         onChange={setChosen}
       />
       <ImageGrid
-        key={name + filter}
+        key={`${name} ${filter} ${chosen}`}
         label={text.allImages}
         entries={isFolded ? [] : matching(filter)}
-        pageSize={24}
+        pageSize={chosen || !isOwn ? 24 : 8}
         selectable
       />
-<Fold title={text.more}>
-<p>{text.own}</p>
-<div className="button-row">
-      {user.canChange && recipe.active && (
-        <Button onClick={() => setDialog('add')}>{text.add}</Button>
-      )}
-</div></Fold>
+      <Fold title={text.more}>
+        <p>{text.own}</p>
+        <div className="button-row">
+          {user.canChange && recipe.active && (
+            <Button onClick={() => setDialog('add')}>{text.add}</Button>
+          )}
+        </div>
+      </Fold>
       {dialog === 'delete' && (
         <FormDialog
           title={text.deleteTitle(name)}

@@ -8,7 +8,15 @@ import { Button } from '../versions/parts.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 import { itemURL, useShownSet } from './context.ts'
-import { areaAround, hasImage, isForTeaching, labelOf, nameOf, scoreOf, type Entry } from './images.ts'
+import {
+  areaAround,
+  hasImage,
+  isForTeaching,
+  labelOf,
+  nameOf,
+  scoreOf,
+  type Entry,
+} from './images.ts'
 import { ItemActions } from './ItemActions.tsx'
 
 const tones = { good: 'good', bad: 'bad', unlabelled: 'neutral' } as const
@@ -26,16 +34,20 @@ export function EntryStatus({ entry: { item, outcome, verdict } }: { entry: Entr
 }
 
 /** A mistake is enlarged around what the product has called and what a person has marked. Other images are whole. */
-function TileImage({ entry: { item, outcome, marks: called = [] } }: { entry: Entry }) {
+function TileImage({ entry: { item, outcome, verdict, marks: called = [] } }: { entry: Entry }) {
   const { name } = useShownSet()
   const isMistake = outcome === 'TEST_OUTCOME_MISSED' || outcome === 'TEST_OUTCOME_FLAGGED'
   const boxes = [...called, ...item.boxes]
   if (!isMistake || boxes.length === 0 || !item.image?.width) {
     return <QueuedImage lazy alt="" src={itemURL(name, item, 240)} />
   }
-  const area = areaAround(boxes, item.image)
+  // In an image that passes, the product's box is only a guess. Enlarging it alone could cut off the real defect.
+  const isGuess = verdict === 'VERDICT_PASS'
+  const whole = { x1: 0, y1: 0, x2: item.image.width, y2: item.image.height }
+  const area = isGuess && item.boxes.length === 0 ? whole : areaAround(boxes, item.image)
+  const style = isGuess ? 'review closest' : 'review'
   const src = itemURL(name, item, 240, area)
-  const marks = boxes.map((box, i) => ({ box, className: i < called.length ? 'review' : 'drawn' }))
+  const marks = boxes.map((box, i) => ({ box, className: i < called.length ? style : 'drawn' }))
   return (
     <span className="versions-image">
       <QueuedImage key={src} lazy alt="" src={src} />
@@ -58,7 +70,9 @@ function Tile({ entry, onOpen }: { entry: Entry; onOpen(): void }) {
       {item.classes.length > 0 && (
         <b>{[...new Set(item.classes.map((it) => it.name))].join(', ')}</b>
       )}
-      {isCollection && isForTeaching(item) && <span className="muted">{text.filters.teaching}</span>}
+      {isCollection && isForTeaching(item) && (
+        <span className="muted">{text.filters.teaching}</span>
+      )}
       {(problem || item.missing) && (
         <span className="problem">
           {entry.cause ? (

@@ -9,8 +9,7 @@ import { texts } from './i18n/index.ts'
 import { advisedGoodParts } from './Collect.tsx'
 import { useShownSet } from './context.ts'
 import { ImageGrid } from './ImageGrid.tsx'
-
-const mistakenOutcomes = ['TEST_OUTCOME_MISSED', 'TEST_OUTCOME_FLAGGED', 'TEST_OUTCOME_NOT_JUDGED']
+import { mistakenOutcomes } from './images.ts'
 
 export function TestProgress({
   summary: { images, pending, problem },
@@ -51,7 +50,7 @@ function Advice({ summary }: { summary: CollectionSummary }) {
             <li key={it}>{sentences[shortName(it, 'ADVICE_')]}</li>
           ))}
         </ul>
-</Fold>
+      </Fold>
     )
   )
 }

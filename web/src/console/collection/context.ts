@@ -25,4 +25,7 @@ export const useShownSet = () => useContext(SetContext)!
 
 /** The width is the maximum, in pixels. */
 export const itemURL = (set: string, { id }: Pick<TestItem, 'id'>, width: number, crop?: Box) =>
-  apiURL('/v1/testsets/{name}/items/{id}/view', { path: { name: set, id }, query: { width, box: crop && [crop.x1, crop.y1, crop.x2, crop.y2].join() } })
+  apiURL('/v1/testsets/{name}/items/{id}/view', {
+    path: { name: set, id },
+    query: { width, box: crop && [crop.x1, crop.y1, crop.x2, crop.y2].join() },
+  })

@@ -11,6 +11,12 @@ import type {
 /** An image of a named test set has no test result. */
 export type Entry = Partial<CollectionImage> & { item: TestItem }
 
+export const mistakenOutcomes = [
+  'TEST_OUTCOME_MISSED',
+  'TEST_OUTCOME_FLAGGED',
+  'TEST_OUTCOME_NOT_JUDGED',
+]
+
 export function labelOf({ kind }: TestItem) {
   if (kind === 'TEST_KIND_UNDECIDED') return 'unlabelled'
   return kind === 'TEST_KIND_DEFECT' || kind === 'TEST_KIND_ESCAPE' ? 'bad' : 'good'

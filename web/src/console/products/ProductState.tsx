@@ -54,7 +54,8 @@ export function ProductQuality({ recipe, tested, isTaught, withLimits }: Quality
   ).value?.replays
   const ofCollection = (
     <>
-      <QualityCounts counts={quality} withLimits={withLimits} /> {notJudged > 0 && <b>{text.notJudged(notJudged)}</b>}{' '}
+      <QualityCounts counts={quality} withLimits={withLimits} />{' '}
+      {notJudged > 0 && <b>{text.notJudged(notJudged)}</b>}{' '}
       {pending > 0 && <b>{text.notTested(pending)}</b>}
     </>
   )
@@ -69,7 +70,8 @@ export function ProductQuality({ recipe, tested, isTaught, withLimits }: Quality
   if (measured) {
     return (
       <>
-        <b>{text.beforeLastChange}</b> <QualityCounts counts={measured.counts} withLimits={withLimits} />
+        <b>{text.beforeLastChange}</b>{' '}
+        <QualityCounts counts={measured.counts} withLimits={withLimits} />
       </>
     )
   }

@@ -196,7 +196,10 @@ export function InspectedArea({ report, teaching }: Props) {
         </div>
       ) : (
         <div>
-          <Fold title={align === 'rigid' ? text.foundByEdges : text.foundBySilhouette}>{text.cropHint}</Fold>
+          <Fold title={align === 'rigid' ? text.foundByEdges : text.foundBySilhouette}>
+            {text.cropHint}
+          </Fold>
+          <p>{text.shaded}</p>
           {offer(text.useWholeImage, { align: 'none' })}
           {maxAngleDeg > 0 && (
             <>

@@ -104,8 +104,10 @@ function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingRepor
         <div>
           <Note tone={badParts === report.selected || missesMany ? 'warning' : 'neutral'}>
             <div className="teach-counts">
-<QualityCounts counts={report} withLimits>{text.heldOut}</QualityCounts>
-</div>
+              <QualityCounts counts={report} withLimits>
+                {text.heldOut}
+              </QualityCounts>
+            </div>
             {badParts > 0 && !missesMany && needed > badParts && <p>{text.tooFewBad(needed)}</p>}
             {badParts === 0 && <p>{text.noBadParts}</p>}
             {report.selected > 0 && <p>{text.selected(report.selected)}</p>}

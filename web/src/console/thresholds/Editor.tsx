@@ -68,7 +68,15 @@ function ReviewShare({
   )
 }
 
-function Counts({ scores: { parts, current }, at, children }: { scores: ClassScores; at: Thresholds; children: ReactNode }) {
+function Counts({
+  scores: { parts, current },
+  at,
+  children,
+}: {
+  scores: ClassScores
+  at: Thresholds
+  children: ReactNode
+}) {
   const text = useTexts(texts)
   const counts = countBySource(parts, at)
   const before = equalThresholds(at, current.thresholds)
@@ -84,9 +92,14 @@ function Counts({ scores: { parts, current }, at, children }: { scores: ClassSco
           <p>{text.undecided(countFlagged(undecided, at), undecided.length)}</p>
         )}
         <Fold title={text.details}>
-{counts.some(isFairSample) && <><SourceTable label={text.limits} counts={counts.filter(isFairSample)} withLimits /><p className="muted">{text.limitHint}</p></>}
-{children}
-</Fold>
+          {counts.some(isFairSample) && (
+            <>
+              <SourceTable label={text.limits} counts={counts.filter(isFairSample)} withLimits />
+              <p className="muted">{text.limitHint}</p>
+            </>
+          )}
+          {children}
+        </Fold>
       </section>
     )
   )
@@ -204,25 +217,43 @@ export function Editor({
               {text.reject}
             </label>
             <span className="grow" />
-            <button className="button-secondary" disabled={!isMoved} onClick={() => setDraft(undefined)}>{text.reset}</button>
-{proposal && <button className="button-secondary" disabled={equalThresholds(draft, proposal.thresholds)} onClick={() => setDraft(proposal.thresholds)}>{text.useProposal}</button>}
-</div>
-<Fold title={text.about}>
-<p>{text.chartHint} {text.floor(reportAt)}</p>
-<p>
-{proposal ? text.proposal(proposal.thresholds.reviewAt) : text.noProposal}{' '}
-{proposal && proposal.thresholds.rejectAt !== neverReject && text.proposedFail(proposal.thresholds.rejectAt)}
-</p>
-{children}
-</Fold>
+            <button
+              className="button-secondary"
+              disabled={!isMoved}
+              onClick={() => setDraft(undefined)}
+            >
+              {text.reset}
+            </button>
+            {proposal && (
+              <button
+                className="button-secondary"
+                disabled={equalThresholds(draft, proposal.thresholds)}
+                onClick={() => setDraft(proposal.thresholds)}
+              >
+                {text.useProposal}
+              </button>
+            )}
+          </div>
+          <Fold title={text.about}>
+            <p>
+              {text.chartHint} {text.floor(reportAt)}
+            </p>
+            <p>
+              {proposal ? text.proposal(proposal.thresholds.reviewAt) : text.noProposal}{' '}
+              {proposal &&
+                proposal.thresholds.rejectAt !== neverReject &&
+                text.proposedFail(proposal.thresholds.rejectAt)}
+            </p>
+            {children}
+          </Fold>
         </section>
       </div>
       <div>
         <Counts scores={scores} at={draft}>
-<b>{text.wouldHave(parts.length)}</b>
-<OutcomeTable current={before} draft={after} />
-<EscapeRates scores={scores} />
-</Counts>
+          <b>{text.wouldHave(parts.length)}</b>
+          <OutcomeTable current={before} draft={after} />
+          <EscapeRates scores={scores} />
+        </Counts>
         {canSave && (isMoved || report.draft) && (
           <form onSubmit={save}>
             <label>
@@ -259,9 +290,7 @@ export function Editor({
             )}
           </form>
         )}
-{!canSave && isMoved && (
-          <Note tone="neutral">{text.cannotSave}</Note>
-        )}
+        {!canSave && <Note tone="neutral">{text.cannotSave}</Note>}
       </div>
     </div>
   )

@@ -73,22 +73,21 @@ export function ThresholdsView({
     const label = key === '*' ? wildcard : (rules[key]?.labels[languageTag(language)] ?? key)
     return tool ? `${tool}: ${label}` : label
   }
-  const select = (name: 'class' | 'last', value: string, options: string[][]) =>
-(
-      <label>
-        {text[name]}
-        <select
-          value={value}
-          onChange={({ target }) => onParams({ ...params, [name]: target.value })}
-        >
-          {options.map(([key, title = key]) => (
-            <option key={key} value={key}>
-              {title}
-            </option>
-          ))}
-        </select>
-      </label>
-    )
+  const select = (name: 'class' | 'last', value: string, options: string[][]) => (
+    <label>
+      {text[name]}
+      <select
+        value={value}
+        onChange={({ target }) => onParams({ ...params, [name]: target.value })}
+      >
+        {options.map(([key, title = key]) => (
+          <option key={key} value={key}>
+            {title}
+          </option>
+        ))}
+      </select>
+    </label>
+  )
   const onReleased = (changed: Changed) => {
     setReleased({ count: released.count + 1, changed })
     reload()
@@ -96,7 +95,15 @@ export function ThresholdsView({
   }
   return (
     <div className="thresholds">
-{report.classes.length > 1 && <div className="controls">{select('class', scores.class, report.classes.map((it) => [it.class, titleOf(it.class)]))}</div>}
+      {report.classes.length > 1 && (
+        <div className="controls">
+          {select(
+            'class',
+            scores.class,
+            report.classes.map((it) => [it.class, titleOf(it.class)]),
+          )}
+        </div>
+      )}
       <ErrorText error={error} />
       {released.count > 0 && !draft && (
         <Note tone="good">
@@ -110,13 +117,19 @@ export function ThresholdsView({
         {...{ report, scores, operator, canSave, onReleased }}
         reportAt={recipe.reportAt}
         onDraft={onSaved}
->
-<p>{text.basis(formatModels(report.model, t))}</p>
-<div className="controls">
-{select('last', last, [...new Set(['100', '1000', '10000', last])].map((n) => [n]))}
-<button className="button-secondary" onClick={reload}>{text.reload}</button>
-</div>
-</Editor>
+      >
+        <p>{text.basis(formatModels(report.model, t))}</p>
+        <div className="controls">
+          {select(
+            'last',
+            last,
+            [...new Set(['100', '1000', '10000', last])].map((n) => [n]),
+          )}
+          <button className="button-secondary" onClick={reload}>
+            {text.reload}
+          </button>
+        </div>
+      </Editor>
     </div>
   )
 }

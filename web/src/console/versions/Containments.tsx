@@ -48,7 +48,7 @@ function PlanDialog(props: TabProps & { onPlanned(id: string): void; onClose(): 
   return (
     <FormDialog title={text.plan} submit={text.search} onSubmit={submit} onClose={props.onClose}>
       <p>{text.summary}</p>
-<p>{text.planEffect}</p>
+      <p>{text.planEffect}</p>
       <FramesFields value={frames} onChange={setFrames} />
     </FormDialog>
   )

@@ -20,15 +20,15 @@ const width = 1200
 /** Draws boxes over an image that shows `area`. */
 export function Marks({ area, marks }: { area: Box; marks: Props['marks'] }) {
   return (
-        <svg
-          viewBox={`${area.x1} ${area.y1} ${area.x2 - area.x1} ${area.y2 - area.y1}`}
-          aria-hidden="true"
-        >
-          {marks.map(({ box: { x1, y1, x2, y2 }, className }, i) => (
-            <rect key={i} className={className} x={x1} y={y1} width={x2 - x1} height={y2 - y1} />
-          ))}
-        </svg>
-)
+    <svg
+      viewBox={`${area.x1} ${area.y1} ${area.x2 - area.x1} ${area.y2 - area.y1}`}
+      aria-hidden="true"
+    >
+      {marks.map(({ box: { x1, y1, x2, y2 }, className }, i) => (
+        <rect key={i} className={className} x={x1} y={y1} width={x2 - x1} height={y2 - y1} />
+      ))}
+    </svg>
+  )
 }
 
 /** An image with boxes on it. The node crops it, so a detail of a large image is sharp. */
@@ -42,9 +42,7 @@ export function MarkedImage({ url, label, size, crop, marks }: Props) {
   return (
     <div className="versions-image">
       <img src={src} alt={label} onError={() => setFailed(src)} />
-      {area && (
-<Marks area={area} marks={marks} />
-      )}
+      {area && <Marks area={area} marks={marks} />}
     </div>
   )
 }

@@ -140,7 +140,11 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
   const test = ({ ref }: Model, on: RecipeHistory) =>
     saving.run(async () => {
       const models = [labelOf(ref)]
-      const draft = await saveDraft({ models, by: user.by, reason: text.testReason(formatModels(ref, t)) })
+      const draft = await saveDraft({
+        models,
+        by: user.by,
+        reason: text.testReason(formatModels(ref, t)),
+      })
       go(linkTo(on.name, 'revisions', { draft: draft.id }))
     })
   const actions = (it: Model) =>

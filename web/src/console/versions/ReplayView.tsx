@@ -1,5 +1,6 @@
 // One replay: its progress, and then its report.
 import { useEffect, useRef, useState } from 'react'
+import { ProductVersion } from '../../ui/ProductVersion.tsx'
 import { shortName } from '../../api/enums.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
 import { formatDateTime } from '../../i18n/index.ts'
@@ -100,7 +101,19 @@ function Scores(props: { replay: Replay; of: ReplayComparison; title: string; ti
         keyOf={(it) => it.title}
         empty=""
         columns={[
-          { title: all.replays.judgeWith, cell: (it) => it.title },
+          {
+            title: all.replays.judgeWith,
+            cell: (it) =>
+              baseline && it === sides[0] ? (
+                <ProductVersion
+                  recipe={baseline.recipe}
+                  model={baseline.model}
+                  at={replay.startedAt}
+                />
+              ) : (
+                it.title
+              ),
+          },
           { title: text.missed, cell: (it) => it.score.missed },
           { title: text.escapes, cell: (it) => <RateCell rate={it.score.escapes} /> },
           { title: text.falseCalls, cell: (it) => <RateCell rate={it.score.falseCalls} /> },

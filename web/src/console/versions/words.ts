@@ -190,7 +190,12 @@ function followRenames(old: Recipe, now: Recipe, words: Words): string[] {
 function describeModels(before: string, after: string, words: Words): string[] {
   const [old, now] = [before, after].map((all) => all.split(', ').map((it) => it.split('@')))
   return [...new Set(now.map(([name]) => name))].flatMap((name) => {
-    const [from, to] = [old, now].map((all) => all.filter((it) => it[0] === name).map((it) => it[1]).join(', '))
+    const [from, to] = [old, now].map((all) =>
+      all
+        .filter((it) => it[0] === name)
+        .map((it) => it[1])
+        .join(', '),
+    )
     return from && from !== to ? [words.modelVersion(name, from, to)] : []
   })
 }

@@ -74,7 +74,8 @@ export const en = {
     teaching: (names: string) => `Also a test image, and therefore not taught: ${names}.`,
     testing: (names: string) => `Already used for teaching, and therefore no test image: ${names}.`,
   },
-  added: (added: number, known: number) => `Added: ${added}.${known ? ` Already there: ${known}.` : ''}`,
+  added: (added: number, known: number) =>
+    `Added: ${added}.${known ? ` Already there: ${known}.` : ''}`,
   noTruth: (n: number) => `Left out, because no decision says what the image shows: ${n}.`,
   missing: (n: number) => `Entries whose image is not kept, and cannot be tested: ${n}.`,
   dropped: (n: number) => `Older images that were dropped to make room: ${n}.`,
@@ -95,7 +96,8 @@ export const en = {
     stop: 'Stop collecting',
     collected: 'Collected images',
     toConfirm: (n: number) => `${count(n, 'image')} to confirm`,
-    confirmHint: 'Label or remove each bad part, and confirm the rest. The highest scores come first.',
+    confirmHint:
+      'Label or remove each bad part, and confirm the rest. The highest scores come first.',
     moving: 'You can confirm once all images have arrived and are tested.',
     confirm: (n: number) => `Confirm these ${n} as good`,
   },
@@ -160,7 +162,8 @@ export const en = {
   namedSet: (name: string) => `Images “${name}”`,
   more: 'More ways to add',
   own: 'The operators’ decisions add images too. Every change is tested on the product’s bad images, whatever their use.',
-  other: 'These images are kept apart from the product’s own. To test on them, run a replay under Versions.',
+  other:
+    'These images are kept apart from the product’s own. To test on them, run a replay under Versions.',
   filter: 'Filter',
   filters: {
     all: 'All',
@@ -186,7 +189,8 @@ export const en = {
     reference: 'Template',
   },
   label: 'Keep apart under this name',
-  labelHint: (name: string) => `For example “golden”. Without a name, they join the images of ${name}.`,
+  labelHint: (name: string) =>
+    `For example “golden”. Without a name, they join the images of ${name}.`,
   delete: 'Delete these images',
   deleteTitle: (name: string) => `Delete the images “${name}”`,
 }

@@ -148,7 +148,7 @@ export const zh: typeof en = {
   },
   allImages: '全部图像',
   testSet: '显示的图像',
-  namedSet: (name) => `图像“${name}”`,
+  namedSet: (name) => `“${name}”中的图像`,
   more: '其他添加方式',
   own: '操作员的判定也会添加图像。每次更改都会用产品的不良图像测试，无论其用途。',
   other: '这些图像与产品自身的图像分开保存。如需用它们测试，请在“版本”中运行回放。',
@@ -179,5 +179,5 @@ export const zh: typeof en = {
   label: '以此名称单独保存',
   labelHint: (name) => `例如“golden”。留空则加入 ${name} 的图像。`,
   delete: '删除这些图像',
-  deleteTitle: (name) => `删除图像“${name}”`,
+  deleteTitle: (name) => `删除“${name}”中的全部图像`,
 }

@@ -67,11 +67,7 @@ export function Learning({
       <ChangeWarnings of={changed} />
       <div className="choices">
         <p>{text.decisions(product.newDecisions.good, product.newDecisions.defective)}</p>
-        <button
-          className="button-secondary"
-          disabled={request.busy}
-          onClick={learn}
-        >
+        <button className="button-secondary" disabled={request.busy} onClick={learn}>
           {text.learn}
         </button>
       </div>
@@ -142,7 +138,7 @@ export function Learning({
           </button>
         </div>
       )}
-{children}
+      {children}
     </section>
   )
 }
@@ -257,12 +253,16 @@ function Candidate({ report }: { report: LearningReport }) {
   })
   return (
     <>
-<Fold title={text.details}>
-<RateTable title={text.expected} rates={report.expected!} seen={(rate) => text.outOf(rate.count, rate.of)} />
-<p>{text.onlyIndependent}</p>
-<p>{facts.filter(Boolean).join(' ')}</p>
-</Fold>
-{callsFewer && <p className="hint">{text.callsFewer}</p>}
+      <Fold title={text.details}>
+        <RateTable
+          title={text.expected}
+          rates={report.expected!}
+          seen={(rate) => text.outOf(rate.count, rate.of)}
+        />
+        <p>{text.onlyIndependent}</p>
+        <p>{facts.filter(Boolean).join(' ')}</p>
+      </Fold>
+      {callsFewer && <p className="hint">{text.callsFewer}</p>}
       {[...report.notes, ...(report.version ? changes : [])].map((note) => (
         <p key={note} className="hint">
           {note}

@@ -22,11 +22,15 @@ export function LearningCards({ recipe, taught, onChanged }: Props) {
   return (
     <>
       <ErrorText error={taught.error} />
-{own.map((product, i) => (
-<Learning key={product.model.name} {...{ product, operator, onChanged }} isOneOfSeveral={own.length > 1}>
-{i === 0 && <LineRates model={product.model} />}
-</Learning>
-))}
+      {own.map((product, i) => (
+        <Learning
+          key={product.model.name}
+          {...{ product, operator, onChanged }}
+          isOneOfSeveral={own.length > 1}
+        >
+          {i === 0 && <LineRates model={product.model} />}
+        </Learning>
+      ))}
     </>
   )
 }

@@ -56,30 +56,37 @@ export function LineRates({ model }: { model: ModelRef }) {
   const { value, error } = usePolled(() => api.lineRates(model.name), pollInterval, model.digest)
   return (
     <>
-{value?.map(({ recipe, returned, escapesAtLeast }) => escapesAtLeast > 0 && <p key={recipe} className="hint">{text.atLeast(percent(escapesAtLeast), returned)}</p>)}
-<Fold title={text.onTheLine}>
-      {value?.map(({ recipe, rates, called, passed, spotCheckEvery }) => (
-        <Fragment key={recipe}>
-          <RateTable
-            title={`${text.recipes} ${recipe}`}
-            rates={rates}
-            seen={(rate) => String(rate.count)}
-          />
-          <p className="muted">
-            {text.lineBasis(
-              called.frames,
-              called.good + called.defective,
-              passed.frames,
-              passed.good + passed.defective,
-            )}{' '}
-            {passed.waiting > 0 && text.checksWait(passed.waiting)}
-          </p>
-          {rates.escapes.of === 0 && (
-            <p>{spotCheckEvery ? text.decideSpotChecks : text.noSpotChecks}</p>
-          )}
-        </Fragment>
-      ))}
-</Fold>
+      {value?.map(
+        ({ recipe, returned, escapesAtLeast }) =>
+          escapesAtLeast > 0 && (
+            <p key={recipe} className="hint">
+              {text.atLeast(percent(escapesAtLeast), returned)}
+            </p>
+          ),
+      )}
+      <Fold title={text.onTheLine}>
+        {value?.map(({ recipe, rates, called, passed, spotCheckEvery }) => (
+          <Fragment key={recipe}>
+            <RateTable
+              title={`${text.recipes} ${recipe}`}
+              rates={rates}
+              seen={(rate) => String(rate.count)}
+            />
+            <p className="muted">
+              {text.lineBasis(
+                called.frames,
+                called.good + called.defective,
+                passed.frames,
+                passed.good + passed.defective,
+              )}{' '}
+              {passed.waiting > 0 && text.checksWait(passed.waiting)}
+            </p>
+            {rates.escapes.of === 0 && (
+              <p>{spotCheckEvery ? text.decideSpotChecks : text.noSpotChecks}</p>
+            )}
+          </Fragment>
+        ))}
+      </Fold>
       {error && <p className="error">{error}</p>}
     </>
   )

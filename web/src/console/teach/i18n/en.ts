@@ -27,7 +27,8 @@ export const en = {
   },
   choose: 'Choose files',
   stop: (n: number, total: number) => `Stop (${n} of ${total})`,
-  notKept: (n: number) => `Images that were not kept at full size: ${n}. Put the station into setup mode, and take them again.`,
+  notKept: (n: number) =>
+    `Images that were not kept at full size: ${n}. Put the station into setup mode, and take them again.`,
   unreadable: (names: string) => `Not added, because they are no readable 8-bit images: ${names}`,
   labels: { good: 'Good', bad: 'Bad', out: 'Leave out' },
   chosen: (n: number, total: number) => `${n} of ${total} chosen`,
@@ -135,7 +136,17 @@ export const en = {
   settings: 'Settings',
   advanced: 'Advanced',
   advancedResult: 'Advanced: the models that were tried',
-  quality: {	both: (missed: number, bad: number, falseCalls: number, good: number) => `Missed ${missed} of ${bad}, false calls ${falseCalls} of ${good}`, onlyBad: (missed: number, bad: number) => `Missed ${missed} of ${bad}`, onlyGood: (falseCalls: number, good: number) => `False calls ${falseCalls} of ${good}. Not yet tested with bad parts.`, missedLimit: ([n, of]: Odds) => `Up to ${n} in ${of} bad parts could be missed.`, falseCallLimit: ([n, of]: Odds) => `Up to ${n} in ${of} good parts could be wrongly flagged, which is a false call.`, limitHint: '“Up to” is the limit at 95 % confidence, for parts like these.'},
+  quality: {
+    both: (missed: number, bad: number, falseCalls: number, good: number) =>
+      `Missed ${missed} of ${bad}, false calls ${falseCalls} of ${good}`,
+    onlyBad: (missed: number, bad: number) => `Missed ${missed} of ${bad}`,
+    onlyGood: (falseCalls: number, good: number) =>
+      `False calls ${falseCalls} of ${good}. Not yet tested with bad parts.`,
+    missedLimit: ([n, of]: Odds) => `Up to ${n} in ${of} bad parts could be missed.`,
+    falseCallLimit: ([n, of]: Odds) =>
+      `Up to ${n} in ${of} good parts could be wrongly flagged, which is a false call.`,
+    limitHint: '“Up to” is the limit at 95 % confidence, for parts like these.',
+  },
   whenTaught: (model: string) => (model ? `When ${model} was taught:` : 'When taught:'),
   tooFewBad: (needed: number) =>
     `These are too few bad parts to tell whether it misses less than a fifth. ${needed} in all would do, if it finds all the new ones.`,
@@ -163,7 +174,8 @@ export const en = {
   foundByEdges: 'Each part is found by its edges, and cut out.',
   foundBySilhouette: 'Each part is found by its silhouette, and cut out.',
   cropHint:
-    'The shaded area is not inspected. A part does not pass if it reaches into that area, or if another part lies beside it.',
+    'A part does not pass if it reaches into the shaded area, or if another part lies beside it.',
+  shaded: 'The shaded area is not inspected.',
   useWholeImage: 'Inspect the whole image',
   wholeInspected: 'The whole image is inspected, as you have chosen.',
   useCrop: 'Cut the part out',
@@ -197,12 +209,12 @@ export const en = {
   teachTitle: (tool: string) => `Teach ${tool}`,
   teachIntro:
     'Give one whole image each of 20 or more good parts. The check is taught from its own areas in them.',
-  teachAnew: 'The new model knows only the images for teaching, and none of the operators’ decisions.',
+  teachAnew:
+    'The new model knows only the images for teaching, and none of the operators’ decisions.',
   unusedImages: (n: number) => `Good images in the filmstrip that are not taught yet: ${n}.`,
   fromCollection: (good: number) =>
     `Start from the product’s images for teaching, which show ${good} good parts`,
-  badRegions:
-    'On a bad part, draw a box in each area that is bad. Its other areas are not taught.',
+  badRegions: 'On a bad part, draw a box in each area that is bad. Its other areas are not taught.',
   budgetRaised: (ms: number) =>
     `The time allowed for an image was too short for this model, and is now ${ms} ms.`,
   taught: (n: number) =>
@@ -212,7 +224,7 @@ export const en = {
   steps: {
     locate: 'Find the part',
     screen: 'Compare the images',
-    learn: (n: number) => `Teach the model, attempt ${n}`,
+    learn: (n: number) => `Teach and compare models (${n})`,
     finish: 'Finish the model',
     load: 'Load the model',
   },

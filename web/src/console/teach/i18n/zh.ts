@@ -88,9 +88,9 @@ export const zh: typeof en = {
   showLeftOut: (n) => `查看未计入的图像（${n}）`,
   showUnmarked: (n) => `补画缺陷框（${n}）`,
   thresholdRise: (regions, factor) =>
-    `工件的 ${regions} 个范围或视图都可能误报，因此阈值被抬高。` +
-    `缺陷的显著程度须达到单个范围时的 ${factor} 倍，轻微缺陷可能漏检。` +
-    '请添加不良品图像、提高良品复判比例，或减少范围。',
+    `工件的 ${regions} 个部位或视图都可能误报，因此阈值被抬高。` +
+    `缺陷的显著程度须达到单个部位时的 ${factor} 倍，轻微缺陷可能漏检。` +
+    '请添加不良品图像、提高良品复判比例，或减少检查部位的数量。',
   missesMany: '漏检超过五分之一。请按以下顺序改进：',
   tried: '已尝试的等级和尺寸',
   input: '输入（像素）',
@@ -123,7 +123,15 @@ export const zh: typeof en = {
   settings: '设置',
   advanced: '高级',
   advancedResult: '高级：已尝试的模型',
-  quality: {both: (missed, bad, falseCalls, good) => `漏检 ${missed} / ${bad}，误报 ${falseCalls} / ${good}`, onlyBad: (missed, bad) => `漏检 ${missed} / ${bad}`, onlyGood: (falseCalls, good) => `误报 ${falseCalls} / ${good}。尚未用不良品测试。`, missedLimit: ([n, of]) => `每 ${of} 件不良品最多可能漏检 ${n} 件。`, falseCallLimit: ([n, of]) => `每 ${of} 件良品最多可能误报 ${n} 件。`, limitHint: '“最多”是针对同类工件的 95 % 置信上限。'},
+  quality: {
+    both: (missed, bad, falseCalls, good) =>
+      `漏检 ${missed} / ${bad}，误报 ${falseCalls} / ${good}`,
+    onlyBad: (missed, bad) => `漏检 ${missed} / ${bad}`,
+    onlyGood: (falseCalls, good) => `误报 ${falseCalls} / ${good}。尚未用不良品测试。`,
+    missedLimit: ([n, of]) => `每 ${of} 件不良品最多可能漏检 ${n} 件。`,
+    falseCallLimit: ([n, of]) => `每 ${of} 件良品最多可能误报 ${n} 件。`,
+    limitHint: '“最多”是针对同类工件的 95 % 置信上限。',
+  },
   whenTaught: (model) => (model ? `${model} 示教时：` : '示教时：'),
   tooFewBad: (needed) =>
     `不良品太少，无法判断漏检是否低于五分之一。若新增的全部检出，总共 ${needed} 件即可。`,
@@ -147,7 +155,8 @@ export const zh: typeof en = {
     '模型可以忽略此轮廓以外的内容。轮廓外的缺陷不会被检出，因此每个工件都必须位于轮廓内。轮廓不一定有帮助，请比较前后的结果。',
   foundByEdges: '按边缘定位并裁出每个工件。',
   foundBySilhouette: '按剪影定位并裁出每个工件。',
-  cropHint: '阴影范围不会被检查。如果工件伸入该范围，或旁边还有其他工件，则不会判为合格。',
+  cropHint: '如果工件伸入阴影部分，或旁边还有其他工件，则不会判为合格。',
+  shaded: '阴影部分不会被检查。',
   useWholeImage: '检查整幅图像',
   wholeInspected: '已按您的选择检查整幅图像。',
   useCrop: '裁出工件',
@@ -179,7 +188,7 @@ export const zh: typeof en = {
   teachAnew: '新模型只使用示教图像，不包含操作员的判定。',
   unusedImages: (n) => `图像列表中尚未用于示教的良品图像：${n} 张。`,
   fromCollection: (good) => `以产品的示教图像为基础（含 ${good} 件良品）`,
-  badRegions: '对于不良品，请在每个不良范围内画框。其余范围不用于示教。',
+  badRegions: '对于不良品，请在每个不良部位内画框。其余部位不用于示教。',
   budgetRaised: (ms) => `每张图像的时限对此模型过短，已改为 ${ms} 毫秒。`,
   taught: (n) => `已从 ${n} 个样例示教。点击“完成”后，这些图像将用于测试以后的更改。`,
   leftOut: '以下图像未被采用：',
@@ -187,7 +196,7 @@ export const zh: typeof en = {
   steps: {
     locate: '查找工件',
     screen: '比较图像',
-    learn: (n) => `示教模型（第 ${n} 次尝试）`,
+    learn: (n) => `示教并比较模型（${n}）`,
     finish: '完成模型',
     load: '加载模型',
   },

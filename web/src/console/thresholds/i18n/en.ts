@@ -13,7 +13,8 @@ export const en = {
   about: 'About this chart',
   wildcard: 'All defects',
   otherClasses: 'All other defects',
-  basis: (model: string) => `The chart shows the product’s images and the line’s latest parts. Model: ${model}.`,
+  basis: (model: string) =>
+    `The chart shows the product’s images and the line’s latest parts. Model: ${model}.`,
   chartHint:
     'Drag a line, or use the arrow keys (with Shift: 0.001). Click a bar to see its images. Each row has its own scale.',
   floor: (at: number) => `Scores below ${at} are not recorded.`,
@@ -29,7 +30,7 @@ export const en = {
     chosen: 'Test images',
     held_out: 'Taught images',
     recorded: 'Kept from the line',
-    learned: 'Known to the model, so no fair test',
+    learned: 'Taught, but not tested fairly',
     line: 'Latest parts',
   },
   flagged: 'False calls',
@@ -41,10 +42,12 @@ export const en = {
     '“Up to” is the limit at 95 % confidence. It is too low if you choose the threshold on these same images, ' +
     'and an unknown kind of defect may score lower. ' +
     'Each taught image was scored by a model that had not seen it.',
-  keepsShare: (percent: number, parts: number) => `If you teach again, the new model may also flag ${percent} % of good parts, as measured on ${parts}.`,
+  keepsShare: (percent: number, parts: number) =>
+    `If you teach again, the new model may also flag ${percent} % of good parts, as measured on ${parts}.`,
   undecidedCountAsGood: (n: number) =>
     `Fewer than 50 good parts are confirmed, so the flagged parts that nobody has decided count as good: ${n}.`,
-  marginNotKept: (parts: number) => `If you teach again, set this threshold again too. Teaching moves it down to just above the ${parts} good parts.`,
+  marginNotKept: (parts: number) =>
+    `If you teach again, set this threshold again too. Teaching lowers it to just above the highest score of the ${parts} good parts.`,
   save: 'Save and release',
   releaseDraft: 'Release the draft with this threshold',
   saved: 'Released. The new version is active at all stations.',
@@ -79,9 +82,10 @@ export const en = {
     undecidedReleased: 'Undecided, no longer flagged',
   },
   escapes: {
-    unknown: 'The escape rate is unknown. To find out, have operators decide spot checks.',
+    unknown:
+      'The share of missed defects is unknown. To find out, have operators decide spot checks.',
     rate: (value: string, low: string, high: string) => `${value} % (${low} – ${high} %)`,
-    current: (rate: string) => `Current escape rate, by spot checks: ${rate}.`,
+    current: (rate: string) => `Missed today, by spot checks: ${rate}.`,
     proposed: (rate: string) => `As proposed: ${rate}.`,
   },
   onlyKnown:

@@ -116,7 +116,8 @@ export const en = {
     effect: 'All stations inspect with this draft from their next part on. You can roll it back.',
     waiting: 'Checking and loading. Beside a busy line, this can take minutes.',
     rule: (name: string, demands: string) => `Release rule of ${name}: ${demands}`,
-    maxEscapes: (n: number) => (n === 0 ? 'no escapes' : `at most ${count(n, 'escape')}`),
+    maxEscapes: (n: number) =>
+      n === 0 ? 'no missed defects' : `at most ${count(n, 'missed defect')}`,
     maxFalseCalls: (percent: number) => `at most ${percent} % of good images wrongly flagged`,
     secondPerson: 'released by a second person',
     ready: 'Ready to release',
@@ -176,7 +177,7 @@ export const en = {
   report: {
     judged: 'Images judged',
     changed: 'Changed verdicts',
-    lost: 'New escapes',
+    lost: 'Newly missed',
     skipped: 'Skipped under load',
     gaps: (missing: number, unjudged: number) =>
       `The rates leave out images that are not kept (${missing}) or could not be judged (${unjudged}).`,
@@ -188,13 +189,13 @@ export const en = {
     truths: (defective: number, good: number, unknown: number) =>
       `${defective} defective, ${good} good, ${unknown} undecided`,
     draft: 'Draft',
-    baseline: 'Version then active',
+    baseline: 'Released version',
     again: 'This test',
     missed: 'Defects passed',
     escapes: 'Missed, of bad parts that a person chose',
     unknown: 'unknown',
     noIndependent:
-      'The escape rate needs defects that no model has selected or learned. Add bad parts of your own under Images.',
+      'A rate of misses needs defects that no model has selected or learned. Add bad parts of your own under Images.',
     falseCalls: 'False calls',
     refused: 'Defective, not judged',
     passed: 'Passed',
@@ -219,7 +220,7 @@ export const en = {
       other_defect: 'Known defective',
       undecided: 'Undecided',
     },
-    newEscape: 'New escape',
+    newEscape: 'Newly missed',
     wasLearned: 'Taught image',
     wholeImage: 'Whole image',
   },
@@ -233,7 +234,8 @@ export const en = {
     classes: (n: number) => count(n, 'class', 'classes'),
     usedBy: (names: string) => `used by ${names}`,
     unused: 'used by no product',
-    pinned: 'The product names a version of this model. To use another, change the model under Checks.',
+    pinned:
+      'The product names a version of this model. To use another, change the model under Checks.',
     failed: 'Cannot load',
     loading: 'Loading',
     runsOn: (devices: string) => `Loaded on ${devices}`,

@@ -13,7 +13,8 @@ export const words = {
   wholeImage: (model: string) => `the check of the whole image by the model “${model}”`,
   region: (name: string) => `the box “${name}”`,
   template: (name: string) => `the template ${name}`,
-  modelVersion: (name: string, before: string, after: string) => `Model ${name}: version ${before} → ${after}`,
+  modelVersion: (name: string, before: string, after: string) =>
+    `Model ${name}: version ${before} → ${after}`,
   objects: (n: number) => count(n, 'object'),
   classes: (n: number) => count(n, 'class', 'classes'),
   of: (subject: string, change: string) => `${subject}: ${change}`,

@@ -111,7 +111,7 @@ export const zh: typeof en = {
     nothingToCheck:
       '没有可供检查的依据：既无发布规则，也无已确认的缺陷。回放可以显示它带来的变化。',
     notChecked: '尚未检查',
-    pending: (sets) => `图像“${sets}”还没有最新的回放。可以现在运行，否则发布时会先运行。`,
+    pending: (sets) => `“${sets}”中的图像还没有最新的回放。可以现在运行，否则发布时会先运行。`,
     blocked: '此草稿目前不能发布',
     needsSecondPerson: '检查已通过，等待第二人发布',
     seeReport: '查看回放',
@@ -144,7 +144,7 @@ export const zh: typeof en = {
       `${n} 张图像将无法判定：它们以缩减形式保存，缺少现在所需的像素，或其节点离线。`,
     noSets: '此产品还没有测试图像。请在“图像”中添加，或使用已记录的图像。',
     setSize: (defective, good) => `缺陷 ${defective}，良品 ${good}`,
-    onSet: (name) => `图像“${name}”`,
+    onSet: (name) => `“${name}”中的图像`,
     share: '工件比例（%）',
     hours: '时长（小时）',
     states: { running: '运行中', done: '已完成', failed: '失败', cancelled: '已取消' },
@@ -168,7 +168,7 @@ export const zh: typeof en = {
     learned: '用于示教模型的图像',
     truths: (defective, good, unknown) => `缺陷 ${defective}，良品 ${good}，未确认 ${unknown}`,
     draft: '草稿',
-    baseline: '当时的版本',
+    baseline: '已发布的版本',
     again: '重新判定',
     missed: '漏检数',
     escapes: '漏检率（人工挑选的不良品）',
@@ -229,7 +229,7 @@ export const zh: typeof en = {
     effects: {
       activate:
         '跟随此模型的所有产品都会切换到该版本。' +
-        '用判定示教得到的版本会带上其建议阈值；其他版本沿用产品现有的阈值。' +
+        '用复判结果示教得到的版本会带上其建议阈值；其他版本沿用产品现有的阈值。' +
         '系统会先加载并检查该版本，可能需要几分钟。若发布检查不通过，将保存为草稿。',
       rollback: '跟随此模型的所有产品都会切换回去。与当前版本一同发布的产品也会回退。',
       remove: '所有节点上的文件都将被删除。如需再次使用，必须重新上传。',

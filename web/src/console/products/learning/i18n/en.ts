@@ -48,17 +48,20 @@ export const en = {
   atLeast: (percent: string, returned: number) =>
     `At least ${percent} % of the defects have passed. Parts that came back as defective: ${returned}.`,
   decideSpotChecks:
-    'Flagged parts alone do not show escapes. To find out, decide more spot checks and flagged parts.',
-  noSpotChecks: 'Nobody sees the parts that pass. To measure the rates, turn on spot checks under Checks, Advanced.',
+    'Flagged parts alone do not show what is missed. To find out, decide more spot checks and flagged parts.',
+  noSpotChecks:
+    'Nobody sees the parts that pass. To measure the rates, turn on spot checks under Checks, Advanced.',
   threshold: (score: string) =>
     `Its threshold, ${score} in teaching, is built in: on the line this model flags a defect from a score of 0.5.`,
   reviewShare: (percent: number, parts: number) =>
     `The review share is ${percent} % of ${parts ? `the line’s last ${parts} parts` : 'the first model’s good parts'}.`,
   inReview: (n: number) =>
     `Passed images that it flags, and that wait for review: ${n}. No part is on hold.`,
-  onlyIndependent: 'Each part was judged by a model that had not seen it. Only defects that no model has selected count, because flagged ones are the easy ones.',
+  onlyIndependent:
+    'Each part was judged by a model that had not seen it. Only defects that no model has selected count, because flagged ones are the easy ones.',
   findEscapes: 'To find out what it misses, decide spot checks, or add bad images for testing.',
-  callsFewer: 'It flags fewer parts, so it may miss more. To miss less, lower the threshold afterwards.',
+  callsFewer:
+    'It flags fewer parts, so it may miss more. To miss less, lower the threshold afterwards.',
   hasClassifier: 'It has a classifier.',
   namesClasses: (names: string) => `It names these classes: ${names}.`,
   change: (recipe: string, rule: string, to: string, from: string) =>

@@ -4,8 +4,8 @@ export const zh: typeof en = {
   good: '良品',
   working: '正在处理。产线优先，节点繁忙时耗时更长。',
   recipes: '产品',
-  learning: '操作员的判定',
-  learn: '用判定重新示教',
+  learning: '复判结果',
+  learn: '用复判结果重新示教',
   decisions: (good, bad) => `新增：良品 ${good}，不良 ${bad}`,
   retractedNow: (n) => `${n} 张示教图像的复判已失效。请重新示教以将其移除。`,
   outcome: {
@@ -49,7 +49,8 @@ export const zh: typeof en = {
   reviewShare: (percent, parts) =>
     `复判比例为${parts ? `产线最近 ${parts} 个工件` : '首个模型良品'}的 ${percent} %。`,
   inReview: (n) => `原判合格、被它报出且等待复判的图像：${n}。工件不会被拦下。`,
-  onlyIndependent: '每个工件都由未见过它的模型判定。漏检只统计未经模型挑选的缺陷：已报出的缺陷都是容易检出的。',
+  onlyIndependent:
+    '每个工件都由未见过它的模型判定。漏检只统计未经模型挑选的缺陷：已报出的缺陷都是容易检出的。',
   findEscapes: '如需了解漏检情况，请判定抽检，或添加用于测试的不良品图像。',
   callsFewer: '它报出的工件更少，因此可能漏检更多。如需减少漏检，请在启用后降低阈值。',
   hasClassifier: '包含分类器。',
