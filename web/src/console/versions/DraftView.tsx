@@ -1,5 +1,6 @@
 // One draft on its way to the line: what it changes, how it does in a replay, and whether it may be released.
 import { useEffect, useState } from 'react'
+import { withoutKeys } from '../../problems/pageWords.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
 import { path } from '../../app/route.ts'
 import { formatDateTime } from '../../i18n/index.ts'
@@ -92,7 +93,7 @@ function DraftDetails({ details, ...props }: Props) {
       <Card title={text.draft(draft.number)} actions={actions}>
         <div className="button-row">
           <DraftStatus draft={draft} />
-          <b>{draft.reason}</b>
+          <b>{withoutKeys(draft.reason)}</b>
           <span className="muted">{text.drafts.saved(draft.author, when(draft.time))}</span>
         </div>
         {others.length > 0 && <p>{text.drafts.alsoChanges(others.join(', '))}</p>}

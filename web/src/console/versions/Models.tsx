@@ -1,5 +1,6 @@
 // The versions of a recipe's models, or of all models.
 import { useState } from 'react'
+import { withoutKeys } from '../../problems/pageWords.ts'
 import { formatModels } from '../../i18n/index.ts'
 import { shortName } from '../../api/enums.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
@@ -208,7 +209,7 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
           { title: text.version, cell: version },
           { title: all.state, cell: (it) => <VersionState model={it} /> },
           { title: text.lastChange, cell: stamp },
-          { title: all.reason, cell: (it) => lastOf(it)?.reason },
+          { title: all.reason, cell: (it) => withoutKeys(lastOf(it)?.reason ?? '') },
           { title: all.actions, cell: actions, kind: 'actions' },
         ]}
       />

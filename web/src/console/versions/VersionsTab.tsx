@@ -1,5 +1,6 @@
 // A product's tab "Versions": its drafts, its one history of releases, and the changes that need no draft.
 import { useState } from 'react'
+import { withoutKeys } from '../../problems/pageWords.ts'
 import { formatModels } from '../../i18n/index.ts'
 import { useApp } from '../../app/context.ts'
 import { longCall } from '../../api/routes.ts'
@@ -144,7 +145,7 @@ function Drafts({ recipe }: { recipe: RecipeHistory }) {
           { title: text.drafts.name, cell: open },
           { title: text.state, cell: (it) => <DraftStatus draft={it} /> },
           { title: text.by, cell: (it) => <Stamp by={it.author} at={it.time} /> },
-          { title: text.reason, cell: (it) => it.reason },
+          { title: text.reason, cell: (it) => withoutKeys(it.reason) },
         ]}
       />
     </Card>
@@ -209,7 +210,7 @@ function History(props: TabProps) {
           { title: text.state, cell: state },
           { title: text.history.changed, cell: changed },
           { title: text.by, cell: (it) => <Stamp by={it.author} at={it.time} /> },
-          { title: text.reason, cell: (it) => it.reason },
+          { title: text.reason, cell: (it) => withoutKeys(it.reason) },
           { title: text.actions, cell: restore, kind: 'actions' },
         ]}
       />

@@ -1,4 +1,5 @@
 import { useState, type ReactNode } from 'react'
+import { inPageWords } from '../../../problems/pageWords.ts'
 import { Fold } from '../../../ui/Fold.tsx'
 import { shortName } from '../../../api/enums.ts'
 import { previewURL } from '../../../api/images.ts'
@@ -263,7 +264,7 @@ function Candidate({ report }: { report: LearningReport }) {
         <p>{facts.filter(Boolean).join(' ')}</p>
       </Fold>
       {callsFewer && <p className="hint">{text.callsFewer}</p>}
-      {[...report.notes, ...(report.version ? changes : [])].map((note) => (
+      {[...report.notes.map((it) => inPageWords(it)), ...(report.version ? changes : [])].map((note) => (
         <p key={note} className="hint">
           {note}
         </p>
