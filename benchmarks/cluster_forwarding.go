@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"slices"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/internal/loadgen"
+	"github.com/assay-vision/assay/internal/localport"
 	"github.com/assay-vision/assay/proto"
 )
 
@@ -145,12 +145,11 @@ func (s *suite) bareCalls(
 	if s.Helper == "" {
 		return nil, nil, errors.New("there is no program that receives")
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	port, err := localport.Reserve()
 	if err != nil {
 		return nil, nil, err
 	}
-	address := l.Addr().String()
-	_ = l.Close()
+	address := port.Addr()
 	receiver := exec.CommandContext(ctx, s.Helper, "-receive", address)
 	receiver.Stderr = os.Stderr
 	receiver.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/loadgen"
+	"github.com/assay-vision/assay/internal/localport"
 	"github.com/assay-vision/assay/internal/sim/pgserver"
 )
 
@@ -101,12 +101,11 @@ func (p *plant) startNodes(ctx context.Context, c plantConfig, dir, program, mod
 	}
 	join := ""
 	for i, delay := range c.delays {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		port, err := localport.Reserve()
 		if err != nil {
 			return err
 		}
-		gossip := l.Addr().String()
-		_ = l.Close()
+		gossip := port.Addr()
 		if join == "" {
 			join = gossip
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/localport/porttest"
 )
 
 // interval is the probe interval. It is short, but long enough that a node on a busy machine is not declared dead.
@@ -194,8 +195,10 @@ func TestJoinRejectsDuplicateName(t *testing.T) {
 }
 
 func TestMembershipHealsPartition(t *testing.T) {
-	a := startNode(t, testConfig("a", "1"))
-	address := a.Addr()
+	address := porttest.Addr(t)
+	first := testConfig("a", "1")
+	first.Listen = address
+	a := startNode(t, first)
 	b := startNode(t, testConfig("b", "2", address))
 	kill(a)
 	waitFor(t, b, "a is gone", hasNames())
@@ -235,12 +238,7 @@ func TestWarningsNameUnreachableSeed(t *testing.T) {
 // The warning about an unreachable seed node must disappear as soon as that seed connects to this node, without waiting
 // for the next join attempt.
 func TestWarningsOmitSeedThatJoined(t *testing.T) {
-	lis, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := lis.Addr().String()
-	_ = lis.Close()
+	address := porttest.Addr(t)
 	slow := testConfig("a", "1", address)
 	slow.ProbeInterval = time.Minute // Prevent a second join attempt during the test.
 	a := startNode(t, slow)

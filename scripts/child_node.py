@@ -12,6 +12,8 @@ import time
 
 PR_SET_PDEATHSIG = 1
 
+_port_locks = []
+
 
 def end_with_parent():
     """As the preexec_fn of a child process, has Linux kill that child when this program ends."""
@@ -19,12 +21,16 @@ def end_with_parent():
 
 
 def free_address():
-    """The port is below the ephemeral range, so no connection takes it while its server restarts."""
-    while True:
-        port = random.SystemRandom().randrange(15000, 30000)
+    """Reserves a port until this program ends, so that nobody takes it while its server starts or restarts.
+
+    The even port below it serves as the lock, as internal/localport/localport.go explains.
+    """
+    for port in random.SystemRandom().sample(range(10001, 16000, 2), 3000):
         with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind(("127.0.0.1", port))
-            return f"127.0.0.1:{port}"
+            _port_locks.append(socket.create_server(("127.0.0.1", port - 1)))
+            if probe.connect_ex(("127.0.0.1", port)) != 0:
+                return f"127.0.0.1:{port}"
+    raise RuntimeError("no port from 10000 to 15999 can be reserved")
 
 
 class ChildNode:

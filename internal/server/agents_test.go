@@ -19,6 +19,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/capture/agent"
+	"github.com/assay-vision/assay/internal/localport/porttest"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/agents"
 	"github.com/assay-vision/assay/internal/testutil/poll"
@@ -196,9 +197,8 @@ func startAgentBehindPeer(t *testing.T, file string, replace func(*server.Deps))
 
 func TestAnyNodeChangesACameraAndNoneShowsItsPassword(t *testing.T) {
 	const password = "s3cret/@%41 #"
-	closed, _ := net.Listen("tcp", "127.0.0.1:0")
-	closed.Close()
-	url := "rtsp://" + closed.Addr().String() + "/stream"
+	closed := porttest.Addr(t)
+	url := "rtsp://" + closed + "/stream"
 	file := filepath.Join(t.TempDir(), "cameras.yaml")
 	entry := "cameras:\n  door: {line: l, station: s, rtsp: {url: '" + strings.Replace(url, "//", "//u:s3cret@",
 		1) + "'}}"
@@ -235,7 +235,7 @@ func TestAnyNodeChangesACameraAndNoneShowsItsPassword(t *testing.T) {
 	post("/door/remove", `{"inProduction": true, "reason": "ECO-7", "by": "eve"}`, 200, "")
 
 	if len(audit.entries) != 1 || audit.entries[0].Subject != "l/s/door" || audit.entries[0].Actor.Name != "eve" ||
-		!strings.Contains(audit.entries[0].Before, closed.Addr().String()) {
+		!strings.Contains(audit.entries[0].Before, closed) {
 		t.Errorf("got %+v, want the removal alone", audit.entries)
 	}
 	if got := awaitAgent(t, front.listAgents(t)); got.Node != "node-1" || len(got.Cameras) != 0 {

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/localport/porttest"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -79,7 +80,7 @@ func newNode(t *testing.T, change func(*fakeNode)) *fakeNode {
 	if change != nil {
 		change(n)
 	}
-	n.start(t, "127.0.0.1:0")
+	n.start(t, porttest.Addr(t))
 	return n
 }
 

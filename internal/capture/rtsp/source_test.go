@@ -19,6 +19,7 @@ import (
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/video/videotest"
+	"github.com/assay-vision/assay/internal/localport/porttest"
 	"github.com/assay-vision/assay/internal/testutil/poll"
 )
 
@@ -54,8 +55,8 @@ func TestIntegrationSourceSurvivesCameraAndDecoderRestarts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs in real time")
 	}
-	// Use a dedicated address, so that no other test takes the port while the camera is down.
-	cam := &server{clip: encode(t, 10, asH264), address: "127.0.55.4:0", password: "p@ss/#1"}
+	// Use a reserved address, so that no other test takes the port while the camera is down.
+	cam := &server{clip: encode(t, 10, asH264), address: porttest.Addr(t), password: "p@ss/#1"}
 	cam.start(t)
 	var log bytes.Buffer
 	s := must(Open(Config{

@@ -8,14 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -23,6 +20,7 @@ import (
 
 	"github.com/assay-vision/assay/internal/addressfile"
 	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/localport"
 	wire "github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -242,30 +240,15 @@ func FixedPorts() (settings []string, err error) {
 	return []string{"listen.grpc=" + addrs[0], "listen.http=" + addrs[1]}, nil
 }
 
-// FreeAddrs picks ports from this range. It avoids the ephemeral ports (from 32768 on Linux, 49152 elsewhere), because
-// the system could give one of those to another socket before the child process binds it.
-const firstPort, endPort = 15000, 30000
-
-// portsTaken records the addresses that FreeAddrs has returned, so that none is returned twice. Probing the port is not
-// enough, because the port stays free until the child process binds it.
-var portsTaken sync.Map
-
-// FreeAddrs returns n loopback addresses whose TCP ports were free a moment ago. It never returns the same address
-// twice. Use it only if an address must be known before the server starts. Otherwise, bind port 0.
+// FreeAddrs returns n loopback addresses, whose ports stay reserved until this process exits. Use it only if an address
+// must be known before the server starts. Otherwise, bind port 0.
 func FreeAddrs(n int) (addrs []string, err error) {
-	for _, offset := range rand.Perm(endPort - firstPort) {
-		if len(addrs) == n {
-			return addrs, nil
+	for range n {
+		port, err := localport.Reserve()
+		if err != nil {
+			return nil, err
 		}
-		addr := fmt.Sprintf("127.0.0.1:%d", firstPort+offset)
-		var l net.Listener
-		if l, err = net.Listen("tcp", addr); err != nil {
-			continue
-		}
-		_ = l.Close()
-		if _, taken := portsTaken.LoadOrStore(addr, true); !taken {
-			addrs = append(addrs, addr)
-		}
+		addrs = append(addrs, port.Addr())
 	}
-	return nil, errors.Join(fmt.Errorf("no free port from %d to %d", firstPort, endPort-1), err)
+	return addrs, nil
 }

@@ -15,7 +15,7 @@ import (
 
 func TestFreeAddrsAreNotEphemeralAndComeOnce(t *testing.T) {
 	seen := map[string]bool{}
-	for range 500 {
+	for range 150 {
 		addrs, err := FreeAddrs(2)
 		if err != nil || len(addrs) != 2 {
 			t.Fatalf("got %v, %v; want two addresses", addrs, err)

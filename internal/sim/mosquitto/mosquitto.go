@@ -20,6 +20,8 @@ import (
 
 	"github.com/eclipse/paho.golang/autopaho"
 	"github.com/eclipse/paho.golang/paho"
+
+	"github.com/assay-vision/assay/internal/localport"
 )
 
 // ErrNotInstalled says that the program was not found.
@@ -46,15 +48,16 @@ func Start(ctx context.Context, dir string, conf ...string) (*Broker, error) {
 	if b.program == "" {
 		return nil, ErrNotInstalled
 	}
-	port, err := freePort()
+	port, err := localport.Reserve()
 	if err != nil {
 		return nil, err
 	}
-	b.addr = "127.0.0.1:" + port
+	b.addr = port.Addr()
 	lines := append([]string{
 		// Stay root if started as root. Otherwise mosquitto would switch to a user that cannot write to dir.
 		"user root",
-		"persistence true", "set_tcp_nodelay true", "listener " + port + " 127.0.0.1", "allow_anonymous true",
+		"persistence true", "set_tcp_nodelay true",
+		"listener " + strconv.Itoa(port.Number) + " 127.0.0.1", "allow_anonymous true",
 	}, conf...)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -64,19 +67,6 @@ func Start(ctx context.Context, dir string, conf ...string) (*Broker, error) {
 		return nil, err
 	}
 	return b, b.Restart(ctx)
-}
-
-// freePort finds an unused TCP port. The port is below the ephemeral range, so that no outgoing connection takes it
-// while the broker restarts.
-func freePort() (port string, err error) {
-	for range 100 {
-		port = strconv.Itoa(10000 + rand.N(10000))
-		var lis net.Listener
-		if lis, err = net.Listen("tcp", "127.0.0.1:"+port); err == nil {
-			return port, lis.Close()
-		}
-	}
-	return "", err
 }
 
 // URL returns mqtt://HOST:PORT.

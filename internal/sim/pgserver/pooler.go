@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/localport"
 )
 
 // Pooler is a PgBouncer in front of a Server.
@@ -41,12 +42,12 @@ server_login_retry = 1
 // StartPooler starts PgBouncer with the given pool_mode, such as "session", and waits until PgBouncer listens. The
 // pgbouncer program must be on PATH or named by ASSAY_PGBOUNCER. The caller must close the Pooler before closing s.
 func (s *Server) StartPooler(ctx context.Context, mode string) (*Pooler, error) {
-	port, err := freePort()
+	port, err := localport.Reserve()
 	if err != nil {
 		return nil, err
 	}
-	base := filepath.Join(s.dir, "pgbouncer-"+strconv.Itoa(port))
-	config := fmt.Sprintf(poolerConfig, s.port, port, base+".users", mode)
+	base := filepath.Join(s.dir, "pgbouncer-"+strconv.Itoa(port.Number))
+	config := fmt.Sprintf(poolerConfig, s.port.Number, port.Number, base+".users", mode)
 	if os.Geteuid() == 0 { // PgBouncer refuses to run as root
 		config += "user = nobody\n"
 	}
@@ -57,7 +58,7 @@ func (s *Server) StartPooler(ctx context.Context, mode string) (*Pooler, error) 
 	}
 	installed, _ := exec.LookPath("pgbouncer")
 	p := &Pooler{
-		addr:   "127.0.0.1:" + strconv.Itoa(port),
+		addr:   port.Addr(),
 		cmd:    exec.Command(cmp.Or(installed, os.Getenv("ASSAY_PGBOUNCER")), base+".ini"),
 		exited: make(chan struct{}),
 	}

@@ -10,8 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	mathrand "math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,12 +18,13 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/localport"
 )
 
 // Server is a PostgreSQL server. Kill, Restart and Close must not be called concurrently.
 type Server struct {
 	bin, dir string
-	port     int
+	port     *localport.Port
 	password string
 	settings []string
 	attr     *syscall.SysProcAttr
@@ -125,7 +124,7 @@ func (s *Server) create(ctx context.Context, primary *Server) (err error) {
 		return err
 	}
 	s.watchdog = watchdog
-	if s.port, err = freePort(); err != nil {
+	if s.port, err = localport.Reserve(); err != nil {
 		return err
 	}
 	cmd := s.Command(ctx, "initdb", "-D", s.DataDir(), "-U", "assay", "--pwfile", s.PasswordFile(),
@@ -141,21 +140,8 @@ func (s *Server) create(ctx context.Context, primary *Server) (err error) {
 	return nil
 }
 
-// freePort finds an unused TCP port. The port is below the ephemeral range, so that no outgoing connection takes it
-// while the server is down.
-func freePort() (port int, err error) {
-	for range 100 {
-		port = 20000 + mathrand.IntN(12000)
-		var l net.Listener
-		if l, err = net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port)); err == nil {
-			return port, l.Close()
-		}
-	}
-	return 0, err
-}
-
-// Addr is the server's host:port. It stays the same over restarts.
-func (s *Server) Addr() string { return "127.0.0.1:" + strconv.Itoa(s.port) }
+// Addr is the server's host:port. It stays reserved until Close, also while the server is down.
+func (s *Server) Addr() string { return s.port.Addr() }
 
 // URL returns the connection URL of a database, for use in the setting record.url. A new server already has the
 // database "postgres".
@@ -180,7 +166,7 @@ func (s *Server) Command(ctx context.Context, program string, args ...string) *e
 	cmd.Dir = s.dir
 	cmd.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "LC_ALL=C", "TZ=UTC",
-		"PGHOST=127.0.0.1", "PGPORT=" + strconv.Itoa(s.port), "PGUSER=assay", "PGPASSWORD=" + s.password,
+		"PGHOST=127.0.0.1", "PGPORT=" + strconv.Itoa(s.port.Number), "PGUSER=assay", "PGPASSWORD=" + s.password,
 	}
 	return cmd
 }
@@ -258,6 +244,9 @@ func (s *Server) Close() error {
 		// Ignore the watchdog's exit status, because RemoveAll below deletes anything that is left.
 		_ = s.watchdog.Wait()
 		s.watchdog = nil
+	}
+	if s.port != nil {
+		s.port.Release()
 	}
 	return errors.Join(err, os.RemoveAll(s.dir))
 }

@@ -28,11 +28,15 @@ func TestIntegrationServerDiesWithItsParent(t *testing.T) {
 	if _, err := fmt.Sscanf(string(out), "started %q %q", &addr, &dir); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	poll.Until(t, "the server and its data are gone", func() error {
+	// Check the port first and on its own, because another test may reserve it before the data is deleted.
+	poll.Until(t, "the server is gone", func() error {
 		if conn, err := net.Dial("tcp", addr); err == nil {
 			_ = conn.Close()
 			return fmt.Errorf("it listens at %s", addr)
 		}
+		return nil
+	})
+	poll.Until(t, "the data is gone", func() error {
 		if _, err := os.Stat(dir); !os.IsNotExist(err) {
 			return fmt.Errorf("%s is still there", dir)
 		}

@@ -7,14 +7,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/Azure/go-amqp"
+
+	"github.com/assay-vision/assay/internal/localport"
 )
 
 // ErrNotInstalled means that the RabbitMQ server program was not found.
@@ -50,8 +52,8 @@ func Start(dir, definitions string, conf ...string) (*Broker, error) {
 	text += "distribution.listener.interface = 127.0.0.1\n"
 	text += "load_definitions = " + dir + "/definitions.json\n"
 
-	epmd, err1 := freePort()
-	dist, err2 := freePort()
+	epmd, err1 := localport.Reserve()
+	dist, err2 := localport.Reserve()
 	err = errors.Join(err1, err2, os.MkdirAll(dir, 0o700), os.WriteFile(dir+"/rabbitmq.conf", []byte(text), 0o600),
 		os.WriteFile(dir+"/definitions.json", []byte(definitions), 0o600))
 	if err != nil {
@@ -64,9 +66,10 @@ func Start(dir, definitions string, conf ...string) (*Broker, error) {
 	cmd.Stderr = &b.output
 	cmd.WaitDelay = 5 * time.Second
 	cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "HOME="+dir, "ERL_EPMD_ADDRESS=127.0.0.1",
-		"ERL_EPMD_PORT="+epmd, "RABBITMQ_CONFIG_FILE="+dir+"/rabbitmq.conf", "RABBITMQ_MNESIA_BASE="+dir,
+		"ERL_EPMD_PORT="+strconv.Itoa(epmd.Number),
+		"RABBITMQ_CONFIG_FILE="+dir+"/rabbitmq.conf", "RABBITMQ_MNESIA_BASE="+dir,
 		"RABBITMQ_LOG_BASE="+dir, "RABBITMQ_ENABLED_PLUGINS_FILE="+dir+"/plugins", "RABBITMQ_NODENAME=assay@localhost",
-		"RABBITMQ_DIST_PORT="+dist)
+		"RABBITMQ_DIST_PORT="+strconv.Itoa(dist.Number))
 	if b.input, err = cmd.StdinPipe(); err == nil {
 		err = cmd.Start()
 	}
@@ -78,15 +81,6 @@ func Start(dir, definitions string, conf ...string) (*Broker, error) {
 		close(b.exited)
 	}()
 	return b, nil
-}
-
-func freePort() (string, error) {
-	lis, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	_, port, err := net.SplitHostPort(lis.Addr().String())
-	return port, errors.Join(err, lis.Close())
 }
 
 // Dial connects to the broker. It retries until the broker has started, which takes several seconds.

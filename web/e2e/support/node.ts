@@ -12,6 +12,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from '@playwright/test'
 import type { ListAlarmEventsResponse, ListResultsResponse, Result } from '../../src/wire.gen.ts'
+import { reservePort } from './network.ts'
 import { Program } from './program.ts'
 
 export type Settings = Record<string, string>
@@ -39,7 +40,6 @@ const defaultSettings: Settings = {
   'node.name': 'demo',
   'node.data_dir': 'data',
   'listen.grpc': '127.0.0.1:0',
-  'listen.http': '127.0.0.1:0',
   'log.format': 'json',
   'recipes.dir': 'recipes',
   'recipes.scan_every': '100ms',
@@ -87,6 +87,7 @@ export class AssayNode {
   async start(...flags: string[]): Promise<void> {
     mkdirSync(this.path(this.settings['recipes.dir']), { recursive: true })
     if (existsSync(this.path(modelsDir))) this.settings['models.dir'] ??= modelsDir
+    this.settings['listen.http'] ??= `127.0.0.1:${await reservePort()}`
     const args = Object.entries(this.settings).flatMap(([k, v]) => ['--set', `${k}=${v}`])
     if (this.cameras) args.push('--cameras', 'assay-cameras')
     const addressFile = this.path('data/addresses.json')
@@ -99,7 +100,6 @@ export class AssayNode {
     const scheme = this.settings['access.require'] === 'always' ? 'https' : 'http'
     this.url = `${scheme}://${http}/`
     this.grpcAddress = grpc
-    this.settings['listen.http'] = http
   }
 
   /** Waits until the models are loaded. A node without a recipe never gets there. */

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/internal/line/hermes"
+	"github.com/assay-vision/assay/internal/localport/porttest"
 	"github.com/assay-vision/assay/internal/testutil/poll"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -23,7 +24,7 @@ type member struct {
 }
 
 func newMember(t *testing.T) *member {
-	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	listener := must(net.Listen("tcp", porttest.Addr(t)))
 	m := &member{addr: listener.Addr().String(), server: grpc.NewServer()}
 	assayv1.RegisterStationServiceServer(m.server, m)
 	assayv1.RegisterPartServiceServer(m.server, m)
