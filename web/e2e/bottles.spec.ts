@@ -6,6 +6,7 @@ import { addCheck, bar, expectVerdict, panel, placeOf, tryFiles } from './suppor
 import { dataDir } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
 import { beginProduct, Journey, runFolder, saveAndRelease } from './support/journey.ts'
+import { unbrokenShift } from './support/shift.ts'
 import { filesIn } from './support/teaching.ts'
 
 const photos = join(dataDir, 'photos/cola')
@@ -13,7 +14,7 @@ test.skip(!existsSync(photos), 'set INSPECTION_DATA to the folder that has photo
 test.use({
   operator: '',
   viewport: { width: 1280, height: 800 },
-  nodeSetup: { settings: { 'recipes.dir': '' }, cameras: true },
+  nodeSetup: { settings: { 'recipes.dir': '', ...unbrokenShift }, cameras: true },
 })
 
 const size = [352, 288]

@@ -5,6 +5,7 @@ import { expectVerdict, panel, tryFiles } from './support/editor.ts'
 import { expect, test } from './support/fixtures.ts'
 import { openTab, saveAndRelease } from './support/journey.ts'
 import { notJudged } from './support/node.ts'
+import { unbrokenShift } from './support/shift.ts'
 
 const recipe = `name: hook
 budget: 1m
@@ -28,7 +29,10 @@ function drawHooks({ at = [240], isFlipped = false }): string {
   return image.toDataURL('image/jpeg').split(',')[1]
 }
 
-test.use({ viewport: { width: 1280, height: 800 }, nodeSetup: { settings: { 'recipes.dir': '' } } })
+test.use({
+  viewport: { width: 1280, height: 800 },
+  nodeSetup: { settings: { 'recipes.dir': '', ...unbrokenShift } },
+})
 
 test('an absent and a flipped part each have their own sentence', async ({
   node,

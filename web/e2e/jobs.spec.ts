@@ -19,6 +19,7 @@ import { AssayNode, modelsDir } from './support/node.ts'
 import { Program } from './support/program.ts'
 import { ReviewPage } from './support/review-page.ts'
 import { announce, openConnection } from './support/scanner.ts'
+import { unbrokenShift } from './support/shift.ts'
 import { filesIn } from './support/teaching.ts'
 
 const card = (page: Page, name: string) => page.getByRole('region', { name, exact: true })
@@ -55,11 +56,7 @@ test.use({ viewport: { width: 1280, height: 800 } })
 test.describe('with a taught product', () => {
   test.use({
     nodeSetup: {
-      // The shift began two hours ago, so that it does not end during a test.
-      settings: {
-        'stats.time_zone': 'UTC',
-        'stats.shifts': `${new Date(Date.now() - 7200_000).toISOString().slice(11, 13)}:00`,
-      },
+      settings: unbrokenShift,
       async prepare(node) {
         await node.cli(['render', '--covers', 'covers'])
         const [good, moreGood, defective] = photoDir

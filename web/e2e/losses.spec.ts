@@ -7,6 +7,7 @@ import { AssayNode, notJudged } from './support/node.ts'
 import { startPostgres } from './support/postgres.ts'
 import { Program } from './support/program.ts'
 import type { ReviewPage } from './support/review-page.ts'
+import { unbrokenShift } from './support/shift.ts'
 
 // Only a taught model knows the light of its good parts, so the disc's face has one.
 const recipe = `name: disc
@@ -176,9 +177,7 @@ for (const database of ['SQLite', 'PostgreSQL']) {
     const server = database === 'PostgreSQL' ? await startPostgres() : undefined
     const node = new AssayNode({
       'models.dir': 'my-models',
-      // The shift began at least an hour ago, so that it does not end during the test.
-      'stats.time_zone': 'UTC',
-      'stats.shifts': `${new Date(Date.now() - 3600_000).toISOString().slice(11, 13)}:00`,
+      ...unbrokenShift,
       ...(server && {
         'record.url': server.url,
         'listen.cluster': '127.0.0.1:0',

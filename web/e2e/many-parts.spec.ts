@@ -5,10 +5,11 @@ import { audit } from './support/audit.ts'
 import { expectVerdict, field, panel, placeOf, tryFiles } from './support/editor.ts'
 import { expect, test } from './support/fixtures.ts'
 import { beginProduct, openTab, saveAndRelease } from './support/journey.ts'
+import { unbrokenShift } from './support/shift.ts'
 
 test.use({
   viewport: { width: 1280, height: 800 },
-  nodeSetup: { settings: { 'recipes.dir': '' } },
+  nodeSetup: { settings: { 'recipes.dir': '', ...unbrokenShift } },
 })
 
 /** Runs in the page. Draws a plate on a belt whose ribs run along its edges, and returns the PNG in base64. */

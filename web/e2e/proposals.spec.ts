@@ -4,11 +4,12 @@ import { fileURLToPath } from 'node:url'
 import { auditEditor, expectVerdict, marks, panel, tryFiles } from './support/editor.ts'
 import { expect, test } from './support/fixtures.ts'
 import { beginProduct, Journey, runFolder, saveAndRelease } from './support/journey.ts'
+import { unbrokenShift } from './support/shift.ts'
 
 test.use({
   operator: '',
   viewport: { width: 1280, height: 800 },
-  nodeSetup: { settings: { 'recipes.dir': '' }, cameras: true },
+  nodeSetup: { settings: { 'recipes.dir': '', ...unbrokenShift }, cameras: true },
 })
 
 /** Runs in the page. Draws tablets in shining pockets, and returns the PNG in base64. */

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// Timeout is the longest time that a test waits for any one event. Even a busy machine needs far less, so a timeout
-// means that the event will never happen.
-const Timeout = 2 * time.Minute
+// Timeout is the longest time that a test waits for any one event. It must allow for teaching, which has the lowest
+// priority: while other tests keep all cores busy, a few seconds of teaching can take more than two minutes.
+const Timeout = 5 * time.Minute
 
 // Until calls check until it returns nil. After Timeout the test fails, with a message that includes the description
 // `what` and the last error.

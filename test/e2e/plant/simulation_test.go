@@ -17,7 +17,7 @@ var (
 	oneSeed    = flag.Uint64("plant.seed", 0, "play this seed, and not the fixed ones")
 	searchTime = flag.Duration("plant.search", 0, "draw new seeds for so long")
 	shrinkTime = flag.Duration("plant.shrink", 5*time.Minute, "look for a shorter failing sequence for so long")
-	patience   = flag.Duration("plant.patience", testutil.Timeout, "how long a promised event may take")
+	patience   = flag.Duration("plant.patience", 2*time.Minute, "how long a promised event may take")
 	programs   = flag.String("plant.programs", "", "the folder with assay and assayd; default: build them")
 	goOn       = flag.Bool("plant.continue", false, "let the other cells go on after a failure")
 	keepLogs   = flag.Bool("plant.keep", false, "keep the logs of a seed that passes, too")

@@ -12,8 +12,8 @@ function pathFrom(variable: string): string | undefined {
 /** The folder with the programs under test. */
 export const binDir = pathFrom('E2E_PROGRAMS') ?? resolve(root, 'bin')
 
-/** The limit of one wait, in milliseconds. */
-export const waitTimeout = Number(process.env.E2E_TIMEOUT_MS ?? 120_000)
+/** The limit of one wait, in milliseconds. It allows for teaching, which has the lowest priority. */
+export const waitTimeout = Number(process.env.E2E_TIMEOUT_MS ?? 240_000)
 
 /** The longest random delay of the page's requests, in milliseconds. It exposes races. */
 export const maxJitter = Number(process.env.E2E_JITTER_MS ?? 0)
