@@ -227,7 +227,9 @@ test.describe('with a taught product', () => {
       await review.button('Lot report').click()
       await review.button('L-2').click()
       await expect(card(page, 'Counts').getByRole('cell').nth(1)).toHaveText('5')
-      await expect(card(page, 'Products and models')).toContainText('cover, version 1cover, version 15')
+      await expect(card(page, 'Products and models')).toContainText(
+        'cover, version 1cover, version 15',
+      )
       await expect(card(page, 'Images on hold: 1')).toContainText(held.frame!.serial)
       await auditConsole(review, 'jobs-lot', { findFaults: axeViolations })
     })

@@ -20,7 +20,10 @@ test.each([
   ['keep it below twice min_area_px', 'keep it below twice “smallest object”'],
   ['tools.cap.count.max: too low', '“maximum” of check cap: too low'],
   ['regions[2].repeat.rows: too many', '“rows” of box 3: too many'],
-  ['reference.symmetry: set align to rigid or none, or remove the regions', '“symmetry”: set “how the part is found” to edges or none, or remove the boxes'],
+  [
+    'reference.symmetry: set align to rigid or none, or remove the regions',
+    '“symmetry”: set “how the part is found” to edges or none, or remove the boxes',
+  ],
   ['A frame of recipe "tool" needs gum@12.', 'An image of product "tool" needs gum (version 12).'],
   ["the recipe's tool frame isn't ready", "the product's check “frame” isn't ready"],
 ])('a message is shown in the words of the page: %s', (message, shown) => {
@@ -39,7 +42,9 @@ test.each([
 })
 
 test('the reason of a change keeps the words of its author', () => {
-  expect(withoutKeys('review_at 0.4: the tool is worn')).toBe('“review threshold” 0.4: the tool is worn')
+  expect(withoutKeys('review_at 0.4: the tool is worn')).toBe(
+    '“review threshold” 0.4: the tool is worn',
+  )
 })
 
 test('camera settings are shown without their keys', () => {

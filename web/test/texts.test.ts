@@ -150,7 +150,9 @@ function stringsIn(node: SyntaxNode | null): string[] {
 test('every text has the page’s word for each thing, and no recipe key', () => {
   const strings = files
     .filter((file) => folders.includes(dirname(file)) && /(en|zh)\.ts$/.test(file))
-    .flatMap((file) => stringsIn(parseSync(file, read(file)).program).map((text) => ({ file, text })))
+    .flatMap((file) =>
+      stringsIn(parseSync(file, read(file)).program).map((text) => ({ file, text })),
+    )
   expect(strings).toContainEqual({ file: 'i18n/en.ts', text: '<0>, version <0>' })
   const faults = strings.flatMap(({ file, text }) =>
     brokenRules({ ...otherWords, ...notations }, text).map((rule) => `${file}: ${rule}: ${text}`),
@@ -159,9 +161,17 @@ test('every text has the page’s word for each thing, and no recipe key', () =>
 })
 
 test('the node’s English reaches the page only through NodeText', () => {
-  const withEnglish = files.filter((file) => file.endsWith('.tsx') && read(file).includes('lang="en"'))
+  const withEnglish = files.filter(
+    (file) => file.endsWith('.tsx') && read(file).includes('lang="en"'),
+  )
   // The others show YAML, or the names of fields in a PLC's software.
-  expect(withEnglish.map((file) => basename(file, '.tsx')).toSorted()).toEqual(['Comparison', 'EtherNetIp', 'Models', 'NodeText', 'YamlEditor'])
+  expect(withEnglish.map((file) => basename(file, '.tsx')).toSorted()).toEqual([
+    'Comparison',
+    'EtherNetIp',
+    'Models',
+    'NodeText',
+    'YamlEditor',
+  ])
 })
 
 /** The literal texts that markup shows, except commands and keys. */

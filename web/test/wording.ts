@@ -10,7 +10,9 @@ export const recipePaths = [...reference.matchAll(/^\| `(.*?)`/gm)].map(([, path
 const distinctKeys = new Set(recipePaths.join().match(/\w+_\w+/g))
 const dottedPaths = recipePaths
   .filter((path) => path.includes('.'))
-  .map((path) => path.replaceAll('.', '\\.').replaceAll('[]', '\\[\\d*\\]').replaceAll('NAME', '[^.\\s]+'))
+  .map((path) =>
+    path.replaceAll('.', '\\.').replaceAll('[]', '\\[\\d*\\]').replaceAll('NAME', '[^.\\s]+'),
+  )
 const recipeKey = new RegExp(`\\b(${[...distinctKeys, ...dottedPaths].join('|')})\\b`)
 
 /** Matches a word, unless it is part of a name such as frame-1.png. */
@@ -37,7 +39,10 @@ export const brokenRules = (rules: Record<string, RegExp>, text: string) =>
 
 /** What is wrong with the words of a message. Quoted names and commands may have any word. */
 export const wordFaults = (text: string) =>
-  brokenRules(otherWords, text.replaceAll(/".*?"|“.*?”|`.*?`|\B'.*?'\B|\bassayd?( [a-z-]+){1,2}/g, ''))
+  brokenRules(
+    otherWords,
+    text.replaceAll(/".*?"|“.*?”|`.*?`|\B'.*?'\B|\bassayd?( [a-z-]+){1,2}/g, ''),
+  )
 
 /** A message as the page showed it. */
 export interface Shown {
@@ -54,9 +59,7 @@ export function wordingFaults({ code, text, language, isFallback }: Shown): stri
   const faults = {
     'a code without a sentence, or without its parameters': code !== '' && isFallback,
     'a shell command': /\bassay(d|-\w+)? [a-z-]|\s--[a-z]/.test(text),
-    'a recipe key':
-      recipeKey.test(text) ||
-      /\b(image|recipes|models|parts)\.[a-z]/.test(text),
+    'a recipe key': recipeKey.test(text) || /\b(image|recipes|models|parts)\.[a-z]/.test(text),
     'English on the Chinese page':
       language === 'zh' && (isFallback || /([a-z]+[,:]? ){3}[a-z]+/i.test(text)),
   }

@@ -27,7 +27,8 @@ function reportProblems(): void {
 /** Runs in the page. Reports each new text that is a message of the node, or may contain a key or a version. */
 function reportTexts(): void {
   // These show a file, a command or a record of the audit log as it is.
-  const verbatim = 'code, pre, style, textarea, .yaml-editor, .cm-tooltip, .versions-diff, [data-verbatim]'
+  const verbatim =
+    'code, pre, style, textarea, .yaml-editor, .cm-tooltip, .versions-diff, [data-verbatim]'
   const reported = new Set<string>()
   const visit = (node: Node) => {
     node.childNodes.forEach(visit)
@@ -56,7 +57,7 @@ const textFaults = ({ text, isMessage }: { text: string; isMessage: boolean }) =
 export async function watchWording(context: BrowserContext, faults: string[]): Promise<void> {
   context.on('console', (message) => {
     const [, kind, json] = /^(problem|text) shown: (.*)/s.exec(message.text()) ?? []
-const faultsOf = kind === 'text' ? textFaults : wordingFaults
+    const faultsOf = kind === 'text' ? textFaults : wordingFaults
     if (json) faults.push(...faultsOf(JSON.parse(json)).map((fault) => `${fault}: ${json}`))
   })
   await context.addInitScript(reportProblems)

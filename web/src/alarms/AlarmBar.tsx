@@ -39,9 +39,9 @@ function Bar({ notices, identity }: { notices: Notice[]; identity: Identity }) {
   const extra = ({ detail, link }: Notice) =>
     isEngineer && (
       <>
-        <p className="muted"><NodeText>
-          {detail}
-        </NodeText></p>
+        <p className="muted">
+          <NodeText>{detail}</NodeText>
+        </p>
         {link && (
           <button className="notice-link" onClick={() => open(link)}>
             {t.alarms.openStation}

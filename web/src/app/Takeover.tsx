@@ -22,7 +22,12 @@ export function Takeover() {
   return (
     <div className="takeover">
       <p>
-        <b>{t.takeover.title}</b> {t.takeover.hint} {error && <b><NodeText>{error}</NodeText></b>}
+        <b>{t.takeover.title}</b> {t.takeover.hint}{' '}
+        {error && (
+          <b>
+            <NodeText>{error}</NodeText>
+          </b>
+        )}
       </p>
       {role === 'admin' ? (
         <button className="button-secondary" disabled={busy} onClick={() => run(confirm)}>

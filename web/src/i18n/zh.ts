@@ -165,7 +165,7 @@ export const zh = (part: string): Texts => ({
   budget: '时限',
   withBudget: (time, budget) => `${time}（时限 ${budget}）`,
   withVersion: (name, version) => `${name}，版本 ${version}`,
-  withUnknownVersion: (name) => `${name}，版本未知`,
+  withChange: (name, n) => `${name}，第 ${n} 次更改后`,
   explanation: '说明',
   dispositions: '已有判定',
   noSerial: '无序列号',

@@ -59,7 +59,11 @@ function OriginalText({ warning }: { warning: Problem }) {
   return (
     <details onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>{texts[language].original}</summary>
-      {isOpen && <p><NodeText>{warning.text}</NodeText></p>}
+      {isOpen && (
+        <p>
+          <NodeText>{warning.text}</NodeText>
+        </p>
+      )}
     </details>
   )
 }

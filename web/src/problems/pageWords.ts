@@ -55,7 +55,7 @@ function nounOnPage(token: string): string | undefined {
 function writeOut(token: string): string {
   const [, model, version] = /^([\w-]+)@(\d+)$/.exec(token) ?? []
   if (model) return `${model} (version ${version})`
-  return keyInWords(token.replace(/^"(\w+)"$/, '$1')) ?? token
+  return keyInWords(token) ?? token
 }
 
 /** Quoted names, commands and file paths each make one token, so that no word inside them is replaced. */
@@ -72,7 +72,8 @@ const tokens = new RegExp(
 )
 
 /** The key align is also a verb, so only its values tell that the key is meant. */
-const alignment = /(?<![\w.])align(: | to | is | )((?:(?:rigid|none|silhouette|translation)(?:, | or )?)+)/g
+const alignment =
+  /(?<![\w.])align(: | to | is | )((?:(?:rigid|none|silhouette|translation)(?:, | or )?)+)/g
 
 const alignmentInWords = (_: string, joint: string, values: string) =>
   `“${keys.align}”${joint}${values.replace('rigid', 'edges').replace('translation', 'small shift')}`
@@ -81,10 +82,14 @@ const alignmentInWords = (_: string, joint: string, values: string) =>
 export function inPageWords(message: string): string {
   let previous = ''
   return message
+    .replaceAll(/\bkey "(\w+_\w+)"/g, 'key $1')
     .replaceAll(alignment, alignmentInWords)
     .replaceAll(tokens, (token) => {
       // In "recipe frame", the second word is a name that a person chose.
-      const isName = /^(recipe|tool|region|class|model|view) (frame|tool)$/.test(`${previous} ${token}`)
+      const isName =
+        /^(recipe|tool|region|class|model|view|station|camera|line) (frame|tool)$/.test(
+          `${previous} ${token}`,
+        )
       previous = token
       return isName ? `“${token}”` : (nounOnPage(token) ?? writeOut(token))
     })
@@ -97,4 +102,7 @@ export const withoutKeys = (reason: string) => reason.replaceAll(tokens, writeOu
 export const formatCameraSettings = (settings: string, language: Language) =>
   settings
     .replace(/exposure_us=[\d.]+/, '$& µs')
-    .replaceAll(/[ ,]*(\w+)=/g, (_, key, at) => `${at ? ' · ' : ''}${texts[language].keys[key] ?? key} `)
+    .replaceAll(
+      /[ ,]*(\w+)=/g,
+      (_, key, at) => `${at ? ' · ' : ''}${texts[language].keys[key] ?? key} `,
+    )

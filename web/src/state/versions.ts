@@ -14,9 +14,15 @@ export function membersOf(ref?: Model | null): Model[] {
  * The number of the version that had this revision and these models. The latest release comes first.
  * After a model's rollback two versions are alike, and the time of the inspection tells them apart.
  */
-export function versionOf(releases: Release[], revision: number, model?: Model | null, at?: string | null) {
+export function versionOf(
+  releases: Release[],
+  revision: number,
+  model?: Model | null,
+  at?: string | null,
+) {
   const used = membersOf(model)
-  const differs = ({ name, version }: Model) => used.some((it) => it.name === name && it.version !== version)
+  const differs = ({ name, version }: Model) =>
+    used.some((it) => it.name === name && it.version !== version)
   const alike = releases.filter((it) => it.revision === revision && !it.models.some(differs))
   const active = alike.find(({ time }) => at && time && Date.parse(time) <= Date.parse(at))
   return (active ?? alike.at(-1))?.number

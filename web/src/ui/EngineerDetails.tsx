@@ -9,9 +9,9 @@ export function EngineerDetails({ messages }: { messages: (string | undefined)[]
     <details className="engineer-details">
       <summary>{t.forEngineers}</summary>
       {messages.map((message, i) => (
-        <p key={i}><NodeText>
-          {message}
-        </NodeText></p>
+        <p key={i}>
+          <NodeText>{message}</NodeText>
+        </p>
       ))}
     </details>
   )

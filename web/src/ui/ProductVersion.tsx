@@ -13,7 +13,10 @@ const requests = new Map<string, Promise<ListReleasesResponse>>()
 async function loadReleases(name: string, key: string) {
   if (!requests.has(key)) {
     const request = call('GET /v1/recipes/{name}/releases', { path: { name } })
-    requests.set(key, request.finally(() => requests.delete(key)))
+    requests.set(
+      key,
+      request.finally(() => requests.delete(key)),
+    )
   }
   return { key, ...(await requests.get(key)!) }
 }
@@ -29,8 +32,8 @@ interface Props {
 export function ProductVersion({ recipe: { name, revision }, model, at }: Props) {
   const { t } = useApp()
   const key = [name, revision, model?.version].join()
-  const { value, error } = usePolled(() => loadReleases(name, key), pollInterval, key)
-  if (value?.key !== key) return error ? t.withUnknownVersion(name) : name
-  const version = versionOf(value.releases, revision, model, at)
-  return version ? t.withVersion(name, version) : t.withUnknownVersion(name)
+  const { value } = usePolled(() => loadReleases(name, key), pollInterval, key)
+  const version = value?.key === key && versionOf(value.releases, revision, model, at)
+  // Without the product's history, the revision still tells a report's reader what judged the part.
+  return <span>{version ? t.withVersion(name, version) : t.withChange(name, revision)}</span>
 }

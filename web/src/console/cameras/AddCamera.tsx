@@ -78,12 +78,14 @@ function StartAgent({ onCancel }: Pick<Props, 'onCancel'>) {
     <div className="camera-add">
       <p>{text.startAgent}</p>
       <pre className="camera-command">assay cameras run</pre>
-      <Fold title={text.otherWays}><p className="muted">
-        {text.otherComputer} <code>assay --as station.assay cameras run</code>
-      </p>
-      <p className="muted">
-        {text.noHardware} <code>assay-lab camera</code>
-      </p></Fold>
+      <Fold title={text.otherWays}>
+        <p className="muted">
+          {text.otherComputer} <code>assay --as station.assay cameras run</code>
+        </p>
+        <p className="muted">
+          {text.noHardware} <code>assay-lab camera</code>
+        </p>
+      </Fold>
       <div className="button-row">
         <output className="grow">
           <Status tone="neutral">{text.waitingForAgent}</Status>

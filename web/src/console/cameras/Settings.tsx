@@ -131,12 +131,14 @@ export function Settings({ camera, setup, box, onChanged }: Props) {
         </fieldset>
         {regionKeys.some((key) => key in edits) && <Note tone="warning">{text.cropHint}</Note>}
         {settings.recipeSettings.includes('=') && (
-          <Note tone="warning">{text.overridden(formatCameraSettings(settings.recipeSettings, language))}</Note>
+          <Note tone="warning">
+            {text.overridden(formatCameraSettings(settings.recipeSettings, language))}
+          </Note>
         )}
         {settings.notes.map((note) => (
-          <p key={note} className="muted"><NodeText>
-            {note}
-          </NodeText></p>
+          <p key={note} className="muted">
+            <NodeText>{note}</NodeText>
+          </p>
         ))}
         <ErrorText error={change.error} />
         {isEngineer && (

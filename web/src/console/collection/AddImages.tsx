@@ -1,5 +1,6 @@
 import { useState, type ReactNode } from 'react'
 import { longCall } from '../../api/routes.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { useRequest, type Work } from '../../ui/hooks.ts'
 import type { Recipe, TestSetAddition } from '../../wire.gen.ts'
 import type { TestImage } from '../products/try/api.ts'
@@ -51,8 +52,8 @@ export function Added({ addition, children }: { addition: TestSetAddition; child
       {noTruth > 0 && <p>{text.noTruth(noTruth)}</p>}
       {missing.length > 0 && <p>{text.missing(missing.length)}</p>}
       {rejected.map((why) => (
-        <p key={why} lang="en">
-          {why}
+        <p key={why}>
+          <NodeText>{why}</NodeText>
         </p>
       ))}
     </Note>

@@ -1,6 +1,7 @@
 import { useState, type ReactNode } from 'react'
 import { shortName } from '../../api/enums.ts'
 import { CauseText } from '../../details/Reasons.tsx'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { QueuedImage } from '../../ui/QueuedImage.tsx'
 import { Status } from '../ui/layout.tsx'
 import { Marks } from '../versions/MarkedImage.tsx'
@@ -78,7 +79,7 @@ function Tile({ entry, onOpen }: { entry: Entry; onOpen(): void }) {
           {entry.cause ? (
             <CauseText cause={{ ...entry.cause, text: problem }} withoutLink />
           ) : (
-            <span lang="en">{problem || item.missing}</span>
+            <NodeText>{problem || item.missing}</NodeText>
           )}
         </span>
       )}

@@ -1,5 +1,6 @@
 import { useEffect } from 'react'
 import { useApp } from '../../app/context.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { ErrorText, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { Button } from '../versions/parts.tsx'
@@ -21,8 +22,8 @@ export function UploadNotes({ product }: { product: string }) {
     <Note tone="warning">
       <b>{text.notAdded(rejected.length + (error ? due : 0))}</b>
       {rejected.map((why) => (
-        <p key={why} lang="en">
-          {why}
+        <p key={why}>
+          <NodeText>{why}</NodeText>
         </p>
       ))}
       <ErrorText error={error} />

@@ -4,7 +4,8 @@ export const en = {
   unproven: {
     title: (name: string) => `${name} is not yet tested with bad parts.`,
     tools: (names: string) => `This concerns these checks: ${names}.`,
-    remedy: 'It may miss many defects. Under Images, add bad parts that were not used for teaching.',
+    remedy:
+      'It may miss many defects. Under Images, add bad parts that were not used for teaching.',
     action: 'Test it',
     question: 'Go live anyway?',
   },

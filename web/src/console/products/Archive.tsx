@@ -4,6 +4,7 @@ import { useRef, useState } from 'react'
 import { apiURL, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { href, path } from '../../app/route.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { Dialog } from '../../ui/Dialog.tsx'
 import { useRequest, type Work } from '../../ui/hooks.ts'
 import type { ImportProductResponse } from '../../wire.gen.ts'
@@ -122,7 +123,7 @@ export function ImportProduct() {
           {imported && <Note tone="good">{text.imported(imported.recipe)}</Note>}
           {imported?.notes.map((note) => (
             <Note key={note} tone="warning">
-              <span lang="en">{note}</span>
+              <NodeText>{note}</NodeText>
             </Note>
           ))}
           <div className="button-row end">

@@ -1,6 +1,7 @@
 import { useEffect, useMemo, type ReactNode } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { withoutKeys } from '../../problems/pageWords.ts'
 import type { StationName } from '../stations/api.ts'
 import { ErrorText, Note } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -67,7 +68,7 @@ export function ChecksTab({ recipe, user, params, beginning, reload, ...props }:
     isNew: !recipe.active,
     active,
     activeModels: modelLabels(recipe.active?.model),
-    reason: draft?.reason,
+    reason: draft && withoutKeys(draft.reason),
     onKept(id, refused) {
       props.onSaved()
       go(linkTo(name, 'revisions', { draft: id, refused: refused ? '1' : '' }))
@@ -92,7 +93,7 @@ export function ChecksTab({ recipe, user, params, beginning, reload, ...props }:
           <p>
             {draft
               ? text.editsDraft(draft.number)
-              : text.draftWaits(named.number, named.author, named.reason)}
+              : text.draftWaits(named.number, named.author, withoutKeys(named.reason))}
           </p>
           <div className="button-row">
             <a className="tool-button" href={linkTo(name, 'revisions', { draft: named.id })}>

@@ -5,6 +5,7 @@ import { useApp } from '../../app/context.ts'
 import { href } from '../../app/route.ts'
 import { failingFirst, isMainValue, isOutside } from '../../details/values.ts'
 import { builtInLabel, formatTime, regionLabel } from '../../i18n/index.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { faultName } from '../../state/faults.ts'
 import { parseVerdict } from '../../state/item.ts'
 import { kindOf } from '../../state/kind.ts'
@@ -134,7 +135,11 @@ function Causes({ recipe, judgement }: { recipe: Recipe; judgement: Judgement })
       {[...new Set(found)].map((it) => (
         <b key={it}>{it}</b>
       ))}
-      {isUnexplained && <p lang="en">{detail}</p>}
+      {isUnexplained && (
+        <p>
+          <NodeText>{detail}</NodeText>
+        </p>
+      )}
       {[...failing, ...others].map(({ name, values }) => (
         <div key={name}>
           {regions.length > 1 && <b>{regionLabel(t, name)}</b>}

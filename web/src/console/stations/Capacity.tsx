@@ -93,8 +93,8 @@ export function Capacity({ capacity }: Props) {
         ))}
       </dl>
       <Explanation>
-{text.basis(capacity.frames, capacity.lateFrames)} {most && text.meaning}
-</Explanation>
+        {text.basis(capacity.frames, capacity.lateFrames)} {most && text.meaning}
+      </Explanation>
     </Card>
   )
 }

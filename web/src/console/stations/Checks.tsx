@@ -47,7 +47,9 @@ function Suspects(props: { station: Station; range: SuspectRange; onChanged(): v
     <>
       <Note tone="warning">
         <b>{summary}</b> {text.suspectRemedy}
-        <p><NodeText>{range.failure}</NodeText></p>
+        <p>
+          <NodeText>{range.failure}</NodeText>
+        </p>
       </Note>
       {isEngineer && (
         <div className="button-row">
@@ -108,9 +110,9 @@ export function Checks({ station, onChanged }: { station: Station; onChanged(): 
         <Note tone="bad">
           <b>{text.stopped}</b> {text.remedy}
           {failed.map(({ recipe, failure }) => (
-            <p key={recipe}><NodeText>
-              {failure}
-            </NodeText></p>
+            <p key={recipe}>
+              <NodeText>{failure}</NodeText>
+            </p>
           ))}
         </Note>
       )}

@@ -99,7 +99,8 @@ export function Handshake({ station }: { station: Station }) {
           ]}
         />
       )}
-    <Explanation>{text.steps}</Explanation></Card>
+      <Explanation>{text.steps}</Explanation>
+    </Card>
   )
 }
 

@@ -62,7 +62,8 @@ export function SetupFrames({ station, canTeach }: { station: Station; canTeach:
                   {isJudged(frame) && <WouldBe frame={frame} />}
                 </button>
               ))}
-            </div><Explanation>
+            </div>
+            <Explanation>
               {text.kept(keptFrames, parseFloat(keptFor ?? '0') / 3600)}
               {frames.some(isJudged) && ` ${text.verdicts}`}
             </Explanation>

@@ -26,9 +26,9 @@ export function Alarms({ identity, operator }: ViewProps) {
   const [removed, setRemoved] = useState<Alarm>()
   const extra = ({ alarm, detail }: Notice) => (
     <>
-      <p className="muted"><NodeText>
-        {detail}
-      </NodeText></p>
+      <p className="muted">
+        <NodeText>{detail}</NodeText>
+      </p>
       {alarm?.kind === 'camera_away' && hasEngineerRole(identity) && (
         <button className="notice-link" onClick={() => setRemoved(alarm)}>
           {text.removed}
@@ -106,7 +106,9 @@ function History({ active }: { active: Alarm[] }) {
               { title: text.station, cell: (a) => placeOf(a) || text.wholePlant },
               {
                 title: text.alarm,
-                cell: (a) => <span title={inPageWords(a.message)}>{alarmNotice(a, t, classLabel).title}</span>,
+                cell: (a) => (
+                  <span title={inPageWords(a.message)}>{alarmNotice(a, t, classLabel).title}</span>
+                ),
               },
               { title: text.acknowledged, cell: acknowledgement },
             ]}

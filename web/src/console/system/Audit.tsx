@@ -219,7 +219,9 @@ function VerifyDialog({ onClose }: { onClose(): void }) {
           {report && (
             <Note tone={report.intact ? 'good' : 'bad'}>
               <b>{report.intact ? text.intact(count(report.entries)) : text.broken}</b>
-              <p><NodeText>{[report.fault, ...report.notes].join(' ')}</NodeText></p>
+              <p>
+                <NodeText>{[report.fault, ...report.notes].join(' ')}</NodeText>
+              </p>
               {report.head && (
                 <p>
                   {text.keepHead} <code>{report.head}</code>

@@ -44,7 +44,7 @@ export function Backup({ identity }: ViewProps) {
                   {text.download}
                 </a>
               </div>
-<p className="muted">{text.cameras}</p>
+              <p className="muted">{text.cameras}</p>
               <WarningList
                 isBad
                 warnings={codedWarnings.filter(({ code }) => code.startsWith('BACKUP_'))}
@@ -53,7 +53,8 @@ export function Backup({ identity }: ViewProps) {
             <Card title={text.restore}>
               <p>{text.restoreHint}</p>
               <code>assayd restore FILE</code>
-              <p>{text.afterRestore}</p><Explanation>{text.takeover}</Explanation>
+              <p>{text.afterRestore}</p>
+              <Explanation>{text.takeover}</Explanation>
             </Card>
           </>
         )

@@ -1,7 +1,6 @@
 import { useState } from 'react'
 import { apiURL, call } from '../../api/routes.ts'
 import type { ViewProps } from '../../app/views.ts'
-import { NodeText } from '../../problems/NodeText.tsx'
 import type { Delivery, RedeliverRequest } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Card, Field, Loaded, Note, Status } from '../ui/layout.tsx'
@@ -83,7 +82,7 @@ function Consumer(props: { delivery: Delivery; mayResend: boolean; onResent(): v
       </div>
       {failingSince && (
         <Note tone="bad">
-          {text.failingHint} <NodeText>{lastError}</NodeText>
+          {text.failingHint} <code>{lastError}</code>
         </Note>
       )}
       {resentFrom && <Note tone="good">{text.resent(time(resentFrom))}</Note>}
@@ -96,7 +95,7 @@ function Consumer(props: { delivery: Delivery; mayResend: boolean; onResent(): v
           columns={[
             { title: text.refusedAt, cell: ({ at }) => time(at) },
             { title: text.part, cell: ({ id }) => <code>{id}</code> },
-            { title: text.answer, cell: ({ error }) => <NodeText>{error}</NodeText> },
+            { title: text.answer, cell: ({ error }) => <code>{error}</code> },
           ]}
         />
       )}

@@ -199,6 +199,7 @@ function JudgedBy({ nodes }: { nodes: NodeReport[] }) {
           })),
         ]}
       />
-    <Explanation>{text.judgedByHint}</Explanation></Card>
+      <Explanation>{text.judgedByHint}</Explanation>
+    </Card>
   )
 }

@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'react'
 import { hasFullImage } from '../../api/images.ts'
+import { inPageWords } from '../../problems/pageWords.ts'
 import { useLatest } from '../../ui/hooks.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { listFrames, type Camera } from './api.ts'
@@ -57,7 +58,7 @@ export function Capture({ camera, bad, onSample, onProblem, expectImages }: Prop
             // Frames are recorded in any order, so the list starts early. Only such frames could fill it.
             from = result.received
             const [first] = result.judgements
-            if (first?.reason === 'SOURCE_GAP') onProblem(text.lost(first.detail))
+            if (first?.reason === 'SOURCE_GAP') onProblem(text.lost(inPageWords(first.detail)))
             // Of a fast camera in setup mode, the node keeps only some images on purpose.
             else if (!result.simulated) onProblem(text.notKept(++notKept))
           }

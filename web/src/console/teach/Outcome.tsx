@@ -1,4 +1,5 @@
 import { useEffect, useRef } from 'react'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { Fold } from '../../ui/Fold.tsx'
 import { apiURL } from '../../api/routes.ts'
 import type { TeachingCandidate, TeachingReport } from '../../wire.gen.ts'
@@ -156,7 +157,7 @@ function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingRepor
           <BackgroundAdvice report={report} teaching={teaching} />
           {teaching.answer?.notes?.map((note) => (
             <Note key={note} tone="warning">
-              <span lang="en">{note}</span>
+              <NodeText>{note}</NodeText>
             </Note>
           ))}
         </div>

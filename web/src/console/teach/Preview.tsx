@@ -1,5 +1,6 @@
 import { useEffect, useRef } from 'react'
 import { shortName } from '../../api/enums.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { ProblemText } from '../../problems/ProblemText.tsx'
 import type { Box, Point, ScreenedImage } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -77,7 +78,7 @@ export function Caption({ sample, screened }: { sample: Sample; screened?: Scree
       {screened?.guard ? (
         <ProblemText problem={{ code: screened.guard, text: screened.detail }} withoutLink />
       ) : (
-        screened?.detail && <span lang="en">{screened.detail}</span>
+        screened?.detail && <NodeText>{screened.detail}</NodeText>
       )}
     </>
   )

@@ -1,6 +1,7 @@
 import { ImagePlus } from 'lucide-react'
 import { useEffect, useRef, useState, type DragEvent, type ReactNode } from 'react'
 import { useApp } from '../../app/context.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { droppedFiles, imageTypes } from '../products/try/files.ts'
 import { SkippedFiles, useImageSelection } from '../products/try/SkippedFiles.tsx'
 import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
@@ -135,7 +136,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
       <Card title={text.created(name)}>
         {notes.map((note) => (
           <Note key={note} tone="warning">
-            <span lang="en">{note}</span>
+            <NodeText>{note}</NodeText>
           </Note>
         ))}
         <button className="button-primary" onClick={() => onCreated(name, nextTab)}>

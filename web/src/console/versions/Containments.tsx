@@ -5,6 +5,7 @@ import { apiURL, longCall } from '../../api/routes.ts'
 import { href } from '../../app/route.ts'
 import { hasEngineerRole } from '../../auth/api.ts'
 import { formatDateTime } from '../../i18n/index.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import type { Containment, ContainmentItem, ContainmentStep } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Card, Loaded, Note, Status } from '../ui/layout.tsx'
@@ -75,7 +76,7 @@ function Items({ of }: { of: Containment }) {
   const finding = ({ kind, why }: ContainmentItem) => (
     <span className="versions-stamp">
       <b>{kinds[kind] ?? text.unjudgedItem}</b>
-      <span lang="en">{why}</span>
+      <NodeText>{why}</NodeText>
     </span>
   )
   return (
@@ -162,7 +163,11 @@ function Details({ of, user, reload }: { of: Containment; user: User; reload(): 
       <p className="muted">
         <Scope of={of} />
       </p>
-      {of.detail && <p lang="en">{of.detail}</p>}
+      {of.detail && (
+        <p>
+          <NodeText>{of.detail}</NodeText>
+        </p>
+      )}
       <dl>
         {figure(text.affected, affected)}
         {figure(text.unjudged, unjudged)}

@@ -1,5 +1,6 @@
 // One draft on its way to the line: what it changes, how it does in a replay, and whether it may be released.
 import { useEffect, useState } from 'react'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { withoutKeys } from '../../problems/pageWords.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
 import { path } from '../../app/route.ts'
@@ -109,7 +110,9 @@ function DraftDetails({ details, ...props }: Props) {
         {problem && (
           <Note tone="bad">
             <b>{text.drafts.cannotJudge}</b>
-            <p lang="en">{problem}</p>
+            <p>
+              <NodeText>{problem}</NodeText>
+            </p>
           </Note>
         )}
         <ErrorText error={saving.error} />

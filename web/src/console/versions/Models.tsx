@@ -1,5 +1,6 @@
 // The versions of a recipe's models, or of all models.
 import { useState } from 'react'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { withoutKeys } from '../../problems/pageWords.ts'
 import { formatModels } from '../../i18n/index.ts'
 import { shortName } from '../../api/enums.ts'
@@ -102,7 +103,7 @@ function VersionState({ model }: { model: Model }) {
       {state === 'failed' && <Status tone="bad">{text.models.failed}</Status>}
       {state === 'loading' && <Status tone="warning">{text.models.loading}</Status>}
       {state === 'ready' && <span>{text.models.runsOn(model.devices.join(', '))}</span>}
-      {model.message && <span lang="en">{model.message}</span>}
+      {model.message && <NodeText>{model.message}</NodeText>}
     </div>
   )
 }

@@ -2,6 +2,7 @@
 import { useEffect, useState } from 'react'
 import { gateErrorOf } from '../../api/http.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
+import { withoutKeys } from '../../problems/pageWords.ts'
 import { ProblemText } from '../../problems/ProblemText.tsx'
 import type { Changed } from '../../problems/Warnings.tsx'
 import type {
@@ -104,7 +105,7 @@ function ReleaseDialog(
       submit={override ? text.overrideAction : text.action}
       withReason
       // An override needs a reason of its own.
-      reason={override ? '' : details.draft.reason}
+      reason={override ? '' : withoutKeys(details.draft.reason)}
 
       onSubmit={submit}
       onClose={() => props.onClose(false)}

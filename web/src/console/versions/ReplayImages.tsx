@@ -7,6 +7,7 @@ import { causeIn } from '../../details/explanation.ts'
 import { CauseText } from '../../details/Reasons.tsx'
 import { formatValues } from '../../details/values.ts'
 import { builtInLabel, pickLabel } from '../../i18n/index.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { faultName } from '../../state/faults.ts'
 import { hasScore, parseVerdict } from '../../state/item.ts'
 import { kindOf } from '../../state/kind.ts'
@@ -112,7 +113,11 @@ function BeforeAndAfter({ image, replay, recipe }: Props & { image: ReplayImage 
         <span className="grow" />
         {crop && <Button onClick={() => setCrop(undefined)}>{text.wholeImage}</Button>}
       </div>
-      {image.problem && <p lang="en">{image.problem}</p>}
+      {image.problem && (
+        <p>
+          <NodeText>{image.problem}</NodeText>
+        </p>
+      )}
       <div className="versions-pair">
         {baseline && side(text.before(text.baseline), image.baseline)}
         {side(text.after(replay.draftId ? text.draft : text.again), image.draft)}
@@ -192,7 +197,7 @@ export function ReplayImages({ replay, recipe, report }: Props & { report: Repla
                 { title: text.image, cell: nameOf },
                 state === 'same'
                   ? { title: text.verdict, cell: (it) => <Verdict of={it.draft} /> }
-                  : { title: all.reason, cell: (it) => <span lang="en">{it.problem}</span> },
+                  : { title: all.reason, cell: (it) => <NodeText>{it.problem}</NodeText> },
               ]}
             />
           )

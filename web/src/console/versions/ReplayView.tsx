@@ -1,5 +1,6 @@
 // One replay: its progress, and then its report.
 import { useEffect, useRef, useState } from 'react'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { ProductVersion } from '../../ui/ProductVersion.tsx'
 import { shortName } from '../../api/enums.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
@@ -221,7 +222,11 @@ export function ReplayView({ id, user, recipe, reveal, onEnded }: Props) {
             <>
               <p className="muted">{sourceOf(replay)}</p>
               {running && <Progress replay={replay} />}
-              {replay.detail && <p lang="en">{replay.detail}</p>}
+              {replay.detail && (
+                <p>
+                  <NodeText>{replay.detail}</NodeText>
+                </p>
+              )}
               {replay.report && <Report replay={replay} report={replay.report} />}
               {replay.report && replay.report.images > 0 && (
                 <ReplayImages replay={replay} report={replay.report} recipe={recipe} />

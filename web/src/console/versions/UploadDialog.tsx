@@ -2,6 +2,7 @@
 import { lazy, Suspense, useEffect, useState, type FormEvent } from 'react'
 import { longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { NodeText } from '../../problems/NodeText.tsx'
 import { Dialog } from '../../ui/Dialog.tsx'
 import { useRequest, type Work } from '../../ui/hooks.ts'
 import { maxCommentLength } from '../../ui/TextPrompt.tsx'
@@ -182,15 +183,15 @@ function ManifestStep({ imported, by, onUploaded, onClose }: ManifestProps) {
   return (
     <form onSubmit={submit}>
       <p>
-        <b>{`${name}@${checked.nextVersion}`}</b>{' '}
+        <b>{t.withVersion(name, checked.nextVersion)}</b>{' '}
         {proposed && (first.family ? text.recognised(first.family) : text.notRecognised)}{' '}
         {proposed && text.checkAssumed}
       </p>
       {first.warnings.length > 0 && (
         <Note tone="warning">
           {first.warnings.map((warning) => (
-            <p key={warning} lang="en">
-              {warning}
+            <p key={warning}>
+              <NodeText>{warning}</NodeText>
             </p>
           ))}
         </Note>

@@ -12,8 +12,7 @@ export const objections = {
     `It does not find ${count(p.count, 'defective image')} in “${p.test_set}”. The release rule allows fewer.`,
   GATE_FALSE_CALLS: (p: Params) =>
     `It wrongly flags ${count(p.count, 'good image')} in “${p.test_set}”. The release rule allows fewer.`,
-  GATE_NO_DEFECTS:
-    'The release rule needs a defective image. Add one under Images.',
+  GATE_NO_DEFECTS: 'The release rule needs a defective image. Add one under Images.',
   GATE_NO_GOOD_IMAGES:
     'The release rule needs good images that the model was not taught from. Add some under Images.',
   GATE_NOT_JUDGED: (p: Params) =>

@@ -5,10 +5,8 @@ const ofClass = (key: string) => (key === '*' ? '' : `（${key.replace('/*', '')
 export const objections: typeof en = {
   GATE_NO_REPORT: '发布规则要求先用产品的图像回放此草稿。',
   GATE_NEEDS_PERSON: '该产品设有发布规则，此草稿必须由人员发布。',
-  GATE_ESCAPES: (p) =>
-    `“${p.test_set}”中有 ${p.count} 张缺陷图像未被检出，超出发布规则的限制。`,
-  GATE_FALSE_CALLS: (p) =>
-    `“${p.test_set}”中有 ${p.count} 张良品图像被误报，超出发布规则的限制。`,
+  GATE_ESCAPES: (p) => `“${p.test_set}”中有 ${p.count} 张缺陷图像未被检出，超出发布规则的限制。`,
+  GATE_FALSE_CALLS: (p) => `“${p.test_set}”中有 ${p.count} 张良品图像被误报，超出发布规则的限制。`,
   GATE_NO_DEFECTS: '发布规则要求至少有一张缺陷图像。请在“图像”中添加。',
   GATE_NO_GOOD_IMAGES: '发布规则要求有未用于示教的良品图像。请在“图像”中添加。',
   GATE_NOT_JUDGED: (p) => `回放未能判定“${p.test_set}”中的 ${p.count} 张图像。请重新运行。`,

@@ -41,8 +41,7 @@ export const reasons = {
   UNKNOWN_CHARACTER:
     'The text model does not know a character of the expected text. Correct the lot or serial, or choose another model.',
   FEATURE_OUTSIDE: 'The edge or circle lies outside the box. Draw the box around it.',
-  WRONG_POLARITY:
-    'The object lies outside its two edges. Swap dark and bright, or move the box.',
+  WRONG_POLARITY: 'The object lies outside its two edges. Swap dark and bright, or move the box.',
   SCALE_MISSING: 'Millimetres need a scale. Calibrate the camera, or measure a master with it.',
   MASTERS_IMPLAUSIBLE:
     'The masters contradict each other or the scale. Check their sizes, and measure them again.',

@@ -172,9 +172,9 @@ export const warnings = {
   RECIPE_UNUSABLE: (p: Params) =>
     `The product ${p.recipe} cannot be loaded, so none of its parts passes. Correct its checks or its model.`,
   RECIPE_FOLDER_UNREADABLE:
-    'The folder of product files cannot be read, so the active products stay as they are. Check the folder and its permissions.',
+    'The folder of YAML files cannot be read, so the active products stay as they are. Check the folder and its permissions.',
   RECIPE_FILE_UNUSED: (p: Params) =>
-    `The product file \`${p.file}\` is not in effect. Correct the file, or release its draft if it has one.`,
+    `The YAML file \`${p.file}\` is not in effect. Correct the file, or release its draft if it has one.`,
   RECIPE_WITHOUT_IMAGE_SIZE: (p: Params) =>
     `No part of ${p.recipe} can pass, because the product does not say for which image size it was made. Add the size to the product.`,
   RECIPE_UNPROVEN: (p: Params) =>

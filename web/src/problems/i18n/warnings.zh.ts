@@ -142,9 +142,10 @@ export const warnings: typeof en = {
     `${p.tools} 缺少建议的设置，因此可能放行${escapesWithout(p.missing)}。请在编辑器中补全该检查项的设置。`,
   RECIPE_LOADING: (p) => `正在加载产品 ${p.recipe}，请稍候。`,
   RECIPE_UNUSABLE: (p) => `产品 ${p.recipe} 无法加载，其工件均无法通过。请更正其检查项或模型。`,
-  RECIPE_FOLDER_UNREADABLE: '无法读取产品文件夹，已启用的产品保持不变。请检查该文件夹及其权限。',
+  RECIPE_FOLDER_UNREADABLE:
+    '无法读取 YAML 文件所在的文件夹，已启用的产品保持不变。请检查该文件夹及其权限。',
   RECIPE_FILE_UNUSED: (p) =>
-    `产品文件 \`${p.file}\` 未生效。请更正该文件；如果它已生成草稿，请发布草稿。`,
+    `YAML 文件 \`${p.file}\` 未生效。请更正该文件；如果它已生成草稿，请发布草稿。`,
   RECIPE_WITHOUT_IMAGE_SIZE: (p) =>
     `产品未注明适用的图像尺寸，${p.recipe} 的工件均无法通过。请在产品中注明尺寸。`,
   RECIPE_UNPROVEN: (p) => `产品 ${p.recipe} 尚未用不良品测试，可能漏检很多缺陷。`,

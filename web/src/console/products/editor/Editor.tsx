@@ -5,6 +5,7 @@ import { useMemo, type ReactNode } from 'react'
 import { apiURL, longCall } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
 import { CauseText } from '../../../details/Reasons.tsx'
+import { NodeText } from '../../../problems/NodeText.tsx'
 import { parseVerdict } from '../../../state/item.ts'
 import type { GetRecipeResponse, RecipeProblem } from '../../../wire.gen.ts'
 import { useStripImages } from '../../collection/useStripImages.ts'
@@ -241,7 +242,11 @@ function Obstacles({ request }: { request: Omit<Answer<unknown>, 'value'> }) {
     !response.sketches.some(({ refusal }) => refusal)
   return (
     <div role="status">
-      {first && <p lang="en">{inFormTerms(first)}</p>}
+      {first && (
+        <p>
+          <NodeText>{inFormTerms(first)}</NodeText>
+        </p>
+      )}
       {missing.length > 0 && <p>{text.toTeach(toolsWith(missing))}</p>}
       {outdated.length > 0 && <p>{text.toTeachAgain(toolsWith(outdated))}</p>}
       {isRefused && (

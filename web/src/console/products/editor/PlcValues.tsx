@@ -1,6 +1,7 @@
 // The form that chooses the measured values which the PLC receives with each verdict.
 import { useApp } from '../../../app/context.ts'
 import { characteristicName, formatReading } from '../../../details/values.ts'
+import { NodeText } from '../../../problems/NodeText.tsx'
 import { Field } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { describeProblem, resultsOf, useEditing, type Editing } from './context.ts'
@@ -89,8 +90,8 @@ function PlcValue({ position, choices }: { position: number; choices: Choice[] }
         </select>
       </Field>
       {problem && (
-        <p className="error" lang="en">
-          {describeProblem(problem, false)}
+        <p className="error">
+          <NodeText>{describeProblem(problem, false)}</NodeText>
         </p>
       )}
     </div>

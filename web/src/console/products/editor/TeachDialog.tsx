@@ -1,6 +1,7 @@
 import { useEffect, useRef, useState } from 'react'
 import { apiURL, call, longCall } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
+import { inPageWords } from '../../../problems/pageWords.ts'
 import { ProblemText } from '../../../problems/ProblemText.tsx'
 import { Dialog } from '../../../ui/Dialog.tsx'
 import type { Work } from '../../../ui/hooks.ts'
@@ -210,7 +211,7 @@ function Form({
             {leftOut.map(({ name: crop, image, detail }) => (
               <li key={crop}>
                 <b>{crop.replace(/^[^/]*/, (own) => selected[image]?.name ?? own)}</b>{' '}
-                <span className="muted">{detail || text.warning.outlier}</span>
+                <span className="muted">{inPageWords(detail) || text.warning.outlier}</span>
               </li>
             ))}
           </ul>

@@ -1,5 +1,6 @@
 // Controls that each show and change one key of the recipe, with the node's objection to it.
 import { useLayoutEffect, useRef, useState, type InputHTMLAttributes, type ReactNode } from 'react'
+import { NodeText } from '../../../problems/NodeText.tsx'
 import { Fold } from '../../../ui/Fold.tsx'
 import { Field } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
@@ -52,8 +53,8 @@ function Setting(props: Props & { problem?: string; children: ReactNode }) {
         )}
       </Field>
       {props.problem && (
-        <p className="error" lang="en">
-          {props.problem}
+        <p className="error">
+          <NodeText>{props.problem}</NodeText>
         </p>
       )}
     </div>

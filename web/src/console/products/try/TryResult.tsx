@@ -3,6 +3,8 @@ import { useApp } from '../../../app/context.ts'
 import { causeIn } from '../../../details/explanation.ts'
 import { isMainValue } from '../../../details/values.ts'
 import { builtInLabel } from '../../../i18n/index.ts'
+import { NodeText } from '../../../problems/NodeText.tsx'
+import { inPageWords } from '../../../problems/pageWords.ts'
 import { ProblemText } from '../../../problems/ProblemText.tsx'
 import type { Problem } from '../../../problems/sentence.ts'
 import { faultName } from '../../../state/faults.ts'
@@ -153,9 +155,11 @@ export function Summary({ response, stale }: { response: TryImageResponse; stale
 
 /** One of the node's reasons, which are in English, as a sentence. */
 export const Reason = ({ children }: { children: string }) => (
-  <span lang="en">
-    {children.replace(/^./, (first) => first.toUpperCase()).replace(/\.?$/, '.')}
-  </span>
+  <NodeText>
+    {inPageWords(children)
+      .replace(/^./, (first) => first.toUpperCase())
+      .replace(/\.?$/, '.')}
+  </NodeText>
 )
 
 /** Why a region was not judged. Its tool may have a reason, also in an image that another region fails. */

@@ -283,6 +283,7 @@ export const en = {
       'The restored node connects to no device until an admin confirms the takeover, so you can rehearse a restore while the line runs.',
     afterRestore:
       'After a restore, the interlock refuses all earlier parts, until they are inspected again or freed.',
-    cluster: 'This node keeps its results in PostgreSQL. Back that database up with its own programs.',
+    cluster:
+      'This node keeps its results in PostgreSQL. Back that database up with its own programs.',
   },
 }
