@@ -51,7 +51,7 @@ test('a count asks what a tablet is, and shrinks to the part', async ({ node, pa
 
   await tryFiles(page, await blister('empty.png', { last: '#aaaaaa' }))
   await expectVerdict(page, 'FAIL')
-  await review.button('Anything that stands out').click()
+  await review.button('Any shape unlike the background').click()
   await expectVerdict(page, 'PASS')
   await review.button('Undo').click()
   await expect(review.button('Only the inner area')).toHaveAttribute('aria-pressed', 'true')

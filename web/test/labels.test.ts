@@ -43,3 +43,8 @@ test('a defect that fills the pane has a label, and a defect out of view has non
   const places = placeLabels([label(-50, -50, 1000), label(900, 300)], pane)
   expect(places.map(Boolean)).toEqual([true, false])
 })
+
+test('the labels of one wide box are stacked', () => {
+  const faults = Array.from({ length: 5 }, () => ({ ...label(0, 0, 800), width: 500 }))
+  expect(placeLabels(faults, pane)).not.toContain(undefined)
+})

@@ -127,16 +127,16 @@ function Marks({ item, width, height }: Props & { width: number; height: number 
     width: fontSize * label.length * (/\p{Script=Han}/u.test(label) ? 1 : 0.7),
     height: fontSize,
   }))
+  // Paper cannot be zoomed, so a number without a free place is printed on its own defect.
+  const places = placeLabels(labels, { width, height }).map((it, i) => it ?? labels[i].subject)
   return (
     <svg viewBox={`0 0 ${width} ${height}`} fontSize={fontSize} aria-hidden="true">
-      {placeLabels(labels, { width, height }).map((place, i) => (
+      {places.map((place, i) => (
         <g key={i}>
           <rect {...labels[i].subject} />
-          {place && (
-            <text x={place.x + place.width / 2} y={place.y + place.height / 2}>
-              {marks[i].label}
-            </text>
-          )}
+          <text x={place.x + place.width / 2} y={place.y + place.height / 2}>
+            {marks[i].label}
+          </text>
         </g>
       ))}
     </svg>

@@ -51,8 +51,12 @@ function placesFor({ kind, subject, width, height }: Label, pane: Size): Rect[] 
     ...[(subject.y + bottom - height) / 2, ...aboveAndBelow].flatMap(sides),
   ]
   const inside = row(bottom - gap - height)
+  // Several labels can share one subject, so they may also stack on the first row above or below it.
+  const stacked = [1, -1, 2, -2].flatMap((rows) =>
+    aboveAndBelow.flatMap((y) => row(at(0, y).y + rows * (height + gap))),
+  )
   // In a grid, a value beside its own cell would seem to belong to the next cell.
-  return kind === 'value' ? [...inside, ...outside] : [...outside, ...inside]
+  return (kind === 'value' ? [inside, outside, stacked] : [outside, inside, stacked]).flat()
 }
 
 /**
@@ -73,7 +77,8 @@ export function placeLabels(labels: Label[], pane: Size, obstacles: Rect[] = [])
   for (const label of inView.slice(0, maxLabels)) {
     const free = placesFor(label, pane).filter(avoids(taken))
     const isSmall = (defect: Rect) => maxHiddenShare * areaOf(defect) < areaOf(label)
-    const place = free.find(avoids(defects)) ?? free.find(avoids(defects.filter(isSmall)))
+    const toSpare = label.kind === 'name' ? [...defects, label.subject] : defects
+    const place = free.find(avoids(toSpare)) ?? free.find(avoids(defects.filter(isSmall)))
     if (!place) continue
     taken.push(place)
     places.set(label, place)

@@ -1,10 +1,11 @@
 // The settings of the whole recipe, and its text.
 import { lazy, Suspense, useState } from 'react'
+import { Explanation } from '../../../ui/Explanation.tsx'
 import { Card, Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { computeTime } from '../try/TryResult.tsx'
 import { describeProblem, useEditing } from './context.ts'
-import { ChoiceSetting, FlagSetting, Help, NumberSetting, TextSetting } from './controls.tsx'
+import { ChoiceSetting, FlagSetting, NumberSetting, TextSetting } from './controls.tsx'
 import { texts } from './i18n/index.ts'
 import { setScaleOrigin } from './origin.ts'
 import { PlcValues } from './PlcValues.tsx'
@@ -84,7 +85,7 @@ function Limits() {
             options={Object.entries(text.fallbacks)}
           />
         </div>
-        <Help>{text.timeHint}</Help>
+        <Explanation>{text.timeHint}</Explanation>
       </Card>
       <Card title={text.imageLimits}>
         <div className="pair">
@@ -110,7 +111,7 @@ function Limits() {
           )}
         </div>
         <FlagSetting label={text.refuseRepeated} path={['image', 'refuse_repeated']} />
-        <Help>{text.imageLimitsHint}</Help>
+        <Explanation>{text.imageLimitsHint}</Explanation>
       </Card>
       <Card title={text.defectsAndImages}>
         <div className="pair">

@@ -23,7 +23,7 @@ export function LocatorChoice(props: { align: string; onChosen(align: string): v
         <button
           key={align}
           aria-pressed={align === props.align}
-          onClick={() => props.onChosen(align)}
+          onClick={() => align !== props.align && props.onChosen(align)}
         >
           <svg viewBox="0 0 120 60" aria-hidden="true">
             {turns.map((turn, i) => (

@@ -1,5 +1,6 @@
 // The forms of a shape and of the locator.
 import { Copy } from 'lucide-react'
+import { useState } from 'react'
 import { Fold } from '../../../ui/Fold.tsx'
 import type { Size } from '../../../viewer/geometry.ts'
 import { Field } from '../../ui/layout.tsx'
@@ -171,15 +172,22 @@ function Symmetry({ byEdges }: { byEdges: boolean }) {
   )
 }
 
+const searchLimit = /^reference\.\w+_(px|deg|score|threshold)/
+
 export function LocatorSettings() {
   const text = useTexts(texts)
-  const { recipe, changeText } = useEditing()
+  const { recipe, problems, changeText } = useEditing()
+  // A refused limit must be in sight, and must stay there while somebody corrects it.
+  const [wasRefused, setWasRefused] = useState(false)
+  const isRefused = problems.some(({ field }) => searchLimit.test(field))
+  if (isRefused && !wasRefused) setWasRefused(true)
   const at = (key: string) => ['reference', key]
   const align = textAt(recipe, at('align')) || 'none'
   const choose = (chosen: string) => changeText((yaml) => setAlign(yaml, chosen), 'align')
   return (
     <>
       <LocatorChoice align={isLocator(align) ? align : 'none'} onChosen={choose} />
+      {align === 'silhouette' && <p className="muted">{text.alignHint.silhouette}</p>}
       {isLocator(align) ? (
         <Symmetry byEdges={align === 'rigid'} />
       ) : (
@@ -204,8 +212,8 @@ export function LocatorSettings() {
         />
       )}
       {align !== 'none' && (
-        <Fold title={text.searchLimits}>
-          {isLocator(align) && <p className="muted">{text.alignHint[align]}</p>}
+        <Fold title={text.searchLimits} open={wasRefused}>
+          {align === 'rigid' && <p className="muted">{text.alignHint.rigid}</p>}
           <div className="pair">
             <NumberSetting
               label={text.maxShift}

@@ -1,7 +1,6 @@
 // Controls that each show and change one key of the recipe, with the node's objection to it.
 import { useLayoutEffect, useRef, useState, type InputHTMLAttributes, type ReactNode } from 'react'
 import { NodeText } from '../../../problems/NodeText.tsx'
-import { Fold } from '../../../ui/Fold.tsx'
 import { Field } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { describeProblem, useEditing } from './context.ts'
@@ -208,14 +207,5 @@ export function More({ children }: { children: ReactNode }) {
       <summary>{text.more}</summary>
       <fieldset disabled={readOnly}>{children}</fieldset>
     </details>
-  )
-}
-
-/** An explanation, folded away. A warning does not belong in it. */
-export function Help({ children }: { children: string }) {
-  return (
-    <Fold title={useTexts(texts).help}>
-      <p className="muted">{children}</p>
-    </Fold>
   )
 }

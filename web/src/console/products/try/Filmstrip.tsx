@@ -124,7 +124,7 @@ interface Props {
 
 /** With fewer images, all verdicts are seen at a glance. */
 const minImagesToFilter = 5
-/** With more images, the thumbnails are narrow, and show only their verdicts. */
+/** With more images, the thumbnails are narrow, and show no file names. */
 const maxWideThumbnails = 6
 
 export function Filmstrip({ samples, recipe, labelling, children }: Props) {

@@ -20,7 +20,7 @@ const zoomStep = 1.5
 const panStep = 60
 /** Selects what lies on the image at a fixed place, so that labels must give way to it. */
 const labelObstacles =
-  '.zoom-buttons, .handle, .sketch :is(rect, .centred), .editor-canvas > :not(.recipe-stage)'
+  '.zoom-buttons, .handle, .sketch :is(rect, .centred), .canvas-title, .not-verified'
 
 export const arrows: Record<string, Point | undefined> = {
   ArrowLeft: { x: -1, y: 0 },

@@ -1,7 +1,7 @@
 // The form of a tool that checks the mean grey value, which is how presence is checked from one image.
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
-import { Help, NumberSetting } from '../../controls.tsx'
+import { NumberSetting } from '../../controls.tsx'
 import { texts as editorTexts } from '../../i18n/index.ts'
 import { addTool, parseRecipe, renameCheck, textAt } from '../../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
@@ -26,7 +26,7 @@ function BrightnessSettings({ path, region }: ToolFormProps) {
         <NumberSetting label={text.darkest} {...at('min')} placeholder={editorText.noLimit} />
         <NumberSetting label={text.brightest} {...at('max')} placeholder={editorText.noLimit} />
       </div>
-      <Help>{text.presenceHint}</Help>
+      <p className="muted">{text.presenceHint}</p>
       {!readOnly && (
         <button className="button-secondary" onClick={() => changeText(withTaughtTool)}>
           {text.teachPresence}

@@ -1,7 +1,8 @@
 // The form of a tool that reads a code.
+import { Explanation } from '../../../../../ui/Explanation.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
-import { ChoiceSetting, FlagSetting, Help, NumberSetting, TextSetting } from '../../controls.tsx'
+import { ChoiceSetting, FlagSetting, NumberSetting, TextSetting } from '../../controls.tsx'
 import { CoderSettings, DateSettings } from '../text/DateSettings.tsx'
 import { parseRecipe, textAt, type Recipe } from '../../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
@@ -67,7 +68,7 @@ function CodeSettings({ path, follow }: ToolFormProps) {
           onChosen={setList('matches')}
         />
       </div>
-      <Help>{text.patternHint}</Help>
+      <Explanation>{text.patternHint}</Explanation>
       <DateSettings path={[...path, 'code']} />
       {hasOptionalCheck && (
         <div className="pair">

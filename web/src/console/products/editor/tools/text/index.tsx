@@ -2,7 +2,7 @@
 import { TextModelChoice } from '../../../../addons/Addon.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
-import { ChoiceSetting, Help, NumberSetting, TextSetting } from '../../controls.tsx'
+import { ChoiceSetting, NumberSetting, TextSetting } from '../../controls.tsx'
 import { CoderSettings, DateSettings } from './DateSettings.tsx'
 import { AlikeOffer, ReadingSettings } from './ReadingSettings.tsx'
 import { keysAt, textAt } from '../../recipe.ts'
@@ -19,11 +19,10 @@ function PrintSettings({ path, result }: ToolFormProps) {
   const at = (key: string) => [...path, 'text', key]
   return (
     <>
-      <TextSetting label={text.expect} path={at('expect')} required />
+      <TextSetting label={text.expect} hint={text.expectHint} path={at('expect')} required />
       <AlikeOffer path={[...path, 'text']} result={result} />
       <DateSettings path={[...path, 'text']} />
       <NumberSetting label={text.passAt} path={at('pass_at')} step={0.01} fallback={passAt} />
-      <Help>{text.expectHint}</Help>
     </>
   )
 }
