@@ -184,7 +184,8 @@ export const warnings = {
   MODEL_SKIPS_PIXELS: (p: Params) =>
     `The images are shrunk so much for the model ${p.model} that thin defects can be missed. Inspect them in tiles, or use a version of the model that shrinks with antialiasing.`,
   MODEL_CONTRADICTED: (p: Params) =>
-    `Version ${p.version} of the model ${p.model} learned a part as good, and that decision no longer stands. It may pass such defects. Teach again or roll back, and check the parts that it passed.`,
+    `Version ${p.version} of the model ${p.model} learned a part as good, and that decision no longer stands. ` +
+    'It may pass such defects. Teach again or roll back, and check the parts that it passed.',
   FORMER_MODEL_CONTRADICTED: (p: Params) =>
     `The replaced version ${p.version} of the model ${p.model} learned a part as good, and that decision no longer stands. Check any parts that it passed.`,
   THRESHOLDS_STALE: (p: Params) =>
