@@ -145,6 +145,11 @@ func seenSize(im image, defect inspection.Box, tool string, m *models.Model) ins
 const maxMarks = 8
 
 func fromImage(im image) *assayv1.CollectionImage {
+	// An uploaded JPEG or PNG is stored without its size, but a client needs the size to place the marks.
+	if j := im.kept.Draft; j != nil && j.Facts != nil && im.item.Image.Width == 0 {
+		im.item.Image.Width = j.Facts.Width
+		im.item.Image.Height = j.Facts.Height
+	}
 	m := &assayv1.CollectionImage{
 		Item:    testset.FromItem(im.item),
 		Outcome: im.outcome(),
