@@ -11,7 +11,7 @@ import (
 // Timeout is the longest time that a test waits for any one event.
 const Timeout = poll.Timeout
 
-// LongBudget is a time budget for frames that is far longer than the tests' Timeout, so that a frame never misses its
+// LongBudget is a time budget for frames that is longer than the tests' Timeout, so that a frame never misses its
 // deadline.
 const LongBudget = 10 * time.Minute
 
