@@ -94,12 +94,14 @@ func (t teachFlags) runClasses(ctx context.Context, out io.Writer, cfg config.Co
 	product := t.name
 	if r != nil {
 		product = r.Name
-		if !slices.Equal(r.Sorter.Classes, model.Classes) {
-			fmt.Fprintln(out, "\nBefore you go on, copy the new list of classes above into the recipe.")
-		}
 	}
-	// The classes may have changed, and a node refuses a model that lacks a class of its recipe.
-	t.printNextSteps(out, product, map[string]int{t.name: newest + 1}, newest > 0)
+	differs := r != nil && !slices.Equal(r.Sorter.Classes, model.Classes)
+	if differs {
+		fmt.Fprintln(out, "\nBefore you go on, copy the new list of classes above into the recipe.")
+	}
+	// A node refuses a model that lacks a class of its recipe, so both must change together if the classes may differ.
+	together := newest > 0 && (differs || r == nil || t.recipe != "")
+	t.printNextSteps(out, product, map[string]int{t.name: newest + 1}, together)
 	return nil
 }
 

@@ -19,7 +19,6 @@ import (
 func (t teachFlags) printNextSteps(out io.Writer, product string, versions map[string]int, together bool) {
 	assay := usage.Sibling(os.Args[0], "assay")
 	file := cmp.Or(t.recipe, t.recipeFile())
-	mayBeOnNode := t.recipe != "" || versions[t.name] > 1
 	if t.recipe != "" || versions[t.name] == 1 {
 		fmt.Fprintf(out, "\nNext, start a node:\n  %s --set models.dir=%s --set recipes.dir=%s\n",
 			usage.ShellPath(os.Args[0]), usage.ShellPath(t.models), usage.ShellPath(filepath.Dir(file)))
@@ -39,9 +38,12 @@ func (t teachFlags) printNextSteps(out io.Writer, product string, versions map[s
 		}
 	}
 	fmt.Fprintf(out, "  %s recipes apply %s%s --reason taught\n", assay, usage.ShellPath(file), withModels)
-	if mayBeOnNode {
-		fmt.Fprintf(out, "If the recipe on the node has changed separately, the node keeps it and refuses this file.\n"+
-			"To replace that recipe, add --base with the active revision from 'assay recipes history %s'.\n", product)
+	const refusal = "If the recipe on the node has changed separately, the node refuses the last command."
+	if together {
+		fmt.Fprintf(out, "%s\nTo discard those changes, add --base with the revision from: %s recipes history %s\n",
+			refusal, assay, product)
+	} else if t.recipe == "" && versions[t.name] > 1 {
+		fmt.Fprintln(out, refusal+"\nThe node then keeps its own recipe, and the new model is active all the same.")
 	}
 }
 

@@ -117,7 +117,8 @@ func (t teachFlags) runRecipe(ctx context.Context, out io.Writer, cfg config.Con
 	if err := t.reportTools(out, r, tools); err != nil {
 		return err
 	}
-	t.printNextSteps(out, r.Name, versions, false)
+	// A region may have moved since the last teaching, and the new model must not judge the old region.
+	t.printNextSteps(out, r.Name, versions, slices.Max(slices.Collect(maps.Values(versions))) > 1)
 	return nil
 }
 

@@ -62,14 +62,15 @@ func TestClassifierIsTaughtFromFoldersAndItsClassIsRecorded(t *testing.T) {
 	caps := t.TempDir()
 	writeCaps(t, filepath.Join(caps, "red/all"), color.RGBA{200, 40, 40, 255})
 	writeCaps(t, filepath.Join(caps, "green/all"), color.RGBA{40, 160, 40, 255})
-	teach := func(args ...string) string {
-		args = append([]string{"teach", "--grade=standard", "--models=-Li's $models", caps}, args...)
+	teachFrom := func(images string, args ...string) string {
+		args = append([]string{"teach", "--grade=standard", "--models=-Li's $models", images}, args...)
 		cmd := testutil.Command(t, "assayd", args...)
 		cmd.Args[0] = "./assayd"
 		cmd.Dir = dir
 		out, _ := cmd.CombinedOutput()
 		return string(out)
 	}
+	teach := func(args ...string) string { return teachFrom(caps, args...) }
 	const recipes = "--recipes=my recipes (new)"
 	if out := teach(
 		"--name=caps",
@@ -118,4 +119,11 @@ func TestClassifierIsTaughtFromFoldersAndItsClassIsRecorded(t *testing.T) {
 	testutil.WriteFile(t, file, strings.Replace(text, `"green", number: 1`, `"blue", number: 3`, 1))
 	testutil.WantText(t, typeNextSteps(t, n, dir, again), "caps@2 is active", "caps: revision 2 is active")
 	testutil.WantText(t, string(testutil.ReadFile(t, file)), "based on revision 2")
+
+	// The printed commands also work for a surface model, both the first time and after teaching again.
+	for _, want := range []string{"lid: revision 1 is active", "lid@2"} {
+		printed := teachFrom(filepath.Join(caps, "red/all"),
+			"--name=lid", recipes, "--size=128", "--align=none", "--cycle-time=1m")
+		testutil.WantText(t, typeNextSteps(t, n, dir, printed), want)
+	}
 }

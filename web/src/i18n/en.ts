@@ -540,7 +540,7 @@ export const en = (part: string) => ({
     parts: 'Parts inspected',
     failedParts: (n: string) => `${n} failed`,
     firstPass: 'First-pass yield',
-    passedAtOnce: (n: string, all: string) => `${n} of ${all} passed at once`,
+    passedAtOnce: (n: string, all: string) => `${n} of ${all} passed the first time`,
     retested: (n: string) => `${n} passed a retest without repair`,
     afterReview: 'Yield after review',
     undecidedParts: (n: string) => `${n} undecided`,
