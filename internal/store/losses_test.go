@@ -75,7 +75,7 @@ func TestLossTakesTheClassThatAnOperatorNames(t *testing.T) {
 	// The operator names the defect before the part's second image arrives.
 	recordView(1, "top")
 	_, err := s.Dispose(t.Context(), storetest.Key(1).ID(),
-		inspection.Disposition{ID: "name", Kind: inspection.RealDefect, DefectID: 1, Class: "污渍", Operator: "ann"})
+		inspection.Disposition{ID: "name", Kind: inspection.RealDefect, DefectID: 1, Class: "污渍", Operator: "Wang"})
 	noError(t, err)
 	recordView(2, "bottom")
 	record(t, s, storetest.Entry(3, inspection.Fail))
