@@ -109,9 +109,10 @@ func TestCachedCropNeedsNoCutterAndBelongsToItsAlignment(t *testing.T) {
 	frame := covers(t, 1)[0].Image
 	for i, c := range []struct {
 		maxShift float64
+		symmetry int // Teaching proposes 1 for a part without symmetry, and a saved recipe then has 0.
 		cutters  int
-	}{{0, 1}, {0, 0}, {5, 1}} {
-		cutter := NewCutter(inspection.ReferenceSpec{MaxShiftPx: c.maxShift}, cache)
+	}{{0, 1, 1}, {0, 1, 0}, {0, 0, 0}, {5, 0, 1}} {
+		cutter := NewCutter(inspection.ReferenceSpec{MaxShiftPx: c.maxShift, Symmetry: c.symmetry}, cache)
 		crops, _, err := cutter.SurfaceCrops(frame, "", false, image.Rect(0, 0, 32, 32))
 		if len(must(crops, err)) != 1 || len(cutter.idle) != c.cutters {
 			t.Errorf("call %d has used %d cutters, want %d", i, len(cutter.idle), c.cutters)
