@@ -179,6 +179,7 @@ func (f fixture) setUpPlant() {
 func (f fixture) tellStory(beginOutage func()) {
 	f.setUpPlant()
 	f.judgeToolSamples("FIRST-")
+	f.judgeBottles("FIRST-")
 	spare := f.camera("spare")
 	f.Judge(spare, plate("IN-SETUP", noSpot))
 	testutil.CloseCamera(f.t, spare)

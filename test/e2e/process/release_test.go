@@ -75,6 +75,9 @@ func TestTheDataOfEveryReleaseOpens(t *testing.T) {
 				} else {
 					f.judgeToolSamples("UPGRADED-")
 				}
+				if !slices.Contains([]string{"0.1.0", "0.2.0", "0.3.0"}, filepath.Base(release)) {
+					f.judgeBottles("UPGRADED-")
+				}
 			})
 		}
 		t.Run(filepath.Base(release)+"/backup", func(t *testing.T) {

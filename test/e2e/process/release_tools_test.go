@@ -60,6 +60,7 @@ func (f fixture) setUpTools() {
 		f.asEve("job", "--line", "line-1", "--station", recipe, "--recipe", recipe, "--lot", "LOT-1")
 	}
 	f.fillCollection(filepath.Join(dir, "cover"))
+	f.setUpBottles(dir)
 	for _, s := range toolSamples {
 		testutil.NoError(f.t, os.Rename(filepath.Join(dir, s.recipe, s.file), f.path(filepath.Base(s.file))))
 	}
