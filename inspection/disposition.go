@@ -144,6 +144,7 @@ func ActiveDispositions(ds []Disposition) []Disposition {
 // these rules that applies gives the answer:
 //   - A frame needs review if a containment has put it on hold.
 //   - It needs no review once an operator has decided on the whole frame.
+//   - It needs no review while it fails for a called defect on a line that only ejects. See Judgement.EjectOnly.
 //   - It needs review if an undecided defect affects the verdict.
 //   - It needs no review if a disposition determines the verdict.
 //   - Otherwise, it needs review if it did not pass or was picked for a spot check.
@@ -162,15 +163,17 @@ func NeedsReview(js []Judgement, announced []Announcement, ds []Disposition) boo
 		case Escape, Withdrawn, Contained: // These kinds neither confirm nor dismiss a reported defect.
 		}
 	}
-	spotCheck := false
+	if isEjected(js, announced, active) {
+		return false
+	}
 	for i, j := range js {
-		spotCheck = spotCheck || j.SpotCheck
 		for _, d := range j.Defects {
 			if d.Called && j.Kind.Counts() && !decided[defectRef{i, d.ID}] {
 				return true
 			}
 		}
 	}
+	spotCheck := slices.ContainsFunc(js, func(j Judgement) bool { return j.SpotCheck })
 	e := Effective(js, announced, active)
 	return (e.Verdict != Pass || spotCheck) && e.Source != SourceOperator
 }

@@ -112,6 +112,22 @@ func (j Judgement) Misshapen() bool {
 	return j.Source == SourceRule && (j.Facts != nil && j.Facts.Misshapen || strings.Contains(j.Detail, WrongLength))
 }
 
+// imageFaults lists the causes that spoil a whole image. A defect that is called in such an image is more likely an
+// effect of the cause than a fault of the part.
+var imageFaults = []string{
+	string(CauseImageSize),
+	string(CauseTooDark),
+	string(CauseTooBright),
+	string(CauseLowContrast),
+	string(CauseBlurred),
+	string(CauseShifted),
+	string(ReasonRepeatedImage),
+	string(ReasonReference),
+}
+
+// HasImageFault reports whether the whole image was unfit to be judged, for example because it was too dark.
+func (j Judgement) HasImageFault() bool { return slices.Contains(imageFaults, j.CauseCode()) }
+
 // Frozen reports whether the camera sent an earlier image again. The image then shows a different part.
 func (j Judgement) Frozen() bool {
 	return j.Reason == ReasonRepeatedImage || j.Facts != nil && j.Facts.Repeated

@@ -368,6 +368,9 @@ type Judgement struct {
 	// SpotCheckChance is the probability, 0..1, of the frame being sampled as a spot check. It is set even if the frame
 	// was not sampled.
 	SpotCheckChance float64 `json:"spot_check_chance,omitempty"`
+	// EjectOnly marks a FAIL for a called defect that needs no review, because the recipe has the key eject_only. The
+	// mark is not a disposition, and changes no verdict. See Recipe.SkipsReview.
+	EjectOnly bool `json:"eject_only,omitempty"`
 
 	Codes []CodeReading `json:"codes,omitempty"` // Codes lists the barcodes that tools read in the frame.
 

@@ -78,6 +78,8 @@ type Recipe struct {
 	// SpotCheckEvery sends a random sample of passed frames to an operator. For example, 100 samples one frame in 100
 	// on average. The value 0 disables these spot checks. See SpotChecker.
 	SpotCheckEvery int
+	// EjectOnly keeps frames that fail for a called defect out of the review queue. See SkipsReview.
+	EjectOnly bool
 	// ReviewShare is the largest fraction of good parts (0 to 1) that may be sent to review. Assay uses it to choose
 	// thresholds for the models that it trains. 0 means not set.
 	ReviewShare float64

@@ -11524,7 +11524,7 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/Box'
-          description: The boxes of up to 8 called defects, the most serious first, in pixels of the image. A held-out score has no box.
+          description: The boxes of up to 8 called defects, the highest score first, in pixels of the image. An image that passes has the one box that came closest to being called, if any. A held-out score has no box.
       required:
         - item
         - outcome
@@ -14282,6 +14282,9 @@ components:
           allOf:
             - $ref: '#/components/schemas/Problem'
           description: Says more exactly than `reason` why the recipe could not judge all of the image, for example TOO_DARK with the parameters "value" and "limit". It is also set if a defect fails the frame nevertheless. It is absent if the recipe did not run, and in records from before version 0.3.0. `detail` contains the text. For NOT_LOCATED and WRONG_SHAPE, the optional parameter "guard" names the locator's check that refused the image, for example LOCATE_FLIPPED.
+        ejectOnly:
+          type: boolean
+          description: True if this FAIL for a called defect needs no review, because the recipe has the key `eject_only`. Nobody has confirmed the defect. The frame still enters the review queue for any other cause, such as a hold.
       description: 'The outcome of one inspection of a frame: the verdict, and the findings that led to it.'
       required:
         - role
@@ -14302,6 +14305,7 @@ components:
         - codes
         - spotCheck
         - spotCheckChance
+        - ejectOnly
     Key:
       type: object
       properties:
@@ -16927,6 +16931,9 @@ components:
           type: integer
           description: The number by which a PLC selects the recipe, or 0 if it has none.
           format: int64
+        ejectOnly:
+          type: boolean
+          description: True if frames that fail for a called defect stay out of the review queue.
       description: One recipe at its current revision.
       required:
         - ref
@@ -16949,6 +16956,7 @@ components:
         - plcValues
         - noun
         - number
+        - ejectOnly
     RecipeProblem:
       type: object
       properties:

@@ -355,6 +355,7 @@ func (d *recipeParser) policies() {
 	if n := d.root.fields["keep"]; n != nil {
 		d.keep(d.object(n, "keep", keysOf[keepKeys]()...))
 	}
+	d.recipe.EjectOnly = d.root.flag("eject_only")
 	d.spotCheck()
 	d.reviewShare()
 }

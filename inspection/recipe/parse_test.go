@@ -251,6 +251,7 @@ func TestParseFaults(t *testing.T) {
 			with("spot_check: 1MB/s"),
 			"spot_check: \"1MB/s\" is not allowed: write none, all, or 1/50",
 		},
+		{"eject_only not a flag", with("eject_only: FAIL"), "write true or false"},
 		{"keep 1/0", with("keep: {pass: 1/0}"), "keep.pass"},
 		{"keep 1/-3", with("keep: {pass: 1/-3}"), "keep.pass"},
 		{"keep a number", with("keep: {pass: 3}"), "keep.pass: want none, all, 1/N or a rate"},

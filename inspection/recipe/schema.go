@@ -100,6 +100,10 @@ type Schema struct {
 	// preference for high scores, and their parts are not put on hold. The key has no effect in a recipe without a
 	// model. Values: `none`, `all`, `1/N`.
 	SpotCheck string `yaml:"spot_check"`
+	// Keeps frames that FAIL for a defect out of the review queue, for [a line that only ejects](../how-to/eject.md).
+	// They stay failed, and can still be found and decided. REVIEW, holds, spot checks and frames that were not judged
+	// still enter the queue. Nobody confirms the ejected defects, so add images of bad parts for the gate yourself.
+	EjectOnly bool `yaml:"eject_only"`
 	// The share of good parts that you are willing to review. When Assay trains a model, it uses this share to cap the
 	// thresholds that it proposes. The key alone changes no verdict. Values: above `0%`, up to `50%`. Default: 10% of
 	// the parts used for teaching (5% from 150 parts on), and later 5% of production parts.

@@ -12,6 +12,7 @@ type LineFrame struct {
 	Passed    bool    // the frame passed in production
 	SpotCheck bool    // SpotCheck is true if the frame passed and was picked at random for review.
 	Chance    float64 // Chance is the probability that the frame had of being picked for a spot check.
+	Ejected   bool    // Ejected is true if the frame failed without entering the review queue (eject_only).
 	// Truth says whether operators found the frame good or defective. Any other value counts as undecided.
 	Truth inspection.Truth
 	// Missed is true if the frame would pass with the thresholds being evaluated. With the production thresholds,
@@ -25,10 +26,14 @@ type LineFrame struct {
 // Frames are not equally likely to be reviewed, so it uses stratified sampling (ADR 0093). Frames with reported defects
 // form one stratum. Passed frames are split into strata by their chance of a random spot check. There is no estimate
 // without spot checks, or until every stratum has a reviewed frame.
+//
+// Ejected frames form a stratum of their own. Otherwise the decisions on doubtful frames, which are often false calls,
+// would be extrapolated to clear failures that nobody has seen.
 type LineSample struct{ strata []stratum }
 
 type stratum struct {
 	passed        bool
+	ejected       bool
 	chance        float64
 	frames, drawn int
 	// These count the reviewed frames by outcome: no defect (good), a defect that Assay detected (found), or a defect
@@ -37,6 +42,13 @@ type stratum struct {
 }
 
 func (s stratum) decided() int { return s.good + s.found + s.missed }
+
+// minEjectedDecisions keeps a few hand-picked false calls from being extrapolated to all ejected frames.
+const minEjectedDecisions = 20
+
+func (s stratum) lacksDecisions() bool {
+	return s.decided() == 0 || s.ejected && s.decided() < min(s.frames, minEjectedDecisions)
+}
 
 // weight returns the number of frames that each reviewed frame represents.
 func (s stratum) weight() float64 { return float64(s.drawn) / float64(s.decided()) / s.chance }
@@ -50,10 +62,12 @@ func (l *LineSample) Add(f LineFrame, n int) {
 	if f.Chance == 0 {
 		return
 	}
-	at := slices.IndexFunc(l.strata, func(s stratum) bool { return s.passed == f.Passed && s.chance == f.Chance })
+	at := slices.IndexFunc(l.strata, func(s stratum) bool {
+		return s.passed == f.Passed && s.ejected == f.Ejected && s.chance == f.Chance
+	})
 	if at < 0 {
 		at = len(l.strata)
-		l.strata = append(l.strata, stratum{passed: f.Passed, chance: f.Chance})
+		l.strata = append(l.strata, stratum{passed: f.Passed, ejected: f.Ejected, chance: f.Chance})
 	}
 	s := &l.strata[at]
 	s.frames += n
@@ -74,7 +88,7 @@ func (l *LineSample) Add(f LineFrame, n int) {
 
 func (l *LineSample) known() bool {
 	return slices.ContainsFunc(l.strata, func(s stratum) bool { return s.passed }) &&
-		!slices.ContainsFunc(l.strata, func(s stratum) bool { return s.decided() == 0 })
+		!slices.ContainsFunc(l.strata, stratum.lacksDecisions)
 }
 
 // FalseCalls estimates the fraction of good frames that were wrongly flagged, with a 95 % confidence interval. It
@@ -93,7 +107,10 @@ func (l *LineSample) FalseCalls() inspection.Rate {
 		if !s.passed {
 			var c weightedCount
 			c.add(s.good, s.weight())
-			called = inspection.Rate{Value: c.total, Low: c.lower(miss), High: c.upper(miss), Count: s.good}
+			called.Count += s.good
+			called.Value += c.total
+			called.Low += c.lower(miss)
+			called.High += c.upper(miss)
 			continue
 		}
 		good := exactRate(s.good, s.decided(), miss)

@@ -42,19 +42,6 @@ const unnamedClass = "anomaly"
 // also have been lost at a healthy station.
 var frameLossOrder = []Loss{LossValue, LossDefect, LossLate, LossNotJudged, ""}
 
-// imageFaults lists the causes that spoil a whole image. A defect that is called in such an image is more likely an
-// effect of the cause than a fault of the part.
-var imageFaults = []string{
-	string(inspection.CauseImageSize),
-	string(inspection.CauseTooDark),
-	string(inspection.CauseTooBright),
-	string(inspection.CauseLowContrast),
-	string(inspection.CauseBlurred),
-	string(inspection.CauseShifted),
-	string(inspection.ReasonRepeatedImage),
-	string(inspection.ReasonReference),
-}
-
 // IsLate reports whether a reason means that the real verdict was not ready in time. The fallback verdict may still
 // have been sent on time.
 func IsLate(r inspection.Reason) bool {
@@ -127,7 +114,7 @@ func judgementLoss(j inspection.Judgement) Loss {
 	switch {
 	case IsLate(j.Reason):
 		return LossLate
-	case len(called) == 0, j.Verdict == inspection.Undetermined, slices.Contains(imageFaults, j.CauseCode()):
+	case len(called) == 0, j.Verdict == inspection.Undetermined, j.HasImageFault():
 		return LossNotJudged.named(j.CauseCode())
 	case called[0].Value != nil:
 		return LossValue.named(called[0].Kind())

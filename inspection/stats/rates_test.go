@@ -70,6 +70,7 @@ func TestLineErrorsClaimNothingWithoutEvidence(t *testing.T) {
 		"only returned parts":  {call, {Passed: true, Chance: 0.15, Truth: inspection.TruthDefective, Missed: true}},
 		"an undecided stratum": {call, check, {Passed: true, SpotCheck: true, Chance: 0.025}},
 		"undecided calls":      {{}, check},
+		"undecided ejections":  {call, check, {Ejected: true}, {Ejected: true, Truth: inspection.TruthGood}},
 	} {
 		var sample LineSample
 		for _, f := range frames {
@@ -83,6 +84,17 @@ func TestLineErrorsClaimNothingWithoutEvidence(t *testing.T) {
 	sample.Add(check, 10)
 	if sample.FalseCalls() != RateOf(0, 10) || sample.Escapes().Of > 0 {
 		t.Errorf("without calls: got %+v, want 0 of 10 false calls, and unknown escapes", sample)
+	}
+}
+
+func TestDecisionsInTheQueueDoNotStandForEjectedFrames(t *testing.T) {
+	var sample LineSample
+	sample.Add(LineFrame{Passed: true, SpotCheck: true, Chance: 1, Truth: inspection.TruthGood}, 90)
+	sample.Add(LineFrame{Truth: inspection.TruthGood}, 10)
+	sample.Add(LineFrame{Ejected: true, Truth: inspection.TruthDefective}, minEjectedDecisions)
+	sample.Add(LineFrame{Ejected: true}, 500)
+	if got := sample.FalseCalls(); got.Count != 10 || math.Abs(got.Value-0.1) > 1e-9 {
+		t.Errorf("got %+v, want 10 false calls among 100 good frames", got)
 	}
 }
 

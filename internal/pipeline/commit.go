@@ -32,6 +32,7 @@ func (c *Coordinator) commit(
 	if passes && !frame.Simulated && !challengePart {
 		j.SpotCheck, j.SpotCheckChance = c.sampler.Draw(f.job.Recipe, frame, &j)
 	}
+	j.EjectOnly = f.job.Recipe.SkipsReview(&j)
 	reduced := j.Reduced
 	j.Reduced = nil
 	primary := len(rec.Judgements)

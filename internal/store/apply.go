@@ -172,8 +172,6 @@ func (t *Tx) insertResult(
 		part = cmp.Or(to.run.n, n) // a new part takes the number of its first frame
 	}
 	duplicate := to.copyOf != 0
-	// This is inspection.NeedsReview, simplified for a new result, which has no dispositions yet.
-	needsReview := e.Verdict != inspection.Pass || it.isSpotCheck()
 	challengePart := t.isChallengePart(f, to)
 	im.Ref, im.Saved = imageRef(it, now), 0
 	im, isSaved := t.withSavedState(it.id, im)
@@ -197,7 +195,7 @@ func (t *Tx) insertResult(
 		{"part", part},
 		{"duplicate", duplicate},
 		{"master", challengePart},
-		{"open", needsReview && !duplicate && !challengePart},
+		{"open", it.needsReview(e.Verdict) && !duplicate && !challengePart},
 		{"image_saved", im.Saved},
 	}, t.frameColumns(f, im, im.Ref)))
 	if err != nil || !inserted {
@@ -231,7 +229,13 @@ func (t *Tx) insertResult(
 	return n, err
 }
 
-func (it *preparedEntry) isSpotCheck() bool { return it.Judgement != nil && it.Judgement.SpotCheck }
+// needsReview is inspection.NeedsReview, simplified for a new result, which has no dispositions yet.
+func (it *preparedEntry) needsReview(effective inspection.Verdict) bool {
+	if effective == inspection.Pass {
+		return it.Judgement != nil && it.Judgement.SpotCheck
+	}
+	return it.Judgement == nil || !it.Judgement.EjectOnly
+}
 
 // insertResultOnce adds a row to the results table, unless a row with this ID already exists.
 func (t *Tx) insertResultOnce(id inspection.ResultID, columns []Column) (inserted bool, err error) {
@@ -378,6 +382,7 @@ func (t *Tx) insertJudgement(result int64, index int, received int64, j *judgeme
 		{"device", j.Device},
 		{"spot_check", j.SpotCheck},
 		{"spot_chance", billionths(j.SpotCheckChance)},
+		{"eject_only", j.EjectOnly},
 		{"at", Micros(j.At)},
 		{"heatmap", j.heatmap},
 		{"heatmap_png", j.heatmapPNG()},

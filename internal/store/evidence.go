@@ -121,6 +121,7 @@ func judgementsQuery(d Dialect, results string, detail heatmapDetail) Query[stor
 			{"j.device", &j.Device},
 			{"j.spot_check", &j.SpotCheck},
 			{"j.spot_chance", ShareColumn{&j.SpotCheckChance}},
+			{"j.eject_only", &j.EjectOnly},
 			{"j.at", TimeColumn{&j.At}},
 			{"j.heatmap", JSONColumn{&j.Heatmap}},
 			{png, &j.png},

@@ -188,7 +188,13 @@ test('a brightness tool is set in its form, and an operator sees its value', asy
   await expectVerdict(page, 'FAIL')
   await expect(bar(page, 'Brightness').getByRole('img')).toHaveAccessibleName('Fail (minimum 250)')
 
+  await review.button('Advanced').click()
+  await page.getByLabel('Eject only, without review').check()
+  await expect(page.getByText('the gate needs bad images from you')).toBeVisible()
+
   await saveAndRelease(page, 'check the plate')
+  await page.goto(`${node.url}#products/lid/images`)
+  await expect(page.getByText('The line only ejects, so the gate needs bad images')).toBeVisible()
   await node.stream([goodCovers(node)[0]], { line: 'L2', station: 'lids', recipe: 'lid' })
   const [{ id }] = await node.resultsFromCli('--line=L2')
   await page.goto(`${node.url}#results?id=${id}`)
@@ -197,6 +203,8 @@ test('a brightness tool is set in its form, and an operator sees its value', asy
   ).toBeVisible()
   await expect(page.getByRole('img', { name: 'Fail (minimum 250)' }).first()).toBeVisible()
   await expect(page.getByRole('img', { name: /^Score/ })).toHaveCount(0)
+  await expect(page.getByText('needs no review. You can still decide it.')).toBeVisible()
+  expect(await node.resultsFromCli('--line=L2', '--open')).toEqual([])
 })
 
 /** Runs in the page. Draws a disc, a bar and a printed line on 600 x 400 px, and returns the PNG in base64. */

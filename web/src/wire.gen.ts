@@ -4872,7 +4872,7 @@ export interface components {
             cause?: components["schemas"]["Problem"];
             /** @description The regions that get another class than an engineer has given them. Such an image may still have the right verdict. */
             misclassified: string[];
-            /** @description The boxes of up to 8 called defects, the most serious first, in pixels of the image. A held-out score has no box. */
+            /** @description The boxes of up to 8 called defects, the highest score first, in pixels of the image. An image that passes has the one box that came closest to being called, if any. A held-out score has no box. */
             marks: components["schemas"]["Box"][];
         };
         /** @description How one version of a product does on the whole collection. */
@@ -6368,6 +6368,8 @@ export interface components {
             spotCheckChance: number;
             /** @description Says more exactly than `reason` why the recipe could not judge all of the image, for example TOO_DARK with the parameters "value" and "limit". It is also set if a defect fails the frame nevertheless. It is absent if the recipe did not run, and in records from before version 0.3.0. `detail` contains the text. For NOT_LOCATED and WRONG_SHAPE, the optional parameter "guard" names the locator's check that refused the image, for example LOCATE_FLIPPED. */
             cause?: components["schemas"]["Problem"];
+            /** @description True if this FAIL for a called defect needs no review, because the recipe has the key `eject_only`. Nobody has confirmed the defect. The frame still enters the review queue for any other cause, such as a hold. */
+            ejectOnly: boolean;
         };
         /** @description Key describes the holder and scope of an API key. */
         Key: {
@@ -7745,6 +7747,8 @@ export interface components {
              * @description The number by which a PLC selects the recipe, or 0 if it has none.
              */
             number: number;
+            /** @description True if frames that fail for a called defect stay out of the review queue. */
+            ejectOnly: boolean;
         };
         /** @description An error that makes a recipe unusable. */
         RecipeProblem: {

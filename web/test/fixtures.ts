@@ -37,6 +37,7 @@ export const judgement = (defects: Defect[], overrides: Partial<Judgement> = {})
   device: '',
   spotCheck: false,
   spotCheckChance: 0,
+  ejectOnly: false,
   timings: {
     receive: null,
     queue: null,

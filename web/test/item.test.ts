@@ -6,6 +6,8 @@ import {
   type Disposition,
   type DispositionKind,
 } from '../src/state/item.ts'
+import { needsReviewIn } from '../src/state/lists.ts'
+import type { Result } from '../src/wire.gen.ts'
 import { defect, judgement, recorded, result } from './fixtures.ts'
 
 let nextID = 0
@@ -67,6 +69,22 @@ test('a passed item is open only as a spot check', () => {
   for (const kind of ['judged_good', 'judged_bad', 'escape'] as const) {
     expect(summarizeDecisions(passed(true), [disposition(kind)]).open).toBe(false)
   }
+})
+
+test('an ejected item waits only for another cause than its failing defect', () => {
+  const judgements = [judgement([defect(1)], { ejectOnly: true })]
+  const waits = (more: Partial<Result>, ...pending: Disposition[]) =>
+    needsReviewIn(
+      'queue',
+      summarizeDecisions(toReviewItem(result('a', 0, 1, { judgements, ...more })), pending),
+    )
+  const fallback = { verdict: 'VERDICT_FAIL', source: 'SOURCE_FALLBACK', reason: '' } as const
+  expect(waits({})).toBe(false)
+  expect(waits({}, disposition('contained'))).toBe(true)
+  expect(waits({ announced: [{ ...fallback, at: null }] })).toBe(true)
+  expect(waits({ judgements: [judgement([], fallback), ...judgements] })).toBe(true)
+  const effective = { verdict: 'VERDICT_REVIEW', source: 'SOURCE_MODEL', reason: '' } as const
+  expect(waits({ effective })).toBe(true)
 })
 
 test('a disposition on the whole item decides it', () => {

@@ -105,6 +105,7 @@ func FromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 		Budget:        proto.FromDuration(r.Budget),
 		Views:         r.Views,
 		ReportAt:      r.ReportAt,
+		EjectOnly:     r.EjectOnly,
 		References:    slices.Sorted(maps.Keys(r.Reference.Templates)),
 		Ready:         st.Ready,
 		Loading:       st.Loading,

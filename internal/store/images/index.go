@@ -98,7 +98,7 @@ const (
 	RankPass Rank = iota // RankPass is for frames that passed, and for simulated frames.
 	// RankBulk is for frames whose only review was a bulk disposition, and for spot checks that await review.
 	RankBulk
-	// RankUnreviewed is for frames that still need review, and for frames of challenge parts.
+	// RankUnreviewed is for undecided frames that did not pass, including ejected frames, and for challenge parts.
 	RankUnreviewed
 	// RankReviewed is for frames that an operator has reviewed. They are kept longest, as training data.
 	RankReviewed

@@ -60,6 +60,7 @@ type reviewGroup struct {
 	verdict, effective        inspection.Verdict
 	source                    inspection.Source
 	spotCheck, labelled, open bool
+	ejected                   bool    // see inspection.Judgement.EjectOnly
 	chance                    float64 // probability of being selected for a spot check
 	part                      int64   // the part's ID if an operator failed the frame, otherwise 0
 	repeat                    bool    // an earlier frame shows the same view of the same part
@@ -110,7 +111,7 @@ func lineRatesOf(groups []reviewGroup) (r inspection.LineRates) {
 	var sample stats.LineSample
 	var escapes []reviewGroup
 	for _, g := range groups {
-		f := stats.LineFrame{SpotCheck: g.spotCheck, Chance: g.chance, Truth: g.truth()}
+		f := stats.LineFrame{SpotCheck: g.spotCheck, Chance: g.chance, Ejected: g.ejected, Truth: g.truth()}
 		frames := &r.Called
 		if f.Passed = g.verdict == inspection.Pass; f.Passed {
 			frames = &r.Passed
@@ -178,11 +179,12 @@ func readReviewGroups(
 	args := slices.Concat(latest.Args, []any{recipe.Digest, model.Digest})
 	ordinal := "row_number() OVER (PARTITION BY f.line, f.station, f.view, " + store.PartOf("f") +
 		" ORDER BY f.received, f.n) AS ordinal"
-	from := "(SELECT f.*, j.verdict, j.spot_check, j.spot_chance, " + ordinal + " FROM (" + latest.Text + ") f" +
+	from := "(SELECT f.*, j.verdict, j.spot_check, j.spot_chance, j.eject_only, " + ordinal +
+		" FROM (" + latest.Text + ") f" +
 		d.LookupJoin("judgements", "j", "j.n = "+store.FirstJudgement("f.n")) +
 		" WHERE f.duplicate = 0 AND j.source = 'model'" +
 		fmt.Sprintf(" AND j.recipe_digest = $%d AND j.model_digest = $%d", len(args)-1, len(args)) +
-		") f GROUP BY 1, 2, 3, 4, 5, 6, 7, 8, 9"
+		") f GROUP BY 1, 2, 3, 4, 5, 6, 7, 8, 9, 10"
 	return store.SelectRows(func(g *reviewGroup) []store.Column {
 		return []store.Column{
 			{"f.verdict", store.TextColumn{&g.verdict}},
@@ -191,6 +193,7 @@ func readReviewGroups(
 			{"f.effective_source", store.TextColumn{&g.source}},
 			{"f.labelled", &g.labelled},
 			{"f.open", &g.open},
+			{"f.eject_only", &g.ejected},
 			{"f.spot_chance", store.ShareColumn{&g.chance}},
 			{"CASE WHEN f.labelled = 1 AND f.effective_verdict = 'FAIL' THEN f.part ELSE 0 END", &g.part},
 			{"CASE WHEN f.ordinal > 1 THEN 1 ELSE 0 END", &g.repeat},

@@ -48,6 +48,17 @@ func testCountReviews(t *testing.T, s *store.Store) {
 	if err != nil || got.Called.Frames != wantCalled.Frames+1 || got.Passed != wantPassed {
 		t.Errorf("got %+v and %+v, %v; want one more call", got.Called, got.Passed, err)
 	}
+
+	before := got.Called
+	ejected := storetest.RunEntry(200, "B", "1", inspection.Fail)
+	ejected.Judgement.EjectOnly = true
+	if err := s.Commit(t.Context(), []inspection.Entry{ejected}); err != nil {
+		t.Fatal(err)
+	}
+	got, err = SQLStore{s}.CountReviews(t.Context(), j.Recipe, j.Model)
+	if before.Frames++; err != nil || got.Called != before || got.Escapes.Of != 0 {
+		t.Errorf("got %+v, %v; want an ejected frame that neither waits nor is confirmed, and no rate", got, err)
+	}
 }
 
 func TestReturnedPartsGiveOnlyALowerBound(t *testing.T) {

@@ -49,6 +49,7 @@ func lineFrame(r inspection.Result, j inspection.Judgement, part []inspection.Re
 		Passed:    j.Verdict == inspection.Pass,
 		SpotCheck: j.SpotCheck,
 		Chance:    j.SpotCheckChance,
+		Ejected:   j.EjectOnly,
 		Truth:     truth.Kind(r, part).Truth(),
 	}
 }

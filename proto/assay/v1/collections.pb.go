@@ -573,7 +573,8 @@ type CollectionImage struct {
 	Cause *Problem `protobuf:"bytes,22,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
 	// The regions that get another class than an engineer has given them. Such an image may still have the right verdict.
 	Misclassified []string `protobuf:"bytes,40,rep,name=misclassified,proto3" json:"misclassified,omitempty"`
-	// The boxes of up to 8 called defects, the most serious first, in pixels of the image. A held-out score has no box.
+	// The boxes of up to 8 called defects, the highest score first, in pixels of the image. An image that passes has
+	// the one box that came closest to being called, if any. A held-out score has no box.
 	Marks         []*Box `protobuf:"bytes,41,rep,name=marks,proto3" json:"marks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

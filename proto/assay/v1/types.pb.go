@@ -1917,7 +1917,10 @@ type Judgement struct {
 	// parameters "value" and "limit". It is also set if a defect fails the frame nevertheless. It is absent if the recipe
 	// did not run, and in records from before version 0.3.0. `detail` contains the text. For NOT_LOCATED and WRONG_SHAPE,
 	// the optional parameter "guard" names the locator's check that refused the image, for example LOCATE_FLIPPED.
-	Cause         *Problem `protobuf:"bytes,22,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
+	Cause *Problem `protobuf:"bytes,22,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
+	// True if this FAIL for a called defect needs no review, because the recipe has the key `eject_only`. Nobody has
+	// confirmed the defect. The frame still enters the review queue for any other cause, such as a hold.
+	EjectOnly     bool `protobuf:"varint,23,opt,name=eject_only,json=ejectOnly,proto3" json:"eject_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2083,6 +2086,13 @@ func (x *Judgement) GetCause() *Problem {
 		return x.Cause
 	}
 	return nil
+}
+
+func (x *Judgement) GetEjectOnly() bool {
+	if x != nil {
+		return x.EjectOnly
+	}
+	return false
 }
 
 // The verdict that currently applies to a frame, after any operator decisions, with its source and reason.
@@ -2536,7 +2546,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\tRecipeRef\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x05R\brevision\x12\x16\n" +
-	"\x06digest\x18\x03 \x01(\tR\x06digest\"\x84\x06\n" +
+	"\x06digest\x18\x03 \x01(\tR\x06digest\"\xa3\x06\n" +
 	"\tJudgement\x12\"\n" +
 	"\x04role\x18\x01 \x01(\x0e2\x0e.assay.v1.RoleR\x04role\x12+\n" +
 	"\averdict\x18\x02 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
@@ -2559,7 +2569,9 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\n" +
 	"spot_check\x18\x0f \x01(\bR\tspotCheck\x12*\n" +
 	"\x11spot_check_chance\x18\x10 \x01(\x01R\x0fspotCheckChance\x12,\n" +
-	"\x05cause\x18\x16 \x01(\v2\x11.assay.v1.ProblemH\x00R\x05cause\x88\x01\x01B\b\n" +
+	"\x05cause\x18\x16 \x01(\v2\x11.assay.v1.ProblemH\x00R\x05cause\x88\x01\x01\x12\x1d\n" +
+	"\n" +
+	"eject_only\x18\x17 \x01(\bR\tejectOnlyB\b\n" +
 	"\x06_cause\"\x81\x01\n" +
 	"\x10EffectiveVerdict\x12+\n" +
 	"\averdict\x18\x01 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +

@@ -152,12 +152,12 @@ func TestJobOrderAppliesToAllNodes(t *testing.T) {
 }
 
 // startPair starts a cluster of two nodes that judge boards, each with one inference thread.
-func startPair(t *testing.T) (a, b *testutil.Node) {
+func startPair(t *testing.T, recipeLines ...string) (a, b *testutil.Node) {
 	t.Helper()
 	db := pgtest.Database(t)
 	start := func(name string, seeds ...*testutil.Node) *testutil.Node {
 		n := testutil.NewNode(t, func(c *config.Config) { c.Inference.Threads = 1 })
-		n.WriteRecipe("boards.yaml", testutil.BoardRecipe(testutil.Boards))
+		n.WriteRecipe("boards.yaml", testutil.BoardRecipe(testutil.Boards)+strings.Join(recipeLines, "\n"))
 		return joinCluster(n, name, db, seeds...).Start()
 	}
 	a = start("a")
@@ -237,6 +237,22 @@ func TestFrameSentToTwoNodesHasOneResult(t *testing.T) {
 	for _, n := range []*testutil.Node{a, b} {
 		if all := n.ListResults(inspection.Query{}); len(all) != 1 || all[0].ID != first.ID {
 			t.Errorf("%s lists %+v, want the frame once", n.Config.Name(), all)
+		}
+	}
+}
+
+func TestEjectedFrameWaitsAtNoNode(t *testing.T) {
+	t.Parallel()
+	a, b := startPair(t, "eject_only: true")
+	frame := a.BadBoard(inspection.FormatPNG)
+	answer := newRawCamera(a, "cam-1", "01JD0000000000000000000000").deliver(frame, 1, 1)
+	newRawCamera(b, "cam-1", "01JD0000000000000000000000").deliver(frame, 1, 2)
+	for _, n := range []*testutil.Node{a, b} {
+		if r := n.Result(answer.ID); r.Effective.Verdict != inspection.Fail || !r.Primary().EjectOnly {
+			t.Errorf("%s has %+v, want an ejected frame", n.Config.Name(), r)
+		}
+		if open := n.ListResults(inspection.Query{Open: true}); len(open) > 0 {
+			t.Errorf("%s has %+v in its queue, want nothing", n.Config.Name(), open)
 		}
 	}
 }

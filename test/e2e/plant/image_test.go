@@ -128,6 +128,7 @@ func (l layout) recipeRequest(product *recipe, r revision) *assayv1.ApplyRecipeR
 	}
 	limit += float64(r.edit) / 1e5
 	head := fmt.Sprintf("name: %s\nbudget: 1m\nkeep: {pass: all}\nviews: [%s]\n", name, r.viewName())
+	head += fmt.Sprintf("eject_only: %t\n", r.isStrict) // The oracle ignores this key, which must change no answer.
 	tools := fmt.Sprintf("tools:\n  surface: {model: tiny, classes: {'*': {reject_at: %v}}}\n", limit)
 	regions := "regions:\n"
 	for i, box := range boardBoxes {

@@ -45,7 +45,7 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
   const cause = causeOf(item.result)
   const isUnmeasured = item.defects.some((it) => it.class === 'edge_not_found')
   const claimant = store.claimantOf(item)
-  const { open, defects, whole, holds } = store.decisionsOf(item)
+  const { open, ejected, defects, whole, holds } = store.decisionsOf(item)
   const needsWholeDecision =
     open && holds.length === 0 && defects.length > 0 && !defects.includes(undefined)
   return (
@@ -57,6 +57,7 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
     >
       {claimant && <StatusHint>{t.claimedBy(claimant)}</StatusHint>}
       {item.result.superseded && <StatusHint>{t.supersededHint}</StatusHint>}
+      {ejected && <StatusHint>{t.ejectedHint}</StatusHint>}
       {item.result.master && <StatusHint>{t.masterHint}</StatusHint>}
       {whole?.kind === 'inconclusive' && (
         <p className="hint">{t.heldBy(operatorOf(item, whole) ?? '…', whole.comment)}</p>

@@ -392,6 +392,7 @@ export const en = (part: string) => ({
   stopped:
     'The station was stopped, because its challenge had failed or was overdue. ' +
     `Inspect the ${part} again after a good challenge.`,
+  ejectedHint: `The line only ejects, so this ${part} needs no review. You can still decide it.`,
   supersededHint: `This ${part} was inspected again. The later run counts, so this one needs no decision.`,
   frozen:
     `The camera was frozen, so this image cannot pass the ${part}. ` +

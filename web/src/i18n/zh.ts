@@ -371,6 +371,7 @@ export const zh = (part: string): Texts => ({
   master: '点检件',
   masterHint: '这是用于工位点检的点检件，无需判定。',
   stopped: `点检失败或已超期，工位当时已停止放行。请在点检合格后重新检测此${part}。`,
+  ejectedHint: `产线仅剔除，此${part}无需复判。您仍可对其判定。`,
   supersededHint: `此${part}已重新检测。以最新一次检测为准，本次无需判定。`,
   frozen: `相机图像冻结，不能凭此图像判为合格。请检查相机，然后重新检测此${part}。`,
   unmeasured: `未测得数值，因此判为误报也不会使此${part}合格。请重新检测。`,

@@ -124,7 +124,9 @@ function commitDecision(
   })
 
   const { kind } = dispositions[0]
-  if (kind === 'inconclusive' || !needsReview(state, item)) return advance(tx, item.id)
+  // An operator who has scanned an ejected part goes through all of its defects, although the part does not wait.
+  const hasMore = needsReview(state, item) || decisionsOf(state, item).ejected
+  if (kind === 'inconclusive' || !hasMore) return advance(tx, item.id)
   // Reporting a missed defect does not decide the selected one.
   const start = kind === 'escape' ? defectIndex : defectIndex + 1
   selectItem(tx, item.id, { defectIndex: nextUndecidedDefect(state, item, start) ?? defectIndex })

@@ -86,8 +86,10 @@ export interface Decisions {
   missed: Disposition[]
   /** The holds of containments that nobody has decided. */
   holds: Disposition[]
-  /** A person has still to decide. */
+  /** Something is still undecided. */
   open: boolean
+  /** The item is open, but does not wait in the queue, because its line only ejects. */
+  ejected: boolean
 }
 
 /** Boxes from two judgements are one defect above this intersection over union. */
@@ -279,6 +281,15 @@ export function activeDispositions(all: Disposition[]): Disposition[] {
 export const isSpotCheck = (item: ReviewItem) =>
   item.defects.length === 0 && item.result.judgements.some((j) => j.spotCheck)
 
+/** Mirrors inspection.isEjected. */
+const isEjected = ({ verdict, result: { judgements, announced } }: ReviewItem) =>
+  verdict === 'FAIL' &&
+  judgements.some((j) => j.ejectOnly) &&
+  judgements.every((j) => !j.spotCheck && (j.ejectOnly || !counts(j))) &&
+  announced.every(
+    (a) => a.verdict === 'VERDICT_FAIL' && !['SOURCE_FALLBACK', 'SOURCE_CAMERA'].includes(a.source),
+  )
+
 /** Only a containment has found the defect, by another revision than that of the result. */
 export const foundByContainment = (item: ReviewItem, defect: CalledDefect) =>
   defect.refs.every((ref) => item.result.judgements[ref.judgement].role === 'ROLE_REJUDGE')
@@ -323,7 +334,9 @@ export function summarizeDecisions(item: ReviewItem, pending: Disposition[]): De
       : hasRealDefect || (item.explainedByDefects && !isSpotCheck(item))
   const undecided = holds.length > 0 || defects.includes(undefined) || !verdictIsFinal
   const exempt = item.result.superseded || item.result.master
-  return { whole, defects, missed, holds, open: !whole && !exempt && undecided }
+  const open = !whole && !exempt && undecided
+  const ejected = open && holds.length === 0 && isEjected(item)
+  return { whole, defects, missed, holds, open, ejected }
 }
 
 export const operatorOf = (item: ReviewItem, disposition: Disposition) =>

@@ -51,8 +51,10 @@ export function queryOf({ list, filter }: Scope): URLSearchParams {
 }
 
 /** Whether an item with these decisions is work to do in a list. */
-export const needsReviewIn = (list: ListName, decisions: Decisions) =>
-  list === 'held' ? decisions.whole?.kind === 'inconclusive' : decisions.open
+export function needsReviewIn(list: ListName, { whole, open, ejected }: Decisions): boolean {
+  if (list === 'held') return whole?.kind === 'inconclusive'
+  return open && (list === 'results' || !ejected)
+}
 
 /** Whether a filter has criteria that the node cannot apply. */
 export const hasLocalFilter = (filter: Filter) =>

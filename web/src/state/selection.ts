@@ -160,8 +160,13 @@ export function onSerialLoaded(tx: Transition, serial: string, reply: Reply<Resu
   const candidates = answered
     ? (reply.ok ? reply.value : []).map(toReviewItem)
     : state.feed.queue.items.filter((item) => item.result.frame?.serial === serial).reverse()
+  const undecided = candidates.filter((it) => decisionsOf(state, it).open)
+  // The node marks only waiting results as superseded, so look for a newer image of an ejected view here.
+  const viewOf = ({ result }: ReviewItem) => `${result.key?.station}/${result.frame?.view}`
   const item =
-    candidates.find((candidate) => decisionsOf(state, candidate).open) ?? candidates.at(0)
+    undecided.find((it) => !decisionsOf(state, it).ejected) ??
+    undecided.find((it) => candidates.find((other) => viewOf(other) === viewOf(it)) === it) ??
+    candidates.at(0)
   if (item) {
     putResult(state, item.result)
     selectItem(tx, item.id)

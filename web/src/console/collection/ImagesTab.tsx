@@ -6,7 +6,7 @@ import type { CollectionSummary, ListProductsResponse } from '../../wire.gen.ts'
 import { LearningCards } from '../products/learning/LearningCards.tsx'
 import { ThresholdsView } from '../thresholds/ThresholdsView.tsx'
 import { Anchor } from '../ui/Anchor.tsx'
-import { ErrorText } from '../ui/layout.tsx'
+import { ErrorText, Note } from '../ui/layout.tsx'
 import { useLastKnown } from '../ui/useLastKnown.ts'
 import type { Resource } from '../ui/useResource.ts'
 import { isOpen, linkTo, type RecipeHistory, type Tab, type TabProps } from '../versions/api.ts'
@@ -79,6 +79,13 @@ function VersionChoice({
   )
 }
 
+/** On a line that only ejects, operators confirm few defects or none, so the gate depends on the engineer. */
+function NeedsBadImages({ summary: { pending, counts } }: { summary: CollectionSummary }) {
+  const text = useTexts(texts)
+  if (pending > 0 || counts.some(({ bad }) => bad > 0)) return null
+  return <Note tone="warning">{text.needsBadImages}</Note>
+}
+
 interface Props extends TabProps {
   tab: Tab
   /** The plant's taught models. Only an engineer for all lines may read them. */
@@ -136,6 +143,7 @@ export function ImagesTab({ tab, taught, onParams, onTested, ...props }: Props) 
             </div>
             {canChange && <AddImages recipe={active} canTeach={summary.taughtTools.length > 0} />}
             <TestProgress summary={summary.pending > 0 ? summary : (baseline ?? summary)} />
+            {active?.ejectOnly && <NeedsBadImages summary={summary} />}
             <Collected summary={summary} />
             {canChange && offersLimits(summary, draft) && (
               <WiderLimits key={draft} onWidened={showDraft} />

@@ -27,6 +27,7 @@ export const keys = byValue({
   budget: 'budget',
   fallback: 'fallback verdict',
   spot_check: 'spot checks',
+  eject_only: 'eject only, without review',
   review_share: 'good parts to review',
   noun: 'word for a part',
   replaces: 'successor of',

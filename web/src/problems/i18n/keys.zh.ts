@@ -29,6 +29,7 @@ export const keys: typeof en = {
   budget: '时限',
   fallback: '后备判定',
   spot_check: '抽检',
+  eject_only: '仅剔除，不复判',
   review_share: '良品复判比例',
   noun: '工件名称',
   replaces: '替代的产品',

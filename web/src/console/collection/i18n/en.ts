@@ -5,6 +5,7 @@ export const en = {
   tested: 'Tested version',
   activeVersion: 'Active version',
   draft: (n: number) => `Draft ${n}, not released`,
+  needsBadImages: 'The line only ejects, so the gate needs bad images from you to test a change.',
   reviewDraft: 'See what the draft changes',
   labels: {
     good: 'Good',

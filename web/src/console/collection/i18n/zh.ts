@@ -4,6 +4,7 @@ export const zh: typeof en = {
   tested: '被测版本',
   activeVersion: '当前版本',
   draft: (n) => `草稿 ${n}，未发布`,
+  needsBadImages: '产线仅剔除，因此发布检查需要您提供不良品图像来测试更改。',
   reviewDraft: '查看草稿的更改',
   labels: {
     good: '良品',

@@ -69,6 +69,10 @@ function Limits() {
   })
   return (
     <fieldset disabled={readOnly}>
+      <Card title={text.failedParts}>
+        <FlagSetting label={text.ejectOnly} path={['eject_only']} />
+        {recipe.eject_only === true && <Note tone="warning">{text.ejectOnlyHint}</Note>}
+      </Card>
       <Card title={text.time}>
         <div className="pair">
           <NumberSetting

@@ -83,7 +83,7 @@ export const en = {
   },
   escapes: {
     unknown:
-      'The share of missed defects is unknown. To find out, have operators decide spot checks.',
+      'The share of missed defects is unknown. To find out, decide spot checks and flagged parts, including ejected ones.',
     rate: (value: string, low: string, high: string) => `${value} % (${low} – ${high} %)`,
     current: (rate: string) => `Missed today, by spot checks: ${rate}.`,
     proposed: (rate: string) => `As proposed: ${rate}.`,

@@ -76,7 +76,7 @@ export const zh: typeof en = {
     undecidedReleased: '未复判且不再报出',
   },
   escapes: {
-    unknown: '漏检率未知。如需得知，请让复判员复判抽检。',
+    unknown: '漏检率未知。如需得知，请复判抽检和报出的工件，包括已剔除的工件。',
     rate: (value, low, high) => `${value} %（${low} – ${high} %）`,
     current: (rate) => `按抽检估计的当前漏检率：${rate}。`,
     proposed: (rate) => `采用建议值后：${rate}。`,

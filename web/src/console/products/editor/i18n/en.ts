@@ -138,6 +138,10 @@ export const en = {
   width: 'Width, px',
   height: 'Height, px',
   refuseRepeated: 'Refuse an image that equals the one before (frozen camera)',
+  failedParts: 'Parts that fail for a defect',
+  ejectOnly: 'Eject only, without review',
+  ejectOnlyHint:
+    'Nobody confirms these defects, so the gate needs bad images from you to test a change. Add them on the tab Images.',
   defectsAndImages: 'Defects and good parts',
   maxDefects: 'Fail with more defects than',
   scale: 'Scale, px per mm',

@@ -48,7 +48,7 @@ export const en = {
   atLeast: (percent: string, returned: number) =>
     `At least ${percent} % of the defects have passed. Parts that came back as defective: ${returned}.`,
   decideSpotChecks:
-    'Flagged parts alone do not show what is missed. To find out, decide more spot checks and flagged parts.',
+    'Flagged parts alone do not show what is missed. To find out, decide more spot checks and flagged parts, including ejected ones.',
   noSpotChecks:
     'Nobody sees the parts that pass. To measure the rates, turn on spot checks under Checks, Advanced.',
   threshold: (score: string) =>

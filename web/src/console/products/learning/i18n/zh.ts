@@ -43,7 +43,7 @@ export const zh: typeof en = {
     `报出图像 ${called}，已复判 ${calls}。合格图像 ${passed}，已抽检 ${checks}。`,
   checksWait: (n) => `待复判的抽检：${n}。`,
   atLeast: (percent, returned) => `至少 ${percent} % 的缺陷已漏检。退回的不良品：${returned}。`,
-  decideSpotChecks: '仅凭报出的工件无法得知漏检率。请复判更多抽检和报出的工件。',
+  decideSpotChecks: '仅凭报出的工件无法得知漏检率。请复判更多抽检和报出的工件，包括已剔除的工件。',
   noSpotChecks: '合格工件无人查看。如需测量比率，请在“检查项”的“高级”中开启抽检。',
   threshold: (score) => `按示教的分数标度，阈值为 ${score}。阈值已内置：此模型从 0.5 起报出。`,
   reviewShare: (percent, parts) =>

@@ -1,0 +1,29 @@
+package inspection
+
+import "slices"
+
+// SkipsReview returns the value of Judgement.EjectOnly for j, which was judged with the recipe r (ADR 0160). It is true
+// if the recipe has the key eject_only, and j fails for a called defect. A fallback verdict and an unfit image always
+// need review, because a dim lamp, for example, would otherwise scrap good parts unnoticed. The receiver may be nil.
+func (r *Recipe) SkipsReview(j *Judgement) bool {
+	return r != nil && r.EjectOnly && j.Verdict == Fail && j.judgesItsPart() && len(j.Called()) > 0 && !j.HasImageFault()
+}
+
+// isEjected reports whether Judgement.EjectOnly keeps a frame out of the review queue. It takes the same arguments as
+// Effective.
+//
+// The mark covers only its own judgement, so a frame that also got a fallback verdict still needs review. The frame
+// also needs review if an operator has dismissed the failing defect, and a defect with the verdict REVIEW remains.
+func isEjected(js []Judgement, announced []Announcement, ds []Disposition) bool {
+	marked := false
+	for _, j := range js {
+		if j.SpotCheck || j.Kind.Counts() && !j.EjectOnly {
+			return false
+		}
+		marked = marked || j.EjectOnly
+	}
+	hasOtherCause := func(a Announcement) bool {
+		return a.Verdict != Fail || a.Source == SourceFallback || a.Source == SourceCamera
+	}
+	return marked && !slices.ContainsFunc(announced, hasOtherCause) && Effective(js, announced, ds).Verdict == Fail
+}
