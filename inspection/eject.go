@@ -6,7 +6,8 @@ import "slices"
 // if the recipe has the key eject_only, and j fails for a called defect. A fallback verdict and an unfit image always
 // need review, because a dim lamp, for example, would otherwise scrap good parts unnoticed. The receiver may be nil.
 func (r *Recipe) SkipsReview(j *Judgement) bool {
-	return r != nil && r.EjectOnly && j.Verdict == Fail && j.judgesItsPart() && len(j.Called()) > 0 && !j.HasImageFault()
+	return r != nil && r.EjectOnly && j.Verdict == Fail && j.judgesItsPart() && len(j.Called()) > 0 &&
+		!j.HasImageFault()
 }
 
 // isEjected reports whether Judgement.EjectOnly keeps a frame out of the review queue. It takes the same arguments as

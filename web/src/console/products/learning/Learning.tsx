@@ -264,11 +264,13 @@ function Candidate({ report }: { report: LearningReport }) {
         <p>{facts.filter(Boolean).join(' ')}</p>
       </Fold>
       {callsFewer && <p className="hint">{text.callsFewer}</p>}
-      {[...report.notes.map((it) => inPageWords(it)), ...(report.version ? changes : [])].map((note) => (
-        <p key={note} className="hint">
-          {note}
-        </p>
-      ))}
+      {[...report.notes.map((it) => inPageWords(it)), ...(report.version ? changes : [])].map(
+        (note) => (
+          <p key={note} className="hint">
+            {note}
+          </p>
+        ),
+      )}
     </>
   )
 }
