@@ -58,7 +58,7 @@ test('a region is divided and taught, and a defect names its row and column', as
     .setInputFiles(filesIn(node.path('covers/good')).slice(0, 12))
   await review.dialog.getByRole('button', { name: 'Teach', exact: true }).click()
   await expect(review.dialog).toContainText('Taught from')
-  await expect(review.dialog).toContainText(/9 regions.*pushes the threshold up/)
+  await expect(review.dialog).toContainText(/9 areas.*pushes the threshold up/)
   await auditConsole(review, 'grid-taught', { quick: true })
   await review.button('Done').click()
 
