@@ -112,7 +112,9 @@ func TestCachedCropNeedsNoCutterAndBelongsToItsAlignment(t *testing.T) {
 		symmetry int // Teaching proposes 1 for a part without symmetry, and a saved recipe then has 0.
 		cutters  int
 	}{{0, 1, 1}, {0, 1, 0}, {0, 0, 0}, {5, 0, 1}} {
-		cutter := NewCutter(inspection.ReferenceSpec{MaxShiftPx: c.maxShift, Symmetry: c.symmetry}, cache)
+		ref := inspection.ReferenceSpec{MaxShiftPx: c.maxShift}
+		ref.Symmetry = c.symmetry
+		cutter := NewCutter(ref, cache)
 		crops, _, err := cutter.SurfaceCrops(frame, "", false, image.Rect(0, 0, 32, 32))
 		if len(must(crops, err)) != 1 || len(cutter.idle) != c.cutters {
 			t.Errorf("call %d has used %d cutters, want %d", i, len(cutter.idle), c.cutters)
