@@ -62,9 +62,8 @@ func (c *Coordinator) commit(
 		Part:       f.job.Recipe.PartSpec(),
 		SerialRead: serialRead,
 	}}
-	for i := primary + 1; i < len(rec.Judgements); i++ {
-		rule := new(rec.Judgements[i])
-		entries = append(entries, inspection.Entry{Key: frame.Key, Judgement: rule, Simulated: frame.Simulated})
+	for _, rule := range rec.Judgements[primary+1:] {
+		entries = append(entries, inspection.Entry{Key: frame.Key, Judgement: &rule, Simulated: frame.Simulated})
 	}
 	entries = append(entries, announcementEntries(frame.Key, announced, frame.Simulated)...)
 	took, err := c.committer.commit(entries, c.commitBy(f.job))
