@@ -27,7 +27,7 @@ tools:
     model: cap
     sort: [{name: blue, number: 1, pass: true}, {name: red, number: 2}]
   level:
-    gauge: {measure: position, unit: px, nominal: 30, tolerance: 4, direction_deg: 90, object: dark,
+    gauge: {measure: position, unit: px, nominal: 60, tolerance: 4, direction_deg: 90, object: dark,
             grey_outside: [150, 255], caliper: {pick: first, min_contrast: 40, min_agreement: 60}}
   juice:
     colour_area: {hue: [340, 20], saturation: [50, 100], brightness: [50, 255], min: 80}
