@@ -16,7 +16,7 @@ export const objections: typeof en = {
   GATE_REFUSES_IMAGES: (p) => `它拒绝判定 ${p.count} 张有已确认缺陷的图像，例如因为尺寸不符。`,
   GATE_CHANGES_CLASSES: (p) =>
     `当前版本分类正确的 ${p.count} 张图像会被分到错误的类别：${p.images}`,
-  GATE_CLASS_IMAGES_GONE: (p) => `部分零件的图像已不存在，因此未检查其类别：${p.parts}`,
+  GATE_CLASS_IMAGES_GONE: (p) => `部分工件的图像已不存在，因此未检查其类别：${p.parts}`,
   GATE_IMAGES_GONE: (p) => `有 ${p.count} 个已确认缺陷的图像已丢失，未作检查：${p.parts}`,
   GATE_IMAGES_EXCLUDED: (p) =>
     `${p.by} 将 ${p.count} 张图像移出了发布规则的统计（${p.images}）。原因：${p.reason}`,
