@@ -162,7 +162,7 @@ func notesOnSamples(req NewProduct, frames []frame, screened []worker.ScreenedIm
 		notes = append(notes, notTaught("the image is reserved for testing", reserved))
 	}
 	if len(unfit) > 0 {
-		notes = append(notes, notTaught("the image or a region is unusable, unlike the others, or needs a box", unfit))
+		notes = append(notes, notTaught("the image is unusable or unlike the others, or its defect has no box", unfit))
 	}
 	return notes
 }

@@ -48,8 +48,11 @@ function reportTexts(): void {
   }).observe(document, { subtree: true, childList: true, characterData: true })
 }
 
+/** A command must be shown as it is typed, for example with the model gum@1. */
+const quotedCommand = /(['"`])assayd? .*?\1/g
+
 const textFaults = ({ text, isMessage }: { text: string; isMessage: boolean }) => [
-  ...brokenRules(notations, text),
+  ...brokenRules(notations, text.replaceAll(quotedCommand, '')),
   ...(isMessage ? wordFaults(text) : []),
 ]
 
