@@ -191,7 +191,8 @@ test('a brightness tool is set in its form, and an operator sees its value', asy
   await review.button('Advanced').click()
   await page.getByLabel('Eject only, without review').check()
   await expect(page.getByText('the gate needs bad images from you')).toBeVisible()
-  await auditConsole(review, 'product-eject', { quick: true })
+  await expectVerdict(page, 'FAIL')
+  await review.screenshot('product-eject')
 
   await saveAndRelease(page, 'check the plate')
   await page.goto(`${node.url}#products/lid/images`)
