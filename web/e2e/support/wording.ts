@@ -49,10 +49,11 @@ function reportTexts(): void {
 }
 
 /** A command must be shown as it is typed, for example with the model gum@1. */
-const quotedCommand = /(['"`])assayd? .*?\1/g
+const withoutModelsInCommands = (text: string) =>
+  text.replaceAll(/(['"`])assayd? .*?\1/g, (command) => command.replaceAll(/\S+@\d+/g, ''))
 
 const textFaults = ({ text, isMessage }: { text: string; isMessage: boolean }) => [
-  ...brokenRules(notations, text.replaceAll(quotedCommand, '')),
+  ...brokenRules(notations, withoutModelsInCommands(text)),
   ...(isMessage ? wordFaults(text) : []),
 ]
 
