@@ -54,8 +54,11 @@ func (b *memoryBank) findSubstitutes(skipped []int, cutoff float64, earlier []su
 // addSubstitutes updates the held-out distances of the given images with the substitutes for each image's part.
 func (b *memoryBank) addSubstitutes(ctx context.Context, images []int, substitutes []substitute) error {
 	b.substitutes = append(b.substitutes, substitutes...)
-	// Blocks of the bank's size need no more memory than a search of the bank does.
-	for block := range slices.Chunk(substitutes, len(b.members)) {
+	// An image is compared with a whole block, but needs only the substitutes for its own part. Sorting them by part
+	// lets each image skip nearly all blocks.
+	const blockSize = 128
+	byPart := func(a, b substitute) int { return a.HeldOutPart - b.HeldOutPart }
+	for block := range slices.Chunk(slices.SortedStableFunc(slices.Values(substitutes), byPart), blockSize) {
 		indices := make([]int, len(block))
 		columnsFor := map[int][]int{}
 		for k, s := range block {

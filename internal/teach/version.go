@@ -15,6 +15,7 @@ import (
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -84,7 +85,7 @@ func (m *Model) Version(
 		entry.Missed = d.Score < ProposedScore
 		keep(d.Resized, entry)
 	}
-	if err := addPNGs(ctx, files, t.Images, images, m.basePNGs); err != nil {
+	if err := addPNGs(ctx, cfg.Cache, files, t.Images, images, m.basePNGs); err != nil {
 		return nil, t, err
 	}
 	set, err := m.goldenSet(ctx, cfg, files, learned)
@@ -98,9 +99,10 @@ func (m *Model) Version(
 }
 
 // addPNGs adds each image to `files`, under the name in the corresponding entry. It encodes only the images that have
-// no file in `known`.
+// no file in `known` or in the cache.
 func addPNGs(
 	ctx context.Context,
+	cache *diskcache.Cache,
 	files map[string][]byte,
 	entries []models.TrainingImage,
 	images []*image.NRGBA,
@@ -108,8 +110,10 @@ func addPNGs(
 ) error {
 	encoded := make([][]byte, len(images))
 	err := parallel.Try(ctx, len(images), func(_ *struct{}, i int) (err error) {
-		if encoded[i] = known[images[i]]; encoded[i] == nil {
-			encoded[i], err = quickPNG(images[i])
+		im := images[i]
+		if encoded[i] = known[im]; encoded[i] == nil {
+			key := diskcache.KeyOf("PNG", im.Rect, im.Stride, im.Pix)
+			encoded[i], err = diskcache.Memoize(cache, key, func() ([]byte, error) { return quickPNG(im) })
 		}
 		return err
 	})
