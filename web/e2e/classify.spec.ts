@@ -160,6 +160,9 @@ test('caps are sorted, and a new kind is taught from unsure parts', async ({
     await expect(dialog(page)).toContainText('Tick each class that passes.')
     await passes(page, 'Blue').check()
     await passes(page, 'Red').check()
+    // The visible crops are drawn one after another, and a canvas is 1 px wide until then.
+    const firstRows = (await dialog(page).locator('canvas').all()).slice(0, 18)
+    for (const crop of firstRows) await expect(crop).not.toHaveAttribute('width', '1')
     await audit(review, 'classify-examples')
     await teach(review)
     await review.button(/^No cap → No cap/).click()

@@ -38,6 +38,13 @@ regions:
 tools: {cap: {model: halves, sort: [{name: red, number: 5, pass: true}, {name: green, number: 9, pass: true}]}}
 `
 
+const rimRecipe = `name: rim
+budget: 60s
+image: {size: [128, 128]}
+regions: [{name: left, tool: surface, box: [0, 0, 64, 128]}]
+tools: {surface: {model: rim, classes: {"*": {review_at: 0.5}}}}
+`
+
 // typeNextSteps runs the commands that "./assayd teach" has printed for a running node, in a shell whose working
 // directory is dir. It returns their output.
 func typeNextSteps(t *testing.T, n *testutil.Node, dir, printed string) string {
@@ -126,4 +133,9 @@ func TestClassifierIsTaughtFromFoldersAndItsClassIsRecorded(t *testing.T) {
 			"--name=lid", recipes, "--size=128", "--align=none", "--cycle-time=1m")
 		testutil.WantText(t, typeNextSteps(t, n, dir, printed), want)
 	}
+
+	// They also work for a surface model that is taught on a region of an existing recipe.
+	testutil.WriteFile(t, filepath.Join(dir, "rim.yaml"), rimRecipe)
+	printed := teachFrom(filepath.Join(caps, "red/all"), "--recipe=rim.yaml", "--size=128", "--cycle-time=1m")
+	testutil.WantText(t, typeNextSteps(t, n, dir, printed), "rim: revision 1 is active")
 }

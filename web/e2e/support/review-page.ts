@@ -176,9 +176,11 @@ export class ReviewPage {
   async screenshot(name: string): Promise<void> {
     if (!screenshotDir) return
     await this.page.mouse.move(0, 0)
-    await this.page.waitForFunction(() =>
-      [...document.images].every((image) => image.complete || image.loading === 'lazy'),
-    )
+    await this.page.waitForFunction(() => {
+      // A lazy image outside the window would never load, and one inside it may still be blank.
+      for (const image of document.images) image.loading = 'eager'
+      return [...document.images].every((image) => image.complete)
+    })
     await this.page.screenshot({ path: join(screenshotDir, `${name}.png`) })
   }
 }
