@@ -156,14 +156,18 @@ func (t *TrainTask) describeFirst(
 // background.
 func (t *TrainTask) describeInput(m *teach.Model, out *Trained) error {
 	r := &out.Report
-	background := m.Background()
-	for i, im := range out.Screened {
-		out.Screened[i].GuessOnBackground = slices.Contains(background.Guesses, im.Name)
-	}
 	r.MaxAngleDeg = out.Alignment.AngleLimit()
 	r.Painted = out.Alignment.Reference.PaintBackground ||
 		t.For != nil && t.For.PaintsFor(t.regionOf(t.New[0].Frame).Tool)
-	r.BackgroundVaries = background.Outline != nil && !out.Alignment.Crops() && !r.Painted
+	seesBackground := !out.Alignment.Crops() && !r.Painted
+	var background teach.Background
+	if seesBackground || len(m.Defects) > 0 { // The analysis reads every image, so it runs only if its result is used.
+		background = m.Background()
+	}
+	for i, im := range out.Screened {
+		out.Screened[i].GuessOnBackground = slices.Contains(background.Guesses, im.Name)
+	}
+	r.BackgroundVaries = background.Outline != nil && seesBackground
 	if r.BackgroundVaries && t.For == nil && len(m.Frames) == 1 {
 		r.Outline = background.Outline
 	}
