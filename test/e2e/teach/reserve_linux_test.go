@@ -128,16 +128,13 @@ func (n *fullNode) assay(args ...string) *exec.Cmd {
 
 // run runs a command on the small disk while frames arrive.
 func (n *fullNode) run(name string, keepsMiB int64, cmd *exec.Cmd) {
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
 	cmd.Dir = n.disk.Dir
 	cmd.Env = append(cmd.Env, n.Env...)
-	cmd.SysProcAttr = testutil.ChildAttributes()
 	n.atReserve(name, keepsMiB, func() {
-		check(cmd.Start())
+		process := testutil.StartProcess(n.t, cmd)
 		n.sendFrames()
-		if err := cmd.Wait(); err != nil {
-			n.t.Fatalf("%s: %v\n%s", name, err, &stderr)
+		if process.Wait() != 0 {
+			n.t.Fatalf("%s: %v", name, process.State())
 		}
 	})
 }
