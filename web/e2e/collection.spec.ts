@@ -114,7 +114,9 @@ test('images are tested, relabelled, collected and taught on one tab', async ({
     await expect(page.getByRole('table', { name: 'At this threshold' })).toBeVisible()
     await expect(review.section('Operators’ decisions')).toBeVisible()
     await expect(page.getByText(/^Missed \d of/)).toBeVisible()
-    expect(await wordsShown(page)).toBeLessThanOrEqual(200)
+    const words = await wordsShown(page)
+    process.stdout.write(`${words} words on the tab Images\n`)
+    expect(words).toBeLessThanOrEqual(200)
   })
 
   await test.step('a new model and its threshold are one release', async () => {

@@ -111,4 +111,9 @@ export async function auditConsole(
   await page.setViewportSize(tablet)
   await auditBothThemes(`${view}-tablet`)
   await page.setViewportSize(size)
+  // An image's marks follow the new size one frame later, and the test may read their places next.
+  await page.evaluate(async () => {
+    await new Promise(requestAnimationFrame)
+    await new Promise(requestAnimationFrame)
+  })
 }
