@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
+	"github.com/assay-vision/assay/internal/testutil/poll"
 )
 
 // factory is a test store with three stations. AOI and TWIN use the same recipe, and FINAL uses a different one.
@@ -112,6 +113,19 @@ func (f *factory) decide(key inspection.FrameKey, kind inspection.DispositionKin
 	d.ID = fmt.Sprint(r.Revision)
 	_, err = f.s.Dispose(background, key.ID(), d)
 	return err
+}
+
+// goLive switches a station to production, and waits until the interlock no longer refuses its parts for setup mode.
+// The interlock refuses while the switch lies within the uncertainty of the store's clock. On a busy machine, that
+// uncertainty can exceed the margin for which ChangeMode waits.
+func (f *factory) goLive(station string) {
+	f.t.Helper()
+	f.must(f.s.ChangeMode(background, modeChange(station, inspection.ModeProduction)))
+	for began := time.Now(); f.s.InSetup("L1", station); time.Sleep(time.Millisecond) {
+		if time.Since(began) > poll.Timeout {
+			f.t.Fatalf("%s stays in setup mode", station)
+		}
+	}
 }
 
 func (f *factory) repair(serial, station string) {
@@ -248,7 +262,7 @@ var findingScenarios = map[string]func(f *factory){
 		f.inspect("AOI", "", bad, asView("x", "bottom"))
 		f.inspect("AOI", "CODED", good, asView("x", "top"))
 		f.inspect("AOI", "GOOD", good)
-		f.must(f.s.ChangeMode(background, modeChange("AOI", inspection.ModeProduction)))
+		f.goLive("AOI")
 		f.must(f.s.Commit(background, late))
 		f.passesAt("A", "TWIN")
 		f.passesAt("LATE", "")
