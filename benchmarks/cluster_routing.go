@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -65,6 +66,41 @@ func unequalNodes(ctx context.Context, s *suite) error {
 	row.Raw = fmt.Sprintf("%.3f in time", spreadOf(turns).Median)
 	row.note("%.3f in time, within %v", spreadOf(routed).Median, 10*sampleDelay)
 	s.add(row)
+	return nil
+}
+
+// fastNode measures the fraction of frames that are inspected in time if seven nodes have the cameras, and only an
+// eighth node is fast enough for the budget.
+func fastNode(ctx context.Context, s *suite) error {
+	const (
+		slowNodes = 7
+		rate      = 35 // frames a second at all cameras together
+	)
+	delays := append(slices.Repeat([]time.Duration{15 * sampleDelay}, slowNodes), sampleDelay/2)
+	nodes, stopAll, err := s.startCluster(ctx, delays...)
+	defer stopAll()
+	if err != nil {
+		return err
+	}
+	// These nodes do not profile their model when they start, so each needs some frames to learn its own speed.
+	if _, _, err := sendRoundRobin(ctx, nodes, make(loadgen.Schedule, 4*len(nodes)), stayingOptions()); err != nil {
+		return err
+	}
+	o := clusterOptions()
+	o.Budget = 10 * sampleDelay
+	var shares []float64
+	for round := range s.Pairs {
+		table, err := loadgen.Poisson(rate, 2*s.Unit, uint64(round+1))
+		if err != nil {
+			return err
+		}
+		good, _, err := sendRoundRobin(ctx, nodes[:slowNodes], table, o)
+		if err != nil {
+			return err
+		}
+		shares = append(shares, good)
+	}
+	s.add(rowOf(idFastNode, "7 slow nodes with cameras and a fast one: judged in time", Bar{Guard: 0.97}, "", shares...))
 	return nil
 }
 

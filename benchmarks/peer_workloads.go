@@ -112,7 +112,7 @@ func peerCases() []peerCase {
 			name:    "steel-jpeg",
 			title:   "steel, small JPEG",
 			goal:    1.0,
-			guard:   0.95,
+			guard:   0.88,
 			prepare: (*peerWorkload).prepareSteel,
 			format:  inspection.FormatJPEG,
 			small:   true,

@@ -107,6 +107,7 @@ const (
 	idClusterScaling    = "cluster-scaling"
 	idForwardingLatency = "forwarding-latency"
 	idUnequalNodes      = "unequal-nodes"
+	idFastNode          = "fast-node"
 	idSlowNode          = "slow-node"
 	idIdleStatements    = "idle-statements"
 	idOpenReader        = "open-reader"
@@ -130,6 +131,7 @@ func benchmarks() []benchmark {
 			cluster: true,
 		},
 		{id: idUnequalNodes, run: unequalNodes, cluster: true},
+		{id: idFastNode, run: fastNode, cluster: true},
 		{id: idSlowNode, run: slowNode, cluster: true},
 		{id: idIdleStatements, run: idleStatements, cluster: true},
 		{id: idOpenReader, run: openReader, cluster: true},

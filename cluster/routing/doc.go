@@ -1,8 +1,12 @@
 // Package routing balances load in a cluster by forwarding each frame to the node that is expected to finish it first.
 //
-// For each frame, Router compares this node with two other nodes chosen at random (the "power of two choices"). Each
-// node's replies include a forecast of how soon it could finish another frame. The router stores the latest forecast as
-// a "quote", and adjusts it for frames in flight and network latency (peerstate.go).
+// For each frame, Router compares this node with two peers (the "power of two choices"), and with one peer that is
+// clearly faster (choice.go). It draws them at random from the peers that are fast enough for the frame's budget, in
+// proportion to their throughput (ranking.go).
+//
+// Each reply of a peer includes a forecast of how soon the peer could finish another frame. A probe is a request without
+// an image, which asks only for that forecast. The router stores the latest forecast as a "quote", and adjusts it for
+// frames in flight and network latency (peerstate.go).
 //
 // If the chosen node refuses the frame, fails or stops responding, this node inspects the frame itself (forward.go).
 // Either way, the result is recorded by the node that the camera sent the frame to.

@@ -99,7 +99,7 @@ func (t *route) probeGrace() time.Duration { return t.expectedTime/2 + overdueGr
 func (r *Router) probeOverdue(t *route, job inspection.Job) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.probe(t.peer, t.quote, &t.peer.probes, job, time.Now())
+	r.probe(t.ranking, t.peer, t.quote, job, time.Now())
 }
 
 // suspendIfSilent stops forwarding frames to p if p has not replied since the given time. It returns true in that case.
@@ -139,7 +139,9 @@ func (r *Router) callPeer(ctx context.Context, job inspection.Job, t *route) att
 		r.suspend(t.peer, err.Error())
 		return attemptResult{err: err}
 	}
-	t.peer.recordForecast(t.quote, answer.forecast, now)
+	if t.peer.recordForecast(t.quote, answer.forecast, now) {
+		t.ranking.invalidate()
+	}
 	t.quote.latency = max(now.Sub(start)-answer.took, 0)
 	t.quote.latencyAt = now
 	if answer.refusal != "" {

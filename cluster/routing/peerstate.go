@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/assay-vision/assay/cluster"
@@ -26,6 +27,10 @@ const (
 // workloadKey contains the digests of a recipe and a model. Frames with the same key are assumed to take about the same
 // time to inspect.
 type workloadKey struct{ recipe, model string }
+
+func workloadOf(job inspection.Job) workloadKey {
+	return workloadKey{job.Recipe.Digest, job.Model.Digest}
+}
 
 // backlog tracks the unfinished frames that the router has assigned to one node, local or remote. It measures them by
 // how long they will delay later frames.
@@ -64,7 +69,6 @@ type peerState struct {
 	lastReply time.Time // time of the last reply
 	// suspended is set after a timeout or a failed call. The peer then gets no frames until it replies again.
 	suspended bool
-	probes    probeLimit
 	backlog   backlog
 	// totalSent is the sum of the estimated processing times of all frames ever forwarded to the peer.
 	totalSent time.Duration
@@ -73,7 +77,10 @@ type peerState struct {
 
 // quote is a peer's latest forecast of how soon it could finish a frame with a given recipe and model.
 type quote struct {
-	forecast   inspection.Forecast
+	forecast inspection.Forecast
+	// best has the shortest times of all forecasts that the peer has made on its present devices.
+	best       inspection.Forecast
+	replied    bool              // replied is true once the peer has replied, even if it had no forecast.
 	devices    cluster.DeviceSet // the peer's devices at the time of the forecast
 	receivedAt time.Time
 	// totalSentThen is the value of peerState.totalSent when the forecast arrived. It is used to work out how much work
@@ -85,9 +92,17 @@ type quote struct {
 	// not try the peer again until that set changes.
 	readyAtRefusal cluster.ReadySet
 	refused        bool
-	// probes rate-limits how often the peer is asked for a new latency forecast after its devices change, as when a GPU
-	// fails. Each recipe has its own limit, so that a busy recipe cannot starve the others.
+	// probes limits how often the peer is asked for a new forecast. Each recipe has its own limit, so that a busy
+	// recipe cannot starve the others.
 	probes probeLimit
+}
+
+// askedAt returns when the peer last sent a forecast or was asked for one.
+func (q *quote) askedAt() time.Time {
+	if q.receivedAt.After(q.probes.last) {
+		return q.receivedAt
+	}
+	return q.probes.last
 }
 
 // probeLimit limits the rate of probes, which ask a peer for a new forecast. Only one probe may be in flight, and
@@ -154,20 +169,27 @@ func (p *peerState) forecast(q *quote, local inspection.Forecast, now time.Time)
 }
 
 // recordForecast caches the forecast from a peer's reply in q. The reply proves that the peer is alive, so a suspended
-// peer may receive frames again.
-func (p *peerState) recordForecast(q *quote, f inspection.Forecast, now time.Time) {
+// peer may receive frames again. The result is true if the peer's place in the ranking may have changed.
+func (p *peerState) recordForecast(q *quote, f inspection.Forecast, now time.Time) (rankChanged bool) {
 	p.lastReply = now
 	p.suspended = false
+	wasNew := !q.replied
+	previous := q.best
+	q.replied = true
 	if p.hasOtherDevices(q) {
 		q.devices = p.member.Devices
 		q.forecast = inspection.Forecast{}
+		q.best = inspection.Forecast{}
 		q.receivedAt = time.Time{}
 	}
 	if f.Known() {
+		best := cmp.Or(q.best, f)
+		q.best = inspection.Forecast{Takes: min(best.Takes, f.Takes), Each: min(best.Each, f.Each)}
 		q.forecast = f
 		q.receivedAt = now
 		q.totalSentThen = p.totalSent
 	}
+	return wasNew || q.best != previous
 }
 
 // recordRefusal notes that a peer answered "model not ready" while advertising the recipes in `ready`. The router then

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -17,16 +16,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-const (
-	// candidates is how many randomly chosen peers are considered for each frame (the "power of two choices"). If all
-	// peers were considered, every node would pick the same peer and overload it.
-	candidates = 2
-	// minGain is how much time forwarding a frame must save, as a fraction of the local processing time. A smaller
-	// saving is not worth the extra CPU time on both nodes.
-	minGain = 1.0 / 8
-	// probeTimeout is the timeout for asking a peer how soon it could finish a frame.
-	probeTimeout = 2 * time.Second
-)
+// probeTimeout is the timeout for asking a peer how soon it could finish a frame.
+const probeTimeout = 2 * time.Second
 
 // Engine inspects frames on this node. It can also estimate how soon a frame would be finished.
 type Engine interface {
@@ -38,7 +29,7 @@ type Engine interface {
 }
 
 // Router is an inspection.Inspector that sends each frame to the node expected to finish it first. It chooses between
-// this node and two peers picked at random. A frame is forwarded at most once, and its result is always recorded by
+// this node and a few randomly drawn peers. A frame is forwarded at most once, and its result is always recorded by
 // this node.
 type Router struct {
 	local   Engine
@@ -52,11 +43,12 @@ type Router struct {
 	stop context.CancelFunc
 	wg   sync.WaitGroup
 
-	mu      sync.Mutex
-	closed  bool
-	backlog backlog               // frames in flight on the local engine
-	peers   map[string]*peerState // by Member.ID
-	judged  map[string]uint64     // number of frames judged, by node name
+	mu       sync.Mutex
+	closed   bool
+	backlog  backlog               // frames in flight on the local engine
+	peers    map[string]*peerState // by Member.ID
+	rankings map[workloadKey]*ranking
+	judged   map[string]uint64 // number of frames judged, by node name
 }
 
 var _ inspection.Inspector = (*Router)(nil)
@@ -80,12 +72,13 @@ func NewRouter(
 ) *Router {
 	f := promauto.With(reg)
 	r := &Router{
-		local:   local,
-		members: members,
-		log:     log,
-		peers:   map[string]*peerState{},
-		judged:  map[string]uint64{},
-		dial:    func(m cluster.Member) (peer, error) { return dial(to, m) },
+		local:    local,
+		members:  members,
+		log:      log,
+		peers:    map[string]*peerState{},
+		rankings: map[workloadKey]*ranking{},
+		judged:   map[string]uint64{},
+		dial:     func(m cluster.Member) (peer, error) { return dial(to, m) },
 		frames: f.NewCounterVec(
 			prometheus.CounterOpts{
 				Name: "assay_cluster_forwarded_total",
@@ -148,8 +141,7 @@ func (r *Router) inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 	if !local.Known() {
 		return r.local.Inspect(ctx, job)
 	}
-	target := r.choose(job, local) //nolint:contextcheck // its probes outlive the frame and end with the router
-	if target != nil {
+	if target := r.choose(ctx, job, local); target != nil {
 		return r.forward(ctx, job, target)
 	}
 	defer func() {
@@ -166,71 +158,6 @@ func (r *Router) inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 //   - a frame that the camera has resent, because it may have crashed a node and could crash others.
 func mustStayLocal(job inspection.Job) bool {
 	return job.Recipe == nil || job.Repeated || job.Frame.Attempt > 1
-}
-
-// route describes the peer chosen for one frame, and how long that peer is expected to take.
-type route struct {
-	peer  *peerState
-	quote *quote
-	ready cluster.ReadySet // ready is the set of recipes that the peer advertised when it was chosen.
-	// cost is the estimated processing time that this frame adds to the peer's backlog.
-	cost            time.Duration
-	expectedLatency time.Duration
-	expectedTime    time.Duration // expected time from sending to the answer
-}
-
-// choose decides where a frame is inspected, by comparing this node with up to two random peers. It returns a route to
-// the fastest peer, or nil to keep the frame local. It also adds the frame to the chosen node's backlog.
-func (r *Router) choose(job inspection.Job, local inspection.Forecast) (best *route) {
-	members := r.members()
-	now := time.Now()
-	k := workloadKey{job.Recipe.Digest, job.Model.Digest}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	bestTime := r.backlog.finishTime(local, now) - time.Duration(minGain*float64(local.Takes))
-	sampled := 0
-	for _, i := range rand.Perm(len(members)) {
-		if sampled == candidates {
-			break
-		}
-		p := r.stateOf(&members[i], members)
-		q := p.quoteFor(k, r.local)
-		if !p.accepts(job, q) {
-			continue
-		}
-		stale := now.Sub(q.receivedAt) >= quoteTTL
-		if stale && !job.Deadline.IsZero() && p.member.Load.Wait > job.Deadline.Sub(now) {
-			continue
-		}
-		if p.conn == nil && !r.connect(p) {
-			continue
-		}
-		r.refreshQuote(p, q, job, now)
-		if p.suspended || p.hasOtherDevices(q) {
-			continue
-		}
-		sampled++
-		f := p.forecast(q, local, now)
-		latency := q.expectedLatency(job, now)
-		if done := p.backlog.finishTime(f, now) + latency; done < bestTime {
-			bestTime = done
-			best = &route{
-				peer:            p,
-				quote:           q,
-				ready:           p.member.Ready,
-				cost:            f.Each,
-				expectedLatency: latency,
-				expectedTime:    done,
-			}
-		}
-	}
-	if best == nil {
-		r.backlog.add(local.Each, now)
-		return nil
-	}
-	best.peer.backlog.add(best.cost, now)
-	best.peer.totalSent += best.cost
-	return best
 }
 
 // stateOf returns the router's state for member m, creating the state if needed. Whenever it adds a member, it also
@@ -273,29 +200,14 @@ func (r *Router) connect(p *peerState) bool {
 	return true
 }
 
-// refreshQuote asks a peer for a new forecast if the cached forecast is out of date or the peer is suspended. The
-// requests are rate-limited. The caller must hold r.mu.
-func (r *Router) refreshQuote(p *peerState, q *quote, job inspection.Job, now time.Time) {
-	switch {
-	case p.hasOtherDevices(q):
-		if q.probes.due(now) {
-			r.probe(p, q, &q.probes, job, now)
-		}
-	case p.suspended || now.Sub(q.receivedAt) >= quoteTTL:
-		if p.probes.due(now) {
-			r.probe(p, q, &p.probes, job, now)
-		}
-	}
-}
-
 // probe asks peer p how soon it could finish the job, without sending the image. It does not wait; the reply is stored
-// in q when it arrives. If an earlier probe is still running (limit.inFlight), probe does nothing. The caller must hold
-// r.mu.
-func (r *Router) probe(p *peerState, q *quote, limit *probeLimit, job inspection.Job, now time.Time) {
-	if r.closed || limit.inFlight {
+// in q when it arrives. If an earlier probe for q is still in flight, probe does nothing. The caller must hold r.mu.
+func (r *Router) probe(k *ranking, p *peerState, q *quote, job inspection.Job, now time.Time) {
+	if r.closed || q.probes.inFlight {
 		return
 	}
-	*limit = probeLimit{last: now, inFlight: true}
+	q.probes = probeLimit{last: now, inFlight: true}
+	k.probes++
 	conn := p.conn
 	ready := p.member.Ready
 	withImage := r.local.Forecast(job)
@@ -307,12 +219,16 @@ func (r *Router) probe(p *peerState, q *quote, limit *probeLimit, job inspection
 		answer, err := r.judgeGuarded(ctx, conn, job, 0, true)
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		limit.inFlight = false
+		q.probes.inFlight = false
+		k.probes--
+		k.probeEnds.Notify()
 		if err != nil {
 			return
 		}
 		q.recordRefusal(answer.refusal, ready)
-		p.recordForecast(q, scaleForecast(answer.forecast, withImage, withoutImage), time.Now())
+		if p.recordForecast(q, scaleForecast(answer.forecast, withImage, withoutImage), time.Now()) {
+			k.invalidate()
+		}
 	})
 }
 

@@ -27,6 +27,10 @@ type fakeNode struct {
 	latency      time.Duration // network time per frame
 	probeLatency time.Duration
 	devices      []inspection.DeviceStatus
+	untimed      bool // untimed keeps the node from making forecasts before its first frame.
+	// dropsLate makes a peer refuse a frame that cannot be in time. Like the real scheduler, the peer refuses only at
+	// the last moment, when the sender can no longer help. Without dropsLate, a peer ignores deadlines.
+	dropsLate bool
 
 	mu      sync.Mutex
 	free    []time.Time // when each thread becomes free
@@ -56,13 +60,15 @@ func (n *fakeNode) counts() (frames, questions int) {
 }
 
 func (n *fakeNode) earliestThread() int {
-	return slices.IndexFunc(n.free,
-		func(t time.Time) bool { return t.Equal(slices.MinFunc(n.free, time.Time.Compare)) })
+	return slices.Index(n.free, slices.MinFunc(n.free, time.Time.Compare))
 }
 
 func (n *fakeNode) Forecast(inspection.Job) inspection.Forecast {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.untimed && n.frames == 0 {
+		return inspection.Forecast{}
+	}
 	return inspection.Forecast{
 		Wait:  max(time.Until(n.free[n.earliestThread()]), 0),
 		Takes: n.takes,
@@ -70,21 +76,29 @@ func (n *fakeNode) Forecast(inspection.Job) inspection.Forecast {
 	}
 }
 
-func (n *fakeNode) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
+// enqueue books a thread for one frame, unless the frame would end after the deadline.
+func (n *fakeNode) enqueue(deadline time.Time) (end time.Time, inTime bool) {
 	n.mu.Lock()
+	defer n.mu.Unlock()
 	n.frames++
 	i := n.earliestThread()
-	end := n.free[i]
+	end = n.free[i]
 	if end.Before(time.Now()) {
 		end = time.Now()
 	}
 	end = end.Add(n.takes)
-	if !job.Deadline.IsZero() && end.After(job.Deadline) {
-		n.mu.Unlock()
-		return inspection.Judgement{}, inspection.ErrDeadline
+	if !deadline.IsZero() && end.After(deadline) {
+		return end, false
 	}
 	n.free[i] = end
-	n.mu.Unlock()
+	return end, true
+}
+
+func (n *fakeNode) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
+	end, inTime := n.enqueue(job.Deadline)
+	if !inTime {
+		return inspection.Judgement{}, inspection.ErrDeadline
+	}
 	select {
 	case <-time.After(time.Until(end)):
 		return inspection.Judgement{Verdict: inspection.Fail, Node: n.name}, nil
@@ -132,8 +146,15 @@ func (n *fakeNode) judge(
 		return reply{refusal: refuses, forecast: n.Forecast(job)}, nil
 	case !probeOnly:
 		start := time.Now()
-		job.Deadline = time.Time{} // the fake peer ignores deadlines
+		if !n.dropsLate {
+			job.Deadline = time.Time{}
+		}
 		r.judgement, err = n.Inspect(ctx, job)
+		if errors.Is(err, inspection.ErrDeadline) {
+			time.Sleep(time.Until(job.Deadline) - n.Forecast(job).Takes)
+			r.refusal = inspection.ReasonDeadline
+			err = nil
+		}
 		r.took = time.Since(start)
 	}
 	r.forecast = n.Forecast(job)
@@ -251,7 +272,13 @@ func TestRouterSamplesTwoEligiblePeers(t *testing.T) {
 			f.members[0].Draining = true
 			f.members[1].Ready = cluster.ReadySet{}
 			f.members[2].Protocol++
-			f.members[3].Load.Wait = 60 * ms // Make this peer's queue longer than the frame's time budget of 50 ms.
+			nodes[3].takes = 60 * ms // This peer is too slow for the frame's time budget of 50 ms.
+			// The first frame makes the router ask all peers for their speed. Count only the second frame's probes.
+			f.inspect(t, job(50*ms))
+			time.Sleep(quoteTTL)
+			for _, node := range nodes[3:] {
+				node.set(func() { node.probes = 0 })
+			}
 			f.occupyLocal(10 * ms)
 			f.inspect(t, job(50*ms))
 			n := 0
@@ -490,9 +517,9 @@ func TestSupplyCountsPeersThatCouldBeInTime(t *testing.T) {
 		f.inspect(t, job(0)) // The first frame makes the router ask the peers for their time estimates.
 		j := job(100 * ms)
 		j.Received = time.Now()
-		nodes, speed, busy := f.Supply(j, local.Forecast(j), inspection.Load{InFlight: 9, Threads: 2})
-		if nodes != 2 || speed != 1.5 || busy != 1.25 {
-			t.Errorf("got %d nodes with a speed of %v, of which %v is busy; want 2, 1.5 and 1.25", nodes, speed, busy)
+		s := f.Supply(j, local.Forecast(j), inspection.Load{InFlight: 9, Threads: 2})
+		if s.Nodes != 2 || s.Speed != 1.5 || s.Busy != 1.25 {
+			t.Errorf("got %+v, want 2 nodes with a speed of 1.5, of which 1.25 is busy", s)
 		}
 	})
 }

@@ -17,7 +17,11 @@ func (n *Node) supplyFor(job inspection.Job) capacity.Supply {
 	local := n.engine.Forecast(job)
 	s := capacity.Supply{Each: local.Each, Nodes: 1, Speed: 1}
 	if n.router != nil && local.Each > 0 {
-		s.Nodes, s.Speed, s.Busy = n.router.Supply(job, local, n.engine.Load())
+		shared := n.router.Supply(job, local, n.engine.Load())
+		s.Nodes = shared.Nodes
+		s.Speed = shared.Speed
+		s.Busy = shared.Busy
+		s.Peers = shared.Peers
 	}
 	return s
 }

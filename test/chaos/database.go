@@ -206,7 +206,7 @@ func addThirteenNodes(p *plant) {
 		// on a PC of its own, but here thirteen such nodes share the cores with the line.
 		n.Env = append(n.Env, "GOMAXPROCS=1", "GOGC=400")
 		n.start()
-		go n.pollInterlock(time.Second, p.ledger.pickRejected)
+		go n.pollInterlock(p.scenario.interval(time.Second), p.ledger.pickRejected)
 		p.spares = append(p.spares, n)
 	}
 }

@@ -132,7 +132,7 @@ func (p *plant) start() {
 		n.awaitMembers(len(p.nodes) + len(p.spares))
 	}
 	for _, n := range p.nodes {
-		go n.pollInterlock(30*time.Millisecond, p.ledger.pickRejected)
+		go n.pollInterlock(p.scenario.interval(30*time.Millisecond), p.ledger.pickRejected)
 		go n.pollInterlock(15*time.Millisecond, p.ledger.pickWaiting)
 		go n.recordRepairs()
 	}

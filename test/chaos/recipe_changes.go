@@ -25,7 +25,7 @@ type recipeChanges struct {
 // changeRecipes keeps editing recipes through random nodes. Each edit only adds a numbered YAML comment, so verdicts
 // are unaffected, but the test can tell if two edits get the same revision number.
 func (p *plant) changeRecipes() {
-	for count := 0; syncutil.Sleep(p.ctx, changeEvery); count++ {
+	for count := 0; syncutil.Sleep(p.ctx, p.scenario.interval(changeEvery)); count++ {
 		n := p.nodes[rand.N(len(p.nodes))]
 		cameras := 1 + rand.N(len(views))
 		var seen assayv1.GetRecipeResponse

@@ -12,6 +12,17 @@ type scenario struct {
 	// omit optionally names a safety rule to disable in the nodes. A defective part should then pass, which proves that
 	// the scenario really tests the rule.
 	omit string
+	// sparse makes the test poll rejected parts and change recipes five times more rarely. With sixteen nodes on one
+	// machine, that work would otherwise take more CPU time than the frames.
+	sparse bool
+}
+
+// interval returns the scenario's time between two polls of rejected parts, or between two recipe changes.
+func (s scenario) interval(usual time.Duration) time.Duration {
+	if s.sparse {
+		return 5 * usual
+	}
+	return usual
 }
 
 var scenarios = []scenario{
@@ -47,7 +58,7 @@ var scenarios = []scenario{
 		run:     failoverStopped,
 	},
 	{name: "db-first-frame", run: firstFrame},
-	{name: "db-sixteen-nodes", prepare: addThirteenNodes, run: sixteenNodes},
+	{name: "db-sixteen-nodes", prepare: addThirteenNodes, run: sixteenNodes, sparse: true},
 	{name: "db-pgbouncer", prepare: addPooler, run: databaseKilled},
 	{name: "power", run: powerCut},
 	{name: "no-read-on-one", run: noReadOnOneNode},

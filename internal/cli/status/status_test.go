@@ -40,7 +40,7 @@ func TestStatusShowsCapacity(t *testing.T) {
 	s := &assayv1.GetStatusResponse{Capacity: []*assayv1.StationCapacity{
 		{
 			Line: "l", Station: "a", Nodes: 2, Frames: 500, LateFrames: 1, PartsPerMinute: 120, MaxPartsPerMinute: 900,
-			Budget: durationpb.New(50 * time.Millisecond), BudgetUsed: 0.4,
+			Budget: durationpb.New(50 * time.Millisecond), BudgetUsed: 0.4, DependsOn: []string{"gpu-1"},
 		},
 		{Line: "l", Station: "b", State: assayv1.CapacityState_CAPACITY_STATE_MEASURING},
 		{Line: "l", Station: "c", State: assayv1.CapacityState_CAPACITY_STATE_LATE},
@@ -52,6 +52,7 @@ func TestStatusShowsCapacity(t *testing.T) {
 	clitest.Contains(t, out.String(),
 		"l/a: about 900 parts a minute with 99 % in time on 2 nodes, now 120 a minute; ",
 		"frames use 40 % of their 50ms (1 of 500 late)",
+		"the station depends on gpu-1.",
 		"l/b: too few frames",
 		"l/c: no rate",
 	)

@@ -46,7 +46,8 @@ type usage struct {
 	// speed is the total throughput of all usable nodes, and busy is how much of it is in use. Both are multiples of
 	// this node's throughput, so three identical nodes have a speed of 3.
 	speed, busy float64
-	batched     bool // batched is true if most frames ran on an accelerator, such as a GPU.
+	peers       []string // peers names the usable nodes other than this node.
+	batched     bool     // batched is true if most frames ran on an accelerator, such as a GPU.
 }
 
 // demand returns the fraction of this node's capacity that the station's frames need.
@@ -96,6 +97,7 @@ func usageOf(s Station, frames []frame, silence time.Duration, cores int) usage 
 	latest := frames[len(frames)-1]
 	u.Nodes = latest.Nodes
 	u.speed = latest.Speed
+	u.peers = latest.Peers
 	u.Frames = len(frames)
 	u.BudgetUsed = budgetUsed(took, budgets)
 	u.Budget = quantile(budgets, 0.5)
@@ -180,6 +182,14 @@ func (u *usage) estimate(others float64) Station {
 		s.State = OK
 	}
 	return s
+}
+
+// needsPeers reports whether this node alone would be too slow for the station's budget or for the present load. The
+// argument `demand` is the load from all of this node's stations, as a multiple of this node's capacity.
+func (u *usage) needsPeers(demand float64) bool {
+	alone := *u
+	alone.speed = 1
+	return len(u.peers) == u.Nodes || demand > headroom*alone.utilisationLimit(min(demand-u.demand(), 1))
 }
 
 // utilisationLimit returns the highest utilisation of the nodes (0 to 1) at which no more than lateShare of the frames

@@ -31,7 +31,10 @@ const (
 type Supply struct {
 	// Each is the average time per frame if this node inspects only such frames, at full load. It is 0 if unknown.
 	Each  time.Duration
-	Nodes int // Nodes is the number of nodes that are ready to run the frame's recipe, including this node.
+	Nodes int // Nodes is the number of nodes that have the frame's recipe ready and are fast enough for its budget.
+	// Peers names the other nodes among them, the fastest first. If there are as many names as Nodes, this node is too
+	// slow for the budget.
+	Peers []string
 	// Speed is the total capacity of these nodes, and Busy is the amount in use, where 1 is this node's capacity. For
 	// example, three equal nodes at half load have Speed 3 and Busy 1.5. Busy is 0 on a standalone node, whose Meter
 	// already sees the whole load.
@@ -220,6 +223,9 @@ func (m *Meter) Stations() []Station {
 		// `demand` covers only this node's stations. To allow for stations on other nodes, also estimate the load from
 		// how busy the cluster was, and use the larger value.
 		s := u.estimate(max(demand-u.demand(), u.busy-u.frameRate*u.cost))
+		if s.State != Measuring && u.needsPeers(demand) {
+			s.DependsOn = u.peers
+		}
 		if u.stopped {
 			s.PartsPerMinute = 0
 		}

@@ -202,3 +202,27 @@ func BenchmarkObserve(b *testing.B) {
 		m.Observe(l.job, l.answer)
 	}
 }
+
+func TestStationSaysWhenItDependsOnAPeer(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		nodes     int
+		perMinute int
+		want      string
+	}{
+		{"this node could keep up alone", 2, 600, ""},
+		{"this node is too slow for the budget", 1, 600, "gpu"},
+		{"this node is too slow for the rate", 2, 7500, "gpu"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newLine()
+			l.supply.Nodes = c.nodes
+			l.supply.Speed = 10
+			l.supply.Peers = []string{"gpu"}
+			l.perMinute = c.perMinute
+			if got := strings.Join(l.run(l.newMeter()).DependsOn, ","); got != c.want {
+				t.Errorf("%s: the station depends on %q, want %q", c.name, got, c.want)
+			}
+		})
+	}
+}

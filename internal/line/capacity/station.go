@@ -47,6 +47,9 @@ type Station struct {
 	// Load is the combined load of all stations, scaled so that this station starts to miss deadlines above 1.
 	Load  float64
 	Nodes int // number of nodes that can judge the station's frames
+	// DependsOn names the peers that can judge the station's frames, the fastest first. It is empty if this node could
+	// keep up alone.
+	DependsOn []string
 
 	running time.Duration // running is how long the station has been sending frames without a pause.
 }

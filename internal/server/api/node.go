@@ -114,6 +114,7 @@ func fromCapacity(stations []capacity.Station) (out []*assayv1.StationCapacity) 
 			MaxPartsPerMinute: s.MaxPartsPerMinute,
 			Load:              s.Load,
 			Nodes:             uint32(s.Nodes),
+			DependsOn:         s.DependsOn,
 		})
 	}
 	return out

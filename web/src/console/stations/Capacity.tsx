@@ -76,9 +76,11 @@ export function Capacity({ capacity }: Props) {
   const { now, most } = useRates(capacity)
   const budget = `${count(Math.round(1000 * secondsOf(capacity.budget)))} ms`
   const unknown = isMeasuring(capacity) ? text.measuring : text.none
+  const { nodes, dependsOn } = capacity
+  const place = nodes === 1 && dependsOn[0] ? text.mostOn(dependsOn[0]) : text.most(nodes)
   const facts = [
     [text.now, now],
-    [text.most(capacity.nodes), most ? text.about(most) : unknown],
+    [place, most ? text.about(most) : unknown],
     [text.budgetUsed, text.shareOf(percent(capacity.budgetUsed), budget)],
     [text.load, capacity.load > 0 ? percent(capacity.load) : '–'],
   ]
@@ -92,6 +94,7 @@ export function Capacity({ capacity }: Props) {
           </div>
         ))}
       </dl>
+      {dependsOn.length > 0 && <p>{text.dependsOn(dependsOn)}</p>}
       <Explanation>
         {text.basis(capacity.frames, capacity.lateFrames)} {most && text.meaning}
       </Explanation>

@@ -28,6 +28,8 @@ export const zh: typeof en = {
     pace: '每分钟件数',
     now: '当前每分钟件数',
     most: (nodes) => (nodes > 1 ? `${nodes} 台计算机可达` : '本机可达'),
+    mostOn: (node) => `${node} 可达`,
+    dependsOn: (nodes) => `仅靠相机所连的计算机速度不够，此工位依赖 ${nodes.join('、')}。`,
     budgetUsed: '时限占用',
     load: '所有工位的负载',
     about: (most) => `约 ${most}`,
