@@ -12,7 +12,7 @@ help:
 	  /^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 	@printf '\nFurther demos: make demo DEMO=NAME\n'
 	@scripts/targets/demo.sh help
-	@printf '\nThese list their own choices: make test SUITE=help, make eval SUITE=help, make bench BENCH=help\n'
+	@printf '\nThese list their own choices: make test SUITE=help, make check-all PART=help, make eval SUITE=help, make bench BENCH=help\n'
 
 ##@ Build
 
@@ -50,7 +50,9 @@ run: build ## Start a node for your own products, at http://127.0.0.1:7071/. It 
 	@bin/assayd --cameras assay-cameras
 
 .PHONY: demo
-demo: build ## Start a node, judge a line's frames and show the results (DEMO_SECONDS=5 ends it early)
+demo: setup ## Start a node, judge a line's frames and show the results (DEMO_SECONDS=5 ends it early)
+	@scripts/web.sh
+	@scripts/build.sh assay assayd
 	@$(if $(DEMO),scripts/targets/demo.sh "$(DEMO)",bin/assay demo)
 
 ##@ Develop
@@ -66,7 +68,7 @@ lint: ## Check the format, and run the linters
 	@scripts/lint.sh
 
 .PHONY: generate
-generate: ## Generate the Go in proto/, openapi.yaml, the page's wire types and the pages of docs/reference
+generate: setup ## Generate the Go in proto/, openapi.yaml, the page's wire types and the pages of docs/reference
 	@scripts/generate.sh
 	@scripts/reference.sh
 
@@ -82,12 +84,16 @@ golden: setup ## Record the golden set of the model that ships, of rendered boar
 ##@ Test and measure
 
 .PHONY: test
-test: ## Run go vet, the quick unit tests, and ten smoke tests with real nodes and a browser
+test: ## Run the quick unit tests, and ten smoke tests with real nodes and a browser
 	@$(if $(SUITE),scripts/targets/test.sh "$(SUITE)",scripts/test.sh)
 
 .PHONY: check
-check: ## Run all that make test leaves out: linters, race detector, slow, integration, end-to-end and browser tests
+check: ## Run the rest of CI: linters, race detector, and the main integration, end-to-end and browser tests
 	@scripts/test.sh check
+
+.PHONY: check-all
+check-all: ## Run both of the above, and all tests that CI leaves out (PART=browser runs one part)
+	@scripts/test.sh $(or $(PART),all)
 
 .PHONY: chaos
 chaos: ## Inject faults into three nodes and their database, and check every yes (CHAOS=kill); needs root, 16 minutes
@@ -130,6 +136,7 @@ audit: ## Look for known vulnerabilities with govulncheck and npm audit; needs t
 	@scripts/audit.sh
 
 .PHONY: release
-release: ## Check that version, changelog and schemas agree, then build that version's packages
+release: ## Check that version, changelog and schemas agree, run make check-all, then build that version's packages
 	@scripts/check-release.sh
+	@CI=true scripts/test.sh all
 	@VERSION=$$(cat deploy/VERSION) scripts/package.sh

@@ -11,7 +11,7 @@ case "$(uname -s)-$(uname -m)" in
   *) echo "buf.sh: no buf for $(uname -s) on $(uname -m) is known here." >&2; exit 1 ;;
 esac
 
-buf="$ASSAY_ROOT/.tools/buf/$version/buf"
+buf="$ASSAY_TOOLS/buf/$version/buf"
 scripts/npm-file.sh "$package" "$version" package/bin/buf "$digest" "$buf" "33 MB" >&2
 cd proto
 exec "$buf" "$@"

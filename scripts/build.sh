@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds every program of cmd/ into bin/, with the version that git gives in main.version, and lays ONNX Runtime beside
 # them: a copy of bin/ runs on any machine that has the libraries named in docs/how-to/install.md.
-# Arguments are further flags for Go's linker.
+# Arguments name the programs to build instead, such as `assay assayd`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
@@ -9,7 +9,9 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 version=${VERSION:-$(git describe --tags --always --dirty 2>/dev/null || echo unversioned)}
 mkdir -p bin
 # Not assay-opcua: `make opcua` builds it.
-go build -o bin/ -ldflags "$* -X main.version=$version $(scripts/link-flags.sh)" ./cmd/assay{,d,-enip,-lab,-video}
+[ $# -gt 0 ] || set -- assay{,d,-enip,-lab,-video}
+# With fewer garbage collections, the compiler needs less CPU time.
+GOGC=400 GOMEMLIMIT=2GiB go build -o bin/ -ldflags "-w -X main.version=$version $(scripts/link-flags.sh)" "${@/#/./cmd/}"
 
 # A library of the user's own (ASSAY_ONNXRUNTIME_LIB) stays where it is: a GPU build has further files beside it.
 library=bin/$(basename "$ASSAY_ONNXRUNTIME_OWN")

@@ -5,12 +5,16 @@ import ctypes
 import json
 import pathlib
 import random
+import re
 import signal
 import socket
 import subprocess
 import time
 
 PR_SET_PDEATHSIG = 1
+
+# The stack of a panic, or a report of the race detector. See internal/testutil/crash.
+CRASH = re.compile(r"goroutine \d+ [^\[\n]*\[running|WARNING: DATA RACE")
 
 _port_locks = []
 
@@ -77,9 +81,16 @@ class ChildNode:
             return True
         return False
 
+    def check_log(self):
+        """Raises RuntimeError if the node has logged a panic or a data race."""
+        log = self.log.read_text(errors="replace")
+        if CRASH.search(log):
+            raise RuntimeError(f"the node's log has a panic or a data race:\n{log}")
+
     def kill(self):
         self.process.kill()
         self.process.wait()
+        self.check_log()
 
     def __enter__(self):
         self.launch()
@@ -89,3 +100,4 @@ class ChildNode:
     def __exit__(self, *_):
         self.process.terminate()
         self.process.wait()
+        self.check_log()

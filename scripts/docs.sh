@@ -13,7 +13,7 @@ python=$(scripts/venv.sh "${requirements[@]}")
 
 # Search needs this on a page that is opened from a file. The theme would load it from a CDN.
 shim_version=1.0.4
-export ASSAY_DOCS_SHIM="$ASSAY_ROOT/.tools/iframe-worker/$shim_version/iframe-worker.js"
+export ASSAY_DOCS_SHIM="$ASSAY_TOOLS/iframe-worker/$shim_version/iframe-worker.js"
 scripts/npm-file.sh iframe-worker "$shim_version" package/shim/index.js \
   e8e412dbcfea9b7e31b5ffa288d7b6035915e714c542f4176a0cdbe262fc9609 "$ASSAY_DOCS_SHIM" "2 kB"
 

@@ -8,14 +8,33 @@
 ASSAY_ROOT="$(cd "$(dirname "${BASH_SOURCE[0]:-$0}")/.." && pwd)"
 export ASSAY_ROOT
 
+# Downloaded tools and the linter's cache are in the user's cache folder, where a fresh clone finds them. .tools is a
+# link to that folder. If .tools already exists as a folder or as another link, it is used instead.
+if [ ! -d "$ASSAY_ROOT/.tools" ]; then
+  ASSAY_TOOLS=${XDG_CACHE_HOME:-~/.cache}/assay/tools
+  mkdir -p "$ASSAY_TOOLS"
+  ln -sfn "$ASSAY_TOOLS" "$ASSAY_ROOT/.tools"
+fi
+ASSAY_TOOLS=$(realpath "$ASSAY_ROOT/.tools")
+export ASSAY_TOOLS
+
+# Waits until no other clone is changing the named tool, and keeps that lock until the calling script ends.
+lock_tool() { # NAME
+  exec 9>"$ASSAY_TOOLS/$1.lock"
+  flock 9
+}
+
 # No VCS stamp: the version comes in by -ldflags, and a stamp would make a build depend on who owns the checkout.
 # -trimpath keeps the checkout's path out of the cache keys, so a second clone reuses the first one's build.
-export ASSAY_GOFLAGS_UNTAGGED="-buildvcs=false -trimpath"
+# Stack traces and profiles need no DWARF debug information, and the compilers are faster without it. Delve passes
+# flags of its own, which turn it on again for Go code.
+export ASSAY_GOFLAGS_UNTAGGED="-buildvcs=false -trimpath -gcflags=all=-dwarf=false"
+export CGO_CFLAGS=-O2 CGO_CXXFLAGS=-O2
 # gocv compiles against Debian's OpenCV 4.6 only as "specific modules": the core alone.
 export GOFLAGS="$ASSAY_GOFLAGS_UNTAGGED -tags=gocv_specific_modules"
 
 # ASSAY_CROSS=arm64 selects the cross build of scripts/package.sh. Its libraries have a folder of their own.
-export ASSAY_LIBRARIES="$ASSAY_ROOT/.tools${ASSAY_CROSS:+/$ASSAY_CROSS}"
+export ASSAY_LIBRARIES="$ASSAY_TOOLS${ASSAY_CROSS:+/$ASSAY_CROSS}"
 if [ "${ASSAY_CROSS:-}" = arm64 ]; then
   export GOARCH=arm64 CGO_ENABLED=1 CC=aarch64-linux-gnu-gcc CXX=aarch64-linux-gnu-g++
 fi
@@ -36,17 +55,17 @@ export ASSAY_ZXING_LIB="${ASSAY_ZXING_LIB:-$ASSAY_ZXING_OWN}"
 
 # The FFmpeg libraries that scripts/ffmpeg.sh builds for the package assay-video. Every other build uses Debian's.
 export ASSAY_FFMPEG_VERSION=5.1.9
-export ASSAY_FFMPEG="$ASSAY_ROOT/.tools/ffmpeg/$ASSAY_FFMPEG_VERSION"
+export ASSAY_FFMPEG="$ASSAY_TOOLS/ffmpeg/$ASSAY_FFMPEG_VERSION"
 
 # The model of the tool `text` that tests use. See scripts/text-model.sh.
-export ASSAY_TEST_TEXT_MODEL="$ASSAY_ROOT/.tools/text-model"
+export ASSAY_TEST_TEXT_MODEL="$ASSAY_TOOLS/text-model"
 
 # The brokers that scripts/setup.sh provides for tests and demos.
-export ASSAY_MOSQUITTO="${ASSAY_MOSQUITTO:-$ASSAY_ROOT/.tools/mosquitto/usr/sbin/mosquitto}"
-export ASSAY_PGBOUNCER="${ASSAY_PGBOUNCER:-$ASSAY_ROOT/.tools/pgbouncer/usr/sbin/pgbouncer}"
-export ASSAY_RABBITMQ="${ASSAY_RABBITMQ:-$ASSAY_ROOT/.tools/rabbitmq}" # a conda environment
+export ASSAY_MOSQUITTO="${ASSAY_MOSQUITTO:-$ASSAY_TOOLS/mosquitto/usr/sbin/mosquitto}"
+export ASSAY_PGBOUNCER="${ASSAY_PGBOUNCER:-$ASSAY_TOOLS/pgbouncer/usr/sbin/pgbouncer}"
+export ASSAY_RABBITMQ="${ASSAY_RABBITMQ:-$ASSAY_TOOLS/rabbitmq}" # a conda environment
 # The software Vulkan driver on which tests run the WebGPU provider. See scripts/lavapipe.sh.
-export ASSAY_LAVAPIPE="$ASSAY_ROOT/.tools/lavapipe"
+export ASSAY_LAVAPIPE="$ASSAY_TOOLS/lavapipe"
 
 # On Debian only three modules of OpenCV are installed. Another OpenCV in PKG_CONFIG_PATH wins.
 if command -v dpkg-query >/dev/null; then

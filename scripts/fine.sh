@@ -14,7 +14,7 @@ fi
 out="${1:?name the folder to write into}/dinov2-small.onnx"
 url="${HF_ENDPOINT:-https://huggingface.co}/facebook/dinov2-small/resolve/main/model.safetensors"
 digest=ae1e99fcefd534ed978cdeb8326f08030c96e28b7a81ffcbc98a857c84d14be1
-checkpoint="$ASSAY_ROOT/.tools/dinov2-small.safetensors"
+checkpoint="$ASSAY_TOOLS/dinov2-small.safetensors"
 
 verified() { [ -f "$checkpoint" ] && [ "$(sha256sum <"$checkpoint")" = "$digest  -" ]; }
 fail() {

@@ -10,12 +10,13 @@ out=${1:-$ASSAY_ROOT}
 scripts/buf.sh generate -o "$out/proto"
 scripts/buf.sh generate --template buf.gen.openapi.yaml -o "$out/proto"
 
-tools="$ASSAY_ROOT/.tools/generate/$(sha256sum scripts/tools/package-lock.json | cut -c1-16)"
+tools="$ASSAY_TOOLS/generate/$(sha256sum scripts/tools/package-lock.json | cut -c1-16)"
+lock_tool generate
 if [ ! -e "$tools/installed" ]; then
   echo "generate: installing openapi-typescript from npm (once)" >&2
   mkdir -p "$tools"
   cp scripts/tools/package.json scripts/tools/package-lock.json "$tools/"
-  (cd "$tools" && npm ci --cache "$ASSAY_ROOT/.tools/npm" --ignore-scripts --no-audit --no-fund --loglevel=error >/dev/null)
+  (cd "$tools" && npm ci --cache "$ASSAY_TOOLS/npm" --ignore-scripts --no-audit --no-fund --loglevel=error >/dev/null)
   touch "$tools/installed"
 fi
 "$tools/node_modules/.bin/openapi-typescript" "$out/proto/openapi.yaml" --output "$out/web/src/wire.gen.ts" \

@@ -10,7 +10,7 @@ callers_goflags=${GOFLAGS:-}
 . "$(dirname "${BASH_SOURCE[0]}")/env.sh"
 package=$1 version=$2 name=${1##*/}
 
-dir=$ASSAY_ROOT/.tools/$name/$version
+dir=$ASSAY_TOOLS/$name/$version
 if [ ! -x "$dir/$name" ]; then
   mkdir -p "$dir"
   work=$(mktemp -d "$dir/.part.XXXXXX")

@@ -12,7 +12,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
 
 if [ "$1" = test ]; then
-  home=$ASSAY_ROOT/.tools/node-opcua/$(sha256sum test/opcua/package-lock.json | cut -c1-16)
+  home=$ASSAY_TOOLS/node-opcua/$(sha256sum test/opcua/package-lock.json | cut -c1-16)
   if [ ! -e "$home/installed" ]; then
     echo "setup: installing node-opcua into .tools (once)" >&2
     mkdir -p "$home"

@@ -7,9 +7,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
 out=${1:-$ASSAY_ROOT}
 
-# Without our tag nothing needs OpenCV. `make check` builds the same programs, so they are linked only once.
-export GOFLAGS=$ASSAY_GOFLAGS_UNTAGGED
-programs=$ASSAY_ROOT/build/untagged
+# The tests run the same programs, so they are linked only once.
+programs=$ASSAY_ROOT/build/test-programs
 go build -ldflags='-s -w' -o "$programs/" ./cmd/assay ./cmd/assayd ./cmd/assay-opcua ./cmd/assay-enip ./scripts/reference
 scripts/buf.sh build --as-file-descriptor-set -o "$programs/protos.binpb"
 "$programs/reference" -out "$out/docs/reference" -programs "$programs" -descriptors "$programs/protos.binpb"

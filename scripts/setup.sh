@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what a build needs and this machine lacks: Debian packages and the ONNX Runtime library. Run it as often as
 # you like: it leaves alone what is in place. `setup.sh test` also installs what `make test` needs, and `setup.sh check`
-# what `make check` needs.
+# what `make check` and `make check-all` need.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
@@ -124,7 +124,7 @@ install_onnxruntime() {
 
 # Servers for tests are unpacked, not installed: that would start them on their usual ports.
 unpack_server() {
-  local name=$1 dir=$ASSAY_ROOT/.tools/$1 as_root=()
+  local name=$1 dir=$ASSAY_TOOLS/$1 as_root=()
   if compgen -G "$dir/usr/*bin/$name" >/dev/null || command -v "$name" >/dev/null; then return; fi
   command -v apt-get >/dev/null || die "$name is needed, and this is not Debian. Put $name on PATH, then run this again."
   [ "$(id -u)" -eq 0 ] || as_root=(sudo)
@@ -145,6 +145,7 @@ install_from_conda_forge() {
 }
 
 need_programs
+lock_tool setup
 install_debian_packages "${1:-}"
 if [ -n "$zxing" ]; then # it compiles while the rest downloads
   scripts/zxing.sh &

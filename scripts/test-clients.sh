@@ -10,7 +10,7 @@ ASSAY_TRITON_PYTHON=$(scripts/venv.sh 'tritonclient[grpc,http]==2.75.0' onnxrunt
 ASSAY_KSERVE_PYTHON=$(scripts/venv.sh kserve==0.21.0)
 
 # perf_analyzer needs glibc 2.38. On Debian 12 pip would pick an empty 0.1.0 instead.
-perf=$ASSAY_ROOT/.tools/perf-analyzer/2.60.0
+perf=$ASSAY_TOOLS/perf-analyzer/2.60.0
 [ -d "$perf/wheel" ] || "$ASSAY_TRITON_PYTHON" -m pip install --quiet --disable-pip-version-check --no-deps \
   --platform manylinux_2_38_x86_64 --target "$perf/wheel" perf-analyzer==2.60.0
 scripts/debian-files.sh "$perf/debian13" trixie amd64 libc6 libstdc++6 libgcc-s1 libssl3t64 libb64-0d zlib1g libzstd1

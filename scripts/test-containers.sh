@@ -5,8 +5,8 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
-PATH=$PWD/.tools/kubernetes/bin:$PATH:/usr/sbin:/sbin
-export ASSAY_HELM3=$PWD/.tools/helm3/bin/helm
+PATH=$ASSAY_TOOLS/kubernetes/bin:$PATH:/usr/sbin:/sbin
+export ASSAY_HELM3=$ASSAY_TOOLS/helm3/bin/helm
 
 npx --yes --cache .tools/npm dockerfile-utils@0.16.3 lint deploy/Dockerfile
 grep -q '^ENV NVIDIA_DRIVER_CAPABILITIES=.*graphics' deploy/Dockerfile ||

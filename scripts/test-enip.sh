@@ -6,7 +6,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
 
 scanners=test/acceptance/testdata/scanners
-home=$ASSAY_ROOT/.tools/st-ethernet-ip/$(sha256sum $scanners/package-lock.json | cut -c1-16)
+home=$ASSAY_TOOLS/st-ethernet-ip/$(sha256sum $scanners/package-lock.json | cut -c1-16)
 if [ ! -e "$home/installed" ]; then
   echo "setup: installing st-ethernet-ip into .tools (once)" >&2
   mkdir -p "$home"

@@ -20,14 +20,14 @@ packages=$("$python" -c 'import sysconfig; print(sysconfig.get_path("platlib"))'
 export ASSAY_TEST_OPENVINO_LIB=$packages/onnxruntime/capi/libonnxruntime.so.$openvino
 
 # A copy of the library, so that other tests find no CUDA provider beside theirs.
-cuda=$ASSAY_ROOT/.tools/cuda/$ASSAY_ONNXRUNTIME_VERSION
+cuda=$ASSAY_TOOLS/cuda/$ASSAY_ONNXRUNTIME_VERSION
 export ASSAY_TEST_CUDA_LIB=$cuda/libonnxruntime.so.1
 mkdir -p "$cuda"
 cmp -s "$ASSAY_ONNXRUNTIME_OWN" "$ASSAY_TEST_CUDA_LIB" || cp "$ASSAY_ONNXRUNTIME_OWN" "$ASSAY_TEST_CUDA_LIB"
 go run ./cmd/assayd --set "models.onnxruntime=$ASSAY_TEST_CUDA_LIB" \
   runtime install cuda ${CUDA_WHEELS:+--from "$CUDA_WHEELS"}
 
-export ASSAY_TEST_CUDA_DRIVER=$ASSAY_ROOT/.tools/cuda/${compat%.conda}
+export ASSAY_TEST_CUDA_DRIVER=$ASSAY_TOOLS/cuda/${compat%.conda}
 if [ ! -d "$ASSAY_TEST_CUDA_DRIVER" ]; then
   work=$(mktemp -d "$ASSAY_TEST_CUDA_DRIVER.part.XXXXXX")
   trap 'rm -rf "$work"' EXIT

@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# Runs `make test` and `make check`. Between them they run every test that CI runs. See test/README.md.
+# Runs `make test`, `make check` and `make check-all`. See test/README.md.
 #
-#     test.sh                            make test: go vet, the quick unit tests and the smoke tests
-#     test.sh check                      make check: everything else
-#     test.sh static|unit|e2e|browser    one whole tier, whichever of the two commands its tests belong to
-#     test.sh short                      only the quick unit tests
+#     test.sh          make test: the quick unit tests and the smoke tests
+#     test.sh check    make check: the rest of CI
+#     test.sh all      make check-all: both of these, and everything that CI leaves out
+#     test.sh PART     one part of make check-all; `test.sh help` lists the parts
+#     test.sh short    only the quick unit tests
 #
-# The first stage that fails ends the run, and nothing is tried twice. TEST_CACHE=off switches Go's test cache off.
+# The first stage that fails ends the run. TEST_CACHE=off switches Go's test cache off.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
@@ -24,20 +25,24 @@ smoke_tests=(
   TestBoardIsReviewedOverHTTP
 )
 
-# Packages in which nearly every test has goroutines that share state. The race detector runs all their unit tests.
-concurrent=(
-  ./clients/go/camera/... ./cluster/... ./inspection/syncutil ./internal/capture/agent ./internal/capture/files
-  ./internal/report/delivery ./internal/line/arming ./internal/line/hermes/bridge ./internal/loadgen
-  ./internal/pipeline ./internal/server ./proto/shm
+# In a concurrent package, nearly every test has goroutines that share state, so the race detector runs all unit tests.
+# In a partly concurrent package, most tests only compute, so it runs only the quick tests that start goroutines.
+# CI has the packages on the path of a frame, and leaves the others to `make check-all`.
+concurrent_in_ci=(
+  ./internal/server ./internal/line/arming ./clients/go/camera/... ./cluster/... ./internal/pipeline
+  ./inspection/syncutil ./proto/shm
 )
-# Packages in which most tests only compute. The race detector runs those of their quick tests that start goroutines.
-partly_concurrent=(
-  ./internal/store/... ./internal/postgres ./inference ./internal/line/plc ./internal/line/hermes ./internal/access/...
-  ./internal/plant/catalog ./internal/plant/settings ./internal/report/alarm/monitor ./internal/server/*/
+partly_concurrent_in_ci=(./inference ./internal/store/... ./internal/server/*/)
+concurrent_others=(
+  ./internal/report/delivery ./internal/capture/agent ./internal/capture/files ./internal/line/hermes/bridge
+  ./internal/loadgen
+)
+partly_concurrent_others=(
+  ./internal/postgres ./internal/line/plc ./internal/line/hermes ./internal/access/... ./internal/plant/catalog
+  ./internal/plant/settings ./internal/report/alarm/monitor
 )
 # SQLite is C that was translated to Go. Instrumenting it takes most of the time, and checks none of our code.
-# A report of a race needs no debug information.
-race=(-race -gcflags=all=-dwarf=false '-gcflags=modernc.org/...=-dwarf=false -race=false -d=checkptr=0')
+race=(-race '-gcflags=modernc.org/...=-dwarf=false -race=false -d=checkptr=0')
 
 # With fewer garbage collections, the Go tools and the tests need less CPU time. The limit keeps large heaps in bounds.
 export GOGC=400 GOMEMLIMIT=2GiB
@@ -53,8 +58,11 @@ export RAPID_SEED=${RAPID_SEED:-1}
 
 results=build/test-results
 mkdir -p "$results"
-rm -f "$results/browser.txt"
-go_results=()
+last_results=/dev/null # the events of the latest stage, in the format of `go test -json`
+
+max_flaky=2
+flaky_report=${FLAKY_REPORT:-$results/flaky.txt}
+[ -n "${FLAKY_REPORT:-}" ] || : >"$flaky_report"
 
 report=()
 current=
@@ -62,102 +70,140 @@ since=0
 stage() { # NAME COMMAND...
   current=$1
   since=$SECONDS
+  last_results=/dev/null
   printf '\n== %s\n' "$current"
   "${@:2}"
   report+=("$(printf '%6d s  %s' $((SECONDS - since)) "$current")")
   current=
 }
 
-# A CI service may show only the end of a log, so the times and the names of failed tests come last.
+# A CI service may show only the end of a log, so the times, the FLAKY tests and the failed tests come last.
 finish() {
   local status=$?
-  jobs -pr | xargs -r kill || true
   printf '\n== stages\n'
   [ ${#report[@]} -eq 0 ] || printf '%s\n' "${report[@]}"
   [ -z "$current" ] || printf '%6d s  %s FAILED\n' $((SECONDS - since)) "$current"
   printf '%6d s  total\n' "$SECONDS"
+  if [ -s "$flaky_report" ]; then
+    printf '\n== tests that passed only when they were repeated. Each of them is a bug.\n'
+    cat "$flaky_report"
+  fi
   [ "$status" -eq 0 ] || name_failed_tests
   exit "$status"
 }
-trap finish EXIT
 
 name_failed_tests() {
-  {
-    sed -nE 's/.*"Action":"fail","Package":"([^"]*)"(,"Test":"([^"]*)")?.*/FAIL \1 \3/p' /dev/null "${go_results[@]}" || true
-    cat "$results/browser.txt"
-  } 2>/dev/null | sed -n '1s/^/\n== failed tests\n/; 1,12p' || true
+  sed -nE 's/.*"Action":"fail","Package":"([^"]*)"(,"Test":"([^"]*)")?.*/FAIL \1 \3/p' "$last_results" |
+    sed -n '1s/^/\n== failed tests\n/; 1,12p' || true
 }
 
 # gotestsum shows one line a package, the output of what failed, and every skipped test with its reason.
 go_test() { # NAME, flags of go test, packages
   local cache=()
   [ "${TEST_CACHE:-}" != off ] || cache=(-count=1)
-  go_results+=("$results/go-$1.json")
-  go tool -modfile=scripts/tools/go.mod gotestsum --format pkgname --format-hide-empty-pkg \
-    --jsonfile "$results/go-$1.json" -- -vet=off -timeout=30m "${cache[@]}" "${linker[@]}" "${@:2}"
+  last_results=$results/go-$1.json
+  build/gotestsum --format pkgname --format-hide-empty-pkg \
+    --jsonfile "$last_results" -- -vet=off -timeout=30m "${cache[@]}" "${linker[@]}" "${@:2}"
 }
 
-# Prints the folders of the packages outside test/e2e, without those that the arguments name. The longest come first.
-packages_without() {
-  local others
-  others=$(go list -f '{{.Dir}}' ./test/e2e/... "$@")
-  go list -f '{{.Dir}}' ./inference ./internal/store ./... | grep -vxF "$others" | awk '!seen[$0]++'
+browser_test() { # NAME, flags of Playwright
+  local status=0
+  last_results=$results/browser-$1.json
+  : >"$results/playwright.json"
+  scripts/web.sh run --output "$PWD/build/browser-tests/$1" "${@:2}" || status=$?
+  mv "$results/playwright.json" "$last_results"
+  return "$status"
 }
 
-# Reads folders, and prints "FOLDER NAME" for each of their tests whose source matches a pattern.
+# Converts the browser tests among the lines of a list such as test/ci.txt into a file for Playwright's --test-list.
+playwright_list=$PWD/$results/playwright-list.txt
+write_playwright_list() { sed -nE '/^web\/e2e\//{ s///; s/ / › /; p }' >"$playwright_list"; }
+
+# Runs each failed test of the latest stage once more, alone. It fails unless scripts/flaky allows that, and all pass.
+repeat_failures() {
+  local repeated failures place name output
+  repeated=$(grep -c '^FLAKY ' "$flaky_report") || true
+  failures=$(go run ./scripts/flaky test/repeatable.txt "$last_results" $((max_flaky - repeated)) "$results")
+  while IFS=$'\t' read -r -u 3 place name output; do
+    printf '\n== once more, alone: %s %s\n' "$place" "$name"
+    if [[ $place == web/* ]]; then
+      write_playwright_list <<<"$place $name"
+      browser_test repeat --test-list "$playwright_list"
+    else
+      go_test repeat -count=1 -run "^$name\$" "./$place"
+    fi
+    grep -q '"Action":"pass","Package":"[^"]*","Test"' "$last_results" # A skipped test has not passed.
+    {
+      echo "FLAKY $place $name"
+      # A node's log may follow the failure. The stage has already printed all of it.
+      head -n 40 "$output" | cut -c 1-300 | sed 's/^/    /'
+    } >>"$flaky_report"
+  done 3<<<"$failures"
+}
+
+# The functions below pass on lists of tests, which have a line "FOLDER NAME" for each test.
+
+# Prints the folders of the given packages, relative to the checkout.
+folders_of() { go list "$@" | sed "s|^$(go list -m)/||"; }
+
+# Prints the folders of the packages outside test/e2e. The longest come first.
+unit_folders() { folders_of ./internal/store ./inference ./... | grep -v '^test/e2e/'; }
+
+# Reads folders, and lists those of their tests whose source matches a pattern.
 tests_matching() { # PATTERN
   # shellcheck disable=SC2016 # these are awk's variables
   xargs -d '\n' -I '{}' find '{}' -maxdepth 1 -name '*_test.go' -print0 | PATTERN=$1 xargs -0 awk '
-    /^func / { name = /^func Test/ ? substr($2, 1, index($2, "(") - 1) : "" }
-    name && $0 ~ ENVIRON["PATTERN"] { folder = FILENAME; sub(/\/[^\/]*$/, "", folder); print folder "\t" name; name = "" }'
+    /^func / { name = /^func (Test|Fuzz|Example)/ && !/^func TestMain\(/ ? substr($2, 1, index($2, "(") - 1) : "" }
+    name && $0 ~ ENVIRON["PATTERN"] { folder = FILENAME; sub(/\/[^\/]*$/, "", folder); print folder, name; name = "" }'
 }
-folders() { cut -f 1 | awk '!seen[$0]++'; }
-# Turns names into the argument of -run or -skip.
-name_pattern() { printf '^(%s)$' "$(cut -f 2 | LC_ALL=C sort -u | paste -sd '|')"; }
+# Turns a list into the argument of -run or -skip.
+name_pattern() { printf '^(%s)$' "$(cut -d ' ' -f 2 | LC_ALL=C sort -u | paste -sd '|')"; }
+
+# Keeps the tests that test/ci.txt names, or all other tests. A line with only a folder names all tests of that folder.
+only() { # ci|others
+  awk -v wanted="$1" 'NR == FNR { listed[$0]; next } (($0 in listed) || ($1 in listed)) == (wanted == "ci")' test/ci.txt -
+}
+
+run_listed() { # NAME LIST, flags of go test
+  local packages
+  mapfile -t packages < <(awk '!seen[$1]++ { print "./" $1 }' <<<"$2")
+  go_test "$1" "${@:3}" -run "$(name_pattern <<<"$2")" "${packages[@]}" || repeat_failures
+}
 
 # A unit test is slow if it asks testing.Short or calls testenv.Need. The quick tests are selected with -skip, and the
-# others with -run and the same pattern, so no test can fall between the two. -short is not used, because it would make
-# the property tests draw fewer cases.
-is_slow='testing\.Short\(\)|testenv\.Need\('
-is_integration='^func TestIntegration'
-not_quick() { packages_without | tests_matching "$is_slow|$is_integration"; }
-
-# go vet's check of unkeyed fields is left to golangci-lint, which knows the exceptions that we make.
-vet() { go vet -composites=false ./...; }
+# others with the same pattern, so no test can fall between the two. -short is not used, because it would make the
+# property tests draw fewer cases.
+not_quick() { unit_folders | tests_matching 'testing\.Short\(\)|testenv\.Need\(|^func TestIntegration' | name_pattern; }
 
 quick_go_tests() {
   local packages guard=()
-  mapfile -t packages < <(packages_without)
+  mapfile -t packages < <(unit_folders)
   # A cached test must not start a child process, and an empty PATH makes most attempts fail. Go caches nothing with
   # -exec, so this is checked only where the cache is off anyway, as in CI.
   [ "${TEST_CACHE:-}" != off ] || guard=(-exec 'env PATH=/nonexistent')
-  go_test quick "${guard[@]}" -p "$packages_at_once" -skip "$(not_quick | name_pattern)" "${packages[@]}"
+  go_test quick "${guard[@]}" -p "$packages_at_once" -skip "$(not_quick)" "${packages[@]/#/./}"
 }
 
 # The test cache cannot see what a child process reads, so it is off for the tests that may start one.
-slow_go_tests() { # NAME, the pattern of their source
-  local tests packages
-  # The race detector runs the slow unit tests of the concurrent packages.
-  tests=$(packages_without "${concurrent[@]}" | tests_matching "$2")
-  [[ $2 != *"$is_integration"* ]] || tests+=$'\n'$(packages_without | tests_matching "$is_integration")
-  mapfile -t packages < <(folders <<<"$tests")
-  go_test "$1" -count=1 -p "$packages_at_once" -parallel 8 -run "$(name_pattern <<<"$tests")" "${packages[@]}"
+slow_go_tests() { # ci|others
+  local pattern tests
+  pattern=$(not_quick)
+  tests=$(unit_folders | tests_matching . | grep -E " ${pattern#^}" | only "$1")
+  run_listed "slow-$1" "$tests" -count=1 -p "$packages_at_once" -parallel 8
 }
 
-race_tests() {
-  local tests packages
-  go_test race "${race[@]}" -p "$packages_at_once" -skip '^TestIntegration' "${concurrent[@]}"
-  tests=$(go list -f '{{.Dir}}' "${partly_concurrent[@]}" | tests_matching 'go func|go [a-z.]+\(|\.Go\(|synctest\.')
-  mapfile -t packages < <(folders <<<"$tests")
-  go_test race-partly "${race[@]}" -short -p "$packages_at_once" -run "$(name_pattern <<<"$tests")" \
-    -skip "$(not_quick | name_pattern)" "${packages[@]}"
+race_tests() { # NAME PACKAGE...
+  go_test "race-$1" "${race[@]}" -p "$packages_at_once" -skip '^TestIntegration' "${@:2}"
 }
 
-smoke_pattern() { printf '%s\n' "${smoke_tests[@]}" | name_pattern; }
-
-e2e_go_tests() { # NAME, flags of go test, packages
-  go_test "$1" -count=1 -parallel $(($(nproc) + 1)) "${@:2}"
+partial_race_tests() { # NAME PACKAGE...
+  local tests
+  tests=$(folders_of "${@:2}" | tests_matching 'go func|go [a-z.]+\(|\.Go\(|synctest\.')
+  run_listed "race-partly-$1" "$tests" "${race[@]}" -short -p "$packages_at_once" -skip "$(not_quick)"
 }
+
+e2e_flags=(-count=1 -parallel $(($(nproc) + 1)))
+smoke_list=$(printf 'test/e2e/node %s\n' "${smoke_tests[@]}")
 
 smoke_go_tests() {
   local name
@@ -165,7 +211,23 @@ smoke_go_tests() {
     grep -q "^func $name(" test/e2e/node/*_test.go ||
       { echo "test: test/e2e/node has no $name. Correct smoke_tests in scripts/test.sh." >&2; return 1; }
   done
-  e2e_go_tests smoke -run "$(smoke_pattern)" ./test/e2e/node
+  run_listed smoke "$smoke_list" "${e2e_flags[@]}"
+}
+
+e2e_go_tests() { # ci|others
+  local tests
+  # The plant simulation mostly waits for its outages, so it starts first, and runs beside the other packages.
+  tests=$(folders_of ./test/e2e/plant ./test/e2e/... | tests_matching . | grep -vxF "$smoke_list" | only "$1")
+  run_listed "e2e-$1" "$tests" "${e2e_flags[@]}" -p $(($(nproc) + 1))
+}
+
+browser_tests() { # smoke|ci|others
+  write_playwright_list <test/ci.txt
+  case $1 in
+    smoke) browser_test "$1" --grep @smoke ;;
+    ci) browser_test "$1" --grep-invert @smoke --test-list "$playwright_list" ;;
+    others) browser_test "$1" --grep-invert @smoke --test-list-invert "$playwright_list" ;;
+  esac || repeat_failures
 }
 
 # Links the programs into build/DIR, where an unchanged one need not be linked again.
@@ -189,7 +251,6 @@ build_for_windows() {
 build_test_programs() { build_into test-programs; }
 
 build_all_test_programs() {
-  scripts/web.sh
   build_test_programs
   go build -ldflags='-s -w' -tags gocv_specific_modules,assay_failpoint \
     -o build/test-programs-assay_failpoint/ ./cmd/assayd
@@ -197,91 +258,92 @@ build_all_test_programs() {
 
 # The programs have a folder of their own, because build_into makes an assay-opcua without open62541.
 opcua() {
-  scripts/opcua.sh build/test-opcua
+  scripts/opcua.sh build/test-opcua -s -w
   ln -sf ../test-programs/assay{,d} build/test-opcua/
   ASSAY_PROGRAMS=$PWD/build/test-opcua scripts/opcua-clients.sh smoke
 }
 
-# Set-up and the static checks often leave a core idle. What does not compile yet is left to its own stage.
-compile_ahead() { # flags of go list, packages
-  nice -n 19 go list -e -export "$@" &>/dev/null &
-}
-
-# The page is embedded in the node, so it is built before anything is compiled.
 setup() { # what scripts/setup.sh installs
   scripts/setup.sh "$1"
+  # The page is embedded in the node, so it is built before anything is compiled.
   scripts/web.sh
+  # `go tool` would use other compiler flags, and so compile the standard library a second time.
+  go build -modfile=scripts/tools/go.mod -ldflags='-s -w' -o build/ gotest.tools/gotestsum
 }
 
-static_checks() {
-  stage lint scripts/lint.sh
-  stage "build without OpenCV" build_untagged
-  stage "generated files" scripts/check-generate.sh
-  stage "earlier releases" scripts/releases.sh check
-  stage documentation scripts/docs.sh
-  stage "build for Windows" build_for_windows
-}
-
-quick_unit_tests() {
+part_short() {
   stage "unit tests: page" scripts/web.sh test
   stage "unit tests: Go" quick_go_tests
 }
 
-run_test() {
-  stage setup setup test
-  stage "go vet" vet
-  quick_unit_tests
+# Each function with a comment on its first line is a part of `make check-all`.
+
+part_test() { # make test: the quick unit tests and the smoke tests
+  part_short
   stage programs build_test_programs
   stage "smoke tests: nodes" smoke_go_tests
-  stage "smoke tests: browser" scripts/web.sh smoke
+  stage "smoke tests: browser" browser_tests smoke
 }
 
-run_check() {
-  compile_ahead "${race[@]}" "${concurrent[@]}" "${partly_concurrent[@]}"
-  stage setup setup check
-  static_checks
-  stage "race detector" race_tests
+part_static() { # The first half of make check: linters, generated files, earlier APIs and documentation
+  stage lint scripts/lint.sh
+  stage "generated files" scripts/check-generate.sh
+  stage "earlier releases" scripts/releases.sh check
+  stage documentation scripts/docs.sh
+}
+
+part_main() { # The second half of make check: the race detector on a frame's path, and the tests of test/ci.txt
+  stage "race detector: a frame's path" race_tests ci "${concurrent_in_ci[@]}"
+  stage "race detector: engine and store" partial_race_tests ci "${partly_concurrent_in_ci[@]}"
   stage programs build_all_test_programs
-  stage "slow and integration tests" slow_go_tests slow "$is_slow|$is_integration"
-  stage "end-to-end tests" e2e_go_tests e2e -skip "$(smoke_pattern)" ./test/e2e/...
+  stage "main slow and integration tests" slow_go_tests ci
+  stage "main end-to-end tests" e2e_go_tests ci
   stage "OPC UA" opcua
-  stage "browser tests" scripts/web.sh check
+  stage "main browser tests" browser_tests ci
 }
 
-run_short() {
-  stage setup setup test
-  quick_unit_tests
+part_builds() { # The builds without OpenCV and for Windows
+  stage "build without OpenCV" build_untagged
+  stage "build for Windows" build_for_windows
 }
 
-run_static() {
-  stage setup setup check
-  stage "go vet" vet
-  static_checks
+part_race() { # The race detector outside a frame's path
+  stage "race detector: other concurrent packages" race_tests others "${concurrent_others[@]}"
+  stage "race detector: other concurrent tests" partial_race_tests others "${partly_concurrent_others[@]}"
 }
 
-run_unit() {
-  stage setup setup check
-  quick_unit_tests
-  stage "slow unit tests" slow_go_tests slow "$is_slow"
-  stage "race detector" race_tests
-}
-
-run_e2e() {
-  stage setup setup check
+part_integration() { # The slow unit tests and the integration tests that CI leaves out
   stage programs build_all_test_programs
-  stage "integration tests" slow_go_tests integration "$is_integration"
-  stage "end-to-end tests" e2e_go_tests e2e ./test/e2e/...
-  stage "OPC UA" opcua
+  stage "other slow and integration tests" slow_go_tests others
 }
 
-run_browser() {
-  stage setup setup check
-  stage "browser tests" scripts/web.sh e2e
+part_e2e() { # The end-to-end tests that CI leaves out
+  stage programs build_all_test_programs
+  stage "other end-to-end tests" e2e_go_tests others
 }
 
-if ! declare -F "run_${1:-test}" >/dev/null; then
-  trap - EXIT
-  echo "test: there is no tier '$1'. Give check, static, unit, e2e, browser or short." >&2
+part_browser() { # The browser tests that CI leaves out
+  stage programs build_test_programs
+  stage "other browser tests" browser_tests others
+}
+
+all_parts() { sed -nE 's/^part_([a-z0-9]+)\(\) \{ # (.*)/\1\t\2/p' scripts/test.sh; }
+
+parts=("${1:-test}")
+needs=check
+case ${parts[0]} in
+  help)
+    all_parts | awk -F '\t' '{ printf "  %-20s %s\n", "PART=" $1, $2 }'
+    exit
+    ;;
+  test | short) needs="test" ;;
+  check) parts=(static main) ;;
+  all) mapfile -t parts < <(all_parts | cut -f 1) ;;
+esac
+if ! declare -F "part_${parts[0]}" >/dev/null; then
+  echo "test: there is no part '$1'. 'make check-all PART=help' lists the parts." >&2
   exit 2
 fi
-"run_${1:-test}"
+trap finish EXIT
+stage setup setup "$needs"
+for part in "${parts[@]}"; do "part_$part"; done

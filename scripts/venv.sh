@@ -2,7 +2,8 @@
 # Prints the Python of a virtual environment in .tools that has these requirements, making it first where it is missing.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/env.sh"
-home=$ASSAY_ROOT/.tools/venv/$(echo "$(python3 --version) $*" | sha256sum | cut -c1-16)
+home=$ASSAY_TOOLS/venv/$(echo "$(python3 --version) $*" | sha256sum | cut -c1-16)
+lock_tool "venv-${home##*/}"
 if [ ! -e "$home/installed" ]; then
   echo "setup: installing $* into .tools (once)" >&2
   python3 -m venv --clear "$home"

@@ -4,8 +4,7 @@
 #
 #     web.sh                build
 #     web.sh test           build, then run the page's unit tests
-#     web.sh smoke          run the browser tests with the tag @smoke on build/test-programs, for `make test`
-#     web.sh check          run the other browser tests on build/test-programs, for `make check`
+#     web.sh run FLAG...    run Playwright with these flags on build/test-programs, for scripts/test.sh
 #     web.sh e2e            build the page and bin/, then run all browser tests
 #     web.sh e2e NAME...    the same for the files of web/e2e that match, at full size; Playwright's flags may follow
 #     web.sh screenshots    take the screenshots of docs/ again
@@ -15,14 +14,14 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 # What npm installs lies in .tools, once for each lock file. Go walks the tree for packages, and follows no links.
 lock=$(sha256sum web/package-lock.json | cut -c1-16)
-modules="$ASSAY_ROOT/.tools/web/$lock"
+modules="$ASSAY_TOOLS/web/$lock"
 if [ ! -d "$modules/node_modules" ]; then
   echo "web: installing the page's libraries from npm (once, about 50 MB, half a minute)"
-  mkdir -p "$ASSAY_ROOT/.tools/web"
-  work=$(mktemp -d "$ASSAY_ROOT/.tools/web/.part.XXXXXX")
+  mkdir -p "$ASSAY_TOOLS/web"
+  work=$(mktemp -d "$ASSAY_TOOLS/web/.part.XXXXXX")
   trap 'rm -rf "$work"' EXIT
   cp web/package.json web/package-lock.json "$work/"
-  (cd "$work" && npm ci --cache "$ASSAY_ROOT/.tools/npm" --prefer-offline --no-audit --no-fund --loglevel=error >/dev/null) ||
+  (cd "$work" && npm ci --cache "$ASSAY_TOOLS/npm" --prefer-offline --no-audit --no-fund --loglevel=error >/dev/null) ||
     { echo "web: npm could not install the page's libraries. Check the network and npm's registry setting, then run this again." >&2; exit 1; }
   mv -T "$work" "$modules" 2>/dev/null || [ -d "$modules/node_modules" ] # another run may have been first
 fi
@@ -41,8 +40,8 @@ playwright() { # arguments of "playwright test"
 }
 
 browser_tests() { # arguments of "playwright test"
-  # The tests open the page that is in the binary. Debug information would double the time of the link.
-  scripts/build.sh -s -w
+  # The tests open the page that is in the binary.
+  scripts/build.sh
   # `make run` puts the backbone of the grade fine beside the programs, but the tests must not depend on that download.
   rm -rf build/browser-programs
   cp -al bin build/browser-programs
@@ -67,12 +66,11 @@ screenshots() {
 case "${1:-}" in
   "") ;;
   test) (cd web && npm run --silent test) ;;
-  smoke) E2E_PROGRAMS=build/test-programs playwright --grep @smoke ;;
-  check) E2E_PROGRAMS=build/test-programs playwright --grep-invert @smoke ;;
+  run) E2E_PROGRAMS=build/test-programs playwright "${@:2}" ;;
   e2e) E2E_FULL=${2:+1} browser_tests "${@:2}" ;;
   screenshots) screenshots ;;
   *)
-    echo "usage: web.sh [test | smoke | check | e2e [NAME...] | screenshots]" >&2
+    echo "usage: web.sh [test | run FLAG... | e2e [NAME...] | screenshots]" >&2
     exit 2
     ;;
 esac

@@ -23,15 +23,7 @@ mkdir -p "$target"
 work=$(mktemp -d "$target/.part.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 
-# A second clone reuses the first one's build, as with Go's cache.
-key=$({ cat scripts/zxing.sh; "${CXX:-c++}" --version; uname -m; } | sha256sum | cut -c1-16)
-cached=${XDG_CACHE_HOME:-~/.cache}/assay/$name-$key.so
 cd "$work"
-if [ -f "$cached" ]; then
-  cp "$cached" library
-  mv -f library "$ASSAY_ZXING_OWN"
-  exit
-fi
 
 say "building zxing-cpp $ASSAY_ZXING_VERSION (1.4 MB to download, about a minute)"
 curl --fail --silent --show-error --location --retry 3 --output source.tar.gz "$url" ||
@@ -51,7 +43,4 @@ tar --no-same-owner -xzf source.tar.gz
   die "zxing-cpp did not compile. It needs cmake 3.16 and g++ 12, or later ones."
 }
 mv -f "$(realpath build/libZXing.so)" "$ASSAY_ZXING_OWN"
-if ! { install -D "$ASSAY_ZXING_OWN" "$cached.$$" && mv -f "$cached.$$" "$cached"; }; then
-  say "$cached cannot be written, so another clone will build zxing-cpp again"
-fi
 say "zxing-cpp is in place after $SECONDS s"

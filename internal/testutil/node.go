@@ -160,6 +160,7 @@ func newNode(t testing.TB, set synthetic.Set) *Node {
 		if n.isChild {
 			return // StartProcess has registered its own cleanup for the child process.
 		}
+		defer func() { failOnCrash(t, "node "+n.Config.Node.Name, n.Log()) }()
 		n.Stop()
 		if t.Failed() {
 			t.Logf("log of node %s:\n%s", n.Config.Node.Name, n.Log())

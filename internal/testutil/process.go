@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/testutil/crash"
 )
 
 // Buffer collects output, and is safe to read during writes.
@@ -51,8 +52,18 @@ func start(t testing.TB, cmd *exec.Cmd) *Process {
 	var err error
 	p.Process, err = childnode.StartProcess(cmd)
 	NoError(t, err)
-	t.Cleanup(p.Kill)
+	t.Cleanup(func() {
+		p.Kill()
+		failOnCrash(t, p.String(), p.Stderr.String())
+	})
 	return p
+}
+
+// failOnCrash fails the test if a program's log has a panic or a data race, even if the program has kept running.
+func failOnCrash(t testing.TB, program, log string) {
+	if crash.InLog(log) {
+		t.Errorf("the log of %s has a panic or a data race:\n%s", program, log)
+	}
 }
 
 // Run runs a command to its end.

@@ -34,6 +34,7 @@ var shared struct {
 	nodes    map[string]*Node // nil outside WithSharedNodes
 	lines    int
 	cleanups []func()
+	failed   bool // a cleanup has reported an error
 }
 
 // WithSharedNodes wraps m so that Run stops the shared nodes after the last test.
@@ -46,6 +47,9 @@ func (s sharingTests) Run() int {
 	status := s.m.Run()
 	for _, cleanup := range slices.Backward(shared.cleanups) {
 		cleanup()
+	}
+	if shared.failed {
+		return 1
 	}
 	return status
 }
@@ -82,6 +86,12 @@ type packageScope struct{ testing.TB }
 func (packageScope) Cleanup(f func()) { shared.cleanups = append(shared.cleanups, f) }
 
 func (packageScope) Context() context.Context { return context.Background() }
+
+// Errorf fails the package, because the test that started the node has ended by the time that the cleanups run.
+func (packageScope) Errorf(format string, args ...any) {
+	fmt.Printf(format+"\n", args...)
+	shared.failed = true
+}
 
 func (packageScope) Failed() bool { return false }
 

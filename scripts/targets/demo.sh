@@ -1,6 +1,11 @@
 #!/usr/bin/env bash
-# make demo DEMO=NAME. Make has built the programs.
+# make demo DEMO=NAME. Make has built assay and assayd.
 . "$(dirname "$0")/choose.sh"
+
+lab() {
+  scripts/build.sh assay-lab
+  bin/assay-lab "$@"
+}
 
 choice_teach() { # Teach a product from 20 good images, learn from an operator, and compare both versions
   rm -rf build/demo-teach
@@ -9,18 +14,18 @@ choice_teach() { # Teach a product from 20 good images, learn from an operator, 
 
 choice_assembly() { # Teach and inspect assemblies at any angle: screws, seal, surface, bore, serial (SEED=2; TEXT_MODEL=FOLDER adds the lot)
   scripts/setup.sh codes
-  bin/assay-lab assembly ${SEED:+--seed "$SEED"} ${TEXT_MODEL:+--text-model "$TEXT_MODEL"}
+  lab assembly ${SEED:+--seed "$SEED"} ${TEXT_MODEL:+--text-model "$TEXT_MODEL"}
 }
 
 choice_cluster() { # Three nodes share one camera, and lose nothing when one is killed
   scripts/setup.sh postgres
-  bin/assay-lab cluster
+  lab cluster
 }
 
 choice_mes() { # One line with Hermes, a PLC, MQTT, IPC-CFX, files, a webhook and an alarm
   scripts/setup.sh mqtt
   scripts/setup.sh brokers || echo "The demo goes on without IPC-CFX."
-  bin/assay-lab mes
+  lab mes
 }
 
 choice_opcua() { # An OPC UA client selects a product, and requests good, bad and unseen boards

@@ -6,22 +6,6 @@ choice_short() { # Only the quick unit tests of make test
   scripts/test.sh short
 }
 
-choice_static() { # Tier: go vet, lint, generated files, documentation, and builds for other systems
-  scripts/test.sh static
-}
-
-choice_unit() { # Tier: all unit tests of Go and of the page, and the race detector
-  scripts/test.sh unit
-}
-
-choice_e2e() { # Tier: all tests with real nodes and programs
-  scripts/test.sh e2e
-}
-
-choice_browser() { # Tier: all tests of the page in Chromium
-  scripts/test.sh browser
-}
-
 choice_race() { # All Go tests under the race detector, but the board of 128 Mpx
   make -s codes
   go test -race -timeout=90m -skip TestTiledRecallAt128Megapixels ./...
@@ -105,7 +89,7 @@ choice_containers() { # Lint the Dockerfile; run the Helm chart in a real contro
 
 choice_dashboard() { # Prometheus reads real nodes: each panel has data, and each alert fires; 12 minutes
   scripts/setup.sh dashboard
-  PATH=$PATH:$PWD/.tools/prometheus/usr/bin go_acceptance -run Dashboard ./test/acceptance
+  PATH=$PATH:$ASSAY_TOOLS/prometheus/usr/bin go_acceptance -run Dashboard ./test/acceptance
 }
 
 choice_clients() { # Ask a node with tritonclient, kserve and perf_analyzer, also beside a running line

@@ -85,6 +85,7 @@ func Run(ctx context.Context, cfg Config, name string, log *slog.Logger) Row {
 		p.start()
 		p.scenario.run(p)
 		audited <- p.finish()
+		p.CheckLogs()
 		p.end(errFinished)
 	}()
 	control := p.scenario.omit != ""

@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 
 	"github.com/assay-vision/assay/internal/sim/pgserver"
+	"github.com/assay-vision/assay/internal/testutil/crash"
 )
 
 // NodeCount is the number of nodes that New creates. They are called a, b and c.
@@ -74,6 +75,17 @@ func (b *Testbed) Close() {
 	}
 	if b.Database != nil {
 		b.must(b.Database.Close())
+	}
+	b.CheckLogs()
+}
+
+// CheckLogs fails the scenario if any node has logged a panic or a data race.
+func (b *Testbed) CheckLogs() {
+	for _, n := range b.Nodes {
+		// A node that was never launched has no log.
+		if log, _ := os.ReadFile(n.Path(".log")); crash.InLog(string(log)) {
+			b.Fail(fmt.Errorf("the log of node %s has a panic or a data race:\n%s", n.Name, log))
+		}
 	}
 }
 

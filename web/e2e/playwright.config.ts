@@ -3,7 +3,7 @@ import { delimiter, join, resolve } from 'node:path'
 import { defineConfig } from '@playwright/test'
 import { fullSize, screenshotDir, waitTimeout } from './support/environment.ts'
 
-const failuresFile = resolve(import.meta.dirname, '../../build/test-results/browser.txt')
+const resultsFile = resolve(import.meta.dirname, '../../build/test-results/playwright.json')
 
 function findChromium(): string {
   // The headless shell comes first: it has no browser windows to draw for each new context.
@@ -23,7 +23,7 @@ export default defineConfig({
     ...(screenshotDir ? [] : ['screenshots.spec.ts']),
   ],
   outputDir: '../../build/browser-tests',
-  reporter: [['list'], ['./support/failure-reporter.ts', { outputFile: failuresFile }]],
+  reporter: [['list'], ['./support/results-reporter.ts', { outputFile: resultsFile }]],
   forbidOnly: true,
   retries: 0,
   workers: 2,

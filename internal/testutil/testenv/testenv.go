@@ -17,7 +17,7 @@ import (
 // On a developer's machine the test is skipped. If the variable CI is set, the test fails instead, because CI installs
 // everything and a skip would go unnoticed.
 //
-// Tests that call Need directly run in `make check` but not in `make test`, which installs fewer dependencies.
+// Tests that call Need directly do not run in `make test`, which installs fewer dependencies.
 func Need(t testing.TB, missing error) {
 	t.Helper()
 	if missing == nil {

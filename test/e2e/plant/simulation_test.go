@@ -23,15 +23,20 @@ var (
 	keepLogs   = flag.Bool("plant.keep", false, "keep the logs of a seed that passes, too")
 )
 
-// fixedSeeds are the default scenario seeds, which `make check` runs.
-var fixedSeeds = []uint64{3, 32}
-
 // canMount is true if the test may mount a tmpfs, which it needs to simulate a full disk.
 var canMount bool
 
 func program(name string) string { return filepath.Join(*programs, name) }
 
-func TestPlantSimulation(t *testing.T) {
+// fixedSeeds together draw each action. CI plays the first seed, and `make check-all` plays them all.
+var fixedSeeds = []uint64{3, 32}
+
+func TestPlantSimulation(t *testing.T) { simulate(t, fixedSeeds[0]) }
+
+func TestPlantWithFurtherSeeds(t *testing.T) { simulate(t, fixedSeeds[1:]...) }
+
+// simulate plays the given seeds, unless the command line asks for others.
+func simulate(t *testing.T, seeds ...uint64) {
 	if *programs == "" {
 		*programs = filepath.Dir(testutil.Program(t, "assayd"))
 	}
@@ -40,7 +45,6 @@ func TestPlantSimulation(t *testing.T) {
 		canMount = true
 	})
 	began := time.Now()
-	seeds := fixedSeeds
 	switch {
 	case *oneSeed != 0:
 		seeds = []uint64{*oneSeed}

@@ -13,7 +13,7 @@ import { join } from 'node:path'
 import { expect } from '@playwright/test'
 import type { ListAlarmEventsResponse, ListResultsResponse, Result } from '../../src/wire.gen.ts'
 import { reservePort } from './network.ts'
-import { Program } from './program.ts'
+import { failOnCrash, Program } from './program.ts'
 
 export type Settings = Record<string, string>
 
@@ -114,6 +114,7 @@ export class AssayNode {
   async dispose(): Promise<void> {
     await Promise.all(this.programs.map((program) => program.stop('SIGKILL')))
     rmSync(this.dir, { recursive: true, force: true })
+    failOnCrash()
   }
 
   /** Runs a command of `assay` in the node's folder, and returns its output. */

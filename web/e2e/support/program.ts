@@ -9,6 +9,16 @@ type LogRecord = Record<string, string>
 const running = new Set<ChildProcessWithoutNullStreams>()
 process.on('exit', () => running.forEach((child) => child.kill('SIGKILL')))
 
+// The stack of a panic, or a report of the race detector. See internal/testutil/crash.
+const crashReport = /goroutine \d+ [^[\n]*\[running|WARNING: DATA RACE/
+const crashLogs: string[] = []
+
+/** Throws if a program that has ended since the last call has logged a panic or a data race. */
+export function failOnCrash(): void {
+  const logs = crashLogs.splice(0).join('\n')
+  if (logs) throw new Error(`a program's log has a panic or a data race:\n${logs}`)
+}
+
 /** A child process and its output so far. */
 export class Program {
   stdout = ''
@@ -30,6 +40,7 @@ export class Program {
     this.exited = new Promise((resolve) => {
       this.child.on('close', (status) => {
         running.delete(this.child)
+        if (crashReport.test(this.stderr)) crashLogs.push(this.stderr)
         resolve(status)
       })
     })
