@@ -138,8 +138,8 @@ type Limits struct {
 	// The maximum number of unanswered frames on one camera stream.
 	StreamCredits int `koanf:"stream_credits"`
 	// The maximum total size of the images being processed, over all streams. Above this limit, the node stops reading
-	// from clients that use more than their share. Each credential gets an equal share. Only complete frames are
-	// counted, so each stream may buffer up to frame_bytes more.
+	// from the cameras that use the most. The limit is shared fairly among credentials, and then among each
+	// credential's cameras. Only complete frames are counted, so each stream may buffer up to frame_bytes more.
 	InFlightBytes Bytes `koanf:"in_flight_bytes"`
 	// The maximum number of concurrent gRPC streams on one connection.
 	Streams int `koanf:"streams"`

@@ -102,6 +102,8 @@ type Conn struct {
 	// lastMessageAt is when the camera was last heard from. It stays zero for a camera that sends no periodic state
 	// reports.
 	lastMessageAt time.Time
+	// paused is true while the node does not read the stream, because too many image bytes are in flight.
+	paused bool
 }
 
 // Connect registers a camera's connection until Conn.Close is called. The argument `sent` says when the camera sent its

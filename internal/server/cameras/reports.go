@@ -53,6 +53,15 @@ func (c *Conn) Touch() {
 	}
 }
 
+// SetPaused records whether the node has stopped reading the camera's stream. The camera's state reports cannot arrive
+// during such a pause, so its silence is no fault.
+func (c *Conn) SetPaused(paused bool) {
+	c.Touch()
+	c.registry.mu.Lock()
+	defer c.registry.mu.Unlock()
+	c.paused = paused
+}
+
 // currentReport returns the camera's report, corrected by what the node has observed. The caller must hold the
 // registry's mu.
 func (c *Conn) currentReport() inspection.CameraReport {
@@ -65,7 +74,7 @@ func (c *Conn) currentReport() inspection.CameraReport {
 	case c.sentSimulated:
 		report.Recipe = ""
 	}
-	if !c.lastMessageAt.IsZero() && time.Since(c.lastMessageAt) > reportTimeout {
+	if report.Live && !c.paused && time.Since(c.lastMessageAt) > reportTimeout {
 		report.Fault = "its client has stopped reporting: check that computer and its network"
 	}
 	return report

@@ -20,7 +20,6 @@ import (
 	"github.com/assay-vision/assay/inspection/frozen"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/server/apierror"
-	"github.com/assay-vision/assay/internal/server/quota"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -97,7 +96,7 @@ func (st *stream) receiveLoop() error {
 			err = st.receiveDropped(m.Dropped)
 		case *assayv1.InspectRequest_State:
 			st.camera.SetState(sanitizeText(m.State.GetFault()), settingsOf(m.State), m.State.GetAutoBrightness())
-			// State reports are exempt from backpressure, so skip Budget.wait at the end of the loop.
+			// State reports are exempt from backpressure, so skip awaitBudget at the end of the loop.
 			continue
 		case *assayv1.InspectRequest_Hello:
 			err = status.Error(codes.InvalidArgument,
@@ -109,12 +108,22 @@ func (st *stream) receiveLoop() error {
 		if err != nil {
 			return err
 		}
-		// Pause while too many image bytes are in flight. As long as this loop does not read, HTTP/2 flow control makes
-		// the camera wait.
-		if err := st.svc.deps.Budget.wait(st.ctx, quota.KeyFromContext(st.ctx)); err != nil {
+		if err := st.awaitBudget(); err != nil {
 			return status.FromContextError(err).Err()
 		}
 	}
+}
+
+// awaitBudget pauses while the camera has too many image bytes in flight. As long as the node does not read, HTTP/2
+// flow control makes the camera wait.
+func (st *stream) awaitBudget() error {
+	owner := ownerOf(st.ctx, st.key)
+	if !st.svc.deps.Budget.exceeded(owner) {
+		return nil
+	}
+	st.camera.SetPaused(true)
+	defer st.camera.SetPaused(false)
+	return st.svc.deps.Budget.wait(st.ctx, owner)
 }
 
 // ignoreEOF returns nil for io.EOF, which means that the client has closed its side of the stream. Other receive errors

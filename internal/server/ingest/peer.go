@@ -13,7 +13,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/apierror"
-	"github.com/assay-vision/assay/internal/server/quota"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -78,9 +77,9 @@ func (s *PeerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectReques
 		return ignoreEOF(err)
 	}
 	received := time.Now()
-	image := s.deps.Budget.track(quota.KeyFromContext(rpc.Context()), up.Image)
-	defer image.Release()
 	frame := up.Msg.GetFrame()
+	image := s.deps.Budget.track(ownerOf(rpc.Context(), proto.ToKey(frame.GetJob().GetKey())), up.Image)
+	defer image.Release()
 	if frame.GetJob() == nil {
 		return status.Error(codes.InvalidArgument,
 			"the message is not a frame with a job: cameras call InspectionService.Inspect")
@@ -107,13 +106,13 @@ func (s *PeerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectReques
 	return rpc.SendAndClose(answer)
 }
 
-// judge inspects a frame and stores the outcome in answer. It refuses the frame if the node is shutting down or has too
-// many image bytes in flight.
+// judge inspects a frame and stores the outcome in answer. It refuses the frame if the node is shutting down, or if
+// the frame's camera exceeds its share of the image bytes in flight.
 func (s *PeerService) judge(ctx context.Context, job inspection.Job, answer *assayv1.JudgeResponse) (err error) {
 	if s.deps.Drain.Draining() {
 		return fmt.Errorf("server: %w", inspection.ErrClosed)
 	}
-	if s.deps.Budget.exceeded() {
+	if s.deps.Budget.exceeded(ownerOf(ctx, job.Frame.Key)) {
 		return fmt.Errorf("%w: more image bytes are in flight than this node allows", inspection.ErrOverloaded)
 	}
 	if err := job.Frame.Validate(); err != nil {

@@ -19,7 +19,6 @@ import (
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/server/cameras"
-	"github.com/assay-vision/assay/internal/server/quota"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -264,7 +263,7 @@ func (st *stream) acceptFrame(h *assayv1.FrameHeader, image *inspection.Buffer, 
 			"frame %d was sent without a credit: at most %d frames may be without an answer", h.GetSeq(), s.cfg.Credits)
 	}
 	size := image.Len()
-	tracked := s.deps.Budget.track(quota.KeyFromContext(st.ctx), image)
+	tracked := s.deps.Budget.track(ownerOf(st.ctx, st.key), image)
 	job, rejection := st.buildJob(h, tracked, received)
 	var armed arming.Delivery
 	if rejection == nil {
