@@ -1,6 +1,8 @@
 package inference
 
 import (
+	"slices"
+
 	"github.com/assay-vision/assay/inference/tiling"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -33,4 +35,32 @@ func (e *Engine) Forecast(job inspection.Job) inspection.Forecast {
 	}
 	_, f := in.model.chooseReplica(opts, followingTiles(opts, in, grid))
 	return f
+}
+
+// Concurrency returns how many frames like the one in job must be in flight to keep this node's devices busy. For
+// example, 32 CPU workers need 32 whole frames, or 8 frames of four tiles each. Only the image's header is read. The
+// result is 0 if the recipe is not prepared. The job must have a recipe.
+func (e *Engine) Concurrency(job inspection.Job) int {
+	e.mu.Lock()
+	in := e.instances[instanceKey{job.Recipe.Digest, job.Model.Digest}]
+	e.mu.Unlock()
+	if in == nil {
+		return 0
+	}
+	samples := e.threads // A CPU's batch sizes do not count, because a single sample keeps a worker busy.
+	for _, l := range in.models {
+		ofModel := e.threads
+		for _, r := range l.activeReplicas() {
+			if !r.device.isCPU() {
+				ofModel += acceleratorBatches * slices.Max(r.session.BatchSizes())
+			}
+		}
+		samples = max(samples, ofModel)
+	}
+	tiles := 1
+	if ref := in.referenceFor(&job.Frame); in.model != nil && ref != nil && job.Frame.Image.Data.Len() > 0 {
+		grid, _ := e.tileGrid(in, ref, job.Frame.Image) // An invalid image has no tiles.
+		tiles = max(1, len(grid.Tiles))
+	}
+	return (samples + tiles - 1) / tiles
 }

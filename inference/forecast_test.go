@@ -135,3 +135,19 @@ func TestForecastCountsAllTiles(t *testing.T) {
 		})
 	}
 }
+
+func TestConcurrency(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, job := tiledEngine(t, &spotRuntime{}, 4)
+		whole := e.Concurrency(job(grey(32, 32, image.Rectangle{}, 0, nil)))
+		tiled := e.Concurrency(job(grey(400, 110, image.Rectangle{}, 0, nil)))
+		if whole != 4 || tiled != 1 {
+			t.Errorf("four workers need %d whole frames or %d of 50 tiles, want 4 and 1", whole, tiled)
+		}
+		mustSucceed(t, e.Close())
+		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{newSimulatedGPU("cuda:0")}, threads: 2})
+		if got := r.Concurrency(r.job(1, 32, time.Second)); got != 2+3*32 {
+			t.Errorf("two workers and a GPU need %d frames, want two and three batches of 32", got)
+		}
+	})
+}

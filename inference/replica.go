@@ -15,6 +15,10 @@ import (
 // separately to each model and priority. Once it is reached, new frames wait without being decoded.
 const stagingBytes = 256 << 20
 
+// acceleratorBatches is how many batches a busy accelerator has in progress: one is being filled, one is running, and
+// the results of one are being read.
+const acceleratorBatches = 3
+
 // replica is a running copy of a model: one variant, opened on one device.
 type replica struct {
 	device   *device

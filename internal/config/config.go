@@ -27,7 +27,6 @@ func Default() Config {
 		Limits: Limits{
 			FrameBytes:        64 << 20,
 			FramePixels:       128 << 20,
-			StreamCredits:     8,
 			InFlightBytes:     256 << 20,
 			Streams:           1024,
 			CredentialStreams: 1024,

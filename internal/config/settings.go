@@ -135,7 +135,8 @@ type Limits struct {
 	FrameBytes Bytes `koanf:"frame_bytes"`
 	// Maximum pixels per image, checked from its header before decoding.
 	FramePixels int `koanf:"frame_pixels"`
-	// The maximum number of unanswered frames on one camera stream.
+	// The maximum number of unanswered frames on one camera stream. With 0, a stream starts with 8, and a busy stream
+	// gets up to 64, depending on the workers, batch sizes and peers that can judge its frames.
 	StreamCredits int `koanf:"stream_credits"`
 	// The maximum total size of the images being processed, over all streams. Above this limit, the node stops reading
 	// from the cameras that use the most. The limit is shared fairly among credentials, and then among each

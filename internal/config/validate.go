@@ -62,7 +62,8 @@ func (l Limits) validate(p *problems) {
 		l.FrameBytes)
 	atLeast(p, "limits.frame_pixels", l.FramePixels, 1)
 	credits := l.StreamCredits
-	p.require(credits > 0 && credits <= 1<<16, "limits.stream_credits", "%d: give 1 to 65536", credits)
+	p.require(credits >= 0 && credits <= 1<<16, "limits.stream_credits",
+		"%d: give 1 to 65536, or 0 to let the node choose", credits)
 	p.require(l.InFlightBytes >= l.FrameBytes, "limits.in_flight_bytes",
 		"%v is less than limits.frame_bytes %v: one frame must fit", l.InFlightBytes, l.FrameBytes)
 	atLeast(p, "limits.streams", l.Streams, 1)

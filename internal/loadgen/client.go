@@ -130,10 +130,9 @@ func (c *Client) openStream(ctx context.Context, i int) error {
 	return nil
 }
 
-// Credits returns the total number of frames that the node allows in flight across all streams.
-func (c *Client) Credits() int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+// credits returns the total number of frames that the node allows in flight across all streams. The caller must hold
+// c.mu.
+func (c *Client) credits() int {
 	n := 0
 	for _, s := range c.streams {
 		n += s.credits + s.inFlight
@@ -312,6 +311,9 @@ func (s *stream) receive() {
 		case *assayv1.InspectResponse_Credit:
 			s.client.mu.Lock()
 			s.returnCredits(int(m.Credit.GetFrames()))
+			if r := s.client.run; r != nil && !r.ended && now.Before(r.until) {
+				r.fillWindow()
+			}
 			s.client.mu.Unlock()
 		}
 	}

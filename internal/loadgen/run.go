@@ -200,24 +200,29 @@ func (r *run) feed(ctx context.Context, s Schedule, sleep sleeper) {
 // RunClosedLoop keeps as many frames in flight as the node allows, for the given duration. It returns the outcomes in
 // the order sent.
 func (c *Client) RunClosedLoop(ctx context.Context, length time.Duration, o Options) ([]Outcome, error) {
-	n := c.Credits()
-	if o.Window > 0 {
-		n = min(n, o.Window)
-	}
 	r, err := c.begin(o, time.Now().Add(length))
 	if err != nil {
 		return nil, err
 	}
 	c.mu.Lock()
-	for range n {
+	r.fillWindow()
+	c.mu.Unlock()
+	return c.finish(ctx, r, length)
+}
+
+// fillWindow adds requests to a closed-loop test until they use all credits, or reach Options.Window.
+func (r *run) fillWindow() {
+	n := r.client.credits()
+	if r.options.Window > 0 {
+		n = min(n, r.options.Window)
+	}
+	for range n - r.pending {
 		r.addRequest(Arrival{
 			At:         time.Since(r.start),
 			Stream:     -1,
 			FrameIndex: len(r.requests),
 		}, 0)
 	}
-	c.mu.Unlock()
-	return c.finish(ctx, r, length)
 }
 
 func (c *Client) begin(o Options, until time.Time) (*run, error) {

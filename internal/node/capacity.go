@@ -8,7 +8,11 @@ import (
 )
 
 func (n *Node) newCapacityMeter() *capacity.Meter {
-	return capacity.NewMeter(min(runtime.NumCPU(), runtime.GOMAXPROCS(0)), n.supplyFor)
+	return capacity.NewMeter(min(runtime.NumCPU(), runtime.GOMAXPROCS(0)), func(job inspection.Job) capacity.Supply {
+		s := n.supplyFor(job)
+		s.Credits = n.creditsFor(job)
+		return s
+	})
 }
 
 // supplyFor returns the computing capacity available for frames like job. The inference engine estimates the time per

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/assay-vision/assay/internal/config"
@@ -25,7 +26,7 @@ func serverConfig(c config.Config) server.Config {
 	sc.MaxFrameBytes = int(l.FrameBytes)
 	sc.MaxPixels = int64(l.FramePixels)
 	sc.MaxModelBytes = int64(c.Models.UploadBytes)
-	sc.Credits = l.StreamCredits
+	sc.Credits = cmp.Or(l.StreamCredits, sc.Credits)
 	sc.InFlightBytes = int64(l.InFlightBytes)
 	sc.MaxStreams = l.Streams
 	sc.CredentialStreams = l.CredentialStreams
@@ -47,6 +48,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	}
 	deps := server.Deps{
 		Pipeline:   n.pipeline,
+		Credits:    n.creditsFor,
 		Stamp:      n.stamp,
 		Catalog:    n.catalog,
 		Versions:   n.versions,

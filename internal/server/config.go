@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/ingest"
 )
 
 // Config sets the server's addresses and limits.
@@ -33,7 +34,8 @@ type Config struct {
 	// and the inference engine enforces it.
 	MaxPixels     int64
 	MaxModelBytes int64 // maximum total size of a model version that is uploaded over HTTP
-	// Credits is how many frames a camera may have in flight on one stream. It must be positive.
+	// Credits is how many frames a camera may have in flight on a new stream. It must be positive. Deps.Credits can
+	// raise the number later.
 	Credits int
 	// InFlightBytes limits the total size of the images in memory across all streams, and must be at least
 	// MaxFrameBytes. At the limit, the server pauses reading.
@@ -62,7 +64,7 @@ func Default() Config {
 		MaxFrameBytes:     64 << 20,
 		MaxPixels:         128 << 20,
 		MaxModelBytes:     512 << 20,
-		Credits:           8,
+		Credits:           ingest.MinCredits,
 		InFlightBytes:     256 << 20,
 		MaxStreams:        1024,
 		CredentialStreams: 1024,

@@ -79,6 +79,7 @@ type Deps struct {
 	// The following fields are used to receive and inspect frames.
 	Pipeline   ingest.Pipeline
 	Stamp      ingest.Stamp      // Stamp sets each frame's calibration and local time. It may be nil.
+	Credits    ingest.Credits    // If Credits is nil, every stream keeps Config.Credits.
 	PeerEngine ingest.Engine     // nil if this node accepts no frames from other nodes
 	PeerWriter ingest.PeerWriter // nil if this node stores no results on behalf of other nodes
 	// PeerState lets other nodes query this node's in-memory state. It is required if PeerEngine is set.

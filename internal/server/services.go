@@ -120,6 +120,7 @@ func (w *wiring) inspectionService(budget *ingest.Budget) *ingest.InspectionServ
 		Cameras:      w.deps.Cameras,
 		Stations:     w.deps.Stations.Stations,
 		SharedMemory: w.shared,
+		Credits:      w.deps.Credits,
 		Stamp:        w.deps.Stamp,
 		Budget:       budget,
 		Drain:        w.Drain,

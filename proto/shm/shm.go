@@ -22,7 +22,8 @@ const (
 	MinBytes = 512 << 10
 
 	// maxSlots is the maximum number of shared buffers per stream. A buffer stays in use after its frame is answered,
-	// until the image is on disk. So maxSlots is twice the default limit on frames in flight.
+	// until the image is on disk. So maxSlots is twice the credits with which a stream starts. Further images
+	// are sent over gRPC.
 	maxSlots = 16
 	maxPools = 1024
 

@@ -40,6 +40,9 @@ type usage struct {
 	// node.
 	overhead float64
 	takes    float64 // takes is the 95th percentile of the time to answer a frame, excluding time in the queue.
+	// creditShare is the fraction of the busiest camera's credits that is in use for each frame that the station has in
+	// flight. For example, it is 1/16 for two equally busy cameras with 8 credits each.
+	creditShare float64
 	// slack is how long a frame can wait in the queue and still meet its deadline. It is the 5th percentile over the
 	// recent frames.
 	slack float64
@@ -96,6 +99,7 @@ func usageOf(s Station, frames []frame, silence time.Duration, cores int) usage 
 	latest := frames[len(frames)-1]
 	u.Nodes = latest.Nodes
 	u.speed = latest.Speed
+	u.creditShare = creditShareOf(frames)
 	u.Frames = len(frames)
 	u.BudgetUsed = budgetUsed(took, budgets)
 	u.Budget = quantile(budgets, 0.5)
@@ -106,6 +110,18 @@ func usageOf(s Station, frames []frame, silence time.Duration, cores int) usage 
 	// has seen, because the other cameras may send their frames to other nodes.
 	u.PartsPerMinute = 60 * u.frameRate / min(u.views, float64(len(views)))
 	return u
+}
+
+// creditShareOf computes usage.creditShare. It returns 0 if the credits are unlimited.
+func creditShareOf(frames []frame) (share float64) {
+	byCamera := map[string]float64{}
+	for _, f := range frames {
+		if f.Credits > 0 {
+			byCamera[f.camera] += 1 / float64(f.Credits*len(frames))
+			share = max(share, byCamera[f.camera])
+		}
+	}
+	return share
 }
 
 func quantile(times []time.Duration, q float64) time.Duration {
@@ -164,8 +180,9 @@ func (u *usage) estimate(others float64) Station {
 	partCost := u.cost * u.views
 	usable := headroom * u.speed * u.utilisationLimit(min(others/u.speed, 1))
 	own := s.PartsPerMinute / 60
-	// receivable is the number of parts per second that this node can receive and store.
-	receivable := headroom / (u.overhead * u.views)
+	// receivable is the number of parts per second that this node can receive and store. The credits limit it too: by
+	// Little's law, a camera with 8 credits whose frames take 100 ms can send at most 80 frames a second.
+	receivable := headroom / (max(u.overhead, u.takes*u.creditShare) * u.views)
 	s.MaxPartsPerMinute = 60 * max(0, min((usable-others)/partCost, receivable))
 	s.Load = max((others+own*partCost)/usable, own/receivable)
 	switch {

@@ -36,6 +36,8 @@ type Supply struct {
 	// example, three equal nodes at half load have Speed 3 and Busy 1.5. Busy is 0 on a standalone node, whose Meter
 	// already sees the whole load.
 	Speed, Busy float64
+	// Credits is how many such frames one camera may have in flight. 0 means no limit.
+	Credits int
 }
 
 // Meter collects the timings of each station's recent frames, to estimate the station's capacity. It is safe for
@@ -91,6 +93,7 @@ type frame struct {
 	bytes    int
 	views    int // views is the number of images that the recipe expects for each part.
 	view     string
+	camera   string
 	late     bool // late is true if the frame was not judged and stored within its time limit.
 	batched  bool // the frame ran on an accelerator
 }
@@ -152,6 +155,7 @@ func frameOf(job *inspection.Job, a *inspection.Answer, now time.Time) (_ frame,
 		bytes:    job.Frame.Image.Data.Len(),
 		views:    max(1, len(job.Recipe.Views)),
 		view:     job.Frame.View,
+		camera:   job.Frame.Key.Camera,
 		late:     refused || now.After(job.Deadline),
 		batched:  j.Device != "" && j.Device != "cpu",
 	}, refused || j.Source == inspection.SourceModel || j.Timings.ComputeInfer > 0

@@ -62,6 +62,7 @@ func (l *line) run(m *Meter) (s Station) {
 			}
 		}
 		for _, l.job.Frame.View = range l.job.Recipe.Views {
+			l.job.Frame.Key.Camera = l.job.Frame.View
 			l.job.Received = time.Now().Add(-20 * ms)
 			l.job.Deadline = l.job.Received.Add(l.budget)
 			m.Observe(l.job, answer)
@@ -95,6 +96,11 @@ func TestEstimate(t *testing.T) {
 			l.job.Recipe.Views = []string{"a", "b", "c"}
 			l.perMinute = 12
 		}, most: full / 3, state: OK},
+		{name: "one credit", change: func(l *line) { l.supply.Credits = 1 }, most: full / 2, state: OK},
+		{name: "one credit for each of two cameras", change: func(l *line) {
+			l.job.Recipe.Views = []string{"a", "b"}
+			l.supply.Credits = 1
+		}, most: full / 2, state: OK},
 		{name: "another station", change: func(l *line) { l.beside = 1500 }, most: full - 1500, state: OK},
 		{
 			name: "another station fills the node", change: func(l *line) { l.beside = 6000 },

@@ -30,6 +30,13 @@ func TestSilentCameraHasAFault(t *testing.T) {
 		if agent, _ := faults(); agent != "" {
 			t.Errorf("got %q after a frame", agent)
 		}
+		agent.SetPaused(true)
+		<-time.After(2 * reportTimeout)
+		during, _ := faults()
+		agent.SetPaused(false)
+		if after, _ := faults(); during != "" || after != "" {
+			t.Errorf("got %q and %q, want no fault during or after the node's own pause", during, after)
+		}
 		plain.Close()
 		agent.Close()
 		if !r.ListByStation("l", "s").Left || len(r.ListNames()) != 1 {

@@ -34,7 +34,8 @@ func (s *InspectionService) Inspect(
 		svc:         s,
 		rpc:         rpc,
 		ctx:         rpc.Context(),
-		outbox:      make(chan outgoing, s.cfg.Credits),
+		credits:     s.cfg.Credits,
+		outbox:      make(chan outgoing, max(s.cfg.Credits, maxCredits)),
 		reportSlots: make(chan struct{}, maxStreamReports),
 		panicked:    make(chan error, 1),
 	}

@@ -104,6 +104,7 @@ type Deps struct {
 	// Stations tracks the stations at which a PLC announces each part. It may be nil if there are none.
 	Stations     *arming.Stations
 	SharedMemory *shm.Server // If SharedMemory is nil, cameras can send images only over gRPC.
+	Credits      Credits     // If Credits is nil, every stream keeps Config.Credits.
 	Budget       *Budget
 	Drain        *transport.Drain
 	Errors       *apierror.Reporter

@@ -57,6 +57,11 @@ type stream struct {
 	setup         setupStart
 	helloReceived atomic.Bool // helloReceived is true once the camera's first message (Hello) has been accepted.
 
+	// credits is how many frames may be unanswered at once, and nextCreditReview is when that number may next grow.
+	// Only the receiving goroutine may use these fields.
+	credits          int
+	nextCreditReview time.Time
+
 	outbox     chan outgoing // messages for sendLoop
 	unanswered atomic.Int64  // unanswered counts the frames for which no answer has been sent yet.
 	// reportSlots is a semaphore that limits how many reports of fallback verdicts or dropped frames are recorded at
@@ -257,16 +262,17 @@ func (st *stream) spawn(f func()) bool {
 // frame are reported in the frame's answer instead.
 func (st *stream) acceptFrame(h *assayv1.FrameHeader, image *inspection.Buffer, received time.Time) error {
 	s := st.svc
-	if n := st.unanswered.Add(1); n > int64(s.cfg.Credits) {
+	if n := st.unanswered.Add(1); n > int64(st.credits) {
 		image.Release()
 		return status.Errorf(codes.FailedPrecondition,
-			"frame %d was sent without a credit: at most %d frames may be without an answer", h.GetSeq(), s.cfg.Credits)
+			"frame %d was sent without a credit: at most %d frames may be without an answer", h.GetSeq(), st.credits)
 	}
 	size := image.Len()
 	tracked := s.deps.Budget.track(ownerOf(st.ctx, st.key), image)
 	job, rejection := st.buildJob(h, tracked, received)
 	var armed arming.Delivery
 	if rejection == nil {
+		st.grantCredits(job)
 		armed = st.armedStation().Assign(st.ctx, &job)
 	}
 	accepted := st.spawn(func() {

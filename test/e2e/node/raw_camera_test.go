@@ -58,10 +58,10 @@ func (c *rawCamera) receive() *assayv1.InspectResponse {
 	return m
 }
 
-// next returns the next message that is not a heartbeat.
+// next returns the next message that is neither a heartbeat nor a grant of credits.
 func (c *rawCamera) next() (*assayv1.InspectResponse, error) {
 	for {
-		if m, err := c.rpc.Recv(); m.GetHeartbeat() == nil {
+		if m, err := c.rpc.Recv(); m.GetHeartbeat() == nil && m.GetCredit() == nil {
 			return m, err
 		}
 	}
