@@ -30,10 +30,12 @@ type BatcherConfig struct {
 	FirstWorker int
 	// ReadAsync reads the results of a batch in other goroutines, so that the worker can start the next batch.
 	ReadAsync bool
+	// Prefill fills the next batch while the present batch runs; see prefiller. It requires a single worker.
+	Prefill bool
 }
 
 // Task is the work for one sample, which is one image in a batch. The batcher calls Fill and then Read, each at most
-// once and never concurrently. Finally the batcher calls Release exactly once.
+// once and never concurrently. Finally the batcher calls Release exactly once. A prefillableTask has looser rules.
 type Task interface {
 	// Fill writes the sample into its slot of each input tensor. worker is the index of the calling worker.
 	Fill(worker int, slots [][]byte) error
@@ -116,6 +118,7 @@ func newBatcher(config BatcherConfig, log *slog.Logger, m *metrics) (*Batcher, e
 			Executors: config.Workers,
 			Depth:     config.Queue,
 			MaxDelay:  config.MaxDelay,
+			Prefill:   config.Prefill,
 		},
 		time.Now(),
 	)
@@ -133,6 +136,7 @@ func newBatcher(config BatcherConfig, log *slog.Logger, m *metrics) (*Batcher, e
 	b.threadsFreed = sync.NewCond(&b.mu)
 	for i := range config.Workers {
 		w := &worker{batcher: b, id: i}
+		w.prefiller.worker = w
 		b.workers.Go(w.run)
 	}
 	return b, nil

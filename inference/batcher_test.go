@@ -58,6 +58,8 @@ func drawWorkload(t *rapid.T) workload {
 		sizes: rapid.SampledFrom([][]int{{1}, {1, 2, 4, 8}, {4}, {2, 3}}).Draw(t, "sizes"),
 		takes: ms("takes", 0, 20),
 	}
+	p.config.Prefill = p.config.Workers == 1 && rapid.Bool().Draw(t, "prefill")
+	p.config.ReadAsync = p.config.Prefill
 	if rapid.IntRange(0, 3).Draw(t, "closes") == 0 {
 		p.closeAt = ms("closeAt", 1, 60)
 	}
@@ -128,7 +130,7 @@ func (p workload) play() error {
 			if c.outcome == "refused" {
 				tasks[i].refuse = inspection.ErrImage
 			}
-			errs[i] = b.Do(ctx, sessions[c.session], o, tasks[i])
+			errs[i] = b.Do(ctx, sessions[c.session], o, prefillableFake{tasks[i]})
 		})
 	}
 	if p.closeAt > 0 {
@@ -139,6 +141,9 @@ func (p workload) play() error {
 	b.Close()
 	b.Close()
 	for i, c := range p.callers {
+		if p.config.Prefill { // A prefillableTask may be filled repeatedly, and at any time.
+			tasks[i].fills, tasks[i].after, tasks[i].late = min(tasks[i].fills, 1), false, false
+		}
 		if err := errors.Join(tasks[i].check(errs[i]), p.expected(c, errs[i])); err != nil {
 			return fmt.Errorf("caller %d: %w", i+1, err)
 		}

@@ -84,6 +84,7 @@ func (e *Engine) startDevices(config Config) error {
 			Queue:     config.Queue,
 			MaxDelay:  config.MaxBatchDelay,
 			ReadAsync: true,
+			Prefill:   true,
 		}
 		switch {
 		case d.isCPU():

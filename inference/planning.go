@@ -200,7 +200,7 @@ func (e *Engine) openGraph(
 		}
 		return newReplica(d, variant, s), nil
 	}
-	o.MaxLeases = 2 // one batch runs while the previous batch's results are read
+	o.MaxLeases = acceleratorBatches
 	watched := &watchedSession{
 		device:   d,
 		usable:   d.context(),

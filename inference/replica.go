@@ -63,8 +63,8 @@ func (r *replica) prepareStaging(threads, queue int) error {
 	for _, slot := range slotsOf(batch, sizes[0], 0) {
 		r.inputBytes = append(r.inputBytes, len(slot))
 	}
-	// Leave room for one running batch, one waiting batch, and the sample that each worker is filling.
-	least := 2*slices.Max(sizes) + threads
+	// Leave room for the batches in progress, and for the sample that each worker is filling.
+	least := acceleratorBatches*slices.Max(sizes) + threads
 	slots := max(least, min(stagingBytes/max(r.sampleBytes(), 1), queue))
 	r.stagingSlots = newPrioritySemaphore(slots, queue, "for "+r.device.ID)
 	return nil

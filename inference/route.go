@@ -309,6 +309,10 @@ type stagedSample struct {
 	readErr error
 }
 
+var _ prefillableTask = (*stagedSample)(nil)
+
+func (s *stagedSample) allowPrefill() {}
+
 // Fill implements Task.
 func (s *stagedSample) Fill(_ int, slots [][]byte) error {
 	s.mu.Lock()

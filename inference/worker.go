@@ -22,6 +22,8 @@ type worker struct {
 	// core is the CPU core to which the worker can be pinned. It is nil if pinning is not used.
 	core    *ownCore
 	pinning pinning
+
+	prefiller prefiller
 }
 
 // run works until the batcher is closed and its queue empty.
@@ -47,6 +49,7 @@ func (w *worker) run() {
 			w.serveOnCore(next)
 			continue
 		}
+		w.prefiller.discard()
 		if quit == nil && next.wait == 0 {
 			return
 		}
@@ -119,7 +122,7 @@ func (w *worker) dropIfCancelled(req *request, now time.Time) bool {
 
 func (w *worker) serveBatch(requests []*request) {
 	size := batchSizeFor(len(requests), requests[0].session.BatchSizes())
-	batch, err := requests[0].session.Lease(size)
+	batch, prefilled, err := w.prefiller.lease(requests[0].session, size)
 	if err != nil {
 		for _, req := range requests {
 			w.finish(req, err)
@@ -128,11 +131,15 @@ func (w *worker) serveBatch(requests []*request) {
 	}
 	release := batch.Release
 	defer func() { release() }()
-	filled := w.fill(batch, size, requests)
+	filled := w.fill(batch, size, keepSlots(requests, prefilled), prefilled)
 	if len(filled) == 0 {
 		return
 	}
 	clearSlots(batch, size, len(filled))
+	if w.batcher.config.Prefill {
+		stop := w.prefiller.start()
+		defer stop()
+	}
 	_, noNetwork := batch.(backgroundSession)
 	if !noNetwork {
 		w.batcher.metrics.batchSize.Observe(float64(len(filled)))
@@ -180,23 +187,31 @@ func (w *worker) readAsync(batch Batch, requests []*request, outs []decode.Outpu
 }
 
 // fill writes each request's input into the batch, and returns the requests that succeeded. A request that fails gets
-// its error at once, and the next request takes its place in the batch.
-func (w *worker) fill(batch Batch, size int, requests []*request) []*request {
+// its error at once, and the next request takes its place in the batch. The argument `prefilled` lists the request
+// that each slot already contains, and may be nil.
+func (w *worker) fill(batch Batch, size int, requests, prefilled []*request) []*request {
 	var filled []*request
 	for _, req := range requests {
 		if w.dropIfCancelled(req, time.Now()) {
 			continue
 		}
-		slots := slotsOf(batch, size, len(filled))
-		start := time.Now()
-		if err := w.guard(func() error { return w.fillSlots(req.task, slots) }); err != nil {
-			w.finish(req, err)
-			continue
+		if at := len(filled); prefilled == nil || prefilled[at] != req {
+			if err := w.fillSample(req, batch, size, at); err != nil {
+				w.finish(req, err)
+				continue
+			}
 		}
-		req.fillTime = time.Since(start)
 		filled = append(filled, req)
 	}
 	return filled
+}
+
+// fillSample writes a request's input into slot `at` of a batch, and records how long that took.
+func (w *worker) fillSample(req *request, batch Batch, size, at int) error {
+	start := time.Now()
+	err := w.guard(func() error { return w.fillSlots(req.task, slotsOf(batch, size, at)) })
+	req.fillTime = time.Since(start)
+	return err
 }
 
 func (w *worker) fillSlots(task Task, slots [][]byte) error {

@@ -43,13 +43,15 @@ func (q *Queue[K, V]) Forecast(s *Sample[K, V], following Reservation[K], now ti
 		return inspection.Forecast{}
 	}
 	q.initSample(s, t)
-	f := q.forecast(s, e, batchPolicy{executors: len(q.busyUntil)}, t)
+	f := q.forecast(s, e, q.policy(), t)
 	if s.due != noDeadline && f.Done() > time.Duration(slackFraction*float64(s.due-t)) {
-		f = q.forecast(s, e, batchPolicy{executors: len(q.busyUntil), forThroughput: true}, t)
+		m := q.policy()
+		m.forThroughput = true
+		f = q.forecast(s, e, m, t)
 	}
 	if following.Remaining > 0 {
 		var tail backlog
-		tail.add(e, following.Remaining, q.predictFill(&following, t), batchPolicy{executors: len(q.busyUntil)})
+		tail.add(e, following.Remaining, q.predictFill(&following, t), q.policy())
 		each := tail.work / time.Duration(len(q.busyUntil))
 		f.Takes += max(each, tail.work/time.Duration(tail.runs))
 		f.Each += each
@@ -62,6 +64,20 @@ func (q *Queue[K, V]) Forecast(s *Sample[K, V], following Reservation[K], now ti
 type batchPolicy struct {
 	executors     int
 	forThroughput bool
+	prefill       bool // see Config.Prefill
+}
+
+// policy returns the queue's batchPolicy for low latency.
+func (q *Queue[K, V]) policy() batchPolicy {
+	return batchPolicy{executors: len(q.busyUntil), prefill: q.config.Prefill}
+}
+
+// busyTime returns how long a busy executor needs for work with the given times to run and to fill.
+func (m batchPolicy) busyTime(run, fill time.Duration) time.Duration {
+	if m.prefill {
+		return max(run, fill)
+	}
+	return run + fill
 }
 
 // sizeIndex predicts the batch size that will be used for n queued samples. It returns an index into e.current.
@@ -93,12 +109,17 @@ func (q *Queue[K, V]) forecast(
 	if f.Wait > 0 && e.lowersMeanLatency(e.efficient[len(e.efficient)-1], largest) {
 		batchMates = max(batchMates, q.meanRunningBatch(e)-1)
 	}
-	f.Takes = e.batchTime(batchMates+1) + time.Duration(batchMates+1)*s.fill
+	run, fill := e.batchTime(batchMates+1), time.Duration(batchMates+1)*s.fill
+	f.Takes = run + fill
+	if f.Wait > 0 {
+		// Even with prefilling, the batch cannot start before this sample has been filled.
+		f.Takes = max(m.busyTime(run, fill), run+s.fill-f.Wait)
+	}
 	alone := q.idleExecutors() == len(q.busyUntil) && f.Wait == 0 && batchMates == 0
 	if alone && e.parallelism(s.due-t-s.fill, t) != Serial {
 		f.Takes = e.minRunTime() + s.fill
 	}
-	f.Each = time.Duration(e.minTimePerSample(len(q.busyUntil))) + s.fill/time.Duration(len(q.busyUntil))
+	f.Each = m.busyTime(time.Duration(e.minTimePerSample(m.executors)), s.fill/time.Duration(m.executors))
 	return f
 }
 
@@ -116,7 +137,7 @@ func (b *backlog) add(e *runEstimate, n int, fill time.Duration, m batchPolicy) 
 	p := e.current[m.sizeIndex(e, n)]
 	runs := (n + p.Size - 1) / p.Size
 	b.runs += runs
-	b.work += time.Duration(runs)*p.Expected + time.Duration(n)*fill
+	b.work += m.busyTime(time.Duration(runs)*p.Expected, time.Duration(n)*fill)
 }
 
 // backlogAhead returns the work that is queued ahead of s, separately for each priority. It also returns the number of

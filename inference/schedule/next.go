@@ -16,10 +16,63 @@ func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 	t := q.clock(now)
 	q.finishBatch(executor, t)
 	var d Decision[K, V]
+	for priority := range q.lanes {
+		d.Dropped = append(d.Dropped, q.dropInfeasible(priority, t)...)
+	}
+	l, w, wait := q.selectBatch(t)
+	if l == nil {
+		d.Wait = wait
+		return d
+	}
+	first := l.samples[w.from]
+	priority := priorityOf(first)
+	yields := Yields(first.Priority, first.Deadline)
+	q.shares.charge(priority, w.duration)
+	q.busyUntil[executor] = t + w.duration
+	q.batches[executor] = runningBatch{
+		priority: priority,
+		start:    t,
+		expected: w.duration,
+		estimate: l.estimate,
+		count:    w.count,
+	}
+	l.estimate.extendTrust(w.duration, t)
+	d.Batch = q.take(priority, l, w.from, w.from+w.count)
+	for _, s := range d.Batch {
+		q.noteLine(s, s.due-t-max(w.duration, s.fill+q.runTime(s, l.estimate)), t)
+	}
+	if priority == line {
+		l.estimate.calm.noteStart(first.executors > 1)
+	}
+	if !yields || t >= q.history.runningUntil {
+		d.Parallelism = l.estimate.parallelism(first.due-t-first.fill, t)
+	}
+	if yields {
+		q.lastYielding = t
+	}
+	d.Size = w.size
+	return d
+}
+
+// Peek predicts the samples that Next will return when the executor has finished its batch, if no other sample arrives
+// until then. The samples stay in the queue.
+func (q *Queue[K, V]) Peek(executor int, now time.Time) []*Sample[K, V] {
+	end := q.busyUntil[executor]
+	q.busyUntil[executor] = idle
+	defer func() { q.busyUntil[executor] = end }()
+	l, w, _ := q.selectBatch(max(end, q.clock(now)))
+	if l == nil {
+		return nil
+	}
+	return slices.Clone(l.samples[w.from : w.from+w.count])
+}
+
+// selectBatch returns the batch that an idle executor should start at time t, without changing the queue. If there is
+// no such batch, the lane is nil, and retryAfter has the meaning of Decision.Wait.
+func (q *Queue[K, V]) selectBatch(t time.Duration) (_ *lane[K, V], _ window, retryAfter time.Duration) {
 	var waiting []int
 	longest := time.Duration(0)
 	for priority := range q.lanes {
-		d.Dropped = append(d.Dropped, q.dropInfeasible(priority, t)...)
 		if q.depth[priority] > 0 {
 			waiting = append(waiting, priority)
 		}
@@ -33,45 +86,19 @@ func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 		w := q.chooseBatch(l, t)
 		wait := q.batchDelay(l, w, t)
 		first := l.samples[w.from]
-		yields := Yields(first.Priority, first.Deadline)
-		if yields && wait == 0 {
+		if Yields(first.Priority, first.Deadline) && wait == 0 {
 			w, wait = q.pace(l, w, t)
 		}
-		if wait > 0 {
-			if d.Wait == 0 || wait < d.Wait {
-				d.Wait = wait
-			}
-			waiting = slices.DeleteFunc(waiting, func(c int) bool { return c == priority })
-			continue // another priority may have a batch ready
+		if wait == 0 {
+			return l, w, 0
 		}
-		q.shares.charge(priority, w.duration)
-		q.busyUntil[executor] = t + w.duration
-		q.batches[executor] = runningBatch{
-			priority: priority,
-			start:    t,
-			expected: w.duration,
-			estimate: l.estimate,
-			count:    w.count,
+		if retryAfter == 0 || wait < retryAfter {
+			retryAfter = wait
 		}
-		l.estimate.extendTrust(w.duration, t)
-		d.Batch = q.take(priority, l, w.from, w.from+w.count)
-		for _, s := range d.Batch {
-			q.noteLine(s, s.due-t-max(w.duration, s.fill+q.runTime(s, l.estimate)), t)
-		}
-		if priority == line {
-			l.estimate.calm.noteStart(first.executors > 1)
-		}
-		if !yields || t >= q.history.runningUntil {
-			d.Parallelism = l.estimate.parallelism(first.due-t-first.fill, t)
-		}
-		if yields {
-			q.lastYielding = t
-		}
-		d.Size = w.size
-		d.Wait = 0
-		return d
+		// Another priority may have a batch ready.
+		waiting = slices.DeleteFunc(waiting, func(c int) bool { return c == priority })
 	}
-	return d
+	return nil, window{}, retryAfter
 }
 
 // runningBatch is the batch that an executor was given.

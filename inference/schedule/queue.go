@@ -15,6 +15,8 @@ type Config struct {
 	// Depth is the maximum number of queued samples in each priority. It must be at least 1.
 	Depth    int
 	MaxDelay time.Duration // how long a partial batch may wait for more samples; 0 disables waiting
+	// Prefill tells forecasts that an executor fills its next batch while the present batch runs. See Queue.Peek.
+	Prefill bool
 }
 
 // Sample is a queued model input, such as a frame or a tile. K identifies a model session, and V is the caller's
@@ -33,6 +35,9 @@ type Sample[K comparable, V any] struct {
 	// Standing says how often the node, and this sample's camera, have recently missed deadlines. It is set only if the
 	// sample is a whole frame that runs on a CPU.
 	Standing Standing
+	// PrefilledSize is the size of the batch into which the sample has already been written, or 0. A batch of that size
+	// needs no time to fill the sample. The caller may change this field while the sample is queued.
+	PrefilledSize int
 
 	// due and arrived are Deadline and Arrival, measured from the creation of the queue. Without a deadline, due is
 	// noDeadline.

@@ -109,7 +109,9 @@ func (l *lane[K, V]) window(from, count, size int) window {
 		duration: p.Expected,
 	}
 	for _, s := range l.samples[from : from+count] {
-		w.duration += s.fill
+		if s.PrefilledSize != p.Size {
+			w.duration += s.fill
+		}
 	}
 	w.rate = float64(count) / float64(w.duration)
 	return w

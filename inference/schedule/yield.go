@@ -124,7 +124,7 @@ func (q *Queue[K, V]) lineCanWait(d, t time.Duration) bool {
 	due := noDeadline
 	for _, l := range q.lanes[line] {
 		first := l.samples[0]
-		waiting.add(l.estimate, len(l.samples)+first.Following, first.fill, batchPolicy{executors: len(q.busyUntil)})
+		waiting.add(l.estimate, len(l.samples)+first.Following, first.fill, q.policy())
 		due = min(due, first.due)
 	}
 	takes := d + waiting.work/time.Duration(min(max(waiting.runs, 1), len(q.busyUntil)))
