@@ -7,8 +7,11 @@ import (
 	"github.com/assay-vision/assay/internal/line/capacity"
 )
 
+// usableCores returns the number of CPU cores that the process may use.
+func usableCores() int { return min(runtime.NumCPU(), runtime.GOMAXPROCS(0)) }
+
 func (n *Node) newCapacityMeter() *capacity.Meter {
-	return capacity.NewMeter(min(runtime.NumCPU(), runtime.GOMAXPROCS(0)), func(job inspection.Job) capacity.Supply {
+	return capacity.NewMeter(usableCores(), func(job inspection.Job) capacity.Supply {
 		s := n.supplyFor(job)
 		s.Credits = n.creditsFor(job)
 		return s

@@ -220,6 +220,7 @@ func (n *Node) openStore(ctx context.Context) error {
 		Budget:    int64(c.Budget),
 		MinFree:   int64(c.MinFree),
 		Compress:  c.Compress,
+		Cores:     usableCores(),
 		Retention: n.retention,
 		Bucket:    n.bucketConfig(),
 

@@ -77,4 +77,8 @@ func (im *Store) KeepAndReleaseForTest(p Pending) {
 	im.queue.add(p, time.Now())
 	p.Data.Release()
 	wake(im.work)
+	wake(im.extraWork)
 }
+
+// HashersForTest returns how many images may be hashed at once.
+func (im *Store) HashersForTest() int { return cap(im.hashing) }

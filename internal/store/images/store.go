@@ -28,6 +28,9 @@ import (
 type Config struct {
 	// QueueBytes limits the total size of the images that are waiting to be written. Zero means 64 MiB.
 	QueueBytes int64
+	// Cores is the number of CPU cores that the node may use. The store hashes one image at a time for each four cores,
+	// and at least one.
+	Cores int
 	// SyncEvery is how long written files are collected before they are synced to disk together. 0 means 50 ms.
 	SyncEvery time.Duration
 	Budget    int64 // Budget limits the total size of the stored images, in bytes. Zero means no limit.
@@ -154,11 +157,11 @@ type Store struct {
 	closed   bool
 
 	work      chan struct{} // signals that the queue has work
-	extraWork chan struct{} // extraWork wakes the extra writer. See runWriter.
+	extraWork chan struct{} // extraWork wakes the extra writers. See runWriter.
 	retainNow chan struct{} // retainNow asks the background goroutine to delete old images at once.
 
-	hashing  sync.Mutex // hashing is locked while a writer computes checksums.
-	renaming sync.Mutex // renaming is locked while a file is moved into its folder.
+	hashing  chan struct{} // hashing is a semaphore that limits how many writers compute checksums at once.
+	renaming sync.Mutex    // renaming is locked while a file is moved into its folder.
 
 	retaining chan struct{} // retaining is a semaphore that allows one Retain call at a time.
 	clock     ageClock      // clock measures the age of images. It is guarded by the `retaining` semaphore.
@@ -204,6 +207,7 @@ func New(
 		return nil, err
 	}
 	owner := index.Owner()
+	hashers := max(1, cfg.Cores/coresPerHasher)
 	im := &Store{
 		cfg:       cfg.withDefaults(),
 		index:     index,
@@ -212,7 +216,8 @@ func New(
 		dir:       filepath.Join(owner.DataDir, datadir.ImagesDir),
 		unmarked:  map[inspection.ResultID]chan struct{}{},
 		work:      make(chan struct{}, 1),
-		extraWork: make(chan struct{}, 1),
+		extraWork: make(chan struct{}, hashers),
+		hashing:   make(chan struct{}, hashers),
 		retainNow: make(chan struct{}, 1),
 		retaining: make(chan struct{}, 1),
 		done:      make(chan struct{}),
@@ -240,7 +245,9 @@ func New(
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	im.stop = stop
 	im.wg.Go((&writeGroup{im: im}).runWriter)
-	im.wg.Go((&writeGroup{im: im, isExtra: true}).runWriter)
+	for range hashers {
+		im.wg.Go((&writeGroup{im: im, isExtra: true}).runWriter)
+	}
 	im.wg.Go(func() { im.runRetention(background) })
 	im.wg.Go(func() { im.CheckFiles(background, started) })
 	if owner.Shared {

@@ -275,3 +275,22 @@ func TestExtraWriterShortensALongQueue(t *testing.T) {
 		t.Errorf("the last image is %s, want it left to the first writer, because the queue is short again", got)
 	}
 }
+
+func TestOneHasherForEachFourCores(t *testing.T) {
+	for cores, hashers := range map[int]int{2: 1, 16: 4} {
+		s := storetest.Open(t, t.TempDir())
+		im := storetest.OpenImages(t, s, images.Config{QueueBytes: 1000, Cores: cores})
+		if got := im.HashersForTest(); got != hashers {
+			t.Errorf("%d cores have %d hashers, want %d", cores, got, hashers)
+		}
+		// Hold up each writer when it releases its image. The first image alone makes the queue long.
+		held, resume := make(chan struct{}, hashers+1), make(chan struct{})
+		t.Cleanup(func() { close(resume) })
+		for i, size := range []int{500, 100, 100, 100, 100}[:hashers+1] {
+			p := storetest.CommitWithImage(t, s, uint64(i+1), inspection.Fail, size, nil)
+			p.Data = inspection.NewBuffer(func() { held <- struct{}{}; <-resume }, p.Data.Bytes())
+			im.KeepAndReleaseForTest(p)
+		}
+		storetest.WaitUntil(t, "one writer more than there are hashers", func() bool { return len(held) == hashers+1 })
+	}
+}

@@ -18,6 +18,8 @@ import (
 )
 
 const (
+	// coresPerHasher limits hashing to a quarter of a large node, so that the other cores remain for the verdicts.
+	coresPerHasher = 4
 	// groupFiles is the maximum number of files that are synced in one batch.
 	groupFiles = 64
 	// maxPendingChanges is how many changes to image states may be queued for the database. Further changes are
@@ -51,8 +53,8 @@ type unsyncedFile struct {
 // runWriter writes queued images to files until the Store is closed. It syncs the files and records them in the
 // database in batches.
 //
-// A Store runs two writers. The extra writer takes images only while the queue is long. One writer can then hash
-// images while the other waits for the disk or the database.
+// A Store runs one main writer, and an extra writer for each hasher. The extra writers take images only while the queue
+// is long. All hashers can then be busy while one writer waits for the disk or the database.
 func (g *writeGroup) runWriter() {
 	im := g.im
 	work := im.work
@@ -94,7 +96,7 @@ func (g *writeGroup) runWriter() {
 // writeGroup is a batch of images that are synced together and recorded in one transaction.
 type writeGroup struct {
 	im         *Store
-	isExtra    bool // isExtra is true if the group belongs to the extra writer.
+	isExtra    bool // isExtra is true if the group belongs to an extra writer.
 	files      []unsyncedFile
 	began      time.Time     // began is when the batch's first file was written.
 	newChanges []StateChange // the state changes of the current batch
@@ -209,11 +211,11 @@ func (im *Store) writeFile(p Pending) (_ unsyncedFile, err error) {
 	return w, nil
 }
 
-// hash computes an image's checksums without holding up the goroutines that receive, commit and answer frames. Only one
-// writer hashes at a time, and it yields after each chunk, because Go would preempt it only after 10 ms.
+// hash computes an image's checksums without holding up the goroutines that receive, commit and answer frames. Only a
+// few writers hash at a time, and each yields after each chunk, because Go would preempt it only after 10 ms.
 func (im *Store) hash(data []byte) *checksums {
-	im.hashing.Lock()
-	defer im.hashing.Unlock()
+	im.hashing <- struct{}{}
+	defer func() { <-im.hashing }()
 	hashes := newChecksums()
 	// Write computes both XXH128 and SHA-256. Small chunks keep the data in the CPU cache between the two.
 	for part := range slices.Chunk(data, 256<<10) {
