@@ -14,8 +14,9 @@ func (e *Engine) Memory(r *inspection.Recipe, m inspection.ModelRef) (sum inspec
 		return sum
 	}
 	for _, l := range in.models {
-		sum.Own += l.cpu.memory.Own
-		sum.Shared = max(sum.Shared, l.cpu.memory.Shared)
+		cost := l.cpu.memory()
+		sum.Own += cost.Own
+		sum.Shared = max(sum.Shared, cost.Shared)
 	}
 	for _, ref := range in.references {
 		for _, t := range ref.templates {

@@ -23,9 +23,9 @@ const acceleratorBatches = 3
 type replica struct {
 	device   *device
 	session  Session
-	graph    string // graph is the name of the model variant, such as "int8".
-	memory   inspection.MemoryCost
-	rejected []plan.RejectedVariant // variants that must not run on this device
+	graph    string                       // graph is the name of the model variant, such as "int8".
+	memory   func() inspection.MemoryCost // memory returns what the session uses now.
+	rejected []plan.RejectedVariant       // variants that must not run on this device
 
 	// live is cancelled when the device fails or the replica is closed.
 	live      context.Context
@@ -41,8 +41,9 @@ type replica struct {
 
 func newReplica(d *device, graph string, s Session) *replica {
 	r := &replica{device: d, session: s, graph: graph}
+	r.memory = func() inspection.MemoryCost { return inspection.MemoryCost{} }
 	if sized, ok := s.(interface{ Memory() inspection.MemoryCost }); ok {
-		r.memory = sized.Memory()
+		r.memory = sized.Memory
 	}
 	usable := context.Background()
 	if watched, ok := s.(*watchedSession); ok {

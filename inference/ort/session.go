@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	onnx "github.com/yalue/onnxruntime_go"
 
@@ -22,8 +23,10 @@ type Session struct {
 	target target
 	graph  loadedGraph // graph is the model's ONNX graph. It is cleared once the session is open.
 	// stages lists the parts into which the graph is split for loading. It is cleared once the session is open.
-	stages []stage
-	memory inspection.MemoryCost
+	stages  []stage
+	weights inspection.MemoryCost
+	// usedTensorBytes is the size of the existing tensors that have been leased at least once.
+	usedTensorBytes atomic.Int64
 	// networks contains the copies of the model that run on a single thread, keyed by networkKey.
 	networks map[int]network
 	// parallel is a copy of the model that uses several threads for each run. It may be nil.
@@ -149,16 +152,21 @@ func (s *Session) dropUnusedNetworks() error {
 func (s *Session) load(threads int, affinity *cpuAffinity) (network, error) {
 	for _, stage := range s.stages {
 		if stage.isShared() {
-			s.memory.Shared += int64(len(stage.bytes))
+			s.weights.Shared += int64(len(stage.bytes))
 		} else {
-			s.memory.Own += int64(len(stage.bytes))
+			s.weights.Own += int64(len(stage.bytes))
 		}
 	}
 	return s.target.newNetwork(s.stages, runSettings{threads, affinity, s.graph.fastInt8})
 }
 
-// Memory returns the size of the session's weights and tensors.
-func (s *Session) Memory() inspection.MemoryCost { return s.memory }
+// Memory returns the size of the session's weights and tensors. Pooled tensors count only once they have been leased,
+// because the system gives them no physical memory until they are written.
+func (s *Session) Memory() inspection.MemoryCost {
+	cost := s.weights
+	cost.Own += s.usedTensorBytes.Load()
+	return cost
+}
 
 func (s *Session) split() []stage {
 	inputs := slices.Clone(s.graph.images)
@@ -206,9 +214,6 @@ func (s *Session) warm(ctx context.Context, size int, o inference.OpenOptions) e
 			return err
 		}
 		s.free[size] = append(s.free[size], t)
-		for _, b := range t.memory {
-			s.memory.Own += int64(len(b))
-		}
 	}
 	return nil
 }
@@ -234,6 +239,7 @@ func (s *Session) Lease(size int) (inference.Batch, error) {
 			return nil, err
 		}
 	}
+	t.markUsed()
 	if s.parallel != nil {
 		return parallelTensors{t}, nil
 	}

@@ -27,6 +27,8 @@ type tensors struct {
 	fixed   []onnx.Value
 	owned   []onnx.Value // outputs that the runtime allocated in the last run
 	outputs []decode.Output
+	// usedBytes is what these tensors contribute to Session.usedTensorBytes.
+	usedBytes int64
 }
 
 var _ inference.Batch = (*tensors)(nil)
@@ -110,6 +112,17 @@ func (t *tensors) alloc(n int) ([]byte, error) {
 	}
 	t.memory = append(t.memory, p)
 	return p, nil
+}
+
+// markUsed counts the tensors in Session.Memory from now on.
+func (t *tensors) markUsed() {
+	if t.usedBytes > 0 {
+		return
+	}
+	for _, p := range t.memory {
+		t.usedBytes += int64(len(p))
+	}
+	t.session.usedTensorBytes.Add(t.usedBytes)
 }
 
 func asFloats(b []byte) []float32 {
@@ -222,6 +235,8 @@ func (t *tensors) destroy() {
 	for _, p := range t.memory {
 		_ = syscall.Munmap(p)
 	}
+	t.session.usedTensorBytes.Add(-t.usedBytes)
+	t.usedBytes = 0
 	t.inputs = nil
 	t.fixed = nil
 	t.memory = nil
