@@ -98,6 +98,8 @@ const (
 	idMixedDeadlines = "mixed-deadlines"
 	idCameraCount    = "camera-count"
 	idGPUDeadlines   = "gpu-deadlines"
+	idGPUPrefill     = "gpu-prefill"
+	idOneCamera      = "one-camera"
 	idOverload       = "lasting-overload"
 	idCapacity       = "stated-capacity"
 	idReplayLine     = "replay-beside-line"
@@ -122,6 +124,8 @@ func benchmarks() []benchmark {
 		{id: idOverload, run: lastingOverload},
 		{id: idCapacity, run: statedCapacity},
 		{id: idGPUDeadlines, run: gpuDeadlines},
+		{id: idGPUPrefill, run: gpuPrefill().run},
+		{id: idOneCamera, run: oneCamera().run},
 		{id: idReplayLine, run: replayBesideLine, apart: true},
 		{id: idClusterScaling, run: clusterScaling, cluster: true},
 		{

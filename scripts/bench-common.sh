@@ -28,12 +28,14 @@ elif [ -f "$before" ]; then
   before_commit=$("$before" --version)
 elif before_commit=$(git rev-parse --quiet --verify --short=8 "$before^{commit}"); then
   before=$PWD/build/bench/$before_commit/assayd
-  before_failpoints=$before-failpoints
+  before_failpoints=$before-failpoints-v2 # v2 has the slow copy that the benchmark gpu-prefill needs.
   [[ -f $before_failpoints && -f ${before%d} ]] || (
     echo "bench: building commit $before_commit to compare with (once)" >&2
     sources=$(mktemp -d)
     trap 'rm -rf "$sources"' EXIT
     git archive "$before_commit" | tar -x -C "$sources"
+    gpu=internal/node/failpoint_gpu.go
+    grep -q perCopy "$sources/$gpu" || cp "$gpu" "$sources/$gpu"
     cd "$sources" || exit
     build_node "$before"
     go build -ldflags -w -o "${before%d}" ./cmd/assay

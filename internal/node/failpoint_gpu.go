@@ -3,6 +3,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -23,16 +24,21 @@ const simulatedDevice = "simulated:0"
 
 // withSimulatedGPU replaces the node's devices with a simulated GPU that runs one batch at a time. With
 // ASSAY_FAILPOINT=gpu:50ms+5ms, a batch takes 50 ms plus 5 ms per sample. The results are really computed on the CPU.
+// A third duration, as in gpu:40ms+5ms+10ms, is the time to copy one sample into a batch.
+//
+// scripts/bench-common.sh copies this file into earlier commits that lack the third duration.
 func withSimulatedGPU(r inference.Runtime, config *inference.DeviceConfig) inference.Runtime {
 	text, ok := strings.CutPrefix(os.Getenv("ASSAY_FAILPOINT"), gpuSpec)
 	if !ok {
 		return r
 	}
 	first, second, _ := strings.Cut(text, "+")
+	second, third, _ := strings.Cut(second, "+")
 	overhead, err1 := time.ParseDuration(first)
 	perSample, err2 := time.ParseDuration(second)
-	if err1 != nil || err2 != nil {
-		panic(fmt.Sprintf("ASSAY_FAILPOINT=%s%s: write two durations, such as gpu:50ms+5ms", gpuSpec, text))
+	perCopy, err3 := time.ParseDuration(cmp.Or(third, "0"))
+	if cmp.Or(err1, err2, err3) != nil {
+		panic(fmt.Sprintf("ASSAY_FAILPOINT=%s%s: write two or three durations, such as gpu:50ms+5ms", gpuSpec, text))
 	}
 	config.Auto = false
 	config.List = []inspection.Device{{
@@ -44,13 +50,14 @@ func withSimulatedGPU(r inference.Runtime, config *inference.DeviceConfig) infer
 		Runtime:   r,
 		overhead:  overhead,
 		perSample: perSample,
+		perCopy:   perCopy,
 	}
 }
 
 type simulatedGPU struct {
 	inference.Runtime
-	overhead, perSample time.Duration
-	running             sync.Mutex
+	overhead, perSample, perCopy time.Duration
+	running                      sync.Mutex
 }
 
 func (g *simulatedGPU) Open(ctx context.Context, m *models.Model, o inference.OpenOptions) (inference.Session, error) {
@@ -84,6 +91,12 @@ type simulatedBatch struct {
 	inference.Batch
 	gpu  *simulatedGPU
 	size int
+}
+
+// Inputs simulates a slow copy. The batcher calls it once for each slot that it writes.
+func (b simulatedBatch) Inputs() [][]byte {
+	time.Sleep(b.gpu.perCopy)
+	return b.Batch.Inputs()
 }
 
 func (b simulatedBatch) Run() ([]outputs.Output, error) {

@@ -1,0 +1,110 @@
+package benchmarks
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/assay-vision/assay/internal/loadgen"
+)
+
+// largeNode is a benchmark of the throughput of simulated hardware, which sleeps in place of computing.
+type largeNode struct {
+	what             string
+	failpoint        string
+	threads, cameras int
+	capacity         float64 // capacity is the most that the hardware can judge, in frames per second.
+	guard            float64 // guard is the fraction of the capacity that the node must reach.
+	gain             float64 // gain is the goal for the ratio to release 0.4.0 or an earlier commit.
+}
+
+// oneCamera measures whether a single stream gets enough credits to keep many workers busy.
+func oneCamera() largeNode {
+	return largeNode{
+		what:      "32 workers of 100 ms",
+		failpoint: "sleep:100ms",
+		threads:   32,
+		cameras:   1,
+		capacity:  320,
+		guard:     0.75,
+		gain:      3,
+	}
+}
+
+// gpuPrefill measures a GPU that needs 80 ms to fill a batch of 8, and 80 ms to run it. It uses several cameras, so
+// that the credits limit neither commit.
+func gpuPrefill() largeNode {
+	return largeNode{
+		what:      "filling takes as long as running",
+		failpoint: "gpu:40ms+5ms+10ms",
+		threads:   2,
+		cameras:   4,
+		capacity:  100,
+		guard:     0.8,
+		gain:      1.6,
+	}
+}
+
+func (c largeNode) run(ctx context.Context, s *suite) error {
+	if s.FailpointProgram == "" {
+		return errNoFailpoints
+	}
+	ours, err := c.measure(ctx, s, s.FailpointProgram)
+	if err != nil {
+		return err
+	}
+	row := rowOf(s.id, c.what, Bar{Guard: c.guard * c.capacity}, "frames/s", ours...)
+	row.Raw = fmt.Sprintf("at most %.0f frames/s", c.capacity)
+	s.add(row)
+	if s.BeforeFailpoints == "" {
+		return nil
+	}
+	before, err := c.measure(ctx, s, s.BeforeFailpoints)
+	if err != nil {
+		return fmt.Errorf("the earlier commit: %w", err)
+	}
+	s.add(ratioRow(s.id, c.what+", over before", Bar{Guard: 1 - tolerance, Goal: c.gain}, ours, before, shareFloor))
+	return nil
+}
+
+// measure starts a node and keeps all of its credits in use. It returns the frames per second in each of s.Pairs
+// periods, which follow one period of warm-up.
+func (c largeNode) measure(ctx context.Context, s *suite, program string) (rates []float64, _ error) {
+	w, err := s.load(ctx, gpuModel)
+	if err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp(s.Dir, "")
+	if err != nil {
+		return nil, err
+	}
+	recipes := filepath.Join(dir, "recipes")
+	if err := writeRecipe(recipes, gpuModel); err != nil {
+		return nil, err
+	}
+	n, err := startNodeProcess(ctx, nodeConfig{
+		program:   program,
+		dir:       dir,
+		recipes:   recipes,
+		models:    s.Models,
+		env:       []string{"ASSAY_FAILPOINT=" + c.failpoint},
+		overrides: []string{fmt.Sprint("inference.threads=", c.threads)},
+	})
+	if err != nil {
+		return nil, err
+	}
+	defer n.Stop()
+	cameras, err := n.dial(ctx, gpuModel, c.cameras)
+	if err != nil {
+		return nil, err
+	}
+	defer cameras.Close()
+	length := time.Duration(s.Pairs+1) * s.Unit
+	outcomes, err := cameras.RunClosedLoop(ctx, length, w.options())
+	for from := s.Unit; from < length; from += s.Unit {
+		rates = append(rates, loadgen.Throughput(outcomes, from, from+s.Unit))
+	}
+	return rates, err
+}
