@@ -146,7 +146,7 @@ func TestConcurrency(t *testing.T) {
 		}
 		mustSucceed(t, e.Close())
 		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{newSimulatedGPU("cuda:0")}, threads: 2})
-		if got := r.Concurrency(r.job(1, 32, time.Second)); got != 2+3*32 {
+		if got := r.Concurrency(r.job(1, 8, time.Second)); got != 2+3*32 {
 			t.Errorf("two workers and a GPU need %d frames, want two and three batches of 32", got)
 		}
 	})

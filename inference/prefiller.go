@@ -75,11 +75,11 @@ func (p *prefiller) fillPredicted(stopped <-chan struct{}) error {
 		if p.slots[at] == req {
 			continue
 		}
-		p.setSlot(at, nil)
+		p.setSlot(at, req) // Tell the scheduler first, so that the sample does not expire for lack of time to fill it.
 		if err := p.worker.fillSample(req, p.batch, size, at); err != nil {
+			p.setSlot(at, nil)
 			return err
 		}
-		p.setSlot(at, req)
 		if len(p.worker.batcher.wake) > 0 {
 			break
 		}

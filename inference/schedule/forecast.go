@@ -110,11 +110,8 @@ func (q *Queue[K, V]) forecast(
 		batchMates = max(batchMates, q.meanRunningBatch(e)-1)
 	}
 	run, fill := e.batchTime(batchMates+1), time.Duration(batchMates+1)*s.fill
-	f.Takes = run + fill
-	if f.Wait > 0 {
-		// Even with prefilling, the batch cannot start before this sample has been filled.
-		f.Takes = max(m.busyTime(run, fill), run+s.fill-f.Wait)
-	}
+	// Prefilling can hide only as much of the filling as fits into the wait.
+	f.Takes = max(m.busyTime(run, fill), run+fill-f.Wait)
 	alone := q.idleExecutors() == len(q.busyUntil) && f.Wait == 0 && batchMates == 0
 	if alone && e.parallelism(s.due-t-s.fill, t) != Serial {
 		f.Takes = e.minRunTime() + s.fill

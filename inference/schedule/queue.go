@@ -291,7 +291,7 @@ func (q *Queue[K, V]) ensureLane(priority int, session K, e *runEstimate) *lane[
 // minLatency returns the shortest time needed to decode and run a sample. The decoding time and the run time each count
 // only if they have been measured recently.
 func (q *Queue[K, V]) minLatency(s *Sample[K, V], e *runEstimate, t time.Duration) (need time.Duration) {
-	if s.rate != nil && s.rate.isFresh(t) {
+	if s.rate != nil && s.rate.isFresh(t) && s.PrefilledSize == 0 {
 		need = s.fill
 	}
 	if e.isTrusted(t) {
