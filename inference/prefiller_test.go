@@ -95,7 +95,12 @@ func TestUrgentFrameOvertakesPrefilledBatch(t *testing.T) {
 		urgent := r.send(1, 60*ms)
 		r.callers.Wait()
 		if urgent.err != nil || urgent.took > 60*ms || prefilled.err != nil {
-			t.Errorf("got %v after %v with the batches %v, want frame 6 in time", urgent.err, urgent.took, r.session.ran)
+			t.Errorf(
+				"got %v after %v with the batches %v, want frame 6 in time",
+				urgent.err,
+				urgent.took,
+				r.session.ran,
+			)
 		}
 	})
 }
