@@ -132,7 +132,14 @@ func TestPrefillWithRandomArrivals(t *testing.T) {
 		rate   float64
 		budget time.Duration
 		want   float64
-	}{{20, 120 * ms, 0}, {40, 200 * ms, 0.95}, {80, 250 * ms, 0.7}, {40, 600 * ms, 1}, {80, 600 * ms, 0.99}, {150, 600 * ms, 0.6}} {
+	}{
+		{20, 120 * ms, 0},
+		{40, 200 * ms, 0.95},
+		{80, 250 * ms, 0.7},
+		{40, 600 * ms, 1},
+		{80, 600 * ms, 0.99},
+		{150, 600 * ms, 0.6},
+	} {
 		without, errorWithout := play(false, c.rate, c.budget)
 		with, errorWith := play(true, c.rate, c.budget)
 		t.Logf("%v frames/s within %v: %.3f in time (%.3f without), median forecast error %v (%v without)",
