@@ -15,13 +15,17 @@ import (
 // separately to each model and priority. Once it is reached, new frames wait without being decoded.
 const stagingBytes = 256 << 20
 
+// acceleratorBatches is how many batches a busy accelerator has in progress: one is being filled, one is running, and
+// the results of one are being read.
+const acceleratorBatches = 3
+
 // replica is a running copy of a model: one variant, opened on one device.
 type replica struct {
 	device   *device
 	session  Session
-	graph    string // graph is the name of the model variant, such as "int8".
-	memory   inspection.MemoryCost
-	rejected []plan.RejectedVariant // variants that must not run on this device
+	graph    string                       // graph is the name of the model variant, such as "int8".
+	memory   func() inspection.MemoryCost // memory returns what the session uses now.
+	rejected []plan.RejectedVariant       // variants that must not run on this device
 
 	// live is cancelled when the device fails or the replica is closed.
 	live      context.Context
@@ -37,8 +41,9 @@ type replica struct {
 
 func newReplica(d *device, graph string, s Session) *replica {
 	r := &replica{device: d, session: s, graph: graph}
+	r.memory = func() inspection.MemoryCost { return inspection.MemoryCost{} }
 	if sized, ok := s.(interface{ Memory() inspection.MemoryCost }); ok {
-		r.memory = sized.Memory()
+		r.memory = sized.Memory
 	}
 	usable := context.Background()
 	if watched, ok := s.(*watchedSession); ok {
@@ -59,8 +64,8 @@ func (r *replica) prepareStaging(threads, queue int) error {
 	for _, slot := range slotsOf(batch, sizes[0], 0) {
 		r.inputBytes = append(r.inputBytes, len(slot))
 	}
-	// Leave room for one running batch, one waiting batch, and the sample that each worker is filling.
-	least := 2*slices.Max(sizes) + threads
+	// Leave room for the batches in progress, and for the sample that each worker is filling.
+	least := acceleratorBatches*slices.Max(sizes) + threads
 	slots := max(least, min(stagingBytes/max(r.sampleBytes(), 1), queue))
 	r.stagingSlots = newPrioritySemaphore(slots, queue, "for "+r.device.ID)
 	return nil
