@@ -1,6 +1,6 @@
 # docs/how-to/kubernetes.md explains these values.
 
-# Nodes. More than one need a database.
+# The nodes of the main pool. More than one need a database.
 replicas: 1
 
 image:
@@ -37,7 +37,7 @@ storage:
   size: 100Gi
 
 # For each pod. No CPU limit: throttling makes verdicts late. For a GPU, add its device plugin's limit, such as
-# nvidia.com/gpu: 1.
+# nvidia.com/gpu: 1. A node runs one inference thread for each requested CPU, unless config has inference.threads.
 resources:
   requests: {cpu: "2", memory: 2Gi}
   limits: {memory: 4Gi}
@@ -47,6 +47,9 @@ antiAffinity: required
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
+
+podLabels: {}
+podAnnotations: {}
 
 # Such as nvidia, where NVIDIA's container runtime is not the default.
 runtimeClassName: ""
@@ -65,3 +68,19 @@ recipes: {}
 # For files that config names, such as a webhook's secret_file. Both as in a Pod.
 extraVolumes: []
 extraVolumeMounts: []
+
+# Further pools of nodes in the same cluster, by name. A pool states its replicas, and inherits what it does not set:
+#   gpu:
+#     replicas: 1
+#     resources: {requests: {cpu: "8", memory: 8Gi}, limits: {memory: 16Gi, nvidia.com/gpu: 1}}
+#     service: {podAddresses: [10.0.0.60]}
+pools: {}
+
+# Lets the Prometheus Operator scrape every pod.
+serviceMonitor:
+  enabled: false
+  # A Secret of yours with assay.key, which is a key of the role monitor, and assay-ca.crt.
+  secret: ""
+  interval: 15s
+  # The labels by which your Prometheus selects ServiceMonitors, such as release: prometheus.
+  labels: {}

@@ -24,10 +24,12 @@ func TestChart(t *testing.T) {
 	k.test("gitops", "helm", testWithoutLookup)
 	k.test("one-node", "helm", testOneNode)
 	k.test("three-nodes", "helm", testThreeNodes)
+	k.test("pools", "helm", testPools)
 }
 
 func TestChartRefusesValuesThatCannotWork(t *testing.T) {
 	const database = "database.url=postgres://assay@db1:5432/assay,"
+	const pool = database + "pools.gpu.replicas=1,"
 	for values, want := range map[string][]string{
 		"replicas=2":     {"could pass a part that failed at another", "Set database.url"},
 		"replicaCount=2": {"replicaCount"},
@@ -36,10 +38,44 @@ func TestChartRefusesValuesThatCannotWork(t *testing.T) {
 		"service.address=10.0.0.1,service.podAddresses={10.0.0.1}": {"cannot share it"},
 		"config.node.name=mine":                                    {"config.node.name is set by the chart"},
 		"config.record.url=postgres://db1":                         {"config.record.url is set by the chart"},
+
+		"pools.gpu.replicas=1":                      {"Pools need one database"},
+		"serviceMonitor.enabled=true":               {"serviceMonitor.secret"},
+		"podLabels.assay/pool=gpu":                  {"Remove it from podLabels"},
+		"podAnnotations.checksum/config=x":          {"Remove it from podAnnotations"},
+		pool + "pools.GPU.replicas=1":               {"GPU"},
+		pool + "pools.gpu.database.url=x":           {"database"},
+		pool + "pools.gpu.config.node.name=x":       {"pools.gpu.config.node.name is set by the chart"},
+		pool + "pools.gpu.config.parts.no_read={x}": {"Move it to config.parts"},
+		pool + "service.podAddresses={a}":           {"pools.gpu.service.podAddresses has 0 addresses"},
+
+		pool + "service.podAddresses={a},pools.gpu.service.podAddresses={a}": {"cannot share it"},
+		pool + "pools." + strings.Repeat("x", 50) + ".replicas=1":            {"more than 52 characters"},
 	} {
 		_, stderr, status := testutil.Run(t, exec.Command("helm", "template", chart, "--set", values))
 		if status == 0 || !testutil.ContainsAll(stderr, want...) {
 			t.Errorf("%s: got status %d and %q, want %q", values, status, stderr, want)
+		}
+	}
+}
+
+func TestThreadsFollowTheCPURequest(t *testing.T) {
+	for values, want := range map[string]string{
+		"replicas=1":                                     "threads: 2",
+		"resources.requests.cpu=16":                      "threads: 16",
+		"resources.requests.cpu=2.5":                     "threads: 3",
+		"resources.requests.cpu=100m":                    "threads: 1",
+		"resources.requests.cpu=4000m":                   "threads: 4",
+		"resources.requests=null,resources.limits.cpu=6": "threads: 6",
+		"resources=null":                                 "",
+		"config.inference.threads=7":                     "threads: 7",
+		"config.inference.threads=0":                     "threads: 0",
+	} {
+		for _, helm := range []string{"helm", os.Getenv("ASSAY_HELM3")} {
+			objects := testutil.MustRun(t, exec.Command(helm, "template", chart, "--set", values))
+			if got := regexp.MustCompile("threads: .*").FindString(objects); got != want {
+				t.Errorf("%s with %s: got %q, want %q", helm, values, got, want)
+			}
 		}
 	}
 }

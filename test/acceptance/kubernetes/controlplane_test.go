@@ -172,7 +172,7 @@ func infrastructure() string {
     allocatable: {cpu: "64", memory: 1Ti, pods: "99", nvidia.com/gpu: "%d"}}}
 `, taints, name, gateway, gpus)
 	}
-	for i := range 16 {
+	for i := range 24 {
 		objects += fmt.Sprintf(`--- {apiVersion: v1, kind: PersistentVolume, metadata: {name: disk-%d},
   spec: {storageClassName: disk, capacity: {storage: 100Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /none}}}
 `, i)

@@ -6,9 +6,11 @@ metadata:
   name: {{ .Release.Name }}-config
   labels: {{- include "assay.labels" . | nindent 4 }}
 data:
+  {{- range $pool := include "assay.pools" . | fromJsonArray }}
   {{- range until (int .Values.replicas) }}
-  {{ $.Release.Name }}-{{ . }}.yaml: |
-    {{- include "assay.config" (list $ .) | nindent 4 }}
+  {{ $pool.name }}-{{ . }}.yaml: |
+    {{- include "assay.config" (list $pool .) | nindent 4 }}
+  {{- end }}
   {{- end }}
 ---
 apiVersion: v1

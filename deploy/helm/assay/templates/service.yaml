@@ -13,14 +13,19 @@ spec:
   ports:
     - {name: gossip-tcp, port: 7072, protocol: TCP}
     - {name: gossip-udp, port: 7072, protocol: UDP}
+    {{- if (.Values.serviceMonitor).enabled }}
+    - {name: metrics, port: 7071}
+    {{- end }}
 ---
 {{ include "assay.service" (dict "top" . "name" $name "address" .Values.service.address) }}
+{{- range $pool := include "assay.pools" . | fromJsonArray }}
 {{- range until (int .Values.replicas) }}
-{{- $pod := printf "%s-%d" $name . }}
+{{- $pod := printf "%s-%d" $pool.name . }}
 {{- $address := "" }}
-{{- if $.Values.service.podAddresses }}
-  {{- $address = index $.Values.service.podAddresses . }}
+{{- if $pool.Values.service.podAddresses }}
+  {{- $address = index $pool.Values.service.podAddresses . }}
 {{- end }}
 ---
-{{ include "assay.service" (dict "top" $ "name" $pod "pod" $pod "address" $address) }}
+{{ include "assay.service" (dict "top" $pool "name" $pod "pod" $pod "address" $address) }}
+{{- end }}
 {{- end }}

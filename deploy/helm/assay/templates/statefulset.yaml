@@ -4,12 +4,14 @@
 {{- $lowestPort := 1024 }}
 {{- range $ports }}
   {{- $lowestPort = min $lowestPort .port }}
-{{- end -}}
+{{- end }}
+{{- range include "assay.pools" . | fromJsonArray }}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name | quote }}
-  labels: {{- include "assay.labels" . | nindent 4 }}
+  name: {{ .name | quote }}
+  labels: {{- toYaml .selector | nindent 4 }}
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ .Values.replicas }}
@@ -17,12 +19,15 @@ spec:
   podManagementPolicy: Parallel
   minReadySeconds: {{ .Values.minReadySeconds }}
   selector:
-    matchLabels: {{- include "assay.labels" . | nindent 6 }}
+    matchLabels: {{- toYaml .selector | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "assay.labels" . | nindent 8 }}
+      labels: {{- merge dict .selector (.Values.podLabels | default dict) | toYaml | nindent 8 }}
       annotations:
         checksum/config: {{ include "assay.restartChecksum" . | quote }}
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
     spec:
       terminationGracePeriodSeconds: 70
       automountServiceAccountToken: false
@@ -126,3 +131,4 @@ spec:
       kind: PersistentVolumeClaim
       metadata: {name: state}
       spec: {{ include "assay.claim" . }}
+{{- end }}
