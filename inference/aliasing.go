@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/models"
 )
 
 // maxAliasedSizes is the maximum number of different image sizes that an aliasingMonitor remembers.
@@ -25,8 +26,11 @@ type aliasingMonitor struct {
 // is `decoded`.
 func (s *aliasingMonitor) observe(specs []imaging.Spec, size, decoded image.Point) (text string, skipped bool) {
 	most := 0.0
+	var filter imaging.Filter
 	for _, spec := range specs {
-		most = max(most, spec.AliasingFactor(decoded.X, decoded.Y))
+		if factor := spec.AliasingFactor(decoded.X, decoded.Y); factor > most {
+			most, filter = factor, spec.Filter
+		}
 	}
 	if most == 0 {
 		return "", false
@@ -40,14 +44,20 @@ func (s *aliasingMonitor) observe(specs []imaging.Spec, size, decoded image.Poin
 		s.sizes = map[image.Point]bool{}
 	}
 	s.sizes[size] = true
+	name := models.Linear
+	if filter == imaging.Nearest {
+		name = models.Nearest
+	}
 	text = fmt.Sprintf(
-		"images of %d x %d px are shrunk %.3g times by interpolation: linear, which reads 2 of every %.3g px: "+
+		"images of %d x %d px are shrunk %.3g times by interpolation: %s, which reads %d of every %.3g px: "+
 			"thin defects can be missed: "+
 			"set interpolation: antialias in a new version of the model and check its accuracy, "+
 			"or enable tiling in the recipe",
 		size.X,
 		size.Y,
 		most,
+		name,
+		filter.PixelsRead(),
 		most,
 	)
 	if most > s.worstFactor {

@@ -48,6 +48,8 @@ type loadedModel struct {
 	source *models.Model
 	// variants names the model's alternative graphs that the engine may choose from, such as an int8 graph.
 	variants []string
+	// unproven names the variants that the engine must not choose. See models.Manifest.CanProveVariants.
+	unproven []string
 	// forTensors is true if the model was opened for clients that send raw tensors, rather than for a recipe.
 	forTensors  bool
 	decoder     decode.Decoder

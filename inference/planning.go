@@ -83,7 +83,7 @@ func (e *Engine) openWithPlan(ctx context.Context, l *loadedModel, d *device, p 
 // openFirstValid opens the first model variant that gives the expected outputs for its test images. The session uses
 // one thread per batch. The preferred variant, if there is one, is tried first.
 func (e *Engine) openFirstValid(ctx context.Context, l *loadedModel, d *device, preferred string) (*replica, error) {
-	var refused variantRejections
+	refused := l.rejectUnproven()
 	variants := l.variantsOn(d)
 	if i := slices.Index(variants, preferred); i > 0 {
 		variants = slices.Concat(variants[i:], variants[:i])
@@ -127,6 +127,14 @@ func (e *Engine) openVerified(
 type variantRejections struct {
 	list []plan.RejectedVariant
 	err  error // the joined errors of all rejected variants
+}
+
+// rejectUnproven returns the rejections that are known before any variant has run.
+func (l *loadedModel) rejectUnproven() (r variantRejections) {
+	for _, variant := range l.unproven {
+		r.list = append(r.list, plan.RejectedVariant{Variant: variant, Reason: plan.Unproven})
+	}
+	return r
 }
 
 // add records a model variant as unusable, if err shows that the variant's outputs are wrong or too imprecise. For any
@@ -257,7 +265,7 @@ func (e *Engine) profileVariants(ctx context.Context, l *loadedModel, d *device)
 			r.close()
 		}
 	}()
-	var refused variantRejections
+	refused := l.rejectUnproven()
 	for _, variant := range l.variantsOn(d) {
 		r, err := e.openVerified(ctx, l, d, variant, d.isCPU(), false)
 		if refused.add(variant, err) {
@@ -354,6 +362,11 @@ func (e *Engine) planKey(model string, l *loadedModel, d *device) plan.Key {
 		// Use a separate cache key for a model that serves raw tensors. It always runs the default variant, whereas the
 		// same model in a recipe may run another.
 		key.Model += " " + models.DefaultVariant
+	}
+	if len(l.unproven) > 0 {
+		// A plan from Assay 0.4.0, or from a version with a better golden set, may choose an unproven variant. In turn,
+		// such a version must not inherit this plan, which leaves its variants out.
+		key.Model += " unproven"
 	}
 	return key
 }

@@ -67,16 +67,18 @@ func TestBrokenVariantFallsBackToDefaultGraph(t *testing.T) {
 	}
 	dir := t.TempDir()
 	version := filepath.Join(dir, "pcb-pair", "1")
-	if err := os.MkdirAll(version, 0o750); err != nil {
+	if err := os.MkdirAll(filepath.Join(version, "golden"), 0o750); err != nil {
 		t.Fatal(err)
 	}
-	manifest := string(models.WithoutSections(good.Text(), "golden", "variants"))
-	for name, data := range map[string]string{
-		"model.onnx":      string(graph),
-		"model.int8.onnx": "noise",
-		"model.yaml":      manifest + "\nvariants: [{name: int8, file: model.int8.onnx}]\n",
-	} {
-		if err := os.WriteFile(filepath.Join(version, name), []byte(data), 0o600); err != nil {
+	files, err := good.GoldenFiles()
+	if err != nil {
+		t.Fatal(err)
+	}
+	files["model.onnx"] = graph
+	files["model.int8.onnx"] = []byte("noise")
+	files["model.yaml"] = good.Text()
+	for name, data := range files {
+		if err := os.WriteFile(filepath.Join(version, name), data, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}

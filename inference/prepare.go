@@ -315,6 +315,9 @@ func newLoadedModel(m *models.Model) (*loadedModel, error) {
 		refusals:       map[*device]error{},
 		otherCPUGraphs: map[string]*replica{},
 	}
+	if !m.Manifest.CanProveVariants() {
+		l.variants, l.unproven = l.variants[:1], l.variants[1:]
+	}
 	l.placement.Store(&placement{})
 	var err error
 	if l.specs, err = specsOf(m.Manifest); err != nil {

@@ -34,6 +34,7 @@ func specsOf(m models.Manifest) ([]imaging.Spec, error) {
 		}[in.Color]
 		s.Filter = map[models.Interpolation]imaging.Filter{
 			models.Antialias: imaging.Antialias,
+			models.Nearest:   imaging.Nearest,
 			models.Linear:    imaging.Linear,
 			models.Area:      imaging.Area,
 		}[in.Interpolation]

@@ -32,7 +32,7 @@ type Status struct {
 	Devices []string
 	// Fallbacks lists the configured devices and batch sizes that the model cannot use, with reasons.
 	Fallbacks []string
-	// RejectedVariants has a message for each model variant that gives wrong results on this device. The message
+	// RejectedVariants has a message for each model variant that is unproven or wrong on this device. The message
 	// includes the reason and a remedy.
 	RejectedVariants []string
 	Message          string
@@ -94,8 +94,8 @@ func (l *loadedModel) describe(s *Status) {
 	s.BatchSizes = running.session.BatchSizes()
 	for _, r := range running.rejected {
 		s.RejectedVariants = append(s.RejectedVariants, fmt.Sprintf(
-			"graph %s is not used, because %s; %s runs instead: correct %[1]s, or take it out of the manifest",
-			r.Variant, r.Reason, running.graph,
+			"graph %s is not used, because %s; %s runs instead: %s",
+			r.Variant, r.Reason, running.graph, r.Remedy(),
 		))
 	}
 	s.Aliasing = l.aliasing.warning()

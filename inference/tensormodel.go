@@ -44,6 +44,7 @@ func (e *Engine) Serve(ctx context.Context, m *models.Model) (*TensorModel, erro
 	}
 	l.forTensors = true
 	l.variants = []string{models.DefaultVariant}
+	l.unproven = nil
 	if l.cpu, err = e.openVerified(ctx, l, e.cpu, models.DefaultVariant, false, false); err != nil {
 		return nil, err
 	}

@@ -17,6 +17,11 @@ func (b Box) encloses(inner Box) bool {
 	return b.X1 <= inner.X1 && b.Y1 <= inner.Y1 && inner.X2 <= b.X2 && inner.Y2 <= b.Y2
 }
 
+// intersect returns the area that two boxes share. If there is none, the width or the height is not positive.
+func (b Box) intersect(o Box) Box {
+	return Box{X1: max(b.X1, o.X1), Y1: max(b.Y1, o.Y1), X2: min(b.X2, o.X2), Y2: min(b.Y2, o.Y2)}
+}
+
 // centre returns a box without area at the centre of b.
 func (b Box) centre() Box {
 	x := (b.X1 + b.X2) / 2
@@ -123,7 +128,7 @@ func crossRange(p, q Point, b Box) (lo, hi float64) {
 // returns b unchanged if the frame was not aligned with a template.
 //
 // If the alignment is only a shift, the shift is rounded to whole pixels, as it was for the model's input. The box is
-// then clamped to the template, so that a defect just outside the template falls in the region at that border.
+// then clamped to the template, so that a defect across the border falls in the region at that border.
 func (f *ImageFacts) toTemplate(b Box) Box {
 	if f != nil && f.Pose != nil {
 		return f.Pose.BoxToTemplate(b)

@@ -16,6 +16,7 @@ import (
 //   - Its longer side is below the minimum size. A minimum in mm is skipped if the view has no scale.
 //   - It lies entirely inside one exclude region.
 //   - The view has include regions, and it touches none of them.
+//   - The frame is shifted against its template, and it lies entirely beyond that template.
 //
 // The verdict is the strictest of all the rows below that apply. An extra candidate or a higher score can therefore
 // only make the verdict stricter.
@@ -36,6 +37,7 @@ import (
 //	a truncated model output may hide a defect           UNDETERMINED  MODEL_OUTPUT, unless a defect gives FAIL
 //	the view is unknown, or no tool checks it            UNDETERMINED  REFERENCE
 //	a tool's region extends beyond the image (skipped)   UNDETERMINED  ALIGNMENT or IMAGE_LIMITS
+//	a shift leaves an include region partly unseen       UNDETERMINED  ALIGNMENT
 //	a tool gave no result, or a NaN value                UNDETERMINED  MODEL_OUTPUT
 //	a tool cannot judge its region                       UNDETERMINED  IMAGE_LIMITS
 //	a defect is called                                   FAIL, REVIEW  DEFECT
@@ -95,6 +97,7 @@ func (r *Recipe) Judge(o Observation) Ruling {
 	if !c.checkSize(o) {
 		c.invalidateGeometry()
 	}
+	c.checkRegionsSeen()
 	switch {
 	case len(r.Tools) > 0:
 		c.evaluateTools(o)

@@ -44,7 +44,7 @@ func (c *evaluation) newDefect(k Candidate) Defect {
 // also sets d.Region and d.Unit from d's position, except that a tool's defect keeps the tool's region.
 func (c *evaluation) assignRegion(d *Defect) bool {
 	shape := c.facts.templateShape(*d)
-	if c.region != nil && !shape.touches(c.region) {
+	if c.region != nil && !shape.touches(c.region) || c.inBlindMargin(d.Box) {
 		return false
 	}
 	for i := range c.recipe.Regions {

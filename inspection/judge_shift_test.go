@@ -47,8 +47,57 @@ func TestRegionsMoveWithThePart(t *testing.T) {
 	}
 }
 
+func TestDefectWhollyInBlindMarginIsNotCalled(t *testing.T) {
+	for _, c := range []struct {
+		shift           Point
+		wholly, partway Box
+	}{
+		{Point{20, 0}, Box{-15, 100, 0, 110}, Box{-15, 100, 1, 110}},
+		{Point{-20, 5}, Box{640, 100, 650, 110}, Box{639, 100, 650, 110}},
+		{Point{5, 20}, Box{100, -15, 110, 0}, Box{100, -15, 110, 1}},
+		{Point{0, -20}, Box{100, 640, 110, 650}, Box{100, 639, 110, 650}},
+	} {
+		for box, want := range map[Box]Verdict{c.wholly: Pass, c.partway: Fail} {
+			got := aligningRecipe().Judge(shifted(box, c.shift.X, c.shift.Y))
+			if got.Verdict != want || len(got.Defects) != 1 {
+				t.Errorf("%v shifted by %v: got %+v, want %s with the detection as evidence", box, c.shift, got, want)
+			}
+		}
+	}
+}
+
+func TestPartlyUnseenRegionNeverPasses(t *testing.T) {
+	whole := Region{Name: "board", Polygon: square(0, 0, 640, 640)}
+	rail := Region{Exclude: true, Polygon: square(600, 0, 640, 640)}
+	for name, c := range map[string]struct {
+		regions []Region
+		shift   Point
+		want    Verdict
+	}{
+		"within the tolerance":  {[]Region{whole}, Point{1, -1}, Pass},
+		"off to the right":      {[]Region{whole}, Point{2, 0}, Undetermined},
+		"off to the left":       {[]Region{whole}, Point{-2, 0}, Undetermined},
+		"off at the top":        {[]Region{whole}, Point{0, -2}, Undetermined},
+		"off at the bottom":     {[]Region{whole}, Point{0, 2}, Undetermined},
+		"only the rail is off":  {[]Region{whole, rail}, Point{20, 0}, Pass},
+		"more than the rail":    {[]Region{whole, rail}, Point{20, 20}, Undetermined},
+		"clear of the margin":   {[]Region{{Polygon: square(40, 40, 600, 600)}}, Point{-39, 0}, Pass},
+		"of another view":       {[]Region{{View: "other", Polygon: whole.Polygon}}, Point{20, 0}, Pass},
+		"oversized, in place":   {[]Region{{Polygon: square(-50, -50, 900, 900)}}, Point{}, Pass},
+		"beyond the template":   {[]Region{{Polygon: square(-50, 100, 200, 200)}}, Point{20, 0}, Undetermined},
+		"moved into the middle": {[]Region{{Polygon: square(0, 0, 200, 200)}}, Point{20, 20}, Pass},
+	} {
+		o := shifted(Box{}, c.shift.X, c.shift.Y)
+		o.Candidates = nil
+		got := aligningRecipe(c.regions...).Judge(o)
+		if got.Verdict != c.want || c.want == Undetermined && got.Reason != ReasonAlignment {
+			t.Errorf("%s: got %s (%s), want %s", name, got.Verdict, got.Detail, c.want)
+		}
+	}
+}
+
 func TestRegionAtBorderExtendsBeyondTemplate(t *testing.T) {
-	beyond := shifted(Box{-15, 100, -5, 110}, 20, 0)
+	beyond := shifted(Box{-15, 100, 5, 110}, 20, 0)
 	if got := aligningRecipe(Region{Polygon: square(0, 0, 640, 640)}).Judge(beyond); got.Verdict != Fail {
 		t.Errorf("everything is included: got %s, want FAIL", got.Verdict)
 	}

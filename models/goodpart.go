@@ -47,3 +47,38 @@ func (m Manifest) GoldenLacksGoodPart(calls func(class string, score float64) bo
 	}
 	return true
 }
+
+// provingScore is the score that a variant must reach on a defect of the golden set. A good part can have weaker
+// detections, and reproducing those does not show that the variant can reach a recipe's threshold.
+const provingScore = 0.5
+
+// CanProveVariants reports whether a variant that passes the golden set has thereby shown that it finds defects. Good
+// parts cannot show this: an int8 graph that was calibrated on good parts reproduces them, but clips every higher score.
+// The result is always true for a taught model, because teaching has compared its graphs.
+//
+// Several recipes share one loaded model, so the decision cannot depend on the classes that a recipe ignores. A class
+// that is in every golden image may describe a good part, as "flawless" or "screw" would. Such a class counts as a
+// defect only if it is the model's only class, or if the model is a classifier that also has one of GoodLabels.
+func (m Manifest) CanProveVariants() bool {
+	if len(m.Training.Images) > 0 {
+		return true
+	}
+	namesSuffice := len(m.Labels) == 1 || m.Task == TaskClassify && slices.ContainsFunc(m.Labels, IsGoodLabel)
+	for _, image := range m.Golden.Images {
+		for _, c := range image.Expect {
+			isClear := !IsGoodLabel(c.Class) && c.Score-m.Golden.Tolerance.Score >= provingScore
+			if isClear && (namesSuffice || m.Golden.hasImageWithout(c.Class)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// hasImageWithout reports whether the class stays below provingScore in at least one image.
+func (g Golden) hasImageWithout(class string) bool {
+	isFound := func(c GoldenCandidate) bool { return c.Class == class && c.Score >= provingScore }
+	return slices.ContainsFunc(g.Images, func(image GoldenImage) bool {
+		return !slices.ContainsFunc(image.Expect, isFound)
+	})
+}

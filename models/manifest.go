@@ -40,7 +40,7 @@ type Manifest struct {
 	// Batch sizes to prepare and warm up. Values: ascending, 1 to 64. Default: `[1]`.
 	BatchSizes []int `yaml:"batch_sizes"`
 	// Alternative graphs for this model version, such as an int8 graph. A node uses an alternative if that is faster
-	// than the main graph.
+	// than the main graph, and reproduces a defect in the golden set.
 	Variants []Variant `yaml:"variants"`
 	// Test images with expected results, which are checked whenever the version is loaded. `assayd golden` writes this
 	// section.
@@ -120,8 +120,9 @@ type Input struct {
 	// `letterbox`, `stretch`, `crop`, `none`. Required.
 	Resize Resize `yaml:"resize"`
 	// The resize filter, which should match the filter used in training. `antialias` is Pillow's BILINEAR, `area`
-	// averages pixels, and `linear` is OpenCV's INTER_LINEAR, which skips pixels. Do not set this key with `resize:
-	// none`. Values: `antialias`, `area`, `linear`. Default: `antialias`.
+	// averages pixels, `linear` is the default of OpenCV and TensorFlow, and `nearest` is the default of Keras's
+	// `load_img`. The last two skip pixels. Do not set this key with `resize: none`.
+	// Values: `antialias`, `area`, `linear`, `nearest`. Default: `antialias`.
 	Interpolation Interpolation `yaml:"interpolation"`
 	// Where `resize: letterbox` places the image within the padded input. Values: `center`, `top-left`. Default:
 	// `center`.
@@ -228,6 +229,8 @@ const (
 	// Linear is like OpenCV's INTER_LINEAR. It samples only the two nearest pixels on each axis, so it skips pixels
 	// when shrinking a lot.
 	Linear Interpolation = "linear"
+	// Nearest is like Pillow's NEAREST. It copies one original pixel to each resized pixel, and skips all others.
+	Nearest Interpolation = "nearest"
 )
 
 // Anchor says where letterboxing places the image within the padded input.

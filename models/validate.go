@@ -141,7 +141,7 @@ func (d *manifestParser) validateResize(field string, task Task, in *Input) {
 			"crop is for task: classify: other tasks would miss defects outside the centre: use letterbox or stretch",
 		)
 	}
-	oneOfOrDefault(d, field+".interpolation", &in.Interpolation, Antialias, Area, Linear)
+	oneOfOrDefault(d, field+".interpolation", &in.Interpolation, Antialias, Area, Linear, Nearest)
 	oneOfOrDefault(d, field+".anchor", &in.Anchor, Center, TopLeft)
 	if in.Resize == ResizeNone && d.isSet(field+".interpolation") {
 		d.errorf(field+".interpolation", "has no effect with resize: none: remove it")

@@ -30,6 +30,7 @@ func (m *Model) spec() imaging.Spec {
 		}[in.Color],
 		Filter: map[models.Interpolation]imaging.Filter{
 			models.Antialias: imaging.Antialias,
+			models.Nearest:   imaging.Nearest,
 			models.Linear:    imaging.Linear,
 			models.Area:      imaging.Area,
 		}[in.Interpolation],

@@ -18,10 +18,19 @@ const coarseSide = 128
 // that is tried.
 const finePixels = 200_000
 
-// coarseSize returns the downsampled size and the reduction factor.
+// minCoarseSide keeps enough rows or columns of a narrow image, such as a line scan, to measure a shift across it.
+const minCoarseSide = 32
+
+// coarseSize returns the downsampled size, and the reduction factor of the longer side.
+//
+// Each side is rounded up to an even length that the DFT takes without padding, because OpenCV's phaseCorrelate is half
+// a pixel off if the padded length is odd. See findings/opencv-phasecorrelate-odd-size.sh.
 func coarseSize(w, h int) (size image.Point, factor float64) {
 	factor = max(float64(max(w, h))/coarseSide, 1)
-	shrink := func(n int) int { return max(int(math.Round(float64(n)/factor)), 2) }
+	shrink := func(n int) int {
+		side := max(int(math.Round(float64(n)/factor)), min(n, minCoarseSide))
+		return 2 * gocv.GetOptimalDFTSize((side+1)/2)
+	}
 	return image.Pt(shrink(w), shrink(h)), factor
 }
 
@@ -70,9 +79,17 @@ func (w *Worker) Align(t *Template, p *Image) (s Shift, ok bool, err error) {
 		step:      max(gray.w*gray.h/finePixels, 1),
 		cache:     map[image.Point]float64{},
 	}
-	best := f.descend(guess)
-	if other := f.descend(image.Point{}); f.cost(other) < f.cost(best) {
-		best = other
+	// The guess can be off by a good part of a downsampled pixel, which in a large frame is too far for single steps.
+	closer := guess
+	_, factor := coarseSize(gray.w, gray.h)
+	for stride := int(factor / 4); stride > 2; stride /= 2 {
+		closer = f.descend(closer, stride)
+	}
+	best := f.descend(guess, 1)
+	for _, start := range []image.Point{{}, closer} {
+		if other := f.descend(start, 1); f.cost(other) < f.cost(best) {
+			best = other
+		}
 	}
 	return f.refine(best), true, nil
 }
@@ -143,12 +160,13 @@ var neighbourSteps = [...]image.Point{
 	{X: 1, Y: 1},
 }
 
-func (f *shiftSearch) descend(s image.Point) image.Point {
+// descend moves from s to the nearest minimum of the cost, in steps of `stride` pixels.
+func (f *shiftSearch) descend(s image.Point, stride int) image.Point {
 	for range maxSteps {
 		next := s
 		for _, d := range neighbourSteps {
-			if f.cost(s.Add(d)) < f.cost(next) {
-				next = s.Add(d)
+			if to := s.Add(d.Mul(stride)); f.cost(to) < f.cost(next) {
+				next = to
 			}
 		}
 		if next == s {

@@ -93,11 +93,36 @@ func (w *Worker) reference(t *Template, spec Spec, p *Image, shift Shift) (*Imag
 	}
 	w.shifted.rgb = t.full.rgb
 	shiftInto(&w.shifted, &t.full, dx, dy)
+	fillGapFromFrame(&w.shifted, p, image.Point{}, image.Pt(dx, dy))
 	out, err := w.fit(&w.fittedRef, &w.fitted, spec, &w.shifted)
 	if err != nil {
 		return nil, fmt.Errorf("fill sample: %w", err)
 	}
 	return out, nil
+}
+
+// fillGapFromFrame copies the frame's pixels into the gap that a shift has left at the template's border. Any other
+// filling would differ from the frame, and a model would report that difference with boxes that reach beyond the gap.
+// `shifted` is the shifted template, or a tile of it whose top left corner lies at `origin` in the frame.
+func fillGapFromFrame(shifted, frame *Image, origin, shift image.Point) {
+	covered := image.Rect(0, 0, frame.w, frame.h).Add(shift.Sub(origin)).Intersect(image.Rect(0, 0, shifted.w, shifted.h))
+	fill := func(y, from, to int) {
+		dst := shifted.buf[(y*shifted.w+from)*shifted.c:][:(to-from)*shifted.c]
+		copy(dst, frame.buf[((origin.Y+y)*frame.w+origin.X+from)*frame.c:])
+		if frame.c == 3 && frame.rgb != shifted.rgb {
+			for i := 0; i < len(dst); i += 3 {
+				dst[i], dst[i+2] = dst[i+2], dst[i]
+			}
+		}
+	}
+	for y := range shifted.h {
+		if y < covered.Min.Y || y >= covered.Max.Y {
+			fill(y, 0, shifted.w)
+			continue
+		}
+		fill(y, 0, covered.Min.X)
+		fill(y, covered.Max.X, shifted.w)
+	}
 }
 
 // fit converts p to the size and number of channels that the model's input needs. The returned image may be p, dst or
@@ -149,6 +174,8 @@ func (w *Worker) fitInto(dst, scratch *Image, spec Spec, p *Image) error {
 // resize writes src into dst at width x height px.
 func (w *Worker) resize(dst, src *Image, width, height int, f Filter) error {
 	switch {
+	case f == Nearest:
+		return resizeNearest(dst, src, width, height)
 	case f == Linear:
 		return dst.resize(src, width, height, gocv.InterpolationLinear)
 	// Use OpenCV when the area filter has to enlarge the image, because OpenCV's INTER_AREA switches to a special
@@ -158,6 +185,26 @@ func (w *Worker) resize(dst, src *Image, width, height int, f Filter) error {
 	default:
 		return w.separable.resize(dst, src, width, height, f)
 	}
+}
+
+// resizeNearest writes src into dst at width x height px. OpenCV's INTER_NEAREST would take other pixels than Pillow.
+// The positions are summed and not multiplied, as in Pillow, because the rounding error decides where a position lies
+// exactly between two pixels.
+func resizeNearest(dst, src *Image, width, height int) error {
+	if err := dst.allocate(width, height, src.c); err != nil {
+		return err
+	}
+	dst.rgb = src.rgb
+	stepX := float64(src.w) / float64(width)
+	stepY := float64(src.h) / float64(height)
+	out := dst.buf
+	for row, y := 0, stepY/2; row < height; row, y = row+1, y+stepY {
+		line := src.buf[int(y)*src.w*src.c:]
+		for column, x := 0, stepX/2; column < width; column, x = column+1, x+stepX {
+			out = out[copy(out[:src.c], line[int(x)*src.c:]):]
+		}
+	}
+	return nil
 }
 
 // cropInto copies a rectangle of the image `from` into dst. The rectangle has the size of dst, and its top left corner

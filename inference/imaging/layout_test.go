@@ -4,6 +4,7 @@ package imaging
 
 import (
 	"bytes"
+	"image"
 	"math"
 	"math/rand/v2"
 	"testing"
@@ -92,7 +93,7 @@ func TestFillMatchesReference(t *testing.T) {
 			ChannelsLast: rng.IntN(2) == 0,
 			Uint8:        rng.IntN(2) == 0,
 			Resize:       []Resize{Letterbox, Stretch}[rng.IntN(2)],
-			Filter:       Filter(rng.IntN(3)),
+			Filter:       Filter(rng.IntN(4)),
 			Center:       rng.IntN(2) == 0,
 			Pad:          float64(rng.IntN(256)),
 			Scale:        1,
@@ -159,6 +160,7 @@ func TestFillMatchesReference(t *testing.T) {
 			t.Fatal(err)
 		}
 		shiftInto(reference, q, int(shift.X), 0)
+		fillGapFromFrame(reference, p, image.Point{}, image.Pt(int(shift.X), 0))
 		want := cAlloc(spec.SampleBytes())
 		got := cAlloc(spec.SampleBytes())
 		fillBytes(want, 0xA5)

@@ -51,7 +51,7 @@ const (
 // Filter is the interpolation used for resizing.
 type Filter uint8
 
-// The resize filters. When an image is enlarged, they differ only in rounding.
+// The resize filters. When an image is enlarged, all but Nearest differ only in rounding.
 const (
 	// Antialias is bilinear interpolation with a filter that widens as the image shrinks, as in Pillow and torchvision.
 	Antialias Filter = iota
@@ -60,7 +60,21 @@ const (
 	// Area averages the source pixels that each output pixel covers. It matches OpenCV's INTER_AREA to within one grey
 	// value.
 	Area
+	// Nearest copies the source pixel under the centre of each output pixel, exactly as Pillow's NEAREST does.
+	Nearest
 )
+
+// PixelsRead returns how many source pixels per axis the filter reads for each output pixel, or 0 if it reads all.
+func (f Filter) PixelsRead() int {
+	switch f {
+	case Linear:
+		return 2
+	case Nearest:
+		return 1
+	case Antialias, Area:
+	}
+	return 0
+}
 
 // Spec describes how an image is converted to a model's input tensor. After resizing, a pixel value v (0..255) in
 // colour channel c becomes (v*Scale - Mean[c]) / Std[c]. The tensor has one group of colour channels for each entry in
@@ -170,11 +184,11 @@ func (s Spec) affine(c int) (a, b float32) {
 // AliasingFactor checks whether resizing a w x h image would skip source pixels. If so, it returns the larger of the
 // horizontal and vertical shrink factors. Otherwise it returns 0.
 func (s Spec) AliasingFactor(w, h int) float64 {
-	if s.Filter != Linear || s.Resize == ResizeNone || w < 1 || h < 1 {
+	if s.Filter.PixelsRead() == 0 || s.Resize == ResizeNone || w < 1 || h < 1 {
 		return 0
 	}
 	iw, ih := s.resizedSize(w, h)
-	if r := max(float64(w)/float64(iw), float64(h)/float64(ih)); r > 2 {
+	if r := max(float64(w)/float64(iw), float64(h)/float64(ih)); r > float64(s.Filter.PixelsRead()) {
 		return r
 	}
 	return 0

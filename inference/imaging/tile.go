@@ -35,21 +35,17 @@ func (w *Worker) FillTile(
 	if err != nil {
 		return place, err
 	}
-	frame, err := w.fitTile(&w.tile, &w.boxed, spec, p, tile, Shift{})
+	if err := cutTile(&w.tile, p, tile); err != nil {
+		return place, fmt.Errorf("fill tile: %w", err)
+	}
+	frame, err := w.fit(&w.boxed, &w.fitted, spec, &w.tile)
 	if err != nil {
 		return place, fmt.Errorf("fill tile: %w", err)
 	}
 	var reference *Image
 	if spec.NeedsReference() {
-		if t == nil {
-			return place, fmt.Errorf("%w: the model compares with a template, and none was given",
-				inspection.ErrInvalid)
-		}
-		if err := t.CheckSize(p); err != nil {
+		if reference, err = w.referenceTile(t, spec, p, tile, shift); err != nil {
 			return place, err
-		}
-		if reference, err = w.fitTile(&w.tileRef, &w.fittedRef, spec, &t.full, tile, shift); err != nil {
-			return place, fmt.Errorf("fill tile: %w", err)
 		}
 	}
 	fillSample(dst, spec, frame, reference)
@@ -57,21 +53,30 @@ func (w *Worker) FillTile(
 	return place, nil
 }
 
-// fitTile cuts a tile out of p, allowing for the shift, and resizes it to the model's input size. The arguments `cut`
-// and `fitted` are buffers for the tile before and after resizing.
-func (w *Worker) fitTile(
-	cut, fitted *Image,
-	spec Spec,
-	p *Image,
-	tile image.Rectangle,
-	shift Shift,
-) (*Image, error) {
-	if err := cut.allocate(tile.Dx(), tile.Dy(), p.c); err != nil {
+// referenceTile returns a tile of the template, shifted to line up with frame p and resized to the model's input size.
+func (w *Worker) referenceTile(t *Template, spec Spec, p *Image, tile image.Rectangle, shift Shift) (*Image, error) {
+	if t == nil {
+		return nil, fmt.Errorf("%w: the model compares with a template, and none was given", inspection.ErrInvalid)
+	}
+	if err := t.CheckSize(p); err != nil {
 		return nil, err
 	}
-	cut.rgb = p.rgb
-	cropReplicate(cut, p, tile.Min.Sub(image.Pt(int(math.Round(shift.X)), int(math.Round(shift.Y)))))
-	return w.fit(fitted, &w.fitted, spec, cut)
+	rounded := image.Pt(int(math.Round(shift.X)), int(math.Round(shift.Y)))
+	if err := cutTile(&w.tileRef, &t.full, tile.Sub(rounded)); err != nil {
+		return nil, fmt.Errorf("fill tile: %w", err)
+	}
+	fillGapFromFrame(&w.tileRef, p, tile.Min, rounded)
+	return w.fit(&w.fittedRef, &w.fitted, spec, &w.tileRef)
+}
+
+// cutTile copies a rectangle of p into dst.
+func cutTile(dst, p *Image, tile image.Rectangle) error {
+	if err := dst.allocate(tile.Dx(), tile.Dy(), p.c); err != nil {
+		return err
+	}
+	dst.rgb = p.rgb
+	cropReplicate(dst, p, tile.Min)
+	return nil
 }
 
 // cropReplicate copies a rectangle of src into dst. The rectangle has the size of dst and starts at the point `from`.

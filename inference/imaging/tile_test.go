@@ -49,7 +49,7 @@ func TestFillTileMatchesCroppedImage(t *testing.T) {
 			Colour:       colour,
 			Sources:      []Source{FromFrame, FromReference, FromDifference},
 			Resize:       Resize(rng.IntN(int(ResizeNone) + 1)),
-			Filter:       Filter(rng.IntN(3)),
+			Filter:       Filter(rng.IntN(4)),
 			Center:       rng.IntN(2) == 0,
 			Pad:          114,
 			Scale:        1.0 / 255,
@@ -88,6 +88,7 @@ func TestFillTileMatchesCroppedImage(t *testing.T) {
 		moved := image.Pt(int(roundHalfAway(shift.X)), int(roundHalfAway(shift.Y)))
 		own := referenceCrop(t, frame, at, tw, th)
 		ownRef := referenceCrop(t, full, at.Sub(moved), tw, th)
+		fillGapFromFrame(ownRef, frame, at, moved)
 		ref := &Template{full: *ownRef}
 		if err := w.fitInto(&ref.fitted, &w.fitted, spec, &ref.full); err != nil {
 			t.Fatal(err)

@@ -69,6 +69,17 @@ type RejectedVariant struct {
 	Reason  string `json:"reason"`
 }
 
+// Unproven is the Reason of a variant that was not tried, because the golden set cannot show that it finds defects.
+const Unproven = "the golden set has no clear defect on which to check it"
+
+// Remedy tells the user what to do about the rejection.
+func (r RejectedVariant) Remedy() string {
+	if r.Reason == Unproven {
+		return "record a good part, and a bad part that scores well above 0.5, for a new version (assayd golden)"
+	}
+	return "correct " + r.Variant + ", or take it out of the manifest"
+}
+
 // Curve returns the measured run time for each batch size, in the configuration that was chosen for throughput.
 func (p Plan) Curve() []Point { return p.CurveOf(p.Choice.Throughput.Variant) }
 

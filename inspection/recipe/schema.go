@@ -146,8 +146,8 @@ type referenceKeys struct {
 	// Default: `none`.
 	Align string `yaml:"align"`
 	// The largest accepted shift of the part. For a located part, this is the distance from the part's centre to the
-	// centre of the frame, and must be at least 1. Values: px of the frame, 0 to 10000. Required with `align:
-	// translation`.
+	// centre of the frame, and must be at least 1. With `align: translation`, a margin of up to this width at the
+	// image's border is not inspected. Values: px of the frame, 0 to 10000. Required with `align: translation`.
 	MaxShiftPx float64 `yaml:"max_shift_px"`
 	// The largest accepted rotation of the part, in either direction. This key and the following keys need `align:
 	// rigid` or `align: silhouette`. Values: degrees, 1 to 180. Default: 180.

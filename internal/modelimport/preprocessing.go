@@ -46,6 +46,16 @@ func (f filter) field(family string) field {
 	return assumed("interpolation", string(f.name), why)
 }
 
+// assumeProducersFilter assumes TensorFlow's resize filter, which does not antialias, for a graph that was converted
+// from TensorFlow. A family that names itself in the metadata keeps its own filter.
+func (c *hypothesis) assumeProducersFilter(producer string) {
+	if (producer == "tf2onnx" || producer == "keras2onnx") && c.rank < rankMetadata {
+		c.preprocessing.interpolation = assumed("interpolation", string(models.Linear),
+			"as TensorFlow's resize, since the graph is from "+producer+
+				"; nearest where training used Keras's load_img or flow_from_directory, check")
+	}
+}
+
 func usual(family string) string { return "usual for " + family + ", check" }
 
 // letterboxed returns the preprocessing that most YOLO exports expect: RGB values from 0 to 1, with the image padded by

@@ -120,6 +120,11 @@ func (f *graphFacts) propose() (*Proposal, error) {
 		p.merge(other)
 	}
 	p.chooseDecode(f.images, f.options)
+	if f.model.HasInt8CeilPool() {
+		p.Warnings = append(p.Warnings, "the graph has an 8-bit AveragePool with ceil_mode and count_include_pad. "+
+			"ONNX Runtime can halve its last row and column, so a defect at the lower or right edge may pass: "+
+			"use the float graph, or export with count_include_pad=False")
+	}
 	return p, nil
 }
 
@@ -267,6 +272,7 @@ func (f *graphFacts) unrecognised() hypothesis {
 
 // proposal builds a complete manifest proposal from one guess at the model family.
 func (f *graphFacts) proposal(c hypothesis) (*Proposal, error) {
+	c.assumeProducersFilter(f.model.Producer)
 	f.info.apply(&c)
 	p := &Proposal{
 		Family:  c.family,

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 )
 
 // Model is a parsed ONNX file, without its weights.
@@ -62,6 +63,23 @@ func (m *Model) Uses(op string) bool {
 func (m *Model) Antialiases() bool {
 	for _, n := range m.nodes {
 		if n.op == "Resize" && firstOr(n.numbers["antialias"], 0) != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// HasInt8CeilPool reports whether the main graph has an 8-bit AveragePool with both ceil_mode and count_include_pad.
+// ONNX Runtime computes too small an average where such a window overhangs the input; see
+// findings/onnxruntime-int8-average-pool.sh.
+func (m *Model) HasInt8CeilPool() bool {
+	for _, n := range m.nodes {
+		if firstOr(n.numbers["ceil_mode"], 0) == 0 || firstOr(n.numbers["count_include_pad"], 0) == 0 {
+			continue
+		}
+		source := m.nodes[n.input(0)]
+		isDequantized := source != nil && strings.TrimPrefix(source.op, "com.microsoft.") == "DequantizeLinear"
+		if n.op == "com.microsoft.QLinearAveragePool" || n.op == "AveragePool" && isDequantized {
 			return true
 		}
 	}

@@ -31,6 +31,7 @@ func (n *node) input(i int) string {
 var keptAttributes = []string{
 	"value", "value_float", "value_floats", "value_int", "value_ints",
 	"axes", "perm", "starts", "ends", "start", "end", "to", "antialias", "keep_aspect_ratio_policy",
+	"ceil_mode", "count_include_pad",
 }
 
 // readAttribute parses an AttributeProto, and stores the value in n if the attribute is "mode" or is listed in

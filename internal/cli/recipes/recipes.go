@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
@@ -44,6 +45,7 @@ func Command(a *cli.App) *cobra.Command {
 				if err := printRecipeTable(a, []*assayv1.Recipe{resp.GetRecipe()}); err != nil {
 					return err
 				}
+				fmt.Fprint(a.Out, blindMarginNote(resp.GetYaml()))
 				if err := printPLCValues(a, resp.GetRecipe()); err != nil {
 					return err
 				}
@@ -142,6 +144,22 @@ func printRecipeTable(a *cli.App, recipes []*assayv1.Recipe) error {
 	}
 	err := a.PrintGrid(columns, rows)
 	return errors.Join(err, a.PrintNotes(notes))
+}
+
+// blindMarginNote returns a paragraph on how much of an image a recipe's alignment can leave uninspected, or "".
+func blindMarginNote(text string) string {
+	var r struct {
+		Reference struct {
+			Align      string  `yaml:"align"`
+			MaxShiftPx float64 `yaml:"max_shift_px"`
+		} `yaml:"reference"`
+	}
+	err := yaml.Unmarshal([]byte(text), &r)
+	if err != nil || r.Reference.Align != inspection.AlignTranslation.String() || r.Reference.MaxShiftPx == 0 {
+		return ""
+	}
+	return fmt.Sprintf("\nBlind margin: a shift can leave up to %g px at the image's border uninspected (max_shift_px).\n"+
+		"A part does not pass if that hides some of a declared region.\n", r.Reference.MaxShiftPx)
 }
 
 // printPLCValues prints how a recipe's results are encoded for the PLC. It lists each tool's bit, each defect code's

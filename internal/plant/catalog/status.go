@@ -386,8 +386,7 @@ func (c *Catalog) ProfileModel(ctx context.Context, name, version string, again 
 	for _, r := range p.Plan.Refused {
 		out.Refused = append(
 			out.Refused,
-			fmt.Sprintf("graph %s was not measured, because %s: correct it, or take it out of the manifest",
-				r.Variant, r.Reason),
+			fmt.Sprintf("graph %s was not measured, because %s: %s", r.Variant, r.Reason, r.Remedy()),
 		)
 	}
 	if p.Plan.Choice.Idle != nil {

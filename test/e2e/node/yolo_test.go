@@ -19,8 +19,8 @@ import (
 
 // startWithYOLO starts a node with a fake YOLO model that detects bright pixels. The model's int8 variant is
 // deliberately quantised so coarsely that all scores become 0. The model is also available through the Open Inference
-// Protocol.
-func startWithYOLO(t *testing.T) *testutil.Node {
+// Protocol. The text `golden` is appended to the manifest, and may refer to spot.png.
+func startWithYOLO(t *testing.T, golden string) *testutil.Node {
 	t.Helper()
 	const manifest = `task: detect
 inputs: [{name: images, layout: NCHW, width: 64, height: 64, color: rgb, resize: stretch, scale: 0.0039}]
@@ -29,12 +29,13 @@ nms: {iou: 0.45}
 labels: [scratch]
 variants: [{name: int8, file: model.int8.onnx}]
 `
-	dir := newRepository(t, "tiny", onnxtest.YOLO(0).File(t), []byte(manifest))
+	dir := newRepository(t, "tiny", onnxtest.YOLO(0).File(t), []byte(manifest+golden))
 	variants, err := filepath.Glob(filepath.Join(dir, "tiny", "*"))
 	if err == nil {
 		err = os.WriteFile(filepath.Join(variants[0], "model.int8.onnx"), onnxtest.YOLO(2.86).File(t), 0o600)
 	}
 	testutil.NoError(t, err)
+	testutil.WriteFile(t, filepath.Join(variants[0], "spot.png"), string(testutil.ImageBytes(darkFrame(t, true))))
 	n := testutil.NewNode(t, func(c *config.Config) {
 		c.Models.Dir = dir
 		c.Models.Serve = []string{"tiny"}
@@ -48,7 +49,7 @@ variants: [{name: int8, file: model.int8.onnx}]
 func TestStatusWarnsUntilAModelHasCalledAConfirmedDefect(t *testing.T) {
 	t.Parallel()
 	const never = "has never called a known defect"
-	n := startWithYOLO(t)
+	n := startWithYOLO(t, "")
 	o := n.Judge(n.NewCamera("cam"), darkFrame(t, true))
 	if o.Verdict != inspection.Fail {
 		t.Fatalf("got %v, want FAIL by the float graph", o.Verdict)
@@ -74,7 +75,8 @@ func TestStatusWarnsUntilAModelHasCalledAConfirmedDefect(t *testing.T) {
 
 func TestCoarselyQuantizedVariantIsNotUsed(t *testing.T) {
 	t.Parallel()
-	got := startWithYOLO(t).Status().GetWarnings()
+	const golden = "golden: {images: [{image: spot.png, expect: [{class: scratch, score: 0.99, box: [54, 27, 74, 37]}]}]}"
+	got := startWithYOLO(t, golden).Status().GetWarnings()
 	if !testutil.AnyContains(got, "graph int8 is not used", "steps of 2.86") {
 		t.Errorf("got %q, want the variant named with its step", got)
 	}
@@ -84,7 +86,7 @@ func TestUltralyticsGetsClassNamesAndInputSize(t *testing.T) {
 	t.Parallel()
 	const want = `{"task": "detect", "names": {0: "scratch"}, "imgsz": [64, 64], "channels": 3, "stride": 32, ` +
 		`"batch": 1, "end2end": False}`
-	n := startWithYOLO(t)
+	n := startWithYOLO(t, "")
 	var config *inferencepb.ModelConfigResponse
 	testutil.Eventually(t, "the model is served", func() (err error) {
 		request := &inferencepb.ModelConfigRequest{Name: "tiny"}

@@ -148,7 +148,7 @@ export const warnings = {
   MODEL_FALLBACK: (p: Params) =>
     `The model ${p.model} runs on ${p.device}, but not in the fastest way. If parts are late, check the device’s driver and how the model was exported.`,
   MODEL_VARIANT_UNUSED: (p: Params) =>
-    `A variant of the model ${p.model} does not work on this node, so another variant runs. Correct or remove it in a new version of the model.`,
+    `A variant of the model ${p.model} has not shown on this node that it finds defects, so another variant runs. In a new version of the model, add a good and a bad sample image, or correct the variant.`,
   MODEL_UNCHECKED_ON_DEVICE: (p: Params) =>
     `The model ${p.model} runs on ${p.device}, but its self-test has no good part. Add one to a new version with \`assayd golden\`.`,
   MODEL_TOO_NEW: (p: Params) =>

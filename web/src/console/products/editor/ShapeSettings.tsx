@@ -183,6 +183,7 @@ export function LocatorSettings() {
   if (isRefused && !wasRefused) setWasRefused(true)
   const at = (key: string) => ['reference', key]
   const align = textAt(recipe, at('align')) || 'none'
+  const maxShift = Number(valueAt(recipe, at('max_shift_px')))
   const choose = (chosen: string) => changeText((yaml) => setAlign(yaml, chosen), 'align')
   return (
     <>
@@ -201,6 +202,9 @@ export function LocatorSettings() {
         </label>
       )}
       {align === 'translation' && <p className="muted">{text.correctShiftHint}</p>}
+      {align === 'translation' && maxShift > 0 && (
+        <p className="muted">{text.blindMargin(maxShift)}</p>
+      )}
       {align === 'silhouette' && (
         <FlagSetting
           label={text.hideBackground}

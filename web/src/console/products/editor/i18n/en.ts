@@ -29,6 +29,7 @@ export const en = {
   locator: 'Locating the part',
   correctShift: 'Correct a small shift',
   correctShiftHint: 'The camera must name the template of each image, by its view or reference.',
+  blindMargin: (px: number) => `A shift can leave up to ${px} px at the border uninspected.`,
   searchLimits: 'Limits of the search',
   alignHint: byValue({
     rigid: 'The checks follow the part. Without a locator pattern, all its edges are searched for.',

@@ -23,6 +23,7 @@ export const zh: typeof en = {
   locator: '工件定位',
   correctShift: '校正少量平移',
   correctShiftHint: '相机必须通过视图或模板名称指明每张图像的模板。',
+  blindMargin: (px) => `发生平移时，图像边缘最多有 ${px} 像素不被检测。`,
   searchLimits: '定位限值',
   alignHint: {
     rigid: '各检查项跟随工件。未画定位特征时，查找工件的全部边缘。',
