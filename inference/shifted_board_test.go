@@ -30,7 +30,15 @@ func TestShiftedBoardThatFillsTheFramePasses(t *testing.T) {
 			} {
 				got, err := e.Inspect(t.Context(), job(rawJob(1, crop(board, view.Sub(shift)))))
 				if err != nil || got.Verdict != want {
-					t.Errorf("%s, shifted by %v: got %s (%s), %v; want %s", name, shift, got.Verdict, got.Detail, err, want)
+					t.Errorf(
+						"%s, shifted by %v: got %s (%s), %v; want %s",
+						name,
+						shift,
+						got.Verdict,
+						got.Detail,
+						err,
+						want,
+					)
 				}
 			}
 		}

@@ -37,10 +37,15 @@ func (c *evaluation) checkRegionsSeen() {
 			return strip.W() > 0 && strip.H() > 0 && g.enters(strip) && !slices.ContainsFunc(c.recipe.Regions, excludes)
 		}
 		if !g.Exclude && g.applies(c.view) && slices.ContainsFunc(strips, isUnseen) {
-			c.refuseFor(ReasonAlignment, Problemf(CauseRegionOutside,
+			c.refuseFor(ReasonAlignment, Problemf(
+				CauseRegionOutside,
 				"region %s is partly unseen at a shift of (%g, %g) px: place the part so that the camera sees all of it, "+
 					"or keep the region %g px (max_shift_px) from the template's border",
-				g.Name, shift.X, shift.Y, c.recipe.Reference.MaxShiftPx))
+				g.Name,
+				shift.X,
+				shift.Y,
+				c.recipe.Reference.MaxShiftPx,
+			))
 		}
 	}
 }

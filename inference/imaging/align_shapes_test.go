@@ -27,12 +27,19 @@ func denseBoard(t *testing.T, w *Worker, size image.Point) (*Template, func(shif
 	}
 	frame := newTestImage(t)
 	photograph := func(shift image.Point) *Image {
-		if err := cutTile(frame, whole, image.Rectangle{Max: size}.Add(image.Pt(margin, margin).Sub(shift))); err != nil {
+		if err := cutTile(
+			frame,
+			whole,
+			image.Rectangle{Max: size}.Add(image.Pt(margin, margin).Sub(shift)),
+		); err != nil {
 			t.Fatal(err)
 		}
 		return frame
 	}
-	file := encodePNG(t, &image.Gray{Pix: photograph(image.Point{}).buf, Stride: size.X, Rect: image.Rectangle{Max: size}})
+	file := encodePNG(
+		t,
+		&image.Gray{Pix: photograph(image.Point{}).buf, Stride: size.X, Rect: image.Rectangle{Max: size}},
+	)
 	template, err := w.NewTemplate(inspection.Template{Format: inspection.FormatPNG, Data: file}, pairSpec, true)
 	if err != nil {
 		t.Fatal(err)
@@ -59,8 +66,22 @@ func TestAlignFindsTheShiftInManyShapes(t *testing.T) {
 	}
 	w := newTestWorker(t)
 	for _, size := range []image.Point{
-		{640, 375}, {1001, 333}, {1920, 1200}, {2048, 2000}, {2448, 2048}, {4096, 2304}, {4096, 2400}, {2400, 4096},
-		{4096, 2592}, {4096, 1440}, {4096, 800}, {5472, 3648}, {8192, 256}, {300, 4096}, {8192, 1728},
+		{640, 375},
+		{1001, 333},
+		{1920, 1200},
+		{2048, 2000},
+		{2448, 2048},
+		{4096, 2304},
+		{4096, 2400},
+		{2400, 4096},
+		{4096, 2592},
+		{4096, 1440},
+		{4096, 800},
+		{5472, 3648},
+		{8192, 256},
+		{300, 4096},
+		{8192, 1728},
+		{16000, 600},
 	} {
 		t.Run(size.String(), func(t *testing.T) {
 			template, photograph := denseBoard(t, w, size)

@@ -105,7 +105,9 @@ func (w *Worker) reference(t *Template, spec Spec, p *Image, shift Shift) (*Imag
 // filling would differ from the frame, and a model would report that difference with boxes that reach beyond the gap.
 // `shifted` is the shifted template, or a tile of it whose top left corner lies at `origin` in the frame.
 func fillGapFromFrame(shifted, frame *Image, origin, shift image.Point) {
-	covered := image.Rect(0, 0, frame.w, frame.h).Add(shift.Sub(origin)).Intersect(image.Rect(0, 0, shifted.w, shifted.h))
+	covered := image.Rect(0, 0, frame.w, frame.h).
+		Add(shift.Sub(origin)).
+		Intersect(image.Rect(0, 0, shifted.w, shifted.h))
 	fill := func(y, from, to int) {
 		dst := shifted.buf[(y*shifted.w+from)*shifted.c:][:(to-from)*shifted.c]
 		copy(dst, frame.buf[((origin.Y+y)*frame.w+origin.X+from)*frame.c:])

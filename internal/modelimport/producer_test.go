@@ -21,7 +21,8 @@ func TestGraphFromTensorFlowIsResizedWithoutAntialiasing(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := p.Fields[p.inputField(0, "interpolation")]
-			if got.Value != want || got.Confidence != Assumed || want == "linear" && !strings.Contains(got.Why, "nearest") {
+			if got.Value != want || got.Confidence != Assumed ||
+				want == "linear" && !strings.Contains(got.Why, "nearest") {
 				t.Errorf("%s, decoder %q: got %+v, want %s", producer, decoder, got, want)
 			}
 		}

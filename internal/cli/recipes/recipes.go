@@ -158,8 +158,11 @@ func blindMarginNote(text string) string {
 	if err != nil || r.Reference.Align != inspection.AlignTranslation.String() || r.Reference.MaxShiftPx == 0 {
 		return ""
 	}
-	return fmt.Sprintf("\nBlind margin: a shift can leave up to %g px at the image's border uninspected (max_shift_px).\n"+
-		"A part does not pass if that hides some of a declared region.\n", r.Reference.MaxShiftPx)
+	return fmt.Sprintf(
+		"\nBlind margin: a shift can leave up to %g px at the image's border uninspected (max_shift_px).\n"+
+			"A part does not pass if that hides some of a declared region.\n",
+		r.Reference.MaxShiftPx,
+	)
 }
 
 // printPLCValues prints how a recipe's results are encoded for the PLC. It lists each tool's bit, each defect code's

@@ -73,8 +73,14 @@ func testPools(k *kube) {
 	k.pushModel()
 	credential := k.newCredential()
 	identities := func() string {
-		return k.jsonPath("{..uid} {..selector} {..volumeClaimTemplates} {..volumeName} {..clusterIP} {..loadBalancerIP}",
-			"statefulset/line3", "pvc/state-line3-0", "service/line3", "service/line3-0", "service/line3-nodes")
+		return k.jsonPath(
+			"{..uid} {..selector} {..volumeClaimTemplates} {..volumeName} {..clusterIP} {..loadBalancerIP}",
+			"statefulset/line3",
+			"pvc/state-line3-0",
+			"service/line3",
+			"service/line3-0",
+			"service/line3-nodes",
+		)
 	}
 	before := identities()
 
