@@ -61,6 +61,7 @@ type TaskOptions struct {
 	Reservation *schedule.Reservation[Session]
 
 	editor *editorLane // editor is nil unless the task belongs to a trial in the recipe editor.
+	model  string      // model is the name of the task's model in the metrics, or "" if the task has no model.
 }
 
 func (o TaskOptions) yields() bool { return schedule.Yields(o.Priority, o.Deadline) }
@@ -72,6 +73,7 @@ type Batcher struct {
 	config  BatcherConfig
 	log     *slog.Logger
 	metrics *metrics
+	busy    busyClock
 	// wake signals idle workers that there is new work. It buffers one signal for each worker.
 	wake    chan struct{}
 	quit    chan struct{}
@@ -126,6 +128,7 @@ func newBatcher(config BatcherConfig, log *slog.Logger, m *metrics) (*Batcher, e
 		config:  config,
 		log:     log,
 		metrics: m,
+		busy:    busyClock{workers: config.Workers},
 		queue:   queue,
 		wake:    make(chan struct{}, config.Workers),
 		quit:    make(chan struct{}),

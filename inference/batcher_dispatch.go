@@ -79,6 +79,7 @@ func (b *Batcher) tryAcquireAllThreads(own int, yields, required bool) bool {
 		return false
 	}
 	b.allThreadsTaken = true
+	b.busy.add(b.config.Workers)
 	return true
 }
 
@@ -87,6 +88,7 @@ func (b *Batcher) releaseAllThreads() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.allThreadsTaken = false
+	b.busy.add(-b.config.Workers)
 	b.threadsFreed.Broadcast()
 }
 

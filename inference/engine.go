@@ -187,6 +187,7 @@ func (e *Engine) Inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 		// There is no need to add the frame's key to the error, because the error is stored with the frame's result.
 		return inspection.Judgement{}, err
 	}
+	e.metrics.totals.addFrame(&job, j.Timings.Queue)
 	return j, nil
 }
 

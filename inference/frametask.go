@@ -285,6 +285,7 @@ func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err erro
 	}
 	s.timings.ComputeOutput += time.Since(start)
 	s.engine.observe(job, s.timings)
+	s.engine.observeScore(job, &o, &ruling)
 	judgement := ruling.Judgement(*job, s.engine.node, &facts, s.timings, time.Now())
 	judgement.Device = s.route.device()
 	judgement.Reduced = s.reduction.encode(ruling.Verdict, s.facts)

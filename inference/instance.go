@@ -135,6 +135,7 @@ func (e *Engine) removeIfUnused(in *instance) bool {
 		return false
 	}
 	delete(e.instances, in.key)
+	e.deleteRecipeSeries(in.recipe.Name)
 	return true
 }
 
@@ -161,6 +162,7 @@ func (e *Engine) releaseModel(l *loadedModel) {
 	last := l.refs == 0
 	if last {
 		delete(e.resident, l)
+		e.deleteModelSeries(l.ref.Name)
 	}
 	if last && !l.forTensors {
 		delete(e.loaded, l.ref.Digest)

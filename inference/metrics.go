@@ -11,20 +11,23 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// metrics holds the engine's Prometheus metrics. All labels have low cardinality.
+// metrics holds the engine's Prometheus metrics. The number of series is bounded, because the series of a model or a
+// recipe are deleted when it is unloaded.
 type metrics struct {
-	queueWait prometheus.Histogram
-	depth     prometheus.Gauge
-	batchSize prometheus.Histogram
-	steps     *prometheus.HistogramVec
-	expired   prometheus.Counter
-	dropped   *prometheus.CounterVec
-	refused   prometheus.Counter
-	retried   prometheus.Counter
-	panics    prometheus.Counter
-	drift     *prometheus.GaugeVec
-	padded    prometheus.Counter
-	skipped   *prometheus.CounterVec
+	batchMetrics
+	totals usageTotals
+
+	scores  *prometheus.HistogramVec
+	depth   prometheus.Gauge
+	steps   *prometheus.HistogramVec
+	expired prometheus.Counter
+	dropped *prometheus.CounterVec
+	refused prometheus.Counter
+	retried prometheus.Counter
+	panics  prometheus.Counter
+	drift   *prometheus.GaugeVec
+	padded  prometheus.Counter
+	skipped *prometheus.CounterVec
 
 	deviceSamples *prometheus.CounterVec
 	deviceFaults  *prometheus.CounterVec
@@ -34,17 +37,16 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	f := promauto.With(reg)
 	seconds := prometheus.ExponentialBuckets(0.0001, 2, 16) // 0.1 ms to 3.3 s
 	m := &metrics{
-		queueWait: f.NewHistogram(prometheus.HistogramOpts{
-			Name:    "assay_queue_wait_seconds",
-			Help:    "Time that samples waited for a worker.",
-			Buckets: seconds,
-		}),
+		batchMetrics: newBatchMetrics(f, seconds),
+		scores: f.NewHistogramVec(
+			prometheus.HistogramOpts{
+				Name:    "assay_frame_highest_score",
+				Help:    "The highest defect score that a model gave in each production frame, or 0 if it found nothing.",
+				Buckets: []float64{0, 0.05, 0.1, 0.15, 0.2, 0.25, 0.3, 0.35, 0.4, 0.45, 0.5, 0.6, 0.7, 0.8, 0.9, 1},
+			},
+			[]string{"recipe"},
+		),
 		depth: f.NewGauge(prometheus.GaugeOpts{Name: "assay_queue_depth", Help: "Samples that wait for a worker now."}),
-		batchSize: f.NewHistogram(prometheus.HistogramOpts{
-			Name:    "assay_batch_size",
-			Help:    "Samples in a tensor batch, padding not counted.",
-			Buckets: []float64{1, 2, 4, 8, 16, 32, 64},
-		}),
 		steps: f.NewHistogramVec(
 			prometheus.HistogramOpts{
 				Name:    "assay_inference_step_seconds",
@@ -99,6 +101,68 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	return m
 }
 
+// batchMetrics are labelled with the model and the device. All versions of a model share their series, so that teaching
+// a model again adds none.
+type batchMetrics struct {
+	queueWait, batchSize, runTime *prometheus.HistogramVec
+}
+
+func newBatchMetrics(f promauto.Factory, seconds []float64) batchMetrics {
+	return batchMetrics{
+		queueWait: f.NewHistogramVec(prometheus.HistogramOpts{
+			Name:    "assay_queue_wait_seconds",
+			Help:    "Time that samples waited for a worker. The model is empty for steps such as locating or gauging.",
+			Buckets: seconds,
+		}, []string{"model", "device"}),
+		batchSize: f.NewHistogramVec(prometheus.HistogramOpts{
+			Name:    "assay_batch_size",
+			Help:    "Samples in a tensor batch, padding not counted.",
+			Buckets: []float64{1, 2, 4, 8, 16, 32, 64},
+		}, []string{"model", "device"}),
+		runTime: f.NewHistogramVec(prometheus.HistogramOpts{
+			Name:    "assay_model_run_seconds",
+			Help:    "Time that a model took to run one tensor batch.",
+			Buckets: seconds,
+		}, []string{"model", "device"}),
+	}
+}
+
+// countWait records how long a request has waited for a worker.
+func (m *metrics) countWait(req *request, now time.Time) {
+	m.queueWait.WithLabelValues(req.opts.model, req.session.Device()).Observe(now.Sub(req.enqueued).Seconds())
+}
+
+// countBatch records one run of a model on the samples of the given requests.
+func (m *metrics) countBatch(requests []*request, took time.Duration) {
+	labels := []string{requests[0].opts.model, requests[0].session.Device()}
+	m.batchSize.WithLabelValues(labels...).Observe(float64(len(requests)))
+	m.runTime.WithLabelValues(labels...).Observe(took.Seconds())
+	m.totals.batches.Add(1)
+	m.totals.samples.Add(uint64(len(requests)))
+}
+
+// deleteModelSeries deletes a model's histograms, unless a version of the model is still loaded. e.mu must be held.
+func (e *Engine) deleteModelSeries(name string) {
+	for l := range e.resident {
+		if l.ref.Name == name {
+			return
+		}
+	}
+	for _, vec := range []*prometheus.HistogramVec{e.metrics.queueWait, e.metrics.batchSize, e.metrics.runTime} {
+		vec.DeletePartialMatch(prometheus.Labels{"model": name})
+	}
+}
+
+// deleteRecipeSeries deletes a recipe's histogram, unless a revision of the recipe is still loaded. e.mu must be held.
+func (e *Engine) deleteRecipeSeries(name string) {
+	for _, in := range e.instances {
+		if in.recipe.Name == name {
+			return
+		}
+	}
+	e.metrics.scores.DeleteLabelValues(name)
+}
+
 func newDeviceCounters(f promauto.Factory) (samples, faults *prometheus.CounterVec) {
 	samples = f.NewCounterVec(
 		prometheus.CounterOpts{Name: "assay_device_samples_total", Help: "Frames and tiles that a device has run."},
@@ -124,6 +188,12 @@ func (m *metrics) countRejection(priority inspection.Priority, err error) {
 var (
 	deviceUpDesc = prometheus.NewDesc("assay_device_up",
 		"1 while a device can run models; 0 while it is unusable, lost or hung.", []string{"device", "name"}, nil)
+	deviceBusyDesc = prometheus.NewDesc(
+		"assay_device_busy_seconds_total",
+		"Time that a device has worked. For the CPU it is the mean over the inference threads, so a rate of 1 is full load.",
+		[]string{"device"},
+		nil,
+	)
 	deviceFallbackDesc = prometheus.NewDesc("assay_model_device_fallback",
 		"1 for each device that a loaded model should use and cannot.", []string{"model", "version", "device"}, nil)
 )
@@ -134,6 +204,7 @@ type deviceCollector struct{ engine *Engine }
 // Describe implements prometheus.Collector.
 func (deviceCollector) Describe(out chan<- *prometheus.Desc) {
 	out <- deviceUpDesc
+	out <- deviceBusyDesc
 	out <- deviceFallbackDesc
 }
 
@@ -145,6 +216,9 @@ func (c deviceCollector) Collect(out chan<- prometheus.Metric) {
 			up = 1
 		}
 		out <- prometheus.MustNewConstMetric(deviceUpDesc, prometheus.GaugeValue, up, d.ID, strings.ToValidUTF8(d.Name, "?"))
+	}
+	for id, busy := range c.engine.Usage().Busy {
+		out <- prometheus.MustNewConstMetric(deviceBusyDesc, prometheus.CounterValue, busy.Seconds(), id)
 	}
 	// Deduplicate the series, because a model can be open twice: once for recipes, and once for clients that send raw
 	// tensors.

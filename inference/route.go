@@ -125,6 +125,7 @@ func (t *route) device() string {
 // worker copies the buffers into a batch and runs it. This way decoding and inference do not block each other.
 func (t *route) do(ctx context.Context, opts TaskOptions, task Task) error {
 	r := t.replica
+	opts.model = t.model.ref.Name
 	if r.device.isCPU() && opts.editor != nil {
 		return opts.editor.run(ctx, t, opts, task)
 	}
@@ -164,6 +165,9 @@ func (t *route) do(ctx context.Context, opts TaskOptions, task Task) error {
 func (t *route) doAll(ctx context.Context, tasks []queuedTask) {
 	r := t.replica
 	if r.device.isCPU() && tasks[0].opts.editor == nil {
+		for i := range tasks {
+			tasks[i].opts.model = t.model.ref.Name
+		}
 		r.device.batcher.doAll(ctx, r.session, tasks)
 		for _, q := range tasks {
 			if q.err == nil {
@@ -197,7 +201,8 @@ func (t *route) runOrFailOver(ctx context.Context, opts TaskOptions, task Task, 
 		deviceErr = err
 		t.failedOver.Store(true)
 	}
-	_, err := runStaged(ctx, t.model.cpu, TaskOptions{Priority: opts.Priority, Deadline: opts.Deadline}, task, slots)
+	onCPU := TaskOptions{Priority: opts.Priority, Deadline: opts.Deadline, model: opts.model}
+	_, err := runStaged(ctx, t.model.cpu, onCPU, task, slots)
 	onlyThisSample := deviceErr != nil && r.live.Err() == nil && !errors.Is(deviceErr, inspection.ErrClosed)
 	if err == nil && onlyThisSample && r.failures.add(deviceErr) {
 		r.device.log.Warn(

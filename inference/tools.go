@@ -321,6 +321,7 @@ func (f *toolFrame) judge(job *inspection.Job) (inspection.Judgement, error) {
 	}
 	timings.ComputeOutput += time.Since(start)
 	f.engine.observe(job, timings)
+	f.engine.observeScore(job, &o, &ruling)
 	j := ruling.Judgement(*job, f.engine.node, &facts, timings, time.Now())
 	j.Device = f.device()
 	j.Reduced = f.reduce(ruling.Verdict)

@@ -81,6 +81,8 @@ func (w *worker) serveOnCore(next assignment) {
 
 // serve processes a batch. Each request is answered and released exactly once, even after a panic.
 func (w *worker) serve(requests []*request) {
+	w.batcher.busy.add(1)
+	defer w.batcher.busy.add(-1)
 	defer func() {
 		if r := recover(); r != nil {
 			err := w.reportPanic(r)
@@ -93,7 +95,7 @@ func (w *worker) serve(requests []*request) {
 	live := requests[:0:0]
 	for _, req := range requests {
 		if req.session != (backgroundSession{}) && !req.opts.yields() {
-			w.batcher.metrics.queueWait.Observe(now.Sub(req.enqueued).Seconds())
+			w.batcher.metrics.countWait(req, now)
 		}
 		if !w.dropIfCancelled(req, now) {
 			live = append(live, req)
@@ -134,12 +136,12 @@ func (w *worker) serveBatch(requests []*request) {
 	}
 	clearSlots(batch, size, len(filled))
 	_, noNetwork := batch.(backgroundSession)
-	if !noNetwork {
-		w.batcher.metrics.batchSize.Observe(float64(len(filled)))
-	}
 	start := time.Now()
 	outs, err := w.runBatch(batch, size, filled)
 	end := time.Now()
+	if !noNetwork {
+		w.batcher.metrics.countBatch(filled, end.Sub(start))
+	}
 	switch {
 	case err == nil && w.batcher.config.ReadAsync && !noNetwork:
 		release = func() {}

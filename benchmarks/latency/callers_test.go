@@ -82,7 +82,7 @@ const roundLength = 10 * time.Second
 // ratioBesidePerfAnalyzer measures how much load from perf_analyzer disturbs a production line. For example, 0.9 means
 // that 90% as many frames were answered on time as without that load.
 func ratioBesidePerfAnalyzer(b *testing.B, n *testutil.Node, runLine func() loadgen.Report) float64 {
-	samples := func() int { return n.Metric("assay_batch_size_sum") }
+	samples := func() int { return n.MetricSum("assay_batch_size_sum") }
 	alone := runLine()
 	before := samples()
 	perf := testutil.StartProcess(b, exec.Command(os.Getenv("ASSAY_PERF_ANALYZER"), "-m", "pcb-pair",

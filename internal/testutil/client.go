@@ -170,6 +170,21 @@ func Metric(t testing.TB, addr, series string) int {
 	return int(value)
 }
 
+// MetricSum adds up all series of a metric that has labels. It returns 0 if the metric has no series yet.
+func (n *Node) MetricSum(name string) int {
+	n.T.Helper()
+	var sum float64
+	for line := range strings.Lines(n.Metrics()) {
+		if strings.HasPrefix(line, name+"{") {
+			var value float64
+			_, err := fmt.Sscan(line[strings.LastIndex(line, " "):], &value)
+			NoError(n.T, err)
+			sum += value
+		}
+	}
+	return int(sum)
+}
+
 // FramesReceived returns how many frames the node has received since its start.
 func (n *Node) FramesReceived() int {
 	n.T.Helper()

@@ -16,7 +16,7 @@ func TestDashboardAndAlertsNameRealMetrics(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, name := range regexp.MustCompile(`(assay_\w+?)(_bucket)?\b`).FindAllStringSubmatch(string(text), -1) {
+		for _, name := range regexp.MustCompile(`(assay_\w+?)(_bucket|_sum|_count)?\b`).FindAllStringSubmatch(string(text), -1) {
 			if !slices.Contains(metrics, name[1]) {
 				t.Errorf("%s names %s, which no node has", file, name[1])
 			}

@@ -34,7 +34,9 @@ func TestBatchedFramesGetTheirOwnDefects(t *testing.T) {
 		t.Fatal("two boards have the same defects, so a mix-up would not show")
 	}
 
-	framesBeyondTheFirst := func() int { return n.Metric("assay_batch_size_sum") - n.Metric("assay_batch_size_count") }
+	framesBeyondTheFirst := func() int {
+		return n.MetricSum("assay_batch_size_sum") - n.MetricSum("assay_batch_size_count")
+	}
 	before := framesBeyondTheFirst()
 	testutil.Eventually(t, "frames have run in a batch", func() error {
 		var tickets []*camera.Ticket

@@ -34,6 +34,7 @@ func TestMetricsMatchTheResults(t *testing.T) {
 	for metricFamily, kind := range map[string]string{
 		"assay_pipeline_frames_total":          "counter",
 		"assay_pipeline_deadline_misses_total": "counter",
+		"assay_device_busy_seconds_total":      "counter",
 		"assay_server_notes_total":             "counter",
 		"assay_queue_wait_seconds":             "histogram",
 		"assay_batch_size":                     "histogram",
@@ -53,8 +54,11 @@ func TestMetricsMatchTheResults(t *testing.T) {
 		`assay_pipeline_frames_total{reason="IMAGE",simulated="false",source="rule",verdict="UNDETERMINED"} 1`,
 		`assay_server_notes_total{kind="dropped",recorded="true"} 1`,
 		`assay_pipeline_deadline_misses_total 0`,
-		`assay_queue_wait_seconds_count 3`,
-		`assay_batch_size_count 2`,
+		`assay_queue_wait_seconds_count{device="cpu",model="pcb-pair"} 3`,
+		`assay_batch_size_count{device="cpu",model="pcb-pair"} 2`,
+		`assay_model_run_seconds_count{device="cpu",model="pcb-pair"} 2`,
+		fmt.Sprintf(`assay_frame_highest_score_count{recipe=%q} 2`, testutil.Boards),
+		fmt.Sprintf(`assay_frame_highest_score_bucket{recipe=%q,le="0.5"} 1`, testutil.Boards),
 		`assay_pipeline_receive_seconds_count 3`,
 		`assay_pipeline_answer_seconds_count 3`,
 	} {

@@ -1,0 +1,94 @@
+package inference
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/assay-vision/assay/inference/schedule"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Usage contains the totals of an engine's work since its start. Subtract two readings to get rates and means.
+type Usage struct {
+	Frames uint64 // Frames counts the judged frames of all priorities.
+	// ProductionFrames leaves out low-priority frames, such as those of a replay, because they are meant to wait.
+	ProductionFrames uint64
+	Wait             time.Duration // Wait is the total time that the production frames spent in queues.
+	Batches          uint64        // Batches counts the tensor batches that models have run.
+	Samples          uint64        // Samples counts the samples in all batches, without padding.
+	// Busy is how long each usable device has worked, keyed by device ID. For the CPU, it is the mean over the threads.
+	// For example, if one of four threads works for 2 s, Busy grows by 0.5 s.
+	Busy map[string]time.Duration
+}
+
+// Usage returns the totals of the engine's work. It is cheap, and never waits for a device.
+func (e *Engine) Usage() Usage {
+	t := &e.metrics.totals
+	u := Usage{
+		Frames:           t.frames.Load(),
+		ProductionFrames: t.productionFrames.Load(),
+		Wait:             time.Duration(t.wait.Load()),
+		Batches:          t.batches.Load(),
+		Samples:          t.samples.Load(),
+		Busy:             make(map[string]time.Duration, len(e.devices)),
+	}
+	for _, d := range e.devices {
+		if d.batcher != nil {
+			u.Busy[d.ID] = d.batcher.busy.elapsed()
+		}
+	}
+	return u
+}
+
+// usageTotals has the counters behind Usage. Unlike the Prometheus series of a model, they outlive the model.
+type usageTotals struct {
+	frames, productionFrames, batches, samples atomic.Uint64
+
+	wait atomic.Int64 // nanoseconds
+}
+
+func (t *usageTotals) addFrame(job *inspection.Job, wait time.Duration) {
+	t.frames.Add(1)
+	if isProduction(job) {
+		t.productionFrames.Add(1)
+		t.wait.Add(int64(wait))
+	}
+}
+
+func isProduction(job *inspection.Job) bool {
+	return job.Trial == nil && !schedule.Yields(job.Priority, job.Deadline)
+}
+
+// busyClock integrates the busy share of a device's workers over time. It includes batches that are still running, so
+// that a batch of three seconds appears as three busy seconds in a row, and not as a peak at its end.
+type busyClock struct {
+	workers int
+
+	mu      sync.Mutex
+	active  int // active is the number of busy workers. Any number above `workers` means that all are busy.
+	updated time.Time
+	total   time.Duration
+}
+
+// add changes the number of busy workers by n, which may be negative.
+func (c *busyClock) add(n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.advance()
+	c.active += n
+}
+
+func (c *busyClock) elapsed() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.advance()
+	return c.total
+}
+
+// advance brings the total up to date. The caller must hold c.mu.
+func (c *busyClock) advance() {
+	now := time.Now()
+	c.total += now.Sub(c.updated) * time.Duration(min(c.active, c.workers)) / time.Duration(c.workers)
+	c.updated = now
+}
