@@ -9179,6 +9179,46 @@ paths:
               schema:
                 $ref: '#/components/schemas/Readiness'
       summary: Get readiness
+  /v1/activity:
+    get:
+      tags:
+        - Node
+      description: Returns what each running node has done in each second of the last ten minutes. A node keeps this history only in its memory, so the history starts again when the node restarts.
+      operationId: listActivity
+      parameters:
+        - name: seconds
+          in: query
+          description: Returns only the intervals that ended within this many seconds. 0 means the whole history.
+          schema:
+            type: integer
+            format: int64
+        - name: local
+          in: query
+          description: Returns only the answering node.
+          schema:
+            type: boolean
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListActivityResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List activity
   /v1/members:
     get:
       tags:
@@ -9586,6 +9626,60 @@ components:
         - ACTIVATION_ACTION_ADD
         - ACTIVATION_ACTION_REMOVE
       type: string
+    ActivityInterval:
+      type: object
+      properties:
+        end:
+          type: string
+          format: date-time
+          nullable: true
+        seconds:
+          type: number
+          description: The length of the interval.
+          format: float
+        frames:
+          type: integer
+          description: 'The frames that the node judged: for its own cameras, for other nodes, and in replays.'
+          format: int64
+        productionFrames:
+          type: integer
+          description: How many of `frames` had production priority. Other frames, such as those of a replay, are meant to wait.
+          format: int64
+        waitSeconds:
+          type: number
+          description: The total time that the production frames waited for a device.
+          format: float
+        batches:
+          type: integer
+          description: The number of tensor batches that the node ran.
+          format: int64
+        samples:
+          type: integer
+          description: The total number of samples in the batches. A sample is a frame, a tile or a region.
+          format: int64
+        busySeconds:
+          type: object
+          additionalProperties:
+            type: number
+            format: float
+          description: How long each device was busy, keyed by device ID. For the CPU, this is the mean over the inference threads.
+        forwarded:
+          type: object
+          additionalProperties:
+            type: integer
+            format: uint32
+          description: The frames of this node's cameras that other nodes judged, keyed by the name of the judging node.
+      description: The work of one node during about one second.
+      required:
+        - end
+        - seconds
+        - frames
+        - productionFrames
+        - waitSeconds
+        - batches
+        - samples
+        - busySeconds
+        - forwarded
     AdapterLink:
       type: object
       properties:
@@ -13323,6 +13417,11 @@ components:
           additionalProperties:
             type: string
           description: Counts which nodes inspected the frames that this node has received since it started. The keys are node names. It is empty on a standalone node.
+        judgedForPeers:
+          type: string
+          description: The number of frames that this node has judged for other nodes since it started. They are not part of `frames`, because the camera's node records and counts them.
+          pattern: ^-?[0-9]+$
+          example: "17"
         streams:
           type: integer
           format: int64
@@ -13390,6 +13489,7 @@ components:
         - frames
         - deadlineMisses
         - judgedBy
+        - judgedForPeers
         - streams
         - inFlight
         - alarms
@@ -14699,6 +14799,16 @@ components:
       required:
         - activations
         - nextPageToken
+    ListActivityResponse:
+      type: object
+      properties:
+        nodes:
+          type: array
+          items:
+            $ref: '#/components/schemas/NodeActivity'
+          description: The answering node first, then the other running nodes.
+      required:
+        - nodes
     ListAdapterPortsResponse:
       type: object
       properties:
@@ -15655,6 +15765,30 @@ components:
       required:
         - id
         - kind
+    NodeActivity:
+      type: object
+      properties:
+        name:
+          type: string
+        now:
+          type: string
+          description: The time of this answer on the node's own clock. Subtract an interval's `end` to get the age of the interval, which is correct even if the clocks of the nodes differ.
+          format: date-time
+          nullable: true
+        intervals:
+          type: array
+          items:
+            $ref: '#/components/schemas/ActivityInterval'
+          description: The intervals, oldest first.
+        error:
+          type: string
+          description: Why the node has not answered. A node has one second to answer.
+      description: The recent work of one node.
+      required:
+        - name
+        - now
+        - intervals
+        - error
     NodeReport:
       type: object
       properties:

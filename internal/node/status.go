@@ -84,7 +84,7 @@ func (n *Node) Status(ctx context.Context) api.NodeStatus {
 	stopped, due := n.challengeStatus()
 	s.Warnings = append(s.Warnings, stopped...)
 	s.Notes = append(s.Notes, due...)
-	s.Frames, s.DeadlineMisses = n.frameCounts()
+	s.Frames, s.DeadlineMisses, s.JudgedForPeers = n.frameCounts()
 	if n.router != nil {
 		s.JudgedBy = n.router.JudgedBy()
 	}
@@ -152,9 +152,10 @@ func (n *Node) storageStatus(ctx context.Context) (_ api.StorageStatus, notKept 
 	return s, st.NotKept, nil
 }
 
-// frameCounts returns the number of real (not simulated) frames per verdict, and the number of missed deadlines. It
-// reads the Prometheus counters, so that the status and /metrics never disagree.
-func (n *Node) frameCounts() (byVerdict map[string]uint64, misses uint64) {
+// frameCounts returns the number of real (not simulated) frames per verdict, the number of missed deadlines, and the
+// number of frames judged for other nodes. It reads the Prometheus counters, so that the status and /metrics never
+// disagree.
+func (n *Node) frameCounts() (byVerdict map[string]uint64, misses, forPeers uint64) {
 	byVerdict = map[string]uint64{}
 	families, err := n.reg.Gather()
 	if err != nil {
@@ -169,13 +170,19 @@ func (n *Node) frameCounts() (byVerdict map[string]uint64, misses uint64) {
 				}
 				byVerdict[strings.ToLower(label(m, "verdict"))] += uint64(m.GetCounter().GetValue())
 			}
+		case "assay_server_peer_frames_total":
+			for _, m := range f.GetMetric() {
+				if label(m, "outcome") == "judged" {
+					forPeers += uint64(m.GetCounter().GetValue())
+				}
+			}
 		case "assay_pipeline_deadline_misses_total":
 			for _, m := range f.GetMetric() {
 				misses += uint64(m.GetCounter().GetValue())
 			}
 		}
 	}
-	return byVerdict, misses
+	return byVerdict, misses, forPeers
 }
 
 func label(m *dto.Metric, name string) string {

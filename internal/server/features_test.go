@@ -14,6 +14,7 @@ import (
 	"github.com/assay-vision/assay/internal/addon"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/line/readiness"
+	"github.com/assay-vision/assay/internal/node/activity"
 	"github.com/assay-vision/assay/internal/node/backup"
 	"github.com/assay-vision/assay/internal/plant/binding"
 	"github.com/assay-vision/assay/internal/plant/calibration"
@@ -80,6 +81,7 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		archive.Feature(st, nil, nil, noModels, sets),
 		backup.Feature(config.Config{Node: config.Node{DataDir: t.TempDir()}}, backupDeps, log),
 		takeover.Feature("node"),
+		activity.Feature(activity.Deps{Peers: func() []string { return nil }}),
 	}
 }
 

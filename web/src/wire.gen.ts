@@ -3550,6 +3550,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/activity": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List activity
+         * @description Returns what each running node has done in each second of the last ten minutes. A node keeps this history only in its memory, so the history starts again when the node restarts.
+         */
+        get: operations["listActivity"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/members": {
         parameters: {
             query?: never;
@@ -3776,6 +3796,49 @@ export interface components {
          * @enum {string}
          */
         ActivationAction: "ACTIVATION_ACTION_UNSPECIFIED" | "ACTIVATION_ACTION_ACTIVATE" | "ACTIVATION_ACTION_ROLLBACK" | "ACTIVATION_ACTION_DEACTIVATE" | "ACTIVATION_ACTION_ADD" | "ACTIVATION_ACTION_REMOVE";
+        /** @description The work of one node during about one second. */
+        ActivityInterval: {
+            /** Format: date-time */
+            end: string | null;
+            /**
+             * Format: float
+             * @description The length of the interval.
+             */
+            seconds: number;
+            /**
+             * Format: int64
+             * @description The frames that the node judged: for its own cameras, for other nodes, and in replays.
+             */
+            frames: number;
+            /**
+             * Format: int64
+             * @description How many of `frames` had production priority. Other frames, such as those of a replay, are meant to wait.
+             */
+            productionFrames: number;
+            /**
+             * Format: float
+             * @description The total time that the production frames waited for a device.
+             */
+            waitSeconds: number;
+            /**
+             * Format: int64
+             * @description The number of tensor batches that the node ran.
+             */
+            batches: number;
+            /**
+             * Format: int64
+             * @description The total number of samples in the batches. A sample is a frame, a tile or a region.
+             */
+            samples: number;
+            /** @description How long each device was busy, keyed by device ID. For the CPU, this is the mean over the inference threads. */
+            busySeconds: {
+                [key: string]: number;
+            };
+            /** @description The frames of this node's cameras that other nodes judged, keyed by the name of the judging node. */
+            forwarded: {
+                [key: string]: number;
+            };
+        };
         /** @description What the adapter reports about one port. */
         AdapterLink: {
             /** @description The address and unit identify the port. */
@@ -5832,6 +5895,11 @@ export interface components {
             judgedBy: {
                 [key: string]: string;
             };
+            /**
+             * @description The number of frames that this node has judged for other nodes since it started. They are not part of `frames`, because the camera's node records and counts them.
+             * @example 17
+             */
+            judgedForPeers: string;
             /** Format: int64 */
             streams: number;
             /** Format: int64 */
@@ -6589,6 +6657,10 @@ export interface components {
             /** @description Empty on the last page. */
             nextPageToken: string;
         };
+        ListActivityResponse: {
+            /** @description The answering node first, then the other running nodes. */
+            nodes: components["schemas"]["NodeActivity"][];
+        };
         ListAdapterPortsResponse: {
             ports: components["schemas"]["AdapterPort"][];
         };
@@ -7035,6 +7107,19 @@ export interface components {
              * @example 17
              */
             revision?: string;
+        };
+        /** @description The recent work of one node. */
+        NodeActivity: {
+            name: string;
+            /**
+             * Format: date-time
+             * @description The time of this answer on the node's own clock. Subtract an interval's `end` to get the age of the interval, which is correct even if the clocks of the nodes differ.
+             */
+            now: string | null;
+            /** @description The intervals, oldest first. */
+            intervals: components["schemas"]["ActivityInterval"][];
+            /** @description Why the node has not answered. A node has one second to answer. */
+            error: string;
         };
         /** @description What is known of one node of the cluster. */
         NodeReport: {
@@ -10291,6 +10376,7 @@ export type ActivateProposalRequest = components['schemas']['ActivateProposalReq
 export type ActivateProposalResponse = components['schemas']['ActivateProposalResponse'];
 export type Activation = components['schemas']['Activation'];
 export type ActivationAction = components['schemas']['ActivationAction'];
+export type ActivityInterval = components['schemas']['ActivityInterval'];
 export type AdapterLink = components['schemas']['AdapterLink'];
 export type AdapterPort = components['schemas']['AdapterPort'];
 export type AdapterState = components['schemas']['AdapterState'];
@@ -10489,6 +10575,7 @@ export type LineEvent = components['schemas']['LineEvent'];
 export type LineRates = components['schemas']['LineRates'];
 export type ListAccountsResponse = components['schemas']['ListAccountsResponse'];
 export type ListActivationsResponse = components['schemas']['ListActivationsResponse'];
+export type ListActivityResponse = components['schemas']['ListActivityResponse'];
 export type ListAdapterPortsResponse = components['schemas']['ListAdapterPortsResponse'];
 export type ListAddonsResponse = components['schemas']['ListAddonsResponse'];
 export type ListAgentsResponse = components['schemas']['ListAgentsResponse'];
@@ -10546,6 +10633,7 @@ export type ModelRef = components['schemas']['ModelRef'];
 export type ModelState = components['schemas']['ModelState'];
 export type NewCamera = components['schemas']['NewCamera'];
 export type NewDisposition = components['schemas']['NewDisposition'];
+export type NodeActivity = components['schemas']['NodeActivity'];
 export type NodeReport = components['schemas']['NodeReport'];
 export type Objection = components['schemas']['Objection'];
 export type ObjectionCause = components['schemas']['ObjectionCause'];
@@ -18149,6 +18237,38 @@ export interface operations {
                     "application/json": components["schemas"]["Readiness"];
                 };
             };
+        };
+    };
+    listActivity: {
+        parameters: {
+            query?: {
+                /** @description Returns only the intervals that ended within this many seconds. 0 means the whole history. */
+                seconds?: number;
+                /** @description Returns only the answering node. */
+                local?: boolean;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListActivityResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
         };
     };
     listMembers: {

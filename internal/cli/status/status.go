@@ -106,6 +106,24 @@ func describeDevice(d *assayv1.Device) string {
 	return text
 }
 
+// printFrames prints the frame counts since the node's start, including the work that it has shared with other nodes.
+func printFrames(w io.Writer, s *assayv1.GetStatusResponse) {
+	frames := cli.FormatCounts(s.GetFrames())
+	if n := s.GetJudgedForPeers(); n > 0 {
+		frames = fmt.Sprintf("%d judged for other nodes; from its own cameras: %s", n, frames)
+	}
+	fmt.Fprintf(w, "frames\t%s; %d answered after their deadline\n", frames, s.GetDeadlineMisses())
+	var forwarded []string
+	for _, node := range slices.Sorted(maps.Keys(s.GetJudgedBy())) {
+		if node != s.GetNode() {
+			forwarded = append(forwarded, fmt.Sprintf("%d to %s", s.GetJudgedBy()[node], cli.Sanitize(node)))
+		}
+	}
+	if len(forwarded) > 0 {
+		fmt.Fprintf(w, "forwarded\t%s\n", strings.Join(forwarded, ", "))
+	}
+}
+
 func printMemory(w io.Writer, m *assayv1.Memory) {
 	if m.GetResidentBytes() > 0 {
 		fmt.Fprintf(w, "memory\t%s of %s\n", humanize.IBytes(m.GetResidentBytes()), humanize.IBytes(m.GetLimitBytes()))
@@ -156,8 +174,7 @@ func printStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
 		fmt.Fprintf(w, "version\t%s, up %v\n", s.GetVersion(), s.GetUptime().AsDuration().Round(time.Second))
 		fmt.Fprintf(w, "ready\t%s\n", ready)
 		fmt.Fprintf(w, "streams\t%d, %d frames in flight\n", s.GetStreams(), s.GetInFlight())
-		fmt.Fprintf(w, "frames\t%s; %d answered after their deadline\n",
-			cli.FormatCounts(s.GetFrames()), s.GetDeadlineMisses())
+		printFrames(w, s)
 		fmt.Fprintf(w, "libraries\t%s\n", cli.FormatCounts(s.GetLibraries()))
 		for _, d := range s.GetDevices() {
 			fmt.Fprintf(w, "device\t%s\n", describeDevice(d))

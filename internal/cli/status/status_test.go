@@ -36,6 +36,15 @@ func TestStatusListsDevices(t *testing.T) {
 	)
 }
 
+func TestStatusShowsSharedWork(t *testing.T) {
+	s := &assayv1.GetStatusResponse{Node: "a", JudgedForPeers: 250, JudgedBy: map[string]uint64{"a": 1, "b": 2, "c": 3}}
+	var out strings.Builder
+	if err := printStatus(&cli.App{Out: &out}, s); err != nil {
+		t.Fatal(err)
+	}
+	clitest.Contains(t, out.String(), "frames     250 judged for other nodes;", "forwarded  2 to b, 3 to c\n")
+}
+
 func TestStatusShowsCapacity(t *testing.T) {
 	s := &assayv1.GetStatusResponse{Capacity: []*assayv1.StationCapacity{
 		{

@@ -58,6 +58,7 @@ func (s *NodeService) GetStatus(ctx context.Context, _ *assayv1.GetStatusRequest
 		Frames:         st.Frames,
 		DeadlineMisses: st.DeadlineMisses,
 		JudgedBy:       st.JudgedBy,
+		JudgedForPeers: st.JudgedForPeers,
 		Libraries:      st.Libraries,
 		Devices:        proto.FromDevices(st.Devices),
 		Streams:        uint32(max(s.Load.OpenStreams(), 0)),

@@ -20,6 +20,7 @@ type NodeStatus struct {
 	// Frames counts the frames since the node started. The keys are "pass", "fail", "review" and "undetermined".
 	Frames         map[string]uint64
 	DeadlineMisses uint64
+	JudgedForPeers uint64 // JudgedForPeers counts the frames judged for other nodes, which are not part of Frames.
 	// JudgedBy shows where this node's frames were inspected. It maps each node's name to the number of frames judged
 	// there since this node started. It is nil outside a cluster.
 	JudgedBy  map[string]uint64

@@ -118,6 +118,11 @@ func parserOf(field protoreflect.FieldDescriptor) parser {
 			n, err := strconv.ParseInt(text, 10, 32)
 			return protoreflect.ValueOfInt32(int32(n)), explain(err, text, "a number")
 		}
+	case protoreflect.Uint32Kind:
+		return func(text string) (protoreflect.Value, error) {
+			n, err := strconv.ParseUint(text, 10, 32)
+			return protoreflect.ValueOfUint32(uint32(n)), explain(err, text, "a number from 0 to 4294967295")
+		}
 	case protoreflect.Uint64Kind:
 		return func(text string) (protoreflect.Value, error) {
 			n, err := strconv.ParseUint(text, 10, 64)

@@ -309,8 +309,11 @@ type GetStatusResponse struct {
 	// Counts which nodes inspected the frames that this node has received since it started. The keys are node names. It
 	// is empty on a standalone node.
 	JudgedBy map[string]uint64 `protobuf:"bytes,32,rep,name=judged_by,json=judgedBy,proto3" json:"judged_by,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	Streams  uint32            `protobuf:"varint,9,opt,name=streams,proto3" json:"streams,omitempty"`
-	InFlight uint32            `protobuf:"varint,10,opt,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
+	// The number of frames that this node has judged for other nodes since it started. They are not part of `frames`,
+	// because the camera's node records and counts them.
+	JudgedForPeers uint64 `protobuf:"varint,33,opt,name=judged_for_peers,json=judgedForPeers,proto3" json:"judged_for_peers,omitempty"`
+	Streams        uint32 `protobuf:"varint,9,opt,name=streams,proto3" json:"streams,omitempty"`
+	InFlight       uint32 `protobuf:"varint,10,opt,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
 	// The active alarms, the oldest first.
 	Alarms []*Alarm `protobuf:"bytes,21,rep,name=alarms,proto3" json:"alarms,omitempty"`
 	// Boards that block a line.
@@ -441,6 +444,13 @@ func (x *GetStatusResponse) GetJudgedBy() map[string]uint64 {
 		return x.JudgedBy
 	}
 	return nil
+}
+
+func (x *GetStatusResponse) GetJudgedForPeers() uint64 {
+	if x != nil {
+		return x.JudgedForPeers
+	}
+	return 0
 }
 
 func (x *GetStatusResponse) GetStreams() uint32 {
@@ -1040,7 +1050,7 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\x06member\x18\x02 \x01(\v2\x10.assay.v1.MemberR\x06member\x123\n" +
 	"\x06status\x18\x03 \x01(\v2\x1b.assay.v1.GetStatusResponseR\x06status\x12\x14\n" +
 	"\x05error\x18\x04 \x01(\tR\x05error\"\x12\n" +
-	"\x10GetStatusRequest\"\xae\t\n" +
+	"\x10GetStatusRequest\"\xd8\t\n" +
 	"\x11GetStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x121\n" +
@@ -1052,7 +1062,8 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\astorage\x18\x06 \x01(\v2\x11.assay.v1.StorageR\astorage\x12?\n" +
 	"\x06frames\x18\a \x03(\v2'.assay.v1.GetStatusResponse.FramesEntryR\x06frames\x12'\n" +
 	"\x0fdeadline_misses\x18\b \x01(\x04R\x0edeadlineMisses\x12F\n" +
-	"\tjudged_by\x18  \x03(\v2).assay.v1.GetStatusResponse.JudgedByEntryR\bjudgedBy\x12\x18\n" +
+	"\tjudged_by\x18  \x03(\v2).assay.v1.GetStatusResponse.JudgedByEntryR\bjudgedBy\x12(\n" +
+	"\x10judged_for_peers\x18! \x01(\x04R\x0ejudgedForPeers\x12\x18\n" +
 	"\astreams\x18\t \x01(\rR\astreams\x12\x1b\n" +
 	"\tin_flight\x18\n" +
 	" \x01(\rR\binFlight\x12'\n" +

@@ -213,7 +213,7 @@ tags:
     services: [ReplayService]
     description: A replay tries a draft on kept images, and compares it with the active revision.
   - name: Node
-    services: [NodeService, TakeoverService, ClusterService]
+    services: [NodeService, ActivityService, TakeoverService, ClusterService]
     description: The node and its cluster.
   - name: Backup
     description: The backup of a single node. It is for admins.

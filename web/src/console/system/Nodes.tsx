@@ -12,6 +12,7 @@ import { Card, Loaded, Note, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
+import { Activity } from './Activity.tsx'
 import { formatBytes, secondsOf, useFormats } from './format.ts'
 import { texts } from './i18n/index.ts'
 
@@ -34,6 +35,8 @@ function Cluster({ nodes, codedWarnings }: ListNodesResponse) {
   const elsewhere = onePerCause(byNode.flat().filter((warning) => !concernsNode(warning)))
   return (
     <>
+      {/* The charts come first, so that the warnings about a failed node do not push them away. */}
+      <Activity names={nodes.map((node) => node.name)} />
       <WarningList warnings={shown} />
       {nodes.length > 1 && <JudgedBy nodes={nodes} />}
       {nodes.map((node) => (
@@ -121,6 +124,7 @@ function Load({ node: { member, status } }: { node: NodeReport }) {
   const text = useTexts(texts).nodes
   const { count } = useFormats()
   const load = member?.load
+  const forPeers = Number(status?.judgedForPeers ?? 0)
   return (
     <Facts
       title={text.load}
@@ -128,7 +132,8 @@ function Load({ node: { member, status } }: { node: NodeReport }) {
         [text.cameras, status?.streams ?? '–'],
         [text.inFlight, load?.inFlight ?? '–'],
         [text.wait, load ? `${count(Math.round(1000 * secondsOf(load.wait)))} ms` : '–'],
-        [text.frames, status ? count(sum(status.frames)) : '–'],
+        [text.frames, status ? count(sum(status.frames) + forPeers) : '–'],
+        ...(forPeers ? [[text.forPeers, count(forPeers)] as [string, string]] : []),
         [text.late, status ? count(status.deadlineMisses) : '–'],
       ]}
     />
@@ -174,6 +179,8 @@ function JudgedBy({ nodes }: { nodes: NodeReport[] }) {
   const { count } = useFormats()
   const rows = nodes.flatMap(({ name, status }) => (status ? [{ name, by: status.judgedBy }] : []))
   const judges = new Set(rows.flatMap(({ name, by }) => [name, ...Object.keys(by)]))
+  const senders = rows.filter(({ by }) => sum(by) > 0)
+  if (senders.length === 0) return null
   const share = (by: Record<string, string>, judge: string) =>
     by[judge] ? (
       <>
@@ -187,7 +194,7 @@ function JudgedBy({ nodes }: { nodes: NodeReport[] }) {
     <Card title={text.judgedBy}>
       <Table
         label={text.judgedBy}
-        rows={rows.toSorted((a, b) => a.name.localeCompare(b.name))}
+        rows={senders.toSorted((a, b) => a.name.localeCompare(b.name))}
         keyOf={({ name }) => name}
         empty={text.states.silent}
         columns={[
