@@ -25,13 +25,13 @@ import (
 // triggerInterval.
 const (
 	clusterNodes     = 3
-	clusterBoards    = 198
+	clusterBoards    = 270
 	boardsPerTrigger = 6
-	triggerInterval  = 1200 * time.Millisecond
+	triggerInterval  = time.Second
 )
 
-// runCluster runs the cluster demo, in which three nodes share one camera's frames. Partway through, the demo kills the
-// camera's node to show that no frame is lost.
+// runCluster runs the cluster demo, in which one fast node and two slow nodes share one camera's frames. Partway
+// through, the demo kills the camera's node to show that no frame is lost.
 func runCluster(ctx context.Context, a *cli.App, opts demo.Options) error {
 	source, err := synthetic.NewSource(synthetic.DefaultSource(synthetic.SetDemo, opts.Boards))
 	if err != nil {
@@ -65,12 +65,19 @@ func runCluster(ctx context.Context, a *cli.App, opts demo.Options) error {
 	a.UseLocalNode(nodes[0].GRPC)
 	fmt.Fprintf(
 		a.Out,
-		"%d nodes are up and share one PostgreSQL. One camera triggers %d boards at once, %d in all; "+
-			"each node has one thread.\n\n",
+		"%d nodes are up and share one PostgreSQL. One camera triggers %d boards at once, %d in all.\n"+
+			"The camera is connected to a slow node. Each slow node runs the float model on one thread.\n"+
+			"The fast node has %d threads, and runs the variant of the model that it has measured as the fastest.\n\n",
 		clusterNodes,
 		boardsPerTrigger,
 		opts.Boards,
+		fastThreads(),
 	)
+	page := "http://" + nodes[fastNode].HTTP + "/#system/nodes"
+	fmt.Fprintf(a.Out, "Watch the load move on this page, which first asks for any name:\n  %s\n\n", page)
+	if opts.Stay != 0 {
+		openBrowser(page)
+	}
 	frames, err := sendBoards(ctx, a, source, nodes)
 	if err != nil {
 		return err
@@ -85,16 +92,18 @@ func runCluster(ctx context.Context, a *cli.App, opts demo.Options) error {
 	if err := sum.check(); err != nil {
 		return err
 	}
-	if opts.Stay != 0 {
-		demo.PrintHints(a, "Where to look next, while the nodes are up:", demo.Hints{
-			{assayPath() + " --addr " + nodes[1].GRPC + " cluster", "the nodes and their load"},
-			{
-				assayPath() + " --addr " + nodes[1].GRPC + " results",
-				"the results of all nodes; 'results ID' names who recorded and who judged",
-			},
-		})
-		demo.Wait(ctx, opts.Stay)
+	if opts.Stay == 0 {
+		return nil
 	}
+	demo.PrintHints(a, "The camera goes on sending. Where to look next, while the nodes are up:", demo.Hints{
+		{page, "the charts of each node's work"},
+		{assayPath() + " --addr " + nodes[fastNode].GRPC + " status", "how much the fast node has judged for others"},
+		{
+			assayPath() + " --addr " + nodes[fastNode].GRPC + " results",
+			"the results of all nodes; 'results ID' names who recorded and who judged",
+		},
+	})
+	stayBusy(ctx, a, opts, nodes)
 	return nil
 }
 
@@ -127,18 +136,7 @@ func sendBoards(
 	source *synthetic.Source,
 	nodes childNodes,
 ) (frames []inspection.FrameKey, err error) {
-	var addrs []string
-	for _, n := range nodes {
-		addrs = append(addrs, n.GRPC)
-	}
-	s, err := a.OpenStream(ctx, cli.CameraFlags{
-		Nodes:          addrs,
-		Line:           "demo",
-		Station:        "aoi",
-		Camera:         "cam-1",
-		Recipe:         "demo-board",
-		ConnectTimeout: demo.FrameTimeout,
-	}, nil)
+	s, err := nodes.openCamera(ctx, a)
 	if err != nil {
 		return nil, err
 	}
@@ -160,19 +158,9 @@ func sendBoards(
 	}
 	for trigger := 0; ; trigger++ {
 		next := time.After(triggerInterval)
-		acquisitions, err := nextFrames(ctx, source, boardsPerTrigger)
-		if err != nil || len(acquisitions) == 0 {
+		tickets, err := sendTrigger(ctx, s, source)
+		if err != nil || len(tickets) == 0 {
 			return frames, err
-		}
-		var tickets []*camera.Ticket
-		for _, acquisition := range acquisitions {
-			acquisition.Frame.Budget = demo.FrameTimeout
-			t, err := s.Send(ctx, acquisition.Frame)
-			acquisition.Frame.Image.Data.Release()
-			if err != nil {
-				return nil, err
-			}
-			tickets = append(tickets, t)
 		}
 		if err := crash.onTrigger(ctx, trigger); err != nil {
 			return nil, err
@@ -218,21 +206,6 @@ func printTrigger(
 
 	boards := fmt.Sprintf("%d-%d", first, first+len(tickets)-1)
 	return keys, rows.PrintRow(boards, cli.FormatMillis(slowest), cli.FormatCounts(judgedBy))
-}
-
-// nextFrames reads the next n images from source. It returns fewer if the source runs out.
-func nextFrames(ctx context.Context, source camera.Source, n int) (acquisitions []camera.Acquisition, err error) {
-	for len(acquisitions) < n {
-		acquisition, err := source.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return nil, err
-		}
-		acquisitions = append(acquisitions, acquisition)
-	}
-	return acquisitions, nil
 }
 
 // findStreamHolder returns the index of the node that the camera is connected to.

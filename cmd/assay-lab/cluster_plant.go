@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"runtime"
 
 	"github.com/assay-vision/assay/internal/cli/childnode"
 	"github.com/assay-vision/assay/internal/cli/demo"
@@ -37,11 +38,14 @@ func (p clusterPlant) launch(ctx context.Context, i int) (*childnode.Node, error
 		"record.url="+p.database.URL("postgres"),
 		"record.password_file="+p.database.PasswordFile(),
 		"cluster.local_ca_file="+filepath.Join(p.dir, "local-ca.pem"),
-		"inference.threads=1",
-		// Do not time the models at start-up, because the nodes share a machine and would disturb each other's
-		// measurements.
-		"inference.measure=0",
 	)
+	if i == fastNode {
+		// Profiling finds the model's int8 variant, and lets a single frame use all threads.
+		settings = append(settings, fmt.Sprintf("inference.threads=%d", fastThreads()))
+	} else {
+		// Without profiling, a node runs the model's float graph.
+		settings = append(settings, "inference.threads=1", "inference.measure=0", "models.providers=[cpu]")
+	}
 	return childnode.Launch(ctx, program, filepath.Join(p.dir, nodeName(i)), settings...)
 }
 
@@ -54,10 +58,7 @@ func (p clusterPlant) start(ctx context.Context) (nodes childNodes, err error) {
 			return nodes, err
 		}
 		nodes = append(nodes, n)
-	}
-	// Check that every node has started before waiting for the cluster to form. If one node has crashed, the others
-	// would wait for it in vain.
-	for i, n := range nodes {
+		// Start the nodes one after another, so that the slow nodes do not disturb the fast node's profiling.
 		if err := n.WaitReady(ctx, demo.ReportWaiting); err != nil {
 			return nodes, fmt.Errorf("%s: %w", nodeName(i), err)
 		}
@@ -70,8 +71,19 @@ func (p clusterPlant) start(ctx context.Context) (nodes childNodes, err error) {
 	return nodes, nil
 }
 
-// nodeName returns the name of the node with index i. For example, index 0 is "node-1".
-func nodeName(i int) string { return fmt.Sprintf("node-%d", i+1) }
+// fastNode is the index of the fast node. It has no camera and is never killed, so it also serves the demo's page.
+const fastNode = 0
+
+// fastThreads returns the number of the fast node's threads. If possible, each slow node keeps a core for itself.
+func fastThreads() int { return min(max(runtime.GOMAXPROCS(0)-(clusterNodes-1), 2), 4) }
+
+// nodeName returns the name of the node with index i: "fast", "slow-1" or "slow-2".
+func nodeName(i int) string {
+	if i == fastNode {
+		return "fast"
+	}
+	return fmt.Sprintf("slow-%d", i)
+}
 
 // waitJoined waits until a node is ready and lists all other nodes as members.
 func waitJoined(ctx context.Context, n *childnode.Node) error {

@@ -67,9 +67,10 @@ func clusterCommand(a *cli.App) *cobra.Command {
 	var o demo.Options
 	cmd := demoCommand(a, &o, runCluster, &cobra.Command{
 		Use:   "cluster",
-		Short: "Show how three nodes share the work, and lose nothing when one is killed",
+		Short: "Show how a fast node and two slow nodes share the work, and lose nothing when one is killed",
 		Long: "Start PostgreSQL and three nodes, send boards from one camera, and kill the node that the camera\n" +
-			"is connected to. The demo then checks that each frame is recorded exactly once.\n\n" + exitStatusHelp,
+			"is connected to. The demo then checks that each frame is recorded exactly once. On a desktop, it\n" +
+			"opens the page System > Nodes in a browser, where you can watch the load move.\n\n" + exitStatusHelp,
 	})
 	cmd.Flags().IntVar(&o.Boards, "boards", clusterBoards, "boards to send")
 	return cmd

@@ -12,7 +12,7 @@ choice_assembly() { # Teach and inspect assemblies at any angle: screws, seal, s
   bin/assay-lab assembly ${SEED:+--seed "$SEED"} ${TEXT_MODEL:+--text-model "$TEXT_MODEL"}
 }
 
-choice_cluster() { # Three nodes share one camera, and lose nothing when one is killed
+choice_cluster() { # Watch a fast node and two slow nodes share one camera, and lose nothing when one is killed
   scripts/setup.sh postgres
   bin/assay-lab cluster
 }

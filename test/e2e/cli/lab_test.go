@@ -21,7 +21,7 @@ func TestLabMESReachesEverySystem(t *testing.T) {
 func TestLabClusterLosesNoFrame(t *testing.T) {
 	t.Parallel()
 	out := runLab(t, []string{"ASSAYD_MODELS__DIR=" + blindModels(t)}, "cluster", "--boards", "24", "--stay", "0")
-	testutil.WantText(t, out, "SIGKILL", "Of 24 frames", "the same 24 results on each node",
+	testutil.WantText(t, out, "/#system/nodes", "SIGKILL", "Of 24 frames", "the same 24 results on each node",
 		"lost 0  twice 0  PASS without a model 0")
 }
 
