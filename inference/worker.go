@@ -84,6 +84,8 @@ func (w *worker) serveOnCore(next assignment) {
 
 // serve processes a batch. Each request is answered and released exactly once, even after a panic.
 func (w *worker) serve(requests []*request) {
+	w.batcher.busy.add(1)
+	defer w.batcher.busy.add(-1)
 	defer func() {
 		if r := recover(); r != nil {
 			err := w.reportPanic(r)
@@ -96,7 +98,7 @@ func (w *worker) serve(requests []*request) {
 	live := requests[:0:0]
 	for _, req := range requests {
 		if req.session != (backgroundSession{}) && !req.opts.yields() {
-			w.batcher.metrics.queueWait.Observe(now.Sub(req.enqueued).Seconds())
+			w.batcher.metrics.countWait(req, now)
 		}
 		if !w.dropIfCancelled(req, now) {
 			live = append(live, req)
@@ -141,12 +143,12 @@ func (w *worker) serveBatch(requests []*request) {
 		defer stop()
 	}
 	_, noNetwork := batch.(backgroundSession)
-	if !noNetwork {
-		w.batcher.metrics.batchSize.Observe(float64(len(filled)))
-	}
 	start := time.Now()
 	outs, err := w.runBatch(batch, size, filled)
 	end := time.Now()
+	if !noNetwork {
+		w.batcher.metrics.countBatch(filled, end.Sub(start))
+	}
 	switch {
 	case err == nil && w.batcher.config.ReadAsync && !noNetwork:
 		release = func() {}
