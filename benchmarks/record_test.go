@@ -26,7 +26,7 @@ import (
 	"github.com/assay-vision/assay/internal/synthetic"
 )
 
-var recordProgram = flag.String("assayd", "../bin/assayd", "the node that BenchmarkRecord measures")
+var recordProgram = flag.String("assayd", "../bin/assayd", "the node that the benchmarks measure")
 
 const (
 	recordRounds  = 5

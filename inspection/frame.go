@@ -1,6 +1,7 @@
 package inspection
 
 import (
+	"bytes"
 	"fmt"
 	"time"
 )
@@ -36,6 +37,17 @@ func (f ImageFormat) String() string {
 func ParseImageFormat(s string) (ImageFormat, error) {
 	i, err := parseEnum(formatNames[:], s, "image format")
 	return ImageFormat(i), err
+}
+
+// SniffFormat recognises a JPEG or PNG file by its signature. It returns FormatUnknown for any other data.
+func SniffFormat(data []byte) ImageFormat {
+	switch {
+	case bytes.HasPrefix(data, []byte("\x89PNG\r\n\x1a\n")):
+		return FormatPNG
+	case bytes.HasPrefix(data, []byte("\xff\xd8\xff")):
+		return FormatJPEG
+	}
+	return FormatUnknown
 }
 
 // MarshalText implements encoding.TextMarshaler.

@@ -50,6 +50,9 @@ type Job struct {
 	// WrongSettings explains how the camera's settings differed from those that the recipe requires. If it is set, the
 	// frame is not judged.
 	WrongSettings string
+	// HasIdempotencyKey is true if the frame came in a unary call whose sender chose the frame's key. Another node may
+	// then be receiving the same key.
+	HasIdempotencyKey bool
 }
 
 // RefusesRepeats reports whether an image identical to the camera's previous one should be refused. Simulated frames

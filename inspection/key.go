@@ -34,6 +34,28 @@ func (k FrameKey) CameraName() CameraName {
 	return CameraName{k.Line, k.Station, k.Camera}
 }
 
+// callSession begins the session of each frame that came in a unary call instead of a stream.
+const callSession = "call:"
+
+// CallKey returns the key of the frame that the camera sends in a unary call with the given idempotency key. Each call
+// is a session of one frame, because sequence numbers within a session would put the calls in an order (ADR 0165).
+func (c CameraName) CallKey(idempotencyKey string) FrameKey {
+	return FrameKey{Line: c.Line, Station: c.Station, Camera: c.Camera, Session: callSession + idempotencyKey, Seq: 1}
+}
+
+// IsCall reports whether the frame came in a unary call instead of a stream.
+func (k FrameKey) IsCall() bool { return strings.HasPrefix(k.Session, callSession) }
+
+// ConnectionKey returns the CameraConn.Key of the connection that the frame came through. All unary calls of one camera
+// count as one connection.
+func (k FrameKey) ConnectionKey() FrameKey {
+	k.Seq = 0
+	if k.IsCall() {
+		k.Session = callSession
+	}
+	return k
+}
+
 // ResultID identifies a frame's result. It has 32 hexadecimal digits, and every node computes the same ID for a frame.
 type ResultID string
 

@@ -74,6 +74,7 @@ func FromFrame(f inspection.Frame) *assayv1.FrameHeader {
 // ToFrame builds a frame from a header message and an optional image. The key identifies the stream that sent the
 // header.
 //   - A missing attempt number defaults to 1.
+//   - A missing format is taken from the image's signature, unless the header describes raw pixels.
 //   - A missing recipe stays empty. The caller fills it in from the stream's Hello message.
 //   - A time budget that has run out becomes one nanosecond, because zero would select the recipe's default budget.
 func ToFrame(key inspection.FrameKey, h *assayv1.FrameHeader, image *inspection.Buffer) inspection.Frame {
@@ -106,6 +107,9 @@ func ToFrame(key inspection.FrameKey, h *assayv1.FrameHeader, image *inspection.
 		},
 		CameraSettings: inspection.CameraSettings(h.GetCameraSettings()),
 		CameraSerial:   h.GetCameraSerial(),
+	}
+	if h.GetFormat() == assayv1.ImageFormat_IMAGE_FORMAT_UNSPECIFIED && h.GetPixelFormat() == 0 {
+		f.Image.Format = inspection.SniffFormat(image.Bytes())
 	}
 	if h != nil && h.Encoder != nil {
 		encoder := *h.Encoder

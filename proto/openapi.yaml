@@ -20,8 +20,157 @@ info:
       refused with 400. Retry after 503.
     - **Verdicts.** Treat `VERDICT_UNDETERMINED`, and any value that you do not know, as not good.
 
-    Cameras use gRPC, and `/v2` is the Open Inference Protocol. Neither is described here.
+    Camera streams use gRPC, and `/v2` is the Open Inference Protocol. Neither is described here.
 paths:
+  /v1/inspect:
+    post:
+      tags:
+        - Inspection
+      description: Inspects the JPEG or PNG file in the body with a recipe, and returns the verdict once the result is recorded. A damaged image is recorded as UNDETERMINED. Treat the part as not good after any status but 200. The parameter `recipe` is required.
+      operationId: inspectImage
+      parameters:
+        - name: Idempotency-Key
+          in: header
+          description: Another way to give `idempotency_key`.
+          schema:
+            type: string
+        - name: recipe
+          in: query
+          description: The name of the recipe that judges the image.
+          schema:
+            type: string
+        - name: serial
+          in: query
+          description: The part's serial number, by which the interlock finds the result.
+          schema:
+            type: string
+        - name: lot
+          in: query
+          description: The production lot. It defaults to the lot of the station's job order.
+          schema:
+            type: string
+        - name: view
+          in: query
+          description: The side of the part that the image shows. It may be left out unless the recipe has several views.
+          schema:
+            type: string
+        - name: reference
+          in: query
+          description: The name of the template image to compare the image with. It defaults to the value of `view`.
+          schema:
+            type: string
+        - name: run_id
+          in: query
+          description: Groups the images of one run of a part. A new id begins a retest at once. Without an id, the image joins the serial's last run until the recipe's part_timeout has passed.
+          schema:
+            type: string
+        - name: line
+          in: query
+          description: The production line. It defaults to the credential's line, or else to "calls".
+          schema:
+            type: string
+        - name: station
+          in: query
+          description: The station. It defaults to the credential's station, or else to "calls".
+          schema:
+            type: string
+        - name: camera
+          in: query
+          description: The camera. It defaults to the credential's camera, or else to the credential's name, or else to "local".
+          schema:
+            type: string
+        - name: idempotency_key
+          in: query
+          description: Any text of up to 128 bytes that is unique for this camera, such as a UUID. If a call repeats the key, any node returns the recorded result. A call with the same key but another image, serial or recipe is refused.
+          schema:
+            type: string
+        - name: age
+          in: query
+          description: The time since the image was taken. Update it when you repeat the call. Without it, the image counts as just taken.
+          schema:
+            pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+            type: string
+            example: 1.5s
+        - name: budget
+          in: query
+          description: The time from the image's arrival until the verdict is due. It defaults to the recipe's budget.
+          schema:
+            pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+            type: string
+            example: 1.5s
+        - name: camera_settings
+          in: query
+          description: The settings with which the image was taken, such as "exposure_us=800 gain=3". If they differ from the settings that the recipe requires, the verdict is UNDETERMINED.
+          schema:
+            type: string
+        - name: sensor
+          in: query
+          description: The sensor's region and binning, such as 1280x960+320+0. A calibration applies only to images with the same text.
+          schema:
+            type: string
+        - name: camera_serial
+          in: query
+          description: The camera's serial number, by which the measuring tools notice that the camera was replaced.
+          schema:
+            type: string
+        - name: simulated
+          in: query
+          description: True for a test image, which is recorded separately from production and lets no part pass.
+          schema:
+            type: boolean
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/InspectImageResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The station is armed, or the idempotency key was used for another image, serial or recipe.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "413":
+          description: The image is larger than limits.frame_bytes.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          description: The node is full, or the result is not recorded yet. Repeat the call with the same idempotency key.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+      summary: Inspect image
+      requestBody:
+        required: true
+        content:
+          application/octet-stream:
+            schema:
+              type: string
+              format: binary
+          image/jpeg:
+            schema:
+              type: string
+              format: binary
+          image/png:
+            schema:
+              type: string
+              format: binary
   /v1/parts/{id}:
     get:
       tags:
@@ -14071,6 +14220,64 @@ components:
         - recipe
         - draft
         - notes
+    InspectImageResponse:
+      type: object
+      properties:
+        verdict:
+          description: The image's verdict. To learn whether the part may move on, ask the interlock.
+          allOf:
+            - $ref: '#/components/schemas/Verdict'
+        reason:
+          type: string
+          description: An upper-case code, such as DEFECT or DEADLINE. It is empty for a plain PASS.
+        detail:
+          type: string
+          description: Explains the verdict to a person.
+        resultId:
+          type: string
+          description: Identifies the result. ResultService.GetResult returns all its details.
+        defects:
+          type: array
+          items:
+            $ref: '#/components/schemas/Defect'
+          description: What the recipe's tools found. Only the entries with `called` count against the part.
+        values:
+          type: object
+          additionalProperties:
+            $ref: '#/components/schemas/ToolValue'
+          description: The measured values by REGION/NAME, such as "bore/diameter".
+        codes:
+          type: array
+          items:
+            $ref: '#/components/schemas/CodeReading'
+          description: The barcodes and other codes that the recipe read.
+        line:
+          type: string
+          description: The line under which the result is recorded.
+        station:
+          type: string
+          description: The station under which the result is recorded.
+        repeated:
+          type: boolean
+          description: True if an earlier call had the same idempotency key, so that this is the earlier call's result.
+        recipe:
+          allOf:
+            - $ref: '#/components/schemas/RecipeRef'
+          description: The revision of the recipe that judged the image.
+          nullable: true
+      description: The recorded result of one image.
+      required:
+        - verdict
+        - reason
+        - detail
+        - resultId
+        - defects
+        - values
+        - codes
+        - line
+        - station
+        - repeated
+        - recipe
     InstallAddonForm:
       type: object
       properties:
@@ -21406,6 +21613,8 @@ components:
           schema:
             $ref: '#/components/schemas/Error'
 tags:
+  - name: Inspection
+    description: One call inspects one image, and records the result.
   - name: Parts
     description: 'What an MES needs. A part is one run: one inspection of a serial at one station, made up of its frames.'
   - name: Jobs

@@ -27,6 +27,10 @@ type bufferPool struct {
 	classes [(maxBufferLog2-minBufferLog2)*classesPerDoubling + 1]sync.Pool
 }
 
+// NewImagePool returns a pool of buffers for images of up to 64 MiB. Larger buffers are allocated each time. The pool
+// does not zero its buffers, so the caller must fill a buffer before reading it.
+func NewImagePool() mem.BufferPool { return &bufferPool{} }
+
 // sizeClass returns the index in bufferPool.classes of the smallest buffers that fit n bytes. The index is out of range
 // if n is too large to pool.
 func sizeClass(n int) int {

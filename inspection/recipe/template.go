@@ -1,7 +1,6 @@
 package recipe
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
@@ -45,17 +44,6 @@ func writeLengthPrefixed(h hash.Hash, s string) {
 	h.Write([]byte(s))
 }
 
-// sniffFormat detects an image's format from its magic bytes.
-func sniffFormat(data []byte) inspection.ImageFormat {
-	switch {
-	case bytes.HasPrefix(data, []byte("\x89PNG\r\n\x1a\n")):
-		return inspection.FormatPNG
-	case bytes.HasPrefix(data, []byte("\xff\xd8\xff")):
-		return inspection.FormatJPEG
-	}
-	return inspection.FormatUnknown
-}
-
 // addTemplates checks the images and adds them to the recipe.
 func (d *recipeParser) addTemplates(templates []inspection.Template) {
 	node := d.ref.node
@@ -88,7 +76,7 @@ func (d *recipeParser) addTemplates(templates []inspection.Template) {
 		case duplicate:
 			d.fail(node, field, "keep one image per key",
 				"templates %q and %q both have the key %q", clip(cmp.Or(other.Path, other.Key)), clip(name), t.Key)
-		case sniffFormat(t.Data) == inspection.FormatUnknown || sniffFormat(t.Data) != t.Format:
+		case t.Format == inspection.FormatUnknown || inspection.SniffFormat(t.Data) != t.Format:
 			d.fail(node, field, "save it again as the format that its extension names",
 				"template %q is not a %s file by its first bytes", clip(name), t.Format)
 		case t.Digest != "" && t.Digest != actual:

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -25,15 +26,19 @@ func (c *Coordinator) admit(
 ) (f *inFlightFrame, joined bool, err error) {
 	for {
 		f, joined, err := c.findOrAdd(job, checksum)
-		if err != nil || f.xxh128 == checksum {
-			return f, joined, err
+		if err != nil {
+			return nil, false, err
 		}
-		// Frame f has the same key but a different image. Wait for f to finish, because the key becomes free again if f
-		// is not recorded.
+		reuse := checkRepeatedCall(&job.Frame, checksum, &f.job.Frame, f.xxh128)
+		if reuse == nil && f.xxh128 == checksum {
+			return f, joined, nil
+		}
+		// Frame f has the same key but is a different frame. Wait for f to finish, because the key becomes free again
+		// if f is not recorded.
 		select {
 		case <-f.done:
 		case <-due.c:
-			return nil, false, errKeyInUse
+			return nil, false, cmp.Or(reuse, errKeyInUse)
 		case <-ctx.Done():
 			return nil, false, context.Cause(ctx)
 		}

@@ -30,6 +30,8 @@ type Config struct {
 	// CutOff returns a message if the node is cut off from the database and so may not pass parts, and "" otherwise. It
 	// may be nil, and must not block.
 	CutOff func() string
+	// SharedStore is true if other nodes record frames in the same store.
+	SharedStore bool
 	// Node is the name written into judgements that the coordinator itself makes.
 	Node string
 	// InFlight limits how many frames are being judged at once, including frames that are past their deadline. This

@@ -10,8 +10,12 @@ import (
 
 // answerFromRecord answers a resent frame with its stored result, rec. If the checksums show that the camera sent a
 // different image this time, a conflict is recorded instead. If rec has no checksum, the images are assumed to be the
-// same.
+// same. A unary call that differs from rec is refused, and leaves rec unchanged.
 func (c *Coordinator) answerFromRecord(f *inFlightFrame, rec inspection.Result) {
+	if err := checkAgainstRecord(f, rec); err != nil {
+		c.refuseReusedKey(f, err)
+		return
+	}
 	known := rec.Image.XXH128
 	if known == "" || known == f.xxh128 {
 		hasItsBytes := known != "" && f.image != nil && rec.Image.Format != inspection.FormatReduced

@@ -13,8 +13,9 @@ import (
 // same key and image joins the in-flight frame or is answered from the record. The coordinator takes its own reference
 // to the image.
 //
-// An error means that there is no answer: ErrInvalid for invalid frame metadata, ErrClosed after Close, or the cause of
-// ctx. Cancelling ctx stops the wait; the frame is still judged and recorded.
+// An error means that there is no answer: ErrInvalid for invalid frame metadata, ErrExists for a unary call that
+// reuses another frame's key, ErrClosed after Close, or the cause of ctx. Cancelling ctx stops the wait; the frame is
+// still judged and recorded.
 func (c *Coordinator) Inspect(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
 	growStack()
 	if err := job.Frame.Validate(); err != nil && !errors.Is(err, inspection.ErrImage) {
@@ -64,9 +65,15 @@ func (c *Coordinator) Inspect(ctx context.Context, job inspection.Job) (inspecti
 
 			// 4. Commit, and only then send the verdict.
 			rec, err = c.commit(f, rec, judgement, read)
-			if err != nil {
+			if err == nil {
+				err = c.checkRaceForKey(f)
+			}
+			switch {
+			case errors.Is(err, errKeyReused):
+				c.refuseReusedKey(f, err)
+			case err != nil:
 				c.abandon(f, err)
-			} else {
+			default:
 				c.complete(f, rec, false)
 				if c.cfg.Recorded != nil {
 					c.cfg.Recorded(&f.job, rec, f.image)

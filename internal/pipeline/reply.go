@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -28,6 +29,9 @@ func (c *Coordinator) reply(
 		<-f.done // the frame has just finished, so use its answer
 	case <-ctx.Done():
 		return inspection.Answer{}, context.Cause(ctx)
+	}
+	if errors.Is(f.err, errKeyReused) {
+		return inspection.Answer{}, f.err
 	}
 	if f.err != nil {
 		return c.answerUnrecorded(job, c.fallbackJudgement(job, inspection.ReasonNotRecorded, f.err.Error()),

@@ -236,7 +236,8 @@ var auditedRoutes = map[string][]string{
 // unauditedRoutes lists the routes that may write without an audit entry, grouped by the reason for the exemption.
 var unauditedRoutes = map[string][]string{
 	"it comes with every part, and is in the record of results": {
-		"Inspect", "Arm", "ForwardArm", "ForwardModbus", "Write", "WriteHandshake", "ForwardWrite",
+		"Inspect", "InspectImage", "POST /v1/inspect",
+		"Arm", "ForwardArm", "ForwardModbus", "Write", "WriteHandshake", "ForwardWrite",
 		"ExchangeAssemblies", "ForwardAssemblies",
 	},
 	"a disposition is append-only, and names its operator": {

@@ -86,7 +86,7 @@ func TestOpenAPIDescribesExactlyTheRegisteredRoutes(t *testing.T) {
 
 func TestEveryUnaryCallHasARouteUnlessItIsForNodes(t *testing.T) {
 	// These methods have hand-written HTTP routes, which routes.proto describes.
-	byHand := []string{"ChangePassword", "CheckInterlock", "GetStats"}
+	byHand := []string{"ChangePassword", "CheckInterlock", "GetStats", "InspectImage"}
 	for _, method := range server.DeclaredMethods() {
 		right, _, ok := server.Requires(fmt.Sprintf("/%s/%s", method.Parent().FullName(), method.Name()))
 		if !ok {

@@ -19,7 +19,7 @@ import (
 )
 
 // listedRules contains the access rules that are not declared in a .proto file. It covers hand-written HTTP routes and
-// third-party gRPC services. It also covers Inspect, because camera clients import that method's .proto file. The
+// third-party gRPC services. It also covers InspectionService, because camera clients import its .proto file. The
 // server refuses to start unless every call has exactly one rule.
 var listedRules = map[rule][]string{
 	{right: access.Public, scope: scopeShared}: {
@@ -36,7 +36,11 @@ var listedRules = map[rule][]string{
 		"/inference.GRPCInferenceService/ServerLive", "/inference.GRPCInferenceService/ServerReady",
 		"GET /v2/health/live", "GET /v2/health/ready",
 	},
-	{right: access.Inspect, scope: scopeLine}:                  {"/assay.v1.InspectionService/Inspect"},
+	{right: access.Inspect, scope: scopeLine}: {
+		"/assay.v1.InspectionService/Inspect",
+		"/assay.v1.InspectionService/InspectImage",
+		"POST /v1/inspect",
+	},
 	{right: access.Observe, scope: scopeShared}:                {"/grpc.health.v1.Health/List"},
 	{right: access.Observe, scope: scopeNode}:                  {"GET /metrics"},
 	{right: access.Authenticated, scope: scopeShared}:          {"GET /v1/me"},

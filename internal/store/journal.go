@@ -319,7 +319,7 @@ func (j *Journal) checkRegistered(entries []inspection.Entry) error {
 		// Simulated frames need no registered camera. Setup-mode frames do, although they also have Simulated set: the
 		// station may have returned to production without this node knowing.
 		simulated := e.Simulated && (e.Frame == nil || !e.Frame.IsSetup()) && (e.Gap == nil || e.Gap.Setup == 0)
-		if e.Key.Seq = 0; !covered(e.Key) && !simulated && !omitted("registration") {
+		if !covered(e.Key.ConnectionKey()) && !simulated && !omitted("registration") {
 			return fmt.Errorf(
 				"%w: the shared database is unreachable, and camera %s connected after this node last reached it: "+
 					"its frames are recorded when the database is back",

@@ -292,6 +292,10 @@ func (j *Journal) syncRemoteCameras(ctx context.Context, p clusterState, conns [
 // movedHere reports whether a camera has failed over from the node `holder` to this node. r is the camera's
 // registration at holder, and c is a connection to this node that may come from the same camera.
 func (j *Journal) movedHere(c inspection.CameraConn, r registration, holder journalRow) bool {
+	// Unary calls never prove a failover, because a load balancer may go on sending some of them to the other node.
+	if c.Key.IsCall() || r.conn.Key.IsCall() {
+		return false
+	}
 	used := len(c.Views) > 0
 	if c.Key == r.conn.Key {
 		return j.connectedAt(c) > r.since && (used || !c.Closed && time.Since(c.Since) > idleConnectionAge)
@@ -305,7 +309,7 @@ func (j *Journal) movedHere(c inspection.CameraConn, r registration, holder jour
 // They conflict only if both were connected at once, that is, if c had connected by the other node's last lease
 // renewal. The expiry of that lease does not end the conflict.
 func (j *Journal) conflictsWith(c inspection.CameraConn, r registration, holder journalRow) bool {
-	return !c.Closed && c.Key.Line == r.conn.Key.Line && c.Key.Station == r.conn.Key.Station &&
+	return !c.Closed && !c.Key.IsCall() && c.Key.Line == r.conn.Key.Line && c.Key.Station == r.conn.Key.Station &&
 		slices.ContainsFunc(c.Views, func(view string) bool {
 			return slices.Contains(r.conn.Views, view)
 		}) &&
@@ -315,7 +319,7 @@ func (j *Journal) conflictsWith(c inspection.CameraConn, r registration, holder 
 // isDistinctCamera reports whether c and r are two different cameras with the same name. The evidence is that r's node
 // had both connected at the same time, from different hosts.
 func (p *clusterState) isDistinctCamera(c inspection.CameraConn, r registration) bool {
-	return c.Key != r.conn.Key && c.Key.CameraName() == r.conn.Key.CameraName() &&
+	return !c.Key.IsCall() && c.Key != r.conn.Key && c.Key.CameraName() == r.conn.Key.CameraName() &&
 		slices.ContainsFunc(p.registrations, func(own registration) bool {
 			return own.journal == r.journal && own.conn.Key == c.Key && own.conn.Host != r.conn.Host
 		})

@@ -17,6 +17,8 @@ const maxCachedSessions = 1024
 //
 // The bound must never be too low. It is therefore raised before each write, and loading it from the database never
 // starts during one of the session's writes.
+//
+// Unary calls bypass the cache. Each call is a session of its own, so calls would only evict the streams' sessions.
 type seqCache struct {
 	limit int // limit is the maximum number of cached sessions.
 
@@ -92,6 +94,9 @@ func (s *seqCache) beginWrite(items []preparedEntry) (done func()) {
 		if g := items[i].Gap; g != nil {
 			key, last = g.Key, g.Last
 		}
+		if key.IsCall() {
+			continue
+		}
 		k := s.session(key)
 		k.last = max(k.last, last)
 		if items[i].Gap != nil {
@@ -115,6 +120,9 @@ func (s *seqCache) beginWrite(items []preparedEntry) (done func()) {
 // may return load == true. The caller must then read the session's highest number from the database and call
 // finishLoad.
 func (s *seqCache) isAbove(key inspection.FrameKey) (above, load bool) {
+	if key.IsCall() {
+		return false, false
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	k := s.session(key)
@@ -136,6 +144,9 @@ func (s *seqCache) mayBeInGap(items []preparedEntry) bool {
 	return slices.ContainsFunc(items, func(it preparedEntry) bool {
 		if it.Gap != nil {
 			return true
+		}
+		if it.Key.IsCall() {
+			return false // Only streams report gaps.
 		}
 		k := s.session(it.Key)
 		return k.state != seqKnown || it.Key.Seq <= k.gapsEnd

@@ -16,6 +16,11 @@ choice_peers() { # A node beside mosec on nine workloads (CASES=taught-raw, BENC
   scripts/bench-peers.sh
 }
 
+choice_call() { # Single calls over gRPC and HTTP beside streams, with 16 requests in flight; 1 minute
+  make -s build
+  run_once ./benchmarks '^BenchmarkCall$'
+}
+
 choice_teach() { # Teaching, loading and proposals beside an earlier commit, and a line beside them (CASES=first, BENCH_QUICK=1)
   make -s setup
   scripts/bench-teach.sh

@@ -4,6 +4,26 @@
  */
 
 export interface paths {
+    "/v1/inspect": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Inspect image
+         * @description Inspects the JPEG or PNG file in the body with a recipe, and returns the verdict once the result is recorded. A damaged image is recorded as UNDETERMINED. Treat the part as not good after any status but 200. The parameter `recipe` is required.
+         */
+        post: operations["inspectImage"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/parts/{id}": {
         parameters: {
             query?: never;
@@ -6250,6 +6270,33 @@ export interface components {
             /** @description Notes on what the import changed, and on what to do before putting the recipe into production. */
             notes: string[];
         };
+        /** @description The recorded result of one image. */
+        InspectImageResponse: {
+            /** @description The image's verdict. To learn whether the part may move on, ask the interlock. */
+            verdict: components["schemas"]["Verdict"];
+            /** @description An upper-case code, such as DEFECT or DEADLINE. It is empty for a plain PASS. */
+            reason: string;
+            /** @description Explains the verdict to a person. */
+            detail: string;
+            /** @description Identifies the result. ResultService.GetResult returns all its details. */
+            resultId: string;
+            /** @description What the recipe's tools found. Only the entries with `called` count against the part. */
+            defects: components["schemas"]["Defect"][];
+            /** @description The measured values by REGION/NAME, such as "bore/diameter". */
+            values: {
+                [key: string]: components["schemas"]["ToolValue"];
+            };
+            /** @description The barcodes and other codes that the recipe read. */
+            codes: components["schemas"]["CodeReading"][];
+            /** @description The line under which the result is recorded. */
+            line: string;
+            /** @description The station under which the result is recorded. */
+            station: string;
+            /** @description True if an earlier call had the same idempotency key, so that this is the earlier call's result. */
+            repeated: boolean;
+            /** @description The revision of the recipe that judged the image. */
+            recipe: components["schemas"]["RecipeRef"] | null;
+        };
         /** @description A multipart form. */
         InstallAddonForm: {
             /** @description What to install: "text" for the model that reads text, or "backbone" for the larger pretrained network. */
@@ -10553,6 +10600,7 @@ export type ImportModelForm = components['schemas']['ImportModelForm'];
 export type ImportModelResponse = components['schemas']['ImportModelResponse'];
 export type ImportProductForm = components['schemas']['ImportProductForm'];
 export type ImportProductResponse = components['schemas']['ImportProductResponse'];
+export type InspectImageResponse = components['schemas']['InspectImageResponse'];
 export type InstallAddonForm = components['schemas']['InstallAddonForm'];
 export type InstallAddonResponse = components['schemas']['InstallAddonResponse'];
 export type InviteRequest = components['schemas']['InviteRequest'];
@@ -10862,6 +10910,101 @@ export type ResponseStale = components['responses']['Stale'];
 export type ResponseDiskFull = components['responses']['DiskFull'];
 export type $defs = Record<string, never>;
 export interface operations {
+    inspectImage: {
+        parameters: {
+            query?: {
+                /** @description The name of the recipe that judges the image. */
+                recipe?: string;
+                /** @description The part's serial number, by which the interlock finds the result. */
+                serial?: string;
+                /** @description The production lot. It defaults to the lot of the station's job order. */
+                lot?: string;
+                /** @description The side of the part that the image shows. It may be left out unless the recipe has several views. */
+                view?: string;
+                /** @description The name of the template image to compare the image with. It defaults to the value of `view`. */
+                reference?: string;
+                /** @description Groups the images of one run of a part. A new id begins a retest at once. Without an id, the image joins the serial's last run until the recipe's part_timeout has passed. */
+                run_id?: string;
+                /** @description The production line. It defaults to the credential's line, or else to "calls". */
+                line?: string;
+                /** @description The station. It defaults to the credential's station, or else to "calls". */
+                station?: string;
+                /** @description The camera. It defaults to the credential's camera, or else to the credential's name, or else to "local". */
+                camera?: string;
+                /** @description Any text of up to 128 bytes that is unique for this camera, such as a UUID. If a call repeats the key, any node returns the recorded result. A call with the same key but another image, serial or recipe is refused. */
+                idempotency_key?: string;
+                /** @description The time since the image was taken. Update it when you repeat the call. Without it, the image counts as just taken. */
+                age?: string;
+                /** @description The time from the image's arrival until the verdict is due. It defaults to the recipe's budget. */
+                budget?: string;
+                /** @description The settings with which the image was taken, such as "exposure_us=800 gain=3". If they differ from the settings that the recipe requires, the verdict is UNDETERMINED. */
+                camera_settings?: string;
+                /** @description The sensor's region and binning, such as 1280x960+320+0. A calibration applies only to images with the same text. */
+                sensor?: string;
+                /** @description The camera's serial number, by which the measuring tools notice that the camera was replaced. */
+                camera_serial?: string;
+                /** @description True for a test image, which is recorded separately from production and lets no part pass. */
+                simulated?: boolean;
+            };
+            header?: {
+                /** @description Another way to give `idempotency_key`. */
+                "Idempotency-Key"?: string;
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/octet-stream": string;
+                "image/jpeg": string;
+                "image/png": string;
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["InspectImageResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The station is armed, or the idempotency key was used for another image, serial or recipe. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The image is larger than limits.frame_bytes. */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            /** @description The node is full, or the result is not recorded yet. Repeat the call with the same idempotency key. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+        };
+    };
     getPart: {
         parameters: {
             query?: {

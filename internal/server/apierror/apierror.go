@@ -32,6 +32,8 @@ var (
 	ErrBodyTooLarge = errors.New(
 		"the request is larger than limits.frame_bytes: send a smaller batch, or binary tensors",
 	)
+	// ErrFrameTooLarge means that a call to inspect one image exceeds the size limit.
+	ErrFrameTooLarge = errors.New("the image is too large")
 )
 
 // Response is the client-facing form of an error.
@@ -65,6 +67,7 @@ var mappings = [...]struct {
 	{inspection.ErrUnknownRecipe, Response{codes.NotFound, http.StatusNotFound, ""}},
 	{inspection.ErrUnknownModel, Response{codes.NotFound, http.StatusNotFound, ""}},
 	{ErrBodyTooLarge, Response{codes.ResourceExhausted, http.StatusRequestEntityTooLarge, ""}},
+	{ErrFrameTooLarge, Response{codes.ResourceExhausted, http.StatusRequestEntityTooLarge, ""}},
 	{ErrImageDiscarded, Response{codes.NotFound, http.StatusGone, ""}},
 	{inspection.ErrNotFound, Response{codes.NotFound, http.StatusNotFound, ""}},
 	{inspection.ErrNotReady, Response{codes.Unavailable, http.StatusServiceUnavailable, ""}},

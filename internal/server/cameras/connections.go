@@ -33,7 +33,8 @@ func (c *Conn) describe() inspection.CameraConn {
 	}
 }
 
-// Connections returns this node's open and recently closed camera connections, oldest first.
+// Connections returns this node's open and recently closed camera connections, oldest first. A camera that has recently
+// made unary calls counts as one open connection.
 func (r *Registry) Connections() (all []inspection.CameraConn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -48,6 +49,10 @@ func (r *Registry) Connections() (all []inspection.CameraConn) {
 			all = append(all, c.describe())
 		}
 	}
+	r.expireCallers()
+	for _, c := range r.callers {
+		all = append(all, c.CameraConn)
+	}
 	slices.SortFunc(all, func(a, b inspection.CameraConn) int {
 		return cmp.Compare(a.ID, b.ID)
 	})
@@ -59,6 +64,9 @@ func (r *Registry) Connections() (all []inspection.CameraConn) {
 func (r *Registry) ConnectionID(key inspection.FrameKey) (id uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if c := r.callers[key.CameraName()]; c != nil && key.IsCall() {
+		return c.ID
+	}
 	if camera := r.cameras[key.CameraName()]; camera != nil {
 		for _, c := range camera.conns {
 			if c.key.Session == key.Session && len(c.views) > 0 {
@@ -74,7 +82,13 @@ func (r *Registry) ConnectionID(key inspection.FrameKey) (id uint64) {
 func (r *Registry) SetRemote(conns []inspection.CameraConn) {
 	remote := map[viewKey][]*Conn{}
 	withoutView := map[inspection.CameraName][]*Conn{}
+	var streams, callers []inspection.CameraConn
 	for _, c := range conns {
+		if c.Key.IsCall() {
+			callers = append(callers, c)
+			continue
+		}
+		streams = append(streams, c)
 		conn := &Conn{key: c.Key, sender: sender{c.Key.Camera, c.Host}}
 		if name := c.Key.CameraName(); len(c.Views) == 0 {
 			withoutView[name] = append(withoutView[name], conn)
@@ -88,7 +102,8 @@ func (r *Registry) SetRemote(conns []inspection.CameraConn) {
 	defer r.mu.Unlock()
 	r.remoteByView = remote
 	r.remoteWithoutView = withoutView
-	r.remoteConns = conns
+	r.remoteConns = streams
+	r.remoteCallers = callers
 }
 
 // endedTTL is how long the registry remembers that a camera disconnected cleanly. This leaves enough time to write the

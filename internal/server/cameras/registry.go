@@ -42,7 +42,12 @@ type Registry struct {
 	remoteByView map[viewKey][]*Conn
 	// remoteWithoutView contains the connections on other nodes that have not yet sent a real frame.
 	remoteWithoutView map[inspection.CameraName][]*Conn
-	remoteConns       []inspection.CameraConn // all connections on other nodes
+	remoteConns       []inspection.CameraConn // all streams on other nodes
+
+	// callers contains the cameras that have recently made unary calls to this node, and remoteCallers contains such
+	// cameras of the other nodes.
+	callers       map[inspection.CameraName]*caller
+	remoteCallers []inspection.CameraConn
 }
 
 type camera struct {
@@ -83,6 +88,7 @@ func NewRegistry(shared func() []string, now func() time.Time) *Registry {
 		now:            now,
 		cameras:        map[inspection.CameraName]*camera{},
 		views:          map[viewKey]*view{},
+		callers:        map[inspection.CameraName]*caller{},
 	}
 }
 
@@ -277,10 +283,15 @@ func (r *Registry) claimants(v *view, camera string) []*Conn {
 	return all
 }
 
+// isShared reports whether the view's station allows several cameras to send the same view.
+func (r *Registry) isShared(v viewKey) bool {
+	return r.sharedStations != nil && slices.Contains(r.sharedStations(), v.line+"/"+v.station)
+}
+
 // findConflict checks whether another camera, or another session of the same camera, also sends the view v. It returns
 // the kind of conflict and the senders involved.
 func (r *Registry) findConflict(v *view, own sender, session string) (conflict inspection.Conflict, senders []string) {
-	if r.sharedStations != nil && slices.Contains(r.sharedStations(), v.key.line+"/"+v.key.station) {
+	if r.isShared(v.key) {
 		return inspection.NoConflict, nil
 	}
 	for _, other := range r.claimants(v, own.camera) {

@@ -11,8 +11,9 @@ import (
 	"github.com/assay-vision/assay/internal/server/quota"
 )
 
-// Budget limits the total size of the images in flight across all camera streams. An image is counted only once it has
-// fully arrived, so each stream can overshoot the limit by one message.
+// Budget limits the total size of the images in flight across all streams and unary calls. A streamed image is counted
+// only once it has fully arrived, so each stream can overshoot the limit by one message. A call's image is counted
+// before it is read.
 //
 // The budget is shared by max-min fairness, first among the credentials and then among each credential's cameras. A
 // lone camera may use all of it. When it runs out, only the largest users have to pause, so a camera that floods the
@@ -44,7 +45,7 @@ func NewBudget(limit int64, reg prometheus.Registerer) *Budget {
 	b := &Budget{limit: limit, byCredential: map[quota.Key]map[inspection.CameraName]int64{}}
 	promauto.With(reg).NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "assay_server_image_bytes_in_flight",
-		Help: "Bytes of fully received images in memory. At limits.in_flight_bytes, cameras wait.",
+		Help: "Bytes of images in memory. At limits.in_flight_bytes, streams wait and single calls are refused.",
 	}, func() float64 { return float64(b.inUse()) })
 	return b
 }
@@ -66,6 +67,23 @@ func (b *Budget) track(owner budgetOwner, image *inspection.Buffer) *inspection.
 func (b *Budget) add(owner budgetOwner, n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.addLocked(owner, n)
+}
+
+// tryAdd charges n bytes to the owner before they are read. It charges nothing and returns false if the budget would
+// run out with the owner above its share.
+func (b *Budget) tryAdd(owner budgetOwner, n int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.addLocked(owner, n)
+	if b.used <= b.limit || b.isWithinShare(owner) {
+		return true
+	}
+	b.releaseLocked(owner, n)
+	return false
+}
+
+func (b *Budget) addLocked(owner budgetOwner, n int64) {
 	b.used += n
 	if b.byCredential[owner.credential] == nil {
 		b.byCredential[owner.credential] = map[inspection.CameraName]int64{}
@@ -76,6 +94,10 @@ func (b *Budget) add(owner budgetOwner, n int64) {
 func (b *Budget) release(owner budgetOwner, n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.releaseLocked(owner, n)
+}
+
+func (b *Budget) releaseLocked(owner budgetOwner, n int64) {
 	b.used -= n
 	cameras := b.byCredential[owner.credential]
 	if cameras[owner.camera] > n {

@@ -17,7 +17,6 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/frozen"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
@@ -178,6 +177,10 @@ func (st *stream) receiveHello() error {
 	if err != nil {
 		return status.Error(codes.InvalidArgument, "hello: "+err.Error())
 	}
+	if st.key.IsCall() {
+		return status.Errorf(codes.InvalidArgument,
+			"hello: the session %q is reserved for InspectImage: use a ULID", st.key.Session)
+	}
 	if err := access.Caller(st.ctx).CheckCamera(st.key); err != nil {
 		return st.svc.deps.Errors.Status(st.ctx, "Inspect", fmt.Errorf("hello: %w", err))
 	}
@@ -287,41 +290,12 @@ func (st *stream) buildJob(
 	f.Capture = st.camera.EstimateCapture(f, proto.ToSendTime(h.GetSent()), received)
 	f.Recipe = cmp.Or(f.Recipe, st.recipe)
 
-	order, orderUncertainty := st.svc.deps.JobOrders.OrderAt(st.key.Line, st.key.Station, f.Capture, f.Recipe)
-	// Record which job order applies to the frame. Job orders do not restrict a simulated frame that names its own
-	// recipe.
-	if !f.Simulated || f.Recipe == "" {
-		job.OrderDoubt = orderUncertainty
-		f.Capture.Order = max(order.Since, inspection.BeforeOrders)
-	}
-	order.Fill(f)
-	if f.Recipe == "" && st.takenInSetup(f) {
-		f.Recipe = noRecipe
-	}
-	if err := f.Validate(); err != nil && !errors.Is(err, inspection.ErrImage) {
-		return job, err
-	}
-
-	job.Recipe, job.Model, err = st.svc.deps.Catalog.Resolve(f.Recipe)
-	if err != nil && job.Recipe == nil && !errors.Is(err, inspection.ErrUnknownRecipe) {
-		return job, fmt.Errorf("resolve recipe %q: %w", f.Recipe, err)
-	}
-	if err := checkSegments(f, job.Recipe); err != nil {
-		return job, err
-	}
-	if job.RefusesRepeats() {
-		job.Repeated = st.svc.repeats.Observe(f.Key, frozen.FingerprintOf(f.Image))
-	}
-
 	stated := f.View
-	if views := job.Recipe.PartSpec().Views; f.View == "" && len(views) == 1 {
-		f.View = views[0]
-	}
-	if stamp := st.svc.deps.Stamp; stamp != nil {
-		stamp(f, job.Recipe)
+	if err := st.svc.resolveJob(&job, st.svc.repeats); err != nil {
+		return job, err
 	}
 	if !f.Simulated {
-		st.checkSettings(&job)
+		checkSettings(&job, st.files)
 		f.Capture.Conflict = st.camera.ClaimView(f.View)
 		// If the camera sent no view name, claim the empty name as well as the recipe's default. This detects two
 		// stations that share a name by mistake, even if their recipes use different view names.
@@ -331,7 +305,10 @@ func (st *stream) buildJob(
 	}
 	// Apply setup mode last, so that the checks above keep tracking the camera during setup. Their state has to be up
 	// to date, because the station may switch to production before the next frame.
-	st.applyMode(&job)
+	st.svc.applyMode(&job)
+	if f.IsSetup() && st.setup.since != f.Capture.ModeSince {
+		st.setup = setupStart{since: f.Capture.ModeSince, seq: f.Key.Seq}
+	}
 	return job, nil
 }
 
@@ -342,24 +319,9 @@ func (st *stream) inspect(job inspection.Job, rejection error) (inspection.Answe
 	if rejection != nil {
 		return st.svc.newRejection(f.Key, nil, rejection), true
 	}
-	f.Image = st.svc.fillImageSize(f.Image)
-	if f.Simulated {
-		job.Priority = inspection.PriorityBulk
-	}
-	budget := f.Budget
-	if budget == 0 && recipe != nil {
-		budget = recipe.Budget
-	}
-	if budget > 0 {
-		job.Deadline = job.Received.Add(budget)
-	}
-
-	answer, err := st.svc.deps.Pipeline.Inspect(st.ctx, job)
+	answer, err := st.svc.runPipeline(st.ctx, job)
 	switch {
 	case err == nil:
-		if statistics := st.svc.deps.Statistics; statistics != nil {
-			statistics.ObserveAnswer(job, answer)
-		}
 		return answer, true
 	case st.ctx.Err() != nil:
 		return inspection.Answer{}, false

@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/mem"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/frozen"
@@ -16,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 	"github.com/assay-vision/assay/proto/shm"
 )
@@ -111,13 +113,17 @@ type Deps struct {
 	Log          *slog.Logger
 }
 
-// InspectionService serves the streams of cameras.
+// InspectionService serves the streams of cameras, and unary calls that inspect one image.
 type InspectionService struct {
 	assayv1.UnsafeInspectionServiceServer
 	cfg     Config
 	deps    Deps
 	metrics *metrics
 	repeats *frozen.History
+	// callRepeats is like repeats, but for unary calls. Each call is a session of its own, so in a shared History the
+	// calls would evict the streams' sessions.
+	callRepeats *frozen.History
+	callBuffers mem.BufferPool // callBuffers provides the memory for the requests of unary calls.
 
 	streams  atomic.Int64 // number of open streams that have sent Hello
 	inFlight atomic.Int64 // inFlight counts the frames that have not been answered yet.
@@ -136,14 +142,17 @@ func NewInspectionService(cfg Config, deps Deps, reg prometheus.Registerer) *Ins
 		deps:        deps,
 		metrics:     newMetrics(reg),
 		repeats:     frozen.NewHistory(),
+		callRepeats: frozen.NewHistory(),
+		callBuffers: proto.NewImagePool(),
 		reportSlots: make(chan struct{}, maxNodeReports),
 		rangeSlot:   make(chan struct{}, 1),
 	}
 }
 
-// Register adds the service to the gRPC server.
-func (s *InspectionService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
-	assayv1.RegisterInspectionServiceServer(server, s)
+// Register adds the service to the gRPC server, and its route to the HTTP server.
+func (s *InspectionService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+	server.RegisterService(withUnreadRequests(assayv1.InspectionService_ServiceDesc), s)
+	mux.HandleFunc("POST /v1/inspect", s.serveInspect)
 }
 
 // OpenStreams returns how many cameras are connected.

@@ -13,11 +13,11 @@ func settingsOf(state *assayv1.CameraState) inspection.CameraSettings {
 
 // checkSettings compares the camera settings of a frame with the settings that its recipe requires. If they differ, it
 // marks the job so that the frame is neither inspected nor forwarded to another node. Images from files are exempt.
-func (st *stream) checkSettings(job *inspection.Job) {
+func checkSettings(job *inspection.Job, fromFile bool) {
 	f := &job.Frame
 	switch wanted := job.Recipe.SettingsFor(f.View); {
 	case f.CameraSettings == wanted:
-	case st.files:
+	case fromFile:
 		f.CameraSettings = inspection.SettingsOfFile
 	default:
 		job.WrongSettings = fmt.Sprintf("the image was taken with %s, but the recipe needs %s: "+

@@ -28,28 +28,24 @@ type setupStart struct {
 // to collect training images for its first product. No real recipe can have this name.
 const noRecipe = "(none)"
 
-func (st *stream) takenInSetup(f *inspection.Frame) bool {
-	if st.svc.deps.Modes == nil {
+func (s *InspectionService) takenInSetup(f *inspection.Frame) bool {
+	if s.deps.Modes == nil {
 		return false
 	}
-	mode, _ := st.svc.deps.Modes.ModeAt(st.key.Line, st.key.Station, f.Capture)
+	mode, _ := s.deps.Modes.ModeAt(f.Key.Line, f.Key.Station, f.Capture)
 	return mode == inspection.CapturedInSetup
 }
 
 // applyMode marks the job's frame as a setup frame if its image was taken in setup mode.
-func (st *stream) applyMode(job *inspection.Job) {
+func (s *InspectionService) applyMode(job *inspection.Job) {
 	f := &job.Frame
-	if st.svc.deps.Modes == nil {
+	if s.deps.Modes == nil {
 		return
 	}
-	f.SetModeAtCapture(st.svc.deps.Modes.ModeAt(st.key.Line, st.key.Station, f.Capture))
-	if !f.IsSetup() {
-		return
-	}
-	// Do not treat a repeated image as a sign of a frozen camera. Identical images are normal during setup.
-	job.Repeated = false
-	if st.setup.since != f.Capture.ModeSince {
-		st.setup = setupStart{since: f.Capture.ModeSince, seq: f.Key.Seq}
+	f.SetModeAtCapture(s.deps.Modes.ModeAt(f.Key.Line, f.Key.Station, f.Capture))
+	if f.IsSetup() {
+		// Do not treat a repeated image as a sign of a frozen camera. Identical images are normal during setup.
+		job.Repeated = false
 	}
 }
 

@@ -299,6 +299,16 @@ func largestUploads() []routeCall {
 		{route: "/assay.v1.InspectionService/Inspect", body: hello("lossy") + gaps},
 		{route: "/assay.v1.InspectionService/Inspect", body: hello("large") + frame},
 		{
+			route: "/assay.v1.InspectionService/InspectImage",
+			body:  `{"recipe": "boards", "image": "` + zerosBase64(largestMessage-100) + `"}`,
+		},
+		{
+			route:       "POST /v1/inspect",
+			query:       "?recipe=boards",
+			body:        string(make([]byte, largestMessage)),
+			contentType: "image/png",
+		},
+		{
 			route:   "/assay.v1.ModelService/PushModel",
 			body:    model,
 			refusal: "model.yaml",

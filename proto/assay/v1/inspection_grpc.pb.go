@@ -4,6 +4,19 @@
 // - protoc             (unknown)
 // source: assay/v1/inspection.proto
 
+// A simple camera needs only a few of the fields in this file. docs/how-to/send-images.md has complete examples.
+//
+// To inspect one image, call InspectImage with `recipe` and `image`, and read `verdict`.
+//
+// To stream images, call Inspect:
+//   1. Send a Hello with `line`, `station`, `camera`, `recipe`, and a `session` that is new at each start.
+//   2. Wait for the first Welcome. Its `credits` says how many frames you may send before you wait for an Answer.
+//   3. Send each JPEG or PNG file as a Frame with `image` and `header.seq`, which counts from 1. Add `header.serial` if
+//      the part has a serial. Each Frame uses one credit.
+//   4. Read each Answer's `seq`, `verdict` and `recorded`. Each Answer returns one credit. If `recorded` is false, treat
+//      the part as not good, and send the frame again.
+// A simple camera may ignore all other messages from the node.
+
 package assayv1
 
 import (
@@ -19,7 +32,8 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	InspectionService_Inspect_FullMethodName = "/assay.v1.InspectionService/Inspect"
+	InspectionService_Inspect_FullMethodName      = "/assay.v1.InspectionService/Inspect"
+	InspectionService_InspectImage_FullMethodName = "/assay.v1.InspectionService/InspectImage"
 )
 
 // InspectionServiceClient is the client API for InspectionService service.
@@ -35,6 +49,12 @@ type InspectionServiceClient interface {
 	// INTERNAL, and an oversized message with RESOURCE_EXHAUSTED. At shutdown, the node answers the accepted frames, and
 	// then ends the stream with UNAVAILABLE.
 	Inspect(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[InspectRequest, InspectResponse], error)
+	// Inspects one image, and returns its verdict once the result is recorded. Over HTTP, this is POST /v1/inspect.
+	// A damaged image is recorded as UNDETERMINED, and is not an error. Treat the part as not good after any error:
+	// INVALID_ARGUMENT for a missing or invalid field, NOT_FOUND for an unknown recipe, FAILED_PRECONDITION for an armed
+	// station, ALREADY_EXISTS for a reused idempotency key, and RESOURCE_EXHAUSTED if the image is too large or the node
+	// is full. UNAVAILABLE means that the result is not recorded yet, so repeat the call with the same idempotency key.
+	InspectImage(ctx context.Context, in *InspectImageRequest, opts ...grpc.CallOption) (*InspectImageResponse, error)
 }
 
 type inspectionServiceClient struct {
@@ -58,6 +78,16 @@ func (c *inspectionServiceClient) Inspect(ctx context.Context, opts ...grpc.Call
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type InspectionService_InspectClient = grpc.BidiStreamingClient[InspectRequest, InspectResponse]
 
+func (c *inspectionServiceClient) InspectImage(ctx context.Context, in *InspectImageRequest, opts ...grpc.CallOption) (*InspectImageResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(InspectImageResponse)
+	err := c.cc.Invoke(ctx, InspectionService_InspectImage_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // InspectionServiceServer is the server API for InspectionService service.
 // All implementations must embed UnimplementedInspectionServiceServer
 // for forward compatibility.
@@ -71,6 +101,12 @@ type InspectionServiceServer interface {
 	// INTERNAL, and an oversized message with RESOURCE_EXHAUSTED. At shutdown, the node answers the accepted frames, and
 	// then ends the stream with UNAVAILABLE.
 	Inspect(grpc.BidiStreamingServer[InspectRequest, InspectResponse]) error
+	// Inspects one image, and returns its verdict once the result is recorded. Over HTTP, this is POST /v1/inspect.
+	// A damaged image is recorded as UNDETERMINED, and is not an error. Treat the part as not good after any error:
+	// INVALID_ARGUMENT for a missing or invalid field, NOT_FOUND for an unknown recipe, FAILED_PRECONDITION for an armed
+	// station, ALREADY_EXISTS for a reused idempotency key, and RESOURCE_EXHAUSTED if the image is too large or the node
+	// is full. UNAVAILABLE means that the result is not recorded yet, so repeat the call with the same idempotency key.
+	InspectImage(context.Context, *InspectImageRequest) (*InspectImageResponse, error)
 	mustEmbedUnimplementedInspectionServiceServer()
 }
 
@@ -83,6 +119,9 @@ type UnimplementedInspectionServiceServer struct{}
 
 func (UnimplementedInspectionServiceServer) Inspect(grpc.BidiStreamingServer[InspectRequest, InspectResponse]) error {
 	return status.Error(codes.Unimplemented, "method Inspect not implemented")
+}
+func (UnimplementedInspectionServiceServer) InspectImage(context.Context, *InspectImageRequest) (*InspectImageResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method InspectImage not implemented")
 }
 func (UnimplementedInspectionServiceServer) mustEmbedUnimplementedInspectionServiceServer() {}
 func (UnimplementedInspectionServiceServer) testEmbeddedByValue()                           {}
@@ -112,13 +151,36 @@ func _InspectionService_Inspect_Handler(srv interface{}, stream grpc.ServerStrea
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type InspectionService_InspectServer = grpc.BidiStreamingServer[InspectRequest, InspectResponse]
 
+func _InspectionService_InspectImage_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(InspectImageRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(InspectionServiceServer).InspectImage(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: InspectionService_InspectImage_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(InspectionServiceServer).InspectImage(ctx, req.(*InspectImageRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // InspectionService_ServiceDesc is the grpc.ServiceDesc for InspectionService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
 var InspectionService_ServiceDesc = grpc.ServiceDesc{
 	ServiceName: "assay.v1.InspectionService",
 	HandlerType: (*InspectionServiceServer)(nil),
-	Methods:     []grpc.MethodDesc{},
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "InspectImage",
+			Handler:    _InspectionService_InspectImage_Handler,
+		},
+	},
 	Streams: []grpc.StreamDesc{
 		{
 			StreamName:    "Inspect",

@@ -114,7 +114,8 @@ func adjustParameters(operation node, method *protogen.Method, besideBody []stri
 		// Convert the name to snake_case and drop any "filter." prefix, to match the server (httpjson.ParametersOf).
 		fieldPath := parameter.get("name").text()
 		name := splitWords(strings.TrimPrefix(fieldPath, "filter."), "_")
-		if strings.Contains(name, ".") {
+		// The server reads neither nested fields nor bytes from a URL.
+		if strings.Contains(name, ".") || parameter.get("schema").get("format").text() == "bytes" {
 			continue
 		}
 		if name == "verdicts" {

@@ -15,13 +15,14 @@ import (
 
 // guideShell is the preamble for running a guide's shell commands. It stops the shell at the first failure, and wraps
 // make to skip rebuilding the programs. `make test` becomes a dry run, because it would otherwise run this test
-// recursively.
+// recursively. grpcurl is installed at its first use.
 const guideShell = `set -euo pipefail
 exec 2>&1
 trap 'for job in $(jobs -p); do kill "$job" 2>/dev/null || true; done' EXIT
 make() {
   if [ "$1" = test ]; then command make --dry-run "$@"; else command make --assume-old=build "$@"; fi
 }
+grpcurl() { scripts/go-tool.sh github.com/fullstorydev/grpcurl/cmd/grpcurl 1.9.3 "$@"; }
 `
 
 // codeBlocks returns the contents of all fenced blocks of one language in a Markdown page.
@@ -47,15 +48,32 @@ func typeCommands(t *testing.T, page string) string {
 	for _, name := range []string{"assayd", "assay-lab"} {
 		testutil.NoError(t, os.Symlink(testutil.Program(t, name), filepath.Join(dir, "bin", name)))
 	}
-	for _, name := range []string{"Makefile", "scripts", ".tools"} {
+	for _, name := range []string{"Makefile", "scripts", ".tools", "proto"} {
 		testutil.NoError(t, os.Symlink(testutil.RepoPath(name), filepath.Join(dir, name)))
+	}
+	// If the commands name the default ports, give the node and the commands addresses that no other test has.
+	commands := codeBlocks(page, "sh")
+	listen := func(standard string) string {
+		if !strings.Contains(commands, standard) {
+			return "127.0.0.1:0"
+		}
+		private := testutil.PrivateAddr(t)
+		commands = strings.ReplaceAll(commands, standard, private)
+		return private
+	}
+	grpcAddr, httpAddr := listen("127.0.0.1:7070"), listen("127.0.0.1:7071")
+	// Save each JavaScript block under the path in its first line.
+	for _, block := range regexp.MustCompile("(?ms)^```js\n(// (\\S+)\n.*?)^```$").FindAllStringSubmatch(page, -1) {
+		testutil.WriteFile(t, filepath.Join(dir, block[2]), block[1])
 	}
 	// The final "ls Makefile" checks that the guide's commands end in the starting directory, so that a reader can
 	// continue with the next guide.
-	cmd := exec.Command("bash", "-c", guideShell+codeBlocks(page, "sh")+"wait\nls Makefile\n")
+	cmd := exec.Command("bash", "-c", guideShell+commands+"wait\nls Makefile\n")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "MAKEFLAGS=", "DEMO_SECONDS=0", "ASSAYD_INFERENCE__MEASURE=0",
-		"XDG_CONFIG_HOME="+dir, "ASSAYD_LISTEN__GRPC=127.0.0.1:0", "ASSAYD_LISTEN__HTTP=127.0.0.1:0")
+		"XDG_CONFIG_HOME="+dir, "ASSAYD_LISTEN__GRPC="+grpcAddr, "ASSAYD_LISTEN__HTTP="+httpAddr,
+		"npm_config_cache="+testutil.RepoPath(".tools", "npm"), "npm_config_prefer_offline=true",
+		"npm_config_ignore_scripts=true", "npm_config_audit=false", "no_proxy=*")
 	shell := testutil.StartProcess(t, cmd)
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -104,6 +122,27 @@ func TestREADMEWorksFromTopToBottom(t *testing.T) {
 	if called := count(`cover-3\d\d .*REVIEW|REVIEW.* cover-3\d\d`); called != 2*4 {
 		t.Errorf("got %d lines of called covers, want each of 4 in the stream and in the results:\n%s", called, out)
 	}
+	answer := regexp.MustCompile(`\{"verdict": ?"VERDICT_REVIEW".*?"resultId": ?"(\w{32})"`).FindStringSubmatch(out)
+	if answer == nil || count(`"parts":.*"id": ?"`+answer[1]) != 1 {
+		t.Errorf("want that curl gets the verdict REVIEW, and then finds that result in the record:\n%s", out)
+	}
+}
+
+func TestGuideSendsImagesWithCurlGrpcurlAndNodeJS(t *testing.T) {
+	t.Parallel()
+	out := typeCommands(t, string(testutil.ReadFile(t, testutil.RepoPath("docs/how-to/send-images.md"))))
+	for pattern, want := range map[string]int{
+		`"verdict": "VERDICT_REVIEW",\s+"reason": "DEFECT"`: 2, // from curl and grpcurl
+		`"allowed": false,\s+"refusal": "VERDICT"`:          1,
+		// The stream has ten frames, so it would stall if the answers did not return its eight credits.
+		`(?m)^covers/more-good/\S+ VERDICT_(PASS|REVIEW)$`: 6,
+		`(?m)^covers/defective/\S+ VERDICT_REVIEW$`:        4,
+	} {
+		if got := len(regexp.MustCompile(pattern).FindAllString(out, -1)); got != want {
+			t.Errorf("got %d matches of %s, want %d", got, pattern, want)
+		}
+	}
+	t.Log(out)
 }
 
 func TestStatusStopsWaitingForANodeThatNeverStarts(t *testing.T) {

@@ -50,9 +50,9 @@ func damagedFrames(n *testutil.Node) []damagedFrame {
 	mislabelled := png
 	mislabelled.Image.Format = inspection.FormatJPEG
 	add("a PNG called JPEG", mislabelled, inspection.ReasonImage)
-	unlabelled := jpeg
+	unlabelled := testutil.WithImage(jpeg, testutil.ImageBytes(jpeg)[2:])
 	unlabelled.Image.Format = inspection.FormatUnknown
-	add("no format", unlabelled, inspection.ReasonImage)
+	add("neither a format nor a signature", unlabelled, inspection.ReasonImage)
 	add("text", testutil.WithImage(jpeg, bytes.Repeat([]byte("this is no image\n"), 500)), inspection.ReasonImage)
 	add("a PNG of 65535 x 65535", testutil.WithImage(png, pngBomb(clean)), inspection.ReasonImageTooLarge)
 	add("a JPEG of 65535 x 65535", testutil.WithImage(jpeg, jpegBomb(testutil.ImageBytes(jpeg))),

@@ -35,6 +35,8 @@ type look struct {
 	hasNeighbour bool
 	// isLagging is true if the camera still uses the exposure of its previous image, even if the recipe has changed.
 	isLagging bool
+	// calledNode is the index of the node that gets the image in a unary call. It is nil if the image is streamed.
+	calledNode *int
 }
 
 func (l look) String() string {
@@ -42,6 +44,9 @@ func (l look) String() string {
 	text := names[l.flaws[0]] + " | " + names[l.flaws[1]]
 	if l.isLagging {
 		text += " (the camera keeps its last exposure)"
+	}
+	if l.calledNode != nil {
+		text += " (in a unary call)"
 	}
 	switch {
 	case l.otherPart != nil:

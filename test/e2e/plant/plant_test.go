@@ -84,7 +84,7 @@ type failure struct {
 func (f *failure) Error() string { return f.promise + ": " + f.detail }
 
 // totals counts the operations and answers of all scenarios in this process.
-var totals struct{ operations, answers, yeses, excused atomic.Int64 }
+var totals struct{ operations, answers, yeses, excused, calls, passedCalls atomic.Int64 }
 
 // play runs a scenario on a new simulated plant, and returns the first failure or nil. After a failure, it saves the
 // logs in the directory `logs`.

@@ -343,6 +343,11 @@ func (s *cellSource) draw() operation {
 	}
 	// For a third of the images, make the camera keep its previous exposure.
 	op.look.isLagging = op.node == op.part%nodeCount
+	// Only some stations make calls, because a station that has called a lost node stays in doubt, which would hide
+	// bugs in the failover of its stream.
+	if op.station == 1 && op.cell%2 == 0 && (op.node+op.part)%2 == 0 {
+		op.look.calledNode = new(op.node)
+	}
 	op.look.hasNeighbour = s.locator && random.IntN(5) == 0
 	op.look.isUnreadable = s.codes && random.IntN(10) == 0
 	if other := s.drawPart(); s.codes && !op.look.isUnreadable && other != op.part && random.IntN(3) == 0 {

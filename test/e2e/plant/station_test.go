@@ -183,7 +183,7 @@ func (c *cell) trigger(s *station, serial string, l look) *run {
 		}
 		return r
 	}
-	r.hasMoved = s.deadNode != nil && p.isOnline(r.node)
+	r.hasMoved = r.calledNode == nil && s.deadNode != nil && p.isOnline(r.node)
 	c.noteRun(r)
 	if isJudged && r.showsDefect(wholePanel) {
 		c.noteDefect(r)
@@ -232,6 +232,9 @@ func (c *cell) send(r *run) (answer inspection.Answer) {
 		frame.RunID = c.newID()
 	}
 	r.taken = time.Now()
+	if r.calledNode != nil {
+		return c.sendByCall(r, frame)
+	}
 	ticket, err := s.camera.Send(c.plant.ctx, frame)
 	if err != nil {
 		c.fail("a camera's stream takes each frame", "%v", err)
@@ -249,15 +252,20 @@ func (c *cell) send(r *run) (answer inspection.Answer) {
 	answer = *outcome.Answer
 	by, _ := s.answeredBy.Load(outcome.Frame.Key.Seq)
 	r.node = by.(*node)
+	c.noteJudge(r, answer.Judgement.Recipe.Digest)
+	c.logf("    %s %s: node %s: %v %s, recorded: %v, %+v %s", r.serial, r.id, r.node.Name, outcome.Verdict,
+		outcome.Reason, answer.Recorded, r.judge, answer.Judgement.Detail)
+	return answer
+}
+
+// noteJudge stores in r which recipe and revision judged its image.
+func (c *cell) noteJudge(r *run, digest string) {
 	for _, known := range c.recipes {
-		if judge, ok := known.byDigest[answer.Judgement.Recipe.Digest]; ok {
+		if judge, ok := known.byDigest[digest]; ok {
 			r.recipe = known
 			r.judge = judge
 		}
 	}
-	c.logf("    %s %s: node %s: %v %s, recorded: %v, %+v %s", r.serial, r.id, r.node.Name, outcome.Verdict,
-		outcome.Reason, answer.Recorded, r.judge, answer.Judgement.Detail)
-	return answer
 }
 
 func (c *cell) plcAddr(n *node) string { return fmt.Sprint(n.Host, ":", firstPLCPort+c.index) }

@@ -18,6 +18,77 @@ JOB_CLASS_LINE: JobClass
 JOB_CLASS_BULK: JobClass
 JOB_CLASS_BACKGROUND: JobClass
 
+class InspectImageRequest(_message.Message):
+    __slots__ = ("recipe", "image", "serial", "lot", "view", "reference", "run_id", "line", "station", "camera", "idempotency_key", "age", "budget", "camera_settings", "sensor", "camera_serial", "simulated")
+    RECIPE_FIELD_NUMBER: _ClassVar[int]
+    IMAGE_FIELD_NUMBER: _ClassVar[int]
+    SERIAL_FIELD_NUMBER: _ClassVar[int]
+    LOT_FIELD_NUMBER: _ClassVar[int]
+    VIEW_FIELD_NUMBER: _ClassVar[int]
+    REFERENCE_FIELD_NUMBER: _ClassVar[int]
+    RUN_ID_FIELD_NUMBER: _ClassVar[int]
+    LINE_FIELD_NUMBER: _ClassVar[int]
+    STATION_FIELD_NUMBER: _ClassVar[int]
+    CAMERA_FIELD_NUMBER: _ClassVar[int]
+    IDEMPOTENCY_KEY_FIELD_NUMBER: _ClassVar[int]
+    AGE_FIELD_NUMBER: _ClassVar[int]
+    BUDGET_FIELD_NUMBER: _ClassVar[int]
+    CAMERA_SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    SENSOR_FIELD_NUMBER: _ClassVar[int]
+    CAMERA_SERIAL_FIELD_NUMBER: _ClassVar[int]
+    SIMULATED_FIELD_NUMBER: _ClassVar[int]
+    recipe: str
+    image: bytes
+    serial: str
+    lot: str
+    view: str
+    reference: str
+    run_id: str
+    line: str
+    station: str
+    camera: str
+    idempotency_key: str
+    age: _duration_pb2.Duration
+    budget: _duration_pb2.Duration
+    camera_settings: str
+    sensor: str
+    camera_serial: str
+    simulated: bool
+    def __init__(self, recipe: _Optional[str] = ..., image: _Optional[bytes] = ..., serial: _Optional[str] = ..., lot: _Optional[str] = ..., view: _Optional[str] = ..., reference: _Optional[str] = ..., run_id: _Optional[str] = ..., line: _Optional[str] = ..., station: _Optional[str] = ..., camera: _Optional[str] = ..., idempotency_key: _Optional[str] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., budget: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., camera_settings: _Optional[str] = ..., sensor: _Optional[str] = ..., camera_serial: _Optional[str] = ..., simulated: bool = ...) -> None: ...
+
+class InspectImageResponse(_message.Message):
+    __slots__ = ("verdict", "reason", "detail", "result_id", "defects", "values", "codes", "line", "station", "repeated", "recipe")
+    class ValuesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: _types_pb2.ToolValue
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[_Union[_types_pb2.ToolValue, _Mapping]] = ...) -> None: ...
+    VERDICT_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    DETAIL_FIELD_NUMBER: _ClassVar[int]
+    RESULT_ID_FIELD_NUMBER: _ClassVar[int]
+    DEFECTS_FIELD_NUMBER: _ClassVar[int]
+    VALUES_FIELD_NUMBER: _ClassVar[int]
+    CODES_FIELD_NUMBER: _ClassVar[int]
+    LINE_FIELD_NUMBER: _ClassVar[int]
+    STATION_FIELD_NUMBER: _ClassVar[int]
+    REPEATED_FIELD_NUMBER: _ClassVar[int]
+    RECIPE_FIELD_NUMBER: _ClassVar[int]
+    verdict: _types_pb2.Verdict
+    reason: str
+    detail: str
+    result_id: str
+    defects: _containers.RepeatedCompositeFieldContainer[_types_pb2.Defect]
+    values: _containers.MessageMap[str, _types_pb2.ToolValue]
+    codes: _containers.RepeatedCompositeFieldContainer[_types_pb2.CodeReading]
+    line: str
+    station: str
+    repeated: bool
+    recipe: _types_pb2.RecipeRef
+    def __init__(self, verdict: _Optional[_Union[_types_pb2.Verdict, str]] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., result_id: _Optional[str] = ..., defects: _Optional[_Iterable[_Union[_types_pb2.Defect, _Mapping]]] = ..., values: _Optional[_Mapping[str, _types_pb2.ToolValue]] = ..., codes: _Optional[_Iterable[_Union[_types_pb2.CodeReading, _Mapping]]] = ..., line: _Optional[str] = ..., station: _Optional[str] = ..., repeated: bool = ..., recipe: _Optional[_Union[_types_pb2.RecipeRef, _Mapping]] = ...) -> None: ...
+
 class InspectRequest(_message.Message):
     __slots__ = ("hello", "frame", "announced", "dropped", "state")
     HELLO_FIELD_NUMBER: _ClassVar[int]

@@ -162,6 +162,17 @@ func TestReplacedCameraLosesItsAlarm(t *testing.T) {
 	n.expect("-C1", "the camera is gone")
 }
 
+func TestCallsNeitherRaiseNorClearACameraAlarm(t *testing.T) {
+	n := open(t, alarm.Rule{Kind: alarm.FrozenCamera})
+	byCall := func(e *inspection.Entry) { e.Key = e.Key.CameraName().CallKey(fmt.Sprint(e.Key.Seq)) }
+	n.record("====", byCall)
+	n.expect("", "one file came in four calls")
+	n.record("====")
+	n.expect("+C1", "the camera is frozen")
+	n.record("....", byCall)
+	n.expect("", "new images came in calls under the camera's name")
+}
+
 func TestNoFrames(t *testing.T) {
 	testNoFrames(t, postgres.Config{})
 }

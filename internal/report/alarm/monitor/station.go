@@ -36,6 +36,8 @@ type station struct {
 	// Gone is the highest result number of any camera that has been removed from Cameras. Only a newer result can add a
 	// camera, so that old results do not bring a removed camera back.
 	Gone int64 `json:"Gone"`
+	// LastCall is the number of the last result that came in a unary call. Such results are not tracked in Cameras.
+	LastCall int64 `json:"LastCall,omitempty"`
 
 	// Order is the sequence number (JobOrder.Count) of the station's job order. A new order resets Silent.
 	Order int `json:"Order"`
@@ -89,8 +91,7 @@ func (s *station) observeResult(tr *tracker, r inspection.Result) {
 	if rule, ok := tr.rules.Find(s.key(alarm.LateAnswers, "")); ok && (arrived || late) {
 		s.checkLate(tr, rule, r.Number, late)
 	}
-	name := r.Frame.Key.Camera
-	if c := s.Cameras[name]; !arrived || r.Number <= s.Gone || c != nil && r.Number <= c.Number {
+	if !arrived || s.hasSeen(r) {
 		return
 	}
 	s.Silent = 0
@@ -101,6 +102,12 @@ func (s *station) observeResult(tr *tracker, r inspection.Result) {
 	} else if !r.IsChallengePart {
 		s.checkDrift(tr, rule, r)
 	}
+	// An image in a unary call may come from any file, so it neither raises nor clears an alarm about a camera.
+	if r.Frame.Key.IsCall() {
+		s.LastCall = r.Number
+		return
+	}
+	name := r.Frame.Key.Camera
 	c := s.track(r)
 	if rule, ok := tr.rules.Find(s.key(alarm.FrozenCamera, "")); ok {
 		if c.Repeats >= rule.Count {
@@ -116,6 +123,16 @@ func (s *station) observeResult(tr *tracker, r inspection.Result) {
 			return s.Cameras[name] == nil || s.Cameras[name].Fresh >= rule.Count
 		})
 	}
+}
+
+// hasSeen reports whether the station has already counted r's frame. The monitor reads a result again after each
+// change.
+func (s *station) hasSeen(r inspection.Result) bool {
+	if r.Frame.Key.IsCall() {
+		return r.Number <= s.LastCall
+	}
+	c := s.Cameras[r.Frame.Key.Camera]
+	return r.Number <= s.Gone || c != nil && r.Number <= c.Number
 }
 
 // track updates a camera's state with a new frame, and returns that state. It also forgets cameras that have long been

@@ -22,7 +22,7 @@ document:
         refused with 400. Retry after 503.
       - **Verdicts.** Treat `VERDICT_UNDETERMINED`, and any value that you do not know, as not good.
 
-      Cameras use gRPC, and `/v2` is the Open Inference Protocol. Neither is described here.
+      Camera streams use gRPC, and `/v2` is the Open Inference Protocol. Neither is described here.
   servers:
     - url: /
   security:
@@ -134,6 +134,8 @@ document:
 
 # The sections of the reference, in order. Each has the calls of some services, and of its namesake in routes.proto.
 tags:
+  - name: Inspection
+    description: One call inspects one image, and records the result.
   - name: Parts
     services: [PartService, DeliveryService]
     description: >-
@@ -476,6 +478,24 @@ operations:
       content:
         application/json: null
         multipart/form-data: { schema: { $ref: "#/components/schemas/ProposeLimitsForm" } }
+  inspectImage:
+    parameters:
+      - { name: Idempotency-Key, in: header, description: Another way to give `idempotency_key`., schema: { type: string } }
+    requestBody:
+      required: true
+      content:
+        application/octet-stream: *binary
+        image/jpeg: *binary
+        image/png: *binary
+    responses:
+      "409":
+        description: The station is armed, or the idempotency key was used for another image, serial or recipe.
+        content: *error
+      "413": { description: The image is larger than limits.frame_bytes., content: *error }
+      "503":
+        description: The node is full, or the result is not recorded yet. Repeat the call with the same idempotency key.
+        content: *error
+      "507": null
   convertImage:
     requestBody:
       content:

@@ -1,0 +1,115 @@
+package ingest
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/encoding/protowire"
+	pb "google.golang.org/protobuf/proto"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// readChunk is how many bytes of a request are taken from gRPC at a time. Reading all at once would keep a second copy
+// of the image in memory.
+const readChunk = 256 << 10
+
+// messageReader is the part of grpc-go's transport stream that reads a message's length prefix apart from the message.
+// The public API reveals a request's size only after it has read the whole request, which is too late for the Budget.
+// If a new version of grpc-go changes these methods, every test of InspectImage fails.
+type messageReader interface {
+	ReadMessageHeader(header []byte) error
+	Read(n int) (mem.BufferSlice, error)
+}
+
+// withUnreadRequests returns a copy of the service whose unary methods get an empty request, which they must read
+// themselves. The server's interceptors still apply.
+func withUnreadRequests(service grpc.ServiceDesc) *grpc.ServiceDesc {
+	service.Methods = slices.Clone(service.Methods)
+	for i, method := range service.Methods {
+		service.Methods[i].Handler = func(
+			impl any, ctx context.Context, _ func(any) error, intercept grpc.UnaryServerInterceptor,
+		) (any, error) {
+			return method.Handler(impl, ctx, func(any) error { return nil }, intercept)
+		}
+	}
+	return &service
+}
+
+// InspectImage implements assayv1.InspectionServiceServer. The request is still empty when InspectImage is called; see
+// withUnreadRequests.
+func (s *InspectionService) InspectImage(
+	ctx context.Context,
+	request *assayv1.InspectImageRequest,
+) (*assayv1.InspectImageResponse, error) {
+	began := time.Now()
+	body := s.newCallBody(ctx)
+	if err := body.readMessage(ctx); err != nil {
+		body.free()
+		return nil, err
+	}
+	data, err := unmarshalCall(body.bytes(), request)
+	image := inspection.NewBuffer(body.free, data)
+	defer image.Release()
+	if err != nil {
+		return nil, fmt.Errorf("%w: the message is not an InspectImageRequest: %w", inspection.ErrInvalid, err)
+	}
+	return s.inspectCall(ctx, call{request, image, began})
+}
+
+// readMessage fills the body with the request message of the gRPC call that ctx belongs to.
+func (b *callBody) readMessage(ctx context.Context) error {
+	from, ok := grpc.ServerTransportStreamFromContext(ctx).(messageReader)
+	if !ok {
+		return errors.New("this version of grpc-go cannot read a message's length prefix")
+	}
+	var prefix [5]byte // a flag for compression, and the message's length
+	if from.ReadMessageHeader(prefix[:]) != nil {
+		return errIncomplete
+	}
+	if prefix[0] != 0 {
+		return fmt.Errorf("%w: the request is compressed: send it without compression", inspection.ErrInvalid)
+	}
+	if err := b.grow(int64(binary.BigEndian.Uint32(prefix[1:]))); err != nil {
+		return err
+	}
+	for chunk := range slices.Chunk(b.bytes(), readChunk) {
+		data, err := from.Read(len(chunk))
+		if err != nil {
+			return errIncomplete
+		}
+		data.CopyTo(chunk)
+		data.Free()
+	}
+	return nil
+}
+
+// unmarshalCall decodes all fields but the image into request. It returns the image as a part of wire, to avoid a copy.
+func unmarshalCall(wire []byte, request *assayv1.InspectImageRequest) (image []byte, _ error) {
+	imageField := request.ProtoReflect().Descriptor().Fields().ByName("image").Number()
+	var others []byte
+	for len(wire) > 0 {
+		number, kind, size := protowire.ConsumeField(wire)
+		switch {
+		case size < 0:
+			return nil, protowire.ParseError(size)
+		case number == imageField && kind == protowire.BytesType:
+			_, _, tagSize := protowire.ConsumeTag(wire)
+			image, _ = protowire.ConsumeBytes(wire[tagSize:])
+		case len(others)+size > proto.MaxHeaderBytes:
+			return nil, fmt.Errorf("it has more than %d bytes besides the image", proto.MaxHeaderBytes)
+		default:
+			others = append(others, wire[:size]...)
+		}
+		wire = wire[size:]
+	}
+	return image, pb.Unmarshal(others, request)
+}
