@@ -100,7 +100,9 @@ func fastNode(ctx context.Context, s *suite) error {
 		}
 		shares = append(shares, good)
 	}
-	s.add(rowOf(idFastNode, "7 slow nodes with cameras and a fast one: judged in time", Bar{Guard: 0.97}, "", shares...))
+	s.add(
+		rowOf(idFastNode, "7 slow nodes with cameras and a fast one: judged in time", Bar{Guard: 0.97}, "", shares...),
+	)
 	return nil
 }
 

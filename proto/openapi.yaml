@@ -19508,8 +19508,13 @@ components:
           format: double
         nodes:
           type: integer
-          description: The number of nodes that can inspect this station's frames in time, including the answering node.
+          description: The number of nodes that can inspect this station's frames in time. The answering node counts unless only other nodes are fast enough.
           format: int64
+        dependsOn:
+          type: array
+          items:
+            type: string
+          description: If the answering node alone is too slow for the station's budget or for the present rate, these are the names of the other nodes that can inspect the frames in time, the fastest first. Otherwise the list is empty.
       description: A station's current and maximum throughput, estimated from its latest frames on one node.
       required:
         - line
@@ -19524,6 +19529,7 @@ components:
         - maxPartsPerMinute
         - load
         - nodes
+        - dependsOn
     StationHolder:
       type: object
       properties:

@@ -45,7 +45,9 @@ func hasTitles(spec string, titles []string) bool {
 // Names cannot show everything that a test checks, so this catches only the obvious mistakes.
 func TestCriticalTestsAreNeverRepeated(t *testing.T) {
 	allowed := regexp.MustCompile(`^(test/e2e/(cli|node|teach|gpu)|web/e2e/\S+) .`)
-	critical := regexp.MustCompile(`(?i)simulation|interlock|fsync|loses ?no|backup|restore|access\b|credential|login|viewer`)
+	critical := regexp.MustCompile(
+		`(?i)simulation|interlock|fsync|loses ?no|backup|restore|access\b|credential|login|viewer`,
+	)
 	for _, line := range listedTests(t, "test/repeatable.txt") {
 		if !allowed.MatchString(line) || critical.MatchString(line) {
 			t.Errorf("%q must not be repeated. Remove it from test/repeatable.txt, and mend the test", line)
@@ -58,7 +60,13 @@ func TestNightlyWorkflowRunsEveryPart(t *testing.T) {
 	for _, m := range regexp.MustCompile(`\npart_(\w+)\(\) \{ # `).FindAllStringSubmatch(read(t, "scripts/test.sh"), -1) {
 		parts = append(parts, m[1])
 	}
-	if want := "part: [" + strings.Join(parts, ", ") + "]"; !strings.Contains(read(t, ".github/workflows/nightly.yaml"), want) {
+	if want := "part: [" + strings.Join(
+		parts,
+		", ",
+	) + "]"; !strings.Contains(
+		read(t, ".github/workflows/nightly.yaml"),
+		want,
+	) {
 		t.Errorf("the nightly workflow has other parts than scripts/test.sh. Write there: %s", want)
 	}
 }

@@ -9158,9 +9158,11 @@ export interface components {
             load: number;
             /**
              * Format: int64
-             * @description The number of nodes that can inspect this station's frames in time, including the answering node.
+             * @description The number of nodes that can inspect this station's frames in time. The answering node counts unless only other nodes are fast enough.
              */
             nodes: number;
+            /** @description If the answering node alone is too slow for the station's budget or for the present rate, these are the names of the other nodes that can inspect the frames in time, the fastest first. Otherwise the list is empty. */
+            dependsOn: string[];
         };
         /** @description Says which node has the lease of a PLC-controlled station, as far as the answering node knows. The node with the lease matches camera images to the PLC's requests. */
         StationHolder: {

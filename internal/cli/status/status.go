@@ -207,7 +207,11 @@ func printStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
 	for _, c := range s.GetCapacity() {
 		fmt.Fprintf(a.Out, "CAPACITY of %s/%s: %s\n", c.GetLine(), c.GetStation(), describeCapacity(c))
 		if peers := c.GetDependsOn(); len(peers) > 0 {
-			fmt.Fprintf(a.Out, "  This node alone is too slow, so the station depends on %s.\n", strings.Join(peers, ", "))
+			fmt.Fprintf(
+				a.Out,
+				"  This node alone is too slow, so the station depends on %s.\n",
+				strings.Join(peers, ", "),
+			)
 		}
 	}
 	for _, h := range s.GetHolders() {

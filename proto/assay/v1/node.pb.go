@@ -564,8 +564,12 @@ type StationCapacity struct {
 	// The combined workload of all stations, as a fraction of capacity. Above 1, this station's frames start to be late.
 	// The value is 0 if unknown.
 	Load float64 `protobuf:"fixed64,11,opt,name=load,proto3" json:"load,omitempty"`
-	// The number of nodes that can inspect this station's frames in time, including the answering node.
-	Nodes         uint32 `protobuf:"varint,12,opt,name=nodes,proto3" json:"nodes,omitempty"`
+	// The number of nodes that can inspect this station's frames in time. The answering node counts unless only other
+	// nodes are fast enough.
+	Nodes uint32 `protobuf:"varint,12,opt,name=nodes,proto3" json:"nodes,omitempty"`
+	// If the answering node alone is too slow for the station's budget or for the present rate, these are the names of
+	// the other nodes that can inspect the frames in time, the fastest first. Otherwise the list is empty.
+	DependsOn     []string `protobuf:"bytes,13,rep,name=depends_on,json=dependsOn,proto3" json:"depends_on,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -682,6 +686,13 @@ func (x *StationCapacity) GetNodes() uint32 {
 		return x.Nodes
 	}
 	return 0
+}
+
+func (x *StationCapacity) GetDependsOn() []string {
+	if x != nil {
+		return x.DependsOn
+	}
+	return nil
 }
 
 // The node's main memory.
@@ -1085,7 +1096,7 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a<\n" +
 	"\x0eLibrariesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9e\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbd\x03\n" +
 	"\x0fStationCapacity\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12-\n" +
@@ -1101,7 +1112,9 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\x14max_parts_per_minute\x18\n" +
 	" \x01(\x01R\x11maxPartsPerMinute\x12\x12\n" +
 	"\x04load\x18\v \x01(\x01R\x04load\x12\x14\n" +
-	"\x05nodes\x18\f \x01(\rR\x05nodes\"\xf3\x01\n" +
+	"\x05nodes\x18\f \x01(\rR\x05nodes\x12\x1d\n" +
+	"\n" +
+	"depends_on\x18\r \x03(\tR\tdependsOn\"\xf3\x01\n" +
 	"\x06Memory\x12%\n" +
 	"\x0eresident_bytes\x18\x01 \x01(\x04R\rresidentBytes\x12\x1f\n" +
 	"\vlimit_bytes\x18\x02 \x01(\x04R\n" +
