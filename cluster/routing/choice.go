@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"math/rand/v2"
@@ -57,11 +58,8 @@ func (r *Router) choose(ctx context.Context, job inspection.Job, local inspectio
 		r.mu.Lock()
 		c = r.compare(job, local) //nolint:contextcheck // as above
 	}
-	if untimed := c.ranking.untimed; c.needsPeer() && len(untimed) > 0 {
-		// The frame would be late on every known node, so nothing is lost by measuring an unknown peer with it.
-		if t := c.routeTo(untimed[rand.N(len(untimed))]); t != nil { //nolint:contextcheck // as above
-			c.best = t
-		}
+	if c.needsPeer() {
+		c.best = cmp.Or(c.trial(), c.best) //nolint:contextcheck // as above
 	}
 	if c.best == nil {
 		r.backlog.add(local.Each, c.now)
@@ -114,6 +112,19 @@ func (r *Router) compare(job inspection.Job, local inspection.Forecast) choice {
 
 // needsPeer reports whether this node would be too slow even if it were idle, and no candidate is in time either.
 func (c *choice) needsPeer() bool { return c.local.Takes > c.left && c.bestTime > c.left }
+
+// trial returns a route for a frame that would be late according to every forecast, or nil. A node measures its speed
+// only by running frames, so the frame goes to a peer that has never run the model, or to one that was once fast enough.
+func (c *choice) trial() *route {
+	k := c.ranking
+	if len(k.untimed) > 0 {
+		return c.routeTo(k.untimed[rand.N(len(k.untimed))])
+	}
+	if position, ok := k.draw(k.within(c.left), nil); ok && c.best == nil {
+		return c.routeTo(k.peers[position].member)
+	}
+	return nil
+}
 
 // drawCandidates draws from the n fastest peers until it has seen `wanted` peers that can be in time.
 func (c *choice) drawCandidates(n, wanted int) {

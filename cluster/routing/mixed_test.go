@@ -275,6 +275,21 @@ func TestRouterNoticesAPeerThatWasSlowAtFirst(t *testing.T) {
 	})
 }
 
+func TestFastPeerGetsFramesAgainAfterAStall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, gpu := slowNodesAndGPU(7)
+		defer f.shutdown(t)
+		f.inspect(t, job(100*ms))
+		gpu.set(func() { gpu.outdated = time.Second })
+		f.mu.Lock()
+		f.peers["gpu"].quotes[workloadOf(job(0))].forecast.Takes = time.Second
+		f.mu.Unlock()
+		if node, _ := f.inspect(t, job(100*ms)); node != "gpu" {
+			t.Errorf("got %s, want gpu, which cannot correct its forecast without a frame", node)
+		}
+	})
+}
+
 // A router asks each peer once. After that, its probes depend only on the number of frames.
 func TestProbesDoNotGrowWithTheCluster(t *testing.T) {
 	for _, peers := range []int{16, 256} {

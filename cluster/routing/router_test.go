@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,14 +33,16 @@ type fakeNode struct {
 	// the last moment, when the sender can no longer help. Without dropsLate, a peer ignores deadlines.
 	dropsLate bool
 
-	mu      sync.Mutex
-	free    []time.Time // when each thread becomes free
-	frames  int
-	probes  int
-	hangs   bool              // hangs stops the node from answering frames and probes.
-	breaks  bool              // breaks makes calls to the node fail without an answer.
-	refuses inspection.Reason // if set, all frames are refused for this reason
-	stuck   int               // stuck is the number of frames that will hang while the node still answers probes.
+	mu   sync.Mutex
+	free []time.Time // when each thread becomes free
+	// outdated, if set, is the processing time that the node forecasts until it runs its next frame.
+	outdated time.Duration
+	frames   int
+	probes   int
+	hangs    bool              // hangs stops the node from answering frames and probes.
+	breaks   bool              // breaks makes calls to the node fail without an answer.
+	refuses  inspection.Reason // if set, all frames are refused for this reason
+	stuck    int               // stuck is the number of frames that will hang while the node still answers probes.
 }
 
 func newFake(name string, threads int, takes time.Duration) *fakeNode {
@@ -71,7 +74,7 @@ func (n *fakeNode) Forecast(inspection.Job) inspection.Forecast {
 	}
 	return inspection.Forecast{
 		Wait:  max(time.Until(n.free[n.earliestThread()]), 0),
-		Takes: n.takes,
+		Takes: cmp.Or(n.outdated, n.takes),
 		Each:  n.takes / time.Duration(len(n.free)),
 	}
 }
@@ -81,6 +84,7 @@ func (n *fakeNode) enqueue(deadline time.Time) (end time.Time, inTime bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.frames++
+	n.outdated = 0
 	i := n.earliestThread()
 	end = n.free[i]
 	if end.Before(time.Now()) {
