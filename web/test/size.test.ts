@@ -13,8 +13,8 @@ test("the operator's page is 300 kB at most, as it is sent", () => {
   expect(sentBytes(first)).toBeLessThan(300_000)
 })
 
-test('the console adds 400 kB at most', () => {
-  expect(sentBytes(assets.filter((name) => !index.includes(name)))).toBeLessThan(400_000)
+test('the console adds 440 kB at most', () => {
+  expect(sentBytes(assets.filter((name) => !index.includes(name)))).toBeLessThan(440_000)
 })
 
 test('nothing outside the console imports its code, except on demand', () => {

@@ -32,7 +32,7 @@ export const en = {
       nodes > 1 ? `Possible on ${nodes} computers` : 'Possible on this computer',
     mostOn: (node: string) => `Possible on ${node}`,
     dependsOn: (nodes: string[]) =>
-      `The camera's computer alone is too slow, so this station depends on ${nodes.join(', ')}.`,
+      `The camera’s computer alone is too slow, so this station depends on ${nodes.join(', ')}.`,
     budgetUsed: 'Time budget used',
     load: 'Load of all stations',
     about: (most: string) => `about ${most}`,
