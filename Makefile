@@ -49,10 +49,13 @@ run: build ## Start a node for your own products, at http://127.0.0.1:7071/. It 
 	@scripts/fine.sh --optional bin
 	@bin/assayd --cameras assay-cameras
 
-.PHONY: demo
-demo: setup ## Start a node, judge a line's frames and show the results (DEMO_SECONDS=5 ends it early)
+.PHONY: demo-programs
+demo-programs: setup
 	@scripts/web.sh
 	@scripts/build.sh assay assayd
+
+.PHONY: demo
+demo: demo-programs ## Start a node, judge a line's frames and show the results (DEMO_SECONDS=5 ends it early)
 	@$(if $(DEMO),scripts/targets/demo.sh "$(DEMO)",bin/assay demo)
 
 ##@ Develop

@@ -37,16 +37,21 @@ func NewBaseline(store Store) *Baseline {
 //
 // Frames are compared in call order. If a new image is overtaken by a later copy of the old image, that copy is still
 // reported as repeated.
+//
+// A camera may send each unary call to another node, so a call is always compared with the last recorded image.
 func (b *Baseline) Observe(ctx context.Context, key inspection.FrameKey, xxh128 string) (repeated bool, err error) {
 	camera := key.CameraName()
 	b.mu.Lock()
 	_, known := b.last[camera]
 	b.mu.Unlock()
 	recorded := ""
-	if !known {
+	if !known || key.IsCall() {
 		if recorded, err = b.store.LastImage(ctx, key); err != nil {
 			return false, fmt.Errorf("read whether the camera is frozen: %w", err)
 		}
+	}
+	if key.IsCall() {
+		return recorded != "" && recorded == xxh128, nil
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()

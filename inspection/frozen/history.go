@@ -63,11 +63,12 @@ func newHistory(limit int) *History {
 func (h *History) Observe(key inspection.FrameKey, pixels Fingerprint) (repeated bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.session(sessionID{key.CameraName(), key.Session}).observe(key.Seq, pixels)
+	return h.session(key).observe(key.Seq, pixels)
 }
 
 // session returns the history of a camera session, creating it if needed. It also marks the session as recently used.
-func (h *History) session(id sessionID) *session {
+func (h *History) session(key inspection.FrameKey) *session {
+	id := sessionID{key.CameraName(), key.Session}
 	e, ok := h.known[id]
 	if ok {
 		h.recent.MoveToFront(e)
@@ -82,7 +83,10 @@ func (h *History) session(id sessionID) *session {
 		h.known[id] = e
 	}
 	s := e.Value.(*session)
-	h.latest[id.camera] = s
+	// A repeated call resends an old image, so the camera's next image must not be compared with it.
+	if !ok || !key.IsCall() {
+		h.latest[id.camera] = s
+	}
 	if h.recent.Len() > h.limit {
 		h.evictOldest()
 	}

@@ -54,7 +54,7 @@ func start(t testing.TB, cmd *exec.Cmd) *Process {
 	NoError(t, err)
 	t.Cleanup(func() {
 		p.Kill()
-		failOnCrash(t, p.String(), p.Stderr.String())
+		failOnCrash(t, p.String(), p.Stdout.String()+p.Stderr.String())
 	})
 	return p
 }

@@ -52,8 +52,7 @@ func (s *InspectionService) InspectImage(
 ) (*assayv1.InspectImageResponse, error) {
 	began := time.Now()
 	body := s.newCallBody(ctx)
-	if err := body.readMessage(ctx); err != nil {
-		body.free()
+	if err := readInTime(func() error { return body.readMessage(ctx) }, body.free); err != nil {
 		return nil, err
 	}
 	data, err := unmarshalCall(body.bytes(), request)
@@ -63,6 +62,31 @@ func (s *InspectionService) InspectImage(
 		return nil, fmt.Errorf("%w: the message is not an InspectImageRequest: %w", inspection.ErrInvalid, err)
 	}
 	return s.inspectCall(ctx, call{request, image, began})
+}
+
+// uploadTimeout limits how long a request may take to arrive, because its bytes count against the Budget meanwhile.
+const uploadTimeout = time.Minute
+
+// readInTime calls read, and gives up after uploadTimeout. After any error, it calls free as soon as read has returned.
+// A stalled read returns when the gRPC call ends.
+func readInTime(read func() error, free func()) error {
+	done := make(chan error, 1)
+	go func() { done <- inspection.CatchPanic(read) }()
+	timeout := time.NewTimer(uploadTimeout)
+	defer timeout.Stop()
+	select {
+	case err := <-done:
+		if err != nil {
+			free()
+		}
+		return err
+	case <-timeout.C:
+		go func() {
+			<-done
+			free()
+		}()
+		return errIncomplete
+	}
 }
 
 // readMessage fills the body with the request message of the gRPC call that ctx belongs to.

@@ -1,7 +1,9 @@
 package ingest
 
 import (
+	"errors"
 	"testing"
+	"testing/synctest"
 
 	pb "google.golang.org/protobuf/proto"
 
@@ -22,6 +24,23 @@ func FuzzUnmarshalCall(f *testing.F) {
 		wantErr := pb.Unmarshal(wire, &want)
 		if (err == nil) != (wantErr == nil) || err == nil && !pb.Equal(&got, &want) {
 			t.Errorf("got %v and %v, want %v and %v", &got, err, &want, wantErr)
+		}
+	})
+}
+
+func TestStalledUploadIsGivenUpAndFreed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		callEnds := make(chan error)
+		freed := 0
+		err := readInTime(func() error { return <-callEnds }, func() { freed++ })
+		synctest.Wait()
+		if !errors.Is(err, errIncomplete) || freed != 0 {
+			t.Errorf("got %v, and the body was freed %d times during the read; want errIncomplete and 0", err, freed)
+		}
+		close(callEnds)
+		synctest.Wait()
+		if freed != 1 {
+			t.Errorf("the body was freed %d times after the call, want once", freed)
 		}
 	})
 }

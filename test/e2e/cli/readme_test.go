@@ -20,7 +20,7 @@ const guideShell = `set -euo pipefail
 exec 2>&1
 trap 'for job in $(jobs -p); do kill "$job" 2>/dev/null || true; done' EXIT
 make() {
-  if [ "$1" = test ]; then command make --dry-run "$@"; else command make --assume-old=build "$@"; fi
+  if [ "$1" = test ]; then command make --dry-run "$@"; else command make --assume-old={build,demo-programs} "$@"; fi
 }
 grpcurl() { scripts/go-tool.sh github.com/fullstorydev/grpcurl/cmd/grpcurl 1.9.3 "$@"; }
 `
@@ -53,12 +53,15 @@ func typeCommands(t *testing.T, page string) string {
 	}
 	// If the commands name the default ports, give the node and the commands addresses that no other test has.
 	commands := codeBlocks(page, "sh")
+	noProxy := os.Getenv("no_proxy") + ",127.0.0.1"
 	listen := func(standard string) string {
 		if !strings.Contains(commands, standard) {
 			return "127.0.0.1:0"
 		}
 		private := testutil.PrivateAddr(t)
 		commands = strings.ReplaceAll(commands, standard, private)
+		host, _, _ := strings.Cut(private, ":")
+		noProxy += "," + host
 		return private
 	}
 	grpcAddr, httpAddr := listen("127.0.0.1:7070"), listen("127.0.0.1:7071")
@@ -73,7 +76,7 @@ func typeCommands(t *testing.T, page string) string {
 	cmd.Env = append(os.Environ(), "MAKEFLAGS=", "DEMO_SECONDS=0", "ASSAYD_INFERENCE__MEASURE=0",
 		"XDG_CONFIG_HOME="+dir, "ASSAYD_LISTEN__GRPC="+grpcAddr, "ASSAYD_LISTEN__HTTP="+httpAddr,
 		"npm_config_cache="+testutil.RepoPath(".tools", "npm"), "npm_config_prefer_offline=true",
-		"npm_config_ignore_scripts=true", "npm_config_audit=false", "no_proxy=*")
+		"npm_config_ignore_scripts=true", "npm_config_audit=false", "no_proxy="+noProxy)
 	shell := testutil.StartProcess(t, cmd)
 	t.Cleanup(func() {
 		if t.Failed() {

@@ -162,9 +162,24 @@ func TestReplacedCameraLosesItsAlarm(t *testing.T) {
 	n.expect("-C1", "the camera is gone")
 }
 
+func byCall(e *inspection.Entry) { e.Key = e.Key.CameraName().CallKey(fmt.Sprint(e.Key.Seq)) }
+
+func TestCallDoesNotHideASilentCamera(t *testing.T) {
+	n := open(t, alarm.Rule{Kind: alarm.NoFrames, For: 20 * time.Second})
+	n.orders = []inspection.JobOrder{{Line: "L1", Station: "S1", Count: 1, Lot: "lot-1"}}
+	n.run(25)
+	n.expect("+", "silence")
+	n.record(".", byCall)
+	n.expect("-", "the station has only calls")
+	n.record(".")
+	n.run(25)
+	n.expect("+", "a streaming camera has fallen silent")
+	n.record(".", byCall)
+	n.expect("", "a call beside that camera")
+}
+
 func TestCallsNeitherRaiseNorClearACameraAlarm(t *testing.T) {
 	n := open(t, alarm.Rule{Kind: alarm.FrozenCamera})
-	byCall := func(e *inspection.Entry) { e.Key = e.Key.CameraName().CallKey(fmt.Sprint(e.Key.Seq)) }
 	n.record("====", byCall)
 	n.expect("", "one file came in four calls")
 	n.record("====")

@@ -94,9 +94,12 @@ func (s *station) observeResult(tr *tracker, r inspection.Result) {
 	if !arrived || s.hasSeen(r) {
 		return
 	}
-	s.Silent = 0
-	s.Checked = false
-	tr.resolve(s.key(alarm.NoFrames, ""))
+	// A unary call must not hide that the station's streaming cameras are silent.
+	if !r.Frame.Key.IsCall() || len(s.Cameras) == 0 {
+		s.Silent = 0
+		s.Checked = false
+		tr.resolve(s.key(alarm.NoFrames, ""))
+	}
 	if rule, ok := tr.rules.Find(s.key(alarm.ValueDrift, "")); !ok {
 		s.Trends = nil
 	} else if !r.IsChallengePart {
