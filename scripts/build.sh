@@ -10,8 +10,7 @@ version=${VERSION:-$(git describe --tags --always --dirty 2>/dev/null || echo un
 mkdir -p bin
 # Not assay-opcua: `make opcua` builds it.
 [ $# -gt 0 ] || set -- assay{,d,-enip,-lab,-video}
-# With fewer garbage collections, the compiler needs less CPU time.
-GOGC=400 GOMEMLIMIT=2GiB go build -o bin/ -ldflags "-w -X main.version=$version $(scripts/link-flags.sh)" "${@/#/./cmd/}"
+go build -o bin/ -ldflags "-w -X main.version=$version $(scripts/link-flags.sh)" "${@/#/./cmd/}"
 
 # A library of the user's own (ASSAY_ONNXRUNTIME_LIB) stays where it is: a GPU build has further files beside it.
 library=bin/$(basename "$ASSAY_ONNXRUNTIME_OWN")

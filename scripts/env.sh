@@ -30,6 +30,9 @@ lock_tool() { # NAME
 # flags of its own, which turn it on again for Go code.
 export ASSAY_GOFLAGS_UNTAGGED="-buildvcs=false -trimpath -gcflags=all=-dwarf=false"
 export CGO_CFLAGS=-O2 CGO_CXXFLAGS=-O2
+# Go already compiles one package on each core. Each compiler needs less CPU time if it starts fewer threads of its own,
+# and collects garbage only near a memory limit. These settings do not change the cache keys.
+ASSAY_GOFLAGS_UNTAGGED+=" '-toolexec=env GOMAXPROCS=$((($(nproc) + 1) / 2)) GOGC=off GOMEMLIMIT=1GiB'"
 # gocv compiles against Debian's OpenCV 4.6 only as "specific modules": the core alone.
 export GOFLAGS="$ASSAY_GOFLAGS_UNTAGGED -tags=gocv_specific_modules"
 

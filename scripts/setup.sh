@@ -128,8 +128,9 @@ unpack_server() {
   if compgen -G "$dir/usr/*bin/$name" >/dev/null || command -v "$name" >/dev/null; then return; fi
   command -v apt-get >/dev/null || die "$name is needed, and this is not Debian. Put $name on PATH, then run this again."
   [ "$(id -u)" -eq 0 ] || as_root=(sudo)
+  local download=(apt-get -qq -o "APT::Sandbox::User=$(id -un)" download "$name")
   mkdir -p "$dir"
-  (cd "$dir" && { apt-get -qq download "$name" || { "${as_root[@]}" apt-get -q update && apt-get -qq download "$name"; }; } &&
+  (cd "$dir" && { "${download[@]}" || { "${as_root[@]}" apt-get -q update && "${download[@]}"; }; } &&
     dpkg-deb -x "$name"_*.deb . && rm "$name"_*.deb) ||
     die "Debian's $name could not be unpacked. Put $name on PATH, then run this again."
 }

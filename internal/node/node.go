@@ -286,7 +286,7 @@ func (n *Node) openPipeline(context.Context) error {
 	cfg.KeepSimulated = n.cfg.Images.KeepSimulated
 	cfg.Now = n.store.WallClock
 	cfg.Recorded = n.liveFrames.Recorded
-	n.capacity = n.newCapacityMeter()
+	n.capacity = n.newCapacityMeter() //nolint:contextcheck // its probes of peers end with the router
 	cfg.Answered = n.capacity.Observe
 	cfg.IsDuplicate = n.store.TakeDuplicate
 	cfg.Challenges = n.store
