@@ -257,6 +257,22 @@ func TestFastPeerIsPreferredAlsoWithALongBudget(t *testing.T) {
 	})
 }
 
+// This peer is five times as quick as the others, but has only a fiftieth of the cluster's throughput. It would be
+// overloaded if each of the 64 nodes preferred it.
+func TestSmallFastPeerIsNotPreferredInALargeCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, small := slowNodesAndGPU(63)
+		defer f.shutdown(t)
+		small.takes = 40 * ms
+		for range 100 {
+			f.inspect(t, job(500*ms))
+		}
+		if frames, _ := small.counts(); frames > 30 {
+			t.Errorf("the peer got %d of 100 frames, want about 4", frames)
+		}
+	})
+}
+
 func TestRouterNoticesAPeerThatWasSlowAtFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, gpu := slowNodesAndGPU(7)

@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -271,6 +272,25 @@ func TestEveryRouteEnforcesItsRight(t *testing.T) {
 			if got := secure.probe(t, call, key); got != want {
 				t.Errorf("%s as %s: got %v, want %v", call, role, got, want)
 			}
+		}
+	}
+}
+
+// TestEveryRouteEnforcesItsRight takes each right from the server's own rules, so it cannot notice that a rule has lost
+// its role. This test has an independent list.
+func TestOnlyTheseRoutesNeedNoRole(t *testing.T) {
+	open := []string{
+		"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch",
+		"/inference.GRPCInferenceService/ServerLive", "/inference.GRPCInferenceService/ServerReady",
+		"GET /healthz", "GET /startedz", "GET /readyz", "GET /v2/health/live", "GET /v2/health/ready",
+		"GET /", "GET /v1/", "GET /openapi.yaml", "GET /docs/",
+		"POST /v1/login", "POST /v1/logout", "POST /v1/password", "GET /v1/me",
+		"GET /v1/first-admin", "POST /v1/first-admin",
+		"/assay.v1.AccessService/ChangePassword", "/assay.v1.JobService/GetJob", "GET /v1/job",
+	}
+	for call, right := range startSecureServer(t).Calls() {
+		if (right == access.Public || right == access.Authenticated) && !slices.Contains(open, call) {
+			t.Errorf("%s needs no role. Give it a right, or list it here if anybody may call it", call)
 		}
 	}
 }
