@@ -19,8 +19,8 @@ func CheckRecipe(r *inspection.Recipe, m *models.Model) error {
 	fail := func(format string, args ...any) {
 		errs = append(errs, fmt.Errorf(format, args...))
 	}
-	if r.Sorter != nil || m.Manifest.Sorts() {
-		errs = checkSorter(r.Sorter, m.Manifest)
+	if r.Classifier != nil || m.Manifest.Sorts() {
+		errs = checkClassifier(r.Classifier, m.Manifest)
 	} else {
 		errs = checkClassRules(r, m)
 	}
@@ -100,9 +100,9 @@ func checkClassRules(r *inspection.Recipe, m *models.Model) (errs []error) {
 	return errs
 }
 
-// checkSorter ensures that a taught classifier runs only under a Sorter, because a rule in `classes` could ignore the
+// checkClassifier ensures that a taught classifier runs only under ClassifierRules, because a rule in `classes` could ignore the
 // answer "unsure". The model may have classes that the recipe lacks, since those never pass.
-func checkSorter(s *inspection.Sorter, m models.Manifest) (errs []error) {
+func checkClassifier(s *inspection.ClassifierRules, m models.Manifest) (errs []error) {
 	if s == nil {
 		return []error{errors.New("classes: the model is a taught classifier, whose unsure answers must not pass: " +
 			"list its classes under sort instead")}
@@ -111,7 +111,7 @@ func checkSorter(s *inspection.Sorter, m models.Manifest) (errs []error) {
 		return []error{errors.New("sort: the model is not a taught classifier: " +
 			"teach one, or give this model's labels rules under classes")}
 	}
-	taught := inspection.Sorter{Classes: m.SortClasses()}
+	taught := inspection.ClassifierRules{Classes: m.SortClasses()}
 	for _, class := range s.Classes {
 		if other, known := taught.ByName(class.Name); known && other.Number != class.Number {
 			errs = append(errs, fmt.Errorf(

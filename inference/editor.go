@@ -61,8 +61,8 @@ func (l *editorLane) lineIsRunning() bool {
 	return f != nil && time.Since(f.arrived) < longestCycle
 }
 
-// run is route.do for a trial's sample whose model runs on the CPU.
-func (l *editorLane) run(ctx context.Context, t *route, opts TaskOptions, task Task) error {
+// run is dispatcher.do for a trial's sample whose model runs on the CPU.
+func (l *editorLane) run(ctx context.Context, t *dispatcher, opts TaskOptions, task Task) error {
 	defer task.Release()
 	select {
 	case l.runs <- struct{}{}:

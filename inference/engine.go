@@ -226,12 +226,12 @@ func (e *Engine) inspect(
 		e.releaseInstance(in)
 		return inspection.Judgement{}, err
 	}
-	s := newFrameTask(e, in, in.model.newRoute(opts, followingTiles(opts, in, grid)), &job.Frame, ref)
+	s := newFrameTask(e, in, in.model.newDispatcher(opts, followingTiles(opts, in, grid)), &job.Frame, ref)
 	s.reduction = reduction
 	if len(grid.Tiles) > 1 {
 		err = e.inspectTiled(ctx, opts, s, grid)
 	} else {
-		err = s.route.do(ctx, opts, s)
+		err = s.dispatcher.do(ctx, opts, s)
 	}
 	if errors.Is(err, inspection.ErrNotLocated) {
 		return s.judgeNotLocated(&job, err), nil

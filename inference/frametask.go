@@ -14,9 +14,9 @@ import (
 
 // frameTask is the Task that runs a model on one frame. It also stores the results.
 type frameTask struct {
-	engine *Engine
-	in     *instance
-	route  *route
+	engine     *Engine
+	in         *instance
+	dispatcher *dispatcher
 	// templates contains the image of a good part, prepared once for each model input. It is nil if the recipe uses no
 	// template.
 	templates []*imaging.Template
@@ -50,15 +50,15 @@ var _ Task = (*frameTask)(nil)
 
 // newFrameTask returns the task that runs a model on frame f. The task keeps the frame's image and the loaded recipe in
 // memory until its Release method is called.
-func newFrameTask(e *Engine, in *instance, r *route, f *inspection.Frame, ref *reference) *frameTask {
+func newFrameTask(e *Engine, in *instance, r *dispatcher, f *inspection.Frame, ref *reference) *frameTask {
 	s := &frameTask{
-		engine:    e,
-		in:        in,
-		route:     r,
-		image:     f.Image,
-		templates: ref.templates,
-		locator:   ref.locator,
-		enqueued:  time.Now(),
+		engine:     e,
+		in:         in,
+		dispatcher: r,
+		image:      f.Image,
+		templates:  ref.templates,
+		locator:    ref.locator,
+		enqueued:   time.Now(),
 	}
 	s.image.Data.Ref()
 	return s
@@ -287,7 +287,7 @@ func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err erro
 	s.engine.observe(job, s.timings)
 	s.engine.observeScore(job, &o, &ruling)
 	judgement := ruling.Judgement(*job, s.engine.node, &facts, s.timings, time.Now())
-	judgement.Device = s.route.device()
+	judgement.Device = s.dispatcher.device()
 	judgement.Reduced = s.reduction.encode(ruling.Verdict, s.facts)
 	return judgement, nil
 }

@@ -88,7 +88,7 @@ func play(
 		callers.Go(func() {
 			due := start.Add(a.Due())
 			err := fair.do("camera", due, func(opts TaskOptions) error {
-				// One worker means a GPU. As in route.do, disable fairness between cameras on a GPU.
+				// One worker means a GPU. As in dispatcher.do, disable fairness between cameras on a GPU.
 				if workers == 1 {
 					opts.Standing = schedule.Standing{}
 				}

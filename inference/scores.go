@@ -29,7 +29,7 @@ func (e *Engine) observeScore(job *inspection.Job, o *inspection.Observation, ru
 // highestScore returns the highest score among the candidates, leaving out ignored classes such as a classifier's
 // "good". It returns false for a tool that scores no defects, because it has no model or sorts parts into kinds.
 func highestScore(tool inspection.Tool, candidates []inspection.Candidate) (score float64, scored bool) {
-	if tool.Model.Name == "" || tool.Sorter != nil {
+	if tool.Model.Name == "" || tool.Classifier != nil {
 		return 0, false
 	}
 	for _, c := range candidates {

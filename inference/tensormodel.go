@@ -233,7 +233,7 @@ func (s *TensorModel) run(ctx context.Context, task *tensorTask) error {
 	}
 	task.batched = s.batched
 	opts := TaskOptions{Priority: inspection.PriorityBulk}
-	return s.model.newRoute(opts, schedule.Reservation[Session]{}).do(ctx, opts, task)
+	return s.model.newDispatcher(opts, schedule.Reservation[Session]{}).do(ctx, opts, task)
 }
 
 // tensorTask is the Task that runs one sample of an Infer request.

@@ -69,10 +69,10 @@ func (e *Engine) inspectTiled(ctx context.Context, opts TaskOptions, s *frameTas
 	opts.Following = tiles.Remaining
 	tiles.Remaining++
 	var cancelReservation func()
-	opts.Reservation, cancelReservation = s.route.reserve(tiles)
+	opts.Reservation, cancelReservation = s.dispatcher.reserve(tiles)
 	defer cancelReservation()
 	err = e.tileSlots.acquire(ctx, opts, func() (time.Time, bool) {
-		return s.route.latestAdmission(opts)
+		return s.dispatcher.latestAdmission(opts)
 	})
 	if err != nil {
 		e.metrics.countRejection(opts.Priority, err)
@@ -140,7 +140,7 @@ func newTiledFrame(s *frameTask, opts TaskOptions, g tiling.Grid) *tiledFrame {
 
 // tilesInFlight returns how many tiles of a frame are queued at a time: enough to keep the device busy.
 func (f *tiledFrame) tilesInFlight() int {
-	r := f.route.replica
+	r := f.dispatcher.replica
 	if r.device.isCPU() {
 		return 2 * f.engine.threads
 	}
@@ -189,7 +189,7 @@ func (f *tiledFrame) runTile(ctx context.Context, at int) error {
 		opts.Bytes = tiles.Bytes
 	}
 	f.refs.Add(1)
-	if err := f.route.do(ctx, opts, &tileTask{frame: f, index: at, enqueued: time.Now()}); err != nil {
+	if err := f.dispatcher.do(ctx, opts, &tileTask{frame: f, index: at, enqueued: time.Now()}); err != nil {
 		return fmt.Errorf("tile %d of %d at %v: %w", at+1, len(f.grid.Tiles), f.grid.Tiles[at], err)
 	}
 	return nil

@@ -312,7 +312,7 @@ func TestTileHeatmapsAreStitched(t *testing.T) {
 	in := e.instances[instanceKey{j.Recipe.Digest, j.Model.Digest}]
 	in.model.decoder = heatmapDecoder{in.model.decoder}
 	in.jobs++
-	smp := newFrameTask(e, in, &route{model: in.model, replica: in.model.cpu}, &j.Frame, noReference)
+	smp := newFrameTask(e, in, &dispatcher{model: in.model, replica: in.model.cpu}, &j.Frame, noReference)
 	g, err := e.tileGrid(in, noReference, j.Frame.Image)
 	mustSucceed(t, err)
 	mustSucceed(t, e.inspectTiled(context.Background(), TaskOptions{}, smp, g))
@@ -332,7 +332,7 @@ func startTiledFrame(t *testing.T, e *Engine, j inspection.Job) *tiledFrame {
 	g, err := e.tileGrid(in, noReference, j.Frame.Image)
 	mustSucceed(t, err)
 	mustSucceed(t, e.tileSlots.acquire(t.Context(), TaskOptions{Priority: j.Priority}, nil))
-	f := newTiledFrame(newFrameTask(e, in, &route{model: in.model, replica: in.model.cpu}, &j.Frame, noReference),
+	f := newTiledFrame(newFrameTask(e, in, &dispatcher{model: in.model, replica: in.model.cpu}, &j.Frame, noReference),
 		TaskOptions{}, g)
 	return f
 }

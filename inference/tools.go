@@ -50,10 +50,10 @@ type toolFrame struct {
 
 // toolGroup contains the regions that use the same model. Regions without a model are grouped by tool.
 type toolGroup struct {
-	model   *loadedModel
-	regions []*regionTask
-	opts    TaskOptions // scheduling options for the first region
-	route   *route
+	model      *loadedModel
+	regions    []*regionTask
+	opts       TaskOptions // scheduling options for the first region
+	dispatcher *dispatcher
 }
 
 // planTools creates a task for each region that the recipe inspects in this frame. It returns the tasks twice: as a
@@ -176,8 +176,8 @@ func (f *toolFrame) reserve() (release func()) {
 	var releases []func()
 	for _, g := range f.groups {
 		if g.model != nil {
-			g.route = g.model.newRoute(g.opts, g.reservation(g.opts.Following))
-			g.opts.Reservation, release = g.route.reserve(g.reservation(len(g.regions)))
+			g.dispatcher = g.model.newDispatcher(g.opts, g.reservation(g.opts.Following))
+			g.opts.Reservation, release = g.dispatcher.reserve(g.reservation(len(g.regions)))
 			releases = append(releases, release)
 		}
 	}
@@ -193,10 +193,10 @@ func (f *toolFrame) reserve() (release func()) {
 func (f *toolFrame) locateOptions() TaskOptions {
 	opts := f.opts
 	for _, g := range f.groups {
-		if g.route == nil {
+		if g.dispatcher == nil {
 			continue
 		}
-		if last, ok := g.route.latestAdmission(g.opts); ok && last.Before(opts.Deadline) {
+		if last, ok := g.dispatcher.latestAdmission(g.opts); ok && last.Before(opts.Deadline) {
 			opts.Deadline = last
 		}
 	}
@@ -236,8 +236,8 @@ func (f *toolFrame) mayShow(area image.Rectangle) bool {
 // error.
 func (f *toolFrame) runGroup(ctx context.Context, g *toolGroup, regions []*regionTask) error {
 	atOnce := 2 * f.engine.threads
-	if g.route != nil {
-		atOnce = f.engine.threads * max(slices.Max(g.route.replica.session.BatchSizes()), 2)
+	if g.dispatcher != nil {
+		atOnce = f.engine.threads * max(slices.Max(g.dispatcher.replica.session.BatchSizes()), 2)
 	}
 	following := len(regions)
 	for chunk := range slices.Chunk(regions, max(atOnce, minRegionsAtOnce)) {
@@ -250,10 +250,10 @@ func (f *toolFrame) runGroup(ctx context.Context, g *toolGroup, regions []*regio
 			tasks[i].opts.Bytes = t.bytes()
 		}
 		f.refs.Add(int64(len(tasks)))
-		if g.route == nil {
+		if g.dispatcher == nil {
 			g.opts.stagingBatcher(f.engine.batcher).doAll(ctx, stagingSession{}, tasks)
 		} else {
-			g.route.doAll(ctx, tasks)
+			g.dispatcher.doAll(ctx, tasks)
 		}
 		var failed error
 		for i, t := range chunk {
@@ -391,8 +391,8 @@ func (f *toolFrame) observeLighting(frame *inspection.Frame, now time.Time) {
 // returns "" if no model ran.
 func (f *toolFrame) device() (id string) {
 	for _, g := range f.groups {
-		if g.route != nil && f.notLocated == nil && (id == "" || id == CPU) {
-			id = g.route.device()
+		if g.dispatcher != nil && f.notLocated == nil && (id == "" || id == CPU) {
+			id = g.dispatcher.device()
 		}
 	}
 	return id

@@ -43,8 +43,8 @@ import (
 //	a defect is called                                   FAIL, REVIEW  DEFECT
 //	a count, barcode or measurement is wrong             FAIL          DEFECT, at its position or whole region
 //	a classifier's good classes score too low            REVIEW        DEFECT, with the likeliest other class
-//	a Sorter's class may not pass in its region          FAIL          DEFECT
-//	a Sorter's answer is unsure                          REVIEW, FAIL  DEFECT
+//	a Classifier's class may not pass in its region          FAIL          DEFECT
+//	a Classifier's answer is unsure                          REVIEW, FAIL  DEFECT
 //	more defects are called than allowed                 FAIL          COUNT, even if one alone gives FAIL
 //	none of these                                        PASS
 //
@@ -101,7 +101,7 @@ func (r *Recipe) Judge(o Observation) Ruling {
 	switch {
 	case len(r.Tools) > 0:
 		c.evaluateTools(o)
-	case r.Sorter != nil:
+	case r.Classifier != nil:
 		c.sortWholeImage(o)
 	default:
 		c.evaluateCandidates(o)

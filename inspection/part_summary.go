@@ -183,5 +183,5 @@ func (r *Recipe) HasValues() bool {
 			return true
 		}
 	}
-	return r.Sorter != nil
+	return r.Classifier != nil
 }

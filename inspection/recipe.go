@@ -23,8 +23,8 @@ type Recipe struct {
 	Reference ReferenceSpec
 	Image     ImageLimits
 	Tiling    Tiling
-	// Sorter is set instead of Classes if Model is a taught classifier.
-	Sorter *Sorter
+	// Classifier is set instead of Classes if Model is a taught classifier.
+	Classifier *ClassifierRules
 
 	// CameraSettings contains settings such as exposure for each view. The key "*" covers all other views. Use
 	// SettingsFor to look up a view.
@@ -248,7 +248,7 @@ type Region struct {
 	// Tool names the entry of Recipe.Tools that inspects this region. It is empty if the region only includes or
 	// excludes an area.
 	Tool string
-	// Demand names the only class of the tool's Sorter that passes in this region. It may be empty.
+	// Demand names the only class of the tool's Classifier that passes in this region. It may be empty.
 	Demand string
 
 	// The following fields are set only for a region that repeats in a grid. The parser creates one Region for each

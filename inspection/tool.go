@@ -28,8 +28,8 @@ type Tool struct {
 	Faults map[Fault]FaultName
 
 	Model ModelSelector // the model that runs on each crop, if any
-	// Sorter is set instead of Classes if the model is a taught classifier.
-	Sorter *Sorter
+	// Classifier is set instead of Classes if the model is a taught classifier.
+	Classifier *ClassifierRules
 	// Classes contains the rules that decide which of the model's detections are defects, as in Recipe.Classes.
 	Classes  map[string]ClassRule
 	Identity IdentityRule // Identity says how to use a serial or lot that the tool reads from the image.
@@ -59,18 +59,18 @@ func (t Tool) judge(g Region, o Observation, stated Identity) ToolResult {
 	if t.Checker == nil || !o.Completed {
 		return ToolResult{}
 	}
-	if t.Sorter != nil {
-		return t.Sorter.judge(g, o.Sorted)
+	if t.Classifier != nil {
+		return t.Classifier.judge(g, o.Sorted)
 	}
 	o.Stated = stated
 	return t.Checker.Judge(o)
 }
 
 // IsScored reports whether defect d is judged by comparing its score with a threshold. It returns false for a wrong
-// count, a barcode fault, an out-of-limits measurement or a Sorter's answer.
+// count, a barcode fault, an out-of-limits measurement or a Classifier's answer.
 func (r *Recipe) IsScored(d Defect) bool {
 	t, known := r.Tools[d.Tool]
-	return d.Count == nil && r.Sorter == nil && (!known || len(t.Classes) > 0)
+	return d.Count == nil && r.Classifier == nil && (!known || len(t.Classes) > 0)
 }
 
 // IsAuxiliary reports whether defect d was found by a side check, and so says nothing about whether the recipe's models
@@ -200,7 +200,7 @@ func (r *Recipe) ModelTools() []string {
 // Tool returns a tool by its name. The name "" stands for the recipe's own model and classes.
 func (r *Recipe) Tool(name string) Tool {
 	if name == "" {
-		return Tool{Model: r.Model, Classes: r.Classes, Sorter: r.Sorter}
+		return Tool{Model: r.Model, Classes: r.Classes, Classifier: r.Classifier}
 	}
 	return r.Tools[name]
 }
@@ -249,7 +249,7 @@ func (r *Recipe) ForTool(name string) *Recipe {
 	one := *r
 	one.Model = r.Tools[name].Model
 	one.Classes = r.Tools[name].Classes
-	one.Sorter = r.Tools[name].Sorter
+	one.Classifier = r.Tools[name].Classifier
 	one.Tools = nil
 	one.Regions = slices.DeleteFunc(slices.Clone(r.Regions), func(g Region) bool {
 		return g.Tool != "" && g.Tool != name

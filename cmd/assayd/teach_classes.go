@@ -48,7 +48,7 @@ func (t teachFlags) checkClassFlag(name string) error {
 
 // runClasses implements "assayd teach --classes".
 func (t teachFlags) runClasses(ctx context.Context, out io.Writer, cfg config.Config, paths []string) error {
-	r, err := t.sorterRecipe()
+	r, err := t.classifierRecipe()
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (t teachFlags) runClasses(ctx context.Context, out io.Writer, cfg config.Co
 		return err
 	}
 	t.grade = cmp.Or(t.grade, "fine")
-	options, err := t.request(io.Discard, cfg.Models.Dir) // printSorter reports a missing backbone.
+	options, err := t.request(io.Discard, cfg.Models.Dir) // printClassifier reports a missing backbone.
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (t teachFlags) runClasses(ctx context.Context, out io.Writer, cfg config.Co
 		return err
 	}
 	fmt.Fprintf(out, "Learning %d classes from %d examples ...\n", len(req.Classes), len(req.Examples))
-	model, err := teach.TrainSorter(ctx, t.config(cfg), req)
+	model, err := teach.TrainClassifier(ctx, t.config(cfg), req)
 	if err != nil {
 		return fmt.Errorf("teach %s: %w", t.name, err)
 	}
@@ -87,15 +87,15 @@ func (t teachFlags) runClasses(ctx context.Context, out io.Writer, cfg config.Co
 	fmt.Fprintf(out, "%s is the model. It has grade %s, sees images at %d x %d px, and expects parts that %s.\n",
 		filepath.Join(t.modelDir(), strconv.Itoa(newest+1)), model.Grade, model.Size.Width, model.Size.Height,
 		map[taught.Pooling]string{taught.Anywhere: "may move", taught.InPlace: "lie still"}[model.Pooling])
-	if err := t.writeSorterRecipe(out, r, model); err != nil {
+	if err := t.writeClassifierRecipe(out, r, model); err != nil {
 		return err
 	}
-	printSorter(out, model)
+	printClassifier(out, model)
 	product := t.name
 	if r != nil {
 		product = r.Name
 	}
-	differs := r != nil && !slices.Equal(r.Sorter.Classes, model.Classes)
+	differs := r != nil && !slices.Equal(r.Classifier.Classes, model.Classes)
 	if differs {
 		fmt.Fprintln(out, "\nBefore you go on, copy the new list of classes above into the recipe.")
 	}
@@ -105,9 +105,9 @@ func (t teachFlags) runClasses(ctx context.Context, out io.Writer, cfg config.Co
 	return nil
 }
 
-// sorterRecipe returns the existing recipe, reduced by Recipe.ForTool to the classifier that is to be taught. The
+// classifierRecipe returns the existing recipe, reduced by Recipe.ForTool to the classifier that is to be taught. The
 // result is nil for a new product.
-func (t teachFlags) sorterRecipe() (*inspection.Recipe, error) {
+func (t teachFlags) classifierRecipe() (*inspection.Recipe, error) {
 	file := cmp.Or(t.recipe, t.recipeFile())
 	if _, err := os.Stat(file); t.recipe == "" && os.IsNotExist(err) {
 		return nil, nil
@@ -118,7 +118,7 @@ func (t teachFlags) sorterRecipe() (*inspection.Recipe, error) {
 	}
 	tools := slices.DeleteFunc(r.ModelTools(), func(name string) bool {
 		tool := r.Tool(name)
-		return tool.Sorter == nil || t.tool != "" && name != t.tool || t.name != "" && tool.Model.Name != t.name
+		return tool.Classifier == nil || t.tool != "" && name != t.tool || t.name != "" && tool.Model.Name != t.name
 	})
 	switch {
 	case len(tools) == 0:
@@ -127,7 +127,7 @@ func (t teachFlags) sorterRecipe() (*inspection.Recipe, error) {
 	case len(tools) > 1:
 		return nil, fmt.Errorf("%w: %s has the classifiers %s: choose one with --recipe and --tool",
 			usage.Err, file, strings.Join(tools, ", "))
-	case len(t.pass) > 0 && slices.ContainsFunc(r.Tool(tools[0]).Sorter.Classes, t.passDiffers):
+	case len(t.pass) > 0 && slices.ContainsFunc(r.Tool(tools[0]).Classifier.Classes, t.passDiffers):
 		return nil, fmt.Errorf("%w: --pass differs from %s, which is kept as it is: edit that file", usage.Err, file)
 	}
 	return r.ForTool(tools[0]), nil
@@ -140,9 +140,9 @@ func (t teachFlags) passDiffers(c inspection.SortClass) bool {
 // numberClasses gives each class the number that it has in the recipe r, which may be nil, or else in an earlier
 // version of the model. A new class gets a number that none of them has used.
 func (t teachFlags) numberClasses(r *inspection.Recipe, names []string, newest int) ([]inspection.SortClass, error) {
-	var known, numbered inspection.Sorter
+	var known, numbered inspection.ClassifierRules
 	if r != nil {
-		known.Classes = slices.Clone(r.Sorter.Classes)
+		known.Classes = slices.Clone(r.Classifier.Classes)
 	}
 	for version := newest; version > 0; version-- {
 		file := filepath.Join(t.modelDir(), strconv.Itoa(version), models.ManifestFile)
@@ -184,12 +184,12 @@ func (t teachFlags) numberClasses(r *inspection.Recipe, names []string, newest i
 	return numbered.Classes, nil
 }
 
-// writeSorterRecipe writes the recipe of a new product. If the recipe r exists, it says what must change there.
-func (t teachFlags) writeSorterRecipe(out io.Writer, r *inspection.Recipe, model *teach.SortModel) error {
+// writeClassifierRecipe writes the recipe of a new product. If the recipe r exists, it says what must change there.
+func (t teachFlags) writeClassifierRecipe(out io.Writer, r *inspection.Recipe, model *teach.SortModel) error {
 	file := cmp.Or(t.recipe, t.recipeFile())
 	if r != nil {
 		fmt.Fprintf(out, "%s is the recipe, and stays as it is.\n", file)
-		if !slices.Equal(r.Sorter.Classes, model.Classes) {
+		if !slices.Equal(r.Classifier.Classes, model.Classes) {
 			fmt.Fprintf(out, "Warning: its classes differ from the folders. List these under sort:\n%s",
 				model.SortYAML())
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/assay-vision/assay/internal/teach"
 )
 
-// printSorter prints a classifier's confusion matrix, the examples off its diagonal, and the classifier's limits.
-func printSorter(out io.Writer, model *teach.SortModel) {
+// printClassifier prints a classifier's confusion matrix, the examples off its diagonal, and the classifier's limits.
+func printClassifier(out io.Writer, model *teach.SortModel) {
 	fmt.Fprint(out, "\nEach example was tested on a classifier that had not seen its part.\n\n")
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprint(table, "  CLASS, SORTED AS")

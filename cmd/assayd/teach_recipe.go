@@ -138,7 +138,7 @@ func (t teachFlags) nextVersions(out io.Writer, r *inspection.Recipe) (map[strin
 	}
 	versions := map[string]int{}
 	for _, tool := range tools {
-		if r.Tools[tool].Sorter != nil {
+		if r.Tools[tool].Classifier != nil {
 			fmt.Fprintf(out, "Tool %s is left as it is, because it is a classifier: teach it with --classes.\n", tool)
 			continue
 		}

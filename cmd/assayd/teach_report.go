@@ -54,7 +54,7 @@ func printValidation(out io.Writer, model *teach.Model) {
 		return
 	}
 	switch {
-	case v.Classifier:
+	case v.DefectHead:
 		fmt.Fprintf(out, "It has a classifier. The AUROC is %.1f without it, and %.1f with it.\n",
 			100*v.NearestAUROC, 100*v.AUROC)
 	case !v.Labelled:
@@ -63,7 +63,7 @@ func printValidation(out io.Writer, model *teach.Model) {
 		fmt.Fprintf(out, "A classifier did not improve the AUROC of %.1f, so the bad parts only test the model.\n",
 			100*v.AUROC)
 	}
-	if v.Classifier {
+	if v.DefectHead {
 		fmt.Fprintf(out, "It has learned from %d boxes.\n", model.Boxes())
 	} else if model.Boxes() > 0 {
 		fmt.Fprintf(out, "The %d boxes were read, but only a classifier uses them.\n", model.Boxes())

@@ -206,7 +206,7 @@ func (s Settings) Limits(lo, hi float64) (lower, upper *float64) {
 func (s Settings) Model() inspection.ModelSelector { return s.parser.model(s.object) }
 
 // Rules reads either the key "classes", or the keys "sort" and "unsure". The result for the other choice is nil.
-func (s Settings) Rules() (map[string]inspection.ClassRule, *inspection.Sorter) {
+func (s Settings) Rules() (map[string]inspection.ClassRule, *inspection.ClassifierRules) {
 	return s.parser.rules(s.object)
 }
 

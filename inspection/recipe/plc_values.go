@@ -36,13 +36,13 @@ func (d *recipeParser) plcValue(o object) inspection.ValueRef {
 	}
 	var measuring []string
 	regions := d.recipe.Regions
-	if d.recipe.Sorter != nil {
+	if d.recipe.Classifier != nil {
 		regions = []inspection.Region{{Name: inspection.WholeImage}}
 	}
 	for _, g := range regions {
 		tool, measures := d.recipe.Tools[g.Tool].Checker.(inspection.Measurer)
-		if sorter := d.recipe.Tool(g.Tool).Sorter; sorter != nil {
-			tool = sorter
+		if classifier := d.recipe.Tool(g.Tool).Classifier; classifier != nil {
+			tool = classifier
 		} else if !measures {
 			continue
 		}

@@ -19,8 +19,8 @@ const maxToolRegions = 256
 func (d *recipeParser) tools() {
 	if !d.root.has("tools") {
 		d.recipe.Model = d.model(d.root)
-		d.recipe.Classes, d.recipe.Sorter = d.rules(d.root)
-		d.checkWholeImageSorter()
+		d.recipe.Classes, d.recipe.Classifier = d.rules(d.root)
+		d.checkWholeImageClassifier()
 		return
 	}
 	for _, key := range []string{"model", "classes", "sort", "unsure"} {

@@ -91,15 +91,15 @@ func TestCorrectedLabelRunsNoBackbone(t *testing.T) {
 	req := markedRequest(t, 4, "red left", "blue left")
 	req.Side = taught.MinSide
 	cfg := Config{Cache: newCache(t)}
-	first := must(TrainSorter(t.Context(), cfg, req))
+	first := must(TrainClassifier(t.Context(), cfg, req))
 	req.Examples[0].Class = "blue left"
-	corrected := must(TrainSorter(t.Context(), cfg, req))
+	corrected := must(TrainClassifier(t.Context(), cfg, req))
 	// The time is stored with the features, and a new run would not repeat it to the nanosecond.
 	if corrected.PartTime != first.PartTime || len(entriesOf(cfg.Cache)) != len(req.Examples) {
 		t.Error("the backbone has run again")
 	}
-	fresh := must(TrainSorter(t.Context(), Config{}, req))
-	if !bytes.Equal(must(corrected.sorter.Graph()), must(fresh.sorter.Graph())) {
+	fresh := must(TrainClassifier(t.Context(), Config{}, req))
+	if !bytes.Equal(must(corrected.classifier.Graph()), must(fresh.classifier.Graph())) {
 		t.Error("the classifier differs from one that was taught without the cache")
 	}
 }

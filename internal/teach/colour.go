@@ -26,8 +26,8 @@ func (t *trainer) discolouration(ctx context.Context, s taught.Scorer) (_ [][]fl
 	return differences, nil
 }
 
-// weighColour returns taught.Classifier.Colour. With the highest weight, a discolouration counts as gross (see
-// grossRatio) at about the strength at which a model without a classifier flags it. The weight is lower if the good
+// weighColour returns taught.DefectHead.Colour. With the highest weight, a discolouration counts as gross (see
+// grossRatio) at about the strength at which a model without a defect head flags it. The weight is lower if the good
 // parts vary so much in colour that they would come close to that limit.
 func (t *trainer) weighColour(e evidence, good []int) float64 {
 	const margin = 1.25

@@ -125,7 +125,7 @@ func TestGreyImagesGiveAModelWithoutColour(t *testing.T) {
 	}
 }
 
-func TestClassifierDoesNotHideAnotherColour(t *testing.T) {
+func TestDefectHeadDoesNotHideAnotherColour(t *testing.T) {
 	if testing.Short() {
 		t.Skip("trains a model")
 	}
@@ -141,9 +141,9 @@ func TestClassifierDoesNotHideAnotherColour(t *testing.T) {
 	}
 	req.Good = readable(good)
 	m := must(trainSmall(t.Context(), req))
-	c := m.float.scorer.Classifier
+	c := m.float.scorer.DefectHead
 	if c == nil {
-		t.Fatal("the model has no classifier")
+		t.Fatal("the model has no defect head")
 	}
 	pinkish := part(0, "", 0.75)
 	exact, rounded := judge(t, m.Files(), pinkish.Image)

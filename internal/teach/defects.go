@@ -38,7 +38,7 @@ type LearnedDefect struct {
 }
 
 // Boxes returns the number of defect boxes marked in the training images. The boxes affect detection only if the model
-// has a classifier.
+// has a defect head.
 func (m *Model) Boxes() (n int) {
 	for _, d := range m.Defects {
 		n += len(d.Boxes)

@@ -46,7 +46,7 @@ func (t *trainer) int8Sample(exact evidence, good []int) (sample []int) {
 }
 
 // quantize adds a faster int8 variant of the model, provided that it scores the training images almost like the float
-// model. Nothing is retrained: both variants use the same reference patches, classifier and threshold.
+// model. Nothing is retrained: both variants use the same reference patches, defect head and threshold.
 func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good []int) error {
 	allGood := len(good)
 	good = t.int8Sample(exact, good)
@@ -77,8 +77,8 @@ func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good [
 		s.Banks[i].Offset = meanDifference(original.distances(good), b.distances(good))
 	}
 	rounded := evidence{nearest: t.sumTerms(s, banks), discolouration: exact.discolouration}
-	if s.Classifier != nil {
-		c := *s.Classifier
+	if s.DefectHead != nil {
+		c := *s.DefectHead
 		rounded.logits, err = labelFeatures(pick(maps, e.LabelMaps())).logits(ctx, c.Networks, t.scored())
 		if err != nil {
 			return err
@@ -87,7 +87,7 @@ func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good [
 			c.Zero += meanDifference(imageDistances(pick(exact.logits[fold], good)),
 				imageDistances(pick(rounded.logits[fold], good))) / folds
 		}
-		s.Classifier = &c
+		s.DefectHead = &c
 	}
 	// Repeat the sample, so that the good images keep their weight beside the bad ones.
 	repeated := make([]int, allGood)
@@ -117,8 +117,8 @@ func meanDifference(exact, rounded []float64) (mean float64) {
 func (m *Model) compareGraphs(s taught.Scorer, exact, rounded evidence, images []int) float64 {
 	squares := 0.0
 	for _, i := range images {
-		exactDistance, _ := exact.ofAllFolds(m.float.scorer.Classifier, i)
-		roundedDistance, _ := rounded.ofAllFolds(s.Classifier, i)
+		exactDistance, _ := exact.ofAllFolds(m.float.scorer.DefectHead, i)
+		roundedDistance, _ := rounded.ofAllFolds(s.DefectHead, i)
 		difference := taught.ScoreOf(exactDistance, m.Threshold) - taught.ScoreOf(roundedDistance, m.Threshold)
 		squares += difference * difference
 	}

@@ -16,11 +16,11 @@ const (
 	// minClassImages is the number of images that a defect class needs before the model learns to name it.
 	minClassImages = 3
 	// An image is always reported if its nearest-neighbour score is at least grossRatio times the usual threshold,
-	// whatever the classifier says. Otherwise the classifier could overrule an obvious defect of a kind that it was not
+	// whatever the defect head says. Otherwise the defect head could overrule an obvious defect of a kind that it was not
 	// trained on.
 	grossRatio = 2
 	// aurocNoise is the largest difference in cross-validated AUROC that is treated as chance. For example, a
-	// classifier is kept even if it lowers the AUROC by up to this much. Some tolerance is needed because, with few
+	// defect head is kept even if it lowers the AUROC by up to this much. Some tolerance is needed because, with few
 	// defect images, the baseline often scores perfectly by luck.
 	aurocNoise = 0.01
 	// significance is the z-score for a one-sided test at the 5 % level.
@@ -32,16 +32,16 @@ type evidence struct {
 	// nearest[image][patch] is the patch's distance to the most similar good patches from other parts.
 	nearest [][]float64
 	// discolouration[image][patch] is the share of that distance that is due to the patch's colour. The slice is nil
-	// unless the model has a classifier and compares colours.
+	// unless the model has a defect head and compares colours.
 	discolouration [][]float64
-	// logits[fold][image][patch] is the output of one cross-validation fold's classifier. The slice is nil if no
-	// classifier was trained.
+	// logits[fold][image][patch] is the output of one cross-validation fold's defect head. The slice is nil if no
+	// defect head was trained.
 	logits [][][]float64
 }
 
 // distances returns an anomaly score for each patch of an image. If c is not nil, each score is combined with the
-// classifier's prediction in the given cross-validation fold.
-func (e evidence) distances(c *taught.Classifier, fold, image int) []float64 {
+// defect head's prediction in the given cross-validation fold.
+func (e evidence) distances(c *taught.DefectHead, fold, image int) []float64 {
 	out := slices.Clone(e.nearest[image])
 	if c != nil {
 		for p, logit := range e.logits[fold][image] {
@@ -56,8 +56,8 @@ func (e evidence) distances(c *taught.Classifier, fold, image int) []float64 {
 }
 
 // ofAllFolds returns the raw anomaly scores (distances) of an image and of its patches. Like the final model, it
-// averages the classifiers of all cross-validation folds.
-func (e evidence) ofAllFolds(c *taught.Classifier, image int) (distance float64, patches []float64) {
+// averages the defect heads of all cross-validation folds.
+func (e evidence) ofAllFolds(c *taught.DefectHead, image int) (distance float64, patches []float64) {
 	if c == nil {
 		return taught.Distance(e.nearest[image]), e.nearest[image]
 	}
@@ -70,9 +70,9 @@ func (e evidence) ofAllFolds(c *taught.Classifier, image int) (distance float64,
 	return distance, patches
 }
 
-// heldOut returns the cross-validated raw anomaly score of each image. Each image is scored by the classifier that was
+// heldOut returns the cross-validated raw anomaly score of each image. Each image is scored by the defect head that was
 // not trained on it.
-func (t *trainer) heldOut(e evidence, c *taught.Classifier, images []int) (out []float64) {
+func (t *trainer) heldOut(e evidence, c *taught.DefectHead, images []int) (out []float64) {
 	for _, i := range images {
 		out = append(out, taught.Distance(e.distances(c, t.foldOf[t.parts[i]], i)))
 	}
@@ -114,7 +114,7 @@ func (t *trainer) bags(good []int) (bags []taught.Bag) {
 	return bags
 }
 
-// labelFeatures are the feature maps that are concatenated to form the classifier's input.
+// labelFeatures are the feature maps that are concatenated to form the defect head's input.
 type labelFeatures []features
 
 func (l labelFeatures) width() (sum int) {
@@ -130,7 +130,7 @@ func (l labelFeatures) read(dst []float32, image, patch int) {
 	}
 }
 
-// logits runs the classifier networks on the first `count` images. The result is indexed by [network][image][patch].
+// logits runs the defect head networks on the first `count` images. The result is indexed by [network][image][patch].
 func (l labelFeatures) logits(ctx context.Context, networks []taught.Network, count int) ([][][]float64, error) {
 	patches := l[0].patches
 	width := l.width()
@@ -158,7 +158,7 @@ func (l labelFeatures) logits(ctx context.Context, networks []taught.Network, co
 	return out, tensorGraph{build: build}.run(ctx, l[0].rt, count, input, visit)
 }
 
-// learnLabels trains a good/bad classifier, and adds it to s if it does well in cross-validation. It also trains s to
+// learnLabels trains a good/bad defect head, and adds it to s if it does well in cross-validation. It also trains s to
 // tell the defect classes apart.
 func (t *trainer) learnLabels(ctx context.Context, s *taught.Scorer, e *evidence, good []int) error {
 	input := labelFeatures(pick(t.maps, t.extractor.LabelMaps()))
@@ -186,26 +186,26 @@ func (t *trainer) learnLabels(ctx context.Context, s *taught.Scorer, e *evidence
 				return err
 			}
 		}
-		s.Classifier = t.weigh(*e, networks, good)
+		s.DefectHead = t.weigh(*e, networks, good)
 	}
 	t.learnClasses(s, *e, samples, bags)
 	return nil
 }
 
-// weigh returns a classifier that blends the networks' output with the nearest-neighbour score, using the weight with
+// weigh returns a defect head that blends the networks' output with the nearest-neighbour score, using the weight with
 // the best cross-validated AUROC. It returns nil if the networks are not significantly better than chance, or make the
 // result worse.
 //
 // A higher weight is better for known kinds of defect, and worse for unknown kinds. Weights are relative to the spread
 // on good images: at weight 4, the networks' output varies four times as much as the nearest-neighbour score.
-func (t *trainer) weigh(e evidence, networks []taught.Network, good []int) (best *taught.Classifier) {
+func (t *trainer) weigh(e evidence, networks []taught.Network, good []int) (best *taught.DefectHead) {
 	logits := func(images []int) (out []float64) {
 		for _, i := range images {
 			out = append(out, taught.Distance(e.logits[t.foldOf[t.parts[i]]][i]))
 		}
 		return out
 	}
-	auroc := func(c *taught.Classifier) float64 {
+	auroc := func(c *taught.DefectHead) float64 {
 		return taught.AUROC(t.heldOut(e, c, good), t.heldOut(e, c, t.defective()))
 	}
 	n := float64(len(good))
@@ -220,7 +220,7 @@ func (t *trainer) weigh(e evidence, networks []taught.Network, good []int) (best
 	_, nearestDeviation := taught.Spread(t.heldOut(e, nil, good))
 	highest := auroc(nil) - aurocNoise
 	for _, weight := range []float64{8, 4, 2} {
-		c := &taught.Classifier{
+		c := &taught.DefectHead{
 			Networks: networks,
 			Gain:     weight * nearestDeviation / deviation,
 			Zero:     centre - deviation,
@@ -250,7 +250,7 @@ func (t *trainer) learnClasses(s *taught.Scorer, e evidence, samples taught.Samp
 	byClass := make([][]taught.Bag, 1+len(s.Classes))
 	for _, b := range bags {
 		if b.Defective {
-			_, distances := e.ofAllFolds(s.Classifier, b.Image)
+			_, distances := e.ofAllFolds(s.DefectHead, b.Image)
 			b.Patches = b.Witnesses(distances)
 			class := 1 + slices.Index(s.Classes, t.defects[b.Image-len(t.set.images)].Class)
 			byClass[class] = append(byClass[class], b)

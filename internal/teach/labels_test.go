@@ -89,7 +89,7 @@ func wantWrongLabelsShown(t *testing.T, v Validation, wrong []string) {
 
 func TestLearningFromLabels(t *testing.T) {
 	if testing.Short() {
-		t.Skip("trains a classifier")
+		t.Skip("trains a defect head")
 	}
 	classes := []string{"crack", "pit"}
 	wrong := []string{"crack200", "pit201", "202"} // These three images, 5 % of the total, get the wrong label.
@@ -106,8 +106,8 @@ func TestLearningFromLabels(t *testing.T) {
 	v := m.Validation
 	t.Logf("AUROC %.3f after %.3f, int8 deviation %.3f, contradicted %v", v.AUROC, v.NearestAUROC, m.Int8Deviation,
 		v.Contradicted)
-	if !v.Classifier || v.AUROC < v.NearestAUROC+0.02 || !slices.Equal(m.Classes, classes) {
-		t.Fatalf("classifier %v, classes %v: want both, and a better AUROC", v.Classifier, m.Classes)
+	if !v.DefectHead || v.AUROC < v.NearestAUROC+0.02 || !slices.Equal(m.Classes, classes) {
+		t.Fatalf("defect head %v, classes %v: want both, and a better AUROC", v.DefectHead, m.Classes)
 	}
 
 	t.Run("new parts are judged and named", func(t *testing.T) {
@@ -160,9 +160,9 @@ func TestLearningFromLabels(t *testing.T) {
 	})
 }
 
-func TestLabelsWithoutMeaningGiveNoClassifier(t *testing.T) {
+func TestLabelsWithoutMeaningGiveNoDefectHead(t *testing.T) {
 	if testing.Short() {
-		t.Skip("trains a classifier")
+		t.Skip("trains a defect head")
 	}
 	var good []GoodImage
 	var defects []DefectImage
@@ -171,8 +171,8 @@ func TestLabelsWithoutMeaningGiveNoClassifier(t *testing.T) {
 		defects = append(defects, DefectImage{Image: surface(t, 24+i, "").Image})
 	}
 	m := must(trainSmall(t.Context(), Request{Good: readable(good), Defects: defects, FloatOnly: true}))
-	if m.Validation.Classifier || bytes.Contains(m.Graph, []byte("taught/Concat")) {
-		t.Errorf("the model has a classifier, at an AUROC of %.2f", m.Validation.AUROC)
+	if m.Validation.DefectHead || bytes.Contains(m.Graph, []byte("taught/Concat")) {
+		t.Errorf("the model has a defect head, at an AUROC of %.2f", m.Validation.AUROC)
 	}
 }
 
@@ -204,7 +204,7 @@ func TestImagesOfOnePartAreHeldOutTogether(t *testing.T) {
 	}
 }
 
-func TestClassifierCannotHideAGrossUnknownDefect(t *testing.T) {
+func TestDefectHeadCannotHideAGrossUnknownDefect(t *testing.T) {
 	const good, bad = 10, MinDefects
 	tr := trainer{
 		set: trainingSet{
@@ -220,11 +220,11 @@ func TestClassifierCannotHideAGrossUnknownDefect(t *testing.T) {
 		e.nearest = append(e.nearest, []float64{1})
 		e.logits[0] = append(e.logits[0], []float64{float64(i + i/good*50)})
 	}
-	s := taught.Scorer{Classifier: &taught.Classifier{Gain: 1}}
+	s := taught.Scorer{DefectHead: &taught.DefectHead{Gain: 1}}
 	tr.setThreshold(&s, e, taught.Indices(good))
-	if s.Threshold < 10 || s.Classifier.Distance(2.1, 0, -9) < s.Threshold ||
-		s.Classifier.Distance(1.9, 0, -9) > s.Threshold {
-		t.Errorf("threshold %v, floor %v: want calls from twice the good distance on", s.Threshold, s.Classifier.Floor)
+	if s.Threshold < 10 || s.DefectHead.Distance(2.1, 0, -9) < s.Threshold ||
+		s.DefectHead.Distance(1.9, 0, -9) > s.Threshold {
+		t.Errorf("threshold %v, floor %v: want calls from twice the good distance on", s.Threshold, s.DefectHead.Floor)
 	}
 }
 

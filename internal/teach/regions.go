@@ -75,7 +75,7 @@ func (r ThresholdRise) Note() string {
 //
 // If a region is divided into cells, all cells share one threshold, which is too high for the cells that vary least. So
 // the rise is also computed for each cell, and the median is used if it exceeds the overall rise.
-func (t *trainer) thresholdRise(e evidence, c *taught.Classifier, good []int) ThresholdRise {
+func (t *trainer) thresholdRise(e evidence, c *taught.DefectHead, good []int) ThresholdRise {
 	limit := t.capOf(e, c, good)
 	// `share` is the false call rate allowed if the part had only one region. Cap it, because a high rate would bring
 	// `single` close to the median, and factorOf divides by their difference.

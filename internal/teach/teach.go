@@ -233,7 +233,7 @@ func (p ScoredImage) HeatAt(x, y int) float64 {
 // Train builds an anomaly detection model (PatchCore) from at least 3 good images of one product and view. Outliers are
 // excluded from a new model. They are kept when an existing model is retrained, because a user has then added the
 // images deliberately.
-// Given at least MinDefects bad parts, Train also fits and cross-validates a classifier. See Threshold for how the
+// Given at least MinDefects bad parts, Train also fits and cross-validates a defect head. See Threshold for how the
 // threshold is chosen.
 // Train uses all cores. For a given Grade and Side, it gives the same model on any number of cores. Errors wrap
 // inspection.ErrInvalid or ErrUnavailable, or come from ctx.
@@ -250,7 +250,7 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 	backbones := map[taught.Grade]*taught.DINO{taught.Fine: dino}
 	isTimed := req.chooses() || req.BaseDecode == "" && !req.FloatOnly
 	s := search{Request: req}
-	// The time is that of all patches, because learning may later add a classifier, which needs them all.
+	// The time is that of all patches, because learning may later add a defect head, which needs them all.
 	timeOf := func(m *Model, inInt8 bool) (time.Duration, error) {
 		e := taught.Extractor{Size: m.Size, DINO: backbones[m.Grade], Int8: inInt8}
 		e.Colour = m.Colour == models.ColourCompared
@@ -347,8 +347,8 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 	m.Threshold = scorer.Threshold
 	// Measure how much the number of regions raised the threshold. If the threshold is above capOf, it was chosen from
 	// the defective images, so the regions are not the cause.
-	if m.Threshold <= t.capOf(e, scorer.Classifier, good) {
-		m.Rise = t.thresholdRise(e, scorer.Classifier, good)
+	if m.Threshold <= t.capOf(e, scorer.DefectHead, good) {
+		m.Rise = t.thresholdRise(e, scorer.DefectHead, good)
 	}
 	m.Classes = scorer.Classes
 	m.Validation = t.validate(scorer, e, good)
@@ -356,11 +356,11 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 	m.Hidden = t.extractor.Mask.HiddenFraction(pick(t.set.images, good))
 	var lighting models.Lighting
 	for i, resized := range t.set.images {
-		// Score each image only with classifiers that were not trained on it. Normally that is the classifier of the
+		// Score each image only with defect heads that were not trained on it. Normally that is the defect head of the
 		// image's own fold. For an excluded outlier, it is all of them.
-		distance, patches := e.ofAllFolds(scorer.Classifier, i)
+		distance, patches := e.ofAllFolds(scorer.DefectHead, i)
 		if !excluded[i] {
-			patches = e.distances(scorer.Classifier, t.foldOf[t.parts[i]], i)
+			patches = e.distances(scorer.DefectHead, t.foldOf[t.parts[i]], i)
 			distance = taught.Distance(patches)
 		}
 		p := ScoredImage{
@@ -385,7 +385,7 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 		m.Images = append(m.Images, p)
 	}
 	for k, i := range t.defective() {
-		distance, patches := e.ofAllFolds(scorer.Classifier, i)
+		distance, patches := e.ofAllFolds(scorer.DefectHead, i)
 		m.Defects[k].Score = taught.ScoreOf(distance, m.Threshold)
 		m.Defects[k].Guess = m.Size.PeakBox(patches, m.Defects[k].given)
 		m.Defects[k].peak = m.Size.PeakBox(patches, inspection.Size{Width: 1, Height: 1})

@@ -79,13 +79,13 @@ func Lift(limit float64, good, independent []float64) float64 {
 	return max(limit, min((limit+slices.Min(independent))/2, clearOfGood))
 }
 
-// setThreshold sets s.Threshold from the cross-validated scores. It also sets the classifier's Floor, so that obvious
+// setThreshold sets s.Threshold from the cross-validated scores. It also sets the defect head's Floor, so that obvious
 // defects are not missed.
 //
 // Good images that were added for retraining are a biased sample, because most were picked for their high scores. They
 // may therefore lower the threshold, but never raise it.
 func (t *trainer) setThreshold(s *taught.Scorer, e evidence, good []int) {
-	c := s.Classifier
+	c := s.DefectHead
 	var independent []float64
 	if t.independent {
 		independent = t.lowestOfEachPart(t.heldOut(e, c, t.defective()))
@@ -98,9 +98,9 @@ func (t *trainer) setThreshold(s *taught.Scorer, e evidence, good []int) {
 	}
 }
 
-// capOf returns the threshold that would flag the fraction t.share of the given good images. The classifier c may be
+// capOf returns the threshold that would flag the fraction t.share of the given good images. The defect head c may be
 // nil.
-func (t *trainer) capOf(e evidence, c *taught.Classifier, good []int) float64 {
+func (t *trainer) capOf(e evidence, c *taught.DefectHead, good []int) float64 {
 	if t.runs > 1 {
 		return RegionCap(t.heldOut(e, c, good), pick(t.parts, good), t.share)
 	}

@@ -221,11 +221,11 @@ func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, e evide
 		}
 	}
 	t.setThreshold(&s, e, good)
-	if s.Classifier != nil && t.extractor.Colour {
+	if s.DefectHead != nil && t.extractor.Colour {
 		if e.discolouration, err = t.discolouration(ctx, s); err != nil {
 			return s, e, err
 		}
-		s.Classifier.Colour = t.weighColour(e, good)
+		s.DefectHead.Colour = t.weighColour(e, good)
 	}
 	return s, e, nil
 }

@@ -13,16 +13,16 @@ const (
 	// ProposedScore is the threshold at which a trained model reports a defect. It is the same for all models, because
 	// training scales each model's scores to fit.
 	ProposedScore = 0.5
-	// MinDefects is the minimum number of defective parts needed to train a classifier.
+	// MinDefects is the minimum number of defective parts needed to train a defect head.
 	MinDefects = 5
 )
 
 // Validation is the result of cross-validation. To score a training image, all images of the same physical part are
 // held out from training.
 type Validation struct {
-	// Classifier is true if the model has a classifier beside its nearest-neighbour score.
-	Classifier bool
-	// Labelled is true if there were enough bad parts (MinDefects) to try training a classifier.
+	// DefectHead is true if the model has a defect head beside its nearest-neighbour score.
+	DefectHead bool
+	// Labelled is true if there were enough bad parts (MinDefects) to try training a defect head.
 	Labelled bool
 	Scores   []HeldOutScore // Scores has one entry per training image, with the good images first.
 	// Good and Defective count the images in Scores. FalseCalls counts the good images that the model flags, and
@@ -31,7 +31,7 @@ type Validation struct {
 	// Contradicted lists the images that may be labelled wrongly, the most doubtful first.
 	Contradicted []HeldOutScore
 	// AUROC is the area under the ROC curve of Scores, from 0 to 1. NearestAUROC is the same measure for the model
-	// without its classifier. Both are 0 if there are no bad images.
+	// without its defect head. Both are 0 if there are no bad images.
 	AUROC, NearestAUROC float64
 }
 
@@ -86,13 +86,13 @@ func (v Validation) PartsBy(calls func(score float64) bool) (counts models.HeldO
 // validate builds the cross-validation report for the training images.
 func (t *trainer) validate(s taught.Scorer, e evidence, good []int) Validation {
 	v := Validation{
-		Classifier: s.Classifier != nil,
+		DefectHead: s.DefectHead != nil,
 		Labelled:   t.labelled(),
 		Good:       len(good),
 		Defective:  len(t.defects),
 	}
-	ofGood := t.heldOut(e, s.Classifier, good)
-	ofDefects := t.heldOut(e, s.Classifier, t.defective())
+	ofGood := t.heldOut(e, s.DefectHead, good)
+	ofDefects := t.heldOut(e, s.DefectHead, t.defective())
 	for k, d := range ofGood {
 		v.Scores = append(v.Scores, HeldOutScore{
 			Name:  t.set.names[good[k]],

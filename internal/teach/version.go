@@ -189,7 +189,7 @@ func (m *Model) goldenSet(
 	tolerance := defaultTolerance()
 	tolerance.Score = widen(tolerance.Score, scoreError)
 	tolerance.Heatmap = widen(tolerance.Heatmap, heatmapError)
-	// A classifier gives arbitrary classes to weak detections, so its float and int8 variants could disagree and fail
+	// A defect head gives arbitrary classes to weak detections, so its float and int8 variants could disagree and fail
 	// the self-test. Record only detections that reach ProposedScore. The self-test still compares the heatmaps.
 	reportAt := 0.1
 	if len(m.Classes) > 0 {

@@ -159,7 +159,7 @@ def compare_speed(home, screws):
     """Prints the node's CPU time for a tray of twelve screws with both kinds of model, and returns their ratio."""
     taught, tested = split(screws, 0)
     sizes = {
-        "sorter": teach(home, "sorter", taught, "fine", "--classes"),
+        "classifier": teach(home, "classifier", taught, "fine", "--classes"),
         "surface": teach(home, "surface", {"good": taught["screw"], "bad": taught["hole"]}, "fine", "--align=none"),
     }
     # This node does not time the graphs, so leave the surface model only its faster graph.
@@ -167,7 +167,7 @@ def compare_speed(home, screws):
     (version / "model.int8.onnx").replace(version / "model.onnx")
     (version / "model.yaml").write_text(re.sub(r"(?m)^variants:\n.*\n", "", (version / "model.yaml").read_text()))
     for name, rules in {
-        "sorter": "sort: [{name: hole, number: 1}, {name: screw, number: 2, pass: true}]",
+        "classifier": "sort: [{name: hole, number: 1}, {name: screw, number: 2, pass: true}]",
         "surface": 'classes: {"*": {review_at: 0.5}}',
     }.items():
         (home / "recipes" / f"{name}.yaml").write_text(TRAY_RECIPE.format(name=name, rules=rules))
@@ -187,7 +187,7 @@ def compare_speed(home, screws):
     means = {name: sum(times[1:]) / len(times[1:]) for name, times in spent.items()}  # The first tray warms up.
     for name, mean in means.items():
         print(f"Twelve regions, {name} at {sizes[name]} px: {1000 * mean:.0f} ms of CPU time")
-    return means["sorter"] / means["surface"]
+    return means["classifier"] / means["surface"]
 
 
 def report(counts, jobs):

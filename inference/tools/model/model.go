@@ -24,7 +24,7 @@ type toolKeys struct {
 
 func parse(s recipe.Settings) inspection.Tool {
 	t := inspection.Tool{Checker: Checker{}, Model: s.Model()}
-	t.Classes, t.Sorter = s.Rules()
+	t.Classes, t.Classifier = s.Rules()
 	return t
 }
 

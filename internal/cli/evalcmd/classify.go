@@ -18,8 +18,8 @@ type classMetrics struct{ eval.Confusion }
 const noClass = "(none)"
 
 func evalClassification(ctx context.Context, a *cli.App, rec *recordedSet, run *evalRun) (metrics, error) {
-	if isSorter(run.labels) {
-		return evalSorter(ctx, a, rec, run)
+	if isClassifier(run.labels) {
+		return evalClassifier(ctx, a, rec, run)
 	}
 	truths := make([]string, len(run.set.Images))
 	predictions := make([]string, len(run.set.Images))

@@ -293,7 +293,7 @@ func (r *evalRun) checkClasses(labels []string) error {
 		switch {
 		case slices.Contains(labels, class):
 			classes = append(classes, class)
-		case r.set.Task == eval.Classify && isSorter(labels):
+		case r.set.Task == eval.Classify && isClassifier(labels):
 			classes = append(classes, class)
 			r.set.Notes = append(r.set.Notes, fmt.Sprintf(
 				"the model was taught no class named %s, so those images should be unsure, unless you renamed a class",

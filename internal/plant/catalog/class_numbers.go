@@ -15,8 +15,8 @@ type numberedClass struct {
 
 func numberedClasses(r *inspection.Recipe) (all []numberedClass) {
 	for _, name := range r.ModelTools() {
-		if t := r.Tool(name); t.Sorter != nil {
-			for _, class := range t.Sorter.Classes {
+		if t := r.Tool(name); t.Classifier != nil {
+			for _, class := range t.Classifier.Classes {
 				all = append(all, numberedClass{class, name, t.Model.Name})
 			}
 		}

@@ -15,11 +15,11 @@ const SamePlace = 0.5
 // SortedRegions returns the regions to which recipe r gives a class in the given view. A recipe that sorts the whole
 // image has the one region inspection.WholeImage.
 func SortedRegions(r *inspection.Recipe, view string) []inspection.Region {
-	if r.Sorter != nil {
+	if r.Classifier != nil {
 		return []inspection.Region{{Name: inspection.WholeImage}}
 	}
 	return slices.DeleteFunc(r.ToolRegions(view), func(g inspection.Region) bool {
-		return r.Tools[g.Tool].Sorter == nil
+		return r.Tools[g.Tool].Classifier == nil
 	})
 }
 
@@ -52,7 +52,7 @@ func ClassesOf(it inspection.TestItem, r *inspection.Recipe) map[string]inspecti
 	regions := SortedRegions(r, it.Frame.View)
 	for _, g := range regions {
 		if at := labelAt(it.Classes, g, regions); at >= 0 {
-			if class, known := r.Tool(g.Tool).Sorter.ByNumber(it.Classes[at].Number); known {
+			if class, known := r.Tool(g.Tool).Classifier.ByNumber(it.Classes[at].Number); known {
 				classes[g.Name] = class
 			}
 		}
@@ -89,8 +89,8 @@ func WithClasses(it inspection.TestItem, r *inspection.Recipe, numbers map[strin
 		if numbers[name] == 0 {
 			continue
 		}
-		sorter := r.Tool(g.Tool).Sorter
-		class, known := sorter.ByNumber(numbers[name])
+		classifier := r.Tool(g.Tool).Classifier
+		class, known := classifier.ByNumber(numbers[name])
 		if !known {
 			return it, fmt.Errorf("%w: region %s has no class with the number %d: add the class to the recipe first",
 				inspection.ErrInvalid, name, numbers[name])
@@ -100,7 +100,7 @@ func WithClasses(it inspection.TestItem, r *inspection.Recipe, numbers map[strin
 			Crop:   cropOf(g),
 			Number: class.Number,
 			Name:   class.Name,
-			Fails:  !sorter.MayPass(g, class.Name),
+			Fails:  !classifier.MayPass(g, class.Name),
 		})
 	}
 	slices.SortFunc(now.Classes, func(a, b inspection.ClassLabel) int { return cmp.Compare(a.Region, b.Region) })

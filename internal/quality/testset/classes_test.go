@@ -23,7 +23,7 @@ func seats() *inspection.Recipe {
 			{Name: "left", Tool: "kind", Polygon: inspection.Box{X2: 9, Y2: 9}.Polygon()},
 			{Name: "right", Tool: "kind", Polygon: inspection.Box{X1: 10, X2: 19, Y2: 9}.Polygon(), Demand: "screw"},
 		},
-		Tools: map[string]inspection.Tool{"kind": {Sorter: &inspection.Sorter{Classes: []inspection.SortClass{
+		Tools: map[string]inspection.Tool{"kind": {Classifier: &inspection.ClassifierRules{Classes: []inspection.SortClass{
 			{Name: "screw", Number: screw, Pass: true},
 			{Name: "plug", Number: plug, Pass: true},
 			{Name: "hole", Number: hole},
@@ -47,7 +47,7 @@ func TestLabelFollowsFromTheClassesWhenTheyAreGiven(t *testing.T) {
 
 		edited := seats()
 		edited.Regions[0].Name = "renamed"
-		edited.Tools["kind"].Sorter.Classes[2] = inspection.SortClass{Name: "bore", Number: hole, Pass: true}
+		edited.Tools["kind"].Classifier.Classes[2] = inspection.SortClass{Name: "bore", Number: hole, Pass: true}
 		edited.Regions = append(edited.Regions, inspection.Region{Name: "face", Tool: "surface"})
 		p.check(p.update(byEve, testset.Update{Recipe: edited, Classes: map[string]int{"right": screw}}, 3, 4))
 		p.wantItems(own, "good/", "defect/", "defect/", "undecided/", "defect/")

@@ -29,7 +29,7 @@ func (r result) learnedCrops() map[string][]learnedCrop {
 	}
 	learned := map[string][]learnedCrop{}
 	for tool, m := range r.taught {
-		classes := inspection.Sorter{Classes: m.Manifest.SortClasses()}
+		classes := inspection.ClassifierRules{Classes: m.Manifest.SortClasses()}
 		for _, im := range m.Manifest.Training.Images {
 			class, _ := classes.ByName(im.Class)
 			crop := learnedCrop{

@@ -21,10 +21,10 @@ const maxClassExamples = 100
 // classesOf returns the classes into which recipe r sorts with the named model, or nil if that is no classifier. Tools
 // that share the model may each list only some of its classes.
 func classesOf(r *inspection.Recipe, model string) []inspection.SortClass {
-	var all inspection.Sorter
+	var all inspection.ClassifierRules
 	for _, name := range r.ModelTools() {
-		if t := r.Tool(name); t.Sorter != nil && t.Model.Name == model {
-			for _, class := range t.Sorter.Classes {
+		if t := r.Tool(name); t.Classifier != nil && t.Model.Name == model {
+			for _, class := range t.Classifier.Classes {
 				if _, known := all.ByNumber(class.Number); !known {
 					all.Classes = append(all.Classes, class)
 				}
@@ -52,7 +52,7 @@ func showsFailingClass(it inspection.TestItem, r *inspection.Recipe) bool {
 	return testset.HasFailingClass(it) ||
 		slices.ContainsFunc(testset.SortedRegions(r, it.Frame.View), func(g inspection.Region) bool {
 			class, isLabelled := classes[g.Name]
-			return isLabelled && !r.Tool(g.Tool).Sorter.MayPass(g, class.Name)
+			return isLabelled && !r.Tool(g.Tool).Classifier.MayPass(g, class.Name)
 		})
 }
 
@@ -130,7 +130,7 @@ func classifyExamples(t *worker.TrainTask, items []inspection.TestItem) {
 	for _, g := range t.For.Regions {
 		regions[g.Name] = g
 	}
-	all := inspection.Sorter{Classes: t.Classes}
+	all := inspection.ClassifierRules{Classes: t.Classes}
 	var kept []worker.Example
 	for _, e := range t.New {
 		label := labels[e.Image][cmp.Or(e.Region, inspection.WholeImage)]
@@ -141,7 +141,7 @@ func classifyExamples(t *worker.TrainTask, items []inspection.TestItem) {
 				Region: e.Region,
 				Part:   e.Origin.Part,
 				Class:  class.Name,
-				Bad:    !t.For.Tool(g.Tool).Sorter.MayPass(g, label.Name),
+				Bad:    !t.For.Tool(g.Tool).Classifier.MayPass(g, label.Name),
 			}
 			kept = append(kept, e)
 		}

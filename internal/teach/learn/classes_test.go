@@ -11,7 +11,7 @@ import (
 )
 
 func TestBadPartIsNoExampleOfAPassingClass(t *testing.T) {
-	r := &inspection.Recipe{Sorter: &inspection.Sorter{Classes: []inspection.SortClass{
+	r := &inspection.Recipe{Classifier: &inspection.ClassifierRules{Classes: []inspection.SortClass{
 		{Name: "screw", Number: 1, Pass: true},
 		{Name: "hole", Number: 2},
 	}}}

@@ -17,7 +17,7 @@ const maxNotes = 20
 func (c *comparison) report(t worker.Trained, candidate calls) Report {
 	v := t.Draft.Validation
 	r := c.at(t.Draft, teach.ProposedScore, candidate)
-	r.Classifier = v.Classifier
+	r.Classifier = v.DefectHead
 	r.Classes = t.Draft.Classes
 	r.Threshold = t.Threshold
 	goodParts := c.plan.firstGoodScores(v)

@@ -38,7 +38,7 @@ func (c *comparison) threshold(d worker.Draft) float64 {
 	// Without enough production data, use the engineer's manual threshold (c.lifted) as a lower bound. That threshold
 	// is meaningless for a different model grade or a classifier, because their scores are on another scale. The
 	// same holds if the recipe states a share, which has then moved the scale already.
-	if c.line.stated == 0 && !s.fromLine && !c.regraded && !d.Validation.Classifier {
+	if c.line.stated == 0 && !s.fromLine && !c.regraded && !d.Validation.DefectHead {
 		limit = max(limit, c.lifted)
 	}
 	lowered := limit

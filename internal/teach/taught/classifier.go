@@ -1,93 +1,269 @@
 package taught
 
 import (
+	"context"
+	"fmt"
+	"math"
 	"slices"
 
-	"github.com/assay-vision/assay/models"
-	"github.com/assay-vision/assay/models/onnx"
+	"gonum.org/v1/gonum/blas/blas32"
+	"gonum.org/v1/gonum/floats"
+	"gonum.org/v1/gonum/mat"
+
+	"github.com/assay-vision/assay/inference/parallel"
 )
 
-// hiddenUnits is the width of a Network's hidden layer.
-const hiddenUnits = 32
+// Pooling is the way in which a Classifier combines the features of an image's patches.
+type Pooling string
 
-// Layer is a dense layer.
-type Layer struct {
-	Weights []float32 // Weights is a row-major matrix with one row per output and one column per input.
-	Bias    []float32 // Bias has one value per output.
+const (
+	// Anywhere takes the mean and the maximum over all patches, so it suits parts that move.
+	Anywhere Pooling = "anywhere"
+	// InPlace keeps all patches in their order. It tells left from right, and needs parts that lie still.
+	InPlace Pooling = "in place"
+)
+
+const (
+	// ridge is the regularisation of the regression, for a kernel whose blocks have a variance of 1.
+	ridge = 0.05
+	// minLead is how far the best class's score must be ahead of the second best for a clear answer.
+	minLead = 0.25
+	// A block is scaled as if it had at least this variance. Otherwise rounding errors, or a slight tint on
+	// grey parts, would be enlarged until they counted as much as a real difference.
+	minVariance       = 1e-3
+	minColourVariance = 0.05
+	// Cross-validation chooses between these two shares of the kernel for the colour.
+	lowColourShare  = 0.1
+	highColourShare = 0.5
+)
+
+// SortExample is one labelled image for FitClassifier.
+type SortExample struct {
+	Features []float32 // the output of the graph of Extractor.SortFeatures
+	Class    int       // counted from 0
+	Group    int       // Examples with the same Group, which is 0 or more, are held out together.
 }
 
-func (l Layer) inputs() int { return len(l.Weights) / len(l.Bias) }
+// HeldOutAnswer is the answer for an example from a Classifier that was fitted without the example's group.
+type HeldOutAnswer struct {
+	Best, Second int // the two classes with the highest scores
+	Lead         float64
+	// Novel is true if the image is unlike the examples of Best. Classifier.Calibrate sets this field.
+	Novel bool
+	// Stray is true if the image is so unlike the rest of its own class that similar images will stay unsure.
+	Stray bool
+}
 
-func (l Layer) row(output int) []float32 { return l.Weights[output*l.inputs():][:l.inputs()] }
+// IsClose reports whether the two best classes are too close for a clear answer.
+func (a HeldOutAnswer) IsClose() bool { return a.Lead <= minLead }
 
-// Network is a small neural network that rates how likely an image patch is to be defective. It takes the patch's
-// features, has one hidden ReLU layer, and outputs a logit.
-type Network struct{ Hidden, Output Layer }
-
-// Classifier is the component of a model that is trained on known defects. It has one network per cross-validation
-// fold.
-//
-// An image's score is the mean of the networks' whole-image scores. The networks must not be averaged patch by patch:
-// they peak at different patches, so the scores would come out too low for the threshold.
+// Classifier is a taught classifier: a ridge regression on the backbone's features, with tests for "unsure" (ADR 0153).
 type Classifier struct {
-	Networks []Network
-	// Gain, Zero and Floor control how a patch's logit raises its anomaly distance d:
-	//
-	//	max(d + Gain*max(logit-Zero, 0), Floor*(d + Colour*discolouration))
-	Gain, Zero, Floor float64
-	// Colour is the extra weight of a patch's discolouration, which is the share of d that is due to its colour. Without
-	// it, a discoloured part would stay below the higher threshold of a model with a classifier.
-	Colour float64
+	Extractor Extractor
+	regression
+
+	classes   int
+	examples  []SortExample
+	mean      []float32 // mean is the mean of the examples' features.
+	variances []float64 // variances has the mean squared distance from that mean for each block.
+	tests     []noveltyTest
 }
 
-// Distance rates how anomalous an image patch is. It starts from the distance to the nearest good patch, and adds a
-// penalty based on the classifier's logit. The penalty is never negative, so the classifier cannot hide an unfamiliar
-// defect.
-//
-// Adding a classifier raises the model's threshold. To keep unfamiliar defects detectable, the result is at least
-// c.Floor * nearest.
-func (c Classifier) Distance(nearest, discolouration, logit float64) float64 {
-	return max(nearest+c.Gain*max(logit-c.Zero, 0), c.Floor*(nearest+c.Colour*discolouration))
+// regression is a ridge regression in its dual form, to targets of 1 for an example's class and 0 for the others.
+type regression struct {
+	Pooling      Pooling
+	HeldOut      []HeldOutAnswer // one for each example
+	colourShare  float64
+	coefficients *mat.Dense // one row for each example, and one column for each class
+	squaredError float64    // the total over the held-out scores
 }
 
-// classify adds the graph nodes that compute Classifier.Distance. The tensors `nearest` and discolouration have the
-// shape [n, 1, patches], and the result has the shape [n, networks, patches]. If c.Colour is 0, discolouration is "".
-func (b *builder) classify(c Classifier, nearest, discolouration, features string) string {
-	gross := nearest
-	if discolouration != "" {
-		gross = b.op("Add", nearest, b.op("Mul", discolouration, b.scalar(c.Colour)))
+// FitClassifier fits a regression for each pooling and share of colour, and keeps the regression with the least error in
+// cross-validation. Each class needs examples in two groups or more. Call Calibrate before Graph.
+func FitClassifier(ctx context.Context, e Extractor, classes int, examples []SortExample) (*Classifier, error) {
+	l := e.sortLayout()
+	n := len(examples)
+	s := &Classifier{Extractor: e, classes: classes, examples: examples, mean: make([]float32, l.length())}
+	for _, x := range examples {
+		blas32.Axpy(1/float32(n), vector(x.Features), vector(s.mean))
 	}
-	term := b.op("Mul", b.op("Relu", b.op("Sub", b.logits(features, c.Networks), b.scalar(c.Zero))), b.scalar(c.Gain))
-	return b.op("Max", b.op("Add", nearest, term), b.op("Mul", gross, b.scalar(c.Floor)))
-}
-
-// Logits returns a graph that runs the networks on features of shape [n, 1, patches, width]. Its TensorOutput has the
-// shape [n, 1, networks, patches].
-func Logits(patches int, networks []Network) ([]byte, error) {
-	b := &builder{}
-	width := networks[0].Hidden.inputs()
-	x := b.reshape(b.input(floatInput, models.Float32, -1, 1, patches, width), -1, patches, width)
-	b.output(TensorOutput, b.logits(x, networks), -1, 1, len(networks), patches)
-	return onnx.Extend(onnx.Empty("logits"), b.Extension)
-}
-
-// logits adds ONNX nodes that apply each of the networks to x. The input has the shape [n, patches, width], and the
-// result [n, networks, patches]. The networks run side by side as one wide network, with a block-diagonal output layer.
-func (b *builder) logits(x string, networks []Network) string {
-	var hidden, output Layer
-	for i, n := range networks {
-		hidden.Weights = append(hidden.Weights, n.Hidden.Weights...)
-		hidden.Bias = append(hidden.Bias, n.Hidden.Bias...)
-		before := make([]float32, i*hiddenUnits)
-		after := make([]float32, (len(networks)-1-i)*hiddenUnits)
-		output.Weights = slices.Concat(output.Weights, before, n.Output.Weights, after)
-		output.Bias = append(output.Bias, n.Output.Bias...)
+	var grams []*mat.SymDense
+	for _, b := range l.blocks {
+		gram, err := s.gram(ctx, b)
+		if err != nil {
+			return nil, err
+		}
+		least := minVariance
+		if b.isColour {
+			least = minColourVariance
+		}
+		if b.pooling == InPlace {
+			least *= math.Sqrt(float64(e.Size.Patches())) // A real difference may cover only a few of the patches.
+		}
+		grams = append(grams, gram)
+		s.variances = append(s.variances, max(gram.Trace()/float64(n), least))
 	}
-	return b.transpose(b.dense(b.op("Relu", b.dense(x, hidden)), output), 0, 2, 1)
+	for _, share := range []float64{lowColourShare, highColourShare} {
+		best := Classifier{examples: examples}
+		for _, pooling := range []Pooling{Anywhere, InPlace} {
+			r, err := s.regress(grams, pooling, share)
+			if err != nil {
+				return nil, fmt.Errorf("fit the classifier: %w", err)
+			}
+			if best.HeldOut == nil || r.squaredError < best.squaredError {
+				best.regression = r
+			}
+		}
+		// Colour changes with the light, so it gets the high share only if that gives more right answers.
+		if s.HeldOut == nil || best.Loss() < s.Loss() {
+			s.regression = best.regression
+		}
+	}
+	return s, nil
 }
 
-// dense applies a layer to the last axis of x.
-func (b *builder) dense(x string, l Layer) string {
-	weights := b.floats(transposed(l.Weights, l.inputs()), l.inputs(), len(l.Bias))
-	return b.op("Add", b.op("MatMul", x, weights), b.floats(l.Bias, len(l.Bias)))
+// gram returns the dot products of all pairs of centred examples within one block.
+func (s *Classifier) gram(ctx context.Context, b block) (*mat.SymDense, error) {
+	const chunk = 1024 // Short stretches stay in the cache, and keep the float32 sums accurate.
+	gram := mat.NewSymDense(len(s.examples), nil)
+	rows := make([][]float32, len(s.examples))
+	for from := b.from; from < b.to && ctx.Err() == nil; from += chunk {
+		for i := range rows {
+			rows[i] = s.centred(i, from, min(from+chunk, b.to))
+		}
+		parallel.For(len(rows), func(k int) {
+			for i := k; i < len(rows); i++ {
+				gram.SetSym(k, i, gram.At(k, i)+float64(dot(rows[i], rows[k])))
+			}
+		})
+	}
+	return gram, ctx.Err()
+}
+
+// centred returns a copy of a stretch of an example's features, minus their mean.
+func (s *Classifier) centred(example, from, to int) []float32 {
+	x := slices.Clone(s.examples[example].Features[from:to])
+	blas32.Axpy(-1, vector(s.mean[from:to]), vector(x))
+	return x
+}
+
+// blockWeights returns the factor of each block's dot product in the kernel. It is 0 for the other pooling's blocks.
+func (s *Classifier) blockWeights(pooling Pooling, colourShare float64) []float64 {
+	blocks := s.Extractor.sortLayout().blocks
+	shares := map[bool]float64{true: colourShare, false: 1 - colourShare}
+	counts := map[bool]float64{}
+	for _, b := range blocks {
+		if b.pooling == pooling {
+			counts[b.isColour]++
+		}
+	}
+	weights := make([]float64, len(blocks))
+	for i, b := range blocks {
+		if b.pooling == pooling {
+			weights[i] = shares[b.isColour] / counts[b.isColour] / s.variances[i]
+		}
+	}
+	return weights
+}
+
+// regress fits one regression, and cross-validates it without fitting again. If A is the inverse of the regularised
+// kernel, the held-out residuals of a group G are inverse(A[G,G]) times the coefficients of G (An et al. 2007).
+func (s *Classifier) regress(grams []*mat.SymDense, pooling Pooling, colourShare float64) (regression, error) {
+	n := len(s.examples)
+	r := regression{Pooling: pooling, HeldOut: make([]HeldOutAnswer, n), colourShare: colourShare}
+	kernel := mat.NewSymDense(n, slices.Repeat([]float64{1}, n*n)) // The constant 1 gives each class a bias.
+	for i, weight := range s.blockWeights(pooling, colourShare) {
+		floats.AddScaled(kernel.RawSymmetric().Data, weight, grams[i].RawSymmetric().Data)
+	}
+	targets := mat.NewDense(n, s.classes, nil)
+	groups := map[int][]int{}
+	for i, x := range s.examples {
+		kernel.SetSym(i, i, kernel.At(i, i)+ridge)
+		targets.Set(i, x.Class, 1)
+		groups[x.Group] = append(groups[x.Group], i)
+	}
+	var inverse mat.Dense
+	if err := inverse.Inverse(kernel); err != nil {
+		return r, err
+	}
+	r.coefficients = &mat.Dense{}
+	r.coefficients.Mul(&inverse, targets)
+	squares := make([]float64, n)
+	for _, group := range groups {
+		var residuals mat.Dense
+		err := residuals.Solve(submatrix(&inverse, group, group), submatrix(r.coefficients, group, Indices(s.classes)))
+		if err != nil {
+			return r, err
+		}
+		for k, i := range group {
+			scores := make([]float64, s.classes)
+			for c, target := range targets.RawRowView(i) {
+				scores[c] = min(max(target-residuals.At(k, c), 0), 1)
+				squares[i] += (scores[c] - target) * (scores[c] - target)
+			}
+			order := make([]int, s.classes)
+			floats.ArgsortStable(scores, order)
+			last := s.classes - 1
+			r.HeldOut[i] = HeldOutAnswer{Best: order[last], Second: order[last-1], Lead: scores[last] - scores[last-1]}
+		}
+	}
+	r.squaredError = floats.Sum(squares)
+	return r, nil
+}
+
+func submatrix(m *mat.Dense, rows, columns []int) *mat.Dense {
+	var values []float64
+	for _, row := range rows {
+		values = append(values, pick(m.RawRowView(row), columns)...)
+	}
+	return mat.NewDense(len(rows), len(columns), values)
+}
+
+// linear returns the regression as a dense layer on the centred features from `from` to `to`, with one row of weights
+// for each class.
+func (s *Classifier) linear(from, to int) (weights, bias []float32) {
+	weights = make([]float32, s.classes*(to-from))
+	bias = make([]float32, s.classes)
+	factors := s.featureWeights(s.Pooling, s.colourShare)[from:to]
+	for i := range s.examples {
+		x := multiply(s.centred(i, from, to), factors)
+		for c, coefficient := range s.coefficients.RawRowView(i) {
+			blas32.Axpy(float32(coefficient), vector(x), vector(weights[c*len(x):][:len(x)]))
+			bias[c] += float32(coefficient)
+		}
+	}
+	return weights, bias
+}
+
+// featureWeights is like blockWeights, with one entry for each feature.
+func (s *Classifier) featureWeights(pooling Pooling, colourShare float64) (all []float32) {
+	weights := s.blockWeights(pooling, colourShare)
+	for i, b := range s.Extractor.sortLayout().blocks {
+		all = append(all, slices.Repeat([]float32{float32(weights[i])}, b.to-b.from)...)
+	}
+	return all
+}
+
+// Loss counts the held-out examples without a clear and right answer. A clear but wrong answer counts as 3.
+func (s *Classifier) Loss() (loss float64) {
+	for i, a := range s.HeldOut {
+		if a.IsClose() {
+			loss++
+		} else if a.Best != s.examples[i].Class {
+			loss += 3
+		}
+	}
+	return loss
+}
+
+func vector(x []float32) blas32.Vector { return blas32.Vector{N: len(x), Inc: 1, Data: x} }
+
+func dot(a, b []float32) float32 { return blas32.Implementation().Sdot(len(a), a, 1, b, 1) }
+
+// multiply multiplies each element of x by its factor, in place, and returns x.
+func multiply(x, factors []float32) []float32 {
+	for i := range x {
+		x[i] *= factors[i]
+	}
+	return x
 }

@@ -129,9 +129,9 @@ func (e Extractor) colourInput(b *builder) (lifted string, bypass []onnx.Tensor)
 }
 
 // discolouration adds a second search for the features x, without colour. It returns how much larger their term with
-// colour is, in the shape [n, 1, patches]. The result is "" unless the scorer's classifier needs it.
+// colour is, in the shape [n, 1, patches]. The result is "" unless the scorer's defect head needs it.
 func (e Extractor) discolouration(b *builder, s Scorer, x, term string) string {
-	if s.Classifier == nil || s.Classifier.Colour == 0 {
+	if s.DefectHead == nil || s.DefectHead.Colour == 0 {
 		return ""
 	}
 	return b.reshape(b.op("Sub", term, e.term(b, s, e.BankMaps()[0], x, "")), -1, 1, e.Size.Patches())

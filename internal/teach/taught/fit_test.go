@@ -69,7 +69,7 @@ func TestASmallDefectIsLearnedWithoutABox(t *testing.T) {
 	}
 }
 
-// learn trains a classifier on the labelled groups of patches in bags, and returns its outputs as logits[image][patch].
+// learn trains a defect head on the labelled groups of patches in bags, and returns its outputs as logits[image][patch].
 func learn(s Samples, bags []Bag, nearest [][]float64) (logits [][]float64) {
 	l := NewLearner(s, bags, 0)
 	x := make([]float32, len(s.mean))

@@ -61,7 +61,7 @@ type Extractor struct {
 	// Int8 runs feature extraction and the nearest-neighbour search in 8-bit integers. The features then differ
 	// slightly, and must not be compared with features from a float extractor.
 	Int8 bool
-	// Labelled makes the extractor also compute the feature maps that a classifier needs (see LabelMaps).
+	// Labelled makes the extractor also compute the feature maps that a defect head needs (see LabelMaps).
 	Labelled bool
 	// Selects runs only the least familiar patches through DINOv2's late layers. It needs DINO. It excludes Labelled,
 	// because a known defect may look familiar.
@@ -102,16 +102,16 @@ func (e Extractor) BankMaps() []int {
 	return []int{0}
 }
 
-// LabelMaps returns the indices of the feature maps that form the classifier's input.
+// LabelMaps returns the indices of the feature maps that form the defect head's input.
 func (e Extractor) LabelMaps() []int { return Indices(len(e.Widths()))[1:] }
 
 // Scorer is the learned component of a model. It scores each image patch by a weighted sum of its distances to the good
-// patches in each Bank. The optional Classifier can raise that score.
+// patches in each Bank. The optional DefectHead can raise that score.
 type Scorer struct {
 	// Banks contains the memory banks of good patches. There is one bank per feature map, in the order of
 	// Extractor.BankMaps, or one per feature map and grid cell if Extractor.Cells is set.
 	Banks      []Bank
-	Classifier *Classifier // may be nil
+	DefectHead *DefectHead // may be nil
 	Threshold  float64     // the distance that maps to a score of 0.5
 	// LateRatio estimates the late term of a patch that Extractor.Selects has dropped, as a multiple of its early term.
 	LateRatio float64
@@ -122,7 +122,7 @@ type Scorer struct {
 }
 
 // ReadsLabelMaps reports whether the scorer needs the extra features that Extractor.Labelled enables.
-func (s Scorer) ReadsLabelMaps() bool { return s.Classifier != nil || len(s.Classes) > 0 }
+func (s Scorer) ReadsLabelMaps() bool { return s.DefectHead != nil || len(s.Classes) > 0 }
 
 // Bank contains the feature vectors of good image patches, against which new patches are compared. Let d be a new
 // patch's cosine distance to the nearest stored patch. The bank adds Weight * max(d-Offset, 0) to that patch's anomaly
@@ -239,7 +239,7 @@ func (e Extractor) Graph(s Scorer) ([]byte, error) {
 	if e.Labelled {
 		joined = b.opWith("Concat", attrs{"axis": 2}, labelMaps...)
 	}
-	if c := s.Classifier; c != nil {
+	if c := s.DefectHead; c != nil {
 		distance = b.classify(*c, b.reshape(distance, -1, 1, e.Size.Patches()), discolouration, joined)
 	}
 	b.Nodes = append(b.Nodes, onnx.Node{
@@ -251,7 +251,7 @@ func (e Extractor) Graph(s Scorer) ([]byte, error) {
 		return b.op("Div", d, b.op("Add", d, b.scalar(s.Threshold)))
 	}
 	worst := b.reduce("ReduceMean", "worst")
-	if s.Classifier != nil {
+	if s.DefectHead != nil {
 		worst = b.reduce("ReduceMean", worst)
 		distance = b.reduce("ReduceMean", b.transpose(distance, 0, 2, 1))
 	}
@@ -276,7 +276,7 @@ func (e Extractor) Graph(s Scorer) ([]byte, error) {
 }
 
 // distances adds the backbone and the search of the memory banks. It returns each patch's anomaly distance, of the
-// shape [n, patches], its discolouration, and the feature maps that a classifier reads if e.Labelled is set.
+// shape [n, patches], its discolouration, and the feature maps that a defect head reads if e.Labelled is set.
 func (e Extractor) distances(
 	b *builder,
 	s Scorer,

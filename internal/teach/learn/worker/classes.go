@@ -17,8 +17,8 @@ type Sorted struct {
 	Confused [][2]string       // the pairs of classes that cannot be told apart
 }
 
-// trainSorter teaches a classifier for t.Classes from t.New.
-func (t *TrainTask) trainSorter(ctx context.Context, cfg teach.Config, images Source) (out Trained, _ error) {
+// trainClassifier teaches a classifier for t.Classes from t.New.
+func (t *TrainTask) trainClassifier(ctx context.Context, cfg teach.Config, images Source) (out Trained, _ error) {
 	req := teach.SortRequest{
 		Classes:     t.Classes,
 		Grade:       t.Grade,
@@ -40,7 +40,7 @@ func (t *TrainTask) trainSorter(ctx context.Context, cfg teach.Config, images So
 			},
 		})
 	}
-	m, err := teach.TrainSorter(ctx, cfg, req)
+	m, err := teach.TrainClassifier(ctx, cfg, req)
 	if err != nil {
 		return out, err
 	}

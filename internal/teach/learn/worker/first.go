@@ -214,7 +214,7 @@ func (t *TrainTask) report(m *teach.Model, set trainingSet) (images []ScreenedIm
 	r.HeldOut = m.Validation.Parts()
 	r.Selected = t.markMisjudged(images)
 	r.Boxes = m.Boxes()
-	r.Classifier = m.Validation.Classifier
+	r.Classifier = m.Validation.DefectHead
 	r.Choice = m.Choice
 	r.Rise = m.Rise
 	return images, r

@@ -236,7 +236,7 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 	t.cuts = &cutState{cache: cfg.Cache, cutters: map[string]*teach.Cutter{}}
 	defer t.cuts.close()
 	if t.Classes != nil {
-		return t.trainSorter(ctx, cfg, images)
+		return t.trainClassifier(ctx, cfg, images)
 	}
 	set := t.addImages(ctx, cfg, &req, images)
 	if t.BaseFiles == nil {

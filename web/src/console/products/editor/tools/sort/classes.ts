@@ -55,7 +55,7 @@ export function sortedRegions(recipe: Recipe, view: string): SortedRegion[] {
   })
 }
 
-/** Mirrors inspection.Sorter.MayPass. */
+/** Mirrors inspection.ClassifierRules.MayPass. */
 export const mayPass = ({ demand }: SortedRegion, { name, pass = false }: SortClass) =>
   demand ? demand === name : pass
 

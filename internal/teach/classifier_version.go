@@ -24,11 +24,11 @@ const ExamplesFolder = "examples"
 func (m *SortModel) Version(
 	ctx context.Context, cfg Config, t models.Training, origins map[string]models.TrainingImage,
 ) (map[string][]byte, models.Training, error) {
-	graph, err := m.sorter.Graph()
+	graph, err := m.classifier.Graph()
 	if err != nil {
 		return nil, t, err
 	}
-	files := map[string][]byte{models.GraphFile: graph, models.ManifestFile: m.sorter.Manifest(m.Classes)}
+	files := map[string][]byte{models.GraphFile: graph, models.ManifestFile: m.classifier.Manifest(m.Classes)}
 	t.Images = nil
 	t.Confused = nil
 	for _, pair := range m.Confused {
@@ -147,7 +147,7 @@ func sortScores(
 func (m *SortModel) clearest(class string) (im *image.NRGBA) {
 	best := math.Inf(-1)
 	for i, x := range m.Examples {
-		lead := m.sorter.HeldOut[i].Lead
+		lead := m.classifier.HeldOut[i].Lead
 		if x.Nearest != class {
 			lead = -lead
 		}
@@ -171,7 +171,7 @@ func withFaintNoise(im *image.NRGBA, seed uint64) *image.NRGBA {
 	return &noisy
 }
 
-const sorterRecipeText = `# The recipe of a taught classifier. docs/reference/recipe.md explains each line.
+const classifierRecipeText = `# The recipe of a taught classifier. docs/reference/recipe.md explains each line.
 name: %[1]q
 model: %[1]q
 sort:
@@ -185,7 +185,7 @@ spot_check: ` + inspection.TaughtSpotCheck + "\n"
 
 // RecipeText returns the YAML of a first recipe, in which the named model sorts whole images.
 func (m *SortModel) RecipeText(name string) string {
-	return fmt.Sprintf(sorterRecipeText, name, m.SortYAML(), m.Budget)
+	return fmt.Sprintf(classifierRecipeText, name, m.SortYAML(), m.Budget)
 }
 
 // SortYAML returns the entries of a recipe's list "sort" for the model's classes.

@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// The limits of a Sorter's classes. The highest number fits a PLC's signed 16-bit integer.
+// The limits of a Classifier's classes. The highest number fits a PLC's signed 16-bit integer.
 const (
 	MinSortClasses = 2
 	MaxSortClasses = 20
 	MaxClassNumber = 32767
 )
 
-// The defect classes that a Sorter reports, besides the names of its own failing classes.
+// The defect classes that a Classifier reports, besides the names of its own failing classes.
 const (
 	// ClassUnsure is the answer if two classes are close, or if the image is unlike the examples of its class.
 	ClassUnsure = "unsure"
@@ -20,23 +20,23 @@ const (
 	ClassWrong = "wrong_class"
 )
 
-// The names of the values that a Sorter records for each region, whatever the verdict is.
+// The names of the values that a Classifier records for each region, whatever the verdict is.
 const (
 	ValueClass         = "class"          // the class's name, or ClassUnsure
 	ValueClassNumber   = "class_number"   // absent if the answer is unsure, so that a PLC gets no valid value
 	ValueDemandedClass = "demanded_class" // absent if the region demands no class
 )
 
-// WholeImage is the name of the region under which a recipe without tools records its Sorter's answer.
+// WholeImage is the name of the region under which a recipe without tools records its Classifier's answer.
 const WholeImage = "image"
 
-// Sorter contains a recipe's rules for a taught classifier, which gives each region exactly one class (ADR 0153).
-type Sorter struct {
+// ClassifierRules contains a recipe's rules for a taught classifier, which gives each region exactly one class (ADR 0153).
+type ClassifierRules struct {
 	Classes    []SortClass
 	FailUnsure bool // FailUnsure makes an unsure answer give FAIL instead of REVIEW.
 }
 
-// SortClass is one class of a Sorter.
+// SortClass is one class of a Classifier.
 type SortClass struct {
 	Name string
 	// Number identifies the class to the model and to a PLC, so that the name can change. It is at least 1.
@@ -62,7 +62,7 @@ func ValidClassName(name string) error {
 }
 
 // ByName returns the class with the given name, and false if there is none.
-func (s *Sorter) ByName(name string) (SortClass, bool) {
+func (s *ClassifierRules) ByName(name string) (SortClass, bool) {
 	for _, class := range s.Classes {
 		if class.Name == name {
 			return class, true
@@ -72,7 +72,7 @@ func (s *Sorter) ByName(name string) (SortClass, bool) {
 }
 
 // ByNumber returns the class with the given number, and false if there is none.
-func (s *Sorter) ByNumber(number int) (SortClass, bool) {
+func (s *ClassifierRules) ByNumber(number int) (SortClass, bool) {
 	for _, class := range s.Classes {
 		if class.Number == number {
 			return class, true
@@ -82,7 +82,7 @@ func (s *Sorter) ByNumber(number int) (SortClass, bool) {
 }
 
 // MayPass reports whether region g passes if it clearly shows the named class.
-func (s *Sorter) MayPass(g Region, name string) bool {
+func (s *ClassifierRules) MayPass(g Region, name string) bool {
 	class, known := s.ByName(name)
 	if g.Demand != "" {
 		return known && name == g.Demand
@@ -91,10 +91,10 @@ func (s *Sorter) MayPass(g Region, name string) bool {
 }
 
 // NumberNames implements Measurer.
-func (s *Sorter) NumberNames() []string { return []string{ValueClassNumber} }
+func (s *ClassifierRules) NumberNames() []string { return []string{ValueClassNumber} }
 
 // judge turns the model's answer for region g into values, and into a defect unless the region passes.
-func (s *Sorter) judge(g Region, answer SortAnswer) (result ToolResult) {
+func (s *ClassifierRules) judge(g Region, answer SortAnswer) (result ToolResult) {
 	if answer.Number == 0 {
 		return result
 	}
@@ -127,12 +127,12 @@ func (s *Sorter) judge(g Region, answer SortAnswer) (result ToolResult) {
 	return result
 }
 
-// sortWholeImage judges a frame for a recipe that has a Sorter and no tools.
+// sortWholeImage judges a frame for a recipe that has a Classifier and no tools.
 func (c *evaluation) sortWholeImage(o Observation) {
 	if c.facts == nil || !c.geometryValid {
 		return // The caller has already recorded why the image cannot be judged.
 	}
-	result := c.tool.Sorter.judge(Region{}, o.Sorted)
+	result := c.tool.Classifier.judge(Region{}, o.Sorted)
 	if result.isEmpty() {
 		c.refuse(ReasonModelOutput, "the model gave no class")
 		return
@@ -146,8 +146,8 @@ func (c *evaluation) sortWholeImage(o Observation) {
 	c.regions = []RegionResult{g}
 }
 
-// Class returns the class that a Sorter gave the region. An unsure answer has the name ClassUnsure and the number 0.
-// The name is empty if no Sorter judged the region.
+// Class returns the class that a Classifier gave the region. An unsure answer has the name ClassUnsure and the number 0.
+// The name is empty if no Classifier judged the region.
 func (g RegionResult) Class() (name string, number int) {
 	for _, v := range g.Values {
 		switch {

@@ -9,7 +9,7 @@ import (
 // UnsureAt is the score of the label "unsure" from which a taught classifier's answer is not clear.
 const UnsureAt = 0.5
 
-// Sorts reports whether the model is a taught classifier, which a recipe can only use through an inspection.Sorter.
+// Sorts reports whether the model is a taught classifier, which a recipe can only use through an inspection.ClassifierRules.
 func (m Manifest) Sorts() bool { return len(m.ClassNumbers) > 0 }
 
 // SortClasses returns the names and numbers with which a classifier was taught, or nil for any other model.

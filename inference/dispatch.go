@@ -12,22 +12,22 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// route sends all tiles or regions of one frame to the same copy of a model. If that copy is on an accelerator and
+// dispatcher sends all tiles or regions of one frame to the same copy of a model. If that copy is on an accelerator and
 // fails, the work fails over to the CPU.
-type route struct {
+type dispatcher struct {
 	model      *loadedModel
 	replica    *replica
 	failedOver atomic.Bool
 }
 
-// newRoute chooses the device that will run the model for a frame. The argument `following` describes the frame's
+// newDispatcher chooses the device that will run the model for a frame. The argument `following` describes the frame's
 // remaining tiles, if any.
-func (l *loadedModel) newRoute(opts TaskOptions, following schedule.Reservation[Session]) *route {
+func (l *loadedModel) newDispatcher(opts TaskOptions, following schedule.Reservation[Session]) *dispatcher {
 	if len(l.placement.Load().replicas) == 0 {
-		return &route{model: l, replica: l.cpu}
+		return &dispatcher{model: l, replica: l.cpu}
 	}
 	r, _ := l.chooseReplica(opts, following)
-	return &route{model: l, replica: r}
+	return &dispatcher{model: l, replica: r}
 }
 
 // chooseReplica picks the device for a frame, and returns the model's replica on that device. If the preferred device
@@ -97,33 +97,33 @@ func (r *replica) runReservation(p schedule.Reservation[Session]) *schedule.Rese
 	return &p
 }
 
-// reserve tells the scheduler about samples that will be passed to route.do later. Forecasts allow for these samples
+// reserve tells the scheduler about samples that will be passed to dispatcher.do later. Forecasts allow for these samples
 // until the returned function is called.
-func (t *route) reserve(p schedule.Reservation[Session]) (reserved *schedule.Reservation[Session], release func()) {
+func (t *dispatcher) reserve(p schedule.Reservation[Session]) (reserved *schedule.Reservation[Session], release func()) {
 	reserved = t.replica.runReservation(p)
 	return reserved, t.replica.device.batcher.Reserve(reserved)
 }
 
-// latestAdmission returns the last time at which a task could be queued on the route's device and still meet its
+// latestAdmission returns the last time at which a task could be queued on the dispatcher's device and still meet its
 // deadline. It returns false if the task has no deadline.
-func (t *route) latestAdmission(opts TaskOptions) (time.Time, bool) {
+func (t *dispatcher) latestAdmission(opts TaskOptions) (time.Time, bool) {
 	r := t.replica
 	return r.device.batcher.LatestAdmission(r.session, r.runOptions(opts))
 }
 
 // device returns the ID of the device that finished the frame.
-func (t *route) device() string {
+func (t *dispatcher) device() string {
 	if t.failedOver.Load() {
 		return CPU
 	}
 	return t.replica.device.ID
 }
 
-// do runs a task on the route's device, like Batcher.Do. opts.Reservation, if set, must come from reserve.
+// do runs a task on the dispatcher's device, like Batcher.Do. opts.Reservation, if set, must come from reserve.
 //
 // On an accelerator there are two stages. A CPU worker decodes the sample into a staging buffer, and then the device's
 // worker copies the buffers into a batch and runs it. This way decoding and inference do not block each other.
-func (t *route) do(ctx context.Context, opts TaskOptions, task Task) error {
+func (t *dispatcher) do(ctx context.Context, opts TaskOptions, task Task) error {
 	r := t.replica
 	opts.model = t.model.ref.Name
 	if r.device.isCPU() && opts.editor != nil {
@@ -162,7 +162,7 @@ func (t *route) do(ctx context.Context, opts TaskOptions, task Task) error {
 }
 
 // doAll is like do, but runs one or more tasks of a frame concurrently.
-func (t *route) doAll(ctx context.Context, tasks []queuedTask) {
+func (t *dispatcher) doAll(ctx context.Context, tasks []queuedTask) {
 	r := t.replica
 	if r.device.isCPU() && tasks[0].opts.editor == nil {
 		for i := range tasks {
@@ -187,7 +187,7 @@ func (t *route) doAll(ctx context.Context, tasks []queuedTask) {
 
 // runOrFailOver runs a preprocessed sample on the accelerator. If the accelerator fails or hangs, the sample is run
 // again on the CPU.
-func (t *route) runOrFailOver(ctx context.Context, opts TaskOptions, task Task, slots [][]byte) error {
+func (t *dispatcher) runOrFailOver(ctx context.Context, opts TaskOptions, task Task, slots [][]byte) error {
 	r := t.replica
 	var deviceErr error
 	if !t.failedOver.Load() {
@@ -240,7 +240,7 @@ func (r *replica) stagingBuffer() (buffer *[]byte, slots [][]byte) {
 
 // stage preprocesses a sample for an accelerator or a trial, by running task.Fill on a CPU worker. The tensors are
 // written to `slots`. Once stage has returned, no worker uses the task or the slots.
-func (t *route) stage(ctx context.Context, opts TaskOptions, task Task, slots [][]byte) error {
+func (t *dispatcher) stage(ctx context.Context, opts TaskOptions, task Task, slots [][]byte) error {
 	opts.Deadline, _ = t.latestAdmission(opts)
 	opts.Following = 0
 	opts.Reservation = nil

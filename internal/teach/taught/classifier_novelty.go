@@ -39,7 +39,7 @@ type noveltyTest struct {
 }
 
 // noveltyTests returns the tests before they are fitted. Each test finds something that the others can miss.
-func (s *Sorter) noveltyTests() []noveltyTest {
+func (s *Classifier) noveltyTests() []noveltyTest {
 	l := s.Extractor.sortLayout()
 	gains := s.featureWeights(Anywhere, 0)[2*colourBins : l.pooled]
 	for i, weight := range gains {
@@ -64,7 +64,7 @@ func (s *Sorter) noveltyTests() []noveltyTest {
 }
 
 // Calibrate fits the tests for images that are unlike their class's examples.
-func (s *Sorter) Calibrate(ctx context.Context) error {
+func (s *Classifier) Calibrate(ctx context.Context) error {
 	s.tests = s.noveltyTests()
 	for k := range s.tests {
 		t := &s.tests[k]

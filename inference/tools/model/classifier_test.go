@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	sorter = `model: m, sort: [{name: screw, number: 1, pass: true}, {name: 空孔, number: 7}], unsure: REVIEW`
+	classifier = `model: m, sort: [{name: screw, number: 1, pass: true}, {name: 空孔, number: 7}], unsure: REVIEW`
 	head   = `{name: r, budget: 1s, image: {size: [9, 9]}, plc_values: [{region: image, value: class_number}], `
-	whole  = head + sorter + `}`
-	inTool = head + `regions: [{name: image, tool: t, box: [0, 0, 5, 5]}], tools: {t: {` + sorter + `}}}`
+	whole  = head + classifier + `}`
+	inTool = head + `regions: [{name: image, tool: t, box: [0, 0, 5, 5]}], tools: {t: {` + classifier + `}}}`
 )
 
 func TestOnlyAClearAnswerForAnAllowedClassPasses(t *testing.T) {
@@ -68,7 +68,7 @@ func TestOnlyAClearAnswerForAnAllowedClassPasses(t *testing.T) {
 	}
 }
 
-func TestUnsafeSorterIsRefused(t *testing.T) {
+func TestUnsafeClassifierIsRefused(t *testing.T) {
 	for _, c := range []struct{ text, from, to, want string }{
 		{inTool, "REVIEW", "PASS", `"PASS" is not allowed`},
 		{inTool, "screw", "Unsure", "is reserved"},

@@ -58,9 +58,9 @@ func markedRequest(t *testing.T, each int, kinds ...string) (req SortRequest) {
 	return req
 }
 
-func trainSorter(t *testing.T, req SortRequest) (*SortModel, map[string][]byte) {
+func trainClassifier(t *testing.T, req SortRequest) (*SortModel, map[string][]byte) {
 	t.Helper()
-	m, err := TrainSorter(t.Context(), Config{}, req)
+	m, err := TrainClassifier(t.Context(), Config{}, req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +71,7 @@ func trainSorter(t *testing.T, req SortRequest) (*SortModel, map[string][]byte) 
 	return m, files
 }
 
-func TestSorterTellsColoursAndSidesApartAndIsUnsureOfTheRest(t *testing.T) {
+func TestClassifierTellsColoursAndSidesApartAndIsUnsureOfTheRest(t *testing.T) {
 	kinds := []string{"red left", "red right", "orange left"}
 	untaught := []string{"blue left", "black everywhere", "white everywhere"}
 	for _, backbone := range [][]byte{nil, taughttest.Backbone(t)} {
@@ -79,7 +79,7 @@ func TestSorterTellsColoursAndSidesApartAndIsUnsureOfTheRest(t *testing.T) {
 		req.Backbone = backbone
 		dark := asPNG(t, "lamp off", marked("black everywhere", 0))
 		req.Examples = append(req.Examples, Example{Name: dark.Name, Class: kinds[0], Image: dark.Image})
-		m, files := trainSorter(t, req)
+		m, files := trainClassifier(t, req)
 		if m.Size.Patches() != 64 || len(m.Confused) > 0 || len(m.Skipped) != 1 {
 			t.Errorf("%s: got %v, confused %v, skipped %v, want the smallest size without the dark image",
 				m.Grade, m.Size, m.Confused, m.Skipped)
@@ -88,7 +88,7 @@ func TestSorterTellsColoursAndSidesApartAndIsUnsureOfTheRest(t *testing.T) {
 		for _, kind := range slices.Concat(kinds, untaught) {
 			images = append(images, marked(kind, 99))
 		}
-		files[models.ManifestFile] = m.sorter.Manifest(m.Classes) // without the golden set, whose files are not loaded
+		files[models.ManifestFile] = m.classifier.Manifest(m.Classes) // without the golden set, whose files are not loaded
 		scores, err := sortScores(t.Context(), Config{}, files, images)
 		if err != nil {
 			t.Fatal(err)
@@ -102,20 +102,20 @@ func TestSorterTellsColoursAndSidesApartAndIsUnsureOfTheRest(t *testing.T) {
 	}
 }
 
-func TestSorterStaysUnsureOfAMisfiledKind(t *testing.T) {
+func TestClassifierStaysUnsureOfAMisfiledKind(t *testing.T) {
 	req := markedRequest(t, 6, "red left", "red right")
 	req.Side = taught.MinSide
 	misfiled := asPNG(t, "misfiled", marked("blue left", 0))
 	req.Examples = append(req.Examples, Example{Name: misfiled.Name, Class: "red left", Image: misfiled.Image})
-	m, files := trainSorter(t, req)
-	files[models.ManifestFile] = m.sorter.Manifest(m.Classes)
+	m, files := trainClassifier(t, req)
+	files[models.ManifestFile] = m.classifier.Manifest(m.Classes)
 	scores, err := sortScores(t.Context(), Config{}, files, []*image.NRGBA{marked("blue left", 1)})
 	if stray := m.Examples[12].Stray; err != nil || !stray || scores[0][2] < models.UnsureAt {
 		t.Errorf("got the scores %v, stray %v and error %v, want an unsure answer", scores, stray, err)
 	}
 }
 
-func TestSorterHoldsOutWholePartsAndNamesConfusedClasses(t *testing.T) {
+func TestClassifierHoldsOutWholePartsAndNamesConfusedClasses(t *testing.T) {
 	// The first two classes look the same. Each part has two nearly equal images, which would give each other away.
 	req := markedRequest(t, 0, "red", "red too", "blue")
 	req.Side = taught.MinSide
@@ -127,13 +127,13 @@ func TestSorterHoldsOutWholePartsAndNamesConfusedClasses(t *testing.T) {
 			Example{Name: im.Name, Class: kind, Image: im.Image, Part: fmt.Sprint(i / 2)},
 		)
 	}
-	m, _ := trainSorter(t, req)
+	m, _ := trainClassifier(t, req)
 	if !slices.Equal(m.Confused, [][2]string{{"red", "red too"}}) || len(m.Cell("blue", "blue")) != 12 {
 		t.Errorf("got the confused pairs %v and %d right blue parts", m.Confused, len(m.Cell("blue", "blue")))
 	}
 }
 
-func TestSorterNeedsThreeExamplesOfTwoParts(t *testing.T) {
+func TestClassifierNeedsThreeExamplesOfTwoParts(t *testing.T) {
 	onePart := markedRequest(t, 3, "red", "blue")
 	for i := range 3 {
 		onePart.Examples[i].Part = "A1"
@@ -143,19 +143,19 @@ func TestSorterNeedsThreeExamplesOfTwoParts(t *testing.T) {
 		"needs 3 usable examples": markedRequest(t, 2, "red", "blue"),
 		"from one image or part":  onePart,
 	} {
-		_, err := TrainSorter(t.Context(), Config{}, req)
+		_, err := TrainClassifier(t.Context(), Config{}, req)
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
 }
 
-func TestSorterSharesItsBackboneAndRunsOnlyUnderItsOwnRules(t *testing.T) {
+func TestClassifierSharesItsBackboneAndRunsOnlyUnderItsOwnRules(t *testing.T) {
 	req := markedRequest(t, 3, "red", "blue")
 	req.Backbone = taughttest.Backbone(t)
-	m, files := trainSorter(t, req)
+	m, files := trainClassifier(t, req)
 	bank := taught.Bank{Patches: make([]float32, 24), Weight: 1}
-	surface, err := m.sorter.Extractor.Graph(taught.Scorer{Banks: []taught.Bank{bank, bank}, Threshold: 1})
+	surface, err := m.classifier.Extractor.Graph(taught.Scorer{Banks: []taught.Bank{bank, bank}, Threshold: 1})
 	manifest, parseErr := models.ParseManifest(models.ManifestFile, files[models.ManifestFile])
 	if err := errors.Join(err, parseErr); err != nil {
 		t.Fatal(err)
@@ -169,7 +169,7 @@ func TestSorterSharesItsBackboneAndRunsOnlyUnderItsOwnRules(t *testing.T) {
 	}
 	sorting := func(name string, number int) *inspection.Recipe {
 		classes := []inspection.SortClass{{Name: name, Number: number}}
-		return &inspection.Recipe{Sorter: &inspection.Sorter{Classes: classes}}
+		return &inspection.Recipe{Classifier: &inspection.ClassifierRules{Classes: classes}}
 	}
 	for want, r := range map[string]*inspection.Recipe{
 		"<nil>":                   sorting("renamed", 10),

@@ -24,7 +24,7 @@ const (
 )
 
 const (
-	// Two sizes are equally accurate if their taught.Sorter.Loss differs by at most equalShare of the examples, or by
+	// Two sizes are equally accurate if their taught.Classifier.Loss differs by at most equalShare of the examples, or by
 	// at most equalLoss. So one wrong answer among twenty justifies a slower model, but one unsure answer does not.
 	equalShare = 0.03
 	equalLoss  = 2
@@ -49,7 +49,7 @@ type Example struct {
 	Load func() (inspection.Image, error)
 }
 
-// SortRequest contains the examples and options for TrainSorter.
+// SortRequest contains the examples and options for TrainClassifier.
 type SortRequest struct {
 	Classes  []inspection.SortClass
 	Examples []Example
@@ -88,12 +88,12 @@ type SortModel struct {
 	PartTime time.Duration // PartTime is the CPU time that the backbone takes for all regions of a part.
 	Budget   time.Duration // Budget is a value for the recipe's budget that allows for PartTime.
 
-	sorter *taught.Sorter
+	classifier *taught.Classifier
 }
 
-// TrainSorter teaches a classifier (ADR 0153). It chooses the pooling and the size by cross-validation, and takes the
+// TrainClassifier teaches a classifier (ADR 0153). It chooses the pooling and the size by cross-validation, and takes the
 // smallest size that is equally accurate. An error about the request or its examples wraps inspection.ErrInvalid.
-func TrainSorter(ctx context.Context, cfg Config, req SortRequest) (best *SortModel, err error) {
+func TrainClassifier(ctx context.Context, cfg Config, req SortRequest) (best *SortModel, err error) {
 	dino, err := req.validate(cfg.Cache)
 	if err != nil {
 		return nil, err
@@ -108,7 +108,7 @@ func TrainSorter(ctx context.Context, cfg Config, req SortRequest) (best *SortMo
 	for _, side := range req.sides() {
 		e := taught.Extractor{Size: taught.SizeFor(ratio, side), DINO: dino, Int8: dino != nil}
 		fits := len(req.Examples)*e.Size.Patches() <= maxSortPatches
-		if best != nil && (best.sorter.Loss() <= tolerance || !fits) {
+		if best != nil && (best.classifier.Loss() <= tolerance || !fits) {
 			break
 		}
 		if !fits {
@@ -122,11 +122,11 @@ func TrainSorter(ctx context.Context, cfg Config, req SortRequest) (best *SortMo
 		if err := m.fit(ctx, rt, cfg.Cache, e, req); err != nil {
 			return nil, err
 		}
-		if best == nil || m.sorter.Loss() < best.sorter.Loss()-tolerance {
+		if best == nil || m.classifier.Loss() < best.classifier.Loss()-tolerance {
 			best = m
 		}
 	}
-	if err := best.sorter.Calibrate(ctx); err != nil {
+	if err := best.classifier.Calibrate(ctx); err != nil {
 		return nil, err
 	}
 	best.summarize()
@@ -193,7 +193,7 @@ func (m *SortModel) fit(
 	}
 	m.PartTime = slices.Min(times) * time.Duration(max(req.RunsPerPart, 1))
 	m.Budget = max(defaultBudget, (2*m.PartTime + time.Second).Truncate(time.Second))
-	m.sorter, err = taught.FitSorter(ctx, e, len(m.Classes), examples)
+	m.classifier, err = taught.FitClassifier(ctx, e, len(m.Classes), examples)
 	return err
 }
 
@@ -212,9 +212,9 @@ func (m *SortModel) group(i int) int {
 
 // summarize copies the results of the cross-validation into m's exported fields.
 func (m *SortModel) summarize() {
-	m.Pooling = m.sorter.Pooling
+	m.Pooling = m.classifier.Pooling
 	rivals := map[[2]int]int{} // how often an example of the first class was taken for the second, or nearly so
-	for i, a := range m.sorter.HeldOut {
+	for i, a := range m.classifier.HeldOut {
 		x := &m.Examples[i]
 		x.Nearest = m.Classes[a.Best].Name
 		x.Answer = x.Nearest

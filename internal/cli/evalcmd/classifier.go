@@ -18,13 +18,13 @@ type sortMetrics struct {
 	right, wrong, unsure int
 }
 
-// isSorter reports whether a model's labels are those of a taught classifier.
-func isSorter(labels []string) bool {
+// isClassifier reports whether a model's labels are those of a taught classifier.
+func isClassifier(labels []string) bool {
 	return len(labels) > 0 && labels[len(labels)-1] == inspection.ClassUnsure
 }
 
-// evalSorter compares the recorded class of each region with the name of its image's folder.
-func evalSorter(ctx context.Context, a *cli.App, rec *recordedSet, run *evalRun) (metrics, error) {
+// evalClassifier compares the recorded class of each region with the name of its image's folder.
+func evalClassifier(ctx context.Context, a *cli.App, rec *recordedSet, run *evalRun) (metrics, error) {
 	answers := slices.Repeat([][]string{{""}}, len(run.set.Images))
 	err := eachResult(ctx, a, rec, run, func(image int, _ *assayv1.Result, j *assayv1.Judgement) error {
 		answers[image] = sortAnswers(j, run.set.Images[image].File)

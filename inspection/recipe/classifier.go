@@ -3,7 +3,7 @@ package recipe
 import "github.com/assay-vision/assay/inspection"
 
 // rules parses what a recipe or a tool does with its model's output. That is either "classes", or "sort" and "unsure".
-func (d *recipeParser) rules(o object) (map[string]inspection.ClassRule, *inspection.Sorter) {
+func (d *recipeParser) rules(o object) (map[string]inspection.ClassRule, *inspection.ClassifierRules) {
 	if !o.has("sort") {
 		if o.has("unsure") {
 			d.fail(o.at("unsure"), o.name("unsure"), "remove it", "it has no effect without sort")
@@ -13,7 +13,7 @@ func (d *recipeParser) rules(o object) (map[string]inspection.ClassRule, *inspec
 	if o.has("classes") {
 		d.fail(o.at("classes"), o.name("classes"), "keep one of the two", "sort is set as well")
 	}
-	s := &inspection.Sorter{FailUnsure: o.choice("unsure", "REVIEW", "FAIL") == "FAIL"}
+	s := &inspection.ClassifierRules{FailUnsure: o.choice("unsure", "REVIEW", "FAIL") == "FAIL"}
 	entries := Settings{d, o}.Mappings("sort", sortClassKeys{})
 	if n := len(entries); n < inspection.MinSortClasses || n > inspection.MaxSortClasses {
 		d.fail(o.at("sort"), o.name("sort"), "list each class as in {name: screw, number: 1, pass: true}",
@@ -44,10 +44,10 @@ func (d *recipeParser) rules(o object) (map[string]inspection.ClassRule, *inspec
 	return nil, s
 }
 
-// checkWholeImageSorter refuses the keys that a top-level "sort" would silently ignore.
-func (d *recipeParser) checkWholeImageSorter() {
+// checkWholeImageClassifier refuses the keys that a top-level "sort" would silently ignore.
+func (d *recipeParser) checkWholeImageClassifier() {
 	for _, key := range []string{"regions", "tiling"} {
-		if d.recipe.Sorter != nil && d.root.has(key) {
+		if d.recipe.Classifier != nil && d.root.has(key) {
 			d.fail(d.root.at(key), key, "remove it, or move model and sort into a tool that has regions",
 				"sort gives one answer for the whole image")
 		}
@@ -60,7 +60,7 @@ func (d *recipeParser) demand(o object, tool string) string {
 		return ""
 	}
 	name := o.text("demand")
-	s := d.recipe.Tools[tool].Sorter
+	s := d.recipe.Tools[tool].Classifier
 	if s == nil {
 		d.fail(o.at("demand"), o.name("demand"), "remove it", "the region has no tool with sort")
 		return ""

@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/models/onnx"
 )
 
-// SortOutput names the output of a Sorter's graph. Its shape is [n, classes+1], and the last score is for "unsure".
+// SortOutput names the output of a Classifier's graph. Its shape is [n, classes+1], and the last score is for "unsure".
 const SortOutput = "scores"
 
 // A patch's colour is spread over a square grid of Gaussian bins. The two colour values themselves would not do,
@@ -33,7 +33,7 @@ type block struct {
 	isColour bool
 }
 
-// sortLayout describes the feature vector from which a Sorter works. The blocks of Anywhere come first, then those of
+// sortLayout describes the feature vector from which a Classifier works. The blocks of Anywhere come first, then those of
 // InPlace, and then the exposure. Within each pooling, the colour comes first.
 type sortLayout struct {
 	blocks  []block
@@ -141,7 +141,7 @@ func (e Extractor) SortFeatures() ([]byte, error) {
 
 // Graph builds the complete model. Each test for "unsure" gives a ratio r that reaches 1 at the test's limit, and the
 // score for "unsure" is r / (1 + r) of the largest ratio.
-func (s *Sorter) Graph() ([]byte, error) {
+func (s *Classifier) Graph() ([]byte, error) {
 	e := s.Extractor
 	l := e.sortLayout()
 	b := &builder{}
@@ -211,7 +211,7 @@ func (t noveltyTest) ratio(b *builder, x, class string) string {
 	return b.op("Div", distance, b.op("Gather", b.floats(limits, classes, 1), class))
 }
 
-const sorterManifestText = `# A taught classifier. The class with the highest score counts if "unsure" scores below 0.5.
+const classifierManifestText = `# A taught classifier. The class with the highest score counts if "unsure" scores below 0.5.
 task: classify
 description: "Taught from %d examples, grade %s, pooled %s"
 license: "the backbone is %s, Apache-2.0"
@@ -229,7 +229,7 @@ class_numbers: [%s]
 `
 
 // Manifest returns the manifest for Graph. SortExample.Class is an index into classes.
-func (s *Sorter) Manifest(classes []inspection.SortClass) []byte {
+func (s *Classifier) Manifest(classes []inspection.SortClass) []byte {
 	grade, network := Standard, "EfficientNet-lite0"
 	if s.Extractor.DINO != nil {
 		grade, network = Fine, "DINOv2-small"
@@ -240,7 +240,7 @@ func (s *Sorter) Manifest(classes []inspection.SortClass) []byte {
 		numbers = append(numbers, strconv.Itoa(class.Number))
 	}
 	in := InputOf(s.Extractor.Size, models.DecodeFull)
-	return fmt.Appendf(nil, sorterManifestText, len(s.examples), grade, s.Pooling, network,
+	return fmt.Appendf(nil, classifierManifestText, len(s.examples), grade, s.Pooling, network,
 		in.Name, in.Layout, in.Type, in.Width, in.Height, in.Color, in.Resize, in.Interpolation,
 		strings.Join(labels, ", "), strings.Join(numbers, ", "))
 }
