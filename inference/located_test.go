@@ -195,9 +195,6 @@ func TestAPartOfAWrongLengthIsInspectedButNeverPasses(t *testing.T) {
 			if j.Facts.Misshapen != misshapen || strings.HasPrefix(j.Cause.Params["guard"], "SHAPE_") != misshapen {
 				t.Errorf("%s, %+v: got %+v and the parameters %v", name, c, j.Facts, j.Cause.Params)
 			}
-			if strings.Contains(j.Detail, "the part has a wrong length") != misshapen {
-				t.Errorf("%s, %+v: an older node would misread %q", name, c, j.Detail)
-			}
 			if j.Verdict != c.verdict || j.Source != c.source {
 				t.Errorf("%s, %+v: got %v by %v (%s)", name, c, j.Verdict, j.Source, j.Detail)
 			}

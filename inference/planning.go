@@ -310,12 +310,6 @@ func (e *Engine) cachedPlan(l *loadedModel, d *device) (plan.Plan, bool) {
 	if !ok {
 		return e.planner.Inherit(own, structure, d.isCPU() && e.editor.lineIsRunning())
 	}
-	// Assay 0.3.0 shared no plans, and it may have passed over the preferred variant by chance.
-	if _, shared := e.planner.Lookup(structure); !shared {
-		if preferred := l.preferredVariant(d); preferred == "" || preferred == p.Choice.Throughput.Variant {
-			e.planner.Share(p, structure)
-		}
-	}
 	return p, true
 }
 

@@ -300,8 +300,7 @@ func TestUnsharedAndIncompletePlansArePassedOn(t *testing.T) {
 		e.editor.newest.Store(nil)
 		wantPlan("an incomplete plan without a line", second, false)
 
-		e.planner.Share(p, e.planKey(first.ref.Digest, first, e.cpu)) // Assay 0.3.0 wrote only this file.
-		wantPlan("the version from before the upgrade", first, true)
+		e.planner.Share(p, e.planKey(first.source.Structure(), first, e.cpu))
 		wantPlan("the next version", second, true)
 	})
 }

@@ -153,7 +153,7 @@ func (r *Recipe) JudgeChallengePart(
 	proof := ""  // proof describes the first defect that matches the bad part's known defect.
 	seen := false
 	for _, f := range frames {
-		j := f.Primary().WithValues()
+		j := f.Primary()
 		calls := m.calls(j)
 		if len(calls) > 0 || len(j.Called()) == 0 {
 			verdict = Strictest(verdict, j.Verdict)

@@ -86,7 +86,7 @@ func heldDefects(js []Judgement, d Disposition) []Defect {
 	if d.Judgement < 0 || d.Judgement >= len(js) || js[d.Judgement].Kind != JudgementRejudge {
 		return nil
 	}
-	return js[d.Judgement].WithValues().Called()
+	return js[d.Judgement].Called()
 }
 
 func decidesHold(js []Judgement, defects []Defect, later []Disposition) bool {
@@ -133,7 +133,6 @@ func holdNeedsReview(js []Judgement, active []Disposition) bool {
 //   - an operator has seen it and decided on it (bulk and blind dispositions do not count), or
 //   - it was reported in production and still affects the verdict.
 func (r *Result) NewEvidence(j Judgement) (Judgement, bool) {
-	j = j.WithValues()
 	j.Kind = JudgementRejudge
 	if len(j.Called()) == 0 {
 		return j, !slices.ContainsFunc(r.Judgements, func(k Judgement) bool {
@@ -142,7 +141,7 @@ func (r *Result) NewEvidence(j Judgement) (Judgement, bool) {
 	}
 	var known []Defect
 	for i, k := range r.Judgements {
-		for _, d := range k.WithValues().Defects {
+		for _, d := range k.Defects {
 			if r.accountsFor(i, d) {
 				known = append(known, d)
 			}

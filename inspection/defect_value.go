@@ -26,28 +26,6 @@ func (d Defect) Kind() string {
 	return d.Class + " " + d.Region + "/" + d.Value.Name
 }
 
-// WithValues returns a copy of j in which each out-of-limits defect has its Value set. It is needed for results from
-// Assay 0.1.0, which did not record which measurement caused a defect. Each failed measurement is assigned to the next
-// defect with the same region and class. The receiver's defects are not modified.
-func (j Judgement) WithValues() Judgement {
-	lacksValue := func(d Defect) bool { return d.Value == nil && IsLimitClass(d.Class) }
-	if !slices.ContainsFunc(j.Called(), lacksValue) {
-		return j
-	}
-	j.Defects = slices.Clone(j.Defects)
-	for _, g := range j.Regions {
-		for _, v := range g.Values {
-			at := slices.IndexFunc(j.Defects, func(d Defect) bool {
-				return lacksValue(d) && d.Region == g.Name && d.Class == v.Fault()
-			})
-			if at >= 0 {
-				j.Defects[at].Value = new(v)
-			}
-		}
-	}
-	return j
-}
-
 // Characteristic identifies one thing that a recipe checks, such as the value "diameter" in the region "bore". An empty
 // Value stands for the region's defects that are not measurements, such as scratches.
 type Characteristic struct {

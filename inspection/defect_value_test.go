@@ -23,17 +23,6 @@ func judgeRing(t *testing.T, diameter, deviation float64, place inspection.Box) 
 	return inspection.Judgement{Verdict: got.Verdict, Source: got.Source, Defects: got.Defects, Regions: got.Regions}
 }
 
-// asInFirstRelease returns j as Assay 0.1.0 would have stored it: defects have no measured value, and their box is the
-// whole region.
-func asInFirstRelease(j inspection.Judgement) inspection.Judgement {
-	j.Defects = slices.Clone(j.Defects)
-	for i := range j.Defects {
-		j.Defects[i].Value = nil
-		j.Defects[i].Box = j.Regions[0].Box
-	}
-	return j
-}
-
 func decided(j inspection.Judgement, ds ...inspection.Disposition) inspection.Result {
 	r := inspection.Result{Judgements: []inspection.Judgement{j}, Dispositions: ds}
 	r.Effective = inspection.Effective(r.Judgements, nil, ds)
@@ -68,16 +57,13 @@ func TestClearingCountsOnlyForWhatWasShown(t *testing.T) {
 		cleared, replayed inspection.Judgement
 		want              string
 	}{
-		"the same dust":           {dust, dust, ""},
-		"an oversize beside it":   {dust, both, "diameter"},
-		"a burr on an oversize":   {judgeRing(t, 24.3, 0, whole), both, "deviation"},
-		"an old record":           {asInFirstRelease(dust), both, "diameter"},
-		"an old record of both":   {asInFirstRelease(both), both, ""},
-		"a replay by an old node": {dust, asInFirstRelease(both), "diameter"},
-		"another tool":            {dust, ofOtherTool, "deviation"},
-		"another place":           {judgeRing(t, 24, 0.8, speck), chip, "deviation"},
-		"nearly the same number":  {marginal, judgeRing(t, 24.061, 0, whole), ""},
-		"a far larger number":     {marginal, judgeRing(t, 24.3, 0, whole), "diameter"},
+		"the same dust":          {dust, dust, ""},
+		"an oversize beside it":  {dust, both, "diameter"},
+		"a burr on an oversize":  {judgeRing(t, 24.3, 0, whole), both, "deviation"},
+		"another tool":           {dust, ofOtherTool, "deviation"},
+		"another place":          {judgeRing(t, 24, 0.8, speck), chip, "deviation"},
+		"nearly the same number": {marginal, judgeRing(t, 24.061, 0, whole), ""},
+		"a far larger number":    {marginal, judgeRing(t, 24.3, 0, whole), "diameter"},
 	} {
 		r := decided(c.cleared, inspection.Disposition{Kind: inspection.JudgedGood})
 		j, isNew := r.NewEvidence(c.replayed)

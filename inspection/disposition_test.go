@@ -139,7 +139,7 @@ func TestAWrongLengthKeepsThePartsCalledDefects(t *testing.T) {
 	if j.CallsDefect() {
 		t.Error("a defect counts on a part that was not located")
 	}
-	j.Detail = "1 called; " + WrongLength
+	j.Facts = &ImageFacts{Misshapen: true}
 	r := Result{Judgements: []Judgement{j}, Effective: EffectiveVerdict{Verdict: Undetermined}}
 	if !r.State().HasFinding() || !NeedsReview(r.Judgements, nil, nil) {
 		t.Error("the defect does not wait for an operator")

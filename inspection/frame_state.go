@@ -2,7 +2,6 @@ package inspection
 
 import (
 	"slices"
-	"strings"
 )
 
 // Finding is a reason to suspect that a part is defective, such as a model's FAIL. Failure to inspect a frame is not a
@@ -102,14 +101,10 @@ func (j Judgement) judgesItsPart() bool {
 	return (j.Source == SourceModel || j.Source == SourceRule) && j.Kind.Counts() && !j.Frozen()
 }
 
-// WrongLength starts the message for a misshapen part in Judgement.Detail. Never change these words, because the nodes
-// and records of versions up to 0.3.0 lack ImageFacts.Misshapen, and identify such a part only by this text.
-const WrongLength = "the part has a wrong length"
-
 // Misshapen reports whether the part has a wrong length, area or outline. The part was still located and inspected, so
 // j's position and defects are valid even though j.Source is SourceRule.
 func (j Judgement) Misshapen() bool {
-	return j.Source == SourceRule && (j.Facts != nil && j.Facts.Misshapen || strings.Contains(j.Detail, WrongLength))
+	return j.Source == SourceRule && j.Facts != nil && j.Facts.Misshapen
 }
 
 // imageFaults lists the causes that spoil a whole image. A defect that is called in such an image is more likely an

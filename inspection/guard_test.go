@@ -14,7 +14,7 @@ func TestTheGuardIsADetailOfTheCause(t *testing.T) {
 	for want, o := range map[string]Observation{
 		"NOT_LOCATED map[]":                     {},
 		"NOT_LOCATED map[guard:LOCATE_FLIPPED]": {NotLocated: flipped},
-		"WRONG_SHAPE map[guard:SHAPE_TOO_LONG]": {Misshapen: GuardErrorf(GuardTooLong, WrongLength)},
+		"WRONG_SHAPE map[guard:SHAPE_TOO_LONG]": {Misshapen: GuardErrorf(GuardTooLong, "the part is too long")},
 	} {
 		o.Completed = true
 		o.Compared = true

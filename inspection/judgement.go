@@ -215,7 +215,7 @@ type Defect struct {
 	// overlap.
 	Polygon Polygon `json:"polygon,omitempty"`
 	// Value is the out-of-limits measurement of a ClassBelowLimit or ClassAboveLimit defect. Box then shows where it
-	// was measured. Records from version 0.1.0 lack this field; see Judgement.WithValues.
+	// was measured.
 	Value *Value `json:"value,omitempty"`
 }
 
@@ -238,7 +238,7 @@ type ImageFacts struct {
 	// Pose is the part's position and rotation. It is nil unless the recipe has a locator that found the part.
 	Pose *Pose `json:"pose,omitempty"`
 	// Misshapen is true if the located part has a wrong length, area or outline, even if the judgement reports another
-	// cause, such as a dark image. Versions up to 0.3.0 do not set this field, so call Judgement.Misshapen to read it.
+	// cause, such as a dark image.
 	Misshapen bool `json:"misshapen,omitempty"`
 }
 

@@ -1,6 +1,6 @@
 package inspection
 
-// Protocol is the version of the inter-node protocol, which covers gossip and calls. Nodes with the same value
-// interoperate, whichever version of Assay they run. Increment it for any incompatible change, and add a migration that
-// raises server.oldest_version.
-const Protocol = 1
+// Protocol is the version of the inter-node protocol, which covers gossip and calls. Nodes work together only if
+// they have the same value. Increment it with each minor version of Assay, and add a migration, so that nodes of two
+// minor versions share neither frames nor a database.
+const Protocol = 2

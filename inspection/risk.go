@@ -1,8 +1,8 @@
 package inspection
 
 // RiskReporter is a Checker that can warn when its settings could let a defective part pass. A risk blocks the release
-// of a changed recipe, and appears as a warning in the node's status. It is not a parse error, because recipes that
-// earlier versions of Assay accepted must still load.
+// of a changed recipe, and appears as a warning in the node's status. It is not a parse error, because a stored recipe
+// must still load, so that its line runs on.
 type RiskReporter interface {
 	// Risk returns a warning if the settings could let a defective part pass, and the zero Problem otherwise. The
 	// warning includes a remedy.

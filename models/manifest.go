@@ -110,7 +110,7 @@ type Input struct {
 	Sources []Source `yaml:"sources"`
 	// With `scaled`, a JPEG that is much larger than the input is decoded at a reduced size, which is faster. With
 	// `binned`, a located part that is at least four times as large as the input is cut out at a reduced size.
-	// Teaching writes `binned` for such a part, and Assay 0.3.0 refuses it. All inputs must use the same mode. Only
+	// Teaching writes `binned` for such a part. All inputs must use the same mode. Only
 	// `full` can be combined with `resize: none`, `reference` or `difference`.
 	// Values: `full`, `scaled`, `binned`. Default: `full`.
 	Decode Decode `yaml:"decode"`

@@ -76,8 +76,7 @@ func (d *manifestParser) parse(data []byte) *yaml.Node {
 		d.errorf("", "%d bytes, more than the %d that a manifest may have: is it a manifest?", len(data), maxManifest)
 		return nil
 	}
-	data = bytes.Replace(data, []byte(heldOutComment), []byte(heldOutKey), 1)
-	data = bytes.ReplaceAll(data, []byte(scoreComment), []byte(scoreKey))
+	data = commentedKey.ReplaceAll(data, []byte("$1$2"))
 	dec := yaml.NewDecoder(bytes.NewReader(data))
 	var doc, more yaml.Node
 	switch err := dec.Decode(&doc); {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"regexp"
 
 	"go.yaml.in/yaml/v3"
 
@@ -19,14 +20,9 @@ const MaxTrainingImages = 1500
 // proportion to that number.
 const maxTurns = 64
 
-// Assay 0.1.0 rejects unknown manifest keys, but must be able to load newer models during a rolling upgrade. So the new
-// keys held_out and held_out_score are written as special YAML comments, which ParseManifest turns back into keys.
-const (
-	heldOutKey     = "\n  held_out: {"
-	heldOutComment = "\n  #+ held_out: {"
-	scoreKey       = "\n      held_out_score: "
-	scoreComment   = "\n      #+ held_out_score: "
-)
+// commentedKey matches the keys held_out and held_out_score as Assay 0.4.0 wrote them, which is as YAML comments.
+// ParseManifest turns these comments back into keys.
+var commentedKey = regexp.MustCompile(`(?m)^( +)#\+ (held_out: \{|held_out_score: )`)
 
 // ColourUse says whether a taught model compares the colours of patches. It is empty for a model that was taught from
 // grey images or by Assay 0.3.0 or earlier, which does not compare them.
@@ -52,13 +48,12 @@ type Training struct {
 	// The number of rotation angles at which each image of a good part is used for training. Values: 0 to 64. Default:
 	// no rotated copies.
 	Turns int `yaml:"turns,omitempty"`
-	// Whether the graph compares colours. Learning gives the next version the same value. Assay 0.3.0 refuses this key,
-	// because it would learn a version without colour. Values: `compared`, `ignored`. Default: not compared.
+	// Whether the graph compares colours. Learning gives the next version the same value.
+	// Values: `compared`, `ignored`. Default: not compared.
 	Colour ColourUse `yaml:"colour,omitempty"`
 	// The highest number of bad parts detected in cross-validation, by this model version or any earlier version.
 	FoundHeldOut int `yaml:"found_held_out,omitempty"`
-	// The results of cross-validation, at the score threshold that was used in training. Assay writes `#+` before this
-	// key, so that Assay 0.1.0 ignores the line as a comment.
+	// The results of cross-validation, at the score threshold that was used in training.
 	HeldOut HeldOut `yaml:"held_out,omitempty,flow"`
 	// The pairs of classes that a taught classifier could not tell apart in cross-validation.
 	Confused [][]string `yaml:"confused,omitempty,flow"`
@@ -116,8 +111,7 @@ type TrainingImage struct {
 	// Whether this good image was added after the first version, or was taught because a model had flagged it. Such an
 	// image never raises the threshold.
 	Added bool `yaml:"added,omitempty"`
-	// The image's score in cross-validation. Assay writes `#+` before this key, so that earlier versions of Assay ignore
-	// the line as a comment. Values: 0 to 1. Default: unknown.
+	// The image's score in cross-validation. Values: 0 to 1. Default: unknown.
 	HeldOutScore float64 `yaml:"held_out_score,omitempty"`
 }
 
@@ -162,8 +156,7 @@ func WithTraining(manifest []byte, t Training) ([]byte, error) {
 	enc := yaml.NewEncoder(out)
 	enc.SetIndent(2)
 	err := errors.Join(enc.Encode(&doc), enc.Close())
-	text := bytes.ReplaceAll(out.Bytes(), []byte(scoreKey), []byte(scoreComment))
-	return bytes.Replace(text, []byte(heldOutKey), []byte(heldOutComment), 1), err
+	return out.Bytes(), err
 }
 
 // quotePlaceholders quotes each value in n that happens to equal Placeholder ("UNKNOWN"), such as an operator's name.

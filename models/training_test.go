@@ -1,12 +1,11 @@
 package models_test
 
 import (
+	"bytes"
 	"os"
 	"reflect"
 	"slices"
 	"testing"
-
-	"go.yaml.in/yaml/v3"
 
 	"github.com/assay-vision/assay/models"
 )
@@ -37,23 +36,22 @@ func TestTrainingSurvivesAnyOperatorName(t *testing.T) {
 	}
 }
 
-func TestHeldOutCountsAreACommentToTheFirstRelease(t *testing.T) {
-	text, err := os.ReadFile("steel/1/model.yaml")
+func TestHeldOutResultsAreReadFromKeysAndFromTheCommentsOfThePreviousRelease(t *testing.T) {
+	base, err := os.ReadFile("steel/1/model.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []models.HeldOut{{BadParts: 1000, Found: 1000, GoodParts: 1500, FalseCalls: 1000}, {}} {
-		if text, err = models.WithTraining(text, models.Training{HeldOut: want}); err != nil {
-			t.Fatal(err)
-		}
-		if got, err := models.ParseManifest("", text); err != nil || got.Training.HeldOut != want {
-			t.Errorf("got %+v, %v, want %+v", got.Training.HeldOut, err, want)
-		}
-		var plain struct {
-			Training map[string]any `yaml:"training"`
-		}
-		if err := yaml.Unmarshal(text, &plain); err != nil || len(plain.Training) != 1 {
-			t.Errorf("a YAML parser reads %v, %v, want only the key images", plain.Training, err)
+	want := models.Training{
+		HeldOut: models.HeldOut{BadParts: 10, Found: 9, GoodParts: 20, FalseCalls: 2},
+		Images:  []models.TrainingImage{{File: "a.png", HeldOutScore: 0.25}, {File: "b.png", HeldOutScore: 0.5}},
+	}
+	text, err := models.WithTraining(base, want)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range [][]byte{text, bytes.ReplaceAll(text, []byte(" held_out"), []byte(" #+ held_out"))} {
+		if got, err := models.ParseManifest("", text); err != nil || !reflect.DeepEqual(got.Training, want) {
+			t.Errorf("got %+v, %v from this manifest:\n%s", got.Training, err, text)
 		}
 	}
 }

@@ -24,3 +24,16 @@ lint:
 breaking:
   use:
     - FILE
+  # docs/reference/stability.md makes no promise for the engineer's calls, nor for the calls between nodes.
+  ignore:
+    - assay/rest # oasdiff checks the stable routes in this folder
+    - assay/v1/collections.proto
+    - assay/v1/drafts.proto
+    - assay/v1/holder.proto
+    - assay/v1/models.proto
+    - assay/v1/peer.proto
+    - assay/v1/products.proto
+    - assay/v1/recipes.proto
+    - assay/v1/replays.proto
+    - assay/v1/testsets.proto
+    - assay/v1/thresholds.proto

@@ -14,7 +14,7 @@ func FromJudgement(j inspection.Judgement) *assayv1.Judgement {
 		Reason:     string(j.Reason),
 		Detail:     j.Detail,
 		Cause:      FromProblem(j.Cause),
-		Defects:    MapSlice(j.WithValues().Defects, FromDefect),
+		Defects:    MapSlice(j.Defects, FromDefect),
 		ImageStats: FromImageStats(j.Facts),
 		Model:      FromModelRef(j.Model),
 		Recipe:     FromRecipeRef(j.Recipe),

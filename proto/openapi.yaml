@@ -14094,7 +14094,7 @@ components:
           nullable: true
         misshapen:
           type: boolean
-          description: The located part has a wrong length, area or outline. This is set even if the judgement reports another cause, such as a dark image. Nodes up to version 0.3.0 do not set it.
+          description: The located part has a wrong length, area or outline. This is set even if the judgement reports another cause, such as a dark image.
       description: Measurements of the decoded image.
       required:
         - width

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Keeps the promises of the releases in test/releases. See the README there.
 #
-#     releases.sh check      fails if the API or a migration of any release was broken
+#     releases.sh check      fails if a stable call or a migration of a recorded release was broken
 #     releases.sh record     writes what deploy/VERSION lacks, and adds to its API what has come since
 #     releases.sh recorded   fails unless deploy/VERSION is recorded as it is now
 set -euo pipefail
@@ -25,12 +25,14 @@ migrations() { sha256sum internal/store/migrations/*/*.sql; }
 check() {
   local release
   local remedy="Restore it, and add the new beside the old."
+  # The routes with which an engineer teaches, tests and releases a product may change.
+  local unstable='^/v1/(activations|collections|drafts|models|products|recipes/|replays|testsets|templates|try)'
   for release in test/releases/[0-9]*; do
     scripts/buf.sh breaking --against "$PWD/$release/grpc.binpb.gz" ||
       refuse "the gRPC API of ${release##*/} is broken. $remedy"
     gunzip <"$release/openapi.yaml.gz" >"$work/openapi.yaml"
     oasdiff breaking "$work/openapi.yaml" proto/openapi.yaml --fail-on WARN --format singleline \
-      --severity-levels test/releases/oasdiff-levels.txt ||
+      --severity-levels test/releases/oasdiff-levels.txt --unmatch-path "$unstable" ||
       refuse "the HTTP API of ${release##*/} is broken. $remedy"
     # A database that has run a migration never runs it again.
     sha256sum --check --quiet "$release/migrations.sha256" ||

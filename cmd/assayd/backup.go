@@ -58,7 +58,7 @@ func backupCommand(load func() (config.Config, error)) *cobra.Command {
 
 const restoreWarning = "The interlock refuses parts from before the restore, because they may have failed " +
 	"since the backup.\n" +
-	"Inspect them again, or free them with 'assay release'.\n\n" +
+	"Inspect them again, or free them with 'assay free'.\n\n" +
 	"Job orders, model versions, keys and accounts return to their state in the backup, so repeat any\n" +
 	"later changes and revocations.\n\n" +
 	"A camera may have moved since the backup. Tools that depend on a scale, a colour or grey levels\n" +

@@ -13,7 +13,7 @@ import (
 
 // ErrLength means that a part was located, but has a wrong length or shape, and so must not pass. The pose
 // returned with this error is valid, so inspection can continue and identify the defect, such as a broken leg.
-var ErrLength = errors.New(inspection.WrongLength)
+var ErrLength = errors.New("the part has a wrong length")
 
 // faintStep is the smallest difference in grey value that the guards treat as real. It is a fraction of the
 // contrast between the part and the background.

@@ -9,8 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// errShape is ErrLength for faults other than a long or short end. Its text starts like that of ErrLength, because
-// nodes up to version 0.3.0 recognise a misshapen part by those words.
+// errShape is ErrLength for faults other than a long or short end.
 var errShape = fmt.Errorf("%w or shape", ErrLength)
 
 func protrusionAt(p inspection.Point) error {

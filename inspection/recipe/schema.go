@@ -184,7 +184,7 @@ type referenceKeys struct {
 	LengthPx []float64 `yaml:"length_px"`
 	// Hide the belt from surface models. Everything beyond a small margin around each frame's silhouette gets the
 	// colour of that frame's background, unless it touches the part and has a sharp outline. Other tools see the
-	// original pixels. Teach the model again after a change. Assay 0.3.0 refuses this key.
+	// original pixels. Teach the model again after a change.
 	PaintBackground bool `yaml:"paint_background"`
 }
 

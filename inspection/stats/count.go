@@ -138,9 +138,7 @@ func Defects(r *inspection.Result) (all []Defect) {
 	for _, d := range truth.Defects(r) {
 		class, code := d.Named()
 		var failed inspection.Characteristic
-		// Note which measurement failed, except for results from Assay 0.1.0 (ValueDerived). Their defects were counted
-		// without a measurement, so naming one now would make a review update the wrong counter.
-		if (d.Value != nil || d.Class == inspection.ClassEdgeNotFound) && !d.ValueDerived && class == d.Class {
+		if (d.Value != nil || d.Class == inspection.ClassEdgeNotFound) && class == d.Class {
 			failed = d.Characteristic()
 		}
 		switch {

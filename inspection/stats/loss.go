@@ -25,8 +25,6 @@ const (
 	LossMixedParts  Loss = "mixed_parts"  // The frames may show different parts or products.
 	LossJudgedBad   Loss = "judged_bad"   // The part passed, but an operator judged it bad.
 	LossHeld        Loss = "held"         // The part passed, but an operator or a containment holds it.
-	// LossNotRecorded stands for the parts that a version before 0.3.0 has counted. It is never stored.
-	LossNotRecorded Loss = "not_recorded"
 )
 
 // These values select parts by an operator's decision when lost parts are listed. No part is counted under them.
@@ -110,7 +108,7 @@ func NamedLoss(r *inspection.Result) Loss {
 }
 
 func judgementLoss(j inspection.Judgement) Loss {
-	called := j.WithValues().Called() // The worst defect comes first.
+	called := j.Called() // The worst defect comes first.
 	switch {
 	case IsLate(j.Reason):
 		return LossLate
@@ -143,18 +141,4 @@ func RunLoss(run *trace.Run, overruled int64, ofFrames Loss) Loss {
 		return LossMixedParts
 	}
 	return LossHeld
-}
-
-// balanceLosses makes the groups of a report by reason add up to the lost parts. Nodes before 0.3.0 count parts but no
-// reasons, so the remainder becomes LossNotRecorded. During a rolling upgrade, such a node can also take a part out of
-// the lost parts and leave its reason counted. That excess is taken from the most frequent reasons.
-func (r *Report) balanceLosses() {
-	rest := r.Total.Parts.Lost()
-	slices.SortFunc(r.Groups, ByReason.compare)
-	for _, g := range slices.Backward(r.Groups) {
-		g.Lost = max(0, min(g.Lost, rest))
-		rest -= g.Lost
-	}
-	r.Groups = append(r.Groups, &Group{Key: Key{Reason: LossNotRecorded}, From: r.From, To: r.To, Lost: rest})
-	r.Groups = slices.DeleteFunc(r.Groups, func(g *Group) bool { return g.Lost <= 0 })
 }

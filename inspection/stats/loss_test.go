@@ -1,7 +1,6 @@
 package stats
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -43,30 +42,11 @@ func TestRunLossWithAMissingView(t *testing.T) {
 		{inspection.Pass, "", "missing_view:bottom"},
 		{inspection.Undetermined, "not_judged:SOURCE_GAP", "missing_view:bottom"},
 		{inspection.Fail, "defect:crack", "defect:crack"},
-		{inspection.Fail, "", ""}, // An older node has recorded the frame.
 	} {
 		run := trace.Run{Ordinal: 1, Closed: true}
 		run.Add(inspection.PartSpec{Views: []string{"top", "bottom"}}, "top", c.verdict)
 		if got := RunLoss(&run, 0, c.ofFrames); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
-		}
-	}
-}
-
-func TestReasonsAddUpBesideAnOlderNode(t *testing.T) {
-	for lost, want := range map[int64]string{9: "late 5, not_recorded 3, held 1, ", 4: "late 3, held 1, ", 0: ""} {
-		sums := Sums{Rows: []Sum{
-			{OnlyTotal: true, Parts: Parts{FirstRuns: 10, FirstPass: 10 - lost}},
-			{OnlyGroup: true, Key: Key{Reason: LossHeld}, Lost: 1},
-			{OnlyGroup: true, Key: Key{Reason: LossLate}, Lost: 5},
-			{OnlyGroup: true, Key: Key{Reason: LossJudgedBad}, Lost: -1},
-		}}
-		got := ""
-		for _, g := range (Calendar{}).Report(Query{By: ByReason}, sums, time.Time{}).Groups {
-			got += fmt.Sprintf("%s %d, ", g.Reason, g.Lost)
-		}
-		if got != want {
-			t.Errorf("%d lost parts: got %q, want %q", lost, got, want)
 		}
 	}
 }

@@ -229,7 +229,8 @@ func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
 		g.Lost += s.Lost
 	}
 	if q.By.IsReason() {
-		r.balanceLosses()
+		// A reason keeps its row after its last part has left it, for example when a decision is withdrawn.
+		r.Groups = slices.DeleteFunc(r.Groups, func(g *Group) bool { return g.Lost <= 0 })
 	}
 	r.Total.derive()
 	for _, g := range r.Groups {

@@ -28,8 +28,6 @@ type Defect struct {
 	Decision  inspection.DispositionKind // RealDefect, FalseCall, Escape, or empty
 	// By is the Disposition that Decision comes from. It may apply to the whole frame, not just to this defect.
 	By inspection.Disposition
-	// ValueDerived is true if the stored defect had no Value, and Judgement.WithValues filled it in.
-	ValueDerived bool
 }
 
 // Named returns the defect's class and defect code. If an operator has classified the defect, that overrides the
@@ -65,7 +63,7 @@ func Defects(r *inspection.Result) []Defect {
 	var f Frame
 	onFrame, uncancelled := lastFrameDisposition(inspection.IndividualDispositions(r.Dispositions))
 	for i, j := range r.Judgements {
-		for k, d := range j.WithValues().Defects {
+		for _, d := range j.Defects {
 			// A defect that was found only by rejudging the stored image does not count as called. It was not reported
 			// in production, so a disposition on the whole frame does not confirm it.
 			d.Called = d.Called && j.Kind != inspection.JudgementRejudge
@@ -75,7 +73,6 @@ func Defects(r *inspection.Result) []Defect {
 				continue
 			}
 			found := decide(i, d, onFrame, uncancelled)
-			found.ValueDerived = d.Value != j.Defects[k].Value
 			if d.Called || found.Decision != "" {
 				f.add(found)
 			}

@@ -66,8 +66,8 @@ var tunedKeys = []string{
 	"pipeline.in_flight",
 }
 
-// DropTuned removes the settings that were tuned for one PC's hardware.
-func DropTuned(settings map[string]any) {
+// dropTuned removes the settings that were tuned for one PC's hardware.
+func dropTuned(settings map[string]any) {
 	maps.DeleteFunc(settings, func(key string, _ any) bool {
 		return slices.ContainsFunc(tunedKeys, func(tuned string) bool { return strings.HasPrefix(key, tuned) })
 	})
@@ -93,7 +93,7 @@ func (c Config) Portable() (map[string]any, error) {
 	for _, key := range changedKeys(reflect.ValueOf(Default()), reflect.ValueOf(c), "") {
 		changed[key] = all.Get(key)
 	}
-	DropTuned(changed)
+	dropTuned(changed)
 	return changed, nil
 }
 

@@ -11,7 +11,7 @@ func TestRuleRestored(t *testing.T) {
 		{
 			name:   "a good run",
 			change: func(e *evidence) { e.Restored = RefuseIf(true) },
-			want:   "assay release",
+			want:   "assay free",
 		},
 		{
 			name: "a bad run",
@@ -19,7 +19,7 @@ func TestRuleRestored(t *testing.T) {
 				e.Restored = RefuseIf(true)
 				e.Run.Add(twoViews, "top", inspection.Fail)
 			},
-			want: "assay release",
+			want: "assay free",
 		},
 	})
 }

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/cluster"
-	"github.com/assay-vision/assay/cluster/routing"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/api"
@@ -65,17 +64,6 @@ func (n *Node) openCluster(ctx context.Context) error {
 	n.onClose(n.members.Close)
 	n.openRelay()
 	return nil
-}
-
-// inspector returns the Inspector that judges the frames from this node's cameras. A standalone node uses its own
-// inference engine. A cluster node uses a router, which sends each frame to the fastest node.
-func (n *Node) inspector() inspection.Inspector {
-	if n.members == nil {
-		return n.engine
-	}
-	n.router = routing.NewRouter(n.engine, n.members.Members, n.transport, n.log, n.reg)
-	n.onClose(n.router.Close)
-	return n.router
 }
 
 // imageSource returns the API's access to stored images. In a cluster, it can also fetch images from the other nodes.

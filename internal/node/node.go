@@ -294,7 +294,7 @@ func (n *Node) openPipeline(context.Context) error {
 	cfg.Collects = n.testSetKeeper.Collects
 	cfg.CutOff = n.cutOff.refusal
 	cfg.SharedStore = n.journal != nil
-	inspector := n.catalog.WaitForModel(n.bindings.Guard(n.inspector()))
+	inspector := n.inspector()
 	coordinator, err := pipeline.New(cfg, inspector, withFailpoint(n.recorder()), imageSink{n.images}, n.log, n.reg)
 	if err != nil {
 		return err

@@ -91,9 +91,9 @@ func (c *Coordinator) supervise(f *inFlightFrame, steps func()) {
 	default:
 		c.abandon(f, err)
 	}
-	if f.engineDone != nil {
-		// Wait for the engine, which may still be reading the image. The deferred c.release frees that image.
-		<-f.engineDone
+	if f.inspectorDone != nil {
+		// Wait for the inspector, which may still be reading the image. The deferred c.release frees that image.
+		<-f.inspectorDone
 	}
 }
 

@@ -260,14 +260,14 @@ func (c *Coordinator) abandon(f *inFlightFrame, err error) {
 	c.finish(f)
 }
 
-// recordLateJudgement waits for the engine to finish a frame that has already got a fallback verdict, and records the
+// recordLateJudgement waits for the inspector to finish a frame that has already got a fallback verdict, and records the
 // late judgement as evidence.
 func (c *Coordinator) recordLateJudgement(f *inFlightFrame, late <-chan struct{}, recorded bool) {
 	if late == nil {
 		return
 	}
 	<-late
-	r := &f.engineResult
+	r := &f.inspectorResult
 	if r.err != nil {
 		c.metrics.late.WithLabelValues("error").Inc()
 		return

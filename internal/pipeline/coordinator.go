@@ -66,12 +66,12 @@ const abortGrace = time.Second
 
 // Coordinator coordinates each frame from receipt to its recorded answer. It is safe for concurrent use.
 type Coordinator struct {
-	cfg     Config
-	engine  inspection.Inspector
-	store   Store
-	images  Images
-	log     *slog.Logger
-	metrics *metrics
+	cfg       Config
+	inspector inspection.Inspector
+	store     Store
+	images    Images
+	log       *slog.Logger
+	metrics   *metrics
 
 	committer *groupCommitter
 	latency   *commitLatency
@@ -82,12 +82,12 @@ type Coordinator struct {
 	sampler   inspection.SpotChecker
 	timers    sync.Pool // timers contains stopped *time.Timer values for reuse.
 
-	// engineCtx is passed to the engine. It is cancelled at shutdown, when the in-flight frames have finished or time
+	// inspectorCtx is passed to the inspector. It is cancelled at shutdown, when the in-flight frames have finished or time
 	// has run out.
-	engineCtx context.Context
-	storeCtx  context.Context // storeCtx is passed to the store. Close cancels it after engineCtx.
-	abort     [2]context.CancelFunc
-	work      sync.WaitGroup // counts in-flight frames, which must finish before the committer closes
+	inspectorCtx context.Context
+	storeCtx     context.Context // storeCtx is passed to the store. Close cancels it after inspectorCtx.
+	abort        [2]context.CancelFunc
+	work         sync.WaitGroup // counts in-flight frames, which must finish before the committer closes
 
 	mu     sync.Mutex
 	frames map[inspection.FrameKey]*inFlightFrame
@@ -95,11 +95,11 @@ type Coordinator struct {
 	closed bool
 }
 
-// New returns a coordinator that judges frames with engine and records them in store. The engine's Inspect method must
+// New returns a coordinator that judges frames with inspector and records them in store. The inspector's Inspect method must
 // return when its ctx ends. If log or reg is nil, logs or metrics are discarded.
 func New(
 	cfg Config,
-	engine inspection.Inspector,
+	inspector inspection.Inspector,
 	store Store,
 	images Images,
 	log *slog.Logger,
@@ -108,8 +108,8 @@ func New(
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	if engine == nil || store == nil || images == nil {
-		return nil, fmt.Errorf("%w: pipeline.New needs an engine, a store and images", inspection.ErrInvalid)
+	if inspector == nil || store == nil || images == nil {
+		return nil, fmt.Errorf("%w: pipeline.New needs an inspector, a store and images", inspection.ErrInvalid)
 	}
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
@@ -119,7 +119,7 @@ func New(
 	}
 	c := &Coordinator{
 		cfg:       cfg,
-		engine:    engine,
+		inspector: inspector,
 		store:     store,
 		images:    images,
 		log:       log,
@@ -131,7 +131,7 @@ func New(
 		pending:   pendingFrames{bySerial: map[stationSerial][]pendingFrame{}},
 		frames:    map[inspection.FrameKey]*inFlightFrame{},
 	}
-	c.engineCtx, c.abort[0] = context.WithCancel(context.Background())
+	c.inspectorCtx, c.abort[0] = context.WithCancel(context.Background())
 	c.storeCtx, c.abort[1] = context.WithCancel(context.Background())
 	c.committer = newGroupCommitter(c.storeCtx, cfg, store, c.latency, log, c.metrics)
 	return c, nil
@@ -192,7 +192,7 @@ func (c *Coordinator) commitEntry(ctx context.Context, what string, e inspection
 }
 
 // Close stops accepting frames, and waits until all in-flight frames are judged and recorded. If ctx is done first,
-// Close cancels the engine, allows a moment for recording, and then cancels the store. In that case it returns the
+// Close cancels the inspector, allows a moment for recording, and then cancels the store. In that case it returns the
 // context's error. Close may be called more than once.
 func (c *Coordinator) Close(ctx context.Context) error {
 	c.mu.Lock()

@@ -66,7 +66,7 @@ func (c *Coordinator) replyMargin(job inspection.Job) time.Duration {
 	return min(c.cfg.ReplyMargin, max(0, time.Until(job.Deadline)/4))
 }
 
-// decideBy returns when to stop waiting for the engine, or the zero time if there is no deadline.
+// decideBy returns when to stop waiting for the inspector, or the zero time if there is no deadline.
 //
 // The result must be committed before the reply is due, so decideBy reserves the p85 commit latency, but at most half
 // of the remaining time. Reserving the p99, which is ten times a typical commit, would cut off more inspections than it

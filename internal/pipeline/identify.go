@@ -18,17 +18,17 @@ func awaitsSerial(job *inspection.Job) bool {
 
 // identify returns the serial and lot number read from the barcodes in a frame's image.
 //
-// It waits for the engine even after the frame's deadline. If the frame were recorded without its serial, the part
+// It waits for the inspector even after the frame's deadline. If the frame were recorded without its serial, the part
 // could pass on the strength of an earlier result. The wait does not delay the fallback reply to the camera.
 //
-// The arguments j and late come from c.judge. Because identify may run the engine again, the caller must use stillLate
+// The arguments j and late come from c.judge. Because identify may run the inspector again, the caller must use stillLate
 // instead of late afterwards.
 func (c *Coordinator) identify(
 	f *inFlightFrame,
 	j *inspection.Judgement,
 	late <-chan struct{},
 ) (read inspection.Identity, stillLate <-chan struct{}) {
-	if f.identified == nil || f.engineDone == nil || j.Source != inspection.SourceFallback || len(j.Codes) > 0 {
+	if f.identified == nil || f.inspectorDone == nil || j.Source != inspection.SourceFallback || len(j.Codes) > 0 {
 		return j.ReadIdentity(), late
 	}
 	deadline := f.job.Received.Add(IdentifyTimeout)
@@ -36,14 +36,14 @@ func (c *Coordinator) identify(
 	defer by.stop()
 	for again := false; ; again = true {
 		select {
-		case <-f.engineDone:
+		case <-f.inspectorDone:
 		case <-by.c:
 			return inspection.Identity{}, late
 		}
-		if again || !errors.Is(f.engineResult.err, inspection.ErrDeadline) {
-			return f.engineResult.judgement.ReadIdentity(), late
+		if again || !errors.Is(f.inspectorResult.err, inspection.ErrDeadline) {
+			return f.inspectorResult.judgement.ReadIdentity(), late
 		}
-		// The engine dropped the frame at its deadline. Run it again at a low priority, so that it does not delay
+		// The inspector dropped the frame at its deadline. Run it again at a low priority, so that it does not delay
 		// urgent frames.
 		late = c.startInspect(f, max(f.job.Priority, inspection.PriorityBulk), deadline)
 	}

@@ -72,11 +72,11 @@ func TestFrameIsRecordedUnderItsCode(t *testing.T) {
 func TestFallbackKeepsItsCode(t *testing.T) {
 	answered := make(chan struct{})
 	close(answered)
-	f := &inFlightFrame{identified: make(chan struct{}), engineDone: answered}
+	f := &inFlightFrame{identified: make(chan struct{}), inspectorDone: answered}
 	f.job.Received = time.Now().Add(-2 * IdentifyTimeout)
 	j := inspection.ErrorJudgement(f.job, inspection.ErrDeadline, "n", time.Now())
 	j.Codes = []inspection.CodeReading{{Serial: "READ"}}
-	f.engineResult.judgement = j
+	f.inspectorResult.judgement = j
 	for range 32 {
 		if read, _ := new(Coordinator).identify(f, &j, nil); read.Serial != "READ" {
 			t.Fatalf("got serial %q, want READ", read.Serial)

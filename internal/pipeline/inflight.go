@@ -19,9 +19,9 @@ type inFlightFrame struct {
 	// OVERLOADED.
 	hasSlot bool
 	done    chan struct{} // closed when answer and err are set
-	// engineDone is closed when the engine has answered. It is nil if the engine was not called.
-	engineDone   <-chan struct{}
-	engineResult engineResult // valid when engineDone is closed
+	// inspectorDone is closed when the inspector has answered. It is nil if the inspector was not called.
+	inspectorDone   <-chan struct{}
+	inspectorResult inspectorResult // valid when inspectorDone is closed
 	// identified is closed when the attempt to read the serial from the image has ended. It is nil if no serial has to
 	// be read.
 	identified chan struct{}

@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Inspect returns the answer for a frame by job.Deadline, even if the engine or the store hangs. A redelivery with the
+// Inspect returns the answer for a frame by job.Deadline, even if the inspector or the store hangs. A redelivery with the
 // same key and image joins the in-flight frame or is answered from the record. The coordinator takes its own reference
 // to the image.
 //
@@ -57,7 +57,7 @@ func (c *Coordinator) Inspect(ctx context.Context, job inspection.Job) (inspecti
 				return
 			}
 
-			// 3. Judge the frame. If the engine is too slow, use the recipe's fallback verdict. Then take the part's
+			// 3. Judge the frame. If the inspector is too slow, use the recipe's fallback verdict. Then take the part's
 			//    serial and lot from any codes in the image.
 			judgement, late := c.judge(f)
 			read, late := c.identify(f, &judgement, late)

@@ -8,15 +8,15 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// engineResult is the engine's judgement or error.
-type engineResult struct {
+// inspectorResult is the inspector's judgement or error.
+type inspectorResult struct {
 	judgement inspection.Judgement
 	err       error
 }
 
-// judge has the engine inspect a frame, and returns the judgement. If the engine has not answered by c.decideBy, judge
+// judge passes a frame to the inspector, and returns the judgement. If the inspector has not answered by c.decideBy, judge
 // returns a fallback judgement instead. In that case it also returns the channel `late`, which is closed when the
-// engine finishes.
+// inspector finishes.
 func (c *Coordinator) judge(f *inFlightFrame) (j inspection.Judgement, late <-chan struct{}) {
 	c.committer.judging.Add(1)
 	defer c.committer.judging.Add(-1)
@@ -38,16 +38,16 @@ func (c *Coordinator) judge(f *inFlightFrame) (j inspection.Judgement, late <-ch
 	if j, refused := c.precheck(f); refused {
 		return j, nil
 	}
-	deadline := c.decideBy(f.job) // Stop waiting for the engine early enough to commit and reply in time.
+	deadline := c.decideBy(f.job) // Stop waiting for the inspector early enough to commit and reply in time.
 	by := c.timerAt(deadline)
 	defer by.stop()
 	answer := c.startInspect(f, f.job.Priority, deadline)
 	select {
 	case <-answer:
-		if f.engineResult.err != nil {
-			return inspection.ErrorJudgement(f.job, f.engineResult.err, c.cfg.Node, time.Now()), nil
+		if f.inspectorResult.err != nil {
+			return inspection.ErrorJudgement(f.job, f.inspectorResult.err, c.cfg.Node, time.Now()), nil
 		}
-		return f.engineResult.judgement, nil
+		return f.inspectorResult.judgement, nil
 	case <-by.c:
 		if f.job.Model == (inspection.ModelRef{}) { // the frame arrived before its model was loaded
 			return c.fallbackJudgement(f.job, inspection.ReasonModelNotReady,
@@ -57,7 +57,7 @@ func (c *Coordinator) judge(f *inFlightFrame) (j inspection.Judgement, late <-ch
 	}
 }
 
-// precheck looks for a reason not to send a frame to the engine, such as an unknown recipe. If there is such a reason,
+// precheck looks for a reason not to send a frame to the inspector, such as an unknown recipe. If there is such a reason,
 // it returns the frame's judgement and true.
 func (c *Coordinator) precheck(f *inFlightFrame) (inspection.Judgement, bool) {
 	frame := f.job.Frame
@@ -89,34 +89,34 @@ func (c *Coordinator) precheck(f *inFlightFrame) (inspection.Judgement, bool) {
 	return inspection.Judgement{}, false
 }
 
-// startInspect calls the engine in a new goroutine. The returned channel is closed once the engine's answer is in
-// f.engineResult.
+// startInspect calls the inspector in a new goroutine. The returned channel is closed once the inspector's answer is in
+// f.inspectorResult.
 func (c *Coordinator) startInspect(f *inFlightFrame, priority inspection.Priority, deadline time.Time) <-chan struct{} {
 	answered := make(chan struct{})
-	f.engineDone = answered
+	f.inspectorDone = answered
 	go func() {
 		growStack()
 		defer close(answered)
-		f.engineResult.err = inspection.CatchPanic(func() error {
+		f.inspectorResult.err = inspection.CatchPanic(func() error {
 			job := f.job
 			job.Priority = priority
 			job.Deadline = deadline
 			job.Frame.Image.Data = f.image
 			if job.RefusesRepeats() {
-				repeated, err := c.baseline.Observe(c.engineCtx, job.Frame.Key, f.xxh128)
+				repeated, err := c.baseline.Observe(c.inspectorCtx, job.Frame.Key, f.xxh128)
 				if err != nil {
 					return err
 				}
 				job.Repeated = job.Repeated || repeated
 			}
 			if job.Repeated {
-				f.engineResult = c.inspectRepeat(job, f.xxh128)
+				f.inspectorResult = c.inspectRepeat(job, f.xxh128)
 			} else {
-				f.engineResult = c.inspect(job)
+				f.inspectorResult = c.inspect(job)
 			}
-			return f.engineResult.err
+			return f.inspectorResult.err
 		})
-		c.logPanic(f, f.engineResult.err)
+		c.logPanic(f, f.inspectorResult.err)
 	}()
 	return answered
 }
@@ -124,8 +124,8 @@ func (c *Coordinator) startInspect(f *inFlightFrame, priority inspection.Priorit
 // inspectRepeat judges an image that is identical to the camera's previous image. There are two possible causes. If the
 // image is already recorded for the same part, the camera has only resent it, and the recorded judgement stays valid.
 // Otherwise the camera is assumed to be frozen.
-func (c *Coordinator) inspectRepeat(job inspection.Job, xxh128 string) engineResult {
-	resend := c.store.Resend(c.engineCtx, &job.Frame, xxh128)
+func (c *Coordinator) inspectRepeat(job inspection.Job, xxh128 string) inspectorResult {
+	resend := c.store.Resend(c.inspectorCtx, &job.Frame, xxh128)
 	job.Repeated = resend == inspection.NotResent
 	r := c.inspect(job)
 	if r.err == nil && resend == inspection.ResentJudged && r.judgement.Verdict == inspection.Pass {
@@ -145,21 +145,21 @@ func (c *Coordinator) logPanic(f *inFlightFrame, err error) {
 	}
 }
 
-// inspect calls the engine and validates its verdict. In particular, only a model may give PASS. The engine may safely
-// use the image after the deadline, because supervise frees the image only when the engine has returned.
-func (c *Coordinator) inspect(job inspection.Job) engineResult {
-	j, err := c.engine.Inspect(c.engineCtx, job)
+// inspect calls the inspector and validates its verdict. In particular, only a model may give PASS. The inspector may safely
+// use the image after the deadline, because supervise frees the image only when the inspector has returned.
+func (c *Coordinator) inspect(job inspection.Job) inspectorResult {
+	j, err := c.inspector.Inspect(c.inspectorCtx, job)
 	switch {
 	case err != nil:
-		return engineResult{err: err}
+		return inspectorResult{err: err}
 	case !j.Verdict.Valid():
-		return engineResult{err: fmt.Errorf("inspector gave invalid verdict %d", j.Verdict)}
+		return inspectorResult{err: fmt.Errorf("inspector gave invalid verdict %d", j.Verdict)}
 	case j.Verdict == inspection.Pass && j.Source != inspection.SourceModel:
-		return engineResult{err: fmt.Errorf("inspector gave PASS from source %s: only a model may", j.Source)}
+		return inspectorResult{err: fmt.Errorf("inspector gave PASS from source %s: only a model may", j.Source)}
 	case j.Verdict == inspection.Pass && j.Model.Digest == "":
-		return engineResult{err: errors.New("inspector gave PASS without the digest of the model that ran")}
+		return inspectorResult{err: errors.New("inspector gave PASS without the digest of the model that ran")}
 	}
-	return engineResult{judgement: j}
+	return inspectorResult{judgement: j}
 }
 
 func (c *Coordinator) fallbackJudgement(

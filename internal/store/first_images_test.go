@@ -90,12 +90,10 @@ func TestIntegrationParetoNamesValues(t *testing.T) { testParetoNamesValues(t, s
 
 func testParetoNamesValues(t *testing.T, cfg store.Config) {
 	s := openWith(t, cfg, nil)
-	for i, name := range []string{"diameter", "deviation", "of 0.1.0"} {
+	for i, name := range []string{"diameter", "deviation"} {
 		v := inspection.Value{Name: name, Number: new(2.0), Max: new(1.0)}
 		d := inspection.Defect{ID: 1, Class: v.Fault(), Region: "rim", Called: true, Verdict: bad}
-		if i < 2 {
-			d.Value = &v
-		}
+		d.Value = &v
 		e := storetest.Entry(uint64(i+1), bad)
 		e.Judgement.Defects = []inspection.Defect{d}
 		e.Judgement.Regions = []inspection.RegionResult{{Name: "rim", Values: []inspection.Value{v}}}
@@ -119,12 +117,5 @@ func testParetoNamesValues(t *testing.T, cfg store.Config) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	wantGroups("/{0 1 0 0}", "rim/deviation{0 1 0 0}", "rim/diameter{1 0 0 0}")
-
-	// Update the counters as Assay 0.1.0 would when a reviewer confirms the diameter defect.
-	noError(t, s.DB().Transact(t.Context(), func(tx *store.Tx) error {
-		_, err := tx.Exec("UPDATE stats_defects SET undecided = -1, confirmed = 1 WHERE code = ''")
-		return err
-	}))
-	wantGroups("/{0 2 1 0}")
+	wantGroups("rim/deviation{0 1 0 0}", "rim/diameter{1 0 0 0}")
 }

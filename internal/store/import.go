@@ -61,7 +61,7 @@ func (r ImportReport) String() string {
 		r.Rows["results"], r.Rows["parts"], r.Rows["config_revisions"])
 	if r.RestoreEvidence != "" {
 		text += fmt.Sprintf("Later results may be missing (%s), so the interlock refuses the imported parts: "+
-			"measure them again, or see 'assay release --help'\n", r.RestoreEvidence)
+			"measure them again, or see 'assay free --help'\n", r.RestoreEvidence)
 	}
 	return text
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -71,20 +72,27 @@ func TestIntegrationALateCommandDoesNotOverruleALaterOne(t *testing.T) {
 	noError(t, overtaken(dispose("4", inspection.JudgedBad), dispose("5", inspection.JudgedGood)))
 }
 
-// warningCounter counts the warnings that are logged.
-type warningCounter struct {
+// lastWarning is a log that keeps only its latest warning, with the warning's attributes.
+type lastWarning struct {
 	slog.Handler
-	count atomic.Int64
+	text atomic.Value
 }
 
-func (*warningCounter) Enabled(_ context.Context, l slog.Level) bool { return l == slog.LevelWarn }
+func (*lastWarning) Enabled(_ context.Context, l slog.Level) bool { return l == slog.LevelWarn }
 
-func (w *warningCounter) Handle(context.Context, slog.Record) error {
-	w.count.Add(1)
+func (w *lastWarning) Handle(_ context.Context, r slog.Record) error {
+	w.text.Store(fmt.Sprint(r.Message, slices.Collect(r.Attrs)))
 	return nil
 }
 
-func TestIntegrationAnUpgradeWaitsForABackupAndOldNodesGoOn(t *testing.T) {
+func (w *lastWarning) await(t *testing.T, text string) {
+	t.Helper()
+	storetest.WaitUntil(t, "the log says: "+text, func() bool {
+		return strings.Contains(fmt.Sprint(w.text.Load()), text)
+	})
+}
+
+func TestIntegrationAnUpgradeWaitsForOldNodesAndForABackup(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Database(t)
 	ctx := t.Context()
@@ -101,29 +109,33 @@ func TestIntegrationAnUpgradeWaitsForABackupAndOldNodesGoOn(t *testing.T) {
 		noError(t, err)
 	}
 
-	const compatible = "ALTER TABLE results ADD COLUMN later BIGINT; ALTER TABLE parts ADD COLUMN later BIGINT;"
-	var log warningCounter
+	const migration = "ALTER TABLE results ADD COLUMN later BIGINT; ALTER TABLE parts ADD COLUMN later BIGINT;"
+	var log lastWarning
 	upgraded := make(chan error, 1)
-	go func() { upgraded <- store.UpgradeForTest(ctx, db, slog.New(&log), compatible) }()
-	storetest.WaitUntil(t, "the migration gives way", func() bool { return log.count.Load() > 0 })
-	restart := func(serial string) {
-		old.stop()
-		old.start()
-		old.passesWhenMeasured("A", serial)
-	}
-	restart("DURING")
+	go func() { upgraded <- store.UpgradeForTest(ctx, db, slog.New(&log), migration) }()
+	log.await(t, "still running: old")
+	old.stop()
+	old.start()
+	old.passesWhenMeasured("A", "DURING")
+	old.stop()
+	log.await(t, "waits for a table")
 	_, err = dump.ExecContext(ctx, "COMMIT")
 	noError(t, errors.Join(err, <-upgraded))
-	old.passesWhenMeasured("A", "AFTER")
-	restart("RESTARTED")
 
-	const breaking = "UPDATE server SET oldest_version = 9999;"
-	noError(t, store.UpgradeForTest(ctx, db, slog.New(&log), compatible, breaking))
-	old.answers("A", "NEVER-MEASURED", "upgrade this node")
 	_, err = storetest.TryOpenShared(t, db, "b", t.TempDir())
 	if !strings.Contains(fmt.Sprint(err), "upgrade this node") {
 		t.Errorf("a start on an incompatible schema: got %v, want it refused", err)
 	}
+}
+
+// The migration cannot see a node that is cut off, so that node must notice the upgrade when it reconnects.
+func TestIntegrationAnOldNodeThatMissedTheUpgradePassesNoPart(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	old := startNode(t, db, "old")
+	old.passesWhenMeasured("A", "BEFORE")
+	execShared(t, db, "UPDATE server SET oldest_version = 9999")
+	old.answers("A", "NEVER-MEASURED", "upgrade this node")
 }
 
 func TestIntegrationOnlyItsOwnStationsWaitForAStoppedNode(t *testing.T) {

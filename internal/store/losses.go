@@ -19,8 +19,8 @@ const countedRun = "p.master = 0 AND (p.complete = 1 OR p.closed = 1)"
 func storableLoss(l stats.Loss) stats.Loss { return stats.Loss(keyText(string(l))) }
 
 // nameSeparator joins a reason and its stats.NamedLoss in the columns parts.frame_loss, parts.loss and
-// stats_losses.reason. The two share a column, so that a node of version 0.3.0 subtracts exactly what a newer node has
-// added (ADR 0161).
+// stats_losses.reason. The two share a column, because a second table would add a row to the commit of each lost part
+// (ADR 0161).
 const nameSeparator = "\t"
 
 // unpackLoss returns the reason in a stored loss. If `named` is true, it prefers the stats.NamedLoss.
@@ -71,13 +71,9 @@ func (s *filterSQL) selectLoss(reason stats.Loss, named bool) (keep func(*runRow
 		begins = "substr(p.loss, 1, length(" + text + ") + 1) = " + text + " || '" + nameSeparator + "'"
 		ends   = "substr(p.loss, length(p.loss) - length(" + text + ")) = '" + nameSeparator + "' || " + text
 	)
-	switch {
-	case reason == stats.LossNotRecorded:
-		s.terms = append(s.terms,
-			rowByRow(countedRun, "p.loss = '' AND p.run = 1 AND (p.verdict <> 'PASS' OR p.overruled <> 0)"))
-	case named:
+	if named {
 		s.addTerm("(p.loss = "+text+" OR "+ends+")", keyText(string(reason)))
-	default:
+	} else {
 		s.addTerm("(p.loss = "+text+" OR "+begins+")", keyText(string(reason)))
 	}
 	return func(run *runRow) bool { return run.stored.Lost() > 0 }

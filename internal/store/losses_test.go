@@ -100,15 +100,6 @@ func TestLossEndsWhenALateImageIsSentAgain(t *testing.T) {
 	}
 }
 
-func TestLossesFromBeforeTheUpgradeAreNotRecounted(t *testing.T) {
-	s := storetest.Open(t, t.TempDir())
-	recordShift(t, s)
-	noError(t, s.ExecForTest(t.Context(), "DELETE FROM stats_losses", "UPDATE parts SET frame_loss = '', loss = ''"))
-	decide(t, s, 5, inspection.JudgedGood)
-	record(t, s, storetest.Entry(7, inspection.Fail))
-	wantLosses(t, s, lostFrames{"not_recorded": "[6 5 4 3]", "defect:short": "[7]"})
-}
-
 // observeLight answers n frames of one camera. Their judgements have the given detail.
 func observeLight(s *store.Store, n int, detail string) {
 	e := storetest.Entry(1, inspection.Pass)

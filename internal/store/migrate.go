@@ -23,16 +23,21 @@ var embedded embed.FS
 
 const (
 	// sharedSchemaVersion is the last version in migrations/postgres.
-	sharedSchemaVersion = 4
-	// migrationRetry is the pause before retrying a migration that could not lock a table. Waiting for the lock can
-	// block other nodes' queries, so the pause gives them time to run.
+	sharedSchemaVersion = 5
+	// previousRelease is the oldest version of Assay whose data this program opens, and previousSchemaVersion is the
+	// version of its schema.
+	previousRelease       = "0.4.0"
+	previousSchemaVersion = 4
+	// leaseGrace is how long a node still counts as running after its lease has expired. A busy node renews late.
+	leaseGrace = 5 * time.Second
+	// migrationRetry is the pause before a migration that had to wait is tried again.
 	migrationRetry = 2 * time.Second
 	// versionTable lists the migrations that a database has run.
 	versionTable = "schema_versions"
-	// developmentVersionTable is the table in which builds before 0.1.0 tracked their migrations. Their schema version
-	// numbers are not compatible with today's.
-	developmentVersionTable = "goose_db_version"
 )
+
+// errOldNodes means that a migration must wait, because the nodes that use the present schema would fail with the next.
+var errOldNodes = errors.New("nodes of an older version are still running")
 
 // sqliteMigrations returns one file for each version of the SQLite schema.
 func sqliteMigrations() (fs.FS, error) { return fs.Sub(embedded, "migrations/sqlite") }
@@ -55,6 +60,38 @@ func checkCompatible(oldest, own int64) error {
 	return nil
 }
 
+// checkUpgradable returns ErrRefused if a version before previousRelease has used the database, whose schema has the
+// version `have`. A database without any configuration is accepted, because only its creation was interrupted.
+func checkUpgradable(ctx context.Context, db *sql.DB, have int64) error {
+	if have == 0 || have >= previousSchemaVersion {
+		return nil
+	}
+	var revisions int64
+	if err := db.QueryRowContext(ctx, "SELECT count(*) FROM config_revisions").Scan(&revisions); err != nil {
+		return fmt.Errorf("read the configuration before the migration: %w", err)
+	}
+	if revisions == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: a version before %[2]s wrote the database, and this program cannot upgrade it: "+
+		"start Assay %[2]s on it once, and then this version", inspection.ErrRefused, previousRelease)
+}
+
+// checkNodesStopped returns errOldNodes, with the nodes' names, if any node holds a lease in the shared database. A
+// lease that begins in the future does not count, because then the server's clock has been set back.
+func checkNodesStopped(ctx context.Context, db *sql.DB) error {
+	const query = "SELECT coalesce(string_agg(node, ', ' ORDER BY node), '') FROM journals, server WHERE " +
+		ServerMicros + " + clock_offset BETWEEN renewed - $1 AND expires + $1"
+	var running string
+	if err := db.QueryRowContext(ctx, query, leaseGrace.Microseconds()).Scan(&running); err != nil {
+		return fmt.Errorf("look for running nodes before the migration: %w", err)
+	}
+	if running != "" {
+		return fmt.Errorf("%w: %s", errOldNodes, running)
+	}
+	return nil
+}
+
 func newMigrator(dialect goose.Dialect, db *sql.DB, files fs.FS) (*goose.Provider, error) {
 	p, err := goose.NewProvider(dialect, db, files, goose.WithTableName(versionTable),
 		goose.WithDisableGlobalRegistry(true))
@@ -65,18 +102,8 @@ func newMigrator(dialect goose.Dialect, db *sql.DB, files fs.FS) (*goose.Provide
 }
 
 // migrateSQLite upgrades the schema to the latest version in files. It returns an error, and changes nothing, if the
-// database has a newer schema or was written by a development build.
+// database has a newer schema or one from before previousRelease.
 func migrateSQLite(ctx context.Context, db *sql.DB, files fs.FS, log *slog.Logger) error {
-	var isDevelopment bool
-	const hasTable = "SELECT count(*) FROM sqlite_schema WHERE name = $1"
-	if err := db.QueryRowContext(ctx, hasTable, developmentVersionTable).Scan(&isDevelopment); err != nil {
-		return fmt.Errorf("read the schema: %w: %s", classify(err), damagedRemedy)
-	}
-	if isDevelopment {
-		return errors.New("a development build from before 0.1.0 wrote the database, and it cannot be upgraded: " +
-			"move the data directory away and begin with an empty one")
-	}
-
 	p, err := newMigrator(goose.DialectSQLite3, db, files)
 	if err != nil {
 		return err
@@ -97,6 +124,9 @@ func migrateSQLite(ctx context.Context, db *sql.DB, files fs.FS, log *slog.Logge
 		return nil
 	}
 
+	if err := checkUpgradable(ctx, db, have); err != nil {
+		return err
+	}
 	if _, err := p.Up(ctx); err != nil {
 		return fmt.Errorf("bring the schema from version %d to %d: %w: %s", have, newest, classify(err), damagedRemedy)
 	}
@@ -104,19 +134,28 @@ func migrateSQLite(ctx context.Context, db *sql.DB, files fs.FS, log *slog.Logge
 	return nil
 }
 
-// upgradeShared migrates the shared database, and retries for as long as a table is locked. It holds no lock between
-// attempts, so other nodes can work and start as usual.
+// upgradeShared migrates the shared database, and retries for as long as an older node runs or a table is locked. It
+// holds no lock between attempts, so the older nodes can work and start as usual.
 func upgradeShared(ctx context.Context, cfg postgres.Config, files fs.FS, log *slog.Logger) error {
+	var logged string
 	for try := 0; ; try++ {
 		err := postgres.Migrate(ctx, cfg, func(db *sql.DB) error {
 			return migrateShared(ctx, db, files, log)
 		})
-		if !errors.Is(err, postgres.ErrLocked) {
+		var warning string
+		switch {
+		case errors.Is(err, errOldNodes):
+			warning = "this node refuses to migrate the database while an older node runs, and takes no frames " +
+				"until then: stop or upgrade the other nodes"
+		case errors.Is(err, postgres.ErrLocked):
+			warning = "the migration waits for a table, and this node takes no frames until then: " +
+				"let the backup or the query end"
+		default:
 			return err
 		}
-		if try%30 == 0 {
-			log.Warn("the migration waits for a table, and this node takes no frames until then: "+
-				"let the backup or the query end", "error", err)
+		if try%30 == 0 || warning != logged {
+			log.Warn(warning, "error", err)
+			logged = warning
 		}
 		if !syncutil.Sleep(ctx, migrationRetry) {
 			return fmt.Errorf("migrate the shared database: %w", err)
@@ -124,21 +163,11 @@ func upgradeShared(ctx context.Context, cfg postgres.Config, files fs.FS, log *s
 	}
 }
 
-// migrateShared upgrades the PostgreSQL schema to the latest version in files. Unlike migrateSQLite, it accepts a newer
-// schema that is still compatible. It must be called within postgres.Migrate, which holds the migration lock.
+// migrateShared upgrades the PostgreSQL schema to the latest version in files. It must be called within
+// postgres.Migrate, which holds the migration lock.
 func migrateShared(ctx context.Context, db *sql.DB, files fs.FS, log *slog.Logger) error {
 	failed := func(err error) error {
 		return fmt.Errorf("migrate the shared database: %w: give assayd a database of its own, owned by its user", err)
-	}
-
-	var isDevelopment bool
-	const hasTable = "SELECT to_regclass($1) IS NOT NULL"
-	if err := db.QueryRowContext(ctx, hasTable, developmentVersionTable).Scan(&isDevelopment); err != nil {
-		return failed(err)
-	}
-	if isDevelopment {
-		return errors.New("a development build from before 0.1.0, or another program, wrote the shared database: " +
-			"name an empty database in record.url")
 	}
 
 	p, err := newMigrator(goose.DialectPostgres, db, files)
@@ -150,19 +179,19 @@ func migrateShared(ctx context.Context, db *sql.DB, files fs.FS, log *slog.Logge
 	case err != nil:
 		return failed(err)
 	case have > newest:
-		var oldest int64
-		if err := db.QueryRowContext(ctx, "SELECT oldest_version FROM server").Scan(&oldest); err != nil {
-			return failed(err)
-		}
-		if err := checkCompatible(oldest, newest); err != nil {
-			return err
-		}
-		log.Info("the shared database has a newer schema, which this program can use", "schema", have, "own", newest)
-		return nil
+		return checkCompatible(have, newest)
 	case have == newest:
 		return nil
 	}
 
+	if err := checkUpgradable(ctx, db, have); err != nil {
+		return err
+	}
+	if have > 0 {
+		if err := checkNodesStopped(ctx, db); err != nil {
+			return err
+		}
+	}
 	if _, err := p.Up(ctx); err != nil {
 		return failed(err)
 	}

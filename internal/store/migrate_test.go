@@ -11,14 +11,11 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/datadir"
-	"github.com/assay-vision/assay/internal/postgres"
-	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
 // laterMigrations simulates a future version of Assay. It returns the current migrations followed by those in `more`,
@@ -200,37 +197,41 @@ func TestOpenRefusesANewerSchema(t *testing.T) {
 	}
 }
 
-// developmentSchema imitates a database created by a development build before Assay 0.1.0. The schema version alone
-// cannot identify such a database, because published schemas reuse the numbers.
-const developmentSchema = "CREATE TABLE goose_db_version AS SELECT 1 AS version_id"
-
-func TestOpenRefusesADevelopmentDatabase(t *testing.T) {
-	dir := directoryWithResult(t)
-	noError(t, os.Remove(filepath.Join(dir, datadir.DatabaseFile)))
+func TestOpenRefusesAVersionBeforeThePreviousOne(t *testing.T) {
+	dir := t.TempDir()
+	s, err := openDirectory(t, dir)
+	noError(t, err)
+	change := inspection.ConfigChange{Kind: inspection.RevisionSettings, Name: "stats", Author: "Li", Reason: "first"}
+	change.Body = []byte("stats: {}")
+	change.Digest = "digest"
+	_, err = s.AddRevisions(t.Context(), change)
+	noError(t, err)
+	noError(t, s.Close())
 	withWriter(t, dir, func(db *sql.DB) {
-		_, err := db.ExecContext(t.Context(), developmentSchema)
+		_, err := db.Exec("DELETE FROM schema_versions WHERE version_id >= $1", previousSchemaVersion)
 		noError(t, err)
 	})
 	before := database(t, dir)
 
-	_, err := openDirectory(t, dir)
-	if got := fmt.Sprint(err); !strings.Contains(got, "development build") || strings.Contains(got, "damaged") {
-		t.Errorf("got %q, want it to name a development build", got)
+	_, err = openDirectory(t, dir)
+	if got := fmt.Sprint(err); !strings.Contains(got, "start Assay "+previousRelease) {
+		t.Errorf("got %q, want it to name the version that can upgrade the database", got)
 	}
 	if !bytes.Equal(before, database(t, dir)) {
 		t.Error("the refused database was changed")
 	}
 }
 
-func TestIntegrationOpenRefusesASharedDevelopmentDatabase(t *testing.T) {
-	cfg := Config{Dir: t.TempDir(), Node: "a", Shared: pgtest.EmptyDatabase(t)}
-	db := postgres.Open(cfg.Shared, 1, time.Minute)
-	defer db.Close()
-	_, err := db.ExecContext(t.Context(), developmentSchema)
+func TestOpenCompletesAnInterruptedCreation(t *testing.T) {
+	dir := directoryWithResult(t)
+	noError(t, os.Remove(filepath.Join(dir, datadir.DatabaseFile)))
+	all, _ := laterMigrations(t)
+	const first = "00001_schema.sql"
+	withWriter(t, dir, func(db *sql.DB) {
+		files := fstest.MapFS{first: all.(fstest.MapFS)[first]}
+		noError(t, migrateSQLite(t.Context(), db, files, slog.New(slog.DiscardHandler)))
+	})
+	s, err := openDirectory(t, dir)
 	noError(t, err)
-
-	_, err = Open(t.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	if !strings.Contains(fmt.Sprint(err), "development build") {
-		t.Errorf("got %v, want it to name a development build", err)
-	}
+	noError(t, s.Close())
 }

@@ -138,7 +138,7 @@ func (s *Store) RestoreWarnings(ctx context.Context) []inspection.Problem {
 	}
 	return []inspection.Problem{inspection.Problemf("STORE_RESTORED",
 		"the store was restored at %s (%s), so the interlock refuses all earlier parts: "+
-			"measure them again, or see 'assay release --help'", at.Format(time.RFC3339), evidence).
+			"measure them again, or see 'assay free --help'", at.Format(time.RFC3339), evidence).
 		With("at", at)}
 }
 
@@ -196,7 +196,7 @@ func (s *Store) recordStart(ctx context.Context) error {
 	}
 	switch {
 	case err == nil && restored:
-		s.log.Warn("the store was restored: earlier parts need a new measurement or 'assay release'",
+		s.log.Warn("the store was restored: earlier parts need a new measurement or 'assay free'",
 			"evidence", evidence)
 	// On a full disk, start anyway, so that the node can delete old images to free space.
 	case errors.Is(err, inspection.ErrDiskFull) && !restored:

@@ -1,7 +1,9 @@
 package store
 
 import (
+	"fmt"
 	"io/fs"
+	"strings"
 	"testing"
 	"time"
 
@@ -37,6 +39,11 @@ func TestOwnStationsOfAStoppedNode(t *testing.T) {
 func TestSharedSchemaVersionIsTheLastMigration(t *testing.T) {
 	files, err := fs.Glob(embedded, "migrations/postgres/*.sql")
 	if err != nil || len(files) != sharedSchemaVersion {
-		t.Errorf("got migrations %q, %v; want %d", files, err, sharedSchemaVersion)
+		t.Fatalf("got migrations %q, %v; want %d", files, err, sharedSchemaVersion)
+	}
+	last, err := embedded.ReadFile(files[len(files)-1])
+	want := fmt.Sprintf("UPDATE server SET oldest_version = %d;", sharedSchemaVersion)
+	if err != nil || !strings.Contains(string(last), want) {
+		t.Errorf("an older node that was cut off could use the new schema: end the last migration with %q", want)
 	}
 }

@@ -151,8 +151,7 @@ const codeSeparator = "\t"
 // packCode returns the value to store in stats_defects.code. For a failed measurement, it joins the defect code, the
 // region and the measurement's name.
 //
-// They share a column because new key columns would break the upserts of nodes that still run Assay 0.1.0, and a
-// separate table would add a row to each commit (ADR 0117).
+// They share a column because a separate table would add a row to each commit (ADR 0117).
 func packCode(d stats.Defect) string {
 	if d.Failed == (inspection.Characteristic{}) {
 		return keyText(d.Code)
@@ -161,16 +160,7 @@ func packCode(d stats.Defect) string {
 }
 
 // unpackCodes reverses packCode, splitting each row's Code into Code, Region and Value.
-//
-// If a class has a negative counter, Region and Value are left empty, because only the class's total can be trusted.
-// This happens in a rolling upgrade, because Assay 0.1.0 updates the counters without those two fields.
 func unpackCodes(rows []stats.Sum) {
-	mixed := map[string]bool{}
-	for _, s := range rows {
-		if d := s.Defects; min(d.Undecided, d.FalseCalls, d.Real, d.Missed) < 0 {
-			mixed[s.Class] = true
-		}
-	}
 	for i := range rows {
 		s := &rows[i]
 		if !inspection.IsLimitClass(s.Class) && s.Class != inspection.ClassEdgeNotFound {
@@ -178,9 +168,7 @@ func unpackCodes(rows []stats.Sum) {
 		}
 		var failed string
 		s.Code, failed, _ = strings.Cut(s.Code, codeSeparator)
-		if !mixed[s.Class] {
-			s.Region, s.Value, _ = strings.Cut(failed, codeSeparator)
-		}
+		s.Region, s.Value, _ = strings.Cut(failed, codeSeparator)
 	}
 }
 

@@ -137,7 +137,7 @@ func wantListedLosses(ctx context.Context, t failer, s *store.Store, line string
 	}
 	for reason, n := range counts {
 		page, err := s.ListLostParts(ctx, trace.RunQuery{Line: line, Limit: 1000}, reason, by == stats.ByNamedReason)
-		if check(t, err); reason == stats.LossNotRecorded || int64(len(page.Results)) != min(n, 1000) {
+		if check(t, err); int64(len(page.Results)) != min(n, 1000) {
 			t.Fatalf("%s: %d parts are counted, and %d are listed", reason, n, len(page.Results))
 		}
 	}

@@ -23,7 +23,7 @@ type Backbone struct {
 	// Bypass lists the tensors that are computed before the backbone, and that the model's own nodes read after it.
 	Bypass []Tensor `json:"Bypass,omitempty"`
 	// Second is set if the backbone has two stages, with nodes of the model's own between them. Inputs and Outputs then
-	// describe the first stage. Version 0.2.0 does not know this field, and shares only the first stage in memory.
+	// describe the first stage.
 	Second *SecondStage `json:"Second,omitempty"`
 }
 

@@ -103,8 +103,8 @@ func lateOrder(p *plant) {
 	})
 }
 
-// upgrade simulates upgrading one node during a backup. It restarts node b with an additional schema migration while
-// pg_dump has the tables locked. The other nodes keep the old version.
+// upgrade simulates a minor upgrade during a backup. Node b restarts with an additional schema migration, which must
+// wait first for the other nodes, and then for pg_dump. Node c is killed, so its journal is shipped after the upgrade.
 func upgrade(p *plant) {
 	next := filepath.Join(p.Dir, "migrations")
 	p.must(os.CopyFS(next, os.DirFS("internal/store/migrations/postgres")))
@@ -127,17 +127,21 @@ func upgrade(p *plant) {
 	p.b.ShutDown()
 	p.b.Env = append(p.b.Env, "ASSAY_MIGRATIONS="+next)
 	p.b.Launch()
-	p.awaitLogged("the migration waits for a table")
-	p.c.ShutDown()
-	p.c.start()
+	p.awaitLogged("refuses to migrate the database")
 	p.expectYes(4)
+	p.ledger.timeStations(noStation)
+	p.a.ShutDown()
+	p.c.Kill()
+	for _, n := range []*node{p.a, p.c} {
+		n.Env = append(n.Env, "ASSAY_MIGRATIONS="+next)
+		n.Launch()
+	}
+	p.awaitLogged("the migration waits for a table")
 	endDump()
 	_ = dump.Wait() // An error is expected, because endDump killed pg_dump.
-	p.b.awaitReady()
-	p.ledger.timeStations(everyStation)
-	p.c.ShutDown()
-	p.c.start()
-	p.awaitLogged("has a newer schema")
+	for _, n := range p.nodes {
+		n.awaitReady()
+	}
 	p.expectYes(2)
 }
 

@@ -6204,7 +6204,7 @@ export interface components {
             repeated: boolean;
             /** @description The part's position and rotation. It is set if the recipe locates the part, and the part was found. */
             pose: components["schemas"]["Pose"] | null;
-            /** @description The located part has a wrong length, area or outline. This is set even if the judgement reports another cause, such as a dark image. Nodes up to version 0.3.0 do not set it. */
+            /** @description The located part has a wrong length, area or outline. This is set even if the judgement reports another cause, such as a dark image. */
             misshapen: boolean;
         };
         /**

@@ -20,8 +20,6 @@ type appearance struct {
 	shape     [len(shapeKeys)]levels
 	colour    rgb
 	maxDeltaE float64 // maxDeltaE is 0 if the colour is not checked.
-	// statesShape and statesColour are true if the recipe has the keys, even with the value "any".
-	statesShape, statesColour bool
 }
 
 // shapeKeys names the features of a shape. They depend neither on an object's size nor on its angle.
@@ -34,7 +32,7 @@ const (
 )
 
 func parseAppearance(s recipe.Settings) appearance {
-	a := appearance{statesShape: s.Has("aspect_ratio"), statesColour: s.Has("colour")}
+	var a appearance
 	hasNumbers := func(key string) bool {
 		if s.IsText(key) {
 			s.Choice(key, anyValue)
@@ -58,19 +56,6 @@ func parseAppearance(s recipe.Settings) appearance {
 		s.Fail("max_delta_e", "add the objects' colour, or remove it", "no colour is checked")
 	}
 	return a
-}
-
-var _ inspection.KeyAdviser = checker{}
-
-// MissingKeys implements inspection.KeyAdviser.
-func (a appearance) MissingKeys() (missing []inspection.MissingKey) {
-	if !a.statesShape {
-		missing = append(missing, inspection.MissingKey{Key: "aspect_ratio", Escape: "an object of another shape"})
-	}
-	if !a.statesColour {
-		missing = append(missing, inspection.MissingKey{Key: "colour", Escape: "an object of another colour"})
-	}
-	return missing
 }
 
 // compare sets the fault of an object that has another shape or colour.

@@ -134,17 +134,8 @@ func TestColourIsRecordedOnlyIfTheObjectsAreAlike(t *testing.T) {
 	white := []layer{roundLayer(30, 0, 200)}
 	yellow := []layer{{white[0].outside, [3]float64{225, 215, 40}}}
 	mixed, err := pack(50, 1, white, yellow).Propose(t, wholePack, firstCount)
-	if err != nil || !strings.Contains(mixed, `"colour":"any"`) ||
-		tooltest.Recipe(t, mixed).MissingKeyWarning().Text != "" {
-		t.Errorf("got %s, %v; want any colour, without a warning", mixed, err)
-	}
-	if warning := tooltest.Recipe(t, firstCount).
-		MissingKeyWarning().
-		Text; !strings.Contains(
-		warning,
-		"another colour",
-	) {
-		t.Errorf("without the key: got the warning %q", warning)
+	if err != nil || !strings.Contains(mixed, `"colour":"any"`) {
+		t.Errorf("got %s, %v; want any colour", mixed, err)
 	}
 	tool, _ := pack(50, 1, yellow, yellow).Propose(t, wholePack, firstCount)
 	pack(50, 1.2, yellow, yellow).Judge(t, wholePack, tool).Want(t, inspection.Pass, "")

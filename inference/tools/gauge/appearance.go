@@ -116,23 +116,3 @@ func (c *checker) boreSightings(m *measurement, tool *scanner, share float64) (c
 	}
 	return count
 }
-
-var _ inspection.KeyAdviser = (*checker)(nil)
-
-// MissingKeys implements inspection.KeyAdviser.
-func (c *checker) MissingKeys() (missing []inspection.MissingKey) {
-	lacks := func(key, escape string) { missing = append(missing, inspection.MissingKey{Key: key, Escape: escape}) }
-	if c.hasOppositePoints() && c.twoPointPx == 0 && !c.declinesTwoPoint {
-		lacks("two_point_px", "an oval or tapered part")
-	}
-	if c.measure == largestWidth && c.thread == nil && !c.declinesThread {
-		lacks("thread", "a screw with a missing or stripped thread")
-	}
-	if slices.ContainsFunc(c.features, func(f feature) bool { return !f.grey[0].isStated() || !f.grey[1].isStated() }) {
-		lacks("grey_inside and grey_outside", "an opening that is closed by flash")
-	}
-	if c.edgeCount == 0 {
-		lacks("edges", "a solid part in place of a hollow one")
-	}
-	return missing
-}

@@ -1,7 +1,6 @@
 package gauge
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/assay-vision/assay/inference/tools/tooltest"
@@ -49,21 +48,7 @@ func TestProposedGaugeNoticesAnotherFeatureOfTheSameSize(t *testing.T) {
 				inLight(test.good, gain).Judge(t, sceneRegion, tool).Want(t, inspection.Pass, "")
 			}
 			test.bad.Judge(t, sceneRegion, tool).Want(t, inspection.Review, test.want)
-			if warning := tooltest.Recipe(t, tool).MissingKeyWarning().Text; warning != "" {
-				t.Errorf("the proposal has the warning %q", warning)
-			}
 		})
-	}
-}
-
-func TestMissingKeysWarnUnlessTheyAreDeclined(t *testing.T) {
-	for measure, key := range map[string]string{width: "two_point_px", largestWidth: "thread"} {
-		for more, want := range map[string]bool{"": true, ", " + key + ": none": false} {
-			warning := tooltest.Recipe(t, inPx(measure, 9, "object: dark"+more)).MissingKeyWarning().Text
-			if strings.Contains(warning, key) != want || !strings.Contains(warning, "grey_inside") {
-				t.Errorf("%s%s: got the warning %q", measure, more, warning)
-			}
-		}
 	}
 }
 

@@ -153,6 +153,3 @@ func (g *caliperGauge) NumberNames() []string {
 	}
 	return []string{g.measure, agreementName, "reading"}
 }
-
-// MissingKeys implements inspection.KeyAdviser. The keys that the other mode recommends do not apply to calipers.
-func (*caliperGauge) MissingKeys() []inspection.MissingKey { return nil }

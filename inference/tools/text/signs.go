@@ -6,7 +6,6 @@ import (
 	"unicode"
 
 	"github.com/assay-vision/assay/inference/tools/internal/printed"
-	"github.com/assay-vision/assay/inspection"
 )
 
 // signs lists the punctuation that a lattice keeps. A colon is never demanded. It is kept because the recogniser often
@@ -128,18 +127,4 @@ func gapPattern(before side, gap string, after side) pattern {
 		}
 	}
 	return pattern("<" + rule + ">")
-}
-
-var _ inspection.KeyAdviser = checker{}
-
-// MissingKeys advises verify_signs if the line has a fixed number, and the recipe does not mention the key.
-func (c checker) MissingKeys() []inspection.MissingKey {
-	c.verifySigns = true
-	pieces := field.Split(c.line, -1)
-	for i, piece := range pieces {
-		if !c.statesSigns && c.fixedPattern(pieces, i) != literal(piece) {
-			return []inspection.MissingKey{{Key: "verify_signs", Escape: "1.5 in place of 15"}}
-		}
-	}
-	return nil
 }

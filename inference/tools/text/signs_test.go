@@ -40,9 +40,6 @@ func TestSignsOfFixedNumbers(t *testing.T) {
 			keys += ", date_format: DD.MM.YY."
 		}
 		strict, lax := checkerWith(t, keys+", verify_signs: true"), checkerWith(t, keys)
-		if strict.MissingKeys() != nil || lax.MissingKeys() == nil {
-			t.Errorf("%s: want verify_signs to be advised only where it is missing", k.expect)
-		}
 		known := inspection.Marking{Identity: inspection.Identity{Lot: "A.7"}, Time: tenthOfMarch}
 		for _, marking := range []inspection.Marking{known, {AnyIfUnknown: true}} {
 			for lines, want := range map[string]bool{k.right: true, k.wrong: false} {

@@ -87,8 +87,8 @@ func (p *Process) Stop() {
 // The addresses normally come from a file that assayd writes in dataDir. The caller must remove any old copy before
 // starting the process.
 //
-// That file is not written if the disk is full, nor by version 0.1.0 and earlier, which the benchmarks run. As a
-// fallback, if all ports in `configured` are non-zero, WaitListening returns `configured` once its HTTP port answers.
+// That file is not written if the disk is full. As a fallback, if all ports in `configured` are non-zero,
+// WaitListening returns `configured` once its HTTP port answers.
 func (p *Process) WaitListening(
 	ctx context.Context,
 	dataDir string,

@@ -1,2 +1,2 @@
-// Package parts implements the commands "assay parts", "assay interlock", "assay release" and "assay job".
+// Package parts implements the commands "assay parts", "assay interlock", "assay free" and "assay job".
 package parts

@@ -12,20 +12,20 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// FreeCommand returns "assay release", which frees parts that the interlock refuses after a restore from backup. They
-// are refused because the restore may have lost a FAIL result. The command is unrelated to "assay recipes release".
+// FreeCommand returns "assay free", which frees parts that the interlock refuses after a restore from backup. They
+// are refused because the restore may have lost a FAIL result.
 func FreeCommand(a *cli.App) *cobra.Command {
 	req := &assayv1.FreePartsRequest{}
 	cmd := &cobra.Command{
-		Use:   "release {SERIAL... | --all} --reason TEXT",
+		Use:   "free {SERIAL... | --all} --reason TEXT",
 		Short: "Free parts that the interlock refuses after a restore",
 		Long: "After a restore the interlock refuses all earlier parts, because a FAIL after the backup would be\n" +
 			"lost. Use this command to free parts if another source, such as your MES, shows that they did not\n" +
 			"fail. Their verdicts do not change; your name and reason are recorded. Requires the admin role:\n" +
 			"see 'assay keys --help'.\n\n" +
 			cli.ExitStatusHelp,
-		Example: "  assay release SN1 SN2 --reason 'the MES has no later result'\n" +
-			"  assay release --all --reason 'moved to a new disk while the node was stopped'",
+		Example: "  assay free SN1 SN2 --reason 'the MES has no later result'\n" +
+			"  assay free --all --reason 'moved to a new disk while the node was stopped'",
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, serials []string) error {
 			if req.Serials = serials; req.GetAll() == (len(serials) > 0) {

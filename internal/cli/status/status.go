@@ -185,7 +185,7 @@ func printStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
 			fmt.Fprintf(w, "data\t%s: no figures now, see below\n", st.GetDirectory())
 			return
 		}
-		used := max(st.GetTotalBytes(), st.GetUsedBytes()) // An older node states no total.
+		used := st.GetTotalBytes()
 		fmt.Fprintf(w, "data\t%s: %s used, %s free\n",
 			st.GetDirectory(), humanize.IBytes(used), humanize.IBytes(st.GetFreeBytes()))
 		fmt.Fprintf(w, "results\t%d\n", st.GetResults())

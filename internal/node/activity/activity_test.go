@@ -75,8 +75,8 @@ func (c fakeConn) Invoke(ctx context.Context, _ string, req, reply any, _ ...grp
 	case "unplugged":
 		<-ctx.Done()
 		return ctx.Err()
-	case "old":
-		return status.Error(codes.Unimplemented, "unknown service")
+	case "stopping":
+		return status.Error(codes.Unavailable, "the node is shutting down")
 	}
 	resp, err := c.healthy.ListActivity(ctx, req.(*assayv1.ListActivityRequest))
 	proto.Merge(reply.(proto.Message), resp)
@@ -88,7 +88,7 @@ func TestSilentNodeDoesNotHideTheOthers(t *testing.T) {
 		b := startSteadyNode(t, Deps{Node: "b"})
 		a := startSteadyNode(t, Deps{
 			Node:  "a",
-			Peers: func() []string { return []string{"unplugged", "old", "b"} },
+			Peers: func() []string { return []string{"unplugged", "stopping", "b"} },
 			Connect: func(node string) (grpc.ClientConnInterface, error) {
 				return fakeConn{name: node, healthy: b}, nil
 			},
@@ -100,7 +100,7 @@ func TestSilentNodeDoesNotHideTheOthers(t *testing.T) {
 		if err != nil || len(nodes) != 4 || time.Since(asked) > time.Second {
 			t.Fatalf("got %v, %v after %v, want four nodes within a second", nodes, err, time.Since(asked))
 		}
-		if nodes[1].GetError() == "" || !strings.Contains(nodes[2].GetError(), "upgrade") {
+		if nodes[1].GetError() == "" || !strings.Contains(nodes[2].GetError(), "shutting down") {
 			t.Errorf("got %v, want the reason why each node has no history", nodes[1:3])
 		}
 		if len(nodes[3].GetIntervals()) != 5 || !nodes[3].GetNow().AsTime().Equal(time.Now()) {

@@ -3,13 +3,11 @@ package activity
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
@@ -100,8 +98,6 @@ func (s *service) askPeer(ctx context.Context, name string, seconds uint32) (*as
 	req := &assayv1.ListActivityRequest{Seconds: seconds, Local: true}
 	resp, err := assayv1.NewActivityServiceClient(conn).ListActivity(ctx, req)
 	switch {
-	case status.Code(err) == codes.Unimplemented:
-		return nil, errors.New("the node's version keeps no history: upgrade the node")
 	case err != nil:
 		return nil, err
 	case len(resp.GetNodes()) != 1:

@@ -8,8 +8,6 @@ import (
 	"log/slog"
 	"mime"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -56,8 +54,6 @@ func Feature(cfg config.Config, deps Deps, log *slog.Logger) api.Feature {
 		},
 		Warnings: h.warnings,
 		Run: func(ctx context.Context) {
-			// Version 0.1.0 left this file behind if it crashed during a backup.
-			_ = os.Remove(filepath.Join(cfg.Node.DataDir, datadir.DatabaseFile+".backup"))
 			syncutil.Repeat(
 				ctx,
 				inventoryEvery,

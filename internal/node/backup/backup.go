@@ -40,8 +40,8 @@ type inventory struct {
 	Files map[string]string `json:"files"`
 	// Pinned lists the files that cannot be restored to a different path, because the database refers to them by path.
 	Pinned []string `json:"pinned"`
-	// Reserve is the setting images.min_free, in bytes. It is nil in files written by version 0.1.0.
-	Reserve *int64 `json:"reserve"`
+	// Reserve is the setting images.min_free, in bytes.
+	Reserve int64 `json:"reserve"`
 	// Cameras is the folder of the node's own camera agent. It is empty if the node has no agent.
 	Cameras string `json:"cameras"`
 }
@@ -58,7 +58,7 @@ func absolute(path string) string {
 
 func newInventory(cfg config.Config) (v inventory, err error) {
 	v.Files = cfg.Files()
-	v.Reserve = new(int64(cfg.Images.MinFree))
+	v.Reserve = int64(cfg.Images.MinFree)
 	if cfg.Models.Dir != "" {
 		v.Files[backboneKey] = filepath.Join(cfg.Models.Dir, teach.BackboneFile)
 	}
@@ -88,6 +88,7 @@ func (v inventory) save(dataDir string, pinned []string) error {
 // readInventory reads the inventory file in dataDir. It returns the zero value if the file does not exist, because no
 // node has run there yet.
 func readInventory(dataDir string) (v inventory, _ error) {
+	v.Reserve = int64(config.Default().Images.MinFree) // The file is missing if the node could not write it.
 	text, err := os.ReadFile(filepath.Join(dataDir, inventoryFile))
 	if err == nil {
 		err = yaml.Unmarshal(text, &v) // parse the JSON as YAML, so that integers do not become floats
@@ -146,12 +147,8 @@ func checkTarget(ctx context.Context, dataDir, folder string, withoutImages bool
 	if err != nil {
 		return err
 	}
-	reserve := int64(config.Default().Images.MinFree)
-	if v.Reserve != nil {
-		reserve = *v.Reserve
-	}
 	size, err := datadir.BackupBytes(ctx, dataDir, v.options(withoutImages))
-	if room := max(0, target.Free-reserve); err == nil && size > room {
+	if room := max(0, target.Free-v.Reserve); err == nil && size > room {
 		return fmt.Errorf("%s is on the node's own disk, which has %s above images.min_free, so a backup of up to %s "+
 			"would displace images: name a file on another disk, download the backup under System > Backup, "+
 			"or stream it with 'assayd backup - | ssh HOST \"cat > FILE\"'",
@@ -220,7 +217,6 @@ func restoreInventory(dataDir string) (toCopy map[string]string, _ error) {
 		return nil, err
 	}
 	copyOf := func(path string) string { return filepath.Join(absolute(dataDir), datadir.OutsideDir, absolute(path)) }
-	config.DropTuned(v.Settings) // backups from version 0.1.0 still contain tuning settings
 	for key, path := range v.Files {
 		v.Files[key] = copyOf(path)
 		if key != backboneKey {

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -231,9 +230,7 @@ func TestEachConstantHoldsForItsCamera(t *testing.T) {
 func TestTheScaleOfARecipeWithoutToolsIsBound(t *testing.T) {
 	n := newNode(t)
 	n.apply("", "model: m\n"+sized, typed)
-	// Store a result as Assay 0.1.0 did, without recording that the recipe's scale belongs to camera "a".
-	n.record("S", "a", "part", time.Hour)
-	n.restart()
+	n.want("a", "")
 	n.want("b", otherCamera)
 	n.want("a", "")
 	if n.show("b", -1) == nil {

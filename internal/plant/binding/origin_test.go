@@ -1,11 +1,9 @@
 package binding
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -243,20 +241,4 @@ func TestASizeInPixelsFollowsTheSensorRegion(t *testing.T) {
 	binned := n.job("a")
 	binned.Frame.Sensor = "99x99+0+0 binning 2"
 	n.judge(binned, opticsChanged)
-}
-
-func TestTheUpgradeKeepsAnImportedGaugeInPixels(t *testing.T) {
-	n := newNode(t)
-	n.apply("t", inPixels, "imported: true")
-	n.restore()
-	// Version 0.2.0 wrote these bindings. Only camera "a" was confirmed again after the restore.
-	old := json.RawMessage(`[{"tool": "t", "camera": "L/S/b", "constants": "px", "origin": "known_part"},
-		{"tool": "t", "camera": "L/S/a", "constants": "px", "epoch": 1, "origin": "known_part"}]`)
-	c := inspection.ConfigChange{Kind: inspection.RevisionBinding, Name: "part", Author: "Li", Reason: "a test"}
-	must(t, n.submit(t.Context(), c, old))
-	n.record("S", "b", "part", time.Hour)
-	n.record("S", "a", "part", 0)
-	n.restart()
-	n.want("a", "")
-	n.want("b", restored)
 }

@@ -34,10 +34,8 @@ type restorePeriod struct {
 }
 
 // followRestores starts a new restore period if the database has been restored from a backup. This invalidates all
-// bindings, so camera-specific values from the backup must be checked again with a known good part. If isUpgrade is
-// true, no check is required, because the restore happened under an earlier version of Assay and production has run
-// since.
-func (s *Service) followRestores(ctx context.Context, isUpgrade bool) error {
+// bindings, so camera-specific values from the backup must be checked again with a known good part.
+func (s *Service) followRestores(ctx context.Context) error {
 	marks, err := s.store.RestoreMarks(ctx)
 	if err != nil {
 		return err
@@ -48,13 +46,9 @@ func (s *Service) followRestores(ctx context.Context, isUpgrade bool) error {
 	if !marks.RestoredSince(s.period.Marks) {
 		return nil
 	}
-	next := restorePeriod{Marks: marks, Calibrations: map[string]int{}}
-	if !isUpgrade {
-		next.Number = s.period.Number + 1
-		next.Recipes = recipes
-		for _, r := range s.plant.AllActive(inspection.RevisionCalibration) {
-			next.Calibrations[r.Name] = r.Number
-		}
+	next := restorePeriod{Number: s.period.Number + 1, Marks: marks, Recipes: recipes, Calibrations: map[string]int{}}
+	for _, r := range s.plant.AllActive(inspection.RevisionCalibration) {
+		next.Calibrations[r.Name] = r.Number
 	}
 	s.period = next
 	s.periodSaved = false
@@ -73,7 +67,7 @@ func (s *Service) run(ctx context.Context) {
 		// Every database restore changes the version of TopicChallenges, so use that as a cheap signal to check for a
 		// restore.
 		version := s.store.Version(store.TopicChallenges)
-		if version != "" && version != known && s.followRestores(ctx, false) == nil {
+		if version != "" && version != known && s.followRestores(ctx) == nil {
 			known = version
 		}
 		s.saveAll(ctx)

@@ -80,9 +80,8 @@ type toolState struct {
 
 func (t toolState) isWithheld() bool { return t.cause != "" && t.cause != upgraded }
 
-// Open loads the bindings, which record the cameras that may use each recipe. Older versions of Assay had no bindings,
-// so after an upgrade Open creates them for the cameras already in use. It also detects whether the database has been
-// restored.
+// Open loads the bindings, which record the cameras that may use each recipe. It also detects whether the database
+// has been restored.
 //
 // Call Open before the first frame, and then run the feature that [Service.Feature] returns.
 func Open(
@@ -103,12 +102,7 @@ func Open(
 		periodSaved:  true,
 	}
 	s.reread()
-	if err := s.adopt(ctx); err != nil {
-		return nil, err
-	}
-	isUpgrade := !st.OpenedRestored() && len(plant.AllActive(inspection.RevisionBinding)) == 0 &&
-		plant.Active(inspection.RevisionRestorePeriod, restorePeriodName).Number == 0
-	if err := s.followRestores(ctx, isUpgrade); err != nil {
+	if err := s.followRestores(ctx); err != nil {
 		return nil, err
 	}
 	s.saveAll(ctx) // Start even if saving fails, for example on a full disk. Service.run will retry.

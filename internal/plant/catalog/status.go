@@ -120,9 +120,6 @@ func (c *Catalog) warnings(entry *recipeEntry) (warnings []inspection.Problem) {
 	if advice := c.sizes.missingSizeHint(entry.recipe); advice != "" {
 		warnings = append(warnings, inspection.Problemf("RECIPE_WITHOUT_IMAGE_SIZE", "%s", advice))
 	}
-	if warning := entry.recipe.MissingKeyWarning(); !warning.IsZero() {
-		warnings = append(warnings, warning)
-	}
 	warnings = slices.Concat(warnings, entry.recipe.Risks(), entry.recipe.ChallengePartWarnings())
 	for i, warning := range warnings {
 		warnings[i] = warning.With("recipe", entry.recipe.Name)

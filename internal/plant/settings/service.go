@@ -54,12 +54,7 @@ func Open(ctx context.Context, plant *revisions.Log, cfg config.Config, log *slo
 	if err := s.seed(ctx, cfg); err != nil {
 		return nil, fmt.Errorf("store the plant's first settings: %w", err)
 	}
-	// The configuration file may have gained a time zone while the node was off. So submit the file before storeZone
-	// defaults to the host's zone.
 	s.submitFile(ctx)
-	if err := s.storeZone(ctx); err != nil {
-		log.Warn("the host's time zone is not stored", "error", err)
-	}
 	s.read()
 	return s, nil
 }
@@ -214,7 +209,7 @@ func (s *Service) Warnings() (warnings []inspection.Problem) {
 			warnings = append(warnings, inspection.Problemf("SETTINGS_UNREADABLE", "%v", err).With("section", section))
 		}
 	}
-	return slices.Concat(warnings, s.zoneWarnings(v.Stats.TimeZone), s.file.report.Load().warnings)
+	return slices.Concat(warnings, zoneWarnings(v.Stats.TimeZone), s.file.report.Load().warnings)
 }
 
 // Notes returns a message for each section of the node's configuration file that is no longer in effect, because a

@@ -1,8 +1,6 @@
 package settings
 
 import (
-	"context"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,15 +8,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/config"
-)
-
-const (
-	// zoneAdded is the Reason recorded when an upgrade adds a time zone to the settings. Earlier versions of Assay
-	// stored the settings without a zone.
-	zoneAdded = "the host's time zone is stored, so that backups carry it"
-	// zoneWarningFor is how long the node's status shows a warning after an upgrade has chosen a time zone
-	// automatically.
-	zoneWarningFor = 7 * 24 * time.Hour
 )
 
 // defaultZone returns the time zone to use if stats.time_zone is empty: the first zone ever stored, or else the host's
@@ -33,38 +22,14 @@ func (s *Service) defaultZone() string {
 	return hostZone()
 }
 
-// storeZone migrates the stored "stats" settings from earlier versions of Assay, by adding the missing time zone.
-func (s *Service) storeZone(ctx context.Context) error {
-	active := s.plant.Active(inspection.RevisionSettings, config.SectionStats)
-	plant, _, err := Parse(active.Body, s.shared)
-	if err != nil || plant.Stats.TimeZone != "" {
-		return err
+// zoneWarnings returns a warning if no time zone is stored.
+func zoneWarnings(zone string) []inspection.Problem {
+	if zone != "" {
+		return nil
 	}
-	c, err := s.change(plant, config.SectionStats, s.file.author(), zoneAdded)
-	if err != nil {
-		return err
-	}
-	c.Base = active.Number
-	if _, err = s.plant.Submit(ctx, c); errors.Is(err, inspection.ErrStale) {
-		return nil // Another node has just changed the section.
-	}
-	return err
-}
-
-// zoneWarnings returns a warning if no time zone is stored, or if an upgrade recently stored one automatically.
-func (s *Service) zoneWarnings(zone string) []inspection.Problem {
-	switch active := s.plant.Active(inspection.RevisionSettings, config.SectionStats); {
-	case zone == "":
-		return []inspection.Problem{inspection.Problemf("TIME_ZONE_MISSING",
-			"the host's time zone could not be stored, so printed dates and shifts would change "+
-				"on another PC: set stats.time_zone")}
-	case active.Reason == zoneAdded && time.Since(active.At) < zoneWarningFor:
-		return []inspection.Problem{inspection.Problemf("TIME_ZONE_CHOSEN",
-			"stats.time_zone was empty, and is now the host's zone %s: "+
-				"change it if the plant is in another", zone).
-			With("zone", zone)}
-	}
-	return nil
+	return []inspection.Problem{inspection.Problemf("TIME_ZONE_MISSING",
+		"the host's time zone could not be stored, so printed dates and shifts would change "+
+			"on another PC: set stats.time_zone")}
 }
 
 // hostZone returns the IANA name of the host's time zone, or "" if it has none. It has to look the name up itself,

@@ -66,7 +66,7 @@ func (l *losses) add(im replay.ReplayImage, confirmed []inspection.Box) {
 // diameter. Faults cannot be matched by position alone, because the boxes of all measurements in a region overlap. Only
 // confirmed faults count. These include failed measurements that overlap a box in `confirmed`.
 func dropsCharacteristic(im replay.ReplayImage, confirmed []inspection.Box) bool {
-	before := im.Baseline.WithValues().Called()
+	before := im.Baseline.Called()
 	return slices.ContainsFunc(im.Finds(im.Baseline), func(d inspection.Defect) bool {
 		touches := func(b inspection.Box) bool { return d.Box.Overlap(b) > 0 }
 		matters := len(im.Decided.Confirmed) > 0 || d.Value != nil && slices.ContainsFunc(confirmed, touches)

@@ -179,7 +179,7 @@ func imageOfResult(r inspection.Result, baseline Side) ReplayImage {
 		ofThisImage := j.Kind == inspection.JudgementPrimary || j.Kind == inspection.JudgementLate
 		by := Side{Recipe: j.Recipe, Model: j.Model}
 		if ofThisImage && j.Source == inspection.SourceModel && by.Key() == baseline.Key() {
-			im.Baseline = stored(j.WithValues(), true)
+			im.Baseline = stored(j, true)
 			im.Recorded = true
 			break
 		}

@@ -306,7 +306,7 @@ func (im ReplayImage) Lost() bool {
 
 // Finds returns those defects in j that could be the real defect that a person confirmed in this image.
 func (im ReplayImage) Finds(j *inspection.Judgement) []inspection.Defect {
-	return slices.DeleteFunc(slices.Clone(j.WithValues().Called()), func(d inspection.Defect) bool {
+	return slices.DeleteFunc(slices.Clone(j.Called()), func(d inspection.Defect) bool {
 		return !im.Decided.Finds(j, d)
 	})
 }

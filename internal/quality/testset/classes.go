@@ -139,7 +139,7 @@ func losesClass(old, now inspection.TestItem) bool {
 }
 
 // decidedColumn is the content of the column "decided". The classes share that column with the operators' decisions,
-// so that they need no migration, and so that an older node can still read the row.
+// so that they need no migration.
 type decidedColumn struct {
 	inspection.DecidedCalls
 	Classes []inspection.ClassLabel `json:"classes,omitempty"`

@@ -23,11 +23,13 @@ func seats() *inspection.Recipe {
 			{Name: "left", Tool: "kind", Polygon: inspection.Box{X2: 9, Y2: 9}.Polygon()},
 			{Name: "right", Tool: "kind", Polygon: inspection.Box{X1: 10, X2: 19, Y2: 9}.Polygon(), Demand: "screw"},
 		},
-		Tools: map[string]inspection.Tool{"kind": {Classifier: &inspection.ClassifierRules{Classes: []inspection.SortClass{
-			{Name: "screw", Number: screw, Pass: true},
-			{Name: "plug", Number: plug, Pass: true},
-			{Name: "hole", Number: hole},
-		}}}},
+		Tools: map[string]inspection.Tool{
+			"kind": {Classifier: &inspection.ClassifierRules{Classes: []inspection.SortClass{
+				{Name: "screw", Number: screw, Pass: true},
+				{Name: "plug", Number: plug, Pass: true},
+				{Name: "hole", Number: hole},
+			}}},
+		},
 	}
 }
 

@@ -184,8 +184,8 @@ func TestCSVListsValuesOutsideTheirLimitsFirst(t *testing.T) {
 		{Name: "label", Values: []inspection.Value{{Name: "date", Text: "0612"}}},
 		{Name: "bore", Values: []inspection.Value{{Name: "gap", Number: new(0.0), Unit: "mm", Min: new(0.5)}}},
 	}
-	// The defect has no Value, as in results recorded by version 0.1.0.
 	e.Judgement.Defects = []inspection.Defect{{ID: 1, Class: inspection.ClassBelowLimit, Region: "bore", Called: true}}
+	e.Judgement.Defects[0].Value = &e.Judgement.Regions[1].Values[0]
 	commit(t, s, e)
 	const want = ",2,top|top,bore|label,gap|date,0|,mm|,0.5|,|,|0612,gap,0,mm,0.5,\r\n"
 	if got := string(take(t, folder, "LOT.csv")); !strings.HasSuffix(got, want) {

@@ -94,7 +94,7 @@ func (s handlers) GetDefectChange(
 func countDefects(results []inspection.Result) *assayv1.DefectSample {
 	m := &assayv1.DefectSample{Frames: uint32(len(results)), Classes: map[string]uint32{}, Kinds: map[string]uint32{}}
 	for _, r := range results {
-		j := r.Primary().WithValues()
+		j := r.Primary()
 		kinds := map[string]bool{}
 		called := map[string]bool{}
 		for _, d := range j.Called() {

@@ -87,18 +87,9 @@ func (s *NodeService) askPeer(ctx context.Context, node string) (*assayv1.GetSta
 	if err != nil {
 		return nil, err
 	}
-	warnings := visibleWarnings(ctx, peerProblems(st.GetCodedWarnings(), st.GetWarnings()))
+	warnings := visibleWarnings(ctx, proto.MapSlice(st.GetCodedWarnings(), proto.ToProblem))
 	st.Warnings = inspection.ProblemTexts(warnings)
 	st.CodedWarnings = proto.MapSlice(warnings, proto.FromProblem)
-	st.CodedReasons = proto.MapSlice(peerProblems(st.GetCodedReasons(), st.GetReasons()), proto.FromProblem)
 	st.Capacity = visibleCapacity(ctx, st.GetCapacity())
 	return st, nil
-}
-
-// peerProblems returns the problems that another node has reported. A node older than 0.3.0 sends only the texts.
-func peerProblems(coded []*assayv1.Problem, texts []string) []inspection.Problem {
-	if len(coded) == 0 {
-		coded = proto.MapSlice(texts, func(text string) *assayv1.Problem { return &assayv1.Problem{Text: text} })
-	}
-	return proto.MapSlice(coded, proto.ToProblem)
 }

@@ -103,7 +103,7 @@ func (c candidate) isDefect() bool {
 // judgedBy is the recipe revision that was used originally. The boolean is false if the image would fail the active
 // recipe's quality checks.
 func (r *rescorer) frame(result inspection.Result, judgedBy *inspection.Recipe) (frame, bool) {
-	j := result.Judgements[truth.ScoredJudgementIndex(result)].WithValues()
+	j := result.Judgements[truth.ScoredJudgementIndex(result)]
 	ruling := r.permissive.Judge(r.observation(result.Frame.View, j))
 	f := frame{Frame: truth.Of(result), regions: j.Regions, floor: floorOf(j, judgedBy)}
 	always := slices.DeleteFunc(slices.Clone(j.Called()), func(d inspection.Defect) bool {

@@ -282,7 +282,7 @@ type ArmResponse struct {
 	// The part's defects and measurements. Absent until there is a verdict.
 	Findings *PartFindings `protobuf:"bytes,9,opt,name=findings,proto3" json:"findings,omitempty"`
 	// The part may not pass because it was requested in setup mode, which records no part. Request it again once the
-	// station has gone live. Nodes before 0.3.0 never set this field.
+	// station has gone live.
 	SetupMode     bool `protobuf:"varint,10,opt,name=setup_mode,json=setupMode,proto3" json:"setup_mode,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1542,7 +1542,7 @@ type ImageStats struct {
 	// The part's position and rotation. It is set if the recipe locates the part, and the part was found.
 	Pose *Pose `protobuf:"bytes,10,opt,name=pose,proto3" json:"pose,omitempty"`
 	// The located part has a wrong length, area or outline. This is set even if the judgement reports another cause, such
-	// as a dark image. Nodes up to version 0.3.0 do not set it.
+	// as a dark image.
 	Misshapen     bool `protobuf:"varint,11,opt,name=misshapen,proto3" json:"misshapen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -168,6 +168,19 @@ func testLifecycle(k *kube) {
 	k.install(onGPUs + "replicas: 2")
 	k.untilScheduled("gpu-1", "gpu-2")
 	wantSameKeys("a new installation")
+
+	nextVersion := []string{"upgrade", "line3", chart, "--reuse-values", "--set", "image.tag=99.0.0"}
+	const stop = "delete statefulsets -l app.kubernetes.io/instance=line3 --cascade=foreground"
+	if output, ok := k.tryHelm(nextVersion...); ok || !strings.Contains(output, stop) {
+		t.Fatalf("a minor upgrade beside running nodes must be refused with its remedy, but Helm says:\n%s", output)
+	}
+	k.kubectl(strings.Fields(stop + " --wait=false")...)
+	k.untilScheduled()
+	k.kubectl("wait", "--for=delete", "statefulset/line3", "--timeout=5m")
+	k.mustHelm(nextVersion...)
+	k.untilScheduled("gpu-1", "gpu-2")
+	wantSameKeys("a minor upgrade")
+	wantSizes("200Gi 200Gi 200Gi")
 }
 
 // testWithoutLookup installs the chart as Argo CD does, by applying the output of `helm template`. The chart then

@@ -34,11 +34,11 @@ func TestBackupRestoreFree(t *testing.T) {
 		status int
 		says   string
 	}{
-		{[]string{"release", "SN0001"}, 2, "--reason"},
-		{[]string{"release", "--reason", "checked"}, 2, "--all"},
-		{[]string{"--addr", n.GRPCAddr(), "release", "--all", "--reason", "checked"}, 1, "admin"},
+		{[]string{"free", "SN0001"}, 2, "--reason"},
+		{[]string{"free", "--reason", "checked"}, 2, "--all"},
+		{[]string{"--addr", n.GRPCAddr(), "free", "--all", "--reason", "checked"}, 1, "admin"},
 		{interlock, 3, "RESTORED"},
-		{[]string{"release", "SN0001", "--reason", "checked"}, 0, "Freed SN0001"},
+		{[]string{"free", "SN0001", "--reason", "checked"}, 0, "Freed SN0001"},
 		{interlock, 0, "may pass"},
 	} {
 		out, errs, status := testutil.AssayWithEnv(t, []string{"ASSAYD_NODE__DATA_DIR=" + data}, c.args...)

@@ -27,7 +27,7 @@ import (
 )
 
 // fixtureDatabases lists the databases for which upgrades are tested. For each of them, test/releases has data written
-// by every published version of Assay. See the README in that folder.
+// by the previous version of Assay. See the README in that folder.
 var fixtureDatabases = []string{"sqlite", "postgres"}
 
 // fixture is a node whose data was written by a published version of Assay.
@@ -67,17 +67,8 @@ func TestTheDataOfEveryReleaseOpens(t *testing.T) {
 				f.Start().WaitReady()
 				f.checkAnswers()
 				f.checkProduction()
-				// In 0.1.0, tools were not yet bound to cameras, so check that the upgrade has bound them. Only the
-				// fixtures of later versions contain sample images for the tools.
-				if filepath.Base(release) == "0.1.0" {
-					status, _, _ := f.Assay("status")
-					testutil.WantText(t, status, "light at line-1/final/top", "the upgrade has bound it")
-				} else {
-					f.judgeToolSamples("UPGRADED-")
-				}
-				if !slices.Contains([]string{"0.1.0", "0.2.0", "0.3.0"}, filepath.Base(release)) {
-					f.judgeBottles("UPGRADED-")
-				}
+				f.judgeToolSamples("UPGRADED-")
+				f.judgeBottles("UPGRADED-")
 			})
 		}
 		t.Run(filepath.Base(release)+"/backup", func(t *testing.T) {
@@ -86,7 +77,7 @@ func TestTheDataOfEveryReleaseOpens(t *testing.T) {
 			f.Config.Node.DataDir = testutil.ShortTempDir(t)
 			testutil.MustRun(t, testutil.Command(t, "assayd", "--config", f.ConfigFile(), "restore", f.path("backup")))
 			f.Start().WaitReady()
-			f.MustAssay("release", "--all", "--reason", "nothing came after the backup")
+			f.MustAssay("free", "--all", "--reason", "nothing came after the backup")
 			f.checkAnswers()
 			status, _, _ := f.Assay("status")
 			testutil.WantText(t, status, "light at line-1/final/top", "may have been moved or calibrated")

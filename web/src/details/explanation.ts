@@ -6,16 +6,12 @@ import { kindOf } from '../state/kind.ts'
 import type { Judgement, Result, ToolValue, WrongCount } from '../wire.gen.ts'
 import { formatExpected, formatFailure } from './values.ts'
 
-/** As inspection.WrongLength. A record from before version 0.3.0 has only this text, and no code. */
-const wrongLength = 'the part has a wrong length'
-
 /** A judgement, or a verdict that was announced to the line. */
 type Evidence = Pick<Judgement, 'verdict' | 'reason'> & Partial<Judgement>
 
 /** What keeps one judgement from passing, apart from its defects. */
 export function causeIn({ verdict, reason, cause, detail = '' }: Evidence): Problem | undefined {
   if (cause) return { ...cause, text: detail }
-  if (detail.includes(wrongLength)) return { code: 'WRONG_SHAPE' }
   if (verdict === 'VERDICT_PASS' || reason === 'DEFECT') return
   return { code: reason || 'INTERNAL', text: detail }
 }

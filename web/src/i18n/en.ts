@@ -802,12 +802,9 @@ export const en = (part: string) => ({
       mixed_parts: 'Images of different parts or products',
       judged_bad: 'Passed, but judged bad',
       held: 'Passed, but put on hold',
-      not_recorded: 'Reason not recorded',
       good_stopped: 'Good parts stopped',
       bad_passed: 'Bad parts passed',
     }),
-    notRecordedHint:
-      'An earlier version of Assay counted these parts. Open a part to see what was found.',
     gone: 'There is no such part. Older results may have been deleted.',
     back: 'Back',
     older: 'Older parts',

@@ -65,7 +65,6 @@ export function LostParts({ params }: { params: Params }) {
         </p>
       )}
       {!value && !error && <p role="status">{t.loading}</p>}
-      {reason === 'not_recorded' && <p className="muted">{t.losses.notRecordedHint}</p>}
       {value?.frames.length === 0 && !value.nextPageToken && (
         <p className="muted">{t.losses.gone}</p>
       )}

@@ -37,7 +37,6 @@ const places: Record<Place, (p: Params) => string | undefined> = {
 const remedies: Partial<Record<Code, Place>> = {
   // Warnings
   LIGHT_CHANGED: 'station',
-  TOOL_KEYS_MISSING: 'checks',
   NO_RECIPE_YET: 'products',
   CONSUMER_FAILING: 'deliveries',
   CONSUMER_REFUSES_PARTS: 'deliveries',

@@ -11,7 +11,6 @@ function faultOf(tool: Tool, kind: string): Fault | undefined {
   const { class: name, value = '' } = parseKind(kind)
   if (name === 'edge_not_found' && tool.kind === 'gauge') return 'not_found'
   if (name === 'code_unread' && tool.kind === 'code') return 'not_found'
-  // A node of version 0.3.0 does not send this list.
   if (tool.namedValues?.includes(value)) return name === 'below_limit' ? 'too_low' : 'too_high'
 }
 

@@ -248,3 +248,21 @@ spec:
     {{- end }}
   {{- end }}
 {{- end }}
+
+{{- /*
+Fails if a pool is installed with another minor version. A rolling update would never end, because the first new pod
+waits until all older nodes have stopped. A tag that is no version, such as "latest", cannot be compared.
+*/}}
+{{- define "assay.refuseMinorUpgrade" }}
+  {{- $minor := "^[0-9]+\\.[0-9]+" }}
+  {{- $new := .Values.image.tag | default .Chart.AppVersion | toString | trimPrefix "v" | regexFind $minor }}
+  {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .name }}
+    {{- $image := (first .spec.template.spec.containers).image | splitList "@" | first }}
+    {{- $old := splitList ":" $image | last | trimPrefix "v" | regexFind $minor }}
+    {{- if and $old $new (ne $old $new) }}
+      {{- $stop := printf "kubectl delete statefulsets -l app.kubernetes.io/instance=%s --cascade=foreground" $.Release.Name }}
+      {{- $reason := printf "%s runs Assay %s, which cannot run beside %s" $.name $old $new }}
+      {{- fail (printf "%s: stop all nodes with '%s', which keeps their volumes, and upgrade again" $reason $stop) }}
+    {{- end }}
+  {{- end }}
+{{- end }}

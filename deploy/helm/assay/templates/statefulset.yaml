@@ -6,6 +6,7 @@
   {{- $lowestPort = min $lowestPort .port }}
 {{- end }}
 {{- range include "assay.pools" . | fromJsonArray }}
+{{- include "assay.refuseMinorUpgrade" . }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet

@@ -200,14 +200,10 @@ func (in *inspector) needsNewImages(s *assayv1.ArmResponse) bool {
 
 func (in *inspector) mayInspectAgain() bool { return in.mayTrigger() || !in.b.cfg.Reject }
 
-// legacySetupDetail is the only sign of setup mode in the answer of a node before 0.3.0.
-const legacySetupDetail = "the station is in setup mode: let it go live, and measure the part again"
-
 // wentLive reports whether the station has switched from setup mode to production since the request was made. A request
 // from setup mode is not recorded, so it can never pass.
 func wentLive(s *assayv1.ArmResponse, answer *assayv1.CheckInterlockResponse) bool {
-	inSetup := s.GetSetupMode() || s.GetPart() == nil && s.GetDetail() == legacySetupDetail
-	return inSetup && answer.GetRefusal() != string(interlock.RefusalSetup)
+	return s.GetSetupMode() && answer.GetRefusal() != string(interlock.RefusalSetup)
 }
 
 func isFail(v assayv1.Verdict) bool { return proto.ToVerdict(v) == inspection.Fail }

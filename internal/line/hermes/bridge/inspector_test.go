@@ -14,7 +14,6 @@ func TestWentLive(t *testing.T) {
 		want    bool
 	}{
 		"any wording":     {&assayv1.ArmResponse{SetupMode: true, Detail: "reworded"}, "NOT_INSPECTED", true},
-		"an older node":   {&assayv1.ArmResponse{Detail: sentence}, "NOT_INSPECTED", true},
 		"still in setup":  {&assayv1.ArmResponse{SetupMode: true}, "SETUP", false},
 		"a recorded part": {&assayv1.ArmResponse{Detail: sentence, Part: &assayv1.Part{}}, "", false},
 		"another reason":  {&assayv1.ArmResponse{Detail: "no image"}, "NOT_INSPECTED", false},

@@ -57,7 +57,7 @@ func summarize(recorded store.PartResults) (part, bool) {
 		if i < 0 {
 			return p, false
 		}
-		for _, d := range r.Judgements[i].WithValues().Called() {
+		for _, d := range r.Judgements[i].Called() {
 			if !slices.Contains(p.Classes, d.Kind()) {
 				p.Classes = append(p.Classes, d.Kind())
 			}

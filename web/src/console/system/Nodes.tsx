@@ -161,12 +161,12 @@ function Disk({ status: { storage } }: { status: GetStatusResponse }) {
   const text = useTexts(texts).nodes
   const { count } = useFormats()
   if (!storage) return null
-  const { freeBytes, usedBytes, totalBytes, imageBytes, imageBudgetBytes, daysLeft, full } = storage
+  const { freeBytes, totalBytes, imageBytes, imageBudgetBytes, daysLeft, full } = storage
   const images = formatBytes(imageBytes)
   const hasBudget = Number(imageBudgetBytes) > 0
   const facts: [string, ReactNode][] = [
     [text.free, full ? <Status tone="bad">{text.full}</Status> : formatBytes(freeBytes)],
-    [text.used, formatBytes(Number(totalBytes) ? totalBytes : usedBytes)], // an older node states no total
+    [text.used, formatBytes(totalBytes)],
     [text.images, hasBudget ? text.ofBudget(images, formatBytes(imageBudgetBytes)) : images],
   ]
   if (daysLeft !== undefined) facts.push([text.budgetLasts, text.days(count(Math.floor(daysLeft)))])

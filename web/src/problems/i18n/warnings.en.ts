@@ -6,22 +6,6 @@ const lightChanges = (p: Params) =>
     .map((way) => `${p[way]} % ${way}`)
     .join(' and ') || 'lit otherwise'
 
-/** What can pass without each recommended key. */
-const escapes: Params = {
-  aspect_ratio: 'an object of another shape',
-  colour: 'an object of another colour',
-  verify_signs: '1.5 in place of 15',
-  two_point_px: 'an oval or tapered part',
-  thread: 'a screw with a missing or stripped thread',
-  'grey_inside and grey_outside': 'an opening that is closed by flash',
-  edges: 'a solid part in place of a hollow one',
-}
-const escapesWithout = (keys: string) =>
-  keys
-    .split(',')
-    .map((key) => escapes[key] ?? 'a bad part')
-    .join(', or ')
-
 export const warnings = {
   // The node as a whole
   NO_RECIPE_YET: 'There is no product yet. Create one to begin inspecting.',
@@ -82,8 +66,6 @@ export const warnings = {
     `The section \`${p.section}\` of the configuration file is not used, because the plant has other settings. Remove the section, or bring it up to date.`,
   TIME_ZONE_MISSING:
     'The plant has no time zone, so printed dates and shifts could change on another PC. Set `stats.time_zone` in the configuration file.',
-  TIME_ZONE_CHOSEN: (p: Params) =>
-    `The plant’s time zone is now ${p.zone}. If that is wrong, set \`stats.time_zone\` in the configuration file.`,
   CONFIGURATION_COPY_INCOMPLETE:
     'The node could not save its own copy of the plant’s configuration. Check its disk.',
   REVISION_REPLACED: (p: Params) =>
@@ -166,8 +148,6 @@ export const warnings = {
     `The add-on ${p.name} has not reached this node, which keeps trying. Start a node that has the add-on, or install it again.`,
 
   // Products
-  TOOL_KEYS_MISSING: (p: Params) =>
-    `A recommended setting is missing in ${p.tools}, so ${escapesWithout(p.missing)} can pass. Add what the editor offers for that check.`,
   RECIPE_LOADING: (p: Params) => `The product ${p.recipe} is being loaded. Wait a moment.`,
   RECIPE_UNUSABLE: (p: Params) =>
     `The product ${p.recipe} cannot be loaded, so none of its parts passes. Correct its checks or its model.`,

@@ -7,21 +7,6 @@ const lightChanges = (p: Params) =>
     .map(([way, word]) => `${word} ${p[way]} %`)
     .join('、') || '有差异'
 
-const escapes: Params = {
-  aspect_ratio: '形状不同的物体',
-  colour: '颜色不同的物体',
-  verify_signs: '把 15 印成 1.5 的工件',
-  two_point_px: '椭圆或带锥度的工件',
-  thread: '缺牙或滑牙的螺钉',
-  'grey_inside and grey_outside': '孔被飞边封住的工件',
-  edges: '本应空心的实心工件',
-}
-const escapesWithout = (keys: string) =>
-  keys
-    .split(',')
-    .map((key) => escapes[key] ?? '不良品')
-    .join('、')
-
 export const warnings: typeof en = {
   // The node as a whole
   NO_RECIPE_YET: '还没有产品。请先创建一个产品，再开始检测。',
@@ -67,8 +52,6 @@ export const warnings: typeof en = {
     `全厂已有其他设置，因此未使用配置文件中的 \`${p.section}\` 部分。请删除或更新该部分。`,
   TIME_ZONE_MISSING:
     '全厂未设置时区，换用其他电脑后，打印日期和班次可能改变。请在配置文件中设置 `stats.time_zone`。',
-  TIME_ZONE_CHOSEN: (p) =>
-    `全厂时区现为 ${p.zone}。如不正确，请在配置文件中设置 \`stats.time_zone\`。`,
   CONFIGURATION_COPY_INCOMPLETE: '节点未能保存全厂配置的本地副本。请检查其磁盘。',
   REVISION_REPLACED: (p) =>
     `数据库丢失了 ${p.author} 对 ${p.name} 所做的更改。请确认是否需要重新更改。`,
@@ -138,8 +121,6 @@ export const warnings: typeof en = {
     `附加模型 ${p.name} 尚未到达此节点，节点会继续重试。请启动存有它的节点，或重新安装。`,
 
   // Products
-  TOOL_KEYS_MISSING: (p) =>
-    `${p.tools} 缺少建议的设置，因此可能放行${escapesWithout(p.missing)}。请在编辑器中补全该检查项的设置。`,
   RECIPE_LOADING: (p) => `正在加载产品 ${p.recipe}，请稍候。`,
   RECIPE_UNUSABLE: (p) => `产品 ${p.recipe} 无法加载，其工件均无法通过。请更正其检查项或模型。`,
   RECIPE_FOLDER_UNREADABLE:
