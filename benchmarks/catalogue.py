@@ -33,6 +33,7 @@ COPIES = 20
 
 sys.path.append(str(ROOT / "scripts"))
 from child_node import ChildNode  # noqa: E402
+from teach_files import teach_files  # noqa: E402
 
 
 def run(*command):
@@ -47,7 +48,7 @@ def wait(condition):
         time.sleep(0.05)
 
 
-def teach(args, name, grade, render, program=ASSAYD):
+def teach(args, name, grade, render):
     """Returns the folder of a product, which is kept for later runs. render turns a cover into one of its images."""
     home = args.out / "products" / name
     if (home / "recipes").exists():
@@ -57,8 +58,8 @@ def teach(args, name, grade, render, program=ASSAYD):
         folder = home / ("good" if i < GOOD else "frames")
         folder.mkdir(parents=True, exist_ok=True)
         render(Image.open(cover).convert("L")).save(folder / f"{name}-{i}.pgm")
-    flags = [f"--models={home}/models", f"--recipes={home}/recipes", f"--set=models.dir={args.out}", "--align=none"]
-    run(program, "teach", f"--name={name}", f"--grade={grade}", *flags, home / "good")
+    arguments = [f"--name={name}", f"--grade={grade}", "--align=none", home / "good"]
+    teach_files(ASSAYD.parent, home, name, arguments, args.out)
     return home
 
 

@@ -31,6 +31,7 @@ from PIL import Image
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 sys.path.append(str(ROOT / "scripts"))
 from child_node import ChildNode, end_with_parent  # noqa: E402
+from teach_files import teach_files  # noqa: E402
 
 OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 PRODUCT = "capsule"
@@ -87,6 +88,7 @@ class Node(ChildNode):
 
     def __init__(self, bench, program, product=None, settings=()):
         self.bench = bench
+        self.is_before = program != bench.programs[0]
         self.cli = program.with_name("assay") if program.with_name("assay").exists() else bench.cli
         home = bench.new_home()
         if product:
@@ -115,7 +117,11 @@ class Node(ChildNode):
         return self.call(path, body + f"--{boundary}--\r\n".encode(), f"multipart/form-data; boundary={boundary}")
 
     def create(self, name, images):
-        self.post_form("products", images, name=name, by="bench", accept_warnings="true", **self.bench.options)
+        """Teaches and releases a new product. Version 0.3.0 has no `assay teach`, and took a form instead."""
+        if self.is_before:
+            self.post_form("products", images, name=name, by="bench", accept_warnings="true", **self.bench.options)
+        else:
+            self.assay("teach", f"--name={name}", "--release", *self.bench.flags, *images)
 
     def propose(self, image):
         request = json.dumps({"edited": {"yaml": COUNT_RECIPE}, "propose": True})
@@ -169,6 +175,7 @@ class Bench:
             "cycle_time": "60s",
             **({"grade": "standard", "size": 128} if args.quick else {"grade": "fine"}),
         }
+        self.flags = [f"--{key.replace('_', '-')}={value}" for key, value in self.options.items()]
         self.good = self.photos("capsule/train/good", self.many + self.more)
         self.frames = self.photos("capsule/test/good", 20)
         self.first_product = functools.cache(self.teach_first)
@@ -203,64 +210,58 @@ class Bench:
         return files
 
     def teach(self, program, home, images):
-        flags = [f"--{key.replace('_', '-')}={value}" for key, value in self.options.items()]
-        run(
-            program,
-            "teach",
-            f"--name={PRODUCT}",
-            f"--models={home}/models",
-            f"--recipes={home}/recipes",
-            *flags,
-            *images,
-        )
+        """Writes the next version of the product into home/models, and its recipe into home/recipes."""
+        arguments = [f"--name={PRODUCT}", *self.flags, *images]
+        if program == self.programs[0]:
+            teach_files(program.parent, home, PRODUCT, arguments, self.new_home() / "models")
+        else:  # Version 0.3.0 taught without a node.
+            run(program, "teach", f"--models={home}/models", f"--recipes={home}/recipes", *arguments)
 
     def teach_first(self, program):
-        """Teaches in a new folder, and so without a cache. Returns that folder and the Cost."""
         home = self.new_home()
-        cost = stopwatch()
         self.teach(program, home, self.good[: self.few])
-        return home, cost()
+        return home
 
 
 def first(bench):
-    costs = [bench.first_product(program)[1] for program in bench.programs]
+    costs = []
+    for program in bench.programs:
+        with Node(bench, program) as node:
+            node.wait_until(node.is_idle)
+            costs.append(node.add_version(functools.partial(node.create, PRODUCT, bench.good[: bench.few]))[0])
     yield from cost_rows(f"a first teaching from {bench.few} images", costs, 1.5, 2)
 
 
-def add_images(bench, name, job):
+def again(bench):
     costs = []
     for program in bench.programs:
         with Node(bench, program) as node:
             node.create(PRODUCT, bench.good[: bench.many])
             node.settle()
-            costs.append(node.add_version(functools.partial(job, node, bench.copies(bench.good[bench.many :]))))
-    yield from cost_rows(f"{name} with {bench.many} + {bench.more} images", [cost for cost, _ in costs], 3, 4)
+            costs.append(node.add_version(functools.partial(teach_again, node, bench.copies(bench.good[bench.many :]))))
+    yield from cost_rows(f"teaching again with {bench.many} + {bench.more} images", [cost for cost, _ in costs], 3, 4)
     yield from cost_rows("the same, until the node answers", [cost for _, cost in costs])
 
 
 def teach_again(node, images):
     node.assay("testsets", "add", PRODUCT, images, "--use=teaching")
-    crops = node.call(f"collections/{PRODUCT}/teach", b'{"by": "bench"}')["taught"]["crops"]
-    if len(crops) <= node.bench.many:
-        raise RuntimeError(f"only {len(crops)} images were taught")
-
-
-def learn(node, images):
-    addresses = [f"--set=listen.grpc={node.grpc}", f"--set=listen.http={node.http}"]
-    return run(*node.command, *addresses, "learn", PRODUCT, images / "good")
+    answer = node.call(f"collections/{PRODUCT}/teach", b'{"by": "bench"}')
+    taught = answer["taught"]["crops"] if node.is_before else answer["images"]
+    if len(taught) <= node.bench.many:
+        raise RuntimeError(f"only {len(taught)} images were taught")
 
 
 def load(bench):
     costs = []
     for program in bench.programs:
-        home, _ = bench.first_product(program)
+        home = bench.first_product(program)
         bench.teach(program, home, bench.good[: bench.few + 2])
         with Node(bench, program, home) as node:
             node.settle()
             cost = stopwatch()
             node.assay("models", "push", home / "models" / PRODUCT / "2")
             pushed = cost()
-            node.assay("models", "activate", f"{PRODUCT}@2", "--reason=benchmark")
+            node.assay("recipes", "release", f"{PRODUCT}@2", "--reason=benchmark")
             if node.judging_version(bench.frames[1]) != "2":
                 raise RuntimeError("the first version still judges the frames")
             costs.append((cost(), pushed))
@@ -305,7 +306,7 @@ def beside_editor(bench, node, rate, budget_ms):
 
 def line(bench, threads):
     program = bench.programs[0]
-    with Node(bench, program, bench.first_product(program)[0], [f"inference.threads={threads}"]) as node:
+    with Node(bench, program, bench.first_product(program), [f"inference.threads={threads}"]) as node:
         node.settle()
         capacity = json.loads(node.assay("bench", "--json", "-r", PRODUCT, "--seconds=6", bench.frames[0].parent))
         rate = capacity["frames_per_second"] / 2
@@ -319,12 +320,11 @@ def line(bench, threads):
 
 CASES = {
     "first": first,
-    "again": lambda bench: add_images(bench, "teaching again", teach_again),
+    "again": again,
     "load": load,
     "propose": propose,
     "line-1": lambda bench: line(bench, 1),
     "line-2": lambda bench: line(bench, 2),
-    "learn": lambda bench: add_images(bench, "assayd learn", learn),
 }
 
 

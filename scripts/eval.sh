@@ -79,8 +79,8 @@ prepare_classify() {
 # teach_anomaly NAME IMAGE...: teaches the model NAME, and writes its recipe. The recipe that teaching writes is not
 # used: its image limits would refuse some test images, and the table is about the model's scores.
 teach_anomaly() {
-  "$out/bin/assayd" teach --name "$1" --grade standard --models "$out/models" --recipes "$out/$1/taught-recipes" \
-    "${@:2}" >"$out/teach.log" || return 1
+  scripts/teach_files.py "$out/bin" "$out/$1/taught" "$1" --name "$1" --grade standard "${@:2}" || return 1
+  cp -r "$out/$1/taught/models/$1" "$out/models"
   mkdir -p "$out/$1/recipes"
   cat >"$out/$1/recipes/$1.yaml" <<-RECIPE
 	name: $1

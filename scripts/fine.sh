@@ -40,4 +40,4 @@ fi
 trap 'rm -f "$out.part"' EXIT
 go -C "$ASSAY_ROOT" run ./internal/teach/taught/convert <"$checkpoint" >"$out.part"
 mv "$out.part" "$out"
-echo "Wrote $out. Teaching looks for it in models.dir, in the --models folder, and beside assayd."
+echo "Wrote $out. A node looks for it in models.dir, and beside assayd."

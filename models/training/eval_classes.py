@@ -18,7 +18,7 @@ import sys
 import tempfile
 
 from PIL import Image
-from taught_node import ASSAYD, BIN, ROOT, ChildNode, copy, make_serials_unique, run
+from taught_node import ASSAYD, BIN, ROOT, ChildNode, copy, make_serials_unique, run, teach_files
 
 # For each job, the lowest share of right answers and the highest share of wrong ones, in percent.
 BARS = {"screw": (97, 0.5), "juice": (97, 0.5), "cola": (88, 1), "x-sdd": (80, 1.5), "capsule": (95, 1)}
@@ -81,14 +81,15 @@ def teach(home, name, classes, grade, *flags):
             folder = pathlib.Path(temp) / kind
             rows = [f"{to.name},{part_of(f)}\n" for to, f in zip(copy(files, folder), files, strict=True)]
             (folder / "frames.csv").write_text("file,serial\n" + "".join(rows))
-        folders = [f"--models={home}/models", f"--recipes={home}/recipes", f"--set=models.dir={ROOT}/build/eval-taught"]
-        printed = run(ASSAYD, "teach", f"--name={name}", f"--grade={grade}", *folders, *flags, temp)
-    if f"has grade {grade}" not in printed:
-        sys.exit(f"{name} did not get the grade {grade}:\n{printed}")
+        arguments = [f"--name={name}", f"--grade={grade}", *flags, temp]
+        taught = teach_files(BIN, home, name, arguments, ROOT / "build/eval-taught")
+    [chosen] = (c for c in taught["report"]["candidates"] if c.get("chosen"))
+    if chosen["grade"] != grade:
+        sys.exit(f"{name} did not get the grade {grade}: {taught['notes']}")
     # The model itself must refuse a foreign image, and a busy machine must not make a frame late.
     recipe = home / "recipes" / f"{name}.yaml"
     recipe.write_text(re.sub(r"(?m)^(image|budget|keep|spot_check):.*\n", "", recipe.read_text()) + "budget: 60s\n")
-    return re.search(r"\d+ x \d+", printed)[0]
+    return "{width} x {height}".format(**chosen)
 
 
 @contextlib.contextmanager

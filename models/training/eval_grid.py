@@ -7,13 +7,12 @@ import random
 
 import numpy as np
 from PIL import Image
-from taught_node import ASSAYD, node, run, teach
+from taught_node import BIN, node, teach, teach_files
 
 CELL = 300  # px
 TAUGHT, GOOD, BAD = 20, 25, 30  # mosaics
 # The folder of the images, and the cells along one side.
 MOSAICS = {"module": ("teach/solar_mono", 4), "tray": ("labelled/casting", 3)}
-WARNING = "pushes the threshold up"
 RECIPE = """name: part
 budget: 1m
 image: {{size: [{px}, {px}]}}
@@ -35,13 +34,12 @@ def write_mosaics(folder, side, mosaics):
     return sorted(folder.iterdir())
 
 
-def teach_grid(home, side, flags):
-    """Teaches the tool of a repeated region from home/good, and returns what the command printed."""
-    recipe = home / "recipes/part.yaml"
-    recipe.parent.mkdir()
+def teach_grid(home, side, flags, backbone_dir):
+    """Teaches the tool of a repeated region from home/good, and returns the node's response."""
+    recipe = home / "part.yaml"
     repeat = f"{{rows: {side}, columns: {side}, pitch_px: [{CELL}, {CELL}]}}"
     recipe.write_text(RECIPE.format(px=side * CELL, cell=CELL, repeat=repeat))
-    return run(ASSAYD, "teach", f"--recipe={recipe}", f"--models={home}/models", *flags, home / "good")
+    return teach_files(BIN, home, "part", [f"--recipe={recipe}", *flags, home / "good"], backbone_dir)
 
 
 def mosaic(args, home, name, grade, draw):
@@ -56,8 +54,11 @@ def mosaic(args, home, name, grade, draw):
     for cells, place, defect in zip(tests[GOOD:], places, draws.sample(bad, BAD), strict=True):
         cells[place] = defect
 
-    flags = [f"--set=models.dir={args.out}", *args.flags]
-    printed = teach_grid(home, side, [f"--grade={grade}", *flags]) if way == "grid" else teach(home, taught, flags)
+    if way == "grid":
+        response = teach_grid(home, side, [f"--grade={grade}", *args.flags], args.out)
+    else:
+        response = teach(home, taught, args.flags, backbone_dir=args.out)
+    warned = bool(response["report"].get("threshold_rise"))
     with node(home) as client:
         answers = client.stream(write_mosaics(home / "test", side, tests))[0]
         scores = np.array([client.score(a) for a in answers])
@@ -70,12 +71,12 @@ def mosaic(args, home, name, grade, draw):
             any(d["region"] == f"cell-r{place // side + 1}c{place % side + 1}" for d in a["defects"])
             for a, place in zip(answers[GOOD:], places, strict=True)
         )
-        note += f", {named} in the right cell; {'warned' if WARNING in printed else 'no warning'}"
+        note += f", {named} in the right cell; {'warned' if warned else 'no warning'}"
     figures = {
         "auroc": 50 + 50 * np.sign(scores[GOOD:, None] - scores[:GOOD]).mean(),
         "called": 100 * called[:GOOD].mean(),
         "missed": 100 - 100 * called[GOOD:].mean(),
-        "warned": WARNING in printed,
+        "warned": warned,
         "scores": {"good": scores[:GOOD].tolist(), "bad": scores[GOOD:].tolist()},
     }
     return {name: {**figures, "n": f"{GOOD} good, {BAD} bad", "note": note}}

@@ -21,7 +21,7 @@ from taught_node import ASSAYD, ROOT, node, teach, use_only_graph
 
 DRAWS, MAX_LOSS, REVIEW_AT = 3, 0.5, 0.5
 MAX_DIFFERING = 1.5  # percent of all verdicts
-# Image AUROC of commit 93439330, mean of the draws. --before measures it again.
+# Image AUROC of commit 93439330, mean of the draws.
 BEFORE = {"toys": 99.71, "commutator": 90.32, "ballscrew": 74.69, "casting": 85.40, "cookies": 96.50, "solar": 95.81}
 SETS = [*BEFORE, *(f"{kind}/{name}" for kind in ("fine", "labelled") for name in LABELLED)]
 
@@ -35,40 +35,39 @@ def images_of(data, name, draw):
     return good[:GOOD], bad[:DEFECTS], *test
 
 
-def scores(home, assayd, images):
-    with node(home, assayd, ["inference.measure=0s"]) as client:
+def scores(home, images):
+    with node(home, ["inference.measure=0s"]) as client:
         answers = client.stream(images)[0]
     if any(a["verdict"] not in ("PASS", "REVIEW") or a["source"] != "model" for a in answers):
         sys.exit(f"the model did not judge every image: {answers}")
     return [max((d["score"] for d in a["defects"]), default=0) for a in answers]
 
 
-def measure(args, home, assayd, name, draw):
+def measure(args, home, name, draw):
     """Returns the scores of the good test images and then the bad ones, for each graph."""
     train, defects, good, bad = images_of(args.data, name, draw)
     if name not in BEFORE:
-        flags = ["--grade=fine", "--cycle-time=60s", f"--set=models.dir={args.out}"]
-        teach(home, train, flags, {"defect": defects} if defects else None)
+        flags = ["--grade=fine", "--cycle-time=60s"]
+        teach(home, train, flags, {"defect": defects} if defects else None, backbone_dir=args.out)
     else:
-        as_before = ["--grade=standard", "--align=none"]  # the older build has no such flags
-        teach(home, train, as_before if assayd == ASSAYD else [], assayd=assayd)
+        teach(home, train, ["--grade=standard", "--align=none"])
     recipe = home / "recipes/part.yaml"
     recipe.write_text(recipe.read_text().replace("review_at: 0.5", "review_at: 0.1"))  # so that answers hold a score
     out = {}
     for graph, file in {"float": "model.onnx", "int8": "model.int8.onnx"}.items():
         if use_only_graph(home, file):
-            out[graph] = scores(home, assayd, good + bad)
+            out[graph] = scores(home, good + bad)
     return out
 
 
-def cached(args, assayd, name, draw):
-    build = hashlib.sha256(assayd.read_bytes() + str(args.data).encode()).hexdigest()[:12]
+def cached(args, name, draw):
+    build = hashlib.sha256(ASSAYD.read_bytes() + str(args.data).encode()).hexdigest()[:12]
     file = args.out / build / f"graphs-{name.replace('/', '-')}-{draw}.json"
     if not file.exists():
-        print("measuring", assayd, name, draw, file=sys.stderr)
+        print("measuring", name, draw, file=sys.stderr)
         file.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory() as home:
-            file.write_text(json.dumps(measure(args, pathlib.Path(home), assayd, name, draw)))
+            file.write_text(json.dumps(measure(args, pathlib.Path(home), name, draw)))
     return json.loads(file.read_text())
 
 
@@ -81,9 +80,7 @@ def print_row(args, name):
     """Prints a product's figures. Returns whether it holds the bar, the verdicts that differ, and all verdicts."""
     good = len(images_of(args.data, name, 0)[2])
     before = BEFORE.get(name)
-    if before and args.before:
-        before = auroc([cached(args, args.before, name, draw)["float"] for draw in range(args.draws)], good)
-    draws = [cached(args, ASSAYD, name, draw) for draw in range(args.draws)]
+    draws = [cached(args, name, draw) for draw in range(args.draws)]
     if any("int8" not in d for d in draws):
         sys.exit(f"a model of {name} got no int8 graph")
     exact, rounded = (np.array([d[graph] for d in draws]) for graph in ("float", "int8"))
@@ -104,7 +101,6 @@ def main():
     parser.add_argument("--data", type=pathlib.Path, default=ROOT.parent / "shared/data")
     parser.add_argument("--out", type=pathlib.Path, default=ROOT / "build/eval-taught", help="keeps the scores")
     parser.add_argument("--sets", nargs="+", choices=SETS, default=SETS)
-    parser.add_argument("--before", type=pathlib.Path, help="an older assayd to measure, in place of its known figures")
     parser.add_argument("--draws", type=int, default=DRAWS)
     args = parser.parse_args()
     if not args.data.is_dir():

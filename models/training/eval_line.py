@@ -8,14 +8,13 @@ import csv
 import itertools
 import random
 import re
-import sys
 
 import numpy as np
-from taught_node import node, teach
+from taught_node import node, teach, teaching_node
 
 TAUGHT = 20
 LOT = 25  # parts, of which one is defective
-LEARN_AT = [90, 180, 200]  # decisions; the last step leaves room for the frames that a candidate sends to review
+LEARN_AT = [90, 180, 200]  # decisions; the last step leaves room for the frames that teaching sends to review
 MAX_TESTS = 150  # images of each label
 
 
@@ -66,13 +65,13 @@ def review(client, bad, limit):
 
 
 def line(args, home, name, grade, draw):
-    """name is solar or tiles. Only the review queue is decided, and each proposal is activated."""
+    """name is solar or tiles. Only the review queue is decided, and each draft is released if the gate allows it."""
     rng = random.Random(draw)
     good, bad = physical_parts(args.data, name)
     good_serials, good_tests = split(good, rng)
     bad_serials, bad_tests = split(bad, rng)
-    flags = [f"--set=models.dir={args.out}", *([] if grade == "default" else [f"--grade={grade}"]), *args.flags]
-    teach(home, [rng.choice(good[serial]) for serial in good_serials[:TAUGHT]], flags)
+    flags = [*([] if grade == "default" else [f"--grade={grade}"]), *args.flags]
+    teach(home, [rng.choice(good[serial]) for serial in good_serials[:TAUGHT]], flags, backbone_dir=args.out)
     # A lot arrives at once, far faster than on a line. That must cost neither verdicts nor images.
     recipe = home / "recipes/part.yaml"
     recipe.write_text(re.sub(r"(?m)^budget:.*", "budget: 10m", recipe.read_text()))
@@ -81,17 +80,15 @@ def line(args, home, name, grade, draw):
 
     images = good | bad
     defects = itertools.cycle(bad_serials)
-    decisions = lots = activated = 0
-    with node(home) as client:
+    decisions = lots = released = 0
+    with teaching_node(home, args.out) as client:
         for target in LEARN_AT:
             while (decisions := decisions + review(client, bad, target - decisions)) < target:
                 lots += 1
                 serials = [*rng.sample(good_serials[TAUGHT:], LOT - 1), next(defects)]
                 # At the same station, a part that comes again would be a copy or a retest.
                 client.inspect({serial: rng.choice(images[serial]) for serial in serials}, f"lot-{lots}")
-            printed = client.learn()
-            print(printed, file=sys.stderr)
-            activated += " is active." in printed
+            released += client.learn()
         last = measure(client, good_tests, bad_tests)
-    last["note"] = f"{lots * LOT} parts, {activated} of {len(LEARN_AT)} candidates activated"
+    last["note"] = f"{lots * LOT} parts, {released} of {len(LEARN_AT)} drafts released"
     return {f"{name}, line, first version": first, f"{name}, line, after 200 decisions": last}

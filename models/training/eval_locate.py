@@ -16,7 +16,7 @@ import tempfile
 
 import numpy as np
 from PIL import Image, ImageDraw, ImageFilter
-from taught_node import ASSAYD, ROOT, copy, make_serials_unique, node, run
+from taught_node import BIN, ROOT, copy, make_serials_unique, node, teach_files
 
 GOOD = 20
 SIDE, SHIFT = 760, 50  # px: a toy fits into such a frame at any angle
@@ -73,8 +73,7 @@ def save(images, folder):
 
 
 def teach(home, folder, *flags):
-    folders = [f"--models={home}/models", f"--recipes={home}/recipes"]
-    run(ASSAYD, "teach", "--name=part", "--grade=standard", *folders, *flags, folder)
+    teach_files(BIN, home, "part", ["--name=part", "--grade=standard", *flags, folder])
     recipe = home / "recipes/part.yaml"  # a busy machine must not add calls
     recipe.write_text(recipe.read_text().replace("budget: 2s", "budget: 5m"))
 

@@ -53,9 +53,9 @@ def cpu_seconds_of_children():
 
 
 def teach_product(args, home, grade, images, *flags):
-    """Teaches a model, and returns the alignment that teaching chose, its CPU time, and whether it wrote int8."""
+    """Teaches a model. Returns its alignment, the CPU time of the teaching node, and whether it has an int8 graph."""
     start = cpu_seconds_of_children()
-    teach(home, images, [f"--grade={grade}", f"--set=models.dir={args.out}", *flags, *args.flags])
+    teach(home, images, [f"--grade={grade}", *flags, *args.flags], backbone_dir=args.out)
     seconds = cpu_seconds_of_children() - start
     recipe = home / "recipes/part.yaml"
     # A long budget keeps frames from being late on a busy machine.

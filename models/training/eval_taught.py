@@ -71,21 +71,22 @@ BOARD_SIDE = 640  # px
 
 
 def first_version(args, home, grade, good, *flags, defects=None, boxes=None, serials=None):
-    """Teaches a model and returns what the command printed."""
-    flags = [*GRADES[grade], f"--set=models.dir={args.out}", *flags, *args.flags]
-    return teach(home, good, flags, defects, boxes, serials=serials)
+    """Teaches a model and returns the node's response."""
+    flags = [*GRADES[grade], *flags, *args.flags]
+    return teach(home, good, flags, defects, boxes, serials, backbone_dir=args.out)
 
 
-def chosen(printed):
-    return "{}, {}".format(*re.search(r"grade (\w+), and sees images at (\d+ x \d+)", printed).groups())
+def chosen(taught):
+    [candidate] = (c for c in taught["report"]["candidates"] if c.get("chosen"))
+    return "{grade}, {width} x {height}".format(**candidate)
 
 
 def accuracy(args, home, name, grade, draw):
     train, good, bad = product(args.data, name)
-    printed = first_version(args, home, grade, random.Random(draw).sample(train, GOOD))
+    taught = first_version(args, home, grade, random.Random(draw).sample(train, GOOD))
     with node(home) as client:
         is_int8 = "graph=int8 threads_per_frame" in (home / "node.log").read_text()
-        return {name: {**client.evaluate(good, bad), "note": chosen(printed), "int8": is_int8}}
+        return {name: {**client.evaluate(good, bad), "note": chosen(taught), "int8": is_int8}}
 
 
 def labelled_product(data, name):
@@ -120,9 +121,9 @@ def added(args, home, name, grade, draw):
     """name is a product, and "20 good" or "20 good and 10 bad". Both have the same good images and the same test."""
     good, bad, *test = split(args.data, name.split(",")[0], draw)
     defects = {"defect": bad[:DEFECTS]} if name.endswith("bad") else None
-    printed = first_version(args, home, grade, good[:GOOD], defects=defects, serials=tile_serials(args.data))
+    taught = first_version(args, home, grade, good[:GOOD], defects=defects, serials=tile_serials(args.data))
     with node(home) as client:
-        return {name: {**client.evaluate(*test), "note": chosen(printed)}}
+        return {name: {**client.evaluate(*test), "note": chosen(taught)}}
 
 
 def mask_boxes(image):
@@ -137,9 +138,9 @@ def boxed(args, home, name, grade, draw):
     labels = {"defects": {"defect": bad[:30]}, "serials": tile_serials(args.data)}
     if grade == "default":
         labels["boxes"] = [mask_boxes(p) for p in bad[:30]]
-    printed = first_version(args, home, grade, good[:60], "--cycle-time=5s", **labels)
+    taught = first_version(args, home, grade, good[:60], "--cycle-time=5s", **labels)
     with node(home) as client:
-        return {name: {**client.evaluate(*test), "note": chosen(printed)}}
+        return {name: {**client.evaluate(*test), "note": chosen(taught)}}
 
 
 def labelled(args, home, name, grade, draw):
@@ -151,25 +152,26 @@ def labelled(args, home, name, grade, draw):
     swapped = round(0.05 * (len(good) + len(bad)) / 2) if labels == "wrong labels" else 0
     good[:swapped], bad[:swapped] = bad[:swapped], good[:swapped]
     start = time.monotonic()
-    printed = first_version(args, home, grade, good, defects={"defect": bad})
+    taught = first_version(args, home, grade, good, defects={"defect": bad})
     seconds = time.monotonic() - start
     figures = {"note": f"taught in {seconds:.0f} s"}
     if swapped:
-        figures = doubts(home, printed, swapped)
+        figures = doubts(taught, swapped)
         figures["note"] = f"{figures['found']} of {2 * swapped} wrong labels among {figures['listed']} listed"
     with node(home) as client:
         return {name: {**client.evaluate(*test), **figures}}
 
 
-def doubts(home, printed, swapped=0):
+def doubts(taught, swapped=0):
     """Counts teaching's errors and doubtful labels. The first `swapped` images of each label are labelled wrongly.
 
     The result also keeps each image's held-out score, so that another rule can be tried without teaching again.
     """
-    listed = [int(n) for n in re.findall(r"(?m)^ +[\d.]+  labelled .*/(\d+)\.\w+$", printed)]
+    images = [{**image, "number": int(pathlib.Path(image["name"]).stem)} for image in taught["images"]]
+    listed = [image["number"] for image in images if image.get("doubtful")]
     held_out = [
-        {"bad": r["label"] == "bad", "score": float(r["score"]), "wrong": int(pathlib.Path(r["image"]).stem) < swapped}
-        for r in csv.DictReader((home / "models/part/held-out.csv").read_text().splitlines())
+        {"bad": image.get("defective", False), "score": image.get("score", 0), "wrong": image["number"] < swapped}
+        for image in images
     ]
     errors = sum((image["score"] >= 0.5) != image["bad"] for image in held_out)
     return {"listed": len(listed), "found": sum(n < swapped for n in listed), "errors": errors, "held_out": held_out}
@@ -178,8 +180,8 @@ def doubts(home, printed, swapped=0):
 def doubtful(args, home, name, grade, draw):
     """Teaches 60 good and 30 bad images whose labels are right, so each label that is listed is listed wrongly."""
     good, bad, *_ = split(args.data, name.split(",")[0], draw)
-    printed = first_version(args, home, grade, good[:60], defects={"defect": bad[:30]}, serials=tile_serials(args.data))
-    figures = doubts(home, printed)
+    taught = first_version(args, home, grade, good[:60], defects={"defect": bad[:30]}, serials=tile_serials(args.data))
+    figures = doubts(taught)
     note = f"{figures['listed']} of {figures['errors']} errors listed as doubtful"
     return {name: {**figures, "n": "held out", "note": note}}
 

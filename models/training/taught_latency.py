@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measure a line's latency with and without training on its node: taught_latency.py FOLDER-OF-100-GOOD-IMAGES
 
-Rounds alternate, so that other load slows both alike. Needs bin/, curl, numpy and Pillow.
+Rounds alternate, so that other load slows both alike. Needs bin/, numpy and Pillow.
 """
 
 import json
@@ -26,15 +26,13 @@ def measure(client, images):
 
 
 def measure_during_training(client, images):
-    fields = ["name=other", "by=eve", "dry_run=true", "size=640", *(f"image=@{p}" for p in images)]
-    with subprocess.Popen(
-        ["curl", "-sS", "--noproxy", "*", f"http://{client.http}/v1/products", *(f"-F{f}" for f in fields)]
-    ) as curl:
+    command = [ROOT / "bin/assay", "--addr", client.grpc, "teach", "--name=other", "--size=640", *images]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as teaching:
         time.sleep(2)  # for the upload
         figures = measure(client, images)
-        if curl.poll() is not None:
+        if teaching.poll() is not None:
             sys.exit("training ended before the measurement: give more images")
-        curl.terminate()  # which aborts the training
+        teaching.terminate()  # which aborts the training
     time.sleep(0.5)
     return figures
 

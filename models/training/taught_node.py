@@ -1,4 +1,4 @@
-"""Runs `assayd teach` and a node for eval_taught.py. A home is a folder with models/ and recipes/."""
+"""Runs `assay teach` and a node for eval_taught.py. A home is a folder with models/ and recipes/."""
 
 import contextlib
 import io
@@ -22,6 +22,7 @@ ASSAYD = BIN / "assayd"
 
 sys.path.append(str(ROOT / "scripts"))
 from child_node import ChildNode  # noqa: E402
+from teach_files import teach_files, teaching_data  # noqa: E402
 
 
 def run(*command, accepted=(0,)):
@@ -59,8 +60,8 @@ def annotate(files, boxes):
     (files[0].parent / "annotations.json").write_text(json.dumps(coco))
 
 
-def teach(home, good, flags, defects=None, boxes=None, assayd=ASSAYD, serials=None):
-    """Makes the next version, and returns what the command printed.
+def teach(home, good, flags, defects=None, boxes=None, serials=None, backbone_dir=None):
+    """Makes the next version, and returns the response of the node that has taught it.
 
     defects has the images of each folder of bad parts, and boxes has the boxes of each image of defects["defect"].
     serials names the part of an image, by its path.
@@ -75,12 +76,12 @@ def teach(home, good, flags, defects=None, boxes=None, assayd=ASSAYD, serials=No
                 (temp / folder / "frames.csv").write_text("file,serial\n" + "".join(rows))
         if boxes:
             annotate(files["defect"], boxes)
-        folders = [f"--models={home}/models", f"--recipes={home}/recipes"]
-        printed = run(assayd, "teach", "--name=part", *folders, *flags, temp if defects else temp / "good")
+        arguments = ["--name=part", *flags, temp if defects else temp / "good"]
+        taught = teach_files(BIN, home, "part", arguments, backbone_dir)
     # The model is measured, so it must score every image: also a gross defect that the image limits would refuse.
     recipe = home / "recipes" / "part.yaml"
     recipe.write_text(re.sub(r"(?m)^  (min_\w+|max_mean|refuse_repeated):.*\n", "", recipe.read_text()))
-    return printed
+    return taught
 
 
 def use_only_graph(home, file):
@@ -98,8 +99,7 @@ def use_only_graph(home, file):
 
 
 class Client:
-    def __init__(self, child, data):
-        self.data = data
+    def __init__(self, child):
         self.grpc = child.grpc
         self.http = child.http
         self.opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -167,9 +167,11 @@ class Client:
         return max((d["score"] for j in judgements for d in j["defects"]), default=0)
 
     def learn(self):
-        """Learns from the decisions, activates whatever is proposed, and returns what the command printed."""
-        settings = [f"--set=node.data_dir={self.data}", f"--set=listen.grpc={self.grpc}"]
-        return run(ASSAYD, "learn", "part", "--activate", "--accept-outliers", "--accept-escapes", *settings)
+        """Teaches again with the operators' decisions. Returns whether the gate has released the new version."""
+        flags = ["--name=part", "--decisions", "--accept-outliers", "--accept-escapes", "--release"]
+        printed = run(BIN / "assay", "--addr", self.grpc, "teach", *flags, accepted=(0, 1))
+        print(printed, file=sys.stderr)
+        return "is released." in printed
 
     def heatmap(self, answer):
         with self.opener.open(f"http://{self.http}/v1/results/{answer['result_id']}/heatmap") as r:
@@ -178,15 +180,26 @@ class Client:
 
 
 @contextlib.contextmanager
-def node(home, assayd=ASSAYD, more=()):
+def node(home, more=()):
     """Runs a fresh node with one inference thread on the newest version. more are further settings."""
     settings = [f"models.dir={home}/models", f"recipes.dir={home}/recipes", "inference.threads=1", *more]
     if not any(home.glob("models/part/*/model.int8.onnx")):  # with one graph and one thread there is no choice
         settings.append("inference.measure=0s")
     log = home / "node.log"
     log.unlink(missing_ok=True)
-    with tempfile.TemporaryDirectory() as data, ChildNode(assayd, data, log, settings, older=assayd != ASSAYD) as child:
+    with tempfile.TemporaryDirectory() as data, ChildNode(ASSAYD, data, log, settings) as child:
         child.wait_until(lambda: any(s in log.read_text() for s in ("recipe is active", "recipe file is rejected")))
         if "recipe is active" not in log.read_text():
             raise RuntimeError(f"the node refused the recipe: see {log}")
-        yield Client(child, data)
+        yield Client(child)
+
+
+@contextlib.contextmanager
+def teaching_node(home, backbone_dir):
+    """Starts the node that has taught the product again, so that it has the collection. It gets the edited recipe."""
+    settings = [f"models.dir={backbone_dir}", "inference.threads=1"]
+    with ChildNode(ASSAYD, teaching_data(home, "part"), home / "node.log", settings) as child:
+        assay = [BIN / "assay", "--addr", child.grpc]
+        run(*assay, "status", "--wait=10m")
+        run(*assay, "recipes", "apply", home / "recipes/part.yaml", "--reason=evaluation")
+        yield Client(child)

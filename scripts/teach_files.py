@@ -1,0 +1,65 @@
+#!/usr/bin/env python3
+"""Teaches a product on a temporary node, and saves its model and its recipe as files.
+
+    teach_files.py PROGRAMS HOME NAME ARGUMENT...
+
+Evaluations and benchmarks use these files to start fresh nodes with the same model, for example with only one graph.
+"""
+
+import json
+import pathlib
+import shutil
+import subprocess
+import sys
+import zipfile
+
+from child_node import ChildNode
+
+
+def teaching_data(home, name):
+    """Returns the data directory of the node that has taught a product. It contains the product's collection."""
+    return home / "teaching" / name
+
+
+def teach_files(programs, home, name, arguments, backbone_dir=None):
+    """Runs `assay teach` with the arguments on an empty node, and returns its TeachCollectionResponse.
+
+    programs is the folder with assayd and assay, and backbone_dir the folder with dinov2-small.onnx. The model becomes
+    the next version in home/models/NAME, and the recipe is written to home/recipes.
+    """
+    data = teaching_data(home, name)
+    shutil.rmtree(data, ignore_errors=True)
+    data.mkdir(parents=True)
+    settings = ["inference.measure=0s", *([f"models.dir={backbone_dir}"] if backbone_dir else [])]
+    archive = data.with_suffix(".zip")
+    archive.unlink(missing_ok=True)
+    with ChildNode(programs / "assayd", data, data.with_suffix(".log"), settings) as node:
+
+        def assay(*command):
+            command = [programs / "assay", "--addr", node.grpc, *command]
+            return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+        assay("status", "--wait=10m")
+        # The errors of the model are what is measured, so they must not keep it from being released.
+        printed = assay("teach", "--json", "--release", "--override", *arguments)
+        assay("products", "export", name, "--out", archive)
+        assay("recipes", "export", name, "--dir", home / "recipes")
+    unpack_model(archive, home / "models" / name)
+    return json.loads(printed.splitlines()[0])
+
+
+def unpack_model(archive, model_dir):
+    """Unpacks the only model of a product file, as the next version in model_dir."""
+    number = len(list(model_dir.glob("*/model.yaml"))) + 1
+    with zipfile.ZipFile(archive) as files:
+        for entry in files.namelist():
+            if entry.startswith("models/"):
+                target = model_dir / str(number) / entry.split("/", 3)[3]
+                target.parent.mkdir(parents=True, exist_ok=True)
+                target.write_bytes(files.read(entry))
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 5:
+        sys.exit(__doc__)
+    teach_files(pathlib.Path(sys.argv[1]), pathlib.Path(sys.argv[2]), sys.argv[3], sys.argv[4:])
