@@ -18,6 +18,7 @@ from PIL import Image, ImageDraw, ImageOps
 PRESENCE = {"brightness": {"min": 100, "max": 150}}
 COUNT = {"count": {"object": "dark", "min": 1, "max": 1, "diameter_px": 40}}
 GAUGE = {"object": "dark", "unit": "px", "nominal": 0, "tolerance": 0.1, "max_deviation": 0.1}
+GAUGE |= {"caliper": {"pick": "first"}, "grey_outside": [0, 255]}
 
 
 def attempt(image, checks, template=None, reference=None, **request):

@@ -107,7 +107,11 @@ func (r *Recipe) ConstantsOf(view string, o Optics) map[string]Constants {
 			}
 		}
 		if user, ok := r.Tools[g.Tool].Checker.(ConstantUser); ok {
-			if c := user.Constants(r, view, o); c.Values != "" || c.Geometric {
+			c := user.Constants(r, view, o)
+			if !r.Tools[g.Tool].Outdated.IsZero() { // No known part could confirm such a tool.
+				c.Values = ""
+			}
+			if c.Values != "" || c.Geometric {
 				all[g.Tool] = c
 			}
 		}

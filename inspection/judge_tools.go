@@ -72,6 +72,9 @@ func (c *evaluation) evaluateTools(o Observation) {
 	if imageIsSound {
 		markRefused(c.regions, func(g RegionResult) bool { return slices.Contains(refused, g.Name) })
 	}
+	if p := c.recipe.Outdated(); !p.IsZero() && len(c.refusals) == 0 { // The outdated tool checks another view.
+		c.refuseFor(ReasonImageLimits, p)
+	}
 	c.lighting = commonLighting(c.recipe, regions, o.Regions)
 	c.checkMaxCounts(counted)
 	c.suppressOverlaps(0)

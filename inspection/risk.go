@@ -12,8 +12,12 @@ type RiskReporter interface {
 // Risks returns the risks that the recipe's tools report, sorted. Each begins with the name of its tool.
 func (r *Recipe) Risks() (risks []Problem) {
 	for name, tool := range r.Tools {
-		if reporter, ok := tool.Checker.(RiskReporter); ok && !reporter.Risk().IsZero() {
-			risks = append(risks, reporter.Risk().Prefixed("tool "+name+": ").With("tool", name).With("recipe", r.Name))
+		risk := tool.Outdated
+		if reporter, ok := tool.Checker.(RiskReporter); ok && risk.IsZero() {
+			risk = reporter.Risk()
+		}
+		if !risk.IsZero() {
+			risks = append(risks, risk.Prefixed("tool "+name+": ").With("tool", name).With("recipe", r.Name))
 		}
 	}
 	return SortProblems(risks)

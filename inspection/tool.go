@@ -26,6 +26,9 @@ type Tool struct {
 	Origins []string
 	// Faults contains the plant's names for the faults that the tool finds. It may be nil.
 	Faults map[Fault]FaultName
+	// Outdated is set if the tool was made for a method that this version no longer has, and says what a person must do.
+	// Checker then has converted settings that nobody has approved, so no frame of the recipe passes. See ADR 0174.
+	Outdated Problem
 
 	Model ModelSelector // the model that runs on each crop, if any
 	// Classifier is set instead of Classes if the model is a taught classifier.
@@ -63,7 +66,26 @@ func (t Tool) judge(g Region, o Observation, stated Identity) ToolResult {
 		return t.Classifier.judge(g, o.Sorted)
 	}
 	o.Stated = stated
-	return t.Checker.Judge(o)
+	result := t.Checker.Judge(o)
+	if t.Outdated.IsZero() {
+		return result
+	}
+	// Keep only the values without limits, such as the reading that a person needs for a master.
+	refused := Refused(t.Outdated)
+	refused.Values = slices.DeleteFunc(result.Values, func(v Value) bool { return v.Min != nil || v.Max != nil })
+	return refused
+}
+
+// Outdated returns the Tool.Outdated of the first tool that has one, or the zero Problem.
+func (r *Recipe) Outdated() (p Problem) {
+	first := ""
+	for name, tool := range r.Tools {
+		if !tool.Outdated.IsZero() && (p.IsZero() || name < first) {
+			first = name
+			p = tool.Outdated.Prefixed("tool " + name + ": ")
+		}
+	}
+	return p
 }
 
 // IsScored reports whether defect d is judged by comparing its score with a threshold. It returns false for a wrong

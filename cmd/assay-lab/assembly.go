@@ -38,7 +38,8 @@ regions:
   seal: {model: seal-seat, classes: {"*": {reject_at: 0.5}}}
   surface: {model: pump-face, classes: {"*": {reject_at: 0.5}}}
   serial: {code: {format: datamatrix, pattern: %q}, sets: serial}
-  bore: {gauge: {measure: diameter, object: dark, unit: mm, nominal: 5.6, tolerance: 0.05, max_deviation: 0.1}}
+  bore: {gauge: {measure: diameter, object: dark, unit: mm, nominal: 5.6, tolerance: 0.05, max_deviation: 0.1,
+                 caliper: {pick: strongest}, grey_outside: [0, 255]}}
 %spx_per_mm: 10
 budget: 2s
 fallback: REVIEW

@@ -20,11 +20,12 @@ const (
 	firstBrightness = "brightness: {min: 100, max: 150}"
 	firstColour     = "colour: {lab: [50, 0, 0], max_delta_e: 3}"
 	firstCode       = "code: {format: datamatrix}"
-	gaugeLimits     = "unit: px, nominal: 0, tolerance: 0.1, max_deviation: 0.1"
-	firstDiameter   = "gauge: {measure: diameter, object: dark, " + gaugeLimits + "}"
-	firstWidth      = "gauge: {measure: width, object: dark, " + gaugeLimits + "}"
-	twoBoxes        = ", from: {shape: edge, object: dark, box: [10, 40, 70, 80]}, " +
-		"to: {shape: edge, object: dark, box: [90, 40, 150, 80], direction_deg: 180}, " + gaugeLimits + "}"
+	gaugeLimits     = "unit: px, nominal: 0, tolerance: 0.1, max_deviation: 0.1, caliper: {pick: first}"
+	anyDarkObject   = "object: dark, grey_outside: [0, 255], "
+	firstDiameter   = "gauge: {measure: diameter, " + anyDarkObject + gaugeLimits + "}"
+	firstWidth      = "gauge: {measure: width, " + anyDarkObject + gaugeLimits + "}"
+	twoBoxes        = ", from: {shape: edge, " + anyDarkObject + "box: [10, 40, 70, 80]}, " +
+		"to: {shape: edge, " + anyDarkObject + "box: [90, 40, 150, 80], direction_deg: 180}, " + gaugeLimits + "}"
 
 	// The region does not start at the origin, so that mistakes in coordinate conversion are detected.
 	outline = "box: [5, 8, 155, 115]"
@@ -173,9 +174,7 @@ func TestSketchesShowWhatWasFound(t *testing.T) {
 	gauged := dark(disc(80, 60, 40), disc(121, 60, 4)).Sketch(t, outline, firstDiameter)
 	wantMark(t, gauged[inspection.MarkEdgePoints], "", 80, 60)
 	wantMark(t, gauged[inspection.MarkValue], "deviation", 125, 60)
-
-	refused := dark(bar(80, 60, 40, 30)).Sketch(t, outline, firstWidth)
-	wantMark(t, refused[inspection.MarkStrayPoints], "", 80, 60)
+	wantMark(t, gauged[inspection.MarkStrayPoints], "", 124, 60)
 
 	colours := painted(200, 40, 40).Sketch(t, outline, firstColour)
 	if colours[inspection.MarkSeenColour][0].Label != "#c82828" ||

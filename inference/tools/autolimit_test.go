@@ -15,7 +15,8 @@ import (
 
 const (
 	ribbedPlateBox   = "box: [40, 10, 360, 70]"
-	ribbedPlateGauge = "gauge: {measure: width, object: bright, unit: px, nominal: 200, tolerance: 2, max_deviation: 3}"
+	ribbedPlateGauge = "gauge: {measure: width, object: bright, unit: px, nominal: 200, tolerance: 2, max_deviation: 3, " +
+		"caliper: {pick: strongest}, grey_outside: [0, 255]}"
 )
 
 // ribbedPlate renders a plate on a belt whose ribs, with the grey levels 30 and 90, run along the plate's edges.

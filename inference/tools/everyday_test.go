@@ -250,7 +250,7 @@ func liesOnRim(p inspection.Pixels, circle inspection.Edge) bool {
 	return circle.Radius > 100 && math.Abs(vision.Median(offsets)) <= 2.5
 }
 
-// TestEverydayWashers compares the scatter of both modes of the gauge against a coordinate measuring machine.
+// TestEverydayWashers measures the scatter of a proposed circle against a coordinate measuring machine.
 func TestEverydayWashers(t *testing.T) {
 	const pxPerMM = 57.47
 	files, _ := filepath.Glob(filepath.Join(os.Getenv("INSPECTION_DATA"), "gauging/washers/*.png"))
@@ -258,7 +258,8 @@ func TestEverydayWashers(t *testing.T) {
 	for _, file := range files {
 		washers = append(washers, photograph(t, file))
 	}
-	for column, object := range map[string]string{"outer_mm": "dark", "inner_mm": "bright"} {
+	// The bars are 1.2 times the scatter of the edge finder that Assay 0.4 had beside its calipers.
+	for column, bar := range map[string]float64{"outer_mm": 1.2 * 5.0, "inner_mm": 1.2 * 7.3} {
 		truth := tooltest.Column(t, "washers/truth.csv", column)
 		around := func(f tooltest.Frame) string {
 			x := f.Pixels.Width / 2
@@ -273,11 +274,10 @@ func TestEverydayWashers(t *testing.T) {
 			}
 			return stat.StdDev(offs, nil)
 		}
-		inspecting := scatter("gauge: {measure: diameter, unit: px, max: 1, max_deviation: 9, object: " + object + "}")
 		tool := must(washers[0].Propose(t, around(washers[0]), firstCircle))
 		got := scatter(tool)
-		t.Logf("%s: sd %.1f um with calipers, and %.1f um without (bar 1.5 times): %s", column, got, inspecting, tool)
-		if !(got <= 1.5*inspecting) {
+		t.Logf("%s: sd %.1f um (bar %.1f): %s", column, got, bar, tool)
+		if !(got <= bar) {
 			t.Error("MISSED")
 		}
 	}

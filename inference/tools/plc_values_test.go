@@ -19,7 +19,8 @@ regions:
   - {name: pocket, tool: count, box: [0, 0, 32, 32], repeat: {columns: 2, pitch_px: [32, 0]}}
   - {name: surface, tool: model, box: [0, 0, 64, 64]}
 tools:
-  gauge: {gauge: {measure: diameter, object: dark, unit: px, nominal: 30, tolerance: 1, max_deviation: 1}}
+  gauge: {gauge: {measure: diameter, object: dark, unit: px, nominal: 30, tolerance: 1, max_deviation: 1,
+                  caliper: {pick: strongest}, grey_outside: [0, 255]}}
   count: {count: {object: dark, min: 1, diameter_px: 10}}
   model: {model: m, classes: {"*": {reject_at: 0.5}}}
 `

@@ -29,6 +29,9 @@ type ToolKind struct {
 	Local []string
 	// NeedsDatum is true if the tool relies on an exact pose, which `align: silhouette` does not give.
 	NeedsDatum bool
+	// Convert rewrites settings that were made for a method which this version no longer has, and returns the Problem
+	// for inspection.Tool.Outdated. It leaves other settings alone, and returns the zero Problem. It may be nil.
+	Convert func(Keys) inspection.Problem
 }
 
 // kinds contains the registered kinds of tool, by name. It is written only during program initialisation.
@@ -75,7 +78,9 @@ func (d *recipeParser) tool(n *yaml.Node, path string) inspection.Tool {
 	if o.has("proposed") {
 		d.object(o.at("proposed"), o.name("proposed"))
 	}
+	outdated := convertTool(n)
 	t := kind.Parse(s)
+	t.Outdated = outdated
 	t.Kind = kind.Name
 	t.Origins = d.toolOrigins(o)
 	t.Faults = d.faults(o, t)

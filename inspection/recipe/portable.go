@@ -82,7 +82,7 @@ func moveTool(tool *yaml.Node, models map[string]string) {
 	}
 }
 
-// setKey sets a key of a YAML mapping to a scalar value. A nil value removes the key. If mapping is nil, setKey does
+// setKey sets a key of a YAML mapping to a plain value. A nil value removes the key. If mapping is nil, setKey does
 // nothing.
 func setKey(mapping *yaml.Node, name string, value any) {
 	key, node := child(mapping, name)
@@ -97,7 +97,7 @@ func setKey(mapping *yaml.Node, name string, value any) {
 		node = &yaml.Node{}
 		mapping.Content = append(mapping.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: name}, node)
 	}
-	_ = node.Encode(value) // every scalar can be encoded
+	_ = node.Encode(value) // every plain value can be encoded
 }
 
 func encode(document *yaml.Node) ([]byte, error) {

@@ -272,7 +272,8 @@ regions:
   - {name: bore, tool: bore, box: %s}
 tools:
   serial: {code: {format: datamatrix, pattern: %q}, sets: serial}
-  bore: {gauge: {measure: diameter, object: dark, unit: mm, nominal: 5.6, tolerance: 0.05, max_deviation: 0.1}}
+  bore: {gauge: {measure: diameter, object: dark, unit: mm, nominal: 5.6, tolerance: 0.05, max_deviation: 0.1,
+                 caliper: {pick: strongest}, grey_outside: [0, 255]}}
 px_per_mm: 10
 budget: %v
 keep: {reduced: true}

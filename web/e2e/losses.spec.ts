@@ -20,7 +20,8 @@ regions:
   - {name: face, tool: surface, box: [112, 72, 208, 168]}
 tools:
   outer:
-    gauge: {measure: diameter, object: dark, unit: mm, nominal: 16, tolerance: 0.2, max_deviation: 0.2}
+    gauge: {measure: diameter, object: dark, unit: mm, nominal: 16, tolerance: 0.2, max_deviation: 0.2,
+            caliper: {pick: strongest}, grey_outside: [0, 255]}
   surface: {model: disc-surface, classes: {anomaly: {review_at: 0.99}}}
 `
 

@@ -3,16 +3,15 @@ package gauge
 import (
 	"fmt"
 	"math"
-	"slices"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection/recipe"
 )
 
 // This file checks that the measured edges look like those of the good part. A size alone does not prove that: a bore
 // that is closed by a skin of flash still has a round edge of the right diameter.
 
-// greyKeys are the recipe keys for the grey levels on the two sides of an edge, in the order of `sides`.
+// greyKeys are the recipe keys for the grey levels in which a caliper begins, and for those behind its edge.
 var greyKeys = [2]string{"grey_outside", "grey_inside"}
 
 // greyRange is a range of grey levels, both ends included. The zero value means that the recipe states no range.
@@ -34,85 +33,84 @@ func parseGrey(s recipe.Settings) (ranges [2]greyRange) {
 		if ends[0] >= ends[1] {
 			s.Fail(key, "write [low, high], with a margin for the light", "it is no range of grey levels")
 		}
-		ranges[side] = greyRange{ends[0], ends[1]}
+		if ends[0] > 0 || ends[1] < math.MaxUint8 { // The whole range suits every camera, so it counts as none.
+			ranges[side] = greyRange{ends[0], ends[1]}
+		}
 	}
 	return ranges
 }
 
-// greyRoom returns how far the proposed limits lie from the grey level on one side of a good edge.
-func (e *edge) greyRoom(side int) float64 {
+// shadeBeside returns the grey level just before the edge if sign is -1, and just behind the edge if sign is 1.
+func (v edgePoint) shadeBeside(sign float64) float64 {
+	return v.by.grey[min(max(int(v.offset+sign*3*v.by.smoothingPx), 0), len(v.by.grey)-1)]
+}
+
+func shadeBehind(v edgePoint) float64 { return v.shadeBeside(1) }
+
+// insideShades returns the grey levels that the calipers see behind the edge, and a range around those levels.
+func (c candidate) insideShades() (seen, allowed greyRange) {
 	const (
+		ignored     = 0.15 // This share of the calipers may see a reflection, or the flank of a thread.
 		lightMargin = 0.25 // The light may vary by this fraction.
 		noiseMargin = 5
 		// glareShare is the least margin, as a fraction of the edge's contrast. The level on the dark side of an edge
 		// depends mostly on the light that spills over from the bright side.
 		glareShare = 0.15
 	)
-	return max(lightMargin*e.grey[side]+noiseMargin, glareShare*e.contrast())
+	room := func(level float64) float64 {
+		return max(lightMargin*level+noiseMargin, glareShare*c.quantile(0.5, contrastOf))
+	}
+	darkest := c.quantile(ignored, shadeBehind)
+	brightest := c.quantile(1-ignored, shadeBehind)
+	seen = greyRange{math.Floor(darkest), min(math.Floor(brightest)+1, math.MaxUint8)}
+	allowed.low = max(math.Floor(darkest-room(darkest)), 0)
+	allowed.high = min(math.Ceil(brightest+room(brightest)), math.MaxUint8)
+	return seen, allowed
 }
 
-// proposeGrey adds the grey levels beside the given edges of a good part to p.
-func proposeGrey(p inspection.Proposal, edges ...*edge) {
-	for side, key := range greyKeys {
-		all := greyRange{low: math.MaxUint8}
-		for _, e := range edges {
-			spread := e.greyRoom(side)
-			all.low = min(all.low, e.grey[side]-spread)
-			all.high = max(all.high, e.grey[side]+spread)
+// isOverexposed reports whether most calipers see clipped white beside their edge.
+func (c consensus) isOverexposed() bool {
+	clipped := 0
+	for _, v := range c.agreeing {
+		if max(v.shadeBeside(-1), v.shadeBeside(1)) > math.MaxUint8-1 {
+			clipped++
 		}
-		p[key] = []float64{max(math.Floor(all.low), 0), min(math.Ceil(all.high), math.MaxUint8)}
 	}
+	return 2*clipped > len(c.agreeing)
 }
 
-func (e *edge) contrast() float64 { return math.Abs(e.grey[1] - e.grey[0]) }
-
-// mismatchOf explains how the measured edges differ from those of the good part. It returns "" if they do not differ.
-func (c *checker) mismatchOf(m *measurement, tool *scanner) string {
-	const remedy = "check the part and the light"
-	found := len(m.traced)
-	// A bore needs only half of the contrast that it needs in a proposal, so that no good part is a borderline case.
-	if found < c.edgeCount && isMost(c.boreSightings(m, tool, faintShare/2), coarseScans) {
-		found++
-	}
-	if c.edgeCount > 0 && found != c.edgeCount {
-		return fmt.Sprintf("the number of edges is %d, but a good part has %d: %s", found, c.edgeCount, remedy)
-	}
-	for i, f := range c.features {
-		for side, want := range f.grey {
-			got := math.Round([...]*edge{m.first, m.second}[i].grey[side])
-			if !want.admits(got) {
-				const format = "%s is %g, but a good part has %g to %g: %s"
-				return fmt.Sprintf(format, greyKeys[side], got, want.low, want.high, remedy)
+// edgesCrossed returns how many edges of either polarity, and of at least the given contrast, a typical caliper crosses.
+func (r rake) edgesCrossed(contrast float64) int {
+	counts := make([]float64, len(r.calipers))
+	for i, p := range r.calipers {
+		for _, k := range p.peaks {
+			if k.contrast >= contrast {
+				counts[i]++
 			}
 		}
 	}
-	return ""
+	return int(vision.Median(counts))
 }
 
-// boreSightings looks within a measured circle for an edge of the opposite polarity, such as the bore of a washer, or a
-// part that lies in a round nest. It returns how many of coarseScans radii cross such an edge. That edge needs the
-// fraction `share` of the circle's own contrast.
-func (c *checker) boreSightings(m *measurement, tool *scanner, share float64) (count int) {
-	if len(c.features) > 1 {
-		return 0
-	}
-	f := c.features[0]
-	circle := m.traced[0]
-	for _, e := range m.traced {
-		if e.radius < circle.radius {
-			circle = e
-		}
-	}
-	tool.polarity = math.Copysign(1, circle.grey[0]-circle.grey[1])
-	least := share * circle.contrast()
-	isBore := func(s step) bool {
-		return !s.isCutOff && s.after-max(s.before, tool.polarity*circle.grey[1]) >= least
-	}
-	for i := range coarseScans {
-		radius := scan{origin: circle.seen.centre, direction: f.spoke(i, coarseScans), from: -circle.seen.radius}
-		if slices.ContainsFunc(tool.stepsOf(radius), isBore) {
-			count++
+// countEdges returns the number that the key `edges` limits. An edge counts if its contrast is `factor` times its
+// feature's threshold.
+func (g *checker) countEdges(m *measurement, factor float64) (count int) {
+	for i, f := range g.features {
+		if i == 0 || g.hasBoxes() { // The calipers of both sides of a width cross the same edges.
+			count += m.found[i].edgesCrossed(factor * f.threshold())
 		}
 	}
 	return count
+}
+
+// checkEdgeCount reports a part that has fewer edges than the good part, such as a washer without its bore. Further
+// edges are no fault, because a reflection or the rib of a belt is an edge too.
+func (g *checker) checkEdgeCount(r *report) {
+	if g.edgeCount == 0 {
+		return
+	}
+	if found := g.countEdges(r.measurement, 1); found < g.edgeCount {
+		const format = "the number of edges is %d, but a good part has %d: check the part and the light"
+		r.review(ClassWrongFeature, fmt.Sprintf(format, found, g.edgeCount), r.featurePlace)
+	}
 }

@@ -1,6 +1,7 @@
 package gauge
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/assay-vision/assay/inference/tools/tooltest"
@@ -26,15 +27,17 @@ func TestProposedGaugeNoticesAnotherFeatureOfTheSameSize(t *testing.T) {
 		name, measure, keys, want string
 		good, bad                 tooltest.Frame
 	}{
-		{"a closed bore", diameter, "object: bright", "grey_inside is 12", bore(groundShade), bore(123)},
-		{"a rod for a bore", width, "object: dark, edge: inner", "edges is 2", tube(strip, 39), darkPart(strip(30))},
-		{"a rod for a tube", width, "object: dark, edge: outer", "edges is 2", tube(strip, 30), darkPart(strip(30))},
-		{"a disc for a bore", diameter, "object: dark, edge: inner", "edges is 1", tube(round, 39), darkPart(round(30))},
+		{"a closed bore", diameter, "object: bright", "behind it", bore(groundShade), bore(123)},
+		{"a rod for a tube", width, "object: dark", "edges is 2", tube(strip, 30), darkPart(strip(30))},
 		{"a disc for a washer", diameter, "object: dark", "edges is 1", tube(round, 30), darkPart(round(30))},
-		{"a pale bar", distance, bothSides, "grey_inside", darkPart(strip(30)), scene(plain, layer{strip(30), 120})},
+		{"a pale bar", distance, bothSides, "behind it", darkPart(strip(30)), scene(plain, layer{strip(30), 100})},
 		{
-			"flash all around", diameter, "object: dark", "grey_outside",
-			darkPart(round(30)), scene(plain, layer{round(999), 120}, layer{round(30), partShade}),
+			"a missing chamfer", diameter, "object: dark", "behind it",
+			scene(plain, layer{round(30), 110}, layer{round(20), partShade}), darkPart(round(30)),
+		},
+		{
+			"flash all around", diameter, "object: dark", "do not begin",
+			darkPart(round(30)), scene(plain, layer{round(999), 110}, layer{round(30), partShade}),
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -47,7 +50,11 @@ func TestProposedGaugeNoticesAnotherFeatureOfTheSameSize(t *testing.T) {
 			for _, gain := range []float64{0.8, 1, 1.2} {
 				inLight(test.good, gain).Judge(t, sceneRegion, tool).Want(t, inspection.Pass, "")
 			}
-			test.bad.Judge(t, sceneRegion, tool).Want(t, inspection.Review, test.want)
+			want := inspection.Fail
+			if strings.HasPrefix(test.want, "edges") {
+				want = inspection.Review
+			}
+			test.bad.Judge(t, sceneRegion, tool).Want(t, want, test.want)
 		})
 	}
 }

@@ -7,18 +7,18 @@ import (
 )
 
 // ValuesWithMainLimits implements inspection.LimitSharer.
-func (c *checker) ValuesWithMainLimits() []string {
-	return []string{c.measure, smallestTwoPoint, largestTwoPoint, lowestCrest, highestCrest}
+func (g *checker) ValuesWithMainLimits() []string {
+	return []string{g.measure, smallestTwoPoint, largestTwoPoint, lowestCrest, highestCrest}
 }
 
-// edgeDeviation names the reading for max_deviation. Unlike the value "deviation", it includes rough patches.
+// edgeDeviation names the reading for max_deviation. Unlike the value "deviation", it comes with room.
 const edgeDeviation = "edge_deviation"
 
 // AdjustableLimits implements autolimit.Adjustable. It leaves out all sizes in millimetres, because those come from the
 // part's drawing.
-func (c *checker) AdjustableLimits() (all []autolimit.Limit) {
+func (g *checker) AdjustableLimits() (all []autolimit.Limit) {
 	dimension := autolimit.Limit{
-		Readings:  c.ValuesWithMainLimits(),
+		Readings:  g.ValuesWithMainLimits(),
 		Min:       "min",
 		Max:       "max",
 		Nominal:   "nominal",
@@ -26,15 +26,15 @@ func (c *checker) AdjustableLimits() (all []autolimit.Limit) {
 		Margin:    proposedToleranceDeg,
 		Decimals:  1,
 	}
-	if c.isAngle() {
+	if g.isAngle() {
 		all = append(all, dimension)
-	} else if c.unit == "px" {
+	} else if g.unit == "px" {
 		dimension.Margin = proposedTolerancePx
 		dimension.Share = proposedToleranceShare
 		dimension.IsConstant = true
 		all = append(all, dimension)
 	}
-	if c.unit == "px" {
+	if g.unit == "px" {
 		all = append(all,
 			autolimit.Limit{Readings: []string{edgeDeviation}, Max: "max_deviation", Decimals: 1},
 			autolimit.Limit{Readings: []string{highestRoot}, Max: "thread.max_root", Margin: 1, Decimals: 1},
@@ -63,45 +63,35 @@ func (c *checker) AdjustableLimits() (all []autolimit.Limit) {
 	return all
 }
 
-// SetupReadings implements autolimit.SetupReader. Each reading asks for the room that Propose gives to a template.
-func (c *checker) SetupReadings(output any) (all []autolimit.Reading) {
+// SetupReadings implements autolimit.SetupReader. Each reading asks for the room that Propose gives to a template. The
+// shades are those that the calipers see, also if the present ranges do not admit them.
+func (g *checker) SetupReadings(output any) (all []autolimit.Reading) {
 	m, _ := output.(measurement)
-	if m.refusal != nil || m.first == nil {
-		return nil
+	addShades := func(name string, seen, allowed greyRange) {
+		all = append(all,
+			autolimit.Reading{Name: name, Number: seen.low, Room: seen.low - allowed.low},
+			autolimit.Reading{Name: name, Number: seen.high, Room: allowed.high - seen.high})
 	}
-	var prefixes [2]string
-	if c.hasBoxes() {
-		prefixes = [2]string{"from.", "to."}
-	}
-	for i, e := range []*edge{m.first, m.second} {
-		for side, key := range greyKeys {
-			all = append(all, autolimit.Reading{Name: prefixes[i] + key, Number: e.grey[side], Room: e.greyRoom(side)})
-		}
-	}
-	deviation := m.deviationWithPatches()
-	room := max(proposedBurrPx, proposedBurrFactor*deviation) - deviation
-	return append(all, autolimit.Reading{Name: edgeDeviation, Number: deviation, Room: room})
-}
-
-// SetupReadings implements autolimit.SetupReader. It returns the shades in which the calipers begin, also if the
-// present grey_outside does not admit them.
-func (g *caliperGauge) SetupReadings(output any) (all []autolimit.Reading) {
-	m, _ := output.(caliperMeasurement)
 	for i, c := range m.found {
 		f := g.features[i]
-		f.grey[0] = greyRange{}
+		f.grey = [2]greyRange{}
 		c = f.findConsensus(&scanner{}, c.rake)
 		if f.whyMissing(c) != "" {
 			continue
 		}
-		name := greyKeys[0]
+		prefix := ""
 		if g.hasBoxes() {
-			name = pairKeys[i] + "." + name
+			prefix = pairKeys[i] + "."
 		}
-		seen, allowed := candidate{feature: f, picks: c.agreeing}.startShades(g.measure)
-		all = append(all,
-			autolimit.Reading{Name: name, Number: seen.low, Room: seen.low - allowed.low},
-			autolimit.Reading{Name: name, Number: seen.high, Room: allowed.high - seen.high})
+		found := candidate{feature: f, picks: c.agreeing}
+		seen, allowed := found.startShades(g.measure)
+		addShades(prefix+greyKeys[0], seen, allowed)
+		seen, allowed = found.insideShades()
+		addShades(prefix+greyKeys[1], seen, allowed)
+	}
+	if m.first != nil && g.maxDeviation > 0 {
+		room := m.proposedDeviationPx() - m.deviation
+		all = append(all, autolimit.Reading{Name: edgeDeviation, Number: m.deviation, Room: room})
 	}
 	return all
 }

@@ -10,29 +10,17 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// caliperGauge is a gauge in the caliper mode, which measures but does not look for burrs or chips. It finds edges in
-// its own way, and shares limits, scales, masters and constants with the mode that inspects edges. See ADR 0150.
-type caliperGauge struct {
-	checker
-	datum *point // datum is nil if the recipe states none.
-}
-
-// agreementName is the name of the value that gives the share of the calipers that agree.
-const agreementName = "agreement"
-
-// caliperMeasurement is the result of caliperGauge.Run.
-type caliperMeasurement struct {
-	measurement
-	found   []consensus // found has one entry for each feature, unless the gauge has refused to measure.
-	missing string      // missing explains why no edge was found. It is empty if there is a reading.
-}
+// These are the names of values that every kind of measure can have.
+const (
+	agreementName = "agreement" // the share of the calipers that agree
+	deviationName = "deviation" // the largest distance of a traced edge from its fitted shape
+)
 
 // Run searches for each edge with a row of calipers, and measures the dimension that the edges define.
-func (g *caliperGauge) Run(crop inspection.Crop) (any, error) { return g.run(crop) }
+func (g *checker) Run(crop inspection.Crop) (any, error) { return g.run(crop) }
 
-func (g *caliperGauge) run(crop inspection.Crop) (caliperMeasurement, error) {
-	tool, begun, err := g.begin(crop)
-	m := caliperMeasurement{measurement: begun}
+func (g *checker) run(crop inspection.Crop) (measurement, error) {
+	tool, m, err := g.begin(crop)
 	if err != nil || m.refusal != nil {
 		return m, err
 	}
@@ -51,7 +39,14 @@ func (g *caliperGauge) run(crop inspection.Crop) (caliperMeasurement, error) {
 		if m.missing = cmp.Or(m.missing, f.whyMissing(c)); m.missing != "" {
 			continue
 		}
+		if c.isOverexposed() {
+			m.warning = WarningOverexposed
+		}
 		e := f.fittedEdge(c)
+		if f.isTraced && !f.trace(&tool, f.area(crop.Region()), c, e) {
+			m.missing = "no edge was found, because the calipers that trace it see no common grey level"
+			continue
+		}
 		if m.refusal = tool.checkCalibrated(e.found); m.refusal != nil {
 			return m, nil
 		}
@@ -70,7 +65,11 @@ func (g *caliperGauge) run(crop inspection.Crop) (caliperMeasurement, error) {
 	case edgeAngle:
 		m.reading = cmplx.Phase(m.first.normal/g.features[0].direction) / degree
 	default:
-		g.read(m.first, m.second, &tool, &m.measurement)
+		g.read(m.first, m.second, &tool, &m)
+	}
+	m.findWorst()
+	if g.twoPointPx > 0 {
+		m.twoPoint, m.twoPointRefusal = g.features[0].twoPointSizes(m.first, m.second).medianFiltered(g.twoPointPx)
 	}
 	return m, nil
 }
@@ -80,16 +79,19 @@ func (f feature) whyMissing(c consensus) string {
 	switch {
 	case c.agreement() >= f.requiredAgreement():
 		return ""
-	case 2*c.wrongShade > len(c.calipers)-len(c.agreeing):
+	case 2*c.wrongShade[0] > len(c.calipers)-len(c.agreeing):
 		return fmt.Sprintf("no edge was found, because %d of %d calipers do not begin in the grey levels %g to %g",
-			c.wrongShade, len(c.calipers), f.grey[0].low, f.grey[0].high)
+			c.wrongShade[0], len(c.calipers), f.grey[0].low, f.grey[0].high)
+	case 2*c.wrongShade[1] > len(c.calipers)-len(c.agreeing):
+		return fmt.Sprintf("no edge was found, because %d of %d calipers do not see the grey levels %g to %g behind it",
+			c.wrongShade[1], len(c.calipers), f.grey[1].low, f.grey[1].high)
 	}
 	return fmt.Sprintf("no edge was found, because %g %% of the calipers agree, and %g %% must",
 		c.agreement(), f.requiredAgreement())
 }
 
 // datumIn returns the point at which a position is 0, in the coordinates of the region's first cell.
-func (g *caliperGauge) datumIn(region inspection.Region) point {
+func (g *checker) datumIn(region inspection.Region) point {
 	if g.datum != nil {
 		return *g.datum
 	}
@@ -99,7 +101,7 @@ func (g *caliperGauge) datumIn(region inspection.Region) point {
 
 // positionOf returns how far the middle of an edge lies from the datum. The position grows upwards or to the right,
 // whichever way the calipers scan, so that a level below its limit is a level that is too low.
-func (g *caliperGauge) positionOf(e *edge, tool *scanner, region inspection.Region) float64 {
+func (g *checker) positionOf(e *edge, tool *scanner, region inspection.Region) float64 {
 	axis := g.features[0].direction
 	if isVertical := math.Abs(imag(axis)) > math.Abs(real(axis)); isVertical && imag(axis) > 0 ||
 		!isVertical && real(axis) < 0 {
@@ -113,27 +115,25 @@ func (g *caliperGauge) positionOf(e *edge, tool *scanner, region inspection.Regi
 	return e.crossing(scan{origin: start, direction: scaled(ahead, 1/length(ahead))})
 }
 
-// Judge reports the dimension, the agreement and the raw reading. Without an edge, it reports only the agreement and
-// the defect inspection.ClassEdgeNotFound, so that a PLC receives no valid value.
-func (g *caliperGauge) Judge(o inspection.Observation) inspection.ToolResult {
-	m, ran := o.Output.(caliperMeasurement)
+// Judge reports the measurement in the recipe's unit, with its limits. It also reports the raw reading in pixels, even
+// without a scale, because users need that reading to set the gauge up with a master. Without an edge, it reports only
+// the agreement and the defect inspection.ClassEdgeNotFound, so that a PLC receives no valid value.
+func (g *checker) Judge(o inspection.Observation) inspection.ToolResult {
+	m, ran := o.Output.(measurement)
 	if !ran {
 		return inspection.ToolResult{}
 	}
 	if m.refusal != nil {
 		return inspection.Refused(problemOf(m.refusal))
 	}
-	r := report{measurement: &m.measurement, unit: g.unit}
+	r := report{measurement: &m, unit: g.unit}
 	r.NeedsUsableImage = true
 	r.Edges = m.edges
 	r.Warning = m.warning
-	var err error
 	if m.missing != "" {
 		r.Defects = []inspection.RegionDefect{{Class: inspection.ClassEdgeNotFound, Detail: m.missing}}
-	} else if r.scale, r.offset, err = g.conversion(&m.measurement, o.PxPerMM); err != nil {
+	} else if err := g.addMeasurements(&r, o.PxPerMM); err != nil {
 		r.Refuse(problemOf(err))
-	} else {
-		g.addDimension(&r)
 	}
 	agreement := 100.0
 	for _, c := range m.found {
@@ -146,10 +146,19 @@ func (g *caliperGauge) Judge(o inspection.Observation) inspection.ToolResult {
 	return r.ToolResult
 }
 
-// NumberNames implements inspection.Measurer.
-func (g *caliperGauge) NumberNames() []string {
-	if g.isAngle() {
-		return []string{g.measure, agreementName}
+// addMeasurements adds the values that have limits, and the faults of the edges. It returns an error if the reading
+// cannot be converted to the recipe's unit.
+func (g *checker) addMeasurements(r *report, pxPerMM float64) (err error) {
+	r.scale, r.offset, err = g.conversion(r.measurement, pxPerMM)
+	if err = cmp.Or(g.checkMeasured(), err); err != nil {
+		return err
 	}
-	return []string{g.measure, agreementName, "reading"}
+	g.checkEdgeCount(r)
+	g.addDimension(r)
+	if g.maxDeviation > 0 {
+		r.addForm(g.maxDeviation)
+	}
+	g.addLocalSizes(r)
+	r.addGaps()
+	return nil
 }

@@ -14,15 +14,10 @@ import (
 )
 
 // Sketch shows the direction of the search, the edge that each caliper has picked, and the profile of one caliper.
-func (g *caliperGauge) Sketch(crop *inspection.SavedCrop, output any) (marks []inspection.Mark) {
-	m, _ := output.(caliperMeasurement)
+// With max_deviation, it also marks the point that is furthest from the fitted shape.
+func (g *checker) Sketch(crop *inspection.SavedCrop, output any) (marks []inspection.Mark) {
+	m, _ := output.(measurement)
 	tool := g.newScanner(crop)
-	pointsOf := func(picks []edgePoint) (points []inspection.Point) {
-		for _, v := range picks {
-			points = append(points, pointOf(tool.toFrame(v.found)))
-		}
-		return points
-	}
 	for i, c := range m.found {
 		arrows := inspection.Mark{Role: inspection.MarkScans}
 		count := 2
@@ -37,10 +32,36 @@ func (g *caliperGauge) Sketch(crop *inspection.SavedCrop, output any) (marks []i
 				arrows.Points = append(arrows.Points, pointOf(tool.toFrame(p.at(t))))
 			}
 		}
-		marks = append(marks, arrows,
-			inspection.Mark{Role: inspection.MarkEdgePoints, Points: pointsOf(c.agreeing)},
-			inspection.Mark{Role: inspection.MarkStrayPoints, Points: pointsOf(c.stray)})
+		marks = append(marks, arrows)
+		marks = append(marks, g.features[i].dots(&tool, &m, i)...)
 		marks = append(marks, g.features[i].chart(c)...)
+	}
+	if m.first != nil && g.maxDeviation > 0 {
+		worst := []inspection.Point{pointOf(tool.toFrame(m.worst))}
+		marks = append(marks, inspection.Mark{Role: inspection.MarkValue, Label: deviationName, Points: worst})
+	}
+	return marks
+}
+
+// dots returns the edge points of feature i that lie on the fitted shape, and those that do not.
+func (f feature) dots(tool *scanner, m *measurement, i int) []inspection.Mark {
+	marks := []inspection.Mark{{Role: inspection.MarkEdgePoints}, {Role: inspection.MarkStrayPoints}}
+	add := func(p point, isStray bool) {
+		to := &marks[0]
+		if isStray {
+			to = &marks[1]
+		}
+		to.Points = append(to.Points, pointOf(tool.toFrame(p)))
+	}
+	if f.isTraced && m.first != nil {
+		e := m.fitted[i]
+		for k, p := range e.points {
+			add(e.found[k], !f.isContour && math.Abs(e.depth(p)) > alwaysKeptPx)
+		}
+		return marks
+	}
+	for k, v := range slices.Concat(m.found[i].agreeing, m.found[i].stray) {
+		add(v.found, k >= len(m.found[i].agreeing))
 	}
 	return marks
 }
@@ -71,13 +92,13 @@ var errNoEdge = errors.New("the calipers agree on no edge: move the region so th
 
 // Propose suggests the settings with which the calipers find the good part's edge most clearly, and limits around the
 // reading. A gauge that has a min_contrast keeps its direction, polarity and pick, as long as these find an edge.
-func (g *caliperGauge) Propose(ctx context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
+func (g *checker) Propose(ctx context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
 	tried := *g
 	var err error
 	if tried.unit, err = g.proposedUnit(good); err != nil {
 		return nil, err
 	}
-	if g.isAngle() { // Without max_deviation, an angle has no length that would need a scale.
+	if g.isAngle() && g.maxDeviation == 0 { // Such a gauge has no length that would need a scale.
 		tried.unit = "px"
 	}
 	tool, begun, err := tried.begin(good)
@@ -92,22 +113,23 @@ func (g *caliperGauge) Propose(ctx context.Context, good inspection.GoodPart) (i
 			return nil, err
 		}
 	}
-	if len(g.masters) == 0 { // The masters' readings count from the present datum.
+	if len(g.masters)+len(g.unmeasured) == 0 { // The masters' readings count from the present datum.
 		tried.datum = nil
 	}
 	tried.side = 1
 	tried.limits = symmetricLimits(0, 1)
 	m, err := tried.run(good)
-	if err = cmp.Or(err, m.refusal); err != nil {
+	if err == nil {
+		err = tried.objection(m)
+	}
+	if err != nil {
 		return nil, err
 	}
-	if m.missing != "" {
-		return nil, errNoEdge
-	}
+	tried.features, m = tried.askWhichEdge(good, m, g.limits.middle() == 0)
 	return tried.proposalFor(good, m)
 }
 
-func (g *caliperGauge) proposalFor(good inspection.GoodPart, m caliperMeasurement) (inspection.Proposal, error) {
+func (g *checker) proposalFor(good inspection.GoodPart, m measurement) (inspection.Proposal, error) {
 	const (
 		leastPx, leastDeg = 2, 2
 		mostPx            = 8
@@ -123,7 +145,7 @@ func (g *caliperGauge) proposalFor(good inspection.GoodPart, m caliperMeasuremen
 			m.reading = math.Abs(m.reading)
 		}
 	}
-	scale, offset, err := g.conversion(&m.measurement, good.PxPerMM)
+	scale, offset, err := g.conversion(&m, good.PxPerMM)
 	if err != nil {
 		return nil, err
 	}
@@ -137,6 +159,14 @@ func (g *caliperGauge) proposalFor(good inspection.GoodPart, m caliperMeasuremen
 		tolerance = max(leastPx, shareOfSize*m.found[0].spanPx)
 	case angle, edgeAngle:
 		tolerance = max(leastDeg, math.Atan(leastPx/m.found[0].spanPx)/degree)
+	}
+	if g.maxDeviation > 0 {
+		if tolerance, err = g.proposeInspection(p, &m, scale, offset); err != nil {
+			return nil, err
+		}
+	}
+	if g.isAngle() {
+		scale = 1
 	}
 	g.proposeLimits(p, scale*m.reading+offset, roundUp(scale*tolerance))
 	return p, nil
@@ -154,6 +184,12 @@ func (f feature) caliperProposal() (p, ofCalipers inspection.Proposal) {
 		"object":       f.objectName(),
 		"grey_outside": []float64{f.grey[0].low, f.grey[0].high},
 		"caliper":      ofCalipers,
+	}
+	if f.grey[1].isStated() {
+		p["grey_inside"] = []float64{f.grey[1].low, f.grey[1].high}
+	}
+	if f.isContour { // The default of a contour depends on whether it is traced, so only a person's choice is written.
+		delete(ofCalipers, "min_agreement")
 	}
 	if f.arcDeg == 0 {
 		p["direction_deg"] = math.Mod(*inspection.Rounded(cmplx.Phase(f.direction)/degree+360, 3), 360)
@@ -180,7 +216,7 @@ func (c candidate) quantile(q float64, of func(edgePoint) float64) float64 {
 func contrastOf(v edgePoint) float64 { return v.contrast }
 
 // tune tries the directions and filters for one feature, and returns the feature with the best settings.
-func (g *caliperGauge) tune(ctx context.Context, f feature, tool *scanner, region inspection.Region) (feature, error) {
+func (g *checker) tune(ctx context.Context, f feature, tool *scanner, region inspection.Region) (feature, error) {
 	turns := []point{1}
 	switch {
 	case f.arcDeg > 0:
@@ -194,7 +230,7 @@ func (g *caliperGauge) tune(ctx context.Context, f feature, tool *scanner, regio
 	for i, turn := range turns {
 		turned := f
 		turned.direction *= turn
-		turned.grey[0] = greyRange{}
+		turned.grey = [2]greyRange{}
 		rakes, err := g.rakesOf(turned, tool, region)
 		if err != nil {
 			refusal = err
@@ -217,18 +253,27 @@ func (g *caliperGauge) tune(ctx context.Context, f feature, tool *scanner, regio
 	if best.score == 0 {
 		return f, refusal
 	}
+	return g.withShades(best, f), nil
+}
+
+// withShades completes the chosen candidate with its grey levels and its required agreement.
+func (g *checker) withShades(best candidate, current feature) feature {
 	_, best.grey[0] = best.startShades(g.measure)
+	if g.maxDeviation > 0 || current.grey[1].isStated() {
+		_, best.grey[1] = best.insideShades()
+	}
 	// Unless a person has raised it, the required agreement is 70 % of the template's, rounded down to tens. That
 	// leaves room for dirt and reflections on other parts.
-	best.minAgreement = f.requiredAgreement()
-	if isRaised := f.minAgreement > defaultAgreement && f.minAgreement <= best.agreement; !isRaised && !f.isContour {
+	best.minAgreement = current.requiredAgreement()
+	isRaised := current.minAgreement > defaultAgreement && current.minAgreement <= best.agreement
+	if !isRaised && !current.isContour {
 		best.minAgreement = min(max(10*math.Floor(0.07*best.agreement), 40), defaultAgreement)
 	}
-	return best.feature, nil
+	return best.feature
 }
 
 // rakesOf reads the calipers of a feature. For a width, it reads those of the opposite side too.
-func (g *caliperGauge) rakesOf(f feature, tool *scanner, region inspection.Region) ([]rake, error) {
+func (g *checker) rakesOf(f feature, tool *scanner, region inspection.Region) ([]rake, error) {
 	near, err := f.readRake(tool, region)
 	if err != nil || !g.isWidth() {
 		return []rake{near}, err
@@ -330,9 +375,12 @@ func (f feature) try(tool *scanner, rakes []rake) candidate {
 	return c
 }
 
+// contrastReserve is the factor by which the contrasts may differ between the good part and other parts.
+const contrastReserve = 1.4
+
 // isClear reports whether a caliper would still pick the same edge if the contrasts changed by about a third.
 func (f feature) isClear(v edgePoint) bool {
-	const reserve, leastFromEnd = 1.4, 5
+	const leastFromEnd = 5
 	// In a texture, all calipers find their first edge at once, and so they agree by chance.
 	fromEnd := map[string]float64{pickFirst: v.offset, pickLast: float64(len(v.by.grey)-1) - v.offset}
 	if px, matters := fromEnd[f.pick]; matters && px < leastFromEnd*f.smoothingPx {
@@ -343,11 +391,11 @@ func (f feature) isClear(v edgePoint) bool {
 		case k == v.peak || !f.hasPolarityOf(k):
 			return false
 		case f.pick == pickStrongest:
-			return reserve*k.contrast > v.contrast
+			return contrastReserve*k.contrast > v.contrast
 		}
-		return (k.offset < v.offset) == (f.pick == pickFirst) && reserve*k.contrast > f.minContrast
+		return (k.offset < v.offset) == (f.pick == pickFirst) && contrastReserve*k.contrast > f.minContrast
 	}
-	return v.contrast >= reserve*f.minContrast && !slices.ContainsFunc(v.by.peaks, isRival)
+	return v.contrast >= contrastReserve*f.minContrast && !slices.ContainsFunc(v.by.peaks, isRival)
 }
 
 // startShades returns the grey levels in which the calipers begin, and a generous range around those levels. For a
@@ -358,7 +406,7 @@ func (c candidate) startShades(measure string) (seen, allowed greyRange) {
 	isLevel := measure == position || measure == distance && c.arcDeg == 0
 	start := func(v edgePoint) float64 { return v.by.startShade() }
 	ignored := 0.15 // This share of the calipers may begin in a reflection or a shadow.
-	if c.isContour {
+	if c.isContour && !c.isTraced {
 		ignored = 0
 	}
 	darkest := c.quantile(ignored, start)
@@ -366,9 +414,7 @@ func (c candidate) startShades(measure string) (seen, allowed greyRange) {
 	leastMargin := c.quantile(0.5, contrastOf) / 2
 	low := darkest - max(lightMargin*darkest+noiseMargin, leastMargin)
 	high := brightest + max(lightMargin*brightest+noiseMargin, leastMargin)
-	behind := c.quantile(0.5, func(v edgePoint) float64 {
-		return v.by.grey[min(int(v.offset+3*cmp.Or(c.smoothingPx, defaultSmoothingPx)), len(v.by.grey)-1)]
-	})
+	behind := c.quantile(0.5, shadeBehind)
 	if isLevel && behind < (1-leastLightMargin)*darkest {
 		low = max(low, min(mix(darkest, behind, 0.7), (1-leastLightMargin)*darkest))
 	}

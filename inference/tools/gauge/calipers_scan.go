@@ -11,15 +11,19 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// This file finds one edge in the caliper mode. Each caliper averages a narrow strip into a grey profile, and picks one
+// This file finds one edge. Each caliper averages a narrow strip into a grey profile, and picks one
 // peak of the profile's derivative. A line or circle is then fitted to the picked points with RANSAC.
+
+// margin is the number of samples at each end of a caliper in which no edge counts.
+const margin = 2
 
 // projection is what one caliper sees. Its slices have one sample for each pixel along the scan.
 type projection struct {
 	scan
-	grey     []float64 // grey is the mean across the caliper's width.
-	contrast []float64 // contrast is the smoothed derivative of grey, scaled so that a sharp step gives its height.
-	peaks    []peak    // peaks lists the edges of both polarities, in scan order.
+	grey        []float64 // grey is the mean across the caliper's width.
+	contrast    []float64 // contrast is the smoothed derivative of grey, scaled so that a sharp step gives its height.
+	peaks       []peak    // peaks lists the edges of both polarities, in scan order.
+	smoothingPx float64   // smoothingPx is the standard deviation of the filter that gave contrast.
 }
 
 // peak is an edge within a projection.
@@ -85,21 +89,29 @@ func (f feature) readRake(tool *scanner, region inspection.Region) (rake, error)
 			continue
 		}
 		s.from += 0.5 // Begin at the centre of the first pixel.
-		p := projection{scan: s, grey: make([]float64, int(s.to-s.from)+1)}
-		row := make([]float64, len(p.grey))
-		for i := range lines {
-			l := f.beside(s, float64(i)-half)
-			tool.frame.Profile(row, tool.toFrame(l.at(l.from)), tool.turn*l.direction, 1/float64(lines))
-			for k, grey := range row {
-				p.grey[k] += grey
-			}
-		}
-		r.calipers = append(r.calipers, p)
+		r.calipers = append(r.calipers, projection{scan: s, grey: f.project(tool, s, lines, nil)})
 	}
 	if len(r.calipers) < fewestCalipers-2 {
 		return r, refusef(causeRegionTooSmall, "the region or ring has no room for calipers: draw it larger")
 	}
 	return r.smoothed(cmp.Or(f.smoothingPx, defaultSmoothingPx)), nil
+}
+
+// project returns the grey levels along s, one for each pixel. Each is the mean across the given number of adjacent
+// lines. The result uses the memory of buffer, which may be nil.
+func (f feature) project(tool *scanner, s scan, lines int, buffer []float64) []float64 {
+	n := int(s.to-s.from) + 1
+	mean := slices.Grow(buffer[:0], n)[:n]
+	clear(mean)
+	tool.row = slices.Grow(tool.row[:0], n)[:n]
+	for i := range lines {
+		l := f.beside(s, float64(i)-float64(lines-1)/2)
+		tool.frame.Profile(tool.row, tool.toFrame(l.at(l.from)), tool.turn*l.direction, 1/float64(lines))
+		for k, grey := range tool.row {
+			mean[k] += grey
+		}
+	}
+	return mean
 }
 
 // beside returns the scan that begins `px` to the side of s. In a ring, that scan points to the centre too, because the
@@ -124,6 +136,7 @@ func (r rake) smoothed(sigma float64) rake {
 	r.calipers = slices.Clone(r.calipers)
 	for n := range r.calipers {
 		p := &r.calipers[n]
+		p.smoothingPx = sigma
 		p.contrast = make([]float64, len(p.grey))
 		for i := range p.grey {
 			for k, weight := range weights {
@@ -166,7 +179,7 @@ func (f feature) hasPolarityOf(k peak) bool { return f.anyPolarity || k.rises ==
 func (f feature) threshold() float64 { return cmp.Or(f.minContrast, defaultContrast) }
 
 func (f feature) requiredAgreement() float64 {
-	if f.isContour {
+	if f.isContour && !f.isTraced {
 		return cmp.Or(f.minAgreement, 100)
 	}
 	return cmp.Or(f.minAgreement, defaultAgreement)
@@ -195,7 +208,7 @@ type edgePoint struct {
 type consensus struct {
 	rake
 	agreeing, stray []edgePoint
-	wrongShade      int // wrongShade counts the calipers that did not begin within grey_outside.
+	wrongShade      [2]int // wrongShade counts the calipers that grey_outside and grey_inside have ruled out.
 }
 
 // agreement returns the share of the calipers that agree, in percent.
@@ -209,11 +222,17 @@ func (f feature) findConsensus(tool *scanner, r rake) consensus {
 	var picks []edgePoint
 	for i := range r.calipers {
 		p := &r.calipers[i]
-		if !f.grey[0].admits(math.Round(p.startShade())) {
-			c.wrongShade++
-		} else if k := f.pickFrom(p); k.contrast > 0 {
-			at := p.at(p.from + k.offset)
-			picks = append(picks, edgePoint{k, p, at, tool.inPlane(at)})
+		v := edgePoint{peak: f.pickFrom(p), by: p}
+		switch {
+		case !f.grey[0].admits(math.Round(p.startShade())):
+			c.wrongShade[0]++
+		case v.contrast == 0:
+		case !f.grey[1].admits(math.Round(shadeBehind(v))):
+			c.wrongShade[1]++
+		default:
+			v.found = p.at(p.from + v.offset)
+			v.inPlane = tool.inPlane(v.found)
+			picks = append(picks, v)
 		}
 	}
 	if f.isContour { // A contour may have any shape.
@@ -286,14 +305,15 @@ func (f feature) ransac(picks []edgePoint, within, spanPx float64) (best shape, 
 
 // fittedEdge fits the final line or circle to the calipers that agree.
 func (f feature) fittedEdge(c consensus) *edge {
-	e := &edge{scanned: len(c.agreeing)}
+	e := &edge{}
 	for _, v := range c.agreeing {
 		e.found = append(e.found, v.found)
 		e.points = append(e.points, v.inPlane)
 	}
 	e.inliers = e.points
 	if !f.isContour { // On a long and clean edge, a speck can agree and yet be an outlier.
-		if kept := inliers(e.points, f.fit); isMost(len(kept), len(e.points)) {
+		const leastKept = 0.7
+		if kept := inliers(e.points, f.fit); float64(len(kept)) >= leastKept*float64(len(e.points)) {
 			e.inliers = kept
 		}
 	}

@@ -2,7 +2,6 @@ package gauge
 
 import (
 	"cmp"
-	"math"
 
 	"github.com/assay-vision/assay/inspection/recipe"
 )
@@ -16,14 +15,15 @@ type caliperKeys struct {
 	MinContrast float64 `yaml:"min_contrast"`
 	// The share of the calipers whose edge must lie on the fitted line or circle. The tool reports that share as
 	// `agreement`. A smaller share is FAIL with the defect `edge_not_found`. Values: percent, 30 to 100. Default: 60,
-	// or 100 for a largest or smallest width, which could lie at any caliper that finds no edge.
+	// or 100 for a largest or smallest width whose edges are not traced, because that width could lie at any caliper
+	// that finds no edge.
 	MinAgreement float64 `yaml:"min_agreement"`
 	// The inner radius of the ring in which a circle is searched, as a fraction of the outer radius. The outer circle
 	// is the largest that fits the box of the region or feature. Values: 0 to 0.98. Default: 0, the whole disc.
 	Ring float64 `yaml:"ring"`
 	// The number of calipers along each edge. Each caliper averages over its share of the edge, but over no more than
 	// 12 px. Values: 6 to 2000. Default: one for each 5 px, up to 32 for a line and 72 for a circle. A largest or
-	// smallest width has one for each 2 px.
+	// smallest width has one for each 2 px. The calipers that trace an edge do not depend on this key.
 	Count int `yaml:"count"`
 	// The standard deviation of the Gaussian filter along each caliper. Raise it for a blurred edge. Values: px, 0.5 to
 	// 20. Default: 1.5.
@@ -62,33 +62,34 @@ type search struct {
 	count                                                   int
 }
 
-// parseCaliperMode reads the keys of the caliper mode, after parse has read those that both modes share into c.
-func parseCaliperMode(s recipe.Settings, c *checker) *caliperGauge {
-	g := &caliperGauge{checker: *c}
+// parseCalipers reads the key `caliper` of the gauge and of its features. The features and masters must have been read.
+func (g *checker) parseCalipers(s recipe.Settings) {
+	if !s.Require("caliper", "write caliper: {pick: first}") {
+		return
+	}
 	common := s.Mapping("caliper", caliperKeys{})
-	if c.measure != position {
+	if g.measure != position {
 		forbid(common, "datum")
 	} else if common.Has("datum") {
 		at := common.Numbers("datum", 2, -longest, longest)
 		g.datum = new(complex(at[0], at[1]))
-	} else if len(c.masters) > 0 {
+	} else if len(g.masters)+len(g.unmeasured) > 0 {
 		common.Require("datum", "write the region's lower left corner as [x, y], from which the masters were measured")
 	}
-	forbidInspectionKeys(s, "max_deviation", "two_point_px", "thread", "edges", "edge", "grey_inside", "min_contrast")
 	shared := parseSearch(common, search{})
 	for i := range g.features {
 		g.features[i].search = shared
+		g.features[i].isTraced = g.maxDeviation > 0 || g.twoPointPx > 0 || g.thread != nil
 	}
-	if !c.hasBoxes() {
+	if !g.hasBoxes() {
 		requireStartShade(s)
-		if len(c.features) > 0 && c.features[0].arcDeg == 0 {
+		if len(g.features) > 0 && g.features[0].arcDeg == 0 {
 			forbid(common, "ring")
 		}
-	} else if len(c.features) == len(pairKeys) {
+	} else if len(g.features) == len(pairKeys) {
 		for i, key := range pairKeys {
 			of := s.Mapping(key, featureKeys{})
 			requireStartShade(of)
-			forbidInspectionKeys(of, "edge", "grey_inside")
 			if of.Has("caliper") {
 				own := of.Mapping("caliper", caliperKeys{})
 				forbid(own, "datum")
@@ -96,12 +97,6 @@ func parseCaliperMode(s recipe.Settings, c *checker) *caliperGauge {
 			}
 		}
 	}
-	for i, f := range g.features {
-		if f.grey[0] == (greyRange{0, math.MaxUint8}) { // Such a range suits every camera.
-			g.features[i].grey[0] = greyRange{}
-		}
-	}
-	return g
 }
 
 func parseSearch(s recipe.Settings, inherited search) search {
@@ -121,14 +116,4 @@ func parseSearch(s recipe.Settings, inherited search) search {
 
 func requireStartShade(s recipe.Settings) {
 	s.Require("grey_outside", "write the grey levels in which each caliper must begin, or [0, 255] for any")
-}
-
-func forbidInspectionKeys(s recipe.Settings, keys ...string) {
-	remedies := map[string]string{"edge": "write caliper.pick instead", "min_contrast": "move it into caliper"}
-	for _, key := range keys {
-		if s.Has(key) {
-			remedy := cmp.Or(remedies[key], "remove it, or inspect the edge with a second gauge without caliper")
-			s.Fail(key, remedy, "a gauge with the key caliper does not use it")
-		}
-	}
 }

@@ -205,15 +205,12 @@ func TestStartShadeIsBoundAndWidenedByGoodParts(t *testing.T) {
 	good[0].Judge(t, sceneRegion, tool).Want(t, inspection.Pass, "")
 }
 
-func TestKeysOfTheOtherModeAreRefused(t *testing.T) {
+func TestCaliperKeysAreChecked(t *testing.T) {
 	for tool, want := range map[string]string{
-		withCalipers(width, 9, "", onGround+", max_deviation: 3"): "does not use it",
-		withCalipers(width, 9, "", onGround+", two_point_px: 9"):  "does not use it",
-		withCalipers(width, 9, "ring: 0.5", onGround):             "no effect",
-		withCalipers(width, 9, "", "object: dark"):                "grey_outside",
-		withCalipers(distance, 9, "", "side: ahead"):              "from",
-		inPx(position, 9, "object: dark"):                         "only calipers",
-		inPx(width, 9, "object: any"):                             "any",
+		withCalipers(width, 9, "", onGround+", edge: inner"): "unknown key",
+		withCalipers(width, 9, "ring: 0.5", onGround):        "no effect",
+		withCalipers(width, 9, "", "object: dark"):           "grey_outside",
+		withCalipers(distance, 9, "", "side: ahead"):         "from",
 	} {
 		tooltest.WantRefused(t, tool, want)
 	}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/cmplx"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/assay-vision/assay/inference/tools/tooltest"
@@ -32,9 +33,25 @@ func shoot(p part, angleDeg, light float64) tooltest.Frame {
 
 const region = "box: [30, 30, 170, 170]"
 
+// gaugeOf returns a gauge with the given keys. Unless these say otherwise, its calipers may begin in any shade, and pick
+// the strongest edge.
+func gaugeOf(keys string) string {
+	if !strings.Contains(keys, "grey_outside") {
+		keys = strings.ReplaceAll(keys, "object: ", "grey_outside: [0, 255], object: ")
+	}
+	if !strings.Contains(keys, "caliper") {
+		keys = "caliper: {pick: strongest}, " + keys
+	}
+	return "gauge: {" + keys + "}"
+}
+
 func inPx(measure string, nominal float64, more string) string {
-	const text = "gauge: {measure: %s, unit: px, nominal: %g, tolerance: 0.5, max_deviation: 1.5, %s}"
-	return fmt.Sprintf(text, measure, nominal, more)
+	const text = "measure: %s, unit: px, nominal: %g, tolerance: 0.5, max_deviation: 1.5, %s"
+	return gaugeOf(fmt.Sprintf(text, measure, nominal, more))
+}
+
+func sixtyPx(measure string) string {
+	return gaugeOf("object: dark, unit: px, nominal: 60, tolerance: 2, max_deviation: 3, measure: " + measure)
 }
 
 var (
@@ -106,7 +123,7 @@ func TestFaultOfFormFailsAndLeavesTheSize(t *testing.T) {
 	taper := func(x, y float64) float64 { return bar(x, y) + y/30 }
 	shoot(taper, 0, 1).Judge(t, region, barWidth).Want(t, inspection.Fail, "deviation")
 	broken := func(x, y float64) float64 { return max(bar(x, y), 99*(4-math.Abs(y))) }
-	shoot(broken, 0, 1).Judge(t, region, barWidth).Want(t, inspection.Review, "has a gap")
+	shoot(broken, 0, 1).Judge(t, region, barWidth).Want(t, inspection.Fail, "has a gap")
 	for kept := -40.0; kept < 45; kept += 6 {
 		cutOff := func(x, y float64) float64 { return max(disc(x, y), x-kept) }
 		if shoot(cutOff, 0, 1).Judge(t, region, discDiameter).Verdict == inspection.Pass {
@@ -123,7 +140,6 @@ func TestWhatCannotBeMeasuredHasNoValue(t *testing.T) {
 		"no part":           {func(_, _ float64) float64 { return 99 }, discDiameter},
 		"beyond the region": {func(x, y float64) float64 { return bar(x-49, y) }, barWidth},
 		"half a bar":        {func(x, y float64) float64 { return max(bar(x, y), y) }, barWidth},
-		"two bars":          {func(x, y float64) float64 { return bar(math.Abs(x)-30, y) }, barWidth},
 		"a slot":            {func(x, y float64) float64 { return -bar(x, y) }, barWidth},
 		"a straight arc": {
 			func(x, _ float64) float64 { return x - 30 },
@@ -131,7 +147,7 @@ func TestWhatCannotBeMeasuredHasNoValue(t *testing.T) {
 		},
 	} {
 		got := shoot(test.part, 0, 1).Judge(t, region, test.tool)
-		if got.Verdict != inspection.Undetermined || len(got.Regions[0].Values) > 0 {
+		if got.Verdict != inspection.Fail || !math.IsNaN(got.Number("reading")) {
 			t.Errorf("%s: got %v with %v", name, got.Verdict, got.Regions[0].Values)
 		}
 	}
@@ -141,8 +157,8 @@ func TestMastersCorrectAnOverexposedWidth(t *testing.T) {
 	measure := func(mm, pxPerMM float64, masters string) tooltest.Ruling {
 		f := shoot(func(x, _ float64) float64 { return math.Abs(x) - 5*mm }, 5, 3)
 		f.PxPerMM = pxPerMM
-		return f.Judge(t, region, "gauge: {measure: width, object: dark, unit: mm, nominal: 6, tolerance: 0.01, "+
-			"max_deviation: 0.1, masters: ["+masters+"]}")
+		return f.Judge(t, region, gaugeOf("measure: width, object: dark, unit: mm, nominal: 6, tolerance: 0.01, "+
+			"max_deviation: 0.1, masters: ["+masters+"]"))
 	}
 	master := func(mm, typed float64) string {
 		return fmt.Sprintf("{size: %g, reading: %g},", typed, measure(mm, 0, "").Number("reading"))
@@ -160,12 +176,12 @@ func TestMastersCorrectAnOverexposedWidth(t *testing.T) {
 
 func TestSettingsWithoutEffectAreRefused(t *testing.T) {
 	for tool, want := range map[string]string{
-		"gauge: {measure: width}":                           "largest burr",
+		"gauge: {measure: width}":                           "caliper",
 		inPx(width, 9, "object: dark, arc_deg: [0, 90]"):    "no effect",
 		inPx(diameter, 9, "object: dark, arc_deg: [0, 60]"): "shorter arc",
 		inPx(distance, 9, ""):                               "write a feature",
 		inPx(angle, 9, "from: {shape: circle}"):             `"circle"`,
-		inPx(width, 9, "masters: [{size: 9}]"):              "masters[0].reading",
+		inPx(width, 9, "masters: [{reading: 9}]"):           "masters[0].size",
 	} {
 		tooltest.WantRefused(t, tool, want)
 	}

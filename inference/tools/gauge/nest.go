@@ -1,77 +1,108 @@
 package gauge
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 )
 
+// These are the answers to the question which edge is meant.
+const (
+	inner = "inner"
+	outer = "outer"
+)
+
 // edgeReading is one way to choose the edges of a diameter or a width, with what the gauge then measures.
 type edgeReading struct {
-	id       string // inner or outer
 	features []feature
 	measurement
 }
 
 // askWhichEdge handles a part that lies in a nest, where the outer edge is the nest's. Given the measurement with the
-// current c.features, it returns the features and the measurement that the user means. See ADR 0139.
-func (c *checker) askWhichEdge(good inspection.GoodPart, m measurement) ([]feature, measurement) {
+// current g.features, it returns the features and the measurement that the user means. See ADR 0139.
+func (g *checker) askWhichEdge(good inspection.GoodPart, m measurement, isNew bool) ([]feature, measurement) {
 	const (
 		apartPx = 4 // Readings that differ by less come from the same edge.
-		// An opening is a bore if its grey level differs from the background's by less than this share of its contrast.
-		boreShare = 0.25
 		// An inner edge is more likely a chamfer's than a nested part's if it has this share of the outer size.
 		chamferFrom = 0.88
 	)
-	if c.measure != diameter && c.measure != width {
-		return c.features, m
+	if g.maxDeviation == 0 || g.measure != diameter && g.measure != width || m.isBore() {
+		return g.features, m
 	}
-	inside := edgeReading{inner, c.features, m}
-	outside := edgeReading{outer, c.features, m}
-	for _, r := range c.edgeReadings(good) {
-		if r.reading < inside.reading-apartPx {
-			inside = edgeReading{inner, r.features, r.measurement}
+	current := edgeReading{g.features, m}
+	readings := map[string]edgeReading{inner: current, outer: current}
+	for _, r := range g.edgeReadings(good, m) {
+		if r.reading < readings[inner].reading-apartPx && !r.isBore() {
+			readings[inner] = r
 		}
-		if r.reading > outside.reading+apartPx {
-			outside = edgeReading{outer, r.features, r.measurement}
+		if r.reading > readings[outer].reading+apartPx {
+			readings[outer] = r
 		}
 	}
-	isBore := math.Abs(inside.first.grey[1]-outside.first.grey[0]) < boreShare*inside.first.contrast()
-	if isBore || inside.reading == outside.reading {
-		return c.features, m
-	}
-	// A new gauge has the nominal size 0. Any other gauge keeps its edge, unless the user chooses the other one.
-	readings := []edgeReading{outside, inside}
-	switch isNew := c.limits.middle() == 0; {
-	case isNew && inside.reading < chamferFrom*outside.reading, inside.reading == m.reading:
-		slices.Reverse(readings)
-	case outside.reading != m.reading: // The gauge measures a third edge, which lies between the two.
-		return c.features, m
+	inside := readings[inner].reading
+	outside := readings[outer].reading
+	// A gauge that is not new keeps its edge, unless the user chooses the other one.
+	order := []string{outer, inner}
+	switch {
+	case inside == outside:
+		return g.features, m
+	case isNew && inside < chamferFrom*outside, !isNew && inside == m.reading:
+		slices.Reverse(order)
+	case !isNew && outside != m.reading: // The gauge measures a third edge, which lies between the two.
+		return g.features, m
 	}
 	q := inspection.Question{ID: "edge", Kind: inspection.QuestionEdge}
-	for _, r := range readings {
-		r.traced = []edge{*r.first, *r.second}
-		marks := c.Sketch(good.SavedCrop, r.measurement)[:1]
-		q.Options = append(q.Options, inspection.QuestionOption{ID: r.id, Marks: marks})
+	tool := g.newScanner(good)
+	for _, id := range order {
+		option := inspection.QuestionOption{ID: id}
+		r := readings[id]
+		for i, f := range r.features {
+			option.Marks = append(option.Marks, f.dots(&tool, &r.measurement, i)[0])
+		}
+		q.Options = append(q.Options, option)
 	}
-	chosen := readings[good.Interview.Ask(q)]
+	chosen := readings[order[good.Interview.Ask(q)]]
 	return chosen.features, chosen.measurement
 }
 
-// edgeReadings measures the outer and the inner edge of a dark and of a bright object, as far as these exist.
-func (c *checker) edgeReadings(good inspection.GoodPart) (all []edgeReading) {
-	for _, choice := range []string{outer, inner} {
-		for _, bright := range []bool{false, true} {
-			tried := *c
-			tried.features = slices.Clone(c.features)
-			for i := range tried.features {
-				tried.features[i].bright = bright
-				tried.features[i].choice = choice
-			}
-			if m, err := tried.measureGoodPart(good); err == nil && tried.objection(m) == nil {
-				all = append(all, edgeReading{choice, tried.features, m})
-			}
+// isBore reports whether the background shows again behind the measured edge.
+func (m *measurement) isBore() bool {
+	const share = 0.25 // The two shades may differ by this share of the edge's contrast.
+	c := candidate{picks: m.found[0].agreeing}
+	difference := func(v edgePoint) float64 { return math.Abs(shadeBehind(v) - v.by.startShade()) }
+	return c.quantile(0.5, difference) < share*c.quantile(0.5, contrastOf)
+}
+
+// edgeReadings measures each clear edge that the calipers of m cross. The best settings for an edge come first.
+func (g *checker) edgeReadings(good inspection.GoodPart, m measurement) (all []edgeReading) {
+	const mostEdges = 4         // Calipers that cross more edges see a texture, such as the ribs of a belt.
+	tool, _, _ := g.begin(good) // This has just succeeded for m.
+	var rakes []rake
+	for _, c := range m.found {
+		rakes = append(rakes, c.rake)
+	}
+	current := g.features[0]
+	unshaded := current
+	unshaded.grey = [2]greyRange{}
+	candidates := unshaded.candidates(&tool, rakes)
+	slices.SortStableFunc(candidates, func(a, b candidate) int { return cmp.Compare(b.score, a.score) })
+	var offsets []float64
+	for _, c := range candidates {
+		if c.score == 0 || c.anyPolarity || rakes[0].edgesCrossed(c.minContrast) > mostEdges {
+			continue
+		}
+		offset := c.quantile(0.5, func(v edgePoint) float64 { return v.offset })
+		if slices.Contains(offsets, offset) {
+			continue
+		}
+		offsets = append(offsets, offset)
+		tried := *g
+		f := g.withShades(c, current)
+		tried.features = []feature{f, f.reversed()}[:len(g.features)]
+		if m, err := tried.run(good); err == nil && tried.objection(m) == nil {
+			all = append(all, edgeReading{tried.features, m})
 		}
 	}
 	return all

@@ -22,9 +22,9 @@ func (m master) optics() inspection.Optics {
 
 // opticsOf returns the camera setup with which the crop was taken. If the camera is unknown, as for an image file, it
 // assumes the setup with which the last master was measured.
-func (c *checker) opticsOf(crop inspection.Crop) inspection.Optics {
-	if crop.Optics().Camera == "" && len(c.masters) > 0 {
-		return c.masters[len(c.masters)-1].optics()
+func (g *checker) opticsOf(crop inspection.Crop) inspection.Optics {
+	if crop.Optics().Camera == "" && len(g.masters) > 0 {
+		return g.masters[len(g.masters)-1].optics()
 	}
 	return crop.Optics()
 }
@@ -33,24 +33,34 @@ func (c *checker) opticsOf(crop inspection.Crop) inspection.Optics {
 //
 // If there are none, it borrows those of the same camera's latest setup or, failing that, of the first setup in the
 // recipe. A node uses borrowed masters only after a user has confirmed them with a known part.
-func (c *checker) mastersFor(o inspection.Optics) (masters []master, borrowed bool) {
-	masters = slices.DeleteFunc(slices.Clone(c.masters), func(m master) bool {
+func (g *checker) mastersFor(o inspection.Optics) (masters []master, borrowed bool) {
+	masters = slices.DeleteFunc(slices.Clone(g.masters), func(m master) bool {
 		if m.Camera == "" && m.Calibration == 0 {
 			m.Camera = o.Camera
 			m.Sensor = cmp.Or(m.Sensor, o.Sensor)
 		}
 		return m.optics() != o
 	})
-	if len(masters) > 0 || len(c.masters) == 0 {
+	if len(masters) > 0 || len(g.masters) == 0 {
 		return masters, false
 	}
-	lender := c.masters[0].optics()
-	for _, m := range c.masters {
+	lender := g.masters[0].optics()
+	for _, m := range g.masters {
 		if m.Camera == o.Camera {
 			lender = m.optics()
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(c.masters), func(m master) bool { return m.optics() != lender }), true
+	return slices.DeleteFunc(slices.Clone(g.masters), func(m master) bool { return m.optics() != lender }), true
+}
+
+// checkMeasured returns an error if a master has no reading yet.
+func (g *checker) checkMeasured() error {
+	if len(g.unmeasured) == 0 {
+		return nil
+	}
+	return refusef(causeMasterMissing,
+		"the master of %g %s has no reading, so no part passes: measure that master, and add its reading",
+		g.unmeasured[0].Size, g.unit)
 }
 
 // masterSet contains the masters (parts of known size) that are used to correct the measurements in one frame.
@@ -64,9 +74,9 @@ type masterSet struct {
 	err     error
 }
 
-func (c *checker) masterSetOf(crop inspection.Crop, o inspection.Optics) masterSet {
-	masters, borrowed := c.mastersFor(o)
-	set := masterSet{masters: masters, rescale: borrowed && c.unit == "mm"}
+func (g *checker) masterSetOf(crop inspection.Crop, o inspection.Optics) masterSet {
+	masters, borrowed := g.mastersFor(o)
+	set := masterSet{masters: masters, rescale: borrowed && g.unit == "mm"}
 	if !set.rescale {
 		return set
 	}
@@ -100,26 +110,26 @@ func (s masterSet) at(pxPerMM, typed float64) ([]master, error) {
 // The result's Values is empty if the gauge works with any camera, which is so for an angle without a scale, a
 // calibration or grey levels. A gauge in an imported recipe always counts as camera-specific, because exporting the
 // recipe may have removed the masters.
-func (c *checker) Constants(r *inspection.Recipe, view string, o inspection.Optics) inspection.Constants {
-	masters, borrowed := c.mastersFor(o)
+func (g *checker) Constants(r *inspection.Recipe, view string, o inspection.Optics) inspection.Constants {
+	masters, borrowed := g.mastersFor(o)
 	_, slope := regress(masters)
-	scaled := c.unit == "mm" || len(masters) > 0
+	scaled := g.unit == "mm" || len(masters) > 0
 	k := inspection.Constants{
-		Geometric:  scaled || c.isAngle(),
-		LacksScale: c.unit == "mm" && r.Scale(view) == 0 && (slope == 0 || masters[0].Calibration != 0),
+		Geometric:  scaled || g.isAngle(),
+		LacksScale: g.unit == "mm" && r.Scale(view) == 0 && (slope == 0 || masters[0].Calibration != 0),
 		Mastered:   len(masters) > 0 && !borrowed,
-		Foreign:    borrowed || c.needsSetup && len(masters) == 0,
-		Proof:      c.proof(),
+		Foreign:    borrowed || g.needsSetup && len(masters) == 0,
+		Proof:      g.proof(),
 
-		MeasuresLength: !c.isAngle(),
-		UsesPxPerMM:    c.unit == "mm" && r.Scale(view) > 0,
+		MeasuresLength: !g.isAngle(),
+		UsesPxPerMM:    g.unit == "mm" && r.Scale(view) > 0,
 	}
 	k.OnlyScale = k.Geometric && len(masters) == 0
 	switch {
 	case !k.Geometric:
 		k.Values = inspection.SizeInPixels
 	case scaled, o.Calibration != 0, k.Foreign, r.Imported:
-		k.Values = c.unit
+		k.Values = g.unit
 	}
 	if k.UsesPxPerMM {
 		k.Values += fmt.Sprintf(", %g px/mm", r.Scale(view))
@@ -128,24 +138,24 @@ func (c *checker) Constants(r *inspection.Recipe, view string, o inspection.Opti
 		k.Values += fmt.Sprintf(", %g at %g px", m.Size, m.Reading)
 		k.Mastered = k.Mastered && m.Camera != ""
 	}
-	return c.withGrey(k)
+	return g.withGrey(k)
 }
 
 // withGrey adds the good part's grey levels to the gauge's other constants.
-func (c *checker) withGrey(k inspection.Constants) inspection.Constants {
-	for _, f := range c.features {
+func (g *checker) withGrey(k inspection.Constants) inspection.Constants {
+	for _, f := range g.features {
 		for side, grey := range f.grey {
 			if !grey.isStated() {
 				continue
 			}
 			if k.Values == "" { // There is no scale to prove, so a known part only has to pass.
-				k.Values = c.unit
+				k.Values = g.unit
 				k.Proof = inspection.Proof{}
 			}
 			k.OnlyScale = false
 			k.Values += fmt.Sprintf(", %s %g to %g", greyKeys[side], grey.low, grey.high)
 		}
-		if c.isWidth() { // Both sides of a width have the same keys.
+		if g.isWidth() { // Both sides of a width have the same keys.
 			break
 		}
 	}
@@ -154,14 +164,14 @@ func (c *checker) withGrey(k inspection.Constants) inspection.Constants {
 
 // proof describes how a user checks that the gauge is accurate with a given camera. It says which value to measure on a
 // known part, and how large the error may be.
-func (c *checker) proof() inspection.Proof {
-	p := inspection.Proof{Value: c.measure, Unit: c.unit, Stated: true}
-	if c.limits.isTwoSided() {
-		p.Within = inspection.MaxBias * *exact(*c.limits.max - *c.limits.min)
+func (g *checker) proof() inspection.Proof {
+	p := inspection.Proof{Value: g.measure, Unit: g.unit, Stated: true}
+	if g.limits.isTwoSided() {
+		p.Within = inspection.MaxBias * *exact(*g.limits.max - *g.limits.min)
 	} else {
-		p.Limit = cmp.Or(c.limits.min, c.limits.max)
+		p.Limit = cmp.Or(g.limits.min, g.limits.max)
 	}
-	if c.isAngle() {
+	if g.isAngle() {
 		p.Unit = "°"
 	}
 	return p
@@ -197,21 +207,6 @@ func (c *scanner) inPlane(p point) point {
 	// Lens correction works in frame coordinates, so convert p to those first. Then convert back to template
 	// coordinates by undoing the part's shift and rotation.
 	return (rectified(c.lens, c.toFrame(p)) - c.shift) / c.turn
-}
-
-// crossing returns the position at which scan line s meets an edge. For a calibrated camera, Newton's method refines
-// the position in lens-corrected coordinates. This matters because non-square pixels make a circle look oval in the
-// image.
-func (c *scanner) crossing(along *course, s scan) float64 {
-	const rounds = 2
-	t := along.crossing(s)
-	for i := 0; c.lens != nil && i < rounds; i++ {
-		depth := along.rectified.depth(c.inPlane(s.at(t)))
-		if slope := along.rectified.depth(c.inPlane(s.at(t+1))) - depth; slope > 0 {
-			t -= depth / slope
-		}
-	}
-	return t
 }
 
 // checkCalibrated returns an error if any of the template points lies outside the calibrated area.

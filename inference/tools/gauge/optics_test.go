@@ -20,7 +20,8 @@ func doubling() *inspection.Calibration {
 	}
 }
 
-const inMM = "gauge: {measure: width, object: dark, unit: mm, nominal: 8, tolerance: 0.2, max_deviation: 0.2, masters: [%s]}"
+var inMM = gaugeOf("measure: width, object: dark, unit: mm, nominal: 8, tolerance: 0.2, max_deviation: 0.2, " +
+	"masters: [%s]")
 
 var calibrated = inspection.Optics{Camera: "L/S/top", Sensor: "200x200+0+0", Calibration: 3}
 
@@ -81,21 +82,21 @@ func TestEdgesAreShownInTheFrame(t *testing.T) {
 }
 
 func TestChamferedCircleThroughOblongPixels(t *testing.T) {
-	const tool = "gauge: {measure: diameter, object: dark, unit: mm, nominal: %g, tolerance: 0.05, max_deviation: 0.2%s}"
+	tool := gaugeOf("measure: diameter, object: dark, unit: mm, nominal: %g, tolerance: 0.05, max_deviation: 0.2, " +
+		"caliper: {pick: %s}")
 	oval := func(radius float64) part {
 		return func(x, y float64) float64 { return math.Hypot(1.5*x, y) - radius }
 	}
-	judge := func(burr, nominal float64, more string) tooltest.Ruling {
+	judge := func(burr, nominal float64, pick string) tooltest.Ruling {
 		f := scene(plain, flawed(oval(50), burr, 6, 125)[0], layer{oval(50), 125}, layer{oval(36), partShade})
 		f.Optics = calibrated
 		f.Calibration = doubling()
 		f.Calibration.Size = f.Pixels.Size
 		f.Calibration.Terms[4] = 0.5
-		return f.Judge(t, sceneRegion, fmt.Sprintf(tool, nominal, more))
+		return f.Judge(t, sceneRegion, fmt.Sprintf(tool, nominal, pick))
 	}
 	const hardlyAny = 0.01
-	judge(hardlyAny, 10, "").Want(t, inspection.Undetermined, "several edges")
-	judge(hardlyAny, 10, ", edge: outer").Want(t, inspection.Pass, "")
-	judge(hardlyAny, 7.2, ", edge: inner").Want(t, inspection.Pass, "")
-	judge(15, 7.2, ", edge: inner").Want(t, inspection.Fail, "deviation")
+	judge(hardlyAny, 10, pickFirst).Want(t, inspection.Pass, "")
+	judge(hardlyAny, 7.2, pickLast).Want(t, inspection.Pass, "")
+	judge(15, 10, pickFirst).Want(t, inspection.Fail, "deviation")
 }

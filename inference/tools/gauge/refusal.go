@@ -11,15 +11,11 @@ import (
 const (
 	causeRegionTooSmall     inspection.ProblemCode = "REGION_TOO_SMALL"
 	causeFeatureOutside     inspection.ProblemCode = "FEATURE_OUTSIDE"
-	causeWrongPolarity      inspection.ProblemCode = "WRONG_POLARITY"
 	causeScaleMissing       inspection.ProblemCode = "SCALE_MISSING"
 	causeMastersImplausible inspection.ProblemCode = "MASTERS_IMPLAUSIBLE"
 	causeMasterMissing      inspection.ProblemCode = "MASTER_MISSING"
 	causeSensorChanged      inspection.ProblemCode = "SENSOR_CHANGED"
 	causeOutsideCalibration inspection.ProblemCode = "OUTSIDE_CALIBRATION"
-	causeSeveralEdges       inspection.ProblemCode = "SEVERAL_EDGES"
-	causeNoClearEdge        inspection.ProblemCode = "NO_CLEAR_EDGE"
-	causeRaggedEdge         inspection.ProblemCode = "RAGGED_EDGE"
 	causeEdgeTooShort       inspection.ProblemCode = "EDGE_TOO_SHORT"
 )
 

@@ -25,42 +25,9 @@ type quantity struct {
 	offset float64
 }
 
-// Judge reports the measurement in the recipe's unit, with its limits. It also reports the raw reading in pixels. That
-// works even without a scale, because users need the raw reading to set the gauge up with a master.
-func (c *checker) Judge(o inspection.Observation) inspection.ToolResult {
-	m, ran := o.Output.(measurement)
-	if !ran {
-		return inspection.ToolResult{}
-	}
-	if m.refusal != nil {
-		return inspection.Refused(problemOf(m.refusal))
-	}
-	r := report{measurement: &m, unit: c.unit}
-	r.Edges = m.edges
-	r.Warning = m.warning
-	if m.mismatch != "" {
-		r.review(ClassWrongFeature, m.mismatch, m.featurePlace)
-	}
-	var err error
-	if r.scale, r.offset, err = c.conversion(&m, o.PxPerMM); err != nil {
-		r.Refuse(problemOf(err))
-	} else {
-		c.addDimension(&r)
-		r.addForm(c.maxDeviation)
-		c.addLocalSizes(&r)
-	}
-	c.addReading(&r)
-	for _, e := range m.traced {
-		for _, gap := range e.deviations(e.gaps, m.view.rectify(e.gaps)).places(func(spot) bool { return true }) {
-			r.review(ClassEdgeGap, "the edge has a gap", m.view.place(contactsOf(gap)...))
-		}
-	}
-	return r.ToolResult
-}
-
 // addReading reports a length in pixels, before any correction by scale and masters.
-func (c *checker) addReading(r *report) {
-	if !c.isAngle() {
+func (g *checker) addReading(r *report) {
+	if !g.isAngle() {
 		reading := inspection.Value{Name: "reading", Number: inspection.Rounded(r.reading, 3), Unit: "px"}
 		reading.Place = r.readingPlace
 		r.Values = append(r.Values, reading)
@@ -68,48 +35,44 @@ func (c *checker) addReading(r *report) {
 }
 
 // NumberNames implements inspection.Measurer.
-func (c *checker) NumberNames() []string {
-	switch {
-	case c.measure == angle:
-		return []string{angle, "deviation"}
-	case c.twoPointPx > 0:
-		return []string{c.measure, "deviation", smallestTwoPoint, largestTwoPoint, "reading"}
-	case c.thread != nil:
-		return []string{
-			c.measure,
-			"deviation",
-			lowestCrest,
-			highestCrest,
-			highestRoot,
-			threadPitch,
-			crestCount,
-			"reading",
-		}
+func (g *checker) NumberNames() []string {
+	names := []string{g.measure}
+	if g.maxDeviation > 0 {
+		names = append(names, deviationName)
 	}
-	return []string{c.measure, "deviation", "reading"}
+	if g.twoPointPx > 0 {
+		names = append(names, smallestTwoPoint, largestTwoPoint)
+	}
+	if g.thread != nil {
+		names = append(names, lowestCrest, highestCrest, highestRoot, threadPitch, crestCount)
+	}
+	if g.isAngle() {
+		return append(names, agreementName)
+	}
+	return append(names, agreementName, "reading")
 }
 
 // MainValue implements inspection.MultiValueChecker.
-func (c *checker) MainValue() string { return c.measure }
+func (g *checker) MainValue() string { return g.measure }
 
 // addDimension reports the value that the key `measure` names.
-func (c *checker) addDimension(r *report) {
-	q := quantity{c.limits, c.measure, r.offset}
+func (g *checker) addDimension(r *report) {
+	q := quantity{g.limits, g.measure, r.offset}
 	v := r.value(q, r.reading, r.readingPlace)
-	if c.isAngle() {
+	if g.isAngle() {
 		v.Number = inspection.Rounded(r.reading, 3)
 		v.Unit = "°"
 	}
-	if c.hasBoxes() && v.Min == nil && *v.Max > 0 && *v.Number < 0 {
+	if g.hasBoxes() && v.Min == nil && *v.Max > 0 && *v.Number < 0 {
 		const detail = "the value is negative, as on a mirrored part: if that is allowed, add a negative min"
 		r.review(ClassWrongFeature, detail, r.featurePlace)
 	}
 	// The largest and the smallest width depend on single points, so several places can be beyond the limit.
-	isBulge := c.measure == largestWidth && v.Fault() == inspection.ClassAboveLimit && c.thread == nil
-	isNeck := c.measure == smallestWidth && v.Fault() == inspection.ClassBelowLimit
+	isBulge := g.measure == largestWidth && v.Fault() == inspection.ClassAboveLimit && g.thread == nil
+	isNeck := g.measure == smallestWidth && v.Fault() == inspection.ClassBelowLimit
 	if isBulge || isNeck {
 		const jawPx = 24
-		bulges, necks := localEnvelopes(profiles(r.first, r.second, true), jawPx)
+		bulges, necks := localEnvelopes(profiles(r.first, r.second), jawPx)
 		places := r.placesBeyond(quantity{limits{max: v.Max}, q.name, q.offset}, bulges)
 		if isNeck {
 			places = r.placesBeyond(quantity{limits{min: v.Min}, q.name, q.offset}, necks)
@@ -121,38 +84,43 @@ func (c *checker) addDimension(r *report) {
 }
 
 // addLocalSizes reports the sizes that must hold everywhere along the edge.
-func (c *checker) addLocalSizes(r *report) {
-	if c.thread != nil {
-		r.addThread(c.thread, c.limits)
+func (g *checker) addLocalSizes(r *report) {
+	if g.thread != nil {
+		r.addThread(g.thread, g.limits)
 	}
-	if c.twoPointPx == 0 {
+	if g.twoPointPx == 0 {
 		return
 	}
 	if r.twoPointRefusal != nil {
 		r.Refuse(problemOf(r.twoPointRefusal))
 		return
 	}
-	r.addSmallest(smallestTwoPoint, r.twoPoint, c.limits.min)
-	r.addLargest(largestTwoPoint, r.twoPoint, c.limits.max)
+	r.addSmallest(smallestTwoPoint, r.twoPoint, g.limits.min)
+	r.addLargest(largestTwoPoint, r.twoPoint, g.limits.max)
 }
 
-// addForm reports the burrs, chips and rough patches that reach further from the fitted shapes than the limit.
+// addForm reports the burrs and chips that reach further from the fitted shapes than the limit.
 func (r *report) addForm(limit float64) {
-	q := quantity{name: "deviation", limits: limits{max: &limit}}
+	q := quantity{name: deviationName, limits: limits{max: &limit}}
 	worst := r.value(q, r.deviation, r.view.place(r.worst))
-	var deviations, patches []track
-	for _, e := range r.traced {
-		if worst.Fault() != "" {
+	var deviations []track
+	if worst.Fault() != "" {
+		for _, e := range r.fitted {
 			deviations = append(deviations, e.deviations(e.found, e.points))
 		}
-		patches = append(patches, e.roughPatches(&r.view))
 	}
-	marked := r.placesBeyond(q, deviations...)
-	r.addAt(worst, marked)
-	for _, patch := range r.placesBeyond(q, patches...) {
-		isMarked := func(v inspection.Value) bool { return v.Place.Overlap(patch.Place) > 0.2 }
-		if !slices.ContainsFunc(marked, isMarked) {
-			r.review(ClassRoughPatch, "a rough patch touches the edge", patch.Place)
+	r.addAt(worst, r.placesBeyond(q, deviations...))
+}
+
+// addGaps reports each place at which the calipers that trace an edge have found none.
+func (r *report) addGaps() {
+	for _, e := range r.fitted {
+		for _, gap := range e.deviations(e.gaps, r.view.rectify(e.gaps)).places(func(spot) bool { return true }) {
+			r.Defects = append(r.Defects, inspection.RegionDefect{
+				Class:  ClassEdgeGap,
+				Detail: "the edge has a gap",
+				Place:  r.view.place(contactsOf(gap)...),
+			})
 		}
 	}
 }

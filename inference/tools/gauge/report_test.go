@@ -66,10 +66,10 @@ func TestTwoPointSizeHoldsEverywhere(t *testing.T) {
 		{"a speck at the end of a bar", "measure: width", withSpecks(strip(40), [3]float64{40, 58, 3}), 0},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			tool := "gauge: {object: dark, unit: px, nominal: 80, tolerance: 1, max_deviation: 4, " + test.keys
+			tool := "object: dark, unit: px, nominal: 80, tolerance: 1, max_deviation: 4, " + test.keys
 			f := darkPart(test.part)
-			f.Judge(t, sceneRegion, tool+", two_point_px: none}").Want(t, inspection.Pass, "")
-			got := f.Judge(t, sceneRegion, tool+", two_point_px: 20}")
+			f.Judge(t, sceneRegion, gaugeOf(tool+", two_point_px: none")).Want(t, inspection.Pass, "")
+			got := f.Judge(t, sceneRegion, gaugeOf(tool+", two_point_px: 20"))
 			got.WantNear(t, smallestTwoPoint, 80-test.spread, 0.3)
 			got.WantNear(t, largestTwoPoint, 80+test.spread, 0.3)
 			if test.spread > 0 {
@@ -77,34 +77,35 @@ func TestTwoPointSizeHoldsEverywhere(t *testing.T) {
 			} else {
 				got.Want(t, inspection.Pass, "")
 			}
-			f.Judge(t, sceneRegion, tool+", two_point_px: 99}").Want(t, inspection.Undetermined, "lower two_point_px")
+			f.Judge(t, sceneRegion, gaugeOf(tool+", two_point_px: 99")).
+				Want(t, inspection.Undetermined, "lower two_point_px")
 		})
 	}
 }
 
 func TestMasterCorrectsTheTwoPointSizeOfATubesBore(t *testing.T) {
 	tube := scene(plain, layer{strip(38), partShade}, layer{strip(30), 190})
-	const keys = "object: dark, edge: inner, two_point_px: 20, masters: [{size: 62, reading: 60}]"
+	const keys = "object: bright, caliper: {pick: first}, two_point_px: 20, masters: [{size: 62, reading: 60}]"
 	got := tube.Judge(t, sceneRegion, inPx(width, 62, keys))
 	got.Want(t, inspection.Pass, "")
 	got.WantNear(t, smallestTwoPoint, 62, 0.1)
 }
 
 func TestUnequalAndOneSidedLimits(t *testing.T) {
-	const tool = "gauge: {measure: width, object: dark, unit: px, max_deviation: 2, two_point_px: 20, "
+	const tool = "measure: width, object: dark, unit: px, max_deviation: 2, two_point_px: 20, "
 	for keys, passes := range map[string][3]bool{
-		"nominal: 60, min: 60, max: 62}": {false, true, false},
-		"min: 60}":                       {false, true, true},
-		"max: 62}":                       {true, true, false},
+		"nominal: 60, min: 60, max: 62": {false, true, false},
+		"min: 60":                       {false, true, true},
+		"max: 62":                       {true, true, false},
 	} {
 		for i, size := range []float64{59.7, 61, 62.3} {
-			got := darkPart(strip(size/2)).Judge(t, sceneRegion, tool+keys)
+			got := darkPart(strip(size/2)).Judge(t, sceneRegion, gaugeOf(tool+keys))
 			if (got.Verdict == inspection.Pass) != passes[i] {
 				t.Errorf("%s: a width of %g is %v", keys, size, got.Verdict)
 			}
 		}
 	}
-	step := "gauge: {measure: distance, unit: px, max: 12, max_deviation: 2, side: ahead, " + legs(0) + "}"
+	step := gaugeOf("measure: distance, unit: px, max: 12, max_deviation: 2, side: ahead, " + legs(0))
 	darkPart(shoulder(10)).Judge(t, sceneRegion, step).Want(t, inspection.Pass, "")
 	darkPart(shoulder(-20)).Judge(t, sceneRegion, step).Want(t, inspection.Review, "mirrored")
 }

@@ -2,7 +2,6 @@ package gauge
 
 import (
 	"math"
-	"slices"
 
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
@@ -17,75 +16,21 @@ type scan struct {
 
 func (s scan) at(t float64) point { return s.origin + scaled(s.direction, t) }
 
-// scanner finds edges along scan lines in a frame.
+// scanner gives access to a frame in template coordinates.
 type scanner struct {
 	frame vision.Raster
 	// turn and shift are the rotation and translation that convert template coordinates to frame coordinates.
 	turn, shift point
 	// cell is the region's offset from the first region in its grid, if the recipe repeats the region, for example over
 	// a tray of parts.
-	cell        point
-	minContrast float64
+	cell point
 	// lens corrects points for lens distortion. It is nil if no calibration is used.
 	lens *inspection.Calibration
 
-	steps, clipped int // steps counts the edge points found so far, and clipped counts the overexposed ones.
-
-	polarity float64 // polarity is 1 when searching for a bright object, and -1 for a dark object.
-
-	// These buffers are reused from scan to scan.
-	profile, slope []float64
-	found          []step
+	row []float64 // row is a buffer for one line of pixels.
 }
 
 func (c *scanner) toFrame(p point) point { return c.turn*p + c.shift }
-
-// hit is the point at which one scan line crosses the edge. If the edge was not found on that line, isGap is true.
-type hit struct {
-	scan
-	// position is where the edge lies along the scan line or, if isGap is true, where it was expected.
-	position float64
-	isGap    bool
-}
-
-// hit returns steps[index] as the edge point of scan line s. A negative index means that no edge was found, and the
-// result then has isGap set.
-func (c *scanner) hit(s scan, steps []step, index int, expected float64) hit {
-	if index < 0 {
-		return hit{scan: s, position: expected, isGap: true}
-	}
-	c.steps++
-	if steps[index].after > math.MaxUint8-1 || -steps[index].before > math.MaxUint8-1 {
-		c.clipped++
-	}
-	return hit{scan: s, position: steps[index].at}
-}
-
-// sample reads the grey levels along scan line s into c.profile, one for each pixel, and stores their derivative in
-// c.slope. For a dark object the levels are negated, so that the profile always rises on entering the object. The slope
-// is 0 near both ends.
-func (c *scanner) sample(s scan) {
-	n := 0
-	if s.to >= s.from {
-		n = int(s.to-s.from) + 1
-	}
-	p := slices.Grow(c.profile[:0], n)[:n]
-	c.frame.Profile(p, c.toFrame(s.at(s.from)), c.turn*s.direction, c.polarity)
-	slope := slices.Grow(c.slope[:0], n)[:n]
-	clear(slope)
-	for i := margin; i < n-margin; i++ {
-		slope[i] = p[i+2] + p[i+1] - p[i-1] - p[i-2]
-	}
-	c.profile = p
-	c.slope = slope
-}
-
-// levelAt returns the interpolated grey level at p, which is in template coordinates. The level is negated if the
-// object is dark.
-func (c *scanner) levelAt(p point) float64 {
-	at := c.toFrame(p)
-	return c.polarity * c.frame.At(real(at), imag(at))
-}
 
 // place returns a box in frame coordinates around the given points, which are in template coordinates. The box has a
 // margin, so that it is visible even for a single point.

@@ -1,7 +1,6 @@
 package gauge
 
 import (
-	"cmp"
 	"math"
 	"math/cmplx"
 	"strings"
@@ -17,13 +16,13 @@ func init() {
 		Parse:      parse,
 		Local:      []string{"masters"},
 		NeedsDatum: true,
+		Convert:    convert,
 	})
 }
 
 type toolKeys struct {
-	// The tool measures one dimension in each region. It also reports the `deviation` from the fitted shape, and the
-	// uncorrected `reading` in px. The result is UNDETERMINED if fewer than 70 % of the scan lines find a clear edge on
-	// the fitted shape. With the key `caliper`, the tool only measures. Required.
+	// The tool measures one dimension in each region with calipers. It also reports the `agreement` of the calipers, and
+	// the uncorrected `reading` in px. A missing edge is FAIL with the defect `edge_not_found`. Required.
 	Gauge gaugeKeys `yaml:"gauge"`
 }
 
@@ -31,15 +30,13 @@ type gaugeKeys struct {
 	// The dimension to measure. For a width, draw the region across both edges. For a circle's diameter or centre, draw
 	// the region around the circle. Leave 10 px beyond each edge. A centre uses the same coordinates as the regions. A
 	// distance or an angle needs `from` and `to`. The largest width is measured over the outermost points of both
-	// sides, such as a thread's crests, and the smallest width over the innermost points, such as a neck. With `caliper`,
-	// one straight edge has a `position`, which grows upwards or to the right, and an `edge_angle`, which is 0 at a
+	// sides, such as a thread's crests, and the smallest width over the innermost points, such as a neck. A single
+	// straight edge has a `position`, which grows upwards or to the right, and an `edge_angle`, which is 0 at a
 	// right angle to the scan and grows clockwise. Values: `width`, `largest_width`, `smallest_width`, `diameter`,
 	// `centre_x`, `centre_y`, `distance`, `angle`, `position`, `edge_angle`. Required.
 	Measure string `yaml:"measure"`
-	// Selects the caliper mode, which suits parts that are lit from the front. It measures, and does not look for burrs
-	// or chips. A missing edge is FAIL with the defect `edge_not_found`. The mode needs `grey_outside`, and allows none
-	// of `max_deviation`, `two_point_px`, `thread`, `edges`, `edge`, `grey_inside` and the gauge's own `min_contrast`.
-	// Default: none, in which case the gauge inspects the edge too.
+	// How the calipers search for each edge. Write `{}` for the defaults. A gauge that has `max_deviation` but lacks this
+	// key was made for the edge finder of Assay 0.4, and judges nothing until it has been converted. Required.
 	Caliper caliperKeys `yaml:"caliper"`
 	// The unit of all lengths. Millimetres need a calibrated camera, `px_per_mm`, or masters of two different sizes.
 	// Values: `mm`, `px`. Required.
@@ -60,37 +57,34 @@ type gaugeKeys struct {
 	// ISO 14405-1. The tool then also reports `smallest_two_point` and `largest_two_point`. The number is the length of
 	// edge over which a median is taken first, so a speck of less than half that length counts only for
 	// `max_deviation`. An arc must span more than 180 degrees. Values: px, 2 to 10000, or `none` to judge only the
-	// fitted size. Default: like `none`, with a warning in the status.
+	// fitted size. Default: `none`.
 	TwoPointPx any `yaml:"two_point_px"`
 	// Measures a `largest_width` as a thread, pitch by pitch. The gauge's limits then also apply to the diameters
 	// `lowest_crest` and `highest_crest`, and the tool reports `highest_root`, `pitch` and `crests` too. Write `none`
-	// for a part without a thread. Default: like `none`, with a warning in the status.
+	// for a part without a thread. Default: `none`.
 	Thread threadKeys `yaml:"thread"`
-	// The good part's number of edges, in all of the gauge's features. A disc has 1, a washer or a bar has 2, and a
-	// glass tube that is seen from the side has 4. Another number gives REVIEW with the defect `wrong_feature`. A bore
-	// that the gauge does not measure may be left out. Values: 1 to 100. Default: any, with a warning in the status.
+	// The least number of edges that a caliper crosses on a good part. Edges of both polarities count if they reach
+	// `caliper.min_contrast`, and the numbers of `from` and `to` are added. A disc has 1, a washer or a bar has 2, and a
+	// glass tube that is seen from the side has 4. A smaller number gives REVIEW with the defect `wrong_feature`. Values:
+	// 1 to 100. Default: any.
 	Edges int `yaml:"edges"`
-	// The good part's grey level just inside the measured circle, or on the object's side of a straight edge, with a
-	// margin for the light. Another level gives REVIEW with the defect `wrong_feature`. The editor takes this key from
-	// the template. Values: `[low, high]`, 0 to 255. Default: any, with a warning in the status.
+	// The grey level that each caliper must see just behind its edge, or else that caliper finds no edge. For example,
+	// it fails a bore that is closed by a skin of flash. Leave a margin for the light. Values: `[low, high]`, 0 to 255.
+	// Default: any.
 	GreyInside []float64 `yaml:"grey_inside"`
-	// Like `grey_inside`, for the other side of the edge. With `caliper`, it is the grey level in which each caliper
-	// must begin, or else that caliper finds no edge. Values: `[low, high]`, 0 to 255. Default: any, with a warning
-	// in the status.
+	// The grey level in which each caliper must begin, or else that caliper finds no edge. Values: `[low, high]`, 0 to
+	// 255. Required without `from`.
 	GreyOutside []float64 `yaml:"grey_outside"`
-	// How far an edge point may be from the fitted shape and still pass. This limit detects burrs, notches and taper. A
-	// burr or chip is detected if its grey level differs from its surroundings by `min_contrast`, and by more than
-	// their texture. A gap in the edge gives REVIEW with the defect `edge_gap`, and a textured patch beyond this limit
-	// gives REVIEW with `rough_patch`. For the largest or smallest width, the fitted shape is a straight line along
-	// each side, so allow for the depth of the thread or neck. Values: in `unit`. Required without `caliper`.
+	// How far the edge may lie from the fitted shape and still pass. This limit detects burrs, chips and taper. Calipers
+	// that are 2 px wide then trace the whole edge side by side, and the tool reports their largest `deviation`. A
+	// caliper that finds no edge is FAIL with the defect `edge_gap`. A burr counts only if its shade is nearer to the
+	// object's than to the background's, and a chip only in the opposite case. For the largest or smallest width, the
+	// fitted shape is a straight line along each side, so allow for the depth of the thread or neck. Values: in `unit`.
+	// Default: none, in which case the gauge does not look for burrs or chips.
 	MaxDeviation float64 `yaml:"max_deviation"`
 	// Whether the area between the edges, or inside the circle, is darker or brighter than its surroundings. For a single
-	// edge, this is the area behind the edge. Values: `dark`, `bright`, or `any` with `caliper`. Required without `from`.
+	// edge, this is the area behind the edge. Values: `dark`, `bright`, `any`. Required without `from`.
 	Object string `yaml:"object"`
-	// Which edge to measure if several run side by side, as at a chamfer or a glass tube. The inner edge is nearest to
-	// the object's middle, and the outer edge is furthest. `max_deviation` applies to all of the edges. Values:
-	// `inner`, `outer`. Default: none, in which case finding several edges gives UNDETERMINED.
-	Edge string `yaml:"edge"`
 	// The direction in which a distance or angle counts as positive. Choose it so that a good part is positive and a
 	// mirrored part is negative. For a distance, look along the edge's scan direction, and say whether the other
 	// feature is ahead or behind. For an angle, picture an arrow into the object at each edge, and say which way the
@@ -104,9 +98,6 @@ type gaugeKeys struct {
 	// The arc of the circle that is scanned, measured clockwise from the right. Values: `[from, to]` in degrees, 130 to
 	// 360 apart. Default: the whole circle.
 	ArcDeg []float64 `yaml:"arc_deg"`
-	// The smallest change in grey level that is detected as an edge, a burr or a chip. Values: grey values, 5 to 250.
-	// Default: 20.
-	MinContrast float64 `yaml:"min_contrast"`
 	// The edge or circle to measure from. Between two circles, the distance is measured from centre to centre. Any
 	// other distance is measured perpendicular to the first edge. An angle is measured through the object between two
 	// edges, up to 180 degrees. See `side` for the sign. Required for a distance or an angle.
@@ -131,20 +122,15 @@ type featureKeys struct {
 	// as for a region. Required.
 	Box []float64 `yaml:"box"`
 	// Whether the area behind the edge, or inside the circle, is darker or brighter than its surroundings. Values:
-	// `dark`, `bright`, or `any` with `caliper`. Required.
+	// `dark`, `bright`, `any`. Required.
 	Object string `yaml:"object"`
-	// Which edge is measured if there are several. For straight edges, the inner edge is the deepest in the object.
-	// Values: `inner`, `outer`. Default: the gauge's `edge`.
-	Edge string `yaml:"edge"`
 	// The direction in which an edge is scanned, pointing into the object. Values: degrees, -360 to 360. Default: 0.
 	DirectionDeg float64 `yaml:"direction_deg"`
 	// The arc of the circle that is scanned. Values: `[from, to]` in degrees. Default: the whole circle.
 	ArcDeg []float64 `yaml:"arc_deg"`
-	// Like the gauge's `grey_inside`, for this feature. Values: `[low, high]`, 0 to 255. Default: any, with a warning
-	// in the status.
+	// Like the gauge's `grey_inside`, for this feature. Values: `[low, high]`, 0 to 255. Default: any.
 	GreyInside []float64 `yaml:"grey_inside"`
-	// Like the gauge's `grey_outside`, for this feature. Values: `[low, high]`, 0 to 255. Default: any, with a warning
-	// in the status.
+	// Like the gauge's `grey_outside`, for this feature. Values: `[low, high]`, 0 to 255. Required.
 	GreyOutside []float64 `yaml:"grey_outside"`
 	// Overrides keys of the gauge's `caliper` for this feature. Values: a mapping like the gauge's `caliper`. Default:
 	// none.
@@ -158,7 +144,7 @@ type master struct {
 	// The master's true dimension. Values: in `unit`. Required.
 	Size float64 `yaml:"size"`
 	// The size in pixels that this tool measured on the master part. Copy it from the `reading` in the result. Values:
-	// px. Required.
+	// px. Default: none, in which case every result is UNDETERMINED until the master has been measured.
 	Reading float64 `yaml:"reading"`
 	// The camera that took the master's image. Values: `LINE/STATION/CAMERA`. Default: any uncalibrated camera for
 	// which the tool has been confirmed.
@@ -186,12 +172,6 @@ const (
 	edgeAngle = "edge_angle"
 )
 
-// These are the values of the recipe key `edge`, which selects one of several parallel edges.
-const (
-	inner = "inner"
-	outer = "outer"
-)
-
 // none is the value with which a recipe declines a recommended key.
 const none = "none"
 
@@ -208,67 +188,65 @@ func parse(tool recipe.Settings) inspection.Tool {
 	}
 	s.Require("measure", "write one of "+strings.Join(measures, ", "))
 	s.Require("unit", "write mm or px")
-	hasCalipers := s.Has("caliper")
-	c := &checker{
+	g := &checker{
 		measure:      s.Choice("measure", measures...),
 		unit:         s.Choice("unit", "mm", "px"),
 		needsSetup:   s.Flag("needs_setup"),
 		limits:       parseLimits(s),
 		edgeCount:    int(s.Number("edges", 1, 100)),
 		maxDeviation: s.Number("max_deviation", shortest, longest),
-		minContrast:  cmp.Or(s.Number("min_contrast", 5, 250), defaultContrast),
 	}
-	switch c.measure {
+	switch g.measure {
 	case width, largestWidth, smallestWidth:
 		forbid(s, "from", "to", "side")
-		near := parseFeature(s, false, hasCalipers)
-		near.isContour = c.measure != width
-		c.features = []feature{near, near.reversed()}
+		near := parseFeature(s, false)
+		near.isContour = g.measure != width
+		g.features = []feature{near, near.reversed()}
 	case position, edgeAngle:
 		forbid(s, "from", "to", "side")
-		s.Require("caliper", "write caliper: {pick: first}, because only calipers measure a single edge")
-		c.features = []feature{parseFeature(s, false, hasCalipers)}
+		g.features = []feature{parseFeature(s, false)}
 	case diameter, centreX, centreY:
 		forbid(s, "from", "to", "side")
-		c.features = []feature{parseFeature(s, true, hasCalipers)}
+		g.features = []feature{parseFeature(s, true)}
 	case distance:
-		c.features = parsePair(s, "edge", "circle")
-		c.side = parseSide(s, "ahead", "behind")
-		if len(c.features) == 2 && c.features[0].arcDeg > 0 && c.features[1].arcDeg > 0 {
+		g.features = parsePair(s, "edge", "circle")
+		g.side = parseSide(s, "ahead", "behind")
+		if len(g.features) == 2 && g.features[0].arcDeg > 0 && g.features[1].arcDeg > 0 {
 			forbid(s, "side")
 		}
 	case angle:
-		c.features = parsePair(s, "edge")
-		c.side = parseSide(s, "clockwise", "anticlockwise")
+		g.features = parsePair(s, "edge")
+		g.side = parseSide(s, "clockwise", "anticlockwise")
 	}
-	c.parseMasters(s)
-	if hasCalipers {
-		return inspection.Tool{Checker: parseCaliperMode(s, c)}
-	}
-	s.Require("max_deviation", "write the height of the largest burr that may pass")
-	c.parseTwoPoint(s)
-	c.parseThread(s)
-	return inspection.Tool{Checker: c}
+	g.parseMasters(s)
+	g.parseTwoPoint(s)
+	g.parseThread(s)
+	g.parseCalipers(s)
+	return inspection.Tool{Checker: g}
 }
 
-func (c *checker) parseMasters(s recipe.Settings) {
-	if c.isAngle() {
+func (g *checker) parseMasters(s recipe.Settings) {
+	if g.isAngle() {
 		forbid(s, "masters")
 	}
 	leastReading := 0.0
-	if c.measure == position { // An edge may lie on either side of its datum.
+	if g.measure == position { // An edge may lie on either side of its datum.
 		leastReading = -longest
 	}
 	for _, m := range s.Mappings("masters", master{}) {
 		m.Require("size", "write the master's true dimension")
-		m.Require("reading", "try an image of the master, and copy its reading")
-		c.masters = append(c.masters, master{
+		parsed := master{
 			Size:        m.Number("size", -longest, longest),
 			Reading:     m.Number("reading", leastReading, longest),
 			Camera:      m.Text("camera", "write LINE/STATION/CAMERA"),
 			Sensor:      m.Text("sensor", "copy it from the master's result"),
 			Calibration: int(m.Number("calibration", 0, math.MaxInt32)),
-		})
+		}
+		if m.Has("reading") {
+			g.masters = append(g.masters, parsed)
+		} else {
+			g.unmeasured = append(g.unmeasured, parsed)
+		}
 	}
 }
 
@@ -278,7 +256,6 @@ func parseSide(s recipe.Settings, positive, negative string) float64 {
 
 func parsePair(s recipe.Settings, shapes ...string) (pair []feature) {
 	forbid(s, "object", "direction_deg", "arc_deg", "grey_inside", "grey_outside")
-	choice := s.Choice("edge", inner, outer)
 	for _, key := range pairKeys {
 		if !s.Require(key, "write a feature, as in {shape: edge, box: [10, 10, 60, 90], object: dark}") {
 			continue
@@ -286,24 +263,17 @@ func parsePair(s recipe.Settings, shapes ...string) (pair []feature) {
 		of := s.Mapping(key, featureKeys{})
 		of.Require("shape", "write edge or circle")
 		of.Require("box", "write [left, top, right, bottom] within the region")
-		f := parseFeature(of, of.Choice("shape", shapes...) == "circle", s.Has("caliper"))
-		f.choice = cmp.Or(f.choice, choice)
+		f := parseFeature(of, of.Choice("shape", shapes...) == "circle")
 		f.box = of.Box("box")
 		pair = append(pair, f)
 	}
 	return pair
 }
 
-func parseFeature(s recipe.Settings, round, hasCalipers bool) feature {
+func parseFeature(s recipe.Settings, round bool) feature {
 	s.Require("object", "write dark or bright")
-	f := feature{choice: s.Choice("edge", inner, outer)}
-	if hasCalipers {
-		f.setObject(s.Choice("object", "dark", "bright", anyObject))
-	} else {
-		forbid(s, "caliper")
-		f.setObject(s.Choice("object", "dark", "bright"))
-	}
-	f.grey = parseGrey(s)
+	f := feature{grey: parseGrey(s)}
+	f.setObject(s.Choice("object", "dark", "bright", anyObject))
 	if !round {
 		forbid(s, "arc_deg")
 		f.direction = cmplx.Rect(1, degree*s.Number("direction_deg", -360, 360))

@@ -25,12 +25,12 @@ func signOf(x, threshold float64) float64 {
 // signed returns the distance (in pixels) or angle (in degrees) between a and b. The value is positive for a good part
 // and negative for its mirror image. Which way is positive follows from the recipe's "side" key, or else from the
 // positions of the search boxes. If that is unknown, the value is absolute and hasSign is false.
-func (c *checker) signed(a, b shape) (value float64, hasSign bool) {
-	from := c.features[0]
-	to := c.features[1]
+func (g *checker) signed(a, b shape) (value float64, hasSign bool) {
+	from := g.features[0]
+	to := g.features[1]
 	var side float64
 	switch {
-	case c.measure == angle:
+	case g.measure == angle:
 		turn := cmplx.Phase(b.normal/a.normal) / degree
 		value = math.Copysign(180-math.Abs(turn), turn)
 		side = sideOfAngle(from, to, a, b)
@@ -41,11 +41,11 @@ func (c *checker) signed(a, b shape) (value float64, hasSign bool) {
 		value = a.depth(b.centre)
 		side = sideOfDistance(from, to, a)
 	}
-	if side = cmp.Or(c.side, side); side == 0 {
+	if side = cmp.Or(g.side, side); side == 0 {
 		return math.Abs(value), false
 	}
 	value *= side
-	if c.measure == angle && c.limits.max != nil && *c.limits.max >= 180 && value < c.limits.middle()-180 {
+	if g.measure == angle && g.limits.max != nil && *g.limits.max >= 180 && value < g.limits.middle()-180 {
 		value += 360 // a straight edge may bend either way, so treat -179.9 degrees as 180.1
 	}
 	return value, true
@@ -53,10 +53,13 @@ func (c *checker) signed(a, b shape) (value float64, hasSign bool) {
 
 var _ inspection.RiskReporter = (*checker)(nil)
 
-// Risk implements inspection.RiskReporter. It warns if a distance or angle is measured without a direction, because the
-// part's mirror image would give the same reading and pass.
-func (c *checker) Risk() inspection.Problem {
-	if !c.hasBoxes() || c.side != 0 || c.isSymmetric() || c.boxesFixSide() {
+// Risk implements inspection.RiskReporter. It warns if a master has not been measured, and if a distance or angle is
+// measured without a direction, because the part's mirror image would give the same reading and pass.
+func (g *checker) Risk() inspection.Problem {
+	if err := g.checkMeasured(); err != nil {
+		return inspection.Problemf("RISK_MASTER_UNMEASURED", "%v", err)
+	}
+	if !g.hasBoxes() || g.side != 0 || g.isSymmetric() || g.boxesFixSide() {
 		return inspection.Problem{}
 	}
 	return inspection.Problemf("RISK_MIRROR_IMAGE",
@@ -66,10 +69,10 @@ func (c *checker) Risk() inspection.Problem {
 
 // boxesFixSide reports whether the search boxes give the same side in every image. A side that depends on the slant of
 // the edges does not count, because a mirrored part has the opposite slant.
-func (c *checker) boxesFixSide() bool {
-	straight := c.features[0]
-	other := c.features[1]
-	if c.measure == angle {
+func (g *checker) boxesFixSide() bool {
+	straight := g.features[0]
+	other := g.features[1]
+	if g.measure == angle {
 		return signOf(imag(other.direction/straight.direction), degree/2) != 0
 	}
 	if straight.arcDeg > 0 {
@@ -90,9 +93,9 @@ func (c *checker) boxesFixSide() bool {
 
 // isSymmetric reports whether a mirrored good part is still good. If so, the sign of the measured value does not
 // matter.
-func (c *checker) isSymmetric() bool {
-	middle := c.limits.middle()
-	return c.limits.isTwoSided() && (middle == 0 || c.measure == angle && middle == 180)
+func (g *checker) isSymmetric() bool {
+	middle := g.limits.middle()
+	return g.limits.isTwoSided() && (middle == 0 || g.measure == angle && middle == 180)
 }
 
 // sideOfDistance infers from the user's search boxes whether `other` should lie ahead of the edge `straight` (1) or

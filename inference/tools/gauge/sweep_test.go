@@ -15,6 +15,12 @@ const (
 	partShade   = 50
 )
 
+// A burr counts if its shade is nearer to the part's than to the background's, and a chip in the opposite case.
+var (
+	burrShades = []float64{10, partShade, 90}
+	chipShades = []float64{165, groundShade, 250}
+)
+
 const sceneRegion = "box: [4, 4, 124, 124]"
 
 // layer is a shape that is filled with one grey level. If the level is groundShade, the shape shows the textured
@@ -153,8 +159,8 @@ func TestSweeps(t *testing.T) {
 	} {
 		t.Run(test.measure, func(t *testing.T) {
 			tooltest.RunSweeps(t, subject(inPx(test.measure, test.nominal, test.more)),
-				formSweep("burr", 1, test.sized(0), 10, 90, 125, 165, 250),
-				formSweep("chip", -1, test.sized(0), 10, 80, 165, groundShade, 250),
+				formSweep("burr", 1, test.sized(0), burrShades...),
+				formSweep("chip", -1, test.sized(0), chipShades...),
 				sizeSweep("oversize", 1, test.sized, 2, 20, 80),
 				sizeSweep("undersize", -1, test.sized, 2, 20, 55),
 			)

@@ -39,16 +39,16 @@ const (
 	jawPitches = 1.15
 )
 
-func (c *checker) parseThread(gauge recipe.Settings) {
+func (g *checker) parseThread(gauge recipe.Settings) {
 	const key = "thread"
 	switch {
 	case !gauge.Has(key):
 		return
-	case c.measure != largestWidth:
+	case g.measure != largestWidth:
 		gauge.Fail(key, "write measure: largest_width", "a thread is measured over its crests")
 		return
 	case gauge.IsText(key):
-		c.declinesThread = gauge.Choice(key, none) == none
+		gauge.Choice(key, none)
 		return
 	}
 	s := gauge.Mapping(key, threadKeys{})
@@ -56,16 +56,16 @@ func (c *checker) parseThread(gauge recipe.Settings) {
 	s.Require("pitch_tolerance", "write how far a single pitch may differ")
 	s.Require("max_root", "write the largest minor diameter")
 	s.Require("crests", "write the number of whole crests on one side within the region")
-	c.thread = &threadKeys{
+	g.thread = &threadKeys{
 		Pitch:          s.Number("pitch", shortest, longest),
 		PitchTolerance: s.Number("pitch_tolerance", shortest, longest),
 		MaxRoot:        s.Number("max_root", shortest, longest),
 		Crests:         int(s.Number("crests", minCrests, 10_000)),
 	}
-	if c.thread.Pitch > 0 && 2*c.thread.PitchTolerance >= c.thread.Pitch {
+	if g.thread.Pitch > 0 && 2*g.thread.PitchTolerance >= g.thread.Pitch {
 		s.Fail("pitch_tolerance", "keep it below half of the pitch", "a thread of another pitch would pass")
 	}
-	if c.limits.min == nil {
+	if g.limits.min == nil {
 		gauge.Fail(key, "add min, the smallest major diameter", "without a lower limit, stripped crests would pass")
 	}
 }
@@ -110,7 +110,7 @@ func lengthsOf(spots []spot) []float64 {
 // pitchesOf returns the distances between neighbouring crests on both sides of a thread, and each side's number of
 // crests.
 func pitchesOf(a, b *edge) (pitches []spot, counts [2]int) {
-	for side, profile := range profiles(a, b, false) {
+	for side, profile := range profiles(a, b) {
 		crests := crestsOf(profile)
 		counts[side] = len(crests)
 		for i := 1; i < len(crests); i++ {
@@ -129,7 +129,7 @@ func pitchesOf(a, b *edge) (pitches []spot, counts [2]int) {
 // at the crests that were found, so that a stretch without any crest is measured too.
 func (r *report) addThread(want *threadKeys, major limits) {
 	nominalPx := want.Pitch / r.scale
-	crests, roots := localEnvelopes(profiles(r.first, r.second, true), jawPitches*nominalPx)
+	crests, roots := localEnvelopes(profiles(r.first, r.second), jawPitches*nominalPx)
 	if len(crests.spots) == 0 {
 		r.Refuse(inspection.Problemf("NO_WHOLE_PITCH",
 			"the region does not show one whole pitch: check thread.pitch, or draw the region longer"))
@@ -172,7 +172,7 @@ func proposeThread(m *measurement, scale, offset float64) (inspection.Proposal, 
 	}
 	pitch := vision.Binned.QuantileInPlace(lengthsOf(pitches), 0.5)
 	spread := track{spots: pitches}.spreadAround(pitch)
-	crests, roots := localEnvelopes(profiles(m.first, m.second, true), jawPitches*pitch)
+	crests, roots := localEnvelopes(profiles(m.first, m.second), jawPitches*pitch)
 	if spread > regularShare*pitch || len(crests.spots) == 0 {
 		return nil, track{}, errPartialThread
 	}

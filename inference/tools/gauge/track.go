@@ -78,17 +78,13 @@ func (e *edge) deviations(found, rectified []point) track {
 }
 
 // profiles returns the distance of each point of two parallel edges from the axis between those edges. Both lists are
-// sorted by the position along the axis. The outlines of burrs and chips are included only if withPatches is true.
-func profiles(a, b *edge, withPatches bool) (both [2][]spot) {
+// sorted by the position along the axis.
+func profiles(a, b *edge) (both [2][]spot) {
 	axis := shape{centre: (a.centre + b.centre) / 2, normal: a.normal}
 	for side, e := range [...]*edge{a, b} {
 		outwards := math.Copysign(1, axis.depth(e.centre))
-		points := e.points
-		if !withPatches {
-			points = points[:e.scanned]
-		}
-		both[side] = make([]spot, len(points))
-		for i, p := range points {
+		both[side] = make([]spot, len(e.points))
+		for i, p := range e.points {
 			both[side][i] = spot{axis.positionOf(p), outwards * axis.depth(p), [2]point{e.found[i], e.found[i]}}
 		}
 		slices.SortFunc(both[side], byPosition)

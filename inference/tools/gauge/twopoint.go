@@ -18,22 +18,22 @@ const (
 )
 
 // hasOppositePoints reports whether the gauge's feature has a two-point size.
-func (c *checker) hasOppositePoints() bool {
-	return c.measure == width || c.measure == diameter && c.features[0].arcDeg > 180
+func (g *checker) hasOppositePoints() bool {
+	return g.measure == width || g.measure == diameter && g.features[0].arcDeg > 180
 }
 
-func (c *checker) parseTwoPoint(s recipe.Settings) {
+func (g *checker) parseTwoPoint(s recipe.Settings) {
 	const key = "two_point_px"
 	switch {
 	case !s.Has(key):
-	case c.measure != width && c.measure != diameter:
+	case g.measure != width && g.measure != diameter:
 		forbid(s, key)
 	case s.IsText(key):
-		c.declinesTwoPoint = s.Choice(key, none) == none
-	case !c.hasOppositePoints():
+		g.declinesTwoPoint = s.Choice(key, none) == none
+	case !g.hasOppositePoints():
 		s.Fail(key, "remove it, or let arc_deg span more than 180 degrees", "the arc has no opposite points")
 	default:
-		c.twoPointPx = s.Number(key, pitchPx, 10_000)
+		g.twoPointPx = s.Number(key, pitchPx, 10_000)
 	}
 }
 
@@ -45,7 +45,7 @@ func (f feature) twoPointSizes(a, b *edge) track {
 	if a.isCircle() {
 		both = f.halves(a)
 	} else {
-		both = profiles(a, b, false)
+		both = profiles(a, b)
 	}
 	if f.arcDeg == 360 {
 		sizes.period = math.Pi * a.radius
@@ -67,9 +67,9 @@ func (f feature) twoPointSizes(a, b *edge) track {
 // the same position, and both lists are sorted by that position.
 func (f feature) halves(e *edge) (both [2][]spot) {
 	for half := range both {
-		both[half] = make([]spot, 0, e.scanned/2+1)
+		both[half] = make([]spot, 0, len(e.points)/2+1)
 	}
-	for i, p := range e.points[:e.scanned] {
+	for i, p := range e.points {
 		turn := cmplx.Phase((p - e.centre) * cmplx.Conj(f.direction))
 		half := 0
 		if turn < 0 {

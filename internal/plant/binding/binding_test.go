@@ -25,7 +25,8 @@ import (
 )
 
 const (
-	ring  = "gauge: {measure: diameter, object: dark, unit: mm, nominal: 24, tolerance: 0.15, max_deviation: 0.1}"
+	ring = "gauge: {measure: diameter, object: dark, unit: mm, nominal: 24, tolerance: 0.15, max_deviation: 0.1, " +
+		"caliper: {pick: strongest}, grey_outside: [0, 255]}"
 	red   = "colour: {lab: [39, 56, 38], max_delta_e: 4}"
 	sized = "classes: {dent: {reject_at: 0.5, min_size_mm: 1}}"
 	typed = "px_per_mm: 10"
@@ -182,7 +183,7 @@ func (n *testNode) show(camera string, offBy float64) error {
 }
 
 func withMaster(keys string) string {
-	return strings.Replace(ring, "}", ", masters: [{size: 24, reading: 240"+keys+"}]}", 1)
+	return strings.Replace(ring, "{", "{masters: [{size: 24, reading: 240"+keys+"}], ", 1)
 }
 
 func TestEachConstantHoldsForItsCamera(t *testing.T) {
@@ -242,8 +243,9 @@ func TestTheScaleOfARecipeWithoutToolsIsBound(t *testing.T) {
 
 func TestToolsWithoutConstantsWorkAtAnyCamera(t *testing.T) {
 	n := newNode(t)
-	const angle = "gauge: {measure: angle, unit: px, nominal: 10, tolerance: 1, max_deviation: 1, " +
-		"from: {shape: edge, object: dark, box: [0, 0, 40, 99]}, to: {shape: edge, object: dark, box: [50, 0, 99, 99]}}"
+	const angle = "gauge: {measure: angle, unit: px, nominal: 10, tolerance: 1, caliper: {}, " +
+		"from: {shape: edge, object: dark, grey_outside: [0, 255], box: [0, 0, 40, 99]}, " +
+		"to: {shape: edge, object: dark, grey_outside: [0, 255], box: [50, 0, 99, 99]}}"
 	for _, tool := range []string{angle, "count: {object: dark, min: 1, diameter_px: 20}"} {
 		n.apply("t", tool, typed)
 		n.want("a", "")

@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	inPixels = "gauge: {measure: diameter, object: dark, unit: px, nominal: 24, tolerance: 0.15, max_deviation: 0.1}"
-	lamp     = "brightness: {min: 10, max: 60}"
-	folder   = "folder" // the camera on the line "samples"
+	inPixels = "gauge: {measure: diameter, object: dark, unit: px, nominal: 24, tolerance: 0.15, max_deviation: 0.1, " +
+		"caliper: {pick: strongest}, grey_outside: [0, 255]}"
+	lamp   = "brightness: {min: 10, max: 60}"
+	folder = "folder" // the camera on the line "samples"
 )
 
 // succeed activates a successor of the current recipe. The cameras then use that successor.

@@ -21,7 +21,8 @@ budget: %v
 image: {size: [280, 280]}
 px_per_mm: 10
 regions: [{name: rim, tool: across, box: [0, 0, 280, 280]}]
-tools: {across: {gauge: {measure: diameter, object: dark, unit: mm, nominal: 24, tolerance: 0.15, max_deviation: 0.1}}}
+tools: {across: {gauge: {measure: diameter, object: dark, unit: mm, nominal: 24, tolerance: 0.15, max_deviation: 0.1,
+                         caliper: {pick: strongest}, grey_outside: [0, 255]}}}
 `, testutil.LongBudget)
 
 // ringLine is a production line that measures rings. Its camera can reach only one node, so it never fails over.

@@ -23,7 +23,8 @@ px_per_mm: 5
 keep: {pass: all}
 regions: [{name: rim, tool: across, box: [0, 0, 160, 160]}]
 tools:
-  across: {gauge: {measure: diameter, object: dark, unit: mm, nominal: 24, tolerance: %g, max_deviation: 0.3}}
+  across: {gauge: {measure: diameter, object: dark, unit: mm, nominal: 24, tolerance: %g, max_deviation: 0.3,
+                   caliper: {pick: strongest}, grey_outside: [0, 255]}}
 `, testutil.LongBudget, tolerance)
 }
 

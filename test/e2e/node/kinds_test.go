@@ -81,7 +81,8 @@ regions:
   - {name: all, tool: one, box: [0, 0, 80, 40]}
 tools:
   red: {colour: {lab: [39.1, 55.9, 37.6], max_delta_e: 1}}
-  wide: {gauge: {measure: width, object: bright, unit: mm, nominal: 3, tolerance: 0.01, max_deviation: 0.1}}
+  wide: {gauge: {measure: width, object: bright, unit: mm, nominal: 3, tolerance: 0.01, max_deviation: 0.1,
+                 caliper: {pick: strongest}, grey_outside: [0, 255]}}
   one: {count: {object: bright, min: 1, min_area_px: 1200, max_area_px: 1200}}
 `, testutil.LongBudget)
 	n.WriteRecipe("cap.yaml", text)

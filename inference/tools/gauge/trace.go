@@ -1,0 +1,105 @@
+package gauge
+
+import (
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// This file traces an edge that the rake has found, for max_deviation, two-point sizes and threads. Narrow calipers lie
+// side by side along the fitted shape, and each finds where its profile crosses the grey level of the edge.
+//
+// They use that level instead of a peak of the derivative, because a caliper that runs along the flank of a burr or a
+// thread sees a long ramp without a clear peak. A faint mark, such as lint, never reaches the level. See ADR 0150.
+
+// trace replaces the points of e by those of the narrow calipers, and records where these find no edge. It returns
+// false if hardly any of them finds the edge. Only a contour's shape is fitted again, so that tracing does not change
+// a diameter or a width.
+func (f feature) trace(tool *scanner, area inspection.Area, c consensus, e *edge) bool {
+	lines := pitchPx
+	if f.isContour { // A wider caliper would cut off the crests of a thread.
+		lines = 1
+	}
+	extent := c.spanPx
+	if e.seen.isCircle() {
+		extent = e.seen.radius * f.arcDeg * degree
+	}
+	scans := f.scans(area, e.seen, max(int(math.Ceil(extent/float64(lines))), 2*fewestCalipers))
+	clearest := c.clearest()
+	levels := edgeLevels(clearest)
+	e.found = make([]point, 0, len(scans))
+	var grey []float64
+	nearest := 0 // nearest is the index of the entry of clearest that lies nearest to the scan.
+	for _, s := range scans {
+		expected := e.seen.crossing(s)
+		at := s.at(expected)
+		for nearest+1 < len(levels) && length(clearest[nearest+1].found-at) < length(clearest[nearest].found-at) {
+			nearest++
+		}
+		// For speed, read the whole caliper only if its edge is not close to the fitted shape.
+		offset := math.Inf(1)
+		for _, reach := range [...]float64{reachPx, longest} {
+			part := s
+			part.from = max(s.from+0.5, expected-reach)
+			part.to = min(s.to, expected+reach)
+			if math.IsInf(offset, 1) && part.to > part.from {
+				grey = f.project(tool, part, lines, grey)
+				offset = nearestCrossing(grey, levels[nearest], clearest[nearest].rises, expected-part.from)
+			}
+		}
+		if math.IsInf(offset, 1) {
+			e.gaps = append(e.gaps, at)
+		} else {
+			e.found = append(e.found, s.at(expected+offset))
+		}
+	}
+	if len(e.found) < fewestCalipers {
+		return false
+	}
+	e.points = tool.rectify(e.found)
+	if f.isContour {
+		e.inliers = e.points
+		e.shape = f.fit(e.points)
+	}
+	return true
+}
+
+// clearest returns the agreeing calipers that have at least half of the edge's full contrast. The others may lie under a
+// wide burr, where the part's own edge shows only as a faint step.
+func (c consensus) clearest() []edgePoint {
+	full := candidate{picks: c.agreeing}.quantile(0.9, contrastOf)
+	return slices.DeleteFunc(slices.Clone(c.agreeing), func(v edgePoint) bool { return v.contrast < full/2 })
+}
+
+// edgeLevels returns the grey level of the edge at each caliper. It is a running median over a quarter of the edge, so
+// that the level follows uneven light and soft shadows, but not a small burr.
+func edgeLevels(picks []edgePoint) []float64 {
+	own := make([]float64, len(picks))
+	for i, v := range picks {
+		before, share := math.Modf(v.offset)
+		own[i] = mix(v.by.grey[int(before)], v.by.grey[int(before)+1], share)
+	}
+	half := max(len(own)/8, 1)
+	levels := make([]float64, len(own))
+	for i := range levels {
+		levels[i] = vision.Median(own[max(i-half, 0):min(i+half+1, len(own))])
+	}
+	return levels
+}
+
+// nearestCrossing returns how far from the index `expected` a profile rises, or falls, through a grey level. It takes
+// the nearest such place, and returns +Inf if there is none.
+func nearestCrossing(grey []float64, level float64, rises bool, expected float64) float64 {
+	nearest := math.Inf(1)
+	for i := range len(grey) - 1 {
+		if (grey[i] < level) != rises || (grey[i+1] < level) == rises {
+			continue
+		}
+		if offset := float64(i) + (level-grey[i])/(grey[i+1]-grey[i]) - expected; math.Abs(offset) < math.Abs(nearest) {
+			nearest = offset
+		}
+	}
+	return nearest
+}
