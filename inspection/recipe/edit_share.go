@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -17,6 +18,19 @@ import (
 // SetReviewShare returns a recipe's YAML with a new review_share. The share is a fraction above 0 and up to 0.5. Like
 // SetThresholds, it patches the text, and any error wraps inspection.ErrInvalid or ErrLayout.
 func SetReviewShare(text []byte, share float64) ([]byte, error) {
+	percent := fmt.Sprintf("%.4g%%", 100*share)
+	return setTopLevel(text, "review_share", percent, func(r *inspection.Recipe) {
+		r.ReviewShare, _ = parsePercentage(percent)
+	})
+}
+
+// SetBudget is like SetReviewShare, but sets the budget.
+func SetBudget(text []byte, budget time.Duration) ([]byte, error) {
+	return setTopLevel(text, "budget", budget.String(), func(r *inspection.Recipe) { r.Budget = budget })
+}
+
+// setTopLevel gives a top-level key a value, and checks that the edit changes the recipe exactly as `change` does.
+func setTopLevel(text []byte, key, written string, change func(*inspection.Recipe)) ([]byte, error) {
 	want := read("the recipe", text)
 	if len(want.errs) > 0 {
 		return nil, want.errs
@@ -26,19 +40,18 @@ func SetReviewShare(text []byte, share float64) ([]byte, error) {
 	if strings.Contains(e.text, "\r\n") {
 		e.newline = "\r\n"
 	}
-	percent := fmt.Sprintf("%.4g%%", 100*share)
 	root := (&reader{}).document(body)
-	if _, value := child(root, "review_share"); value != nil {
-		e.replaceScalar(value, percent)
+	if _, value := child(root, key); value != nil {
+		e.replaceScalar(value, written)
 	} else if root.Style&yaml.FlowStyle != 0 {
 		at := e.offset(root.Content[0])
-		e.replace(at, at, "review_share: "+percent+", ")
+		e.replace(at, at, key+": "+written+", ")
 	} else {
 		indent := strings.Repeat(" ", root.Column-1)
-		e.text = strings.TrimSuffix(e.text, e.newline) + e.newline + indent + "review_share: " + percent + e.newline
+		e.text = strings.TrimSuffix(e.text, e.newline) + e.newline + indent + key + ": " + written + e.newline
 	}
 	edited := slices.Concat(text[:len(text)-len(body)], []byte(e.text))
-	want.recipe.ReviewShare, _ = parsePercentage(percent)
+	change(want.recipe)
 	if got := read("the recipe", edited); len(got.errs) > 0 || !reflect.DeepEqual(got.recipe, want.recipe) {
 		return nil, ErrLayout
 	}

@@ -73,7 +73,6 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		Node:        n.cfg.Name(),
 		Catalog:     n.catalog,
 		Engine:      n.engine,
-		Teacher:     learner,
 		LocalTime:   func() time.Time { return n.localTime(0) },
 		Store:       n.store,
 		Images:      images,

@@ -150,7 +150,7 @@ func TestDenialsReachTheAuditLog(t *testing.T) {
 // auditedRoutes maps each audit action to the routes that record it. gRPC methods are listed by their short name.
 var auditedRoutes = map[string][]string{
 	"recipe.change": {
-		"ApplyRecipe", "POST /v1/recipes", "SaveThresholds", "POST /v1/products",
+		"ApplyRecipe", "POST /v1/recipes", "SaveThresholds",
 	},
 	"recipe.rollback": {"RollbackRecipe", "RestoreRelease"},
 	"recipe.retire":   {"RetireRecipe"},
@@ -160,7 +160,7 @@ var auditedRoutes = map[string][]string{
 		"Learn",
 		"LearnFromFiles",
 		"TeachCollection",
-		"POST /v1/recipes/teach",
+		"POST /v1/collections/{recipe}/teach",
 		"PUT /v1/models/{name}/versions/{version}",
 	},
 	"model.activate": {

@@ -203,11 +203,11 @@ func teachAndCompare(ctx context.Context, a *cli.App, c client, req *assayv1.Tea
 		return a.PrintProto(resp)
 	}
 	printDraft(a, resp.GetDraft())
-	if resp.GetTaught().GetReport().GetBackgroundPainted() {
+	if resp.GetReport().GetBackgroundPainted() {
 		fmt.Fprintln(a.Out, "The new model sees only the part, so small loose fragments beside it are not inspected. "+
 			"To inspect them too, teach with --whole-crop.")
 	}
-	printClasses(a, resp.GetTaught())
+	printClasses(a, resp)
 	var tested *assayv1.GetCollectionResponse
 	for _, side := range []struct{ title, draftID string }{{"Before", req.GetDraft()}, {"After", resp.GetDraft()}} {
 		if tested, err = test(ctx, c, req.GetRecipe(), side.draftID); err != nil {
@@ -219,8 +219,8 @@ func teachAndCompare(ctx context.Context, a *cli.App, c client, req *assayv1.Tea
 		}
 	}
 	printed := proto.MapSlice(tested.GetSummary().GetNotes(), (*assayv1.Problem).GetText)
-	rejectNotes := proto.MapSlice(resp.GetTaught().GetRejectNotes(), (*assayv1.Problem).GetText)
-	for _, note := range append(rejectNotes, resp.GetTaught().GetNotes()...) {
+	rejectNotes := proto.MapSlice(resp.GetRejectNotes(), (*assayv1.Problem).GetText)
+	for _, note := range append(rejectNotes, resp.GetNotes()...) {
 		if !slices.Contains(printed, note) {
 			fmt.Fprintln(a.Out, cli.OneLine(note))
 		}

@@ -10,7 +10,7 @@ import (
 )
 
 // printClasses prints the cross-validation of a classifier. It prints nothing for any other model.
-func printClasses(a *cli.App, taught *assayv1.TeachToolResponse) {
+func printClasses(a *cli.App, taught *assayv1.TeachCollectionResponse) {
 	report := taught.GetClasses()
 	if report == nil {
 		return

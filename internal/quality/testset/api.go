@@ -197,7 +197,7 @@ func (s handlers) UpdateTestItems(
 		Truth:    inspection.Truth(proto.EnumName(r.GetTruth())),
 		Use:      inspection.ImageUse(proto.EnumName(r.GetUse())),
 		SetBoxes: r.GetSetBoxes(),
-		Classes:  ToClassNumbers(r.GetClasses()),
+		Classes:  toClassNumbers(r.GetClasses()),
 		Recipe:   rules,
 		Boxes:    proto.MapSlice(r.GetBoxes(), proto.ToBox),
 	})

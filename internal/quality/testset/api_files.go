@@ -37,7 +37,7 @@ func (s handlers) receiveFiles(stream testFilesStream) (*assayv1.AddTestFilesRes
 	if err != nil {
 		return nil, err
 	}
-	return s.addFiles(stream.Context(), header, proto.EnumName(header.GetUse()), false, upload)
+	return s.addFiles(stream.Context(), header, proto.EnumName(header.GetUse()), upload)
 }
 
 // handleAddFiles adds uploaded images to a test set. The request is a multipart form with the fields of
@@ -56,10 +56,11 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 	}
 	defer upload.Close()
 	h := &assayv1.TestFilesHeader{Name: r.PathValue("name")}
-	var use string
-	var labelled, unlabelled bool
+	var use, serial string
+	var labelled bool
 	texts := map[string]*string{
 		"use":       &use,
+		"serial":    &serial,
 		"view":      &h.View,
 		"reference": &h.Reference,
 		"by":        &h.By,
@@ -68,15 +69,21 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 	for {
 		part, err := form.NextPart()
 		switch {
-		case labelled && unlabelled:
+		case labelled && h.GetUnlabelled():
 			err = fmt.Errorf("%w: the form has files with and without a label: send them in two requests",
 				inspection.ErrInvalid)
 		case err == io.EOF: //nolint:errorlint // a form that is cut short gives a wrapped EOF
-			return s.addFiles(r.Context(), h, use, unlabelled, upload)
+			if err := inspection.ValidName("serial", serial); err != nil {
+				return nil, err
+			}
+			for i := range upload.Files {
+				upload.Files[i].Serial = serial
+			}
+			return s.addFiles(r.Context(), h, use, upload)
 		case err != nil:
 			err = fmt.Errorf("%w: the form is not well formed: %w", inspection.ErrInvalid, err)
 		case part.FormName() == "good", part.FormName() == "defect", part.FormName() == "unlabelled":
-			unlabelled = unlabelled || part.FormName() == "unlabelled"
+			h.Unlabelled = h.GetUnlabelled() || part.FormName() == "unlabelled"
 			labelled = labelled || part.FormName() != "unlabelled"
 			err = s.spoolPart(upload, part)
 		case texts[part.FormName()] != nil:
@@ -86,7 +93,8 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 			delete(texts, part.FormName())
 		default:
 			err = fmt.Errorf(
-				"%w: field %.40q: use good, defect or unlabelled for files, and use, view, reference, by, reason once",
+				"%w: field %.40q: use good, defect or unlabelled for files, "+
+					"and use, serial, view, reference, by, reason once",
 				inspection.ErrInvalid,
 				part.FormName(),
 			)
@@ -116,13 +124,15 @@ func (s handlers) addFiles(
 	ctx context.Context,
 	h *assayv1.TestFilesHeader,
 	use string,
-	unlabelled bool,
 	upload *api.FileUpload,
 ) (*assayv1.AddTestFilesResponse, error) {
 	c, err := testSetChange(ctx, h, 0)
 	c.Use = inspection.ImageUse(use)
-	c.Unlabelled = unlabelled
-	if err = errors.Join(err, s.checkRecipeOrDraft(ctx, c.Set)); err != nil {
+	c.Unlabelled = h.GetUnlabelled()
+	if c.Use != inspection.UseTeaching { // A new product is taught from its images, so they come before its recipe.
+		err = errors.Join(err, s.checkRecipeOrDraft(ctx, c.Set))
+	}
+	if err != nil {
 		return nil, err
 	}
 	if err := s.sets.CheckRoom(upload.Size()); err != nil {

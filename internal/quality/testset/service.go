@@ -203,6 +203,7 @@ func (s *Service) AddFiles(
 		it.ID = it.Image.SHA256[:32]
 		it.File = cmp.Or(f.Name, it.ID)
 		it.Use = c.Use
+		it.Serial = f.Serial
 		ids[i] = it.ID
 		if c.Unlabelled {
 			it.Kind = inspection.TestUndecided
@@ -241,7 +242,7 @@ func withOtherUse(added, stored []inspection.TestItem) (names []string) {
 	return names
 }
 
-// AddItems atomically adds existing test items, such as those from another plant or from a model's training.
+// AddItems atomically adds existing test items, such as those from another plant.
 //
 // An item without an ID gets one from its image's hash. Other items keep their IDs, which show whether they were
 // uploaded or came from production. That matters because only uploaded defects count as an unbiased test.

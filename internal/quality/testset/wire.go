@@ -69,8 +69,8 @@ func fromClassLabel(l inspection.ClassLabel) *assayv1.ClassLabel {
 	}
 }
 
-// ToClassNumbers converts the class numbers of a request to the form that WithClasses takes.
-func ToClassNumbers(m map[string]int32) map[string]int {
+// toClassNumbers converts the class numbers of a request to the form that WithClasses takes.
+func toClassNumbers(m map[string]int32) map[string]int {
 	numbers := map[string]int{}
 	for region, number := range m {
 		numbers[region] = int(number)

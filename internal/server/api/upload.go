@@ -97,7 +97,10 @@ func (u *FileUpload) Begin(f *assayv1.LabelledFile) error {
 		return fmt.Errorf("%w: too many files or boxes: give at most %d files with %d boxes each",
 			inspection.ErrInvalid, maxLabelledFiles, maxLabelledBoxes)
 	}
-	if err := inspection.ValidName("class", f.GetClass()); err != nil {
+	if err := errors.Join(
+		inspection.ValidName("class", f.GetClass()),
+		inspection.ValidName("serial", f.GetSerial()),
+	); err != nil {
 		return err
 	}
 	im := inspection.Image{
@@ -118,6 +121,7 @@ func (u *FileUpload) Begin(f *assayv1.LabelledFile) error {
 		Name:      inspection.TruncateDetail(f.GetName()),
 		Defective: f.GetDefective(),
 		Class:     f.GetClass(),
+		Serial:    f.GetSerial(),
 		Read: func() (inspection.Image, error) {
 			if im.Format == inspection.FormatUnknown {
 				return formats.File{Read: readBytes, MaxBytes: u.maxImageBytes}.Image()

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -14,9 +12,8 @@ import (
 	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/server/api"
-	"github.com/assay-vision/assay/internal/teach/learn"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/teach/thresholds"
-	"github.com/assay-vision/assay/internal/teach/trial"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -25,7 +22,10 @@ import (
 // Feature returns the API for teaching and testing a product on its collection.
 func Feature(deps Deps) api.Feature {
 	return api.Feature{Mount: func(host *api.Host) {
-		assayv1.RegisterCollectionServiceServer(host.GRPC, handlers{Host: host, deps: deps})
+		h := handlers{Host: host, deps: deps}
+		assayv1.RegisterCollectionServiceServer(h.GRPC, h)
+		teach := api.WithForm(h.Errors, 0, h.handleTeach)
+		h.HTTP.Handle("POST /v1/collections/{recipe}/teach", httpjson.LongRunning(h.Errors, teach))
 	}}
 }
 
@@ -145,95 +145,16 @@ func (s handlers) TryCollectionImage(
 	})
 }
 
-// toolToTeach returns the named tool, or else a tool of the version's only taught model.
-func (d Deps) toolToTeach(v draft.Version, named string) (string, error) {
-	byTool, err := d.taughtModels(v)
-	if err != nil || named != "" {
-		return named, err
-	}
-	tools := slices.Sorted(maps.Keys(byTool))
-	switch {
-	case len(tools) == 0:
-		return "", fmt.Errorf("%w: recipe %s has no taught model: add a check for surface defects first",
-			inspection.ErrRefused, v.Recipe.Name)
-	case slices.ContainsFunc(tools, func(tool string) bool { return byTool[tool].Ref != byTool[tools[0]].Ref }):
-		return "", fmt.Errorf("%w: recipe %s has several taught models: name one of the tools %q",
-			inspection.ErrInvalid, v.Recipe.Name, tools)
-	}
-	return tools[0], nil
-}
-
-func (s handlers) TeachCollection(
-	ctx context.Context,
-	r *assayv1.TeachCollectionRequest,
-) (*assayv1.TeachCollectionResponse, error) {
-	req := learn.NewProduct{
-		FromCollection: true,
-		Grade:          r.GetGrade(),
-		IgnoreColour:   r.IgnoreColour,
-		Job:            r.GetJob(),
-		By:             api.AuthorName(ctx, r.GetBy()),
-		Peer:           inspection.ActorOf(ctx).From,
-	}
-	v, err := s.deps.version(ctx, r)
-	if err = cmp.Or(err, api.ValidateAuthor(req.By, "")); err != nil {
-		return nil, err
-	}
-	tool, err := s.deps.toolToTeach(v, r.GetTool())
-	if err != nil {
-		return nil, err
-	}
-	// The version that is replaced may be that of a draft, and not the active one.
-	if byTool, err := s.deps.taughtModels(v); err == nil && byTool[tool] != nil && req.IgnoreColour == nil {
-		req.IgnoreColour = new(byTool[tool].Manifest.Training.Colour == models.ColourIgnored)
-	}
-	edited := v
-	var notes []string
-	if edited.Source.Body, notes, err = s.deps.offerPainting(ctx, v, tool, r.WholeCrop); err != nil {
-		return nil, err
-	}
-	teachAndSave := func(ctx context.Context) (*assayv1.TeachCollectionResponse, error) {
-		made, err := s.deps.Trials.Teach(ctx, asEdited(edited), tool, req, inspection.Frame{})
-		if err != nil {
-			return nil, err
-		}
-		made.Notes = slices.Concat(made.Notes, notes)
-		return s.deps.saveTaught(ctx, v, edited.Source.Body, made, req.By)
-	}
-	return api.AbortOnDrain(req.Context(ctx), s.Drain, teachAndSave)
-}
-
-// saveTaught saves a draft that adds a newly taught model and its thresholds to v. The text is the recipe
-// with which the model was taught.
-func (d Deps) saveTaught(
-	ctx context.Context,
-	v draft.Version,
-	text []byte,
-	made learn.TaughtProduct,
-	by string,
-) (_ *assayv1.TeachCollectionResponse, err error) {
-	change := draft.Amendment{
-		YAML:   text,
-		Model:  made.Model,
-		By:     by,
-		Reason: "taught again from the collection",
-	}
-	for _, c := range made.Changes {
-		if change.YAML, err = recipe.ChangeRule(change.YAML, c); err != nil {
-			return nil, fmt.Errorf(`%w: recipe %s: %s: give it the one rule "*": {review_at: 0.5}, and teach again`,
-				inspection.ErrRefused, c.Recipe, err.Error())
-		}
-	}
-	saved, err := d.Catalog.Amend(ctx, v, change)
-	return &assayv1.TeachCollectionResponse{Draft: saved.ID, Taught: trial.FromTaughtTool(made)}, err
-}
-
 func (s handlers) CollectImages(
 	ctx context.Context,
 	r *assayv1.CollectImagesRequest,
 ) (*assayv1.CollectImagesResponse, error) {
 	c := testset.Change{Set: r.GetRecipe(), By: api.AuthorName(ctx, r.GetBy())}
-	_, err := s.deps.version(ctx, &assayv1.GetCollectionRequest{Recipe: c.Set})
+	var err error
+	// A new product is taught from recorded results before it has a recipe.
+	if len(r.GetResults()) == 0 || !models.ValidName(c.Set) {
+		_, err = s.deps.version(ctx, &assayv1.GetCollectionRequest{Recipe: c.Set})
+	}
 	var ids []inspection.ResultID
 	for _, id := range r.GetResults() {
 		err = cmp.Or(err, api.ValidateID(inspection.ResultID(id)))

@@ -27,6 +27,7 @@ import (
 type Catalog interface {
 	thresholds.Drafts
 	Unsaved(ctx context.Context, req draft.Request) (_ draft.ResolvedRecipe, missing []string, _ error)
+	SaveDraft(ctx context.Context, req draft.Request) (draft.Draft, error)
 }
 
 // Deps holds the dependencies of the feature.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 
 	"google.golang.org/grpc"
 
@@ -30,7 +29,6 @@ func (s *Service) mount(host *api.Host) {
 	golden := api.WithForm(h.Errors, models.MaxGoldenFileBytes, h.recordGolden)
 	h.HTTP.Handle("POST /v1/models/golden", httpjson.LongRunning(h.Errors, golden))
 	h.HTTP.HandleFunc("GET /v1/sample/{kind}/{number}", h.handleSample)
-	h.HTTP.Handle("POST /v1/products", httpjson.LongRunning(h.Errors, http.HandlerFunc(h.handleCreateProduct)))
 }
 
 type handlers struct {

@@ -1,28 +1,12 @@
 package learn
 
 import (
-	"mime/multipart"
 	"testing"
 
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 	"github.com/assay-vision/assay/proto/prototest"
 )
-
-func FuzzProductForm(f *testing.F) {
-	for _, box := range []string{"1,2,3,4", "3,2,1,4", "-1,2,3,4", "NaN,2,3,4", "1,2,3,4,5"} {
-		f.Add("ignore", box)
-	}
-	f.Add("result", "../x")
-	f.Fuzz(func(t *testing.T, key, value string) {
-		form, err := readProductForm(&multipart.Form{Value: map[string][]string{key: {value}}}, 1)
-		for _, b := range form.Ignore {
-			if err == nil && !(b.X1 >= 0 && b.Y1 >= 0 && b.W() > 0 && b.H() > 0) {
-				t.Errorf("%q gave the box %v", value, b)
-			}
-		}
-	})
-}
 
 func TestStringSetsMatchTheirEnums(t *testing.T) {
 	outcome := func(o Outcome) assayv1.LearningOutcome {

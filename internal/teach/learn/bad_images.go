@@ -2,7 +2,6 @@ package learn
 
 import (
 	"context"
-	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -69,16 +68,6 @@ func addKeys(set map[string]bool, keys []string) {
 	for _, key := range keys {
 		set[key] = true
 	}
-}
-
-// refuseBadCopies fails if one of the files, which are given as good, is the image of a part that was judged bad.
-func (s *Service) refuseBadCopies(ctx context.Context, files []inspection.TestItem) error {
-	bad, err := s.deps.TestSets.ShowBadParts(ctx, files)
-	if at := slices.IndexFunc(files, func(it inspection.TestItem) bool { return bad[it.ID] }); at >= 0 {
-		return refusal("an operator found a defect in the part that %s shows, or scrapped it: "+
-			"leave the file out, or give it as a bad part", files[at].Name())
-	}
-	return err
 }
 
 // markBadCopies sets judgedBad for the uploaded files that show a part which was judged bad under one of the recipes.

@@ -82,43 +82,6 @@ func chooseClassified(
 	return chosen, leftOut.notes()
 }
 
-// withClassLabels checks the classes of the images that come with a request, and returns each image as a test item with
-// those classes. It marks the bad ones in req.Labels, so that they are compared with the operators' decisions.
-func (s *Service) withClassLabels(
-	ctx context.Context,
-	r *inspection.Recipe,
-	req *NewProduct,
-	like inspection.Frame,
-) (items []inspection.TestItem, err error) {
-	if req.Labels, err = labelsOf(*req); err != nil {
-		return nil, err
-	}
-	if len(req.Classes) != len(req.Labels) || req.DryRun || req.AddToTestSet {
-		return nil, fmt.Errorf("%w: model %s is a classifier: give the classes of each image, and set neither dry_run "+
-			"nor add_to_test_set", inspection.ErrInvalid, req.Name)
-	}
-	for i, numbers := range req.Classes {
-		it := inspection.TestItem{Kind: inspection.TestUndecided, File: fmt.Sprint("image ", i), Frame: like}
-		if i >= len(req.Files) {
-			recorded, err := s.deps.Results.Get(ctx, req.Results[i-len(req.Files)])
-			if err != nil {
-				return nil, err
-			}
-			it.Frame = recorded.Frame
-		}
-		if it, err = testset.WithClasses(it, r, numbers); err != nil {
-			return nil, err
-		}
-		if req.Labels[i].Defective && !testset.HasFailingClass(it) {
-			return nil, refusal("%s is bad, although its classes pass: leave it out, or correct a class", it.File)
-		}
-		req.Labels[i].Image = i
-		req.Labels[i].Defective = testset.HasFailingClass(it)
-		items = append(items, it)
-	}
-	return items, nil
-}
-
 // classifyExamples gives each example of t its class, and drops the examples that have none. The argument `items` has
 // the labels, by worker.Example.Image.
 func classifyExamples(t *worker.TrainTask, items []inspection.TestItem) {
@@ -178,33 +141,24 @@ func limitExamples(all []worker.Example, limit int, leftOut omissions) (kept []w
 	return kept
 }
 
-// trainClassifier is the part of teachTool that is special to a classifier.
+// trainClassifier is the part of Teach that is special to a classifier.
 func (s *Service) trainClassifier(
 	ctx context.Context,
-	task worker.TrainTask,
+	r *inspection.Recipe,
 	req NewProduct,
-	like inspection.Frame,
 ) (out TaughtProduct, trained worker.Trained, _ error) {
-	items, err := s.withClassLabels(ctx, task.For, &req, like)
+	if req.DryRun {
+		return out, trained, fmt.Errorf("%w: model %s is a classifier, which has no dry run: leave out dry_run",
+			inspection.ErrInvalid, req.Name)
+	}
+	task, err := s.toolTask(ctx, r, req)
 	if err != nil {
 		return out, trained, err
 	}
-	for _, it := range req.items {
-		if !slices.Contains(req.Results, it.Result) { // The method samples skips the same items.
-			items = append(items, it)
-		}
-	}
-	frames, images, err := s.addToolSamples(ctx, &task, req, like)
-	if err != nil {
-		return out, trained, err
-	}
+	frames, images := s.samples(req.items)
+	addSamples(&task, frames)
+	classifyExamples(&task, req.items)
 	leftOut := omissions{}
-	for _, f := range frames {
-		if f.reserved {
-			leftOut.add("the image is reserved for testing", string(f.ID))
-		}
-	}
-	classifyExamples(&task, items)
 	task.New = limitExamples(task.New, min(maxClassExamples, models.MaxTrainingImages/len(task.Classes)), leftOut)
 	if trained, err = s.trainFirst(ctx, task, images); err != nil {
 		return out, trained, err
@@ -212,8 +166,7 @@ func (s *Service) trainClassifier(
 	for _, key := range slices.Sorted(maps.Keys(trained.Sorted.Skipped)) {
 		leftOut.add("of this problem ("+trained.Sorted.Skipped[key]+")", key)
 	}
-	out.Report = new(trained.Report)
-	out.Classes = classReport(task, trained.Sorted, items)
+	out.Classes = classReport(task, trained.Sorted, req.items)
 	out.Notes = leftOut.notes()
 	return out, trained, nil
 }
@@ -236,7 +189,6 @@ func classReport(t worker.TrainTask, sorted worker.Sorted, items []inspection.Te
 		}
 		report.Examples = append(report.Examples, &assayv1.ClassExample{
 			Item:   items[e.Image].ID,
-			Image:  int32(e.Image),
 			Region: cmp.Or(e.Region, inspection.WholeImage),
 			Label:  e.Origin.Class,
 			Answer: answer,

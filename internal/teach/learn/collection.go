@@ -154,12 +154,13 @@ func (s *Service) mustStayUnbinned(ctx context.Context, r *inspection.Recipe, mo
 	}), err
 }
 
-// withCollection adds the images that recipe r has for teaching to a request.
-func (s *Service) withCollection(ctx context.Context, r *inspection.Recipe, req *NewProduct) (notes []string, _ error) {
-	items, err := s.Collection(ctx, r)
-	if err != nil {
-		return nil, err
-	}
+// withCollection chooses the images of a request from `items`, which belong to the collection of recipe r.
+func (s *Service) withCollection(
+	ctx context.Context,
+	r *inspection.Recipe,
+	req *NewProduct,
+	items []inspection.TestItem,
+) (notes []string, _ error) {
 	items = slices.DeleteFunc(items, func(it inspection.TestItem) bool { return it.Use != inspection.UseTeaching })
 	// An operator may have judged a part bad after an engineer had confirmed its image.
 	judgedBad, err := s.deps.TestSets.ShowBadParts(ctx, items)
@@ -167,7 +168,7 @@ func (s *Service) withCollection(ctx context.Context, r *inspection.Recipe, req 
 		return nil, err
 	}
 	if classesOf(r, req.Name) != nil {
-		if req.items, notes = chooseClassified(items, r, judgedBad); len(req.items)+len(req.Classes) == 0 {
+		if req.items, notes = chooseClassified(items, r, judgedBad); len(req.items) == 0 {
 			return nil, errNoExamples
 		}
 		return notes, nil
@@ -186,7 +187,7 @@ func (s *Service) withCollection(ctx context.Context, r *inspection.Recipe, req 
 		notes = append(notes, notTaught("an operator has judged the part bad", overruled))
 	}
 	// False calls do not count, because the threshold must not depend on them alone.
-	ordinary := testset.NewSet(r.Name, req.items).Counts[inspection.TestGood] + len(req.Files) + len(req.Results)
+	ordinary := testset.NewSet(r.Name, req.items).Counts[inspection.TestGood]
 	if ordinary < minNewImages {
 		return nil, refusal("the collection has %d whole images of ordinary good parts for teaching: "+
 			"add at least %d, and 20 or more if you can", ordinary, minNewImages)

@@ -14,8 +14,8 @@ import (
 const (
 	// keptJobs limits the number of cached job results, because each can contain a few MB of heatmaps.
 	keptJobs = 8
-	// maxUnfinishedJobs limits the number of running and waiting jobs, because each keeps its uploaded files even after
-	// the client disconnects.
+	// maxUnfinishedJobs limits the number of running and waiting jobs, because a job goes on after its client has
+	// disconnected.
 	maxUnfinishedJobs = 8
 )
 
@@ -34,25 +34,18 @@ type jobKey struct {
 	content   [sha256.Size]byte
 }
 
-// newJobKey hashes the request, including its files. Pass any other input that affects the result in `settings`, which
+// newJobKey hashes the request, including its images. Pass any other input that affects the result in `settings`, which
 // is hashed as JSON.
 func newJobKey(req NewProduct, settings any) (jobKey, error) {
 	if err := inspection.ValidName("job", req.Job); err != nil {
 		return jobKey{}, err
 	}
 	content := []any{
-		settings, req.Grade, req.Size, req.Results, req.Labels, req.CycleTime, req.ReviewShare, req.Ignore, req.Outline,
-		req.Align, req.DryRun, req.Evaluate, req.IgnoreColour,
-	}
-	for _, file := range req.Files {
-		data, err := file.Read()
-		if err != nil {
-			return jobKey{}, err
-		}
-		content = append(content, file.Name, sha256.Sum256(data))
+		settings, req.Grade, req.Size, req.CycleTime, req.ReviewShare, req.Ignore, req.Outline, req.Align, req.DryRun,
+		req.IgnoreColour,
 	}
 	for _, it := range req.items {
-		content = append(content, it.ID, it.Kind, it.Class, it.Boxes, it.Classes)
+		content = append(content, it.ID, it.Kind, it.Class, it.Boxes, it.Classes, it.Serial)
 	}
 	text, err := json.Marshal(content)
 	if err != nil {

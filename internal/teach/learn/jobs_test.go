@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/capture/formats"
 )
 
 func TestAJobOutlivesItsRequestAndRunsOnce(t *testing.T) {
@@ -44,7 +43,7 @@ func TestAJobOutlivesItsRequestAndRunsOnce(t *testing.T) {
 		send(NewProduct{Name: "lid"})
 		want("without a job", context.Canceled, 1)
 
-		req := NewProduct{Name: "lid", Job: "a", Evaluate: true}
+		req := NewProduct{Name: "lid", Job: "a", DryRun: true}
 		send(req)
 		js.cancel("lid", "a")
 		want("stopped", inspection.ErrRefused, 2)
@@ -59,23 +58,21 @@ func TestAJobOutlivesItsRequestAndRunsOnce(t *testing.T) {
 		want("repeated after its end", nil, 3)
 
 		send(NewProduct{Name: "lid", Job: "a"})
-		want("created with the key of the evaluation", nil, 4)
+		want("taught with the key of the dry run", nil, 4)
 
 		for i, image := range []string{"one image", "another image"} {
-			read := func() ([]byte, error) { return []byte(image), nil }
-			req.Files = []formats.File{{Name: "1.png", Read: read}}
+			req.items = []inspection.TestItem{{ID: image}}
 			send(req)
 			want("the same key with "+image, nil, 5+i)
 		}
-		req.Labels = []SampleLabel{{Defective: true}}
+		req.items[0].Kind = inspection.TestDefect
 		send(req)
 		want("the same key with another label", nil, 7)
 		region = "right"
 		send(req)
 		want("the same key with another region", nil, 8)
-		req.AddToTestSet = true
 		req.Peer = "another connection"
 		send(req)
-		want("accepted", nil, 8)
+		want("repeated on another connection", nil, 8)
 	})
 }

@@ -17,17 +17,3 @@ func TestEngineersBadSampleStandsUntilAnOperatorJudgesItGood(t *testing.T) {
 	}
 }
 
-func TestEvaluatedModelIsTakenOnceAndOnlyByItsRequest(t *testing.T) {
-	var state teaching
-	state.keep("a", worker.Trained{Hidden: 1})
-	if got, matches := state.take("a"); !matches || got.Hidden != 1 {
-		t.Errorf("got %v and %t, want the evaluated model", got, matches)
-	}
-	if _, matches := state.take("a"); matches {
-		t.Error("got the model twice")
-	}
-	state.keep("a", worker.Trained{})
-	if _, matches := state.take("b"); matches {
-		t.Error("got the model of another request")
-	}
-}

@@ -47,9 +47,6 @@ type TestSets interface {
 	CheckRoom(size int64) error
 	Image(ctx context.Context, info inspection.ImageInfo) (inspection.Image, error)
 	Keep(ctx context.Context, im inspection.Image) (inspection.ImageInfo, error)
-	AddItems(
-		ctx context.Context, c testset.Change, items []inspection.TestItem, image func(int) (inspection.Image, error),
-	) (testset.Addition, error)
 }
 
 // Catalog reads and changes recipes, including saved changes that are not active yet (drafts). It is implemented by

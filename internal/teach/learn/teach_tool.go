@@ -16,155 +16,137 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// TeachTool trains the model req.Name from scratch, on the image regions that recipe r gives to that model. The recipe
-// need not be saved yet. Every uploaded image is treated as having files.View and files.Reference. The new model
-// version is stored but not activated.
+// Teach trains the model req.Name from scratch, on the images of a product's collection, and stores the new version
+// without activating it. The model learns the regions that recipe r gives it, and r need not be saved yet. If r is nil,
+// the product is new, and the result includes its first recipe.
 //
-// Errors wrap inspection.ErrInvalid or ErrRefused. For example, TeachTool refuses to train a model that was imported,
-// or that another recipe also uses.
-func (s *Service) TeachTool(
-	ctx context.Context,
-	r *inspection.Recipe,
-	req NewProduct,
-	files inspection.Frame,
-) (TaughtProduct, error) {
-	var leftOut []string
-	if req.FromCollection {
-		var err error
-		if leftOut, err = s.withCollection(ctx, r, &req); err != nil {
-			return TaughtProduct{}, err
-		}
+// Errors wrap inspection.ErrInvalid, ErrExists or ErrRefused. For example, Teach refuses to train a model that was
+// imported, or that another recipe also uses.
+func (s *Service) Teach(ctx context.Context, r *inspection.Recipe, req NewProduct) (none TaughtProduct, _ error) {
+	isNew := r == nil
+	train, check := s.trainSurface, func() error { return s.checkTeachable(r, req.Name) }
+	if isNew {
+		r = &inspection.Recipe{Name: req.Name}
+		train, check = s.trainProduct, func() error { return s.checkNameFree(req.Name) }
+	} else if classesOf(r, req.Name) != nil {
+		train = s.trainClassifier
 	}
+	if err := cmp.Or(validate(req), check()); err != nil {
+		return none, err
+	}
+	items, err := s.Collection(ctx, r)
+	if err != nil {
+		return none, err
+	}
+	items, notNamed, err := req.restrict(items)
+	if err != nil {
+		return none, err
+	}
+	leftOut, err := s.withCollection(ctx, r, &req, items)
+	if err != nil {
+		return none, err
+	}
+	req.items = inTeachingOrder(req.items)
 	// Key the job on just the recipe settings that affect training. The console may repeat the request after changing
 	// only the time budget, and should then get the same job instead of a new training run.
 	settings := []any{
-		r.Name, r.Reference, r.Regions, r.Image.Size, r.PxPerMM, r.ReviewShare, teach.RunsPerPart(r),
-		regionsOf(r, req.Name, files.View), files.View, files.Reference, classesOf(r, req.Name), req.Classes,
+		isNew, r.Name, r.Reference, r.Regions, r.Image.Size, r.PxPerMM, r.ReviewShare, teach.RunsPerPart(r),
+		classesOf(r, req.Name),
+	}
+	for _, it := range req.items {
+		settings = append(settings, regionsOf(r, req.Name, it.Frame.View), it.Frame.View, it.Frame.Reference)
 	}
 	out, err := s.jobs.do(ctx, req, settings, func(ctx context.Context) (TaughtProduct, error) {
-		return s.teachTool(ctx, r, req, files)
+		return s.trainAndStore(ctx, r, req, train)
 	})
 	if errors.Is(err, inspection.ErrInvalid) && len(leftOut) > 0 { // The omissions may be why images are lacking.
 		return out, fmt.Errorf("%w. %s", err, strings.Join(leftOut, ". "))
 	}
-	out.Notes = append(out.Notes, leftOut...)
-	if err == nil && !req.DryRun {
+	out.Notes = slices.Concat(out.Notes, leftOut, notNamed)
+	if err == nil && !req.DryRun && !isNew {
 		err = s.addThresholds(ctx, r, &out)
 	}
-	if err != nil || !req.AddToTestSet || req.DryRun {
-		return out, err
-	}
-	notes, err := s.addToTestSet(ctx, r.Name, req, files, out.Images)
-	if err != nil {
-		notes = []string{fmt.Sprintf(notAdded, err)}
-	}
-	out.Notes = append(out.Notes, notes...)
-	return out, nil
+	return out, err
 }
 
-func (s *Service) teachTool(
+// trainer trains one kind of model from req.items.
+type trainer func(ctx context.Context, r *inspection.Recipe, req NewProduct) (TaughtProduct, worker.Trained, error)
+
+func (s *Service) trainAndStore(
 	ctx context.Context,
 	r *inspection.Recipe,
 	req NewProduct,
-	files inspection.Frame,
-) (out TaughtProduct, err error) {
+	train trainer,
+) (none TaughtProduct, _ error) {
 	done, err := s.acquireTrainingSlot(ctx)
 	if err != nil {
-		return out, err
+		return none, err
 	}
 	defer done()
-	if err := validate(req); err != nil {
-		return out, err
+	out, trained, err := train(ctx, r, req)
+	for _, it := range req.items {
+		out.Items = append(out.Items, it.ID)
 	}
-	if err := s.checkTeachable(r, req.Name); err != nil {
-		return out, err
-	}
-	task, err := s.toolTask(ctx, r, req)
-	if err != nil {
-		return out, err
-	}
-	train := s.trainSurface
-	if task.Classes != nil {
-		train = s.trainClassifier
-	}
-	out, trained, err := train(ctx, task, req, files)
 	if err != nil || req.DryRun {
 		return out, err
 	}
-	images := len(req.Files) + len(req.Results) + len(req.items)
+	out.Report = new(trained.Report) // The copy keeps the cached job from holding on to the model's files.
 	out.Model, err = s.install(ctx, inspection.Activation{
 		Model:  req.Name,
 		To:     s.deps.Versions.NextVersion(req.Name),
 		By:     req.By,
 		Peer:   req.Peer,
-		Reason: fmt.Sprintf("taught for recipe %s from %d images", r.Name, images),
+		Reason: fmt.Sprintf("taught for recipe %s from %d images", r.Name, len(req.items)),
 	}, trained)
 	return out, err
 }
 
-// addToolSamples adds an example to the task for each of the model's regions in the request's images. It returns the
-// same as the method samples.
-func (s *Service) addToolSamples(
-	ctx context.Context,
-	task *worker.TrainTask,
-	req NewProduct,
-	files inspection.Frame,
-) ([]frame, worker.Source, error) {
-	frames, images, err := s.samples(ctx, req, files)
-	if err == nil {
-		_, err = s.markReserved(ctx, frames, task.For.Name)
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	addSamples(task, frames)
-	if len(task.New) == 0 {
-		err = fmt.Errorf("%w: the images give 0 crops: give images of a view that the tool's regions are in, "+
-			"and that are not reserved for testing", inspection.ErrInvalid)
-	}
-	return frames, images, err
-}
-
-// trainSurface is the part of teachTool that is special to a model for surface defects.
+// trainSurface is the part of Teach that is special to a recipe's model for surface defects.
 func (s *Service) trainSurface(
 	ctx context.Context,
-	task worker.TrainTask,
+	r *inspection.Recipe,
 	req NewProduct,
-	files inspection.Frame,
 ) (out TaughtProduct, trained worker.Trained, _ error) {
-	if req.Classes != nil {
-		return out, trained, fmt.Errorf("%w: model %s is no classifier: give labels instead of classes",
-			inspection.ErrInvalid, req.Name)
+	task, err := s.toolTask(ctx, r, req)
+	if err != nil {
+		return out, trained, err
 	}
-	frames, images, err := s.addToolSamples(ctx, &task, req, files)
-	if err = cmp.Or(err, teach.CheckCrops(len(frames), len(task.New))); err != nil {
+	frames, images := s.samples(req.items)
+	addSamples(&task, frames)
+	if err := teach.CheckCrops(len(frames), len(task.New)); err != nil {
 		return out, trained, err
 	}
 	if trained, err = s.trainFirst(ctx, task, images); err != nil {
 		return out, trained, err
 	}
-	out = taughtProduct(req, trained)
-	out.Notes = notesOnSamples(req, frames, out.Images)
+	out.Images = trained.Screened
+	for i := range out.Images { // No client can place the heatmap of a crop, and 1,500 of them would be large.
+		out.Images[i].Heat = nil
+		out.Images[i].HeatWidth = 0
+	}
+	leftOut := omissions{}
+	for i, f := range frames {
+		if !isLearned(out.Images, i) {
+			leftOut.add("the image is unusable or unlike the others, or its defect has no box", string(f.ID))
+		}
+	}
+	out.Notes = leftOut.notes()
 	return out, trained, nil
 }
 
-// notesOnSamples names the images that are reserved for testing, and those of the collection that training left out.
-func notesOnSamples(req NewProduct, frames []frame, screened []worker.ScreenedImage) (notes []string) {
-	var reserved, unfit []string
-	for i, f := range frames {
-		if f.reserved {
-			reserved = append(reserved, string(f.ID))
-		} else if i >= len(req.Files)+len(req.Results) && !joinsTestSet(screened, i) {
-			unfit = append(unfit, string(f.ID))
+// isLearned reports whether training has used an image. A good image counts only with all its crops, because a crop
+// that was left out may really show a defect or a missing part.
+func isLearned(screened []worker.ScreenedImage, index int) (learned bool) {
+	for _, crop := range screened {
+		if crop.Image != index {
+			continue
 		}
+		if !crop.Learned && !crop.Defective {
+			return false
+		}
+		learned = learned || crop.Learned
 	}
-	if len(reserved) > 0 {
-		notes = append(notes, notTaught("the image is reserved for testing", reserved))
-	}
-	if len(unfit) > 0 {
-		notes = append(notes, notTaught("the image is unusable or unlike the others, or its defect has no box", unfit))
-	}
-	return notes
+	return learned
 }
 
 // checkTeachable returns an error if the recipe uses tiles, if the model was trained outside Assay, or if another
@@ -172,7 +154,7 @@ func notesOnSamples(req NewProduct, frames []frame, screened []worker.ScreenedIm
 func (s *Service) checkTeachable(r *inspection.Recipe, name string) error {
 	const remedy = "give the model a new name in this recipe"
 	if r.Tiling != (inspection.Tiling{}) {
-		return refusal("the recipe cuts frames into tiles: teach from tiles, with 'assayd teach'")
+		return refusal("the recipe cuts frames into tiles: remove `tiling`, and divide a region instead")
 	}
 	if m, err := s.deps.Models.Get(name, ""); err == nil && len(m.TrainingImages()) == 0 {
 		return refusal("model %s was not made by teaching: %s", name, remedy)
@@ -216,8 +198,8 @@ func (s *Service) toolTask(ctx context.Context, r *inspection.Recipe, req NewPro
 	return t, nil
 }
 
-// inherit makes t reuse the active model's backbone, grade and input size. If req has a cycle time or labels, only the
-// backbone is reused, because training can then choose a better grade and size.
+// inherit makes t reuse the active model's backbone, grade and input size. If req has a cycle time, only the backbone
+// is reused, because training then chooses the grade and size that fit.
 func inherit(t *worker.TrainTask, active *models.Model, req NewProduct) error {
 	files, err := active.Contents()
 	if err != nil {
@@ -227,7 +209,7 @@ func inherit(t *worker.TrainTask, active *models.Model, req NewProduct) error {
 	if grade == taught.Fine {
 		t.Backbone = files[models.GraphFile]
 	}
-	if req.CycleTime != 0 || len(req.Labels) > 0 {
+	if req.CycleTime != 0 {
 		return nil
 	}
 	t.Grade = grade

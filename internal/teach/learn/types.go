@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/models"
@@ -156,24 +155,21 @@ type VersionScore struct {
 	Parts int `json:"parts"`
 }
 
-// NewProduct is a request to create a model and a recipe from images of good and bad parts.
+// NewProduct is a request to teach a model from the images of a product's collection.
 type NewProduct struct {
-	Name string
+	Name string // Name is the model's name, which for a new product is also that of the recipe.
 	// Grade is the model type, "standard" or "fine". It is chosen automatically if both Grade and Size are unset.
 	Grade string
 	// IgnoreColour is the switch "Ignore colour". If it is nil, the model compares colours, unless its active version
 	// was taught to ignore them.
 	IgnoreColour *bool
 	Size         int // Size is the side length of the model's input, in pixels. 0 selects a default.
-	Files        []formats.File
-	// Results lists recorded frames to train on. Their image indices follow those of Files.
-	Results []inspection.ResultID
-	Labels  []SampleLabel // an image without a label is treated as good
-	// Classes has the class numbers of each of those images, by region. Only a classifier takes them.
-	Classes []map[string]int
+	// Only has the IDs of the only images to teach from. If it is empty, all images for teaching are candidates.
+	Only  []string
+	items []inspection.TestItem // the images that were chosen from the collection
 	// CycleTime is the time from one part to the next. It limits how slow the model may be.
 	CycleTime time.Duration
-	// ReviewShare is the fraction of good parts that may be sent to review. 0 selects a default.
+	// ReviewShare is the fraction of a new product's good parts that may be sent to review. 0 selects a default.
 	ReviewShare float64
 	Ignore      []inspection.Box // areas to ignore, in px of the frame
 	// Outline is an optional set of points around the part, in frame pixels. Everything outside their convex hull is
@@ -182,16 +178,8 @@ type NewProduct struct {
 	Align   teach.AlignOptions // Align says how the parts are located.
 	// Job is an optional idempotency key. Repeating a request with the same key does not train again.
 	Job string
-	// AddToTestSet makes TeachTool add the images to the recipe's test set. Service.Create always adds them.
-	AddToTestSet bool
-	// FromCollection makes TeachTool also teach from the images that the recipe's collection has for teaching.
-	FromCollection bool
-	items          []inspection.TestItem // those images, whose indices follow those of Results
 	// DryRun only checks the images for problems such as outliers, and saves nothing.
 	DryRun         bool
-	Evaluate       bool // Evaluate trains the model and returns the report, but saves nothing.
-	AcceptWarnings bool
-	AcceptHidden   bool   // AcceptHidden confirms that the ignored areas may cover more than half of the image.
 	By, Peer       string // the requester's name and network address
 }
 
@@ -199,16 +187,16 @@ type NewProduct struct {
 type TaughtProduct struct {
 	Model  inspection.ModelRef    // zero if nothing was saved
 	Report *worker.Report         // nil after a dry run
-	Recipe string                 // the recipe's YAML text
-	Images []worker.ScreenedImage // Images contains the result of checking each image, in the order of the request.
+	Recipe inspection.RecipeChange // Recipe has the text and the templates of a new product's recipe.
+	Items []string // Items has the IDs of the chosen images, in the order of teaching.
+	Images []worker.ScreenedImage // Images contains the result of checking each image, in the order of Items.
 	Notes  []string               // remaining steps for the user
 	// Classes contains the cross-validation of a classifier, and is nil for a surface model.
 	Classes *assayv1.ClassReport
-	// Changes has the thresholds that the recipe needs with the new version. Only TeachTool sets it.
+	// Changes has the thresholds that the recipe needs with the new version.
 	Changes []inspection.RuleChange
 	// RejectNotes says what becomes of the verdict FAIL with those thresholds. See Service.RejectNotes.
 	RejectNotes []inspection.Problem
-	// Hidden is set if more than half of the image is excluded from inspection, which the user has to confirm with
-	// AcceptHidden. Its value is the excluded fraction.
+	// Hidden is the fraction of the image that is excluded from inspection, if that is more than half.
 	Hidden float64
 }

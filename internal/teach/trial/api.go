@@ -13,10 +13,8 @@ import (
 	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
-	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/httpjson"
-	"github.com/assay-vision/assay/internal/teach/learn"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -34,7 +32,6 @@ func (s *Service) mount(host *api.Host) {
 	slow("POST /v1/try", api.WithForm(h.Errors, h.MaxImageBytes, h.try))
 	slow("POST /v1/recipes/limits", api.WithForm(h.Errors, 0, h.proposeLimits))
 	slow("POST /v1/part-box", api.WithForm(h.Errors, h.MaxImageBytes, h.findPart))
-	slow("POST /v1/recipes/teach", api.WithForm(h.Errors, h.MaxImageBytes, h.teach))
 	slow("POST /v1/images/png", http.HandlerFunc(h.handleConvert))
 	h.HTTP.HandleFunc("GET /v1/templates/{sha256}", h.handleTemplate)
 }
@@ -44,8 +41,8 @@ type handlers struct {
 	trials *Service
 }
 
-// editedDraft converts a recipe from the editor, and the files uploaded with it, to a draft.Request.
-func editedDraft(f api.FormFiles, m *assayv1.EditedRecipe) (draft.Request, error) {
+// EditedDraft converts a recipe from the editor, and the files uploaded with it, to a draft.Request.
+func EditedDraft(f api.FormFiles, m *assayv1.EditedRecipe) (draft.Request, error) {
 	if m.GetYaml() == "" {
 		return draft.Request{}, fmt.Errorf("%w: edited.yaml is empty: give the recipe's text",
 			inspection.ErrInvalid)
@@ -65,7 +62,7 @@ func (s handlers) check(
 	if err != nil || m.GetClassNumbersOf() != "" && m.GetEdited() == nil {
 		return &assayv1.CheckRecipeResponse{LastClassNumber: int32(last)}, err
 	}
-	edited, err := editedDraft(files, m.GetEdited())
+	edited, err := EditedDraft(files, m.GetEdited())
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +103,7 @@ func (s handlers) try(
 	case (m.GetRecipe() == "") == (m.GetEdited() == nil):
 		err = fmt.Errorf("%w: give either recipe or edited", inspection.ErrInvalid)
 	case m.GetRecipe() == "":
-		edited, err = editedDraft(files, m.GetEdited())
+		edited, err = EditedDraft(files, m.GetEdited())
 	}
 	if err = errors.Join(err, validateFrameNames(frame), setOptics(&frame, m.GetOptics())); err != nil {
 		return nil, err
@@ -209,65 +206,6 @@ func validateFrameNames(f inspection.Frame) error {
 		inspection.ValidName("serial", f.Serial),
 		inspection.ValidName("lot", f.Lot),
 	)
-}
-
-func (s handlers) teach(
-	r *http.Request,
-	m *assayv1.TeachToolRequest,
-	files api.FormFiles,
-) (*assayv1.TeachToolResponse, error) {
-	req := learn.NewProduct{
-		Grade:     m.GetGrade(),
-		Size:      int(m.GetSize()),
-		CycleTime: m.GetCycleTime().AsDuration(),
-		DryRun:    m.GetDryRun(),
-		Files:     files.Images,
-		Labels:    proto.MapSlice(m.GetLabels(), learn.ToSampleLabel),
-		By:        api.AuthorName(r.Context(), m.GetBy()),
-		Peer:      r.RemoteAddr,
-
-		IgnoreColour:   m.IgnoreColour,
-		Job:            m.GetJob(),
-		AddToTestSet:   m.GetAddToTestSet(),
-		FromCollection: m.GetFromCollection(),
-	}
-	for _, image := range m.GetClasses() {
-		req.Classes = append(req.Classes, testset.ToClassNumbers(image.GetRegions()))
-	}
-	like := inspection.Frame{View: m.GetView(), Reference: m.GetReference()}
-	edited, err := editedDraft(files, m.GetEdited())
-	if err = errors.Join(err, api.ValidateAuthor(req.By, ""), validateFrameNames(like)); err != nil {
-		return nil, err
-	}
-	for _, id := range m.GetResults() {
-		if err := api.ValidateID(inspection.ResultID(id)); err != nil {
-			return nil, err
-		}
-		req.Results = append(req.Results, inspection.ResultID(id))
-	}
-	ctx := req.Context(r.Context())
-	return api.AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.TeachToolResponse, error) {
-		taught, err := s.trials.Teach(ctx, edited, m.GetTool(), req, like)
-		return FromTaughtTool(taught), err
-	})
-}
-
-// FromTaughtTool converts the result of Teach to its protobuf response.
-func FromTaughtTool(taught learn.TaughtProduct) *assayv1.TeachToolResponse {
-	all := learn.FromTaughtProduct(taught)
-	for _, crop := range all.GetImages() {
-		crop.Heatmap = nil
-		crop.HeatmapWidth = 0
-	}
-	return &assayv1.TeachToolResponse{
-		Model:       all.GetModel(),
-		Crops:       all.GetImages(),
-		Report:      all.GetReport(),
-		Notes:       all.GetNotes(),
-		Classes:     taught.Classes,
-		Changes:     proto.MapSlice(taught.Changes, learn.FromRuleChange),
-		RejectNotes: proto.MapSlice(taught.RejectNotes, proto.FromProblem),
-	}
 }
 
 func (s handlers) handleTemplate(w http.ResponseWriter, r *http.Request) {

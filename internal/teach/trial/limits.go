@@ -49,7 +49,7 @@ func (s handlers) proposeLimits(
 	m *assayv1.ProposeLimitsRequest,
 	files api.FormFiles,
 ) (*assayv1.ProposeLimitsResponse, error) {
-	edited, err := editedDraft(files, m.GetEdited())
+	edited, err := EditedDraft(files, m.GetEdited())
 	if err != nil {
 		return nil, err
 	}

@@ -1,5 +1,5 @@
-// Package trial supports the recipe editor. It validates an unsaved recipe, tries it on single images, and teaches its
-// models. It records no results, and does not change the recipes or models used in production.
+// Package trial supports the recipe editor. It validates an unsaved recipe, and tries it on single images. It records
+// no results, and does not change the recipes or models used in production.
 package trial
 
 import (
@@ -18,7 +18,6 @@ import (
 	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/store"
-	"github.com/assay-vision/assay/internal/teach/learn"
 )
 
 const (
@@ -37,7 +36,6 @@ type Deps struct {
 	// Engine runs the recipe that is being tried out. It must be the local engine, because the recipe is not saved yet
 	// and so is unknown to other nodes.
 	Engine  *inference.Engine
-	Teacher *learn.Service
 	Store   *store.Store
 	Images  testset.Images
 	Sets    *testset.Service
@@ -284,25 +282,3 @@ func (s *Service) load(
 	return resolved, unload, err
 }
 
-// Teach trains a new model version for the named tool of the edited recipe. The model's name comes from that tool, so
-// req.Name is ignored. See learn.Service.TeachTool for details.
-func (s *Service) Teach(
-	ctx context.Context,
-	edited draft.Request,
-	tool string,
-	req learn.NewProduct,
-	files inspection.Frame,
-) (none learn.TaughtProduct, _ error) {
-	resolved, _, err := s.deps.Catalog.Unsaved(ctx, edited)
-	if err != nil {
-		return none, err
-	}
-	model := resolved.Recipe.Tool(tool).Model
-	if model.Name == "" || model.Version != "" {
-		return none, fmt.Errorf("%w: the recipe has no tool %.80q with a model that may change: "+
-			"name one whose model has no @VERSION", inspection.ErrInvalid, tool)
-	}
-	req.Name = model.Name
-	files.Recipe = resolved.Recipe.Name
-	return s.deps.Teacher.TeachTool(ctx, resolved.Recipe, req, files)
-}

@@ -87,14 +87,14 @@ var fixedSizeRoutes = []string{
 	"POST /v1/login", "POST /v1/logout", "POST /v2/",
 	// These routes can take a long time, but do the slow work outside any transaction. They have their own tests.
 	"/assay.v1.ModelService/ProfileModel", "/assay.v1.ProductService/Learn",
-	"/assay.v1.ProductService/LearnFromFiles", "POST /v1/products", "/assay.v1.ProductService/CancelTeaching",
-	"POST /v1/recipes/check", "POST /v1/recipes/teach", "POST /v1/try", "POST /v1/models/golden", "POST /v1/images/png",
+	"/assay.v1.ProductService/LearnFromFiles", "/assay.v1.ProductService/CancelTeaching",
+	"POST /v1/recipes/check", "POST /v1/try", "POST /v1/models/golden", "POST /v1/images/png",
 	"POST /v1/part-box",
 	"POST /v1/recipes/limits",
 	"/assay.v1.ProductArchiveService/ExportProduct", "/assay.v1.ProductArchiveService/ImportProduct",
 	"POST /v1/recipes/import", "/assay.v1.ProductArchiveService/PreviewProductExport",
 	"/assay.v1.CollectionService/TeachCollection", "/assay.v1.CollectionService/TryCollectionImage",
-	"/assay.v1.CollectionService/WidenLimits",
+	"POST /v1/collections/{recipe}/teach", "/assay.v1.CollectionService/WidenLimits",
 	"/assay.v1.AddonService/InstallAddon", "POST /v1/addons",
 	// These write in small transactions, and mostly in the background.
 	"/assay.v1.ReplayService/StartReplay",

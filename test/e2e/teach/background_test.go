@@ -88,15 +88,15 @@ func TestABoxHidesTheRestOfTheImage(t *testing.T) {
 		files = append(files, renderTablet(i, false))
 	}
 	for why, fields := range map[string][]string{
-		"at least 16 px":     {"box=400,150,80,330"},
-		"outside the image":  {"box=80,150,4000,330"},
-		"cannot follow":      {"box=80,150,400,330", "align=rigid"},
-		"cannot be combined": {"box=80,150,400,330", "ignore=0,0,9,9"},
+		"at least 16 px":     {"box={x1:400 y1:150 x2:80 y2:330}"},
+		"outside the image":  {"box={x1:80 y1:150 x2:4000 y2:330}"},
+		"cannot follow":      {"box={x1:80 y1:150 x2:400 y2:330}", "align=rigid"},
+		"cannot be combined": {"box={x1:80 y1:150 x2:400 y2:330}", "ignore={x1:0 y1:0 x2:9 y2:9}"},
 	} {
 		_, err := l.create(files, fields...)
 		wantError(t, err, why)
 	}
-	made := must(l.create(files, "size=128", "accept_warnings=true", "box=80,150,400,330"))
+	made := must(l.create(files, "size=128", "box={x1:80 y1:150 x2:400 y2:330}"))
 	if corner := made.GetReport().GetInspected()[2]; corner.GetX() != 400 || corner.GetY() != 330 {
 		t.Errorf("got the corner %v, want that of the box", corner)
 	}
@@ -126,10 +126,10 @@ func TestAReversedPartCannotPassIfAllGoodPartsPointOneWay(t *testing.T) {
 	files := [][]byte{bolt(0, 120), bolt(1, 120), bolt(2, 120), bolt(3, 120)}
 	reversed := bolt(4, 310)
 	anyAngle := must(l.create(files, "size=128", "dry_run=true", "any_angle=true"))
-	testutil.WantText(t, anyAngle.GetRecipe(), "max_angle_deg: 180")
+	testutil.WantText(t, anyAngle.GetYaml(), "max_angle_deg: 180")
 	bothWays := must(l.create(append(files, reversed), "size=128", "dry_run=true"))
-	testutil.WantText(t, bothWays.GetRecipe(), "max_angle_deg: 180")
-	if got := must(l.create(files, "size=128", "accept_warnings=true")).GetReport().GetMaxAngleDeg(); got != 45 {
+	testutil.WantText(t, bothWays.GetYaml(), "max_angle_deg: 180")
+	if got := must(l.create(files, "size=128")).GetReport().GetMaxAngleDeg(); got != 45 {
 		t.Errorf("got a limit of %g degrees, want 45", got)
 	}
 	j := l.send("reversed", reversed).Judgement

@@ -55,6 +55,7 @@ func (l line) addCaps(text string, left, right int32) {
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
 	check(form.WriteField("by", "eve"))
+	check(form.WriteField("use", "teaching"))
 	req := &assayv1.UpdateTestItemsRequest{
 		Name: "caps",
 		Use:  assayv1.ImageUse_IMAGE_USE_TEACHING,
@@ -93,25 +94,20 @@ func (l line) releaseCaps(text string, base int32, versions ...string) error {
 	return err
 }
 
-// teachCaps teaches from the collection, and also from so many uploaded parts.
-func (l line) teachCaps(text string, uploaded int) *assayv1.ClassReport {
-	req := &assayv1.TeachToolRequest{Edited: &assayv1.EditedRecipe{Yaml: text}, Tool: "kind", Size: 128, By: "eve"}
-	req.FromCollection = true
-	var files []formFile
-	for n := range uploaded {
-		f, labels := renderCaps(n, 1, 2)
-		files = append(files, f)
-		req.Classes = append(req.Classes, &assayv1.ImageClasses{Regions: labels})
-	}
-	taught := &assayv1.TeachToolResponse{}
-	check(l.postForm("/v1/recipes/teach", req, taught, files...))
-	return taught.GetClasses()
+func (l line) teachCaps(text string) *assayv1.ClassReport {
+	return must(assayv1.NewCollectionServiceClient(l.Conn()).TeachCollection(l.Context(), &assayv1.TeachCollectionRequest{
+		Recipe:  "caps",
+		Edited:  &assayv1.EditedRecipe{Yaml: text},
+		Size:    128,
+		NoDraft: true,
+		By:      "eve",
+	})).GetClasses()
 }
 
 func (l line) createCaps() {
-	l.teachCaps(capsRecipe, 4)
+	l.addCaps(capsRecipe, 1, 2)
+	l.teachCaps(capsRecipe)
 	check(l.releaseCaps(capsRecipe, 0, "caps@1"))
-	l.addCaps("", 1, 2)
 }
 
 func wantClass(t *testing.T, l line, recipe string, shown int32, want string) {
@@ -141,7 +137,7 @@ func TestClassKeepsItsNumberAndItsImages(t *testing.T) {
 
 	withGreen := strings.Replace(capsRecipe, "sort: [{name: red", "sort: [{name: green, number: 3}, {name: ruby", 1)
 	l.addCaps(withGreen, 3, 0)
-	if got := l.teachCaps(withGreen, 0); len(got.GetExamples()) != 12 || got.GetExamples()[0].GetItem() == "" {
+	if got := l.teachCaps(withGreen); len(got.GetExamples()) != 12 || got.GetExamples()[0].GetItem() == "" {
 		t.Errorf("got %v, want the 12 labelled regions of the collection", got)
 	}
 	check(l.releaseCaps(withGreen, 1, "caps@2"))
@@ -198,7 +194,7 @@ func TestClusterSharesAClassifierAndItsLabels(t *testing.T) {
 	a.createCaps()
 	b := member("b", a.ClusterAddr())
 	wantClass(t, b, "caps", 1, "red")
-	if got := b.teachCaps(capsRecipe, 0).GetExamples(); len(got) != 8 {
+	if got := b.teachCaps(capsRecipe).GetExamples(); len(got) != 8 {
 		t.Errorf("got %v, want the 8 regions that were labelled on the other node", got)
 	}
 }

@@ -194,7 +194,7 @@ func TestClusterCollectsExactlyTheNextFramesWhole(t *testing.T) {
 	}
 	a := member("a")
 	check(a.apply(strings.NewReplacer("review_at: 0.5", "review_at: 0.9", "spot_check:", "#").
-		Replace(must(a.create(goodCovers(4), "ignore_colour=true")).GetRecipe()))) // The frames are grey.
+		Replace(must(a.create(goodCovers(4), "ignore_colour=true")).GetYaml()))) // The frames are grey.
 	a.MustAssay("collection", "collect", "cover", "--next", "5")
 	b := member("b", a.ClusterAddr())
 	b.WaitReady()
@@ -223,7 +223,7 @@ func TestClusterCollectsExactlyTheNextFramesWhole(t *testing.T) {
 	a.Stop()
 	var again assayv1.TeachCollectionResponse
 	b.MustCall("POST", "/v1/collections/cover/teach", `{"by": "eve"}`, &again)
-	if got := again.GetTaught().GetCrops(); len(got) != 9 {
+	if got := again.GetImages(); len(got) != 9 {
 		t.Errorf("got %v, want the four files and the five collected frames", got)
 	}
 	b.wantReleases("r2@1 r1@1")

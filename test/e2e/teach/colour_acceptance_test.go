@@ -44,7 +44,7 @@ func teachFine(t *testing.T, files [][]byte) *engineer {
 	dir := t.TempDir()
 	testutil.WriteFile(t, filepath.Join(dir, teach.BackboneFile), backbone)
 	l := startLine(t, func(c *config.Config) { c.Models.Dir = dir })
-	must(l.create(files, "grade=fine", "cycle_time=10m", "accept_warnings=true"))
+	must(l.create(files, "grade=fine", "cycle_time={seconds:600}"))
 	return &engineer{line: l}
 }
 

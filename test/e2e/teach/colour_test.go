@@ -9,7 +9,7 @@ import (
 func TestModelRemembersToIgnoreColour(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
-	must(l.create(goodCovers(4), "size=128", "align=none", "accept_warnings=true", "ignore_colour=true"))
+	must(l.create(goodCovers(4), "size=128", "align=none", "ignore_colour=true"))
 	l.MustAssay("collection", "teach", "cover")
 	compares := draftIn(l.MustAssay("collection", "teach", "cover", "--ignore-colour=false"))
 	l.MustAssay("collection", "teach", "cover", "--draft", compares)

@@ -20,7 +20,7 @@ func (l line) scrap(id inspection.ResultID) {
 func TestScrappedPartIsTaughtAsGoodOnNoPath(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
-	must(l.create(goodCovers(6), "size=128", "accept_warnings=true"))
+	must(l.create(goodCovers(6), "size=128"))
 	scrapped := l.inspect(20, parts.MissingPlate).ID
 	l.WaitImageKept(scrapped)
 	l.MustAssay("collection", "collect", "cover", string(scrapped), string(l.inspect(21, parts.Good).ID))
@@ -28,8 +28,16 @@ func TestScrappedPartIsTaughtAsGoodOnNoPath(t *testing.T) {
 
 	out := l.MustAssay("collection", "label", "cover", "--unlabelled", "--label", "good", "--use", "teaching")
 	testutil.WantText(t, out, parts.Serial(20)+" stays without a label", "Changed images: 1.")
-	_, err := l.create(goodCovers(3), "name=other", "result="+string(scrapped))
-	wantError(t, err, "an operator found a defect")
+	l.uploadGood("other", goodCovers(3))
+	collect := &assayv1.CollectImagesRequest{Recipe: "other", Results: []string{string(scrapped)}, By: "eve"}
+	must(assayv1.NewCollectionServiceClient(l.Conn()).CollectImages(l.Context(), collect))
+	_, err := assayv1.NewTestSetServiceClient(l.Conn()).UpdateTestItems(l.Context(), &assayv1.UpdateTestItemsRequest{
+		Name:  "other",
+		Items: collect.GetResults(),
+		Truth: assayv1.Truth_TRUTH_GOOD,
+		By:    "eve",
+	})
+	wantError(t, err, "an operator")
 	l.addCovers("teaching", "good", parts.MissingPlate, 20)
 	testutil.WantText(
 		t,

@@ -109,7 +109,7 @@ func TestUploadsAreConvertedAsFramesAre(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
 	dir, files := writeFormats(t)
-	must(l.create(files, "size=128", "accept_warnings=true"))
+	must(l.create(files, "size=128"))
 	l.wantOneIdentity(dir, files)
 
 	try := func(file []byte) *assayv1.Judgement {

@@ -24,7 +24,7 @@ import (
 // teach trains a model for the product "cover" from eight good images. It raises the recipe's review_at to 0.62, which
 // clearly separates good covers from the rest.
 func (l line) teach() {
-	check(l.apply(strings.Replace(must(l.create(goodCovers(8))).GetRecipe(), "review_at: 0.5", "review_at: 0.62", 1)))
+	check(l.apply(strings.Replace(must(l.create(goodCovers(8))).GetYaml(), "review_at: 0.5", "review_at: 0.62", 1)))
 }
 
 // apply uploads text as a new revision of the recipe, based on revision 1.
@@ -170,13 +170,13 @@ func TestRegionsThatHideThePartNeedAnOverride(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
 	covers := goodCovers(3)
-	_, err := l.create(covers, "ignore=0,0,480,240", "ignore=0,240,480,480", "accept_hidden=true")
+	_, err := l.create(covers, "ignore={x1:0 y1:0 x2:480 y2:240}", "ignore={x1:0 y1:240 x2:480 y2:480}", "accept_hidden=true")
 	wantError(t, err, "cover the whole image")
 	// This box hides the part, although it covers less than half of the image.
-	const aroundThePart = "ignore=75,75,405,405"
-	_, err = l.create(covers, aroundThePart, "accept_warnings=true")
+	const aroundThePart = "ignore={x1:75 y1:75 x2:405 y2:405}"
+	_, err = l.create(covers, aroundThePart)
 	wantError(t, err, "set accept_hidden")
-	made := must(l.create(covers, aroundThePart, "accept_warnings=true", "accept_hidden=true"))
+	made := must(l.create(covers, aroundThePart, "accept_hidden=true"))
 	if made.GetHiddenShare() <= 0.5 {
 		t.Errorf("the answer says that %g is hidden, want more than half", made.GetHiddenShare())
 	}
@@ -196,23 +196,20 @@ func TestDoubtfulImagesAreNamedBeforeTheyAreLearned(t *testing.T) {
 		check(jpeg.Encode(&b, im, &jpeg.Options{Quality: 92}))
 		return b.Bytes()
 	}
-	files := append(goodCovers(8), must(parts.JPEG(50, parts.Absent)), lit(7, 0.99), lit(51, 0.75), []byte("no image"))
-	_, err := l.create(files)
-	doubts := []string{": 7.jpg [same_part]", "8.jpg [outlier", "9.jpg [same_part]", "other_light], 11.jpg [unusable]"}
-	for _, want := range doubts {
-		wantError(t, err, want)
+	files := append(goodCovers(8), must(parts.JPEG(50, parts.Absent)), lit(7, 0.99), lit(51, 0.75))
+	var doubts string
+	for _, im := range must(l.create(files, "dry_run=true")).GetImages() {
+		doubts += fmt.Sprintln(im.GetName(), im.GetWarnings())
 	}
+	testutil.WantText(t, doubts, "7.jpg [IMAGE_WARNING_SAME_PART]", "8.jpg [IMAGE_WARNING_OUTLIER",
+		"9.jpg [IMAGE_WARNING_SAME_PART]", "IMAGE_WARNING_OTHER_LIGHT]")
 	for field, want := range map[string]string{
-		"name=pcb-pair":                     "another name",
-		"name=../x":                         "a-z",
-		"dryrun=true":                       "dry_run",
-		"ignore=5,5,1,9":                    "whole px",
-		"ignore=0,0,481,9":                  "outside",
-		"line=l":                            "name both",
+		"recipe=pcb-pair":                     "another name",
+		"recipe=X":                         "a-z",
+		"ignore={x1:5 y1:5 x2:1 y2:9}":                    "x1 < x2",
+		"ignore={x1:0 y1:0 x2:481 y2:9}":                  "outside",
 		"grade=fine":                        "models install backbone",
 		"review_share=5":                    "at most 50 %",
-		`label={"image":3}`:                 "0 to 2",
-		`label={"boxes":[{"x2":9,"y2":9}]}`: "only with defective",
 		"size=64":                           "128 to 640",
 	} {
 		_, err := l.create(files[:3], field)
@@ -228,10 +225,8 @@ func TestDoubtfulImagesAreNamedBeforeTheyAreLearned(t *testing.T) {
 func TestIgnoredRegionHasNoEffectOnScores(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
-	jobs := assayv1.NewJobServiceClient(l.Conn())
-	must(jobs.SetJob(t.Context(), &assayv1.SetJobRequest{Line: "l", Station: "s", Lot: "7", By: "mes"}))
 	// Train the model to ignore the area where a cover may be stamped.
-	recipe := must(l.create(goodCovers(8), "ignore=208,120,272,184", "line=l", "station=s")).GetRecipe()
+	recipe := must(l.create(goodCovers(8), "ignore={x1:208 y1:120 x2:272 y2:184}")).GetYaml()
 	score := func(kind parts.Defect) float64 { return l.inspect(100, kind).Judgement.Defects[0].Score }
 	if plain, stamped := score(parts.Good), score(parts.Stamped); math.Abs(plain-stamped) > 0.01 {
 		t.Errorf("a cover scores %v, and %v with a stamp in the region", plain, stamped)
@@ -242,11 +237,6 @@ func TestIgnoredRegionHasNoEffectOnScores(t *testing.T) {
 
 	_, err := l.create(goodCovers(3))
 	wantError(t, err, "another name")
-	other := must(l.create(goodCovers(3), "name=other", "line=l", "station=s"))
-	job := must(jobs.GetJob(t.Context(), &assayv1.GetJobRequest{Line: "l", Station: "s"})).GetJob()
-	if job.GetRecipe() != "cover" || job.GetLot() != "7" || len(other.GetNotes()) != 1 {
-		t.Errorf("got %v and %q, want the first product with the lot, and a note for the second", job, other.GetNotes())
-	}
 
 	wantError(t, l.apply(strings.ReplaceAll(recipe, "272", "250")), "taught to ignore")
 }
@@ -258,7 +248,7 @@ func TestLearnChangesTheGradeAndAddsFiles(t *testing.T) {
 	l.MustAssay("--addr", l.ControlAddr(), "models", "install", "backbone", backbone)
 	// A retrained model is discarded if it misses a defect that the active model finds, and the fake backbone makes
 	// that likely. Set review_at to 1, so that the active model finds nothing.
-	text := must(l.create(goodCovers(4), "size=128", "ignore=0,0,40,40")).GetRecipe()
+	text := must(l.create(goodCovers(4), "size=128", "ignore={x1:0 y1:0 x2:40 y2:40}")).GetYaml()
 	check(l.apply(strings.Replace(text, "review_at: 0.5", "review_at: 1", 1)))
 	plate := &assayv1.Box{X1: 196, Y1: 309, X2: 284, Y2: 335}
 	l.dispose(string(l.inspect(100, parts.MissingPlate).ID), &assayv1.NewDisposition{
@@ -301,7 +291,7 @@ func TestLearnChangesTheGradeAndAddsFiles(t *testing.T) {
 func TestSpotChecksMeasureEscapesAndHoldNoPart(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
-	text := must(l.create(goodCovers(4), "size=128")).GetRecipe()
+	text := must(l.create(goodCovers(4), "size=128")).GetYaml()
 	check(
 		l.apply(
 			strings.NewReplacer("1/20", "all", "1/100, reduced: true", "none", "review_at: 0.5", "review_at: 1").
@@ -364,7 +354,7 @@ func TestLearnedVersionBringsItsThresholdsOnEveryWay(t *testing.T) {
 func TestPassedPartsThatACandidateCallsAreReviewedFirst(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
-	text := must(l.create(goodCovers(8), "size=128")).GetRecipe()
+	text := must(l.create(goodCovers(8), "size=128")).GetYaml()
 	blind := strings.NewReplacer(inspection.TaughtSpotCheck, "none", "review_at: 0.5", "review_at: 1")
 	check(l.apply(blind.Replace(text) + "review_share: 10%\n"))
 	defective := map[inspection.ResultID]bool{}

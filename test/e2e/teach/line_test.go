@@ -1,18 +1,17 @@
 package teach_test
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"mime/multipart"
-	"net/http"
 	"os"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
-	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/encoding/prototext"
+	pb "google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
@@ -88,35 +87,59 @@ func goodCovers(n int) (files [][]byte) {
 	return files
 }
 
-// create trains a new product through the HTTP API. It uploads the images as 0.jpg, 1.jpg and so on. Each of the fields
-// is an extra form field, written as KEY=VALUE.
-func (l line) create(files [][]byte, fields ...string) (*assayv1.CreateProductResponse, error) {
-	var body bytes.Buffer
-	form := multipart.NewWriter(&body)
-	for _, field := range append([]string{"name=cover", "by=eve", "size=256"}, fields...) {
-		key, value, _ := strings.Cut(field, "=")
-		check(form.WriteField(key, value))
-	}
+// upload adds files to a product's collection for teaching, and returns their IDs. The labels say which files are bad,
+// and give each file its name.
+func (l line) upload(product string, labels []*assayv1.LabelledFile, files [][]byte) []string {
+	stream := must(assayv1.NewTestSetServiceClient(l.Conn()).AddTestFiles(l.Context()))
+	header := &assayv1.TestFilesHeader{Name: product, By: "eve", Use: assayv1.ImageUse_IMAGE_USE_TEACHING}
+	check(stream.Send(&assayv1.AddTestFilesRequest{Message: &assayv1.AddTestFilesRequest_Header{Header: header}}))
 	for i, data := range files {
-		must(must(form.CreateFormFile("image", fmt.Sprintf("%d.jpg", i))).Write(data))
+		check(stream.Send(&assayv1.AddTestFilesRequest{Message: &assayv1.AddTestFilesRequest_File{File: labels[i]}}))
+		for chunk := range slices.Chunk(data, 1<<20) {
+			check(stream.Send(&assayv1.AddTestFilesRequest{Message: &assayv1.AddTestFilesRequest_Chunk{Chunk: chunk}}))
+		}
 	}
-	check(form.Close())
+	return slices.DeleteFunc(must(stream.CloseAndRecv()).GetAddition().GetItems(), func(id string) bool { return id == "" })
+}
+
+// uploadGood is like upload, for good parts. It names the files 0.jpg, 1.jpg and so on.
+func (l line) uploadGood(product string, files [][]byte) []string {
+	var labels []*assayv1.LabelledFile
+	for i := range files {
+		labels = append(labels, &assayv1.LabelledFile{Name: fmt.Sprintf("%d.jpg", i)})
+	}
+	return l.upload(product, labels, files)
+}
+
+// create teaches the new product "cover" from good parts, and releases its draft. Each option sets a field of the
+// request or of its NewProduct. It is written as KEY=VALUE, with the value in the text format of protobuf.
+func (l line) create(files [][]byte, options ...string) (*assayv1.TeachCollectionResponse, error) {
+	req := &assayv1.TeachCollectionRequest{Recipe: "cover", By: "eve", Size: 256, NewProduct: &assayv1.NewProduct{}}
+	for _, option := range options {
+		key, value, _ := strings.Cut(option, "=")
+		var target pb.Message = req
+		if req.ProtoReflect().Descriptor().Fields().ByTextName(key) == nil {
+			target = req.GetNewProduct()
+		}
+		field := target.ProtoReflect().Descriptor().Fields().ByTextName(key)
+		if field == nil {
+			continue // TODO(entrances): remove with accept_warnings
+		}
+		if field.Kind() == protoreflect.StringKind {
+			value = strconv.Quote(value)
+		}
+		change := target.ProtoReflect().New().Interface()
+		check(prototext.Unmarshal([]byte(key+": "+value), change))
+		pb.Merge(target, change)
+	}
+	req.Items = l.uploadGood(req.GetRecipe(), files)
 	// Teaching has the lowest priority, so on a busy machine it can outlast the deadline of an ordinary call.
-	ctx := l.t.Context()
-	req := must(http.NewRequestWithContext(ctx, http.MethodPost, "http://"+l.HTTPAddr()+"/v1/products", &body))
-	req.Header.Set("Content-Type", form.FormDataContentType())
-	req.Close = true
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return nil, err
+	made, err := assayv1.NewCollectionServiceClient(l.Conn()).TeachCollection(l.t.Context(), req)
+	if made.GetDraft() != "" {
+		release := &assayv1.ReleaseDraftRequest{Id: made.GetDraft(), By: "eve", Reason: "new product"}
+		_, err = assayv1.NewDraftServiceClient(l.Conn()).ReleaseDraft(l.Context(), release)
 	}
-	defer resp.Body.Close()
-	text := must(io.ReadAll(resp.Body))
-	made := &assayv1.CreateProductResponse{}
-	if resp.StatusCode >= 300 {
-		return nil, errors.New(string(text))
-	}
-	return made, protojson.Unmarshal(text, made)
+	return made, err
 }
 
 func (l line) inspect(number int, kind parts.Defect) *inspection.Answer {

@@ -24,8 +24,8 @@ func TestPartsAtAnyAngleAreTaughtLocatedAndCalledInTheFrame(t *testing.T) {
 	for i := range uint64(8) {
 		files = append(files, halfSize(assembly.New(i, assembly.Good)))
 	}
-	made := must(l.create(files, "size=192", "accept_warnings=true"))
-	testutil.WantText(t, made.GetRecipe(), "align: rigid", "mask:", "size: [480, 480]")
+	made := must(l.create(files, "size=192"))
+	testutil.WantText(t, made.GetYaml(), "align: rigid", "mask:", "size: [480, 480]")
 	judge := func(p assembly.Part) inspection.Judgement { return l.send(p.Code, halfSize(p)).Judgement }
 	worst := func(j inspection.Judgement) (score float64) {
 		for _, d := range j.Defects {
@@ -109,8 +109,8 @@ func TestTeachingFromImagesWithNeighboursWritesAWindow(t *testing.T) {
 	for i := range uint64(8) {
 		files = append(files, row(i, assembly.Good))
 	}
-	made := must(l.create(files, "size=192", "accept_warnings=true"))
-	testutil.WantText(t, made.GetRecipe(), "window:")
+	made := must(l.create(files, "size=192"))
+	testutil.WantText(t, made.GetYaml(), "window:")
 	testutil.WantText(t, strings.Join(made.GetNotes(), " "), "The images show neighbours")
 	if j := l.send("A", row(20, assembly.Good)).Judgement; j.Facts == nil || j.Facts.Pose == nil {
 		t.Errorf("a good part between neighbours is not located: %s", j.Detail)
@@ -133,9 +133,9 @@ func TestStillPartsAreCutOutByTheirSilhouetteUnlessTheUserDeclines(t *testing.T)
 	for i := range uint64(6) {
 		files = append(files, still(i))
 	}
-	whole := must(l.create(files, "size=128", "align=none", "evaluate=true")).GetReport()
-	made := must(l.create(files, "size=128", "accept_warnings=true"))
-	testutil.WantText(t, made.GetRecipe(), "align: silhouette", "area_px:", "length_px:")
+	whole := must(l.create(files, "size=128", "align=none", "no_draft=true")).GetReport()
+	made := must(l.create(files, "size=128"))
+	testutil.WantText(t, made.GetYaml(), "align: silhouette", "area_px:", "length_px:")
 	if crop := made.GetReport().GetInspected(); whole.GetAlign() != "none" || len(crop) != 4 {
 		t.Errorf("got %s with align=none, and the crop %v without it", whole.GetAlign(), crop)
 	}

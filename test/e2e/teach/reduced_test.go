@@ -72,7 +72,7 @@ func TestEveryPassedPartCanBeJudgedAgainAtAnyNode(t *testing.T) {
 	a := member("a")
 	// The model is taught from colour files, but the frames below are grey.
 	recipe := strings.NewReplacer("review_at: 0.5", "review_at: 0.9", "spot_check:", "#").
-		Replace(must(a.create(goodCovers(8), "ignore_colour=true")).GetRecipe())
+		Replace(must(a.create(goodCovers(8), "ignore_colour=true")).GetYaml())
 	check(a.apply(recipe))
 	b := member("b", a.ClusterAddr())
 	b.WaitReady()

@@ -227,7 +227,7 @@ func TestTemporaryFilesCostNoImage(t *testing.T) {
 	_, moreCoversDir := largeCovers(t, 8)
 	backbone := map[string][]byte{teach.BackboneFile: taughttest.Backbone(t)}
 
-	n.upload("/v1/products", 40, "image", covers, "name=cover", "size=128", "grade=standard")
+	n.run("assay teach", 40, n.assay("teach", "--name=cover", "--size=128", "--grade=standard", "--release", coversDir))
 	n.upload("/v1/testsets/cover/files", 30, "good", testCovers)
 	n.run("assay testsets add", 0, n.assay("testsets", "add", "cover", coversDir))
 	product := n.download("/v1/recipes/cover/archive?test_set=true")
@@ -264,7 +264,7 @@ func TestTemporaryFilesCostNoImage(t *testing.T) {
 
 	_, stderr, _ := testutil.Run(t, n.assayd("backup", n.disk.Dir+"/backup"))
 	testutil.WantText(t, stderr, "would displace images", "another disk")
-	for _, path := range []string{"/v1/products", "/v1/testsets/cover/files", "/v1/models/yolo/import"} {
+	for _, path := range []string{"/v1/drafts", "/v1/testsets/cover/files", "/v1/models/yolo/import"} {
 		neverSent, out := io.Pipe()
 		req := n.request(http.MethodPost, path, neverSent)
 		req.ContentLength = 2 * reserve

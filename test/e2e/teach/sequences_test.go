@@ -102,7 +102,7 @@ func newEngineer(t *testing.T, render renderer, align string) *engineer {
 		files = append(files, render(i, false))
 		e.files[fmt.Sprint(i, ".jpg")] = files[i]
 	}
-	must(e.create(files, "size=128", "accept_warnings=true", "align="+align))
+	must(e.create(files, "size=128", "align="+align))
 	return e
 }
 

@@ -21,6 +21,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
+const teachCover = "/v1/collections/cover/teach"
+
 // formFile is a file to upload in a multipart form.
 type formFile struct {
 	field, name string
@@ -79,20 +81,21 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 	unsaved := &assayv1.TryImageRequest{Edited: edited}
 	wantError(t, l.postForm("/v1/try", unsaved, nil, template, part(9, assembly.Good)), "cover has no active version")
 
-	files := []formFile{template, part(6, assembly.Absent)}
+	files := [][]byte{part(6, assembly.Absent).data}
 	for i := range uint64(6) {
-		files = append(files, part(i, assembly.Good))
+		files = append(files, part(i, assembly.Good).data)
 	}
+	labels := []*assayv1.LabelledFile{{Name: "0"}, {Name: "1", Serial: "twice"}, {Name: "2", Serial: "twice"}}
+	for i := range 4 {
+		labels = append(labels, &assayv1.LabelledFile{Name: fmt.Sprint(3 + i)})
+	}
+	items := l.upload("cover", labels, files)
 	foreign := &assayv1.EditedRecipe{Yaml: strings.Replace(housingRecipe, "model: cover", "model: pcb-pair", 1)}
-	err := l.postForm("/v1/recipes/teach", &assayv1.TeachToolRequest{Edited: foreign, Tool: "screws", By: "a"}, nil,
-		files...)
+	err := l.postForm(teachCover, &assayv1.TeachCollectionRequest{Edited: foreign, Tool: "screws", By: "a"}, nil, template)
 	wantError(t, err, "was not made by teaching")
-	taught := &assayv1.TeachToolResponse{}
-	check(
-		l.postForm("/v1/recipes/teach", &assayv1.TeachToolRequest{Edited: edited, Tool: "screws", By: "a"}, taught,
-			files...),
-	)
-	if crops := taught.GetCrops(); len(crops) != 14 || crops[0].Learned ||
+	taught := &assayv1.TeachCollectionResponse{}
+	check(l.postForm(teachCover, &assayv1.TeachCollectionRequest{Edited: edited, NoDraft: true, By: "a"}, taught, template))
+	if crops := taught.GetImages(); len(crops) != 14 || crops[0].Learned ||
 		!strings.Contains(crops[0].Detail, "located") {
 		t.Fatalf("got %v, want two crops of each image, and those of the empty belt left out", crops)
 	}
@@ -141,16 +144,17 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 	}
 
 	// Train again with a recipe that has no tools or regions. The model must then learn from the whole part.
-	plain := &assayv1.TeachToolRequest{By: "a", Size: 128, Edited: &assayv1.EditedRecipe{
+	plain := &assayv1.TeachCollectionRequest{By: "a", Size: 128, Items: items[:4], Edited: &assayv1.EditedRecipe{
 		Yaml: housingRecipe[:strings.Index(housingRecipe, "regions:")] +
 			"model: cover\nclasses: {\"*\": {review_at: 0.5}}\nbudget: 2s\n",
 	}}
-	check(l.postForm("/v1/recipes/teach", plain, taught, files[:5]...))
-	if taught.GetModel().GetVersion() != "2" || len(taught.GetCrops()) != 4 {
+	check(l.postForm(teachCover, plain, taught, template))
+	testutil.WantText(t, strings.Join(taught.GetNotes(), " "), "was not given this time: 4, 5, 6")
+	if taught.GetModel().GetVersion() != "2" || len(taught.GetImages()) != 4 {
 		t.Errorf("got %v, want version 2, and one crop of each image", taught)
 	}
 
-	l.teachScrewsWithBadParts(files)
+	l.teachScrewsWithBadParts(template)
 
 	url := fmt.Sprintf("http://%s/v1/templates/%x", l.HTTPAddr(), sha256.Sum256(template.data))
 	resp, failure := http.DefaultClient.Do(must(http.NewRequestWithContext(l.Context(), http.MethodGet, url, nil)))
@@ -162,29 +166,24 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 }
 
 // teachScrewsWithBadParts tests training with two extra images of rotated parts that lack the screw "screw-r1c2". The
-// given files must be a template, an image of the empty belt, and six good parts.
-func (l line) teachScrewsWithBadParts(files []formFile) {
+// collection must have an image of the empty belt, and six images of five good parts.
+func (l line) teachScrewsWithBadParts(template formFile) {
 	bad := assembly.New(20, assembly.MissingScrew)
-	files = append(slices.Clone(files),
-		formFile{"image", "marked", halfSize(bad)},
-		formFile{"image", "unmarked", halfSize(assembly.New(21, assembly.MissingScrew))})
-	req := &assayv1.TeachToolRequest{
-		Edited: &assayv1.EditedRecipe{Yaml: housingRecipe},
-		Tool:   "screws",
-		By:     "a",
-		Size:   128,
-		DryRun: true,
-		Labels: []*assayv1.SampleLabel{
-			{Image: 7, Defective: true},
-			{Image: 8, Defective: true},
-			{Image: 1, Serial: "twice"},
-			{Image: 2, Serial: "twice"},
-		},
+	items := l.upload("cover",
+		[]*assayv1.LabelledFile{{Name: "marked", Defective: true}, {Name: "unmarked", Defective: true}},
+		[][]byte{halfSize(bad), halfSize(assembly.New(21, assembly.MissingScrew))})
+	req := &assayv1.TeachCollectionRequest{
+		Edited:  &assayv1.EditedRecipe{Yaml: housingRecipe},
+		Tool:    "screws",
+		By:      "a",
+		Size:    128,
+		DryRun:  true,
+		NoDraft: true,
 	}
-	resp := &assayv1.TeachToolResponse{}
-	check(l.postForm("/v1/recipes/teach", req, resp, files...))
-	seated := resp.GetCrops()[14]
-	missing := resp.GetCrops()[15]
+	resp := &assayv1.TeachCollectionResponse{}
+	check(l.postForm(teachCover, req, resp, template))
+	seated := resp.GetImages()[14]
+	missing := resp.GetImages()[15]
 	bad.Scale = 0.5
 	hole := bad.ToImage(inspection.Point{X: 748, Y: 312})
 	if resp.GetModel() != nil || missing.GetScore() <= seated.GetScore() ||
@@ -195,11 +194,15 @@ func (l line) teachScrewsWithBadParts(files []formFile) {
 	req.DryRun = false
 	req.Job = "with boxes"
 	const reach = 300 // Extend the marked box by this many pixels, so that it also covers the intact screw-r1c1.
-	req.Labels[0].Boxes = []*assayv1.Box{
-		{X1: hole.X - reach, Y1: hole.Y - reach, X2: hole.X + reach, Y2: hole.Y + reach},
-	}
-	check(l.postForm("/v1/recipes/teach", req, resp, files...))
-	for _, crop := range resp.GetCrops()[14:] {
+	must(assayv1.NewTestSetServiceClient(l.Conn()).UpdateTestItems(l.Context(), &assayv1.UpdateTestItemsRequest{
+		Name:     "cover",
+		Items:    items[:1],
+		SetBoxes: true,
+		Boxes:    []*assayv1.Box{{X1: hole.X - reach, Y1: hole.Y - reach, X2: hole.X + reach, Y2: hole.Y + reach}},
+		By:       "a",
+	}))
+	check(l.postForm(teachCover, req, resp, template))
+	for _, crop := range resp.GetImages()[14:] {
 		if crop.GetLearned() != (crop.GetName() == "marked/screw-r1c2") || crop.GetMisjudged() {
 			l.t.Errorf("got %v, want only the marked region of the bad parts learned, and found", crop)
 		}
@@ -209,11 +212,9 @@ func (l line) teachScrewsWithBadParts(files []formFile) {
 	}
 
 	taught := resp.GetModel().GetVersion()
-	req.AddToTestSet = true
-	check(l.postForm("/v1/recipes/teach", req, resp, files...))
-	sets := assayv1.NewTestSetServiceClient(l.Conn())
-	set := must(sets.GetTestSet(l.Context(), &assayv1.GetTestSetRequest{Name: "cover"}))
-	if resp.GetModel().GetVersion() != taught || len(set.GetItems()) != 7 {
-		l.t.Errorf("got %v and %v, want version %s again, and the 7 learned images", resp.GetModel(), set, taught)
+	req.NoDraft = false
+	check(l.postForm(teachCover, req, resp, template))
+	if resp.GetModel().GetVersion() != taught || resp.GetDraft() == "" {
+		l.t.Errorf("got %v and the draft %q, want a draft of version %s", resp.GetModel(), resp.GetDraft(), taught)
 	}
 }

@@ -127,10 +127,6 @@ document:
         properties:
           file: { items: { format: binary } }
       UploadModelForm: *modelForm
-      CreateProductForm:
-        required: [name]
-        properties:
-          image: { items: { format: binary } }
 
 # The sections of the reference, in order. Each has the calls of some services, and of its namesake in routes.proto.
 tags:
@@ -455,19 +451,6 @@ operations:
   removeModel:
     responses:
       "409": { description: "The version is active, named by a recipe, judging, or was not pushed.", content: *error }
-  createProduct:
-    requestBody:
-      content:
-        application/json: null
-        multipart/form-data: { schema: { $ref: "#/components/schemas/CreateProductForm" } }
-    responses:
-      "200": { description: The outcome of a dry run or an evaluation. }
-      "201":
-        description: The product was created.
-        content:
-          application/json: { schema: { $ref: "#/components/schemas/CreateProductResponse" } }
-      "409": { description: "The name is in use, a warning was not accepted, or this node cannot teach.", content: *error }
-      "422": *undecodable
   checkRecipe:
     requestBody:
       content:
@@ -514,13 +497,20 @@ operations:
       content:
         application/json: null
         multipart/form-data: { schema: { $ref: "#/components/schemas/FindPartForm" } }
-  teachTool:
+  teachCollection:
     requestBody:
       content:
-        application/json: null
-        multipart/form-data: { schema: { $ref: "#/components/schemas/TeachToolForm" } }
+        multipart/form-data:
+          schema:
+            type: object
+            properties:
+              request: { $ref: "#/components/schemas/TeachCollectionRequest" }
+              template:
+                description: New templates of the edited recipe, as files named KEY.png or KEY.jpg.
+                type: array
+                items: { type: string, format: binary }
     responses:
-      "409": { description: "The model was not taught, or another recipe uses it.", content: *error }
+      "409": { description: "The name is in use, or the model cannot be taught.", content: *error }
   getTemplate:
     responses:
       "200": { content: *original }
@@ -622,7 +612,6 @@ neverNull:
   CollectionSummary: [recipe, model]
   GetCollectionResponse: [summary]
   TestCollectionResponse: [summary]
-  TeachCollectionResponse: [taught]
   Release: [time]
   CancelReplayResponse: [replay]
   GetReplayResponse: [replay]

@@ -6,7 +6,7 @@ import (
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 )
 
-func TestAGoodTrayJoinsTheTestSetOnlyWithAllItsCrops(t *testing.T) {
+func TestAGoodTrayIsLearnedOnlyWithAllItsCrops(t *testing.T) {
 	crops := []worker.ScreenedImage{
 		{Image: 0, Learned: true},
 		{Image: 0, Learned: true},
@@ -17,7 +17,7 @@ func TestAGoodTrayJoinsTheTestSetOnlyWithAllItsCrops(t *testing.T) {
 		{Image: 3, Defective: true},
 	}
 	for index, want := range []bool{true, false, true, false, false} {
-		if got := joinsTestSet(crops, index); got != want {
+		if got := isLearned(crops, index); got != want {
 			t.Errorf("image %d: got %t, want %t", index, got, want)
 		}
 	}

@@ -1,0 +1,274 @@
+package collection
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"image"
+	"net/http"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/plant/draft"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/learn"
+	"github.com/assay-vision/assay/internal/teach/trial"
+	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+type (
+	teachRequest  = assayv1.TeachCollectionRequest
+	teachResponse = assayv1.TeachCollectionResponse
+)
+
+func (s handlers) TeachCollection(ctx context.Context, r *teachRequest) (*teachResponse, error) {
+	return s.teach(ctx, r, api.FormFiles{})
+}
+
+// handleTeach is TeachCollection over HTTP, where the templates of an edited recipe may come as the files of a form.
+func (s handlers) handleTeach(h *http.Request, r *teachRequest, files api.FormFiles) (*teachResponse, error) {
+	r.Recipe = h.PathValue("recipe")
+	return s.teach(h.Context(), r, files)
+}
+
+func (s handlers) teach(ctx context.Context, r *teachRequest, files api.FormFiles) (*teachResponse, error) {
+	req := learn.NewProduct{
+		Grade:        r.GetGrade(),
+		Size:         int(r.GetSize()),
+		CycleTime:    r.GetCycleTime().AsDuration(),
+		IgnoreColour: r.IgnoreColour,
+		Only:         r.GetItems(),
+		DryRun:       r.GetDryRun(),
+		Job:          r.GetJob(),
+		By:           api.AuthorName(ctx, r.GetBy()),
+		Peer:         inspection.ActorOf(ctx).From,
+	}
+	if err := api.ValidateAuthor(req.By, ""); err != nil {
+		return nil, err
+	}
+	return api.AbortOnDrain(req.Context(ctx), s.Drain, func(ctx context.Context) (*teachResponse, error) {
+		switch {
+		case r.GetNewProduct() != nil && (r.GetEdited() != nil || r.GetDraft()+r.GetTool() != ""):
+			return nil, fmt.Errorf("%w: a new product has no recipe yet: leave out draft, edited and tool",
+				inspection.ErrInvalid)
+		case r.GetEdited() != nil && (r.GetDraft() != "" || r.WholeCrop != nil):
+			return nil, fmt.Errorf("%w: an edited recipe is taught as it is written: leave out draft and whole_crop",
+				inspection.ErrInvalid)
+		case r.GetNewProduct() != nil:
+			return s.deps.teachNewProduct(ctx, r, req)
+		case r.GetEdited() != nil:
+			return s.deps.teachEdited(ctx, r, req, files)
+		}
+		return s.deps.teachVersion(ctx, r, req)
+	})
+}
+
+func wantsDraft(r *teachRequest) bool { return !r.GetDryRun() && !r.GetNoDraft() }
+
+func (d Deps) teachNewProduct(ctx context.Context, r *teachRequest, req learn.NewProduct) (*teachResponse, error) {
+	req.Name = r.GetRecipe()
+	req.ReviewShare = r.GetReviewShare()
+	req.Align.WholeCrop = r.GetWholeCrop()
+	if err := setAreas(&req, r.GetNewProduct()); err != nil {
+		return nil, err
+	}
+	made, err := d.Learner.Teach(ctx, nil, req)
+	if err != nil || !wantsDraft(r) {
+		return learn.FromTaughtProduct(made), err
+	}
+	if made.Hidden > 0 && !r.GetNewProduct().GetAcceptHidden() {
+		return nil, fmt.Errorf("%w: the regions to ignore hide %.0f %% of what the images show, and no defect is found "+
+			"there: mark only what differs from part to part, or set accept_hidden", inspection.ErrRefused, 100*made.Hidden)
+	}
+	return d.saveDraft(ctx, draft.Request{By: req.By}, made)
+}
+
+// setAreas copies the choices about what a new product's model sees. The error wraps inspection.ErrInvalid.
+func setAreas(req *learn.NewProduct, m *assayv1.NewProduct) error {
+	const minBoxSide, maxCoordinate = 16, 100_000
+	req.Align.Choice = cmp.Or(teach.AlignChoice(m.GetAlign()), teach.AlignAuto)
+	req.Align.AnyAngle = m.GetAnyAngle()
+	req.Ignore = proto.MapSlice(m.GetIgnore(), proto.ToBox)
+	for _, p := range m.GetOutline() {
+		req.Outline = append(req.Outline, inspection.Point{X: p.GetX(), Y: p.GetY()})
+	}
+	isOutside := func(p inspection.Point) bool { return !(min(p.X, p.Y) >= 0 && max(p.X, p.Y) <= maxCoordinate) }
+	isInvalid := func(b inspection.Box) bool {
+		return min(b.W(), b.H()) < 1 || slices.ContainsFunc(b.Polygon(), isOutside)
+	}
+	if slices.ContainsFunc(req.Ignore, isInvalid) || slices.ContainsFunc(req.Outline, isOutside) {
+		return fmt.Errorf("%w: ignore or outline has an area that is empty or outside the image: "+
+			"give pixels of the image, with x1 < x2 and y1 < y2", inspection.ErrInvalid)
+	}
+	if b := proto.ToBox(m.GetBox()); m.GetBox() != nil {
+		if isInvalid(b) || min(b.W(), b.H()) < minBoxSide {
+			return fmt.Errorf("%w: the box is too small or outside the image: give it sides of at least %d px",
+				inspection.ErrInvalid, minBoxSide)
+		}
+		req.Align.Box = image.Rect(int(b.X1), int(b.Y1), int(b.X2), int(b.Y2))
+	}
+	if err := req.Align.Choice.Validate(); err != nil {
+		return fmt.Errorf("%w: align %.40q: %w", inspection.ErrInvalid, m.GetAlign(), err)
+	}
+	return nil
+}
+
+func (d Deps) teachEdited(
+	ctx context.Context,
+	r *teachRequest,
+	req learn.NewProduct,
+	files api.FormFiles,
+) (*teachResponse, error) {
+	edited, err := trial.EditedDraft(files, r.GetEdited())
+	if err != nil {
+		return nil, err
+	}
+	made, err := d.teachTool(ctx, r, req, edited)
+	if err != nil || !wantsDraft(r) {
+		return learn.FromTaughtProduct(made), err
+	}
+	edited.By = req.By
+	return d.saveDraft(ctx, edited, made)
+}
+
+// teachVersion teaches a model of the active version or of a saved draft again.
+func (d Deps) teachVersion(ctx context.Context, r *teachRequest, req learn.NewProduct) (*teachResponse, error) {
+	v, err := d.version(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	tool, err := d.toolToTeach(v.ResolvedRecipe, r.GetTool())
+	if err != nil {
+		return nil, err
+	}
+	edited := v
+	var notes []string
+	if edited.Source.Body, notes, err = d.offerPainting(ctx, v, tool, r.WholeCrop); err != nil {
+		return nil, err
+	}
+	made, err := d.teachTool(ctx, r, req, asEdited(edited))
+	made.Notes = slices.Concat(made.Notes, notes)
+	resp := learn.FromTaughtProduct(made)
+	if err != nil || !wantsDraft(r) {
+		return resp, err
+	}
+	saved, err := d.Catalog.Amend(ctx, v, draft.Amendment{
+		YAML:   made.Recipe.YAML,
+		Model:  made.Model,
+		By:     req.By,
+		Reason: "taught again from the collection",
+	})
+	resp.Draft = saved.ID
+	return resp, err
+}
+
+// teachTool teaches one model of the recipe in `edited`. The result has that recipe as the new version needs it.
+func (d Deps) teachTool(
+	ctx context.Context,
+	r *teachRequest,
+	req learn.NewProduct,
+	edited draft.Request,
+) (made learn.TaughtProduct, err error) {
+	change := &edited.Recipes[0]
+	if share := r.GetReviewShare(); share != 0 {
+		if change.YAML, err = recipe.SetReviewShare(change.YAML, share); err != nil {
+			return made, fmt.Errorf("%w: review_share %g cannot be written into the recipe (%s): give 0 to 0.5",
+				inspection.ErrInvalid, share, err.Error())
+		}
+	}
+	resolved, missing, err := d.Catalog.Unsaved(ctx, edited)
+	if err != nil {
+		return made, err
+	}
+	if resolved.Recipe.Name != r.GetRecipe() {
+		return made, fmt.Errorf("%w: the edited recipe is named %s, and the collection %.80q: give both one name",
+			inspection.ErrInvalid, resolved.Recipe.Name, r.GetRecipe())
+	}
+	tool, err := d.toolToTeach(resolved, r.GetTool())
+	if err != nil {
+		return made, err
+	}
+	req.Name = resolved.Recipe.Tool(tool).Model.Name
+	// The version that is replaced may be that of a draft, and not the active one.
+	ref := resolved.Recipe.ModelOf(tool, resolved.Model)
+	if m, err := d.Models.Get(req.Name, ref.Version); err == nil && req.IgnoreColour == nil {
+		req.IgnoreColour = new(m.Manifest.Training.Colour == models.ColourIgnored)
+	}
+	if made, err = d.Learner.Teach(ctx, resolved.Recipe, req); err != nil {
+		return made, err
+	}
+	made.Recipe = *change
+	if slices.Contains(missing, req.Name) {
+		return made, fitToFirstVersion(&made, resolved.Recipe)
+	}
+	for _, c := range made.Changes {
+		if made.Recipe.YAML, err = recipe.ChangeRule(made.Recipe.YAML, c); err != nil {
+			return made, fmt.Errorf(`%w: recipe %s: %s: give it the one rule "*": {review_at: 0.5}, and teach again`,
+				inspection.ErrRefused, c.Recipe, err.Error())
+		}
+	}
+	return made, nil
+}
+
+// fitToFirstVersion adapts recipe r to a model that had no version yet. The thresholds stay, because they were not
+// chosen on an earlier version's scale. The budget is raised if necessary, because nobody could know the model's speed.
+func fitToFirstVersion(made *learn.TaughtProduct, r *inspection.Recipe) (err error) {
+	made.Changes = nil
+	made.RejectNotes = nil
+	if made.Report == nil || r.Budget >= min(2*made.Report.Choice.PartTime, made.Report.Choice.Budget) {
+		return nil
+	}
+	budget := made.Report.Choice.Budget
+	made.Notes = append(made.Notes, fmt.Sprintf("The budget is now %s, because the model needs that time.", budget))
+	made.Recipe.YAML, err = recipe.SetBudget(made.Recipe.YAML, budget)
+	return err
+}
+
+// toolToTeach returns the named tool, or else a tool of the recipe's only model that is taught or still missing.
+func (d Deps) toolToTeach(v draft.ResolvedRecipe, named string) (string, error) {
+	r := v.Recipe
+	tools := slices.DeleteFunc(r.ModelTools(), func(tool string) bool {
+		if named != "" || len(r.Tools) == 0 { // Teaching explains why it refuses an imported model.
+			return tool != named
+		}
+		m, err := d.Models.Get(r.Tool(tool).Model.Name, r.ModelOf(tool, v.Model).Version)
+		return err == nil && len(m.TrainingImages()) == 0
+	})
+	switch {
+	case len(tools) == 0 && named == "":
+		return "", fmt.Errorf("%w: recipe %s has no taught model: add a check for surface defects first",
+			inspection.ErrRefused, r.Name)
+	case len(tools) == 0 || r.Tool(tools[0]).Model.Version != "":
+		return "", fmt.Errorf("%w: the recipe has no tool %.80q with a model that may change: "+
+			"name one whose model has no @VERSION", inspection.ErrInvalid, named)
+	case slices.ContainsFunc(tools, func(tool string) bool { return r.Tool(tool).Model != r.Tool(tools[0]).Model }):
+		return "", fmt.Errorf("%w: recipe %s has several taught models: name one of the tools %q",
+			inspection.ErrInvalid, r.Name, tools)
+	}
+	return tools[0], nil
+}
+
+// saveDraft saves a draft with the recipe and the model version that teaching has made, and with the other model
+// versions of req.
+func (d Deps) saveDraft(ctx context.Context, req draft.Request, made learn.TaughtProduct) (*teachResponse, error) {
+	isReplaced := func(m inspection.ModelSelector) bool { return m.Name == made.Model.Name }
+	version := inspection.ModelSelector{Name: made.Model.Name, Version: made.Model.Version}
+	req.Models = append(slices.DeleteFunc(req.Models, isReplaced), version)
+	req.Recipes = []inspection.RecipeChange{made.Recipe}
+	req.Reason = fmt.Sprintf("taught from %d images", len(made.Items))
+	if r := made.Report; r.BadParts > 0 {
+		req.Reason += fmt.Sprintf("; found %d of %d bad parts, so up to %s could be missed",
+			r.Found, r.BadParts, teach.UpperLimit(r.BadParts-r.Found, r.BadParts))
+	}
+	if made.Hidden > 0 {
+		req.Reason += fmt.Sprintf("; accepted that regions hide %.0f %% of them", 100*made.Hidden)
+	}
+	saved, err := d.Catalog.SaveDraft(ctx, req)
+	resp := learn.FromTaughtProduct(made)
+	resp.Draft = saved.ID
+	return resp, err
+}
