@@ -5691,6 +5691,105 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Rollback settings
+  /v1/recipes/{recipe}/scores:
+    get:
+      tags:
+        - Recipes
+      description: Returns the scores of recent parts, and suggests thresholds based on them. Returns NOT_FOUND for an unknown recipe or class, and UNAVAILABLE if the recipe's model is not ready.
+      operationId: getScores
+      parameters:
+        - name: recipe
+          in: path
+          required: true
+          schema:
+            type: string
+        - name: class
+          in: query
+          description: The defect class to report, as named in the recipe. Empty means every class that the recipe does not ignore.
+          schema:
+            type: string
+        - name: last
+          in: query
+          description: How many of the newest parts to read, 1 to 10000; 0 means 1000.
+          schema:
+            type: integer
+            format: int32
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/GetScoresResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get scores
+  /v1/recipes/{recipe}/thresholds:
+    post:
+      tags:
+        - Recipes
+      description: Saves new thresholds as a new revision of the recipe. Returns ABORTED if the recipe or its model has changed since the caller loaded the scores.
+      operationId: saveThresholds
+      parameters:
+        - name: recipe
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/SaveThresholdsRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/SaveThresholdsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: A confirmed defect would pass, or the YAML cannot be edited.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "412":
+          description: The recipe or its model has changed.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Save thresholds
   /v1/recipes:
     get:
       tags:
@@ -5975,105 +6074,6 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Retire recipe
-  /v1/recipes/{recipe}/scores:
-    get:
-      tags:
-        - Recipes
-      description: Returns the scores of recent parts, and suggests thresholds based on them. Returns NOT_FOUND for an unknown recipe or class, and UNAVAILABLE if the recipe's model is not ready.
-      operationId: getScores
-      parameters:
-        - name: recipe
-          in: path
-          required: true
-          schema:
-            type: string
-        - name: class
-          in: query
-          description: The defect class to report, as named in the recipe. Empty means every class that the recipe does not ignore.
-          schema:
-            type: string
-        - name: last
-          in: query
-          description: How many of the newest parts to read, 1 to 10000; 0 means 1000.
-          schema:
-            type: integer
-            format: int32
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/GetScoresResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-      summary: Get scores
-  /v1/recipes/{recipe}/thresholds:
-    post:
-      tags:
-        - Recipes
-      description: Saves new thresholds as a new revision of the recipe. Returns ABORTED if the recipe or its model has changed since the caller loaded the scores.
-      operationId: saveThresholds
-      parameters:
-        - name: recipe
-          in: path
-          required: true
-          schema:
-            type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/SaveThresholdsRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/SaveThresholdsResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: A confirmed defect would pass, or the YAML cannot be edited.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "412":
-          description: The recipe or its model has changed.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Save thresholds
   /v1/recipes/{name}/archive:
     get:
       tags:
@@ -6879,48 +6879,6 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Find part
-  /v1/recipes/teach:
-    post:
-      tags:
-        - Trials
-      description: Trains the model for one of a recipe's tools, from 3 to 200 images of good and bad parts. The new model version is stored, but not activated.
-      operationId: teachTool
-      requestBody:
-        content:
-          multipart/form-data:
-            schema:
-              $ref: '#/components/schemas/TeachToolForm'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/TeachToolResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: The model was not taught, or another recipe uses it.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Teach tool
   /v1/templates/{sha256}:
     get:
       tags:
@@ -7917,41 +7875,6 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Add test files
-  /v1/recipes/{name}/archive/preview:
-    get:
-      tags:
-        - Products
-      description: Says whether a product's images would fit into its file.
-      operationId: previewProductExport
-      parameters:
-        - name: name
-          in: path
-          description: The recipe's name.
-          required: true
-          schema:
-            type: string
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/PreviewProductExportResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-      summary: Preview product export
   /v1/products:
     get:
       tags:
@@ -7986,59 +7909,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List products
-    post:
-      tags:
-        - Products
-      description: Teaches a model from 3 to 200 images of good and bad parts, and adds its recipe. The form may have up to 1 GiB.
-      operationId: createProduct
-      requestBody:
-        content:
-          multipart/form-data:
-            schema:
-              $ref: '#/components/schemas/CreateProductForm'
-        required: true
-      responses:
-        "200":
-          description: The outcome of a dry run or an evaluation.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/CreateProductResponse'
-        "201":
-          description: The product was created.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/CreateProductResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: The name is in use, a warning was not accepted, or this node cannot teach.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "422":
-          description: The image cannot be decoded.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Create product
   /v1/products/{name}/learn:
     post:
       tags:
@@ -8250,49 +8120,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Find taught image
-  /v1/sample/{kind}/{number}:
-    get:
-      tags:
-        - Products
-      description: Returns a synthetic JPEG image of a pump cover, so that you can try Assay without images of your own. Nothing is recorded.
-      operationId: getSample
-      parameters:
-        - name: kind
-          in: path
-          description: good or bad.
-          required: true
-          schema:
-            type: string
-        - name: number
-          in: path
-          description: Selects the image, from 0 to 65535. The same number always gives the same image. For bad parts, successive numbers cycle through four kinds of defect.
-          required: true
-          schema:
-            type: integer
-            format: int32
-      responses:
-        "200":
-          description: OK
-          content:
-            image/jpeg:
-              schema:
-                type: string
-                format: binary
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-      summary: Get sample
   /v1/collections/{recipe}:
     get:
       tags:
@@ -8478,50 +8305,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Try collection image
-  /v1/collections/{recipe}/teach:
-    post:
-      tags:
-        - Products
-      description: Teaches a model again from up to 300 good and 100 bad images that are used for teaching, and saves a draft that would activate the new version. ProductService reports the progress, and can stop the job.
-      operationId: teachCollection
-      parameters:
-        - name: recipe
-          in: path
-          required: true
-          schema:
-            type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/TeachCollectionRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/TeachCollectionResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          $ref: '#/components/responses/Conflict'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Teach collection
   /v1/collections/{recipe}/widen:
     post:
       tags:
@@ -8610,6 +8393,145 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Collect images
+  /v1/recipes/{name}/archive/preview:
+    get:
+      tags:
+        - Products
+      description: Says whether a product's images would fit into its file.
+      operationId: previewProductExport
+      parameters:
+        - name: name
+          in: path
+          description: The recipe's name.
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/PreviewProductExportResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Preview product export
+  /v1/collections/{recipe}/teach:
+    post:
+      tags:
+        - Products
+      description: Teaches a model from the images that a collection has for teaching, and saves a draft that would activate the new version. A JSON body is limited to 4 MiB, so send the larger templates of an edited recipe in a multipart form.
+      operationId: teachCollection
+      parameters:
+        - name: recipe
+          in: path
+          description: The product's name.
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/TeachCollectionRequest'
+          multipart/form-data:
+            schema:
+              type: object
+              properties:
+                request:
+                  $ref: '#/components/schemas/TeachCollectionRequest'
+                template:
+                  description: New templates of the edited recipe, as files named KEY.png or KEY.jpg.
+                  type: array
+                  items:
+                    type: string
+                    format: binary
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/TeachCollectionResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The name is in use, or the model cannot be taught.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Teach collection
+  /v1/sample/{kind}/{number}:
+    get:
+      tags:
+        - Products
+      description: Returns a synthetic JPEG image of a pump cover, so that you can try Assay without images of your own. Nothing is recorded.
+      operationId: getSample
+      parameters:
+        - name: kind
+          in: path
+          description: good or bad.
+          required: true
+          schema:
+            type: string
+        - name: number
+          in: path
+          description: Selects the image, from 0 to 65535. The same number always gives the same image. For bad parts, successive numbers cycle through four kinds of defect.
+          required: true
+          schema:
+            type: integer
+            format: int32
+      responses:
+        "200":
+          description: OK
+          content:
+            image/jpeg:
+              schema:
+                type: string
+                format: binary
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get sample
   /v1/first-admin:
     get:
       tags:
@@ -11501,11 +11423,7 @@ components:
       properties:
         item:
           type: string
-          description: The id of the image in the collection. It is empty for an image that came with the request.
-        image:
-          type: integer
-          description: The index of an image that came with the request. Uploaded files are counted first, and then recorded frames.
-          format: int32
+          description: The id of the image in the collection.
         region:
           type: string
         label:
@@ -11517,7 +11435,6 @@ components:
       description: One region of an image from which a classifier was taught.
       required:
         - item
-        - image
         - region
         - label
         - answer
@@ -12273,131 +12190,6 @@ components:
         - ca
         - plaintext
         - credentialFile
-    CreateProductForm:
-      type: object
-      properties:
-        name:
-          type: string
-          description: The name of the new model and its recipe.
-        image:
-          type: array
-          items:
-            type: string
-            format: binary
-          description: Image files.
-        result:
-          type: array
-          items:
-            type: string
-          description: The ids of recorded results whose images are also used for training.
-        ignore:
-          type: array
-          items:
-            type: string
-          description: 'Regions to ignore: left,top,right,bottom in px of the frame.'
-        grade:
-          type: string
-          description: 'The model type: standard (faster) or fine (more accurate). If neither grade nor size is set, both are chosen automatically.'
-        size:
-          type: integer
-          description: The side of the model's input in px.
-          format: int32
-        line:
-          type: string
-          description: The line and station to which the new recipe is assigned.
-        station:
-          type: string
-        by:
-          type: string
-          description: The requester's name. If the caller has a credential, the credential's name is used instead.
-        dry_run:
-          type: boolean
-          description: Only check the images for problems, and guess where the defects are. This is quick, and always uses the standard model type.
-        accept_warnings:
-          type: boolean
-          description: Teach despite warnings about images, which otherwise cause status 409.
-        accept_hidden:
-          type: boolean
-          description: Teach even if the ignored regions hide more than half of the image, which otherwise causes status 409.
-        ignore_colour:
-          type: boolean
-          description: Do not compare colours, so that the light may change its colour. A part of the wrong colour may then pass.
-        label:
-          type: array
-          items:
-            type: string
-          description: 'The bad parts, each a SampleLabel as JSON: `{"image": 20, "defective": true}`.'
-        cycle_time:
-          type: string
-          description: The time from one part to the next, such as 2.5s. Without it, one second is assumed.
-        review_share:
-          type: number
-          description: 'The share of good parts that the plant is willing to review, up to 0.5. Default: 0.1, or 0.05 from 150 parts on.'
-          format: double
-        evaluate:
-          type: boolean
-          description: Teach and report, but save nothing. To save that model, repeat the request without this field.
-        job:
-          type: string
-          description: An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request gets the first request's answer. Use a new key for different images or settings.
-        outline:
-          type: array
-          items:
-            type: string
-          description: The corners of an outline around the parts, each as x,y in whole px. Nothing outside their convex hull is inspected.
-        align:
-          type: string
-          description: 'How the parts are located and cut out: rigid, silhouette, none for the whole image, or auto. Default: auto.'
-        whole_crop:
-          type: boolean
-          description: Let the model see the whole crop around a silhouette, instead of painting the background over.
-        any_angle:
-          type: boolean
-          description: Accept a located part at any angle, even if all good parts point the same way.
-        box:
-          type: string
-          description: Inspect only this box of each image, as left,top,right,bottom in whole px. It is for parts that cannot be located.
-      description: A multipart form.
-      required:
-        - name
-    CreateProductResponse:
-      type: object
-      properties:
-        model:
-          allOf:
-            - $ref: '#/components/schemas/ModelRef'
-          description: The new model. Absent if the request set dry_run or evaluate, because nothing is saved then.
-          nullable: true
-        recipe:
-          type: string
-          description: The recipe's YAML.
-        images:
-          type: array
-          items:
-            $ref: '#/components/schemas/ScreenedImage'
-          description: The result of checking each training image. Uploaded files come first, followed by recorded frames, each in the request's order.
-        notes:
-          type: array
-          items:
-            type: string
-          description: Remaining steps for the user.
-        hiddenShare:
-          type: number
-          description: The fraction of the image that is excluded from inspection, from 0 to 1, if that is more than half. The user must then confirm it with accept_hidden. For smaller fractions the value is 0.
-          format: double
-        report:
-          allOf:
-            - $ref: '#/components/schemas/TeachingReport'
-          description: Absent after a dry run.
-          nullable: true
-      description: The response of POST /v1/products. The request is a multipart form.
-      required:
-        - model
-        - recipe
-        - images
-        - notes
-        - hiddenShare
-        - report
     CreateStationRequest:
       type: object
       properties:
@@ -13953,16 +13745,6 @@ components:
         - name
         - role
         - lines
-    ImageClasses:
-      type: object
-      properties:
-        regions:
-          type: object
-          additionalProperties:
-            type: integer
-            format: int32
-          description: The number of each region's class, by the region's name. A region without an entry is not taught.
-      description: The classes of one training image.
     ImageFormat:
       description: |-
         How image bytes are encoded.
@@ -15972,6 +15754,33 @@ components:
       required:
         - id
         - kind
+    NewProduct:
+      type: object
+      properties:
+        align:
+          type: string
+          description: 'How the part is located: rigid, silhouette, none, or auto, which is the default.'
+        anyAngle:
+          type: boolean
+          description: Accept a located part at any angle, even if all good parts point the same way.
+        box:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: The only area that is inspected. No part is then located.
+        ignore:
+          type: array
+          items:
+            $ref: '#/components/schemas/Box'
+          description: Up to 32 areas that are not inspected.
+        outline:
+          type: array
+          items:
+            $ref: '#/components/schemas/Point'
+          description: Points around the parts. Nothing outside their convex hull is inspected.
+        acceptHidden:
+          type: boolean
+          description: Save the draft although `ignore` and `outline` hide more than half of what the images show.
+      description: Says what the model of a new product sees. All positions are in px of the images.
     NodeActivity:
       type: object
       properties:
@@ -18731,24 +18540,6 @@ components:
         - runs
         - mean
         - p99
-    SampleLabel:
-      type: object
-      properties:
-        image:
-          type: integer
-          description: The image's index in the request, starting at 0. Uploaded files are counted first, and then recorded frames.
-          format: int32
-        defective:
-          type: boolean
-        boxes:
-          type: array
-          items:
-            $ref: '#/components/schemas/Box'
-          description: Boxes around the defects, in px of the image. For a result, the default is the boxes that operators confirmed.
-        serial:
-          type: string
-          description: The serial of the part that an uploaded image shows. Cross-validation treats images with the same serial as one part.
-      description: A user's label for a training image. An image without a label is treated as a good part.
     SaveDraftRequest:
       type: object
       properties:
@@ -18943,7 +18734,7 @@ components:
           format: int32
         image:
           type: integer
-          description: The image's index in the request, starting at 0. Uploaded files are counted first, and then recorded frames.
+          description: The image's index in TeachCollectionResponse.items.
           format: int32
         defective:
           type: boolean
@@ -18953,7 +18744,7 @@ components:
         guess:
           allOf:
             - $ref: '#/components/schemas/Box'
-          description: For a bad part, where the model sees the defect, in px of the request's image.
+          description: For a bad part, where the model sees the defect, in px of the image.
           nullable: true
         guessOnBackground:
           type: boolean
@@ -20139,141 +19930,97 @@ components:
       properties:
         draft:
           type: string
-          description: The id of a draft to build on. The new draft replaces that draft. Empty means the active version.
+          description: The id of a draft to build on. The new draft replaces that draft.
+        edited:
+          allOf:
+            - $ref: '#/components/schemas/EditedRecipe'
+          description: A recipe that is not saved. Its models need not exist yet.
+        newProduct:
+          allOf:
+            - $ref: '#/components/schemas/NewProduct'
+          description: Makes the node write the first recipe of a new product. No recipe or model may have the product's name yet.
         tool:
           type: string
-          description: The tool whose model is taught. It may be empty if the recipe has only one taught model.
+          description: The tool whose model is taught. It may be empty if the recipe has only one model that is taught or still missing.
         grade:
           type: string
-          description: standard or fine. Defaults to the active version's grade.
+          description: standard (faster) or fine (more accurate). Without grade and size, the node takes them from the active version, or else chooses them.
+        size:
+          type: integer
+          description: The side of the model's input in px.
+          format: int32
+        cycleTime:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: The time from one part to the next, within which the node chooses grade and size. The default is one second.
+          example: 1.5s
+        reviewShare:
+          type: number
+          description: The fraction of the good parts that may go to review. It is written into the draft's recipe.
+          format: double
         ignoreColour:
           type: boolean
           description: Whether the model ignores the parts' colour. If the field is absent, the model compares colours, unless the version that it replaces was taught to ignore them.
         job:
           type: string
-          description: An idempotency key, as in TeachToolRequest.
+          description: An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request with the same images and settings gets the same model version.
         wholeCrop:
           type: boolean
-          description: 'For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the background over. If it is absent, the background is painted unless the recipe has `paint_background: false`.'
+          description: 'For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the background over. If it is absent, the background is painted unless the recipe has `paint_background: false`. An edited recipe is taken as it is written.'
+        items:
+          type: array
+          items:
+            type: string
+          description: The ids of the only images to teach from. By default, all images whose use is teaching are candidates.
+        dryRun:
+          type: boolean
+          description: Only check the images for problems, and guess where the defects are. Nothing is saved.
+        noDraft:
+          type: boolean
+          description: Store the model version, but save no draft. To get the draft later, repeat the request with the same `job`.
         by:
           type: string
           description: The requester's name. With a credential, its name is recorded instead.
+      description: Set at most one of `draft`, `edited` and `new_product`. Without any, the active version is taught again.
     TeachCollectionResponse:
       type: object
       properties:
         draft:
           type: string
-          description: The id of the draft with the new version and its thresholds.
-        taught:
-          allOf:
-            - $ref: '#/components/schemas/TeachToolResponse'
-          description: The new version and its report. The notes name the images that were left out.
-      required:
-        - draft
-        - taught
-    TeachToolForm:
-      type: object
-      properties:
-        request:
-          $ref: '#/components/schemas/TeachToolRequest'
-        template:
-          type: array
-          items:
-            type: string
-            format: byte
-          description: New templates, as files named KEY.png or KEY.jpg.
-        image:
-          type: array
-          items:
-            type: string
-            format: byte
-          description: JPEG, PNG, BMP, TIFF, PGM or PPM files with 8 bits a sample.
-    TeachToolRequest:
-      type: object
-      properties:
-        edited:
-          $ref: '#/components/schemas/EditedRecipe'
-        tool:
-          type: string
-          description: The name of the tool whose model is to be trained. All regions that use this model supply training images. Leave it empty for a recipe without tools.
-        results:
-          type: array
-          items:
-            type: string
-          description: The ids of recorded results whose images are used for training, in addition to the uploaded images.
-        view:
-          type: string
-          description: The side of the part that the uploaded images show, as a camera would name it.
-        reference:
-          type: string
-        grade:
-          type: string
-          description: 'The model type: standard (faster) or fine (more accurate). If neither grade nor size is set, both are chosen automatically.'
-        ignoreColour:
-          type: boolean
-          description: Whether the model ignores the parts' colour, so that the light may change its colour. If the field is absent, the model compares colours, unless its active version was taught to ignore them.
-        by:
-          type: string
-          description: The requester's name. If the caller has a credential, the credential's name is used instead.
-        labels:
-          type: array
-          items:
-            $ref: '#/components/schemas/SampleLabel'
-          description: Says which images show bad parts. If the tool has several regions, mark the defective regions with boxes. A bad part's unmarked regions are not used for training.
-        cycleTime:
-          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
-          type: string
-          description: 'The time from one part to the next. Absent: one second is assumed.'
-          example: 1.5s
-        size:
-          type: integer
-          description: The side of the model's input in px.
-          format: int32
-        dryRun:
-          type: boolean
-          description: Only check the images for problems, and guess where the defects are. No model is saved.
-        job:
-          type: string
-          description: An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request gets the first request's answer. Use a new key for different images or settings.
-        addToTestSet:
-          type: boolean
-          description: Also add the training images to the recipe's test set. To see the training report first, leave this unset. Then repeat the request with the same `job` and this field set.
-        fromCollection:
-          type: boolean
-          description: Also teach from the images that the recipe's collection has for teaching. Their indices follow those of `results`.
-        classes:
-          type: array
-          items:
-            $ref: '#/components/schemas/ImageClasses'
-          description: For a classifier, the classes of the uploaded images and of `results`, with one entry for each image in that order.
-    TeachToolResponse:
-      type: object
-      properties:
+          description: The id of the draft with the new version and its thresholds. It is empty if the request asked for no draft.
         model:
           allOf:
             - $ref: '#/components/schemas/ModelRef'
-          description: The new model version, or absent after a dry run. The version is not active yet. To use it, list it in EditedRecipe.models and in the draft that you save.
+          description: The new model version, which is not active yet. It is absent after a dry run.
           nullable: true
-        crops:
+        yaml:
+          type: string
+          description: The text of the recipe that belongs to the new version.
+        items:
+          type: array
+          items:
+            type: string
+          description: The ids of the chosen images. ScreenedImage.image and TeachingReport.inspected_image are indices into this list.
+        images:
           type: array
           items:
             $ref: '#/components/schemas/ScreenedImage'
-          description: The result of checking each cropped training image. Entries are named IMAGE/REGION, and have no heatmap.
+          description: The result of checking each image, or each crop that is named IMAGE/REGION. Only a new product's images have heatmaps, and the list is empty for a classifier.
         report:
           allOf:
             - $ref: '#/components/schemas/TeachingReport'
-          description: Absent after a dry run.
+          description: Absent after a dry run. For a classifier, it has only the speed and `fallback`.
           nullable: true
         notes:
           type: array
           items:
             type: string
-          description: About images that were left out or could not be added to the test set.
+          description: What a person should know, such as the images that were left out.
         changes:
           type: array
           items:
             $ref: '#/components/schemas/RuleChange'
-          description: The thresholds that the recipe needs with the new version, because each version scores on its own scale.
+          description: The changes of thresholds in `yaml`, which are needed because each version scores on its own scale.
         rejectNotes:
           type: array
           items:
@@ -20282,14 +20029,22 @@ components:
         classes:
           allOf:
             - $ref: '#/components/schemas/ClassReport'
-          description: The result of teaching a classifier. `crops` is then empty, and `report` has only the speed and `fallback`.
+          description: The cross-validation of a classifier.
+        hiddenShare:
+          type: number
+          description: The fraction of a new product's images that is not inspected, if that is more than half. Otherwise it is 0.
+          format: double
       required:
+        - draft
         - model
-        - crops
+        - yaml
+        - items
+        - images
         - report
         - notes
         - changes
         - rejectNotes
+        - hiddenShare
     TeachingCandidate:
       type: object
       properties:
@@ -20397,7 +20152,7 @@ components:
           description: Set if the threshold had to be raised a lot because each part has many regions. Faint defects may then be missed.
         align:
           type: string
-          description: 'How a new product''s parts are located: rigid, silhouette or none. To inspect the whole image instead, repeat the request with `align=none`.'
+          description: 'How a new product''s parts are located: rigid, silhouette or none. To inspect the whole image instead, repeat the request with the `align` none.'
         inspected:
           type: array
           items:
@@ -20405,7 +20160,7 @@ components:
           description: The outline of what is inspected in one good image, in pixels of that image. It is empty for a whole image.
         inspectedImage:
           type: integer
-          description: The index of that image in the request.
+          description: The index of that image in TeachCollectionResponse.items.
           format: int32
         backgroundPainted:
           type: boolean
@@ -20530,6 +20285,9 @@ components:
             type: string
             format: byte
           description: Images without a label, which count for nothing until they get one. Send them without `good` and `defect`.
+        serial:
+          type: string
+          description: The serial of the part that all these images show.
     TestIoModuleRequest:
       type: object
       properties:

@@ -51,7 +51,7 @@ func setTopLevel(text []byte, key, written string, change func(*inspection.Recip
 		e.text = strings.TrimSuffix(e.text, e.newline) + e.newline + indent + key + ": " + written + e.newline
 	}
 	edited := slices.Concat(text[:len(text)-len(body)], []byte(e.text))
-	change(want.recipe)
+	change(&want.recipe)
 	if got := read("the recipe", edited); len(got.errs) > 0 || !reflect.DeepEqual(got.recipe, want.recipe) {
 		return nil, ErrLayout
 	}

@@ -2062,6 +2062,46 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/recipes/{recipe}/scores": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get scores
+         * @description Returns the scores of recent parts, and suggests thresholds based on them. Returns NOT_FOUND for an unknown recipe or class, and UNAVAILABLE if the recipe's model is not ready.
+         */
+        get: operations["getScores"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/recipes/{recipe}/thresholds": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Save thresholds
+         * @description Saves new thresholds as a new revision of the recipe. Returns ABORTED if the recipe or its model has changed since the caller loaded the scores.
+         */
+        post: operations["saveThresholds"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/recipes": {
         parameters: {
             query?: never;
@@ -2180,46 +2220,6 @@ export interface paths {
          * @description Withdraws a recipe from all nodes, by adding a revision that marks it as retired. A rollback undoes this.
          */
         post: operations["retireRecipe"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/recipes/{recipe}/scores": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Get scores
-         * @description Returns the scores of recent parts, and suggests thresholds based on them. Returns NOT_FOUND for an unknown recipe or class, and UNAVAILABLE if the recipe's model is not ready.
-         */
-        get: operations["getScores"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/recipes/{recipe}/thresholds": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Save thresholds
-         * @description Saves new thresholds as a new revision of the recipe. Returns ABORTED if the recipe or its model has changed since the caller loaded the scores.
-         */
-        post: operations["saveThresholds"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2568,26 +2568,6 @@ export interface paths {
          * @description Returns the box of the part in one image, so that the editor can fit a region to the part. No recipe is needed.
          */
         post: operations["findPart"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/recipes/teach": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Teach tool
-         * @description Trains the model for one of a recipe's tools, from 3 to 200 images of good and bad parts. The new model version is stored, but not activated.
-         */
-        post: operations["teachTool"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2978,26 +2958,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/recipes/{name}/archive/preview": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Preview product export
-         * @description Says whether a product's images would fit into its file.
-         */
-        get: operations["previewProductExport"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/products": {
         parameters: {
             query?: never;
@@ -3011,11 +2971,7 @@ export interface paths {
          */
         get: operations["listProducts"];
         put?: never;
-        /**
-         * Create product
-         * @description Teaches a model from 3 to 200 images of good and bad parts, and adds its recipe. The form may have up to 1 GiB.
-         */
-        post: operations["createProduct"];
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -3122,26 +3078,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/sample/{kind}/{number}": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Get sample
-         * @description Returns a synthetic JPEG image of a pump cover, so that you can try Assay without images of your own. Nothing is recorded.
-         */
-        get: operations["getSample"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/collections/{recipe}": {
         parameters: {
             query?: never;
@@ -3222,26 +3158,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/collections/{recipe}/teach": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Teach collection
-         * @description Teaches a model again from up to 300 good and 100 bad images that are used for teaching, and saves a draft that would activate the new version. ProductService reports the progress, and can stop the job.
-         */
-        post: operations["teachCollection"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/collections/{recipe}/widen": {
         parameters: {
             query?: never;
@@ -3276,6 +3192,66 @@ export interface paths {
          * @description Adds the recipe's next production frames to the collection as whole images, or adds recorded results. An image has no label until an engineer confirms it with UpdateTestItems, or an operator decides on its result.
          */
         post: operations["collectImages"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/recipes/{name}/archive/preview": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Preview product export
+         * @description Says whether a product's images would fit into its file.
+         */
+        get: operations["previewProductExport"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/collections/{recipe}/teach": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Teach collection
+         * @description Teaches a model from the images that a collection has for teaching, and saves a draft that would activate the new version. A JSON body is limited to 4 MiB, so send the larger templates of an edited recipe in a multipart form.
+         */
+        post: operations["teachCollection"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/sample/{kind}/{number}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get sample
+         * @description Returns a synthetic JPEG image of a pump cover, so that you can try Assay without images of your own. Nothing is recorded.
+         */
+        get: operations["getSample"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -4806,13 +4782,8 @@ export interface components {
         };
         /** @description One region of an image from which a classifier was taught. */
         ClassExample: {
-            /** @description The id of the image in the collection. It is empty for an image that came with the request. */
+            /** @description The id of the image in the collection. */
             item: string;
-            /**
-             * Format: int32
-             * @description The index of an image that came with the request. Uploaded files are counted first, and then recorded frames.
-             */
-            image: number;
             region: string;
             /** @description The name of the class that an engineer gave. */
             label: string;
@@ -5219,78 +5190,6 @@ export interface components {
             plaintext: boolean;
             /** @description The text of a credential file for `assay --as FILE`. It combines the other fields, including the key, so keep it secret. */
             credentialFile: string;
-        };
-        /** @description A multipart form. */
-        CreateProductForm: {
-            /** @description The name of the new model and its recipe. */
-            name: string;
-            /** @description Image files. */
-            image?: string[];
-            /** @description The ids of recorded results whose images are also used for training. */
-            result?: string[];
-            /** @description Regions to ignore: left,top,right,bottom in px of the frame. */
-            ignore?: string[];
-            /** @description The model type: standard (faster) or fine (more accurate). If neither grade nor size is set, both are chosen automatically. */
-            grade?: string;
-            /**
-             * Format: int32
-             * @description The side of the model's input in px.
-             */
-            size?: number;
-            /** @description The line and station to which the new recipe is assigned. */
-            line?: string;
-            station?: string;
-            /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
-            by?: string;
-            /** @description Only check the images for problems, and guess where the defects are. This is quick, and always uses the standard model type. */
-            dry_run?: boolean;
-            /** @description Teach despite warnings about images, which otherwise cause status 409. */
-            accept_warnings?: boolean;
-            /** @description Teach even if the ignored regions hide more than half of the image, which otherwise causes status 409. */
-            accept_hidden?: boolean;
-            /** @description Do not compare colours, so that the light may change its colour. A part of the wrong colour may then pass. */
-            ignore_colour?: boolean;
-            /** @description The bad parts, each a SampleLabel as JSON: `{"image": 20, "defective": true}`. */
-            label?: string[];
-            /** @description The time from one part to the next, such as 2.5s. Without it, one second is assumed. */
-            cycle_time?: string;
-            /**
-             * Format: double
-             * @description The share of good parts that the plant is willing to review, up to 0.5. Default: 0.1, or 0.05 from 150 parts on.
-             */
-            review_share?: number;
-            /** @description Teach and report, but save nothing. To save that model, repeat the request without this field. */
-            evaluate?: boolean;
-            /** @description An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request gets the first request's answer. Use a new key for different images or settings. */
-            job?: string;
-            /** @description The corners of an outline around the parts, each as x,y in whole px. Nothing outside their convex hull is inspected. */
-            outline?: string[];
-            /** @description How the parts are located and cut out: rigid, silhouette, none for the whole image, or auto. Default: auto. */
-            align?: string;
-            /** @description Let the model see the whole crop around a silhouette, instead of painting the background over. */
-            whole_crop?: boolean;
-            /** @description Accept a located part at any angle, even if all good parts point the same way. */
-            any_angle?: boolean;
-            /** @description Inspect only this box of each image, as left,top,right,bottom in whole px. It is for parts that cannot be located. */
-            box?: string;
-        };
-        /** @description The response of POST /v1/products. The request is a multipart form. */
-        CreateProductResponse: {
-            /** @description The new model. Absent if the request set dry_run or evaluate, because nothing is saved then. */
-            model: components["schemas"]["ModelRef"] | null;
-            /** @description The recipe's YAML. */
-            recipe: string;
-            /** @description The result of checking each training image. Uploaded files come first, followed by recorded frames, each in the request's order. */
-            images: components["schemas"]["ScreenedImage"][];
-            /** @description Remaining steps for the user. */
-            notes: string[];
-            /**
-             * Format: double
-             * @description The fraction of the image that is excluded from inspection, from 0 to 1, if that is more than half. The user must then confirm it with accept_hidden. For smaller fractions the value is 0.
-             */
-            hiddenShare: number;
-            /** @description Absent after a dry run. */
-            report: components["schemas"]["TeachingReport"] | null;
         };
         CreateStationRequest: {
             /** @description Both are required. */
@@ -6114,13 +6013,6 @@ export interface components {
             sso?: boolean;
             /** @description The logout URL for a single sign-on user. Omitted if none is configured. */
             logoutUrl?: string;
-        };
-        /** @description The classes of one training image. */
-        ImageClasses: {
-            /** @description The number of each region's class, by the region's name. A region without an entry is not taught. */
-            regions?: {
-                [key: string]: number;
-            };
         };
         /**
          * @description How image bytes are encoded.
@@ -7154,6 +7046,21 @@ export interface components {
              * @example 17
              */
             revision?: string;
+        };
+        /** @description Says what the model of a new product sees. All positions are in px of the images. */
+        NewProduct: {
+            /** @description How the part is located: rigid, silhouette, none, or auto, which is the default. */
+            align?: string;
+            /** @description Accept a located part at any angle, even if all good parts point the same way. */
+            anyAngle?: boolean;
+            /** @description The only area that is inspected. No part is then located. */
+            box?: components["schemas"]["Box"];
+            /** @description Up to 32 areas that are not inspected. */
+            ignore?: components["schemas"]["Box"][];
+            /** @description Points around the parts. Nothing outside their convex hull is inspected. */
+            outline?: components["schemas"]["Point"][];
+            /** @description Save the draft although `ignore` and `outline` hide more than half of what the images show. */
+            acceptHidden?: boolean;
         };
         /** @description The recent work of one node. */
         NodeActivity: {
@@ -8688,19 +8595,6 @@ export interface components {
              */
             p99: string | null;
         };
-        /** @description A user's label for a training image. An image without a label is treated as a good part. */
-        SampleLabel: {
-            /**
-             * Format: int32
-             * @description The image's index in the request, starting at 0. Uploaded files are counted first, and then recorded frames.
-             */
-            image?: number;
-            defective?: boolean;
-            /** @description Boxes around the defects, in px of the image. For a result, the default is the boxes that operators confirmed. */
-            boxes?: components["schemas"]["Box"][];
-            /** @description The serial of the part that an uploaded image shows. Cross-validation treats images with the same serial as one part. */
-            serial?: string;
-        };
         SaveDraftRequest: {
             /** @description An entry with yaml starts a new recipe, and an entry without yaml adds templates to the previous recipe. The by and reason fields of the entries are ignored. */
             recipes?: components["schemas"]["ApplyRecipeRequest"][];
@@ -8822,13 +8716,13 @@ export interface components {
             heatmapWidth: number;
             /**
              * Format: int32
-             * @description The image's index in the request, starting at 0. Uploaded files are counted first, and then recorded frames.
+             * @description The image's index in TeachCollectionResponse.items.
              */
             image: number;
             defective: boolean;
             /** @description True if the model flags this good image, or misses this bad part. */
             misjudged: boolean;
-            /** @description For a bad part, where the model sees the defect, in px of the request's image. */
+            /** @description For a bad part, where the model sees the defect, in px of the image. */
             guess: components["schemas"]["Box"] | null;
             /** @description True if the box in `guess` seems to lie outside the part. A person should check the box before accepting it. */
             guessOnBackground: boolean;
@@ -9512,88 +9406,74 @@ export interface components {
             /** @description The shift and rotation that align the stretched training image with the part. Absent if the result has no stored image. */
             pose: components["schemas"]["Pose"] | null;
         };
+        /** @description Set at most one of `draft`, `edited` and `new_product`. Without any, the active version is taught again. */
         TeachCollectionRequest: {
-            /** @description The id of a draft to build on. The new draft replaces that draft. Empty means the active version. */
+            /** @description The id of a draft to build on. The new draft replaces that draft. */
             draft?: string;
-            /** @description The tool whose model is taught. It may be empty if the recipe has only one taught model. */
-            tool?: string;
-            /** @description standard or fine. Defaults to the active version's grade. */
-            grade?: string;
-            /** @description Whether the model ignores the parts' colour. If the field is absent, the model compares colours, unless the version that it replaces was taught to ignore them. */
-            ignoreColour?: boolean;
-            /** @description An idempotency key, as in TeachToolRequest. */
-            job?: string;
-            /** @description For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the background over. If it is absent, the background is painted unless the recipe has `paint_background: false`. */
-            wholeCrop?: boolean;
-            /** @description The requester's name. With a credential, its name is recorded instead. */
-            by?: string;
-        };
-        TeachCollectionResponse: {
-            /** @description The id of the draft with the new version and its thresholds. */
-            draft: string;
-            /** @description The new version and its report. The notes name the images that were left out. */
-            taught: components["schemas"]["TeachToolResponse"];
-        };
-        TeachToolForm: {
-            request?: components["schemas"]["TeachToolRequest"];
-            /** @description New templates, as files named KEY.png or KEY.jpg. */
-            template?: string[];
-            /** @description JPEG, PNG, BMP, TIFF, PGM or PPM files with 8 bits a sample. */
-            image?: string[];
-        };
-        TeachToolRequest: {
+            /** @description A recipe that is not saved. Its models need not exist yet. */
             edited?: components["schemas"]["EditedRecipe"];
-            /** @description The name of the tool whose model is to be trained. All regions that use this model supply training images. Leave it empty for a recipe without tools. */
+            /** @description Makes the node write the first recipe of a new product. No recipe or model may have the product's name yet. */
+            newProduct?: components["schemas"]["NewProduct"];
+            /** @description The tool whose model is taught. It may be empty if the recipe has only one model that is taught or still missing. */
             tool?: string;
-            /** @description The ids of recorded results whose images are used for training, in addition to the uploaded images. */
-            results?: string[];
-            /** @description The side of the part that the uploaded images show, as a camera would name it. */
-            view?: string;
-            reference?: string;
-            /** @description The model type: standard (faster) or fine (more accurate). If neither grade nor size is set, both are chosen automatically. */
+            /** @description standard (faster) or fine (more accurate). Without grade and size, the node takes them from the active version, or else chooses them. */
             grade?: string;
-            /** @description Whether the model ignores the parts' colour, so that the light may change its colour. If the field is absent, the model compares colours, unless its active version was taught to ignore them. */
-            ignoreColour?: boolean;
-            /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
-            by?: string;
-            /** @description Says which images show bad parts. If the tool has several regions, mark the defective regions with boxes. A bad part's unmarked regions are not used for training. */
-            labels?: components["schemas"]["SampleLabel"][];
-            /**
-             * @description The time from one part to the next. Absent: one second is assumed.
-             * @example 1.5s
-             */
-            cycleTime?: string;
             /**
              * Format: int32
              * @description The side of the model's input in px.
              */
             size?: number;
-            /** @description Only check the images for problems, and guess where the defects are. No model is saved. */
-            dryRun?: boolean;
-            /** @description An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request gets the first request's answer. Use a new key for different images or settings. */
+            /**
+             * @description The time from one part to the next, within which the node chooses grade and size. The default is one second.
+             * @example 1.5s
+             */
+            cycleTime?: string;
+            /**
+             * Format: double
+             * @description The fraction of the good parts that may go to review. It is written into the draft's recipe.
+             */
+            reviewShare?: number;
+            /** @description Whether the model ignores the parts' colour. If the field is absent, the model compares colours, unless the version that it replaces was taught to ignore them. */
+            ignoreColour?: boolean;
+            /** @description An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request with the same images and settings gets the same model version. */
             job?: string;
-            /** @description Also add the training images to the recipe's test set. To see the training report first, leave this unset. Then repeat the request with the same `job` and this field set. */
-            addToTestSet?: boolean;
-            /** @description Also teach from the images that the recipe's collection has for teaching. Their indices follow those of `results`. */
-            fromCollection?: boolean;
-            /** @description For a classifier, the classes of the uploaded images and of `results`, with one entry for each image in that order. */
-            classes?: components["schemas"]["ImageClasses"][];
+            /** @description For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the background over. If it is absent, the background is painted unless the recipe has `paint_background: false`. An edited recipe is taken as it is written. */
+            wholeCrop?: boolean;
+            /** @description The ids of the only images to teach from. By default, all images whose use is teaching are candidates. */
+            items?: string[];
+            /** @description Only check the images for problems, and guess where the defects are. Nothing is saved. */
+            dryRun?: boolean;
+            /** @description Store the model version, but save no draft. To get the draft later, repeat the request with the same `job`. */
+            noDraft?: boolean;
+            /** @description The requester's name. With a credential, its name is recorded instead. */
+            by?: string;
         };
-        TeachToolResponse: {
-            /** @description The new model version, or absent after a dry run. The version is not active yet. To use it, list it in EditedRecipe.models and in the draft that you save. */
+        TeachCollectionResponse: {
+            /** @description The id of the draft with the new version and its thresholds. It is empty if the request asked for no draft. */
+            draft: string;
+            /** @description The new model version, which is not active yet. It is absent after a dry run. */
             model: components["schemas"]["ModelRef"] | null;
-            /** @description The result of checking each cropped training image. Entries are named IMAGE/REGION, and have no heatmap. */
-            crops: components["schemas"]["ScreenedImage"][];
-            /** @description Absent after a dry run. */
+            /** @description The text of the recipe that belongs to the new version. */
+            yaml: string;
+            /** @description The ids of the chosen images. ScreenedImage.image and TeachingReport.inspected_image are indices into this list. */
+            items: string[];
+            /** @description The result of checking each image, or each crop that is named IMAGE/REGION. Only a new product's images have heatmaps, and the list is empty for a classifier. */
+            images: components["schemas"]["ScreenedImage"][];
+            /** @description Absent after a dry run. For a classifier, it has only the speed and `fallback`. */
             report: components["schemas"]["TeachingReport"] | null;
-            /** @description About images that were left out or could not be added to the test set. */
+            /** @description What a person should know, such as the images that were left out. */
             notes: string[];
-            /** @description The thresholds that the recipe needs with the new version, because each version scores on its own scale. */
+            /** @description The changes of thresholds in `yaml`, which are needed because each version scores on its own scale. */
             changes: components["schemas"]["RuleChange"][];
             /** @description What becomes of the verdict FAIL with those thresholds. */
             rejectNotes: components["schemas"]["Problem"][];
-            /** @description The result of teaching a classifier. `crops` is then empty, and `report` has only the speed and `fallback`. */
+            /** @description The cross-validation of a classifier. */
             classes?: components["schemas"]["ClassReport"];
+            /**
+             * Format: double
+             * @description The fraction of a new product's images that is not inspected, if that is more than half. Otherwise it is 0.
+             */
+            hiddenShare: number;
         };
         /** @description A combination of model type (grade) and input size that was considered for a new model. */
         TeachingCandidate: {
@@ -9685,13 +9565,13 @@ export interface components {
             outline: components["schemas"]["Point"][];
             /** @description Set if the threshold had to be raised a lot because each part has many regions. Faint defects may then be missed. */
             thresholdRise?: components["schemas"]["ThresholdRise"];
-            /** @description How a new product's parts are located: rigid, silhouette or none. To inspect the whole image instead, repeat the request with `align=none`. */
+            /** @description How a new product's parts are located: rigid, silhouette or none. To inspect the whole image instead, repeat the request with the `align` none. */
             align: string;
             /** @description The outline of what is inspected in one good image, in pixels of that image. It is empty for a whole image. */
             inspected: components["schemas"]["Point"][];
             /**
              * Format: int32
-             * @description The index of that image in the request.
+             * @description The index of that image in TeachCollectionResponse.items.
              */
             inspectedImage: number;
             /** @description True if the model sees only the part, because the background around its silhouette is painted over. To keep the background, repeat the request with `whole_crop`. */
@@ -9751,6 +9631,8 @@ export interface components {
             use?: string;
             /** @description Images without a label, which count for nothing until they get one. Send them without `good` and `defect`. */
             unlabelled?: string[];
+            /** @description The serial of the part that all these images show. */
+            serial?: string;
         };
         TestIoModuleRequest: {
             line?: string;
@@ -10521,8 +10403,6 @@ export type CreateContainmentRequest = components['schemas']['CreateContainmentR
 export type CreateFirstAdminRequest = components['schemas']['CreateFirstAdminRequest'];
 export type CreateKeyRequest = components['schemas']['CreateKeyRequest'];
 export type CreateKeyResponse = components['schemas']['CreateKeyResponse'];
-export type CreateProductForm = components['schemas']['CreateProductForm'];
-export type CreateProductResponse = components['schemas']['CreateProductResponse'];
 export type CreateStationRequest = components['schemas']['CreateStationRequest'];
 export type CreateStationResponse = components['schemas']['CreateStationResponse'];
 export type CreateStudyRequest = components['schemas']['CreateStudyRequest'];
@@ -10590,7 +10470,6 @@ export type HandshakeSlot = components['schemas']['HandshakeSlot'];
 export type Heatmap = components['schemas']['Heatmap'];
 export type HeldOutParts = components['schemas']['HeldOutParts'];
 export type Identity = components['schemas']['Identity'];
-export type ImageClasses = components['schemas']['ImageClasses'];
 export type ImageFormat = components['schemas']['ImageFormat'];
 export type ImageInfo = components['schemas']['ImageInfo'];
 export type ImageLabel = components['schemas']['ImageLabel'];
@@ -10683,6 +10562,7 @@ export type ModelRef = components['schemas']['ModelRef'];
 export type ModelState = components['schemas']['ModelState'];
 export type NewCamera = components['schemas']['NewCamera'];
 export type NewDisposition = components['schemas']['NewDisposition'];
+export type NewProduct = components['schemas']['NewProduct'];
 export type NodeActivity = components['schemas']['NodeActivity'];
 export type NodeReport = components['schemas']['NodeReport'];
 export type Objection = components['schemas']['Objection'];
@@ -10798,7 +10678,6 @@ export type RollbackSettingsRequest = components['schemas']['RollbackSettingsReq
 export type RollbackSettingsResponse = components['schemas']['RollbackSettingsResponse'];
 export type RuleChange = components['schemas']['RuleChange'];
 export type RunEstimate = components['schemas']['RunEstimate'];
-export type SampleLabel = components['schemas']['SampleLabel'];
 export type SaveDraftRequest = components['schemas']['SaveDraftRequest'];
 export type SaveDraftResponse = components['schemas']['SaveDraftResponse'];
 export type SaveThresholdsRequest = components['schemas']['SaveThresholdsRequest'];
@@ -10852,9 +10731,6 @@ export type SuspectRange = components['schemas']['SuspectRange'];
 export type TaughtImageResponse = components['schemas']['TaughtImageResponse'];
 export type TeachCollectionRequest = components['schemas']['TeachCollectionRequest'];
 export type TeachCollectionResponse = components['schemas']['TeachCollectionResponse'];
-export type TeachToolForm = components['schemas']['TeachToolForm'];
-export type TeachToolRequest = components['schemas']['TeachToolRequest'];
-export type TeachToolResponse = components['schemas']['TeachToolResponse'];
 export type TeachingCandidate = components['schemas']['TeachingCandidate'];
 export type TeachingReport = components['schemas']['TeachingReport'];
 export type TemplateFile = components['schemas']['TemplateFile'];
@@ -15294,6 +15170,92 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
+    getScores: {
+        parameters: {
+            query?: {
+                /** @description The defect class to report, as named in the recipe. Empty means every class that the recipe does not ignore. */
+                class?: string;
+                /** @description How many of the newest parts to read, 1 to 10000; 0 means 1000. */
+                last?: number;
+            };
+            header?: never;
+            path: {
+                recipe: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GetScoresResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    saveThresholds: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                recipe: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SaveThresholdsRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SaveThresholdsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description A confirmed defect would pass, or the YAML cannot be edited. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The recipe or its model has changed. */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
     listRecipes: {
         parameters: {
             query?: never;
@@ -15547,92 +15509,6 @@ export interface operations {
                 };
             };
             /** @description The change is not based on the active revision. */
-            412: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    getScores: {
-        parameters: {
-            query?: {
-                /** @description The defect class to report, as named in the recipe. Empty means every class that the recipe does not ignore. */
-                class?: string;
-                /** @description How many of the newest parts to read, 1 to 10000; 0 means 1000. */
-                last?: number;
-            };
-            header?: never;
-            path: {
-                recipe: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["GetScoresResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
-    saveThresholds: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                recipe: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["SaveThresholdsRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["SaveThresholdsResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description A confirmed defect would pass, or the YAML cannot be edited. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            /** @description The recipe or its model has changed. */
             412: {
                 headers: {
                     [name: string]: unknown;
@@ -16333,47 +16209,6 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
             409: components["responses"]["Conflict"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    teachTool: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "multipart/form-data": components["schemas"]["TeachToolForm"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["TeachToolResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The model was not taught, or another recipe uses it. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
@@ -17199,36 +17034,6 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
-    previewProductExport: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @description The recipe's name. */
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["PreviewProductExportResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
     listProducts: {
         parameters: {
             query?: {
@@ -17257,65 +17062,6 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
-        };
-    };
-    createProduct: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "multipart/form-data": components["schemas"]["CreateProductForm"];
-            };
-        };
-        responses: {
-            /** @description The outcome of a dry run or an evaluation. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["CreateProductResponse"];
-                };
-            };
-            /** @description The product was created. */
-            201: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["CreateProductResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The name is in use, a warning was not accepted, or this node cannot teach. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            /** @description The image cannot be decoded. */
-            422: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
         };
     };
     learn: {
@@ -17500,38 +17246,6 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
-    getSample: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @description good or bad. */
-                kind: string;
-                /** @description Selects the image, from 0 to 65535. The same number always gives the same image. For bad parts, successive numbers cycle through four kinds of defect. */
-                number: number;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "image/jpeg": string;
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
     getCollection: {
         parameters: {
             query?: {
@@ -17670,41 +17384,6 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
-    teachCollection: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                recipe: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["TeachCollectionRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["TeachCollectionResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            409: components["responses"]["Conflict"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
     widenLimits: {
         parameters: {
             query?: never;
@@ -17773,6 +17452,117 @@ export interface operations {
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
             507: components["responses"]["DiskFull"];
+        };
+    };
+    previewProductExport: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The recipe's name. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PreviewProductExportResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    teachCollection: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The product's name. */
+                recipe: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["TeachCollectionRequest"];
+                "multipart/form-data": {
+                    request?: components["schemas"]["TeachCollectionRequest"];
+                    /** @description New templates of the edited recipe, as files named KEY.png or KEY.jpg. */
+                    template?: string[];
+                };
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TeachCollectionResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The name is in use, or the model cannot be taught. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    getSample: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description good or bad. */
+                kind: string;
+                /** @description Selects the image, from 0 to 65535. The same number always gives the same image. For bad parts, successive numbers cycle through four kinds of defect. */
+                number: number;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "image/jpeg": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
         };
     };
     getFirstAdmin: {

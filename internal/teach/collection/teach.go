@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"image"
 	"net/http"
 	"slices"
 
@@ -81,8 +80,12 @@ func (d Deps) teachNewProduct(ctx context.Context, r *teachRequest, req learn.Ne
 		return learn.FromTaughtProduct(made), err
 	}
 	if made.Hidden > 0 && !r.GetNewProduct().GetAcceptHidden() {
-		return nil, fmt.Errorf("%w: the regions to ignore hide %.0f %% of what the images show, and no defect is found "+
-			"there: mark only what differs from part to part, or set accept_hidden", inspection.ErrRefused, 100*made.Hidden)
+		return nil, fmt.Errorf(
+			"%w: the regions to ignore hide %.0f %% of what the images show, and no defect is found "+
+				"there: mark only what differs from part to part, or set accept_hidden",
+			inspection.ErrRefused,
+			100*made.Hidden,
+		)
 	}
 	return d.saveDraft(ctx, draft.Request{By: req.By}, made)
 }
@@ -109,7 +112,7 @@ func setAreas(req *learn.NewProduct, m *assayv1.NewProduct) error {
 			return fmt.Errorf("%w: the box is too small or outside the image: give it sides of at least %d px",
 				inspection.ErrInvalid, minBoxSide)
 		}
-		req.Align.Box = image.Rect(int(b.X1), int(b.Y1), int(b.X2), int(b.Y2))
+		req.Align.Box = inspection.Region{Polygon: b.Polygon()}.Rect()
 	}
 	if err := req.Align.Choice.Validate(); err != nil {
 		return fmt.Errorf("%w: align %.40q: %w", inspection.ErrInvalid, m.GetAlign(), err)

@@ -49,7 +49,9 @@ func (s *Service) trainProduct(
 	out.Images = trained.Screened
 	ref := trained.Alignment.Reference
 	ignored := req.ignoredRegions(trained.Limits.Size["*"])
-	out.Recipe.YAML = []byte(teach.RecipeText(req.Name, trained.Limits, ignored, trained.Alignment, trained.Report.Choice))
+	out.Recipe.YAML = []byte(
+		teach.RecipeText(req.Name, trained.Limits, ignored, trained.Alignment, trained.Report.Choice),
+	)
 	out.Recipe.Templates = recipe.Templates(&inspection.Recipe{Reference: ref})
 	// The report describes a plain silhouette, so its note is needed only if something must be checked.
 	if ref.Align == inspection.AlignRigid || req.Align.Choice == teach.AlignSilhouette || len(ref.Fixtures) > 0 {
@@ -113,4 +115,3 @@ func (s *Service) backbone(grade taught.Grade) ([]byte, error) {
 	}
 	return file, err
 }
-

@@ -63,4 +63,3 @@ func (s *Service) trainFirst(ctx context.Context, t worker.TrainTask, images wor
 	defer s.teaching.setProgress("", worker.Progress{})
 	return s.deps.Worker.Train(ctx, t, images, nil)
 }
-

@@ -16,4 +16,3 @@ func TestEngineersBadSampleStandsUntilAnOperatorJudgesItGood(t *testing.T) {
 		}
 	}
 }
-

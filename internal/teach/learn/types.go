@@ -179,18 +179,18 @@ type NewProduct struct {
 	// Job is an optional idempotency key. Repeating a request with the same key does not train again.
 	Job string
 	// DryRun only checks the images for problems such as outliers, and saves nothing.
-	DryRun         bool
-	By, Peer       string // the requester's name and network address
+	DryRun   bool
+	By, Peer string // the requester's name and network address
 }
 
 // TaughtProduct is the response to NewProduct.
 type TaughtProduct struct {
-	Model  inspection.ModelRef    // zero if nothing was saved
-	Report *worker.Report         // nil after a dry run
+	Model  inspection.ModelRef     // zero if nothing was saved
+	Report *worker.Report          // nil after a dry run
 	Recipe inspection.RecipeChange // Recipe has the text and the templates of a new product's recipe.
-	Items []string // Items has the IDs of the chosen images, in the order of teaching.
-	Images []worker.ScreenedImage // Images contains the result of checking each image, in the order of Items.
-	Notes  []string               // remaining steps for the user
+	Items  []string                // Items has the IDs of the chosen images, in the order of teaching.
+	Images []worker.ScreenedImage  // Images contains the result of checking each image, in the order of Items.
+	Notes  []string                // remaining steps for the user
 	// Classes contains the cross-validation of a classifier, and is nil for a surface model.
 	Classes *assayv1.ClassReport
 	// Changes has the thresholds that the recipe needs with the new version.

@@ -35,10 +35,10 @@ type Deps struct {
 	Catalog *catalog.Catalog
 	// Engine runs the recipe that is being tried out. It must be the local engine, because the recipe is not saved yet
 	// and so is unknown to other nodes.
-	Engine  *inference.Engine
-	Store   *store.Store
-	Images  testset.Images
-	Sets    *testset.Service
+	Engine *inference.Engine
+	Store  *store.Store
+	Images testset.Images
+	Sets   *testset.Service
 
 	LocalTime func() time.Time // returns the current time for inspection.Frame.LocalTime
 	// Calibration returns the number of the camera calibration to use when the stored frame f is inspected again with
@@ -281,4 +281,3 @@ func (s *Service) load(
 	unload, err := s.deps.Catalog.LoadResolved(ctx, resolved)
 	return resolved, unload, err
 }
-

@@ -10,6 +10,7 @@ import (
 	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -917,23 +918,44 @@ func (x *TryCollectionImageRequest) GetDraft() string {
 	return ""
 }
 
+// Set at most one of `draft`, `edited` and `new_product`. Without any, the active version is taught again.
 type TeachCollectionRequest struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Recipe string                 `protobuf:"bytes,1,opt,name=recipe,proto3" json:"recipe,omitempty"`
-	// The id of a draft to build on. The new draft replaces that draft. Empty means the active version.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The product's name.
+	Recipe string `protobuf:"bytes,1,opt,name=recipe,proto3" json:"recipe,omitempty"`
+	// The id of a draft to build on. The new draft replaces that draft.
 	Draft string `protobuf:"bytes,2,opt,name=draft,proto3" json:"draft,omitempty"`
-	// The tool whose model is taught. It may be empty if the recipe has only one taught model.
+	// A recipe that is not saved. Its models need not exist yet.
+	Edited *EditedRecipe `protobuf:"bytes,10,opt,name=edited,proto3" json:"edited,omitempty"`
+	// Makes the node write the first recipe of a new product. No recipe or model may have the product's name yet.
+	NewProduct *NewProduct `protobuf:"bytes,11,opt,name=new_product,json=newProduct,proto3" json:"new_product,omitempty"`
+	// The tool whose model is taught. It may be empty if the recipe has only one model that is taught or still missing.
 	Tool string `protobuf:"bytes,3,opt,name=tool,proto3" json:"tool,omitempty"`
-	// standard or fine. Defaults to the active version's grade.
+	// standard (faster) or fine (more accurate). Without grade and size, the node takes them from the active version, or
+	// else chooses them.
 	Grade string `protobuf:"bytes,4,opt,name=grade,proto3" json:"grade,omitempty"`
+	// The side of the model's input in px.
+	Size int32 `protobuf:"varint,12,opt,name=size,proto3" json:"size,omitempty"`
+	// The time from one part to the next, within which the node chooses grade and size. The default is one second.
+	CycleTime *durationpb.Duration `protobuf:"bytes,13,opt,name=cycle_time,json=cycleTime,proto3" json:"cycle_time,omitempty"`
+	// The fraction of the good parts that may go to review. It is written into the draft's recipe.
+	ReviewShare float64 `protobuf:"fixed64,14,opt,name=review_share,json=reviewShare,proto3" json:"review_share,omitempty"`
 	// Whether the model ignores the parts' colour. If the field is absent, the model compares colours, unless the
 	// version that it replaces was taught to ignore them.
 	IgnoreColour *bool `protobuf:"varint,50,opt,name=ignore_colour,json=ignoreColour,proto3,oneof" json:"ignore_colour,omitempty"`
-	// An idempotency key, as in TeachToolRequest.
+	// An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request with
+	// the same images and settings gets the same model version.
 	Job string `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`
 	// For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the
-	// background over. If it is absent, the background is painted unless the recipe has `paint_background: false`.
+	// background over. If it is absent, the background is painted unless the recipe has `paint_background: false`. An
+	// edited recipe is taken as it is written.
 	WholeCrop *bool `protobuf:"varint,30,opt,name=whole_crop,json=wholeCrop,proto3,oneof" json:"whole_crop,omitempty"`
+	// The ids of the only images to teach from. By default, all images whose use is teaching are candidates.
+	Items []string `protobuf:"bytes,15,rep,name=items,proto3" json:"items,omitempty"`
+	// Only check the images for problems, and guess where the defects are. Nothing is saved.
+	DryRun bool `protobuf:"varint,16,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// Store the model version, but save no draft. To get the draft later, repeat the request with the same `job`.
+	NoDraft bool `protobuf:"varint,17,opt,name=no_draft,json=noDraft,proto3" json:"no_draft,omitempty"`
 	// The requester's name. With a credential, its name is recorded instead.
 	By            string `protobuf:"bytes,6,opt,name=by,proto3" json:"by,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -984,6 +1006,20 @@ func (x *TeachCollectionRequest) GetDraft() string {
 	return ""
 }
 
+func (x *TeachCollectionRequest) GetEdited() *EditedRecipe {
+	if x != nil {
+		return x.Edited
+	}
+	return nil
+}
+
+func (x *TeachCollectionRequest) GetNewProduct() *NewProduct {
+	if x != nil {
+		return x.NewProduct
+	}
+	return nil
+}
+
 func (x *TeachCollectionRequest) GetTool() string {
 	if x != nil {
 		return x.Tool
@@ -996,6 +1032,27 @@ func (x *TeachCollectionRequest) GetGrade() string {
 		return x.Grade
 	}
 	return ""
+}
+
+func (x *TeachCollectionRequest) GetSize() int32 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *TeachCollectionRequest) GetCycleTime() *durationpb.Duration {
+	if x != nil {
+		return x.CycleTime
+	}
+	return nil
+}
+
+func (x *TeachCollectionRequest) GetReviewShare() float64 {
+	if x != nil {
+		return x.ReviewShare
+	}
+	return 0
 }
 
 func (x *TeachCollectionRequest) GetIgnoreColour() bool {
@@ -1019,6 +1076,27 @@ func (x *TeachCollectionRequest) GetWholeCrop() bool {
 	return false
 }
 
+func (x *TeachCollectionRequest) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+func (x *TeachCollectionRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+func (x *TeachCollectionRequest) GetNoDraft() bool {
+	if x != nil {
+		return x.NoDraft
+	}
+	return false
+}
+
 func (x *TeachCollectionRequest) GetBy() string {
 	if x != nil {
 		return x.By
@@ -1026,19 +1104,129 @@ func (x *TeachCollectionRequest) GetBy() string {
 	return ""
 }
 
+// Says what the model of a new product sees. All positions are in px of the images.
+type NewProduct struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How the part is located: rigid, silhouette, none, or auto, which is the default.
+	Align string `protobuf:"bytes,1,opt,name=align,proto3" json:"align,omitempty"`
+	// Accept a located part at any angle, even if all good parts point the same way.
+	AnyAngle bool `protobuf:"varint,2,opt,name=any_angle,json=anyAngle,proto3" json:"any_angle,omitempty"`
+	// The only area that is inspected. No part is then located.
+	Box *Box `protobuf:"bytes,3,opt,name=box,proto3,oneof" json:"box,omitempty"`
+	// Up to 32 areas that are not inspected.
+	Ignore []*Box `protobuf:"bytes,4,rep,name=ignore,proto3" json:"ignore,omitempty"`
+	// Points around the parts. Nothing outside their convex hull is inspected.
+	Outline []*Point `protobuf:"bytes,5,rep,name=outline,proto3" json:"outline,omitempty"`
+	// Save the draft although `ignore` and `outline` hide more than half of what the images show.
+	AcceptHidden  bool `protobuf:"varint,6,opt,name=accept_hidden,json=acceptHidden,proto3" json:"accept_hidden,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NewProduct) Reset() {
+	*x = NewProduct{}
+	mi := &file_assay_v1_collections_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NewProduct) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NewProduct) ProtoMessage() {}
+
+func (x *NewProduct) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NewProduct.ProtoReflect.Descriptor instead.
+func (*NewProduct) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *NewProduct) GetAlign() string {
+	if x != nil {
+		return x.Align
+	}
+	return ""
+}
+
+func (x *NewProduct) GetAnyAngle() bool {
+	if x != nil {
+		return x.AnyAngle
+	}
+	return false
+}
+
+func (x *NewProduct) GetBox() *Box {
+	if x != nil {
+		return x.Box
+	}
+	return nil
+}
+
+func (x *NewProduct) GetIgnore() []*Box {
+	if x != nil {
+		return x.Ignore
+	}
+	return nil
+}
+
+func (x *NewProduct) GetOutline() []*Point {
+	if x != nil {
+		return x.Outline
+	}
+	return nil
+}
+
+func (x *NewProduct) GetAcceptHidden() bool {
+	if x != nil {
+		return x.AcceptHidden
+	}
+	return false
+}
+
 type TeachCollectionResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The id of the draft with the new version and its thresholds.
+	// The id of the draft with the new version and its thresholds. It is empty if the request asked for no draft.
 	Draft string `protobuf:"bytes,1,opt,name=draft,proto3" json:"draft,omitempty"`
-	// The new version and its report. The notes name the images that were left out.
-	Taught        *TeachToolResponse `protobuf:"bytes,2,opt,name=taught,proto3" json:"taught,omitempty"`
+	// The new model version, which is not active yet. It is absent after a dry run.
+	Model *ModelRef `protobuf:"bytes,10,opt,name=model,proto3" json:"model,omitempty"`
+	// The text of the recipe that belongs to the new version.
+	Yaml string `protobuf:"bytes,11,opt,name=yaml,proto3" json:"yaml,omitempty"`
+	// The ids of the chosen images. ScreenedImage.image and TeachingReport.inspected_image are indices into this list.
+	Items []string `protobuf:"bytes,12,rep,name=items,proto3" json:"items,omitempty"`
+	// The result of checking each image, or each crop that is named IMAGE/REGION. Only a new product's images have
+	// heatmaps, and the list is empty for a classifier.
+	Images []*ScreenedImage `protobuf:"bytes,13,rep,name=images,proto3" json:"images,omitempty"`
+	// Absent after a dry run. For a classifier, it has only the speed and `fallback`.
+	Report *TeachingReport `protobuf:"bytes,14,opt,name=report,proto3" json:"report,omitempty"`
+	// What a person should know, such as the images that were left out.
+	Notes []string `protobuf:"bytes,15,rep,name=notes,proto3" json:"notes,omitempty"`
+	// The changes of thresholds in `yaml`, which are needed because each version scores on its own scale.
+	Changes []*RuleChange `protobuf:"bytes,16,rep,name=changes,proto3" json:"changes,omitempty"`
+	// What becomes of the verdict FAIL with those thresholds.
+	RejectNotes []*Problem `protobuf:"bytes,17,rep,name=reject_notes,json=rejectNotes,proto3" json:"reject_notes,omitempty"`
+	// The cross-validation of a classifier.
+	Classes *ClassReport `protobuf:"bytes,18,opt,name=classes,proto3,oneof" json:"classes,omitempty"`
+	// The fraction of a new product's images that is not inspected, if that is more than half. Otherwise it is 0.
+	HiddenShare   float64 `protobuf:"fixed64,19,opt,name=hidden_share,json=hiddenShare,proto3" json:"hidden_share,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TeachCollectionResponse) Reset() {
 	*x = TeachCollectionResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[10]
+	mi := &file_assay_v1_collections_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1050,7 +1238,7 @@ func (x *TeachCollectionResponse) String() string {
 func (*TeachCollectionResponse) ProtoMessage() {}
 
 func (x *TeachCollectionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[10]
+	mi := &file_assay_v1_collections_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1063,7 +1251,7 @@ func (x *TeachCollectionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachCollectionResponse.ProtoReflect.Descriptor instead.
 func (*TeachCollectionResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TeachCollectionResponse) GetDraft() string {
@@ -1073,11 +1261,262 @@ func (x *TeachCollectionResponse) GetDraft() string {
 	return ""
 }
 
-func (x *TeachCollectionResponse) GetTaught() *TeachToolResponse {
+func (x *TeachCollectionResponse) GetModel() *ModelRef {
 	if x != nil {
-		return x.Taught
+		return x.Model
 	}
 	return nil
+}
+
+func (x *TeachCollectionResponse) GetYaml() string {
+	if x != nil {
+		return x.Yaml
+	}
+	return ""
+}
+
+func (x *TeachCollectionResponse) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+func (x *TeachCollectionResponse) GetImages() []*ScreenedImage {
+	if x != nil {
+		return x.Images
+	}
+	return nil
+}
+
+func (x *TeachCollectionResponse) GetReport() *TeachingReport {
+	if x != nil {
+		return x.Report
+	}
+	return nil
+}
+
+func (x *TeachCollectionResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
+}
+
+func (x *TeachCollectionResponse) GetChanges() []*RuleChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *TeachCollectionResponse) GetRejectNotes() []*Problem {
+	if x != nil {
+		return x.RejectNotes
+	}
+	return nil
+}
+
+func (x *TeachCollectionResponse) GetClasses() *ClassReport {
+	if x != nil {
+		return x.Classes
+	}
+	return nil
+}
+
+func (x *TeachCollectionResponse) GetHiddenShare() float64 {
+	if x != nil {
+		return x.HiddenShare
+	}
+	return 0
+}
+
+// The cross-validation of a classifier. Counting the examples by `label` and `answer` gives the confusion matrix.
+type ClassReport struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The names of the classes.
+	Classes  []string        `protobuf:"bytes,1,rep,name=classes,proto3" json:"classes,omitempty"`
+	Examples []*ClassExample `protobuf:"bytes,2,rep,name=examples,proto3" json:"examples,omitempty"`
+	// The pairs of classes that the model cannot tell apart reliably.
+	Confused      []*ClassPair `protobuf:"bytes,3,rep,name=confused,proto3" json:"confused,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClassReport) Reset() {
+	*x = ClassReport{}
+	mi := &file_assay_v1_collections_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClassReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClassReport) ProtoMessage() {}
+
+func (x *ClassReport) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClassReport.ProtoReflect.Descriptor instead.
+func (*ClassReport) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ClassReport) GetClasses() []string {
+	if x != nil {
+		return x.Classes
+	}
+	return nil
+}
+
+func (x *ClassReport) GetExamples() []*ClassExample {
+	if x != nil {
+		return x.Examples
+	}
+	return nil
+}
+
+func (x *ClassReport) GetConfused() []*ClassPair {
+	if x != nil {
+		return x.Confused
+	}
+	return nil
+}
+
+// One region of an image from which a classifier was taught.
+type ClassExample struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The id of the image in the collection.
+	Item   string `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`
+	Region string `protobuf:"bytes,3,opt,name=region,proto3" json:"region,omitempty"`
+	// The name of the class that an engineer gave.
+	Label string `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
+	// The name of the class that a model gave without having learned this part. It is empty if that model was unsure.
+	Answer        string `protobuf:"bytes,5,opt,name=answer,proto3" json:"answer,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClassExample) Reset() {
+	*x = ClassExample{}
+	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClassExample) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClassExample) ProtoMessage() {}
+
+func (x *ClassExample) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClassExample.ProtoReflect.Descriptor instead.
+func (*ClassExample) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ClassExample) GetItem() string {
+	if x != nil {
+		return x.Item
+	}
+	return ""
+}
+
+func (x *ClassExample) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *ClassExample) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *ClassExample) GetAnswer() string {
+	if x != nil {
+		return x.Answer
+	}
+	return ""
+}
+
+// The names of two classes.
+type ClassPair struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	First         string                 `protobuf:"bytes,1,opt,name=first,proto3" json:"first,omitempty"`
+	Second        string                 `protobuf:"bytes,2,opt,name=second,proto3" json:"second,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClassPair) Reset() {
+	*x = ClassPair{}
+	mi := &file_assay_v1_collections_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClassPair) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClassPair) ProtoMessage() {}
+
+func (x *ClassPair) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClassPair.ProtoReflect.Descriptor instead.
+func (*ClassPair) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *ClassPair) GetFirst() string {
+	if x != nil {
+		return x.First
+	}
+	return ""
+}
+
+func (x *ClassPair) GetSecond() string {
+	if x != nil {
+		return x.Second
+	}
+	return ""
 }
 
 type WidenLimitsRequest struct {
@@ -1097,7 +1536,7 @@ type WidenLimitsRequest struct {
 
 func (x *WidenLimitsRequest) Reset() {
 	*x = WidenLimitsRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[11]
+	mi := &file_assay_v1_collections_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1109,7 +1548,7 @@ func (x *WidenLimitsRequest) String() string {
 func (*WidenLimitsRequest) ProtoMessage() {}
 
 func (x *WidenLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[11]
+	mi := &file_assay_v1_collections_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1122,7 +1561,7 @@ func (x *WidenLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WidenLimitsRequest.ProtoReflect.Descriptor instead.
 func (*WidenLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *WidenLimitsRequest) GetRecipe() string {
@@ -1181,7 +1620,7 @@ type WidenLimitsResponse struct {
 
 func (x *WidenLimitsResponse) Reset() {
 	*x = WidenLimitsResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[12]
+	mi := &file_assay_v1_collections_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1193,7 +1632,7 @@ func (x *WidenLimitsResponse) String() string {
 func (*WidenLimitsResponse) ProtoMessage() {}
 
 func (x *WidenLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[12]
+	mi := &file_assay_v1_collections_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1206,7 +1645,7 @@ func (x *WidenLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WidenLimitsResponse.ProtoReflect.Descriptor instead.
 func (*WidenLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *WidenLimitsResponse) GetLimits() []*WiderLimit {
@@ -1275,7 +1714,7 @@ type WiderLimit struct {
 
 func (x *WiderLimit) Reset() {
 	*x = WiderLimit{}
-	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	mi := &file_assay_v1_collections_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1287,7 +1726,7 @@ func (x *WiderLimit) String() string {
 func (*WiderLimit) ProtoMessage() {}
 
 func (x *WiderLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	mi := &file_assay_v1_collections_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1300,7 +1739,7 @@ func (x *WiderLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WiderLimit.ProtoReflect.Descriptor instead.
 func (*WiderLimit) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *WiderLimit) GetKey() string {
@@ -1346,7 +1785,7 @@ type CollectImagesRequest struct {
 
 func (x *CollectImagesRequest) Reset() {
 	*x = CollectImagesRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[14]
+	mi := &file_assay_v1_collections_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1358,7 +1797,7 @@ func (x *CollectImagesRequest) String() string {
 func (*CollectImagesRequest) ProtoMessage() {}
 
 func (x *CollectImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[14]
+	mi := &file_assay_v1_collections_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1371,7 +1810,7 @@ func (x *CollectImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectImagesRequest.ProtoReflect.Descriptor instead.
 func (*CollectImagesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CollectImagesRequest) GetRecipe() string {
@@ -1410,7 +1849,7 @@ type CollectImagesResponse struct {
 
 func (x *CollectImagesResponse) Reset() {
 	*x = CollectImagesResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[15]
+	mi := &file_assay_v1_collections_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1422,7 +1861,7 @@ func (x *CollectImagesResponse) String() string {
 func (*CollectImagesResponse) ProtoMessage() {}
 
 func (x *CollectImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[15]
+	mi := &file_assay_v1_collections_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1435,14 +1874,14 @@ func (x *CollectImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectImagesResponse.ProtoReflect.Descriptor instead.
 func (*CollectImagesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{19}
 }
 
 var File_assay_v1_collections_proto protoreflect.FileDescriptor
 
 const file_assay_v1_collections_proto_rawDesc = "" +
 	"\n" +
-	"\x1aassay/v1/collections.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x17assay/v1/testsets.proto\x1a\x19assay/v1/thresholds.proto\x1a\x15assay/v1/trials.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\"\x80\x01\n" +
+	"\x1aassay/v1/collections.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x17assay/v1/products.proto\x1a\x17assay/v1/testsets.proto\x1a\x19assay/v1/thresholds.proto\x1a\x15assay/v1/trials.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\x80\x01\n" +
 	"\x14GetCollectionRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
 	"\x05draft\x18\x02 \x01(\tR\x05draft\x12\x1b\n" +
@@ -1514,22 +1953,66 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x19TryCollectionImageRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
-	"\x05draft\x18\x03 \x01(\tR\x05draft\"\x81\x02\n" +
+	"\x05draft\x18\x03 \x01(\tR\x05draft\"\xa3\x04\n" +
 	"\x16TeachCollectionRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
-	"\x05draft\x18\x02 \x01(\tR\x05draft\x12\x12\n" +
+	"\x05draft\x18\x02 \x01(\tR\x05draft\x12.\n" +
+	"\x06edited\x18\n" +
+	" \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x125\n" +
+	"\vnew_product\x18\v \x01(\v2\x14.assay.v1.NewProductR\n" +
+	"newProduct\x12\x12\n" +
 	"\x04tool\x18\x03 \x01(\tR\x04tool\x12\x14\n" +
-	"\x05grade\x18\x04 \x01(\tR\x05grade\x12(\n" +
+	"\x05grade\x18\x04 \x01(\tR\x05grade\x12\x12\n" +
+	"\x04size\x18\f \x01(\x05R\x04size\x128\n" +
+	"\n" +
+	"cycle_time\x18\r \x01(\v2\x19.google.protobuf.DurationR\tcycleTime\x12!\n" +
+	"\freview_share\x18\x0e \x01(\x01R\vreviewShare\x12(\n" +
 	"\rignore_colour\x182 \x01(\bH\x00R\fignoreColour\x88\x01\x01\x12\x10\n" +
 	"\x03job\x18\x05 \x01(\tR\x03job\x12\"\n" +
 	"\n" +
-	"whole_crop\x18\x1e \x01(\bH\x01R\twholeCrop\x88\x01\x01\x12\x0e\n" +
+	"whole_crop\x18\x1e \x01(\bH\x01R\twholeCrop\x88\x01\x01\x12\x14\n" +
+	"\x05items\x18\x0f \x03(\tR\x05items\x12\x17\n" +
+	"\adry_run\x18\x10 \x01(\bR\x06dryRun\x12\x19\n" +
+	"\bno_draft\x18\x11 \x01(\bR\anoDraft\x12\x0e\n" +
 	"\x02by\x18\x06 \x01(\tR\x02byB\x10\n" +
 	"\x0e_ignore_colourB\r\n" +
-	"\v_whole_crop\"d\n" +
+	"\v_whole_crop\"\xe4\x01\n" +
+	"\n" +
+	"NewProduct\x12\x14\n" +
+	"\x05align\x18\x01 \x01(\tR\x05align\x12\x1b\n" +
+	"\tany_angle\x18\x02 \x01(\bR\banyAngle\x12$\n" +
+	"\x03box\x18\x03 \x01(\v2\r.assay.v1.BoxH\x00R\x03box\x88\x01\x01\x12%\n" +
+	"\x06ignore\x18\x04 \x03(\v2\r.assay.v1.BoxR\x06ignore\x12)\n" +
+	"\aoutline\x18\x05 \x03(\v2\x0f.assay.v1.PointR\aoutline\x12#\n" +
+	"\raccept_hidden\x18\x06 \x01(\bR\facceptHiddenB\x06\n" +
+	"\x04_box\"\xc7\x03\n" +
 	"\x17TeachCollectionResponse\x12\x14\n" +
-	"\x05draft\x18\x01 \x01(\tR\x05draft\x123\n" +
-	"\x06taught\x18\x02 \x01(\v2\x1b.assay.v1.TeachToolResponseR\x06taught\"~\n" +
+	"\x05draft\x18\x01 \x01(\tR\x05draft\x12(\n" +
+	"\x05model\x18\n" +
+	" \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x12\n" +
+	"\x04yaml\x18\v \x01(\tR\x04yaml\x12\x14\n" +
+	"\x05items\x18\f \x03(\tR\x05items\x12/\n" +
+	"\x06images\x18\r \x03(\v2\x17.assay.v1.ScreenedImageR\x06images\x120\n" +
+	"\x06report\x18\x0e \x01(\v2\x18.assay.v1.TeachingReportR\x06report\x12\x14\n" +
+	"\x05notes\x18\x0f \x03(\tR\x05notes\x12.\n" +
+	"\achanges\x18\x10 \x03(\v2\x14.assay.v1.RuleChangeR\achanges\x124\n" +
+	"\freject_notes\x18\x11 \x03(\v2\x11.assay.v1.ProblemR\vrejectNotes\x124\n" +
+	"\aclasses\x18\x12 \x01(\v2\x15.assay.v1.ClassReportH\x00R\aclasses\x88\x01\x01\x12!\n" +
+	"\fhidden_share\x18\x13 \x01(\x01R\vhiddenShareB\n" +
+	"\n" +
+	"\b_classes\"\x8c\x01\n" +
+	"\vClassReport\x12\x18\n" +
+	"\aclasses\x18\x01 \x03(\tR\aclasses\x122\n" +
+	"\bexamples\x18\x02 \x03(\v2\x16.assay.v1.ClassExampleR\bexamples\x12/\n" +
+	"\bconfused\x18\x03 \x03(\v2\x13.assay.v1.ClassPairR\bconfused\"h\n" +
+	"\fClassExample\x12\x12\n" +
+	"\x04item\x18\x01 \x01(\tR\x04item\x12\x16\n" +
+	"\x06region\x18\x03 \x01(\tR\x06region\x12\x14\n" +
+	"\x05label\x18\x04 \x01(\tR\x05label\x12\x16\n" +
+	"\x06answer\x18\x05 \x01(\tR\x06answer\"9\n" +
+	"\tClassPair\x12\x14\n" +
+	"\x05first\x18\x01 \x01(\tR\x05first\x12\x16\n" +
+	"\x06second\x18\x02 \x01(\tR\x06second\"~\n" +
 	"\x12WidenLimitsRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
 	"\x05draft\x18\x02 \x01(\tR\x05draft\x12\x12\n" +
@@ -1569,13 +2052,13 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x17TEST_OUTCOME_NOT_JUDGED\x10\x03\x12\x1b\n" +
 	"\x17TEST_OUTCOME_UNLABELLED\x10\x04\x12\x18\n" +
 	"\x14TEST_OUTCOME_PENDING\x10\x05\x12\x18\n" +
-	"\x14TEST_OUTCOME_CORRECT\x10\x062\xca\a\n" +
+	"\x14TEST_OUTCOME_CORRECT\x10\x062\x9e\a\n" +
 	"\x11CollectionService\x12z\n" +
 	"\rGetCollection\x12\x1e.assay.v1.GetCollectionRequest\x1a\x1f.assay.v1.GetCollectionResponse\"(\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x1a\x12\x18/v1/collections/{recipe}\x12\x83\x01\n" +
 	"\x0eTestCollection\x12\x1f.assay.v1.TestCollectionRequest\x1a .assay.v1.TestCollectionResponse\".\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\":\x01*\"\x1d/v1/collections/{recipe}/test\x12\x89\x01\n" +
 	"\x13GetCollectionScores\x12$.assay.v1.GetCollectionScoresRequest\x1a\x1b.assay.v1.GetScoresResponse\"/\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02!\x12\x1f/v1/collections/{recipe}/scores\x12\x95\x01\n" +
-	"\x12TryCollectionImage\x12#.assay.v1.TryCollectionImageRequest\x1a\x1a.assay.v1.TryImageResponse\">\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x020\x12./v1/collections/{recipe}/images/{id}/judgement\x12\x89\x01\n" +
-	"\x0fTeachCollection\x12 .assay.v1.TeachCollectionRequest\x1a!.assay.v1.TeachCollectionResponse\"1\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/v1/collections/{recipe}/teach\x12}\n" +
+	"\x12TryCollectionImage\x12#.assay.v1.TryCollectionImageRequest\x1a\x1a.assay.v1.TryImageResponse\">\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x020\x12./v1/collections/{recipe}/images/{id}/judgement\x12^\n" +
+	"\x0fTeachCollection\x12 .assay.v1.TeachCollectionRequest\x1a!.assay.v1.TeachCollectionResponse\"\x06\x8a\xb5\x18\x02\b\t\x12}\n" +
 	"\vWidenLimits\x12\x1c.assay.v1.WidenLimitsRequest\x1a\x1d.assay.v1.WidenLimitsResponse\"1\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/v1/collections/{recipe}/widen\x12\x83\x01\n" +
 	"\rCollectImages\x12\x1e.assay.v1.CollectImagesRequest\x1a\x1f.assay.v1.CollectImagesResponse\"1\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02%:\x01*\" /v1/collections/{recipe}/collectB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
@@ -1592,7 +2075,7 @@ func file_assay_v1_collections_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_collections_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_assay_v1_collections_proto_goTypes = []any{
 	(Advice)(0),                        // 0: assay.v1.Advice
 	(TestOutcome)(0),                   // 1: assay.v1.TestOutcome
@@ -1606,62 +2089,84 @@ var file_assay_v1_collections_proto_goTypes = []any{
 	(*GetCollectionScoresRequest)(nil), // 9: assay.v1.GetCollectionScoresRequest
 	(*TryCollectionImageRequest)(nil),  // 10: assay.v1.TryCollectionImageRequest
 	(*TeachCollectionRequest)(nil),     // 11: assay.v1.TeachCollectionRequest
-	(*TeachCollectionResponse)(nil),    // 12: assay.v1.TeachCollectionResponse
-	(*WidenLimitsRequest)(nil),         // 13: assay.v1.WidenLimitsRequest
-	(*WidenLimitsResponse)(nil),        // 14: assay.v1.WidenLimitsResponse
-	(*WiderLimit)(nil),                 // 15: assay.v1.WiderLimit
-	(*CollectImagesRequest)(nil),       // 16: assay.v1.CollectImagesRequest
-	(*CollectImagesResponse)(nil),      // 17: assay.v1.CollectImagesResponse
-	nil,                                // 18: assay.v1.CollectionSummary.ColoursEntry
-	(*RecipeRef)(nil),                  // 19: assay.v1.RecipeRef
-	(*ModelRef)(nil),                   // 20: assay.v1.ModelRef
-	(*Problem)(nil),                    // 21: assay.v1.Problem
-	(ScoreSource)(0),                   // 22: assay.v1.ScoreSource
-	(*TestItem)(nil),                   // 23: assay.v1.TestItem
-	(Verdict)(0),                       // 24: assay.v1.Verdict
-	(*Box)(nil),                        // 25: assay.v1.Box
-	(*TeachToolResponse)(nil),          // 26: assay.v1.TeachToolResponse
-	(*GetScoresResponse)(nil),          // 27: assay.v1.GetScoresResponse
-	(*TryImageResponse)(nil),           // 28: assay.v1.TryImageResponse
+	(*NewProduct)(nil),                 // 12: assay.v1.NewProduct
+	(*TeachCollectionResponse)(nil),    // 13: assay.v1.TeachCollectionResponse
+	(*ClassReport)(nil),                // 14: assay.v1.ClassReport
+	(*ClassExample)(nil),               // 15: assay.v1.ClassExample
+	(*ClassPair)(nil),                  // 16: assay.v1.ClassPair
+	(*WidenLimitsRequest)(nil),         // 17: assay.v1.WidenLimitsRequest
+	(*WidenLimitsResponse)(nil),        // 18: assay.v1.WidenLimitsResponse
+	(*WiderLimit)(nil),                 // 19: assay.v1.WiderLimit
+	(*CollectImagesRequest)(nil),       // 20: assay.v1.CollectImagesRequest
+	(*CollectImagesResponse)(nil),      // 21: assay.v1.CollectImagesResponse
+	nil,                                // 22: assay.v1.CollectionSummary.ColoursEntry
+	(*RecipeRef)(nil),                  // 23: assay.v1.RecipeRef
+	(*ModelRef)(nil),                   // 24: assay.v1.ModelRef
+	(*Problem)(nil),                    // 25: assay.v1.Problem
+	(ScoreSource)(0),                   // 26: assay.v1.ScoreSource
+	(*TestItem)(nil),                   // 27: assay.v1.TestItem
+	(Verdict)(0),                       // 28: assay.v1.Verdict
+	(*Box)(nil),                        // 29: assay.v1.Box
+	(*EditedRecipe)(nil),               // 30: assay.v1.EditedRecipe
+	(*durationpb.Duration)(nil),        // 31: google.protobuf.Duration
+	(*Point)(nil),                      // 32: assay.v1.Point
+	(*ScreenedImage)(nil),              // 33: assay.v1.ScreenedImage
+	(*TeachingReport)(nil),             // 34: assay.v1.TeachingReport
+	(*RuleChange)(nil),                 // 35: assay.v1.RuleChange
+	(*GetScoresResponse)(nil),          // 36: assay.v1.GetScoresResponse
+	(*TryImageResponse)(nil),           // 37: assay.v1.TryImageResponse
 }
 var file_assay_v1_collections_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.GetCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
 	6,  // 1: assay.v1.GetCollectionResponse.images:type_name -> assay.v1.CollectionImage
-	19, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
-	20, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
+	23, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
+	24, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
 	5,  // 4: assay.v1.CollectionSummary.counts:type_name -> assay.v1.SourceCounts
 	0,  // 5: assay.v1.CollectionSummary.advice:type_name -> assay.v1.Advice
-	18, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
-	21, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
-	22, // 8: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
-	23, // 9: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
+	22, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
+	25, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
+	26, // 8: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
+	27, // 9: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
 	1,  // 10: assay.v1.CollectionImage.outcome:type_name -> assay.v1.TestOutcome
-	24, // 11: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
-	22, // 12: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
-	21, // 13: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
-	25, // 14: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
+	28, // 11: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
+	26, // 12: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
+	25, // 13: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
+	29, // 14: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
 	4,  // 15: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
-	26, // 16: assay.v1.TeachCollectionResponse.taught:type_name -> assay.v1.TeachToolResponse
-	15, // 17: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
-	2,  // 18: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
-	7,  // 19: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
-	9,  // 20: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
-	10, // 21: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
-	11, // 22: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
-	13, // 23: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
-	16, // 24: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
-	3,  // 25: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
-	8,  // 26: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
-	27, // 27: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
-	28, // 28: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
-	12, // 29: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
-	14, // 30: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
-	17, // 31: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
-	25, // [25:32] is the sub-list for method output_type
-	18, // [18:25] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	30, // 16: assay.v1.TeachCollectionRequest.edited:type_name -> assay.v1.EditedRecipe
+	12, // 17: assay.v1.TeachCollectionRequest.new_product:type_name -> assay.v1.NewProduct
+	31, // 18: assay.v1.TeachCollectionRequest.cycle_time:type_name -> google.protobuf.Duration
+	29, // 19: assay.v1.NewProduct.box:type_name -> assay.v1.Box
+	29, // 20: assay.v1.NewProduct.ignore:type_name -> assay.v1.Box
+	32, // 21: assay.v1.NewProduct.outline:type_name -> assay.v1.Point
+	24, // 22: assay.v1.TeachCollectionResponse.model:type_name -> assay.v1.ModelRef
+	33, // 23: assay.v1.TeachCollectionResponse.images:type_name -> assay.v1.ScreenedImage
+	34, // 24: assay.v1.TeachCollectionResponse.report:type_name -> assay.v1.TeachingReport
+	35, // 25: assay.v1.TeachCollectionResponse.changes:type_name -> assay.v1.RuleChange
+	25, // 26: assay.v1.TeachCollectionResponse.reject_notes:type_name -> assay.v1.Problem
+	14, // 27: assay.v1.TeachCollectionResponse.classes:type_name -> assay.v1.ClassReport
+	15, // 28: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
+	16, // 29: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
+	19, // 30: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
+	2,  // 31: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
+	7,  // 32: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
+	9,  // 33: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
+	10, // 34: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
+	11, // 35: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
+	17, // 36: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
+	20, // 37: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
+	3,  // 38: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
+	8,  // 39: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
+	36, // 40: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
+	37, // 41: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
+	13, // 42: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
+	18, // 43: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
+	21, // 44: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
+	38, // [38:45] is the sub-list for method output_type
+	31, // [31:38] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_collections_proto_init() }
@@ -1670,19 +2175,22 @@ func file_assay_v1_collections_proto_init() {
 		return
 	}
 	file_assay_v1_options_proto_init()
+	file_assay_v1_products_proto_init()
 	file_assay_v1_testsets_proto_init()
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_trials_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_collections_proto_msgTypes[4].OneofWrappers = []any{}
 	file_assay_v1_collections_proto_msgTypes[9].OneofWrappers = []any{}
+	file_assay_v1_collections_proto_msgTypes[10].OneofWrappers = []any{}
+	file_assay_v1_collections_proto_msgTypes[11].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_collections_proto_rawDesc), len(file_assay_v1_collections_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   17,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

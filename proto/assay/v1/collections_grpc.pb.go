@@ -45,8 +45,9 @@ type CollectionServiceClient interface {
 	GetCollectionScores(ctx context.Context, in *GetCollectionScoresRequest, opts ...grpc.CallOption) (*GetScoresResponse, error)
 	// Judges one image now, and returns its heatmap and its measured values. Nothing is recorded.
 	TryCollectionImage(ctx context.Context, in *TryCollectionImageRequest, opts ...grpc.CallOption) (*TryImageResponse, error)
-	// Teaches a model again from up to 300 good and 100 bad images that are used for teaching, and saves a draft that
-	// would activate the new version. ProductService reports the progress, and can stop the job.
+	// Teaches a model from the images that a collection has for teaching, and saves a draft that would activate the new
+	// version. This is the only call that teaches, be it a new product, a classifier, or a model that is taught again.
+	// ProductService reports the progress, and can stop the job. Over HTTP, use POST /v1/collections/{recipe}/teach.
 	TeachCollection(ctx context.Context, in *TeachCollectionRequest, opts ...grpc.CallOption) (*TeachCollectionResponse, error)
 	// Offers wider image limits, area_px and length_px for the good images that a version refuses, and says what they
 	// would cost. It changes nothing until the request accepts the offer, and then it saves a draft. It first waits for
@@ -152,8 +153,9 @@ type CollectionServiceServer interface {
 	GetCollectionScores(context.Context, *GetCollectionScoresRequest) (*GetScoresResponse, error)
 	// Judges one image now, and returns its heatmap and its measured values. Nothing is recorded.
 	TryCollectionImage(context.Context, *TryCollectionImageRequest) (*TryImageResponse, error)
-	// Teaches a model again from up to 300 good and 100 bad images that are used for teaching, and saves a draft that
-	// would activate the new version. ProductService reports the progress, and can stop the job.
+	// Teaches a model from the images that a collection has for teaching, and saves a draft that would activate the new
+	// version. This is the only call that teaches, be it a new product, a classifier, or a model that is taught again.
+	// ProductService reports the progress, and can stop the job. Over HTTP, use POST /v1/collections/{recipe}/teach.
 	TeachCollection(context.Context, *TeachCollectionRequest) (*TeachCollectionResponse, error)
 	// Offers wider image limits, area_px and length_px for the good images that a version refuses, and says what they
 	// would cost. It changes nothing until the request accepts the offer, and then it saves a draft. It first waits for

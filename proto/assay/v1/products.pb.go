@@ -1469,10 +1469,12 @@ type LabelledFile struct {
 	Boxes  []*Box      `protobuf:"bytes,4,rep,name=boxes,proto3" json:"boxes,omitempty"`
 	Format ImageFormat `protobuf:"varint,5,opt,name=format,proto3,enum=assay.v1.ImageFormat" json:"format,omitempty"`
 	// These four describe a raw image, as in FrameHeader.
-	PixelFormat   uint32 `protobuf:"varint,6,opt,name=pixel_format,json=pixelFormat,proto3" json:"pixel_format,omitempty"`
-	Width         uint32 `protobuf:"varint,7,opt,name=width,proto3" json:"width,omitempty"`
-	Height        uint32 `protobuf:"varint,8,opt,name=height,proto3" json:"height,omitempty"`
-	Stride        uint32 `protobuf:"varint,9,opt,name=stride,proto3" json:"stride,omitempty"`
+	PixelFormat uint32 `protobuf:"varint,6,opt,name=pixel_format,json=pixelFormat,proto3" json:"pixel_format,omitempty"`
+	Width       uint32 `protobuf:"varint,7,opt,name=width,proto3" json:"width,omitempty"`
+	Height      uint32 `protobuf:"varint,8,opt,name=height,proto3" json:"height,omitempty"`
+	Stride      uint32 `protobuf:"varint,9,opt,name=stride,proto3" json:"stride,omitempty"`
+	// The serial of the part. Images with the same serial count as one part.
+	Serial        string `protobuf:"bytes,10,opt,name=serial,proto3" json:"serial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1568,6 +1570,13 @@ func (x *LabelledFile) GetStride() uint32 {
 		return x.Stride
 	}
 	return 0
+}
+
+func (x *LabelledFile) GetSerial() string {
+	if x != nil {
+		return x.Serial
+	}
+	return ""
 }
 
 type LearnFromFilesResponse struct {
@@ -1737,172 +1746,6 @@ func (x *ActivateProposalResponse) GetActivation() *Activation {
 	return nil
 }
 
-// The response of POST /v1/products. The request is a multipart form.
-type CreateProductResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The new model. Absent if the request set dry_run or evaluate, because nothing is saved then.
-	Model *ModelRef `protobuf:"bytes,1,opt,name=model,proto3" json:"model,omitempty"`
-	// The recipe's YAML.
-	Recipe string `protobuf:"bytes,2,opt,name=recipe,proto3" json:"recipe,omitempty"`
-	// The result of checking each training image. Uploaded files come first, followed by recorded frames, each in the
-	// request's order.
-	Images []*ScreenedImage `protobuf:"bytes,3,rep,name=images,proto3" json:"images,omitempty"`
-	// Remaining steps for the user.
-	Notes []string `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
-	// The fraction of the image that is excluded from inspection, from 0 to 1, if that is more than half. The user must
-	// then confirm it with accept_hidden. For smaller fractions the value is 0.
-	HiddenShare float64 `protobuf:"fixed64,5,opt,name=hidden_share,json=hiddenShare,proto3" json:"hidden_share,omitempty"`
-	// Absent after a dry run.
-	Report        *TeachingReport `protobuf:"bytes,6,opt,name=report,proto3" json:"report,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *CreateProductResponse) Reset() {
-	*x = CreateProductResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[19]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *CreateProductResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*CreateProductResponse) ProtoMessage() {}
-
-func (x *CreateProductResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[19]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use CreateProductResponse.ProtoReflect.Descriptor instead.
-func (*CreateProductResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{19}
-}
-
-func (x *CreateProductResponse) GetModel() *ModelRef {
-	if x != nil {
-		return x.Model
-	}
-	return nil
-}
-
-func (x *CreateProductResponse) GetRecipe() string {
-	if x != nil {
-		return x.Recipe
-	}
-	return ""
-}
-
-func (x *CreateProductResponse) GetImages() []*ScreenedImage {
-	if x != nil {
-		return x.Images
-	}
-	return nil
-}
-
-func (x *CreateProductResponse) GetNotes() []string {
-	if x != nil {
-		return x.Notes
-	}
-	return nil
-}
-
-func (x *CreateProductResponse) GetHiddenShare() float64 {
-	if x != nil {
-		return x.HiddenShare
-	}
-	return 0
-}
-
-func (x *CreateProductResponse) GetReport() *TeachingReport {
-	if x != nil {
-		return x.Report
-	}
-	return nil
-}
-
-// A user's label for a training image. An image without a label is treated as a good part.
-type SampleLabel struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The image's index in the request, starting at 0. Uploaded files are counted first, and then recorded frames.
-	Image     int32 `protobuf:"varint,1,opt,name=image,proto3" json:"image,omitempty"`
-	Defective bool  `protobuf:"varint,2,opt,name=defective,proto3" json:"defective,omitempty"`
-	// Boxes around the defects, in px of the image. For a result, the default is the boxes that operators confirmed.
-	Boxes []*Box `protobuf:"bytes,3,rep,name=boxes,proto3" json:"boxes,omitempty"`
-	// The serial of the part that an uploaded image shows. Cross-validation treats images with the same serial as one
-	// part.
-	Serial        string `protobuf:"bytes,4,opt,name=serial,proto3" json:"serial,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *SampleLabel) Reset() {
-	*x = SampleLabel{}
-	mi := &file_assay_v1_products_proto_msgTypes[20]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *SampleLabel) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*SampleLabel) ProtoMessage() {}
-
-func (x *SampleLabel) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[20]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use SampleLabel.ProtoReflect.Descriptor instead.
-func (*SampleLabel) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{20}
-}
-
-func (x *SampleLabel) GetImage() int32 {
-	if x != nil {
-		return x.Image
-	}
-	return 0
-}
-
-func (x *SampleLabel) GetDefective() bool {
-	if x != nil {
-		return x.Defective
-	}
-	return false
-}
-
-func (x *SampleLabel) GetBoxes() []*Box {
-	if x != nil {
-		return x.Boxes
-	}
-	return nil
-}
-
-func (x *SampleLabel) GetSerial() string {
-	if x != nil {
-		return x.Serial
-	}
-	return ""
-}
-
 // The cross-validation results of a new model. Each part is scored by a model that was not trained on it. A score of
 // 0.5 or more flags the part.
 type TeachingReport struct {
@@ -1944,11 +1787,11 @@ type TeachingReport struct {
 	// Set if the threshold had to be raised a lot because each part has many regions. Faint defects may then be missed.
 	ThresholdRise *ThresholdRise `protobuf:"bytes,20,opt,name=threshold_rise,json=thresholdRise,proto3,oneof" json:"threshold_rise,omitempty"`
 	// How a new product's parts are located: rigid, silhouette or none. To inspect the whole image instead, repeat the
-	// request with `align=none`.
+	// request with the `align` none.
 	Align string `protobuf:"bytes,21,opt,name=align,proto3" json:"align,omitempty"`
 	// The outline of what is inspected in one good image, in pixels of that image. It is empty for a whole image.
 	Inspected []*Point `protobuf:"bytes,22,rep,name=inspected,proto3" json:"inspected,omitempty"`
-	// The index of that image in the request.
+	// The index of that image in TeachCollectionResponse.items.
 	InspectedImage int32 `protobuf:"varint,23,opt,name=inspected_image,json=inspectedImage,proto3" json:"inspected_image,omitempty"`
 	// True if the model sees only the part, because the background around its silhouette is painted over. To keep the
 	// background, repeat the request with `whole_crop`.
@@ -1962,7 +1805,7 @@ type TeachingReport struct {
 
 func (x *TeachingReport) Reset() {
 	*x = TeachingReport{}
-	mi := &file_assay_v1_products_proto_msgTypes[21]
+	mi := &file_assay_v1_products_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1974,7 +1817,7 @@ func (x *TeachingReport) String() string {
 func (*TeachingReport) ProtoMessage() {}
 
 func (x *TeachingReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[21]
+	mi := &file_assay_v1_products_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1987,7 +1830,7 @@ func (x *TeachingReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachingReport.ProtoReflect.Descriptor instead.
 func (*TeachingReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *TeachingReport) GetBadParts() int32 {
@@ -2159,7 +2002,7 @@ type ThresholdRise struct {
 
 func (x *ThresholdRise) Reset() {
 	*x = ThresholdRise{}
-	mi := &file_assay_v1_products_proto_msgTypes[22]
+	mi := &file_assay_v1_products_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2171,7 +2014,7 @@ func (x *ThresholdRise) String() string {
 func (*ThresholdRise) ProtoMessage() {}
 
 func (x *ThresholdRise) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[22]
+	mi := &file_assay_v1_products_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2184,7 +2027,7 @@ func (x *ThresholdRise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ThresholdRise.ProtoReflect.Descriptor instead.
 func (*ThresholdRise) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ThresholdRise) GetRegions() int32 {
@@ -2221,7 +2064,7 @@ type TeachingCandidate struct {
 
 func (x *TeachingCandidate) Reset() {
 	*x = TeachingCandidate{}
-	mi := &file_assay_v1_products_proto_msgTypes[23]
+	mi := &file_assay_v1_products_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2233,7 +2076,7 @@ func (x *TeachingCandidate) String() string {
 func (*TeachingCandidate) ProtoMessage() {}
 
 func (x *TeachingCandidate) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[23]
+	mi := &file_assay_v1_products_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2246,7 +2089,7 @@ func (x *TeachingCandidate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachingCandidate.ProtoReflect.Descriptor instead.
 func (*TeachingCandidate) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{23}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *TeachingCandidate) GetGrade() string {
@@ -2308,7 +2151,7 @@ type GetTeachingProgressRequest struct {
 
 func (x *GetTeachingProgressRequest) Reset() {
 	*x = GetTeachingProgressRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[24]
+	mi := &file_assay_v1_products_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2320,7 +2163,7 @@ func (x *GetTeachingProgressRequest) String() string {
 func (*GetTeachingProgressRequest) ProtoMessage() {}
 
 func (x *GetTeachingProgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[24]
+	mi := &file_assay_v1_products_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2333,7 +2176,7 @@ func (x *GetTeachingProgressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTeachingProgressRequest.ProtoReflect.Descriptor instead.
 func (*GetTeachingProgressRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{24}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GetTeachingProgressRequest) GetName() string {
@@ -2356,7 +2199,7 @@ type GetTeachingProgressResponse struct {
 
 func (x *GetTeachingProgressResponse) Reset() {
 	*x = GetTeachingProgressResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[25]
+	mi := &file_assay_v1_products_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2368,7 +2211,7 @@ func (x *GetTeachingProgressResponse) String() string {
 func (*GetTeachingProgressResponse) ProtoMessage() {}
 
 func (x *GetTeachingProgressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[25]
+	mi := &file_assay_v1_products_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2381,7 +2224,7 @@ func (x *GetTeachingProgressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTeachingProgressResponse.ProtoReflect.Descriptor instead.
 func (*GetTeachingProgressResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{25}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GetTeachingProgressResponse) GetCandidates() []*TeachingCandidate {
@@ -2417,7 +2260,7 @@ type CancelTeachingRequest struct {
 
 func (x *CancelTeachingRequest) Reset() {
 	*x = CancelTeachingRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[26]
+	mi := &file_assay_v1_products_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2429,7 +2272,7 @@ func (x *CancelTeachingRequest) String() string {
 func (*CancelTeachingRequest) ProtoMessage() {}
 
 func (x *CancelTeachingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[26]
+	mi := &file_assay_v1_products_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2442,7 +2285,7 @@ func (x *CancelTeachingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelTeachingRequest.ProtoReflect.Descriptor instead.
 func (*CancelTeachingRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{26}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CancelTeachingRequest) GetName() string {
@@ -2467,7 +2310,7 @@ type CancelTeachingResponse struct {
 
 func (x *CancelTeachingResponse) Reset() {
 	*x = CancelTeachingResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[27]
+	mi := &file_assay_v1_products_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2479,7 +2322,7 @@ func (x *CancelTeachingResponse) String() string {
 func (*CancelTeachingResponse) ProtoMessage() {}
 
 func (x *CancelTeachingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[27]
+	mi := &file_assay_v1_products_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2492,7 +2335,7 @@ func (x *CancelTeachingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelTeachingResponse.ProtoReflect.Descriptor instead.
 func (*CancelTeachingResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{27}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{25}
 }
 
 // A training image, compared with the others.
@@ -2508,12 +2351,12 @@ type ScreenedImage struct {
 	// Scores over the whole image, row by row.
 	Heatmap      []float32 `protobuf:"fixed32,6,rep,packed,name=heatmap,proto3" json:"heatmap,omitempty"`
 	HeatmapWidth int32     `protobuf:"varint,7,opt,name=heatmap_width,json=heatmapWidth,proto3" json:"heatmap_width,omitempty"`
-	// The image's index in the request, starting at 0. Uploaded files are counted first, and then recorded frames.
+	// The image's index in TeachCollectionResponse.items.
 	Image     int32 `protobuf:"varint,8,opt,name=image,proto3" json:"image,omitempty"`
 	Defective bool  `protobuf:"varint,9,opt,name=defective,proto3" json:"defective,omitempty"`
 	// True if the model flags this good image, or misses this bad part.
 	Misjudged bool `protobuf:"varint,10,opt,name=misjudged,proto3" json:"misjudged,omitempty"`
-	// For a bad part, where the model sees the defect, in px of the request's image.
+	// For a bad part, where the model sees the defect, in px of the image.
 	Guess *Box `protobuf:"bytes,11,opt,name=guess,proto3" json:"guess,omitempty"`
 	// True if the box in `guess` seems to lie outside the part. A person should check the box before accepting it.
 	GuessOnBackground bool `protobuf:"varint,12,opt,name=guess_on_background,json=guessOnBackground,proto3" json:"guess_on_background,omitempty"`
@@ -2530,7 +2373,7 @@ type ScreenedImage struct {
 
 func (x *ScreenedImage) Reset() {
 	*x = ScreenedImage{}
-	mi := &file_assay_v1_products_proto_msgTypes[28]
+	mi := &file_assay_v1_products_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2542,7 +2385,7 @@ func (x *ScreenedImage) String() string {
 func (*ScreenedImage) ProtoMessage() {}
 
 func (x *ScreenedImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[28]
+	mi := &file_assay_v1_products_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2555,7 +2398,7 @@ func (x *ScreenedImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScreenedImage.ProtoReflect.Descriptor instead.
 func (*ScreenedImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{28}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ScreenedImage) GetName() string {
@@ -2673,7 +2516,7 @@ type FindTaughtImageRequest struct {
 
 func (x *FindTaughtImageRequest) Reset() {
 	*x = FindTaughtImageRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[29]
+	mi := &file_assay_v1_products_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2685,7 +2528,7 @@ func (x *FindTaughtImageRequest) String() string {
 func (*FindTaughtImageRequest) ProtoMessage() {}
 
 func (x *FindTaughtImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[29]
+	mi := &file_assay_v1_products_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2698,7 +2541,7 @@ func (x *FindTaughtImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindTaughtImageRequest.ProtoReflect.Descriptor instead.
 func (*FindTaughtImageRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{29}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *FindTaughtImageRequest) GetId() string {
@@ -2726,7 +2569,7 @@ type TaughtImageResponse struct {
 
 func (x *TaughtImageResponse) Reset() {
 	*x = TaughtImageResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[30]
+	mi := &file_assay_v1_products_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2738,7 +2581,7 @@ func (x *TaughtImageResponse) String() string {
 func (*TaughtImageResponse) ProtoMessage() {}
 
 func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[30]
+	mi := &file_assay_v1_products_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2751,7 +2594,7 @@ func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaughtImageResponse.ProtoReflect.Descriptor instead.
 func (*TaughtImageResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{30}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *TaughtImageResponse) GetKey() string {
@@ -2795,7 +2638,7 @@ type RecordGoldenRequest struct {
 
 func (x *RecordGoldenRequest) Reset() {
 	*x = RecordGoldenRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[31]
+	mi := &file_assay_v1_products_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2807,7 +2650,7 @@ func (x *RecordGoldenRequest) String() string {
 func (*RecordGoldenRequest) ProtoMessage() {}
 
 func (x *RecordGoldenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[31]
+	mi := &file_assay_v1_products_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2820,7 +2663,7 @@ func (x *RecordGoldenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordGoldenRequest.ProtoReflect.Descriptor instead.
 func (*RecordGoldenRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{31}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RecordGoldenRequest) GetName() string {
@@ -2955,7 +2798,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x06header\x18\x01 \x01(\v2\x16.assay.v1.LearnRequestH\x00R\x06header\x12,\n" +
 	"\x04file\x18\x02 \x01(\v2\x16.assay.v1.LabelledFileH\x00R\x04file\x12\x16\n" +
 	"\x05chunk\x18\x03 \x01(\fH\x00R\x05chunkB\t\n" +
-	"\amessage\"\x93\x02\n" +
+	"\amessage\"\xab\x02\n" +
 	"\fLabelledFile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
 	"\tdefective\x18\x02 \x01(\bR\tdefective\x12\x14\n" +
@@ -2965,7 +2808,9 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\fpixel_format\x18\x06 \x01(\rR\vpixelFormat\x12\x14\n" +
 	"\x05width\x18\a \x01(\rR\x05width\x12\x16\n" +
 	"\x06height\x18\b \x01(\rR\x06height\x12\x16\n" +
-	"\x06stride\x18\t \x01(\rR\x06stride\"J\n" +
+	"\x06stride\x18\t \x01(\rR\x06stride\x12\x16\n" +
+	"\x06serial\x18\n" +
+	" \x01(\tR\x06serial\"J\n" +
 	"\x16LearnFromFilesResponse\x120\n" +
 	"\x06report\x18\x01 \x01(\v2\x18.assay.v1.LearningReportR\x06report\"\x8b\x01\n" +
 	"\x17ActivateProposalRequest\x12\x12\n" +
@@ -2977,19 +2822,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x18ActivateProposalResponse\x124\n" +
 	"\n" +
 	"activation\x18\x01 \x01(\v2\x14.assay.v1.ActivationR\n" +
-	"activation\"\xf5\x01\n" +
-	"\x15CreateProductResponse\x12(\n" +
-	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x16\n" +
-	"\x06recipe\x18\x02 \x01(\tR\x06recipe\x12/\n" +
-	"\x06images\x18\x03 \x03(\v2\x17.assay.v1.ScreenedImageR\x06images\x12\x14\n" +
-	"\x05notes\x18\x04 \x03(\tR\x05notes\x12!\n" +
-	"\fhidden_share\x18\x05 \x01(\x01R\vhiddenShare\x120\n" +
-	"\x06report\x18\x06 \x01(\v2\x18.assay.v1.TeachingReportR\x06report\"~\n" +
-	"\vSampleLabel\x12\x14\n" +
-	"\x05image\x18\x01 \x01(\x05R\x05image\x12\x1c\n" +
-	"\tdefective\x18\x02 \x01(\bR\tdefective\x12#\n" +
-	"\x05boxes\x18\x03 \x03(\v2\r.assay.v1.BoxR\x05boxes\x12\x16\n" +
-	"\x06serial\x18\x04 \x01(\tR\x06serial\"\xe0\x06\n" +
+	"activation\"\xe0\x06\n" +
 	"\x0eTeachingReport\x12\x1b\n" +
 	"\tbad_parts\x18\x01 \x01(\x05R\bbadParts\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x12\x1a\n" +
@@ -3115,7 +2948,7 @@ func file_assay_v1_products_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_products_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_assay_v1_products_proto_goTypes = []any{
 	(LearningOutcome)(0),                // 0: assay.v1.LearningOutcome
 	(ImageWarning)(0),                   // 1: assay.v1.ImageWarning
@@ -3138,38 +2971,36 @@ var file_assay_v1_products_proto_goTypes = []any{
 	(*LearnFromFilesResponse)(nil),      // 18: assay.v1.LearnFromFilesResponse
 	(*ActivateProposalRequest)(nil),     // 19: assay.v1.ActivateProposalRequest
 	(*ActivateProposalResponse)(nil),    // 20: assay.v1.ActivateProposalResponse
-	(*CreateProductResponse)(nil),       // 21: assay.v1.CreateProductResponse
-	(*SampleLabel)(nil),                 // 22: assay.v1.SampleLabel
-	(*TeachingReport)(nil),              // 23: assay.v1.TeachingReport
-	(*ThresholdRise)(nil),               // 24: assay.v1.ThresholdRise
-	(*TeachingCandidate)(nil),           // 25: assay.v1.TeachingCandidate
-	(*GetTeachingProgressRequest)(nil),  // 26: assay.v1.GetTeachingProgressRequest
-	(*GetTeachingProgressResponse)(nil), // 27: assay.v1.GetTeachingProgressResponse
-	(*CancelTeachingRequest)(nil),       // 28: assay.v1.CancelTeachingRequest
-	(*CancelTeachingResponse)(nil),      // 29: assay.v1.CancelTeachingResponse
-	(*ScreenedImage)(nil),               // 30: assay.v1.ScreenedImage
-	(*FindTaughtImageRequest)(nil),      // 31: assay.v1.FindTaughtImageRequest
-	(*TaughtImageResponse)(nil),         // 32: assay.v1.TaughtImageResponse
-	(*RecordGoldenRequest)(nil),         // 33: assay.v1.RecordGoldenRequest
-	(*ModelRef)(nil),                    // 34: assay.v1.ModelRef
-	(*Rate)(nil),                        // 35: assay.v1.Rate
-	(*Thresholds)(nil),                  // 36: assay.v1.Thresholds
-	(*Box)(nil),                         // 37: assay.v1.Box
-	(ImageFormat)(0),                    // 38: assay.v1.ImageFormat
-	(*Activation)(nil),                  // 39: assay.v1.Activation
-	(*durationpb.Duration)(nil),         // 40: google.protobuf.Duration
-	(*Point)(nil),                       // 41: assay.v1.Point
-	(*Pose)(nil),                        // 42: assay.v1.Pose
+	(*TeachingReport)(nil),              // 21: assay.v1.TeachingReport
+	(*ThresholdRise)(nil),               // 22: assay.v1.ThresholdRise
+	(*TeachingCandidate)(nil),           // 23: assay.v1.TeachingCandidate
+	(*GetTeachingProgressRequest)(nil),  // 24: assay.v1.GetTeachingProgressRequest
+	(*GetTeachingProgressResponse)(nil), // 25: assay.v1.GetTeachingProgressResponse
+	(*CancelTeachingRequest)(nil),       // 26: assay.v1.CancelTeachingRequest
+	(*CancelTeachingResponse)(nil),      // 27: assay.v1.CancelTeachingResponse
+	(*ScreenedImage)(nil),               // 28: assay.v1.ScreenedImage
+	(*FindTaughtImageRequest)(nil),      // 29: assay.v1.FindTaughtImageRequest
+	(*TaughtImageResponse)(nil),         // 30: assay.v1.TaughtImageResponse
+	(*RecordGoldenRequest)(nil),         // 31: assay.v1.RecordGoldenRequest
+	(*ModelRef)(nil),                    // 32: assay.v1.ModelRef
+	(*Rate)(nil),                        // 33: assay.v1.Rate
+	(*Thresholds)(nil),                  // 34: assay.v1.Thresholds
+	(*Box)(nil),                         // 35: assay.v1.Box
+	(ImageFormat)(0),                    // 36: assay.v1.ImageFormat
+	(*Activation)(nil),                  // 37: assay.v1.Activation
+	(*durationpb.Duration)(nil),         // 38: google.protobuf.Duration
+	(*Point)(nil),                       // 39: assay.v1.Point
+	(*Pose)(nil),                        // 40: assay.v1.Pose
 }
 var file_assay_v1_products_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.ListProductsResponse.products:type_name -> assay.v1.Product
-	34, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
+	32, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
 	9,  // 2: assay.v1.Product.new_decisions:type_name -> assay.v1.FrameCounts
 	10, // 3: assay.v1.Product.proposal:type_name -> assay.v1.LearningReport
 	7,  // 4: assay.v1.Product.line_rates:type_name -> assay.v1.LineRates
 	5,  // 5: assay.v1.Product.held_out:type_name -> assay.v1.HeldOutParts
-	35, // 6: assay.v1.ErrorRates.false_calls:type_name -> assay.v1.Rate
-	35, // 7: assay.v1.ErrorRates.escapes:type_name -> assay.v1.Rate
+	33, // 6: assay.v1.ErrorRates.false_calls:type_name -> assay.v1.Rate
+	33, // 7: assay.v1.ErrorRates.escapes:type_name -> assay.v1.Rate
 	8,  // 8: assay.v1.LineRates.called:type_name -> assay.v1.ReviewedFrames
 	8,  // 9: assay.v1.LineRates.passed:type_name -> assay.v1.ReviewedFrames
 	6,  // 10: assay.v1.LineRates.rates:type_name -> assay.v1.ErrorRates
@@ -3183,48 +3014,44 @@ var file_assay_v1_products_proto_depIdxs = []int32{
 	11, // 18: assay.v1.LearningReport.doubtful:type_name -> assay.v1.ImageLabel
 	6,  // 19: assay.v1.LearningReport.expected:type_name -> assay.v1.ErrorRates
 	12, // 20: assay.v1.LearningReport.changes:type_name -> assay.v1.RuleChange
-	36, // 21: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
-	36, // 22: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
+	34, // 21: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
+	34, // 22: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
 	10, // 23: assay.v1.LearnResponse.report:type_name -> assay.v1.LearningReport
 	14, // 24: assay.v1.LearnFromFilesRequest.header:type_name -> assay.v1.LearnRequest
 	17, // 25: assay.v1.LearnFromFilesRequest.file:type_name -> assay.v1.LabelledFile
-	37, // 26: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
-	38, // 27: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
+	35, // 26: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
+	36, // 27: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
 	10, // 28: assay.v1.LearnFromFilesResponse.report:type_name -> assay.v1.LearningReport
-	39, // 29: assay.v1.ActivateProposalResponse.activation:type_name -> assay.v1.Activation
-	34, // 30: assay.v1.CreateProductResponse.model:type_name -> assay.v1.ModelRef
-	30, // 31: assay.v1.CreateProductResponse.images:type_name -> assay.v1.ScreenedImage
-	23, // 32: assay.v1.CreateProductResponse.report:type_name -> assay.v1.TeachingReport
-	37, // 33: assay.v1.SampleLabel.boxes:type_name -> assay.v1.Box
-	25, // 34: assay.v1.TeachingReport.candidates:type_name -> assay.v1.TeachingCandidate
-	40, // 35: assay.v1.TeachingReport.budget:type_name -> google.protobuf.Duration
-	41, // 36: assay.v1.TeachingReport.outline:type_name -> assay.v1.Point
-	24, // 37: assay.v1.TeachingReport.threshold_rise:type_name -> assay.v1.ThresholdRise
-	41, // 38: assay.v1.TeachingReport.inspected:type_name -> assay.v1.Point
-	40, // 39: assay.v1.TeachingCandidate.part_time:type_name -> google.protobuf.Duration
-	25, // 40: assay.v1.GetTeachingProgressResponse.candidates:type_name -> assay.v1.TeachingCandidate
-	1,  // 41: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
-	37, // 42: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
-	42, // 43: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
-	2,  // 44: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
-	14, // 45: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
-	16, // 46: assay.v1.ProductService.LearnFromFiles:input_type -> assay.v1.LearnFromFilesRequest
-	19, // 47: assay.v1.ProductService.ActivateProposal:input_type -> assay.v1.ActivateProposalRequest
-	26, // 48: assay.v1.ProductService.GetTeachingProgress:input_type -> assay.v1.GetTeachingProgressRequest
-	28, // 49: assay.v1.ProductService.CancelTeaching:input_type -> assay.v1.CancelTeachingRequest
-	31, // 50: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
-	3,  // 51: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
-	15, // 52: assay.v1.ProductService.Learn:output_type -> assay.v1.LearnResponse
-	18, // 53: assay.v1.ProductService.LearnFromFiles:output_type -> assay.v1.LearnFromFilesResponse
-	20, // 54: assay.v1.ProductService.ActivateProposal:output_type -> assay.v1.ActivateProposalResponse
-	27, // 55: assay.v1.ProductService.GetTeachingProgress:output_type -> assay.v1.GetTeachingProgressResponse
-	29, // 56: assay.v1.ProductService.CancelTeaching:output_type -> assay.v1.CancelTeachingResponse
-	32, // 57: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
-	51, // [51:58] is the sub-list for method output_type
-	44, // [44:51] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	37, // 29: assay.v1.ActivateProposalResponse.activation:type_name -> assay.v1.Activation
+	23, // 30: assay.v1.TeachingReport.candidates:type_name -> assay.v1.TeachingCandidate
+	38, // 31: assay.v1.TeachingReport.budget:type_name -> google.protobuf.Duration
+	39, // 32: assay.v1.TeachingReport.outline:type_name -> assay.v1.Point
+	22, // 33: assay.v1.TeachingReport.threshold_rise:type_name -> assay.v1.ThresholdRise
+	39, // 34: assay.v1.TeachingReport.inspected:type_name -> assay.v1.Point
+	38, // 35: assay.v1.TeachingCandidate.part_time:type_name -> google.protobuf.Duration
+	23, // 36: assay.v1.GetTeachingProgressResponse.candidates:type_name -> assay.v1.TeachingCandidate
+	1,  // 37: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
+	35, // 38: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
+	40, // 39: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
+	2,  // 40: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
+	14, // 41: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
+	16, // 42: assay.v1.ProductService.LearnFromFiles:input_type -> assay.v1.LearnFromFilesRequest
+	19, // 43: assay.v1.ProductService.ActivateProposal:input_type -> assay.v1.ActivateProposalRequest
+	24, // 44: assay.v1.ProductService.GetTeachingProgress:input_type -> assay.v1.GetTeachingProgressRequest
+	26, // 45: assay.v1.ProductService.CancelTeaching:input_type -> assay.v1.CancelTeachingRequest
+	29, // 46: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
+	3,  // 47: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
+	15, // 48: assay.v1.ProductService.Learn:output_type -> assay.v1.LearnResponse
+	18, // 49: assay.v1.ProductService.LearnFromFiles:output_type -> assay.v1.LearnFromFilesResponse
+	20, // 50: assay.v1.ProductService.ActivateProposal:output_type -> assay.v1.ActivateProposalResponse
+	25, // 51: assay.v1.ProductService.GetTeachingProgress:output_type -> assay.v1.GetTeachingProgressResponse
+	27, // 52: assay.v1.ProductService.CancelTeaching:output_type -> assay.v1.CancelTeachingResponse
+	30, // 53: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
+	47, // [47:54] is the sub-list for method output_type
+	40, // [40:47] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_products_proto_init() }
@@ -3241,14 +3068,14 @@ func file_assay_v1_products_proto_init() {
 		(*LearnFromFilesRequest_File)(nil),
 		(*LearnFromFilesRequest_Chunk)(nil),
 	}
-	file_assay_v1_products_proto_msgTypes[21].OneofWrappers = []any{}
+	file_assay_v1_products_proto_msgTypes[19].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_products_proto_rawDesc), len(file_assay_v1_products_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   32,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1176,9 +1176,12 @@ type TestFilesHeader struct {
 	View      string `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
 	Reference string `protobuf:"bytes,3,opt,name=reference,proto3" json:"reference,omitempty"`
 	// The requester's name. With a credential, its name is recorded instead.
-	By            string   `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
-	Reason        string   `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
-	Use           ImageUse `protobuf:"varint,6,opt,name=use,proto3,enum=assay.v1.ImageUse" json:"use,omitempty"`
+	By     string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Images for teaching are accepted even if the product does not exist yet.
+	Use ImageUse `protobuf:"varint,6,opt,name=use,proto3,enum=assay.v1.ImageUse" json:"use,omitempty"`
+	// Add the files without a label, so that they count for nothing until they get one.
+	Unlabelled    bool `protobuf:"varint,7,opt,name=unlabelled,proto3" json:"unlabelled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1253,6 +1256,13 @@ func (x *TestFilesHeader) GetUse() ImageUse {
 		return x.Use
 	}
 	return ImageUse_IMAGE_USE_UNSPECIFIED
+}
+
+func (x *TestFilesHeader) GetUnlabelled() bool {
+	if x != nil {
+		return x.Unlabelled
+	}
+	return false
 }
 
 type AddTestFilesResponse struct {
@@ -1784,14 +1794,17 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x06header\x18\x01 \x01(\v2\x19.assay.v1.TestFilesHeaderH\x00R\x06header\x12,\n" +
 	"\x04file\x18\x02 \x01(\v2\x16.assay.v1.LabelledFileH\x00R\x04file\x12\x16\n" +
 	"\x05chunk\x18\x03 \x01(\fH\x00R\x05chunkB\t\n" +
-	"\amessage\"\xa5\x01\n" +
+	"\amessage\"\xc5\x01\n" +
 	"\x0fTestFilesHeader\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04view\x18\x02 \x01(\tR\x04view\x12\x1c\n" +
 	"\treference\x18\x03 \x01(\tR\treference\x12\x0e\n" +
 	"\x02by\x18\x04 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12$\n" +
-	"\x03use\x18\x06 \x01(\x0e2\x12.assay.v1.ImageUseR\x03use\"M\n" +
+	"\x03use\x18\x06 \x01(\x0e2\x12.assay.v1.ImageUseR\x03use\x12\x1e\n" +
+	"\n" +
+	"unlabelled\x18\a \x01(\bR\n" +
+	"unlabelled\"M\n" +
 	"\x14AddTestFilesResponse\x125\n" +
 	"\baddition\x18\x01 \x01(\v2\x19.assay.v1.TestSetAdditionR\baddition\"j\n" +
 	"\x16RemoveTestItemsRequest\x12\x12\n" +

@@ -1361,538 +1361,11 @@ func (x *SketchMark) GetLabel() string {
 	return ""
 }
 
-type TeachToolRequest struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Edited *EditedRecipe          `protobuf:"bytes,1,opt,name=edited,proto3" json:"edited,omitempty"`
-	// The name of the tool whose model is to be trained. All regions that use this model supply training images. Leave it
-	// empty for a recipe without tools.
-	Tool string `protobuf:"bytes,2,opt,name=tool,proto3" json:"tool,omitempty"`
-	// The ids of recorded results whose images are used for training, in addition to the uploaded images.
-	Results []string `protobuf:"bytes,3,rep,name=results,proto3" json:"results,omitempty"`
-	// The side of the part that the uploaded images show, as a camera would name it.
-	View      string `protobuf:"bytes,4,opt,name=view,proto3" json:"view,omitempty"`
-	Reference string `protobuf:"bytes,5,opt,name=reference,proto3" json:"reference,omitempty"`
-	// The model type: standard (faster) or fine (more accurate). If neither grade nor size is set, both are chosen
-	// automatically.
-	Grade string `protobuf:"bytes,6,opt,name=grade,proto3" json:"grade,omitempty"`
-	// Whether the model ignores the parts' colour, so that the light may change its colour. If the field is absent, the
-	// model compares colours, unless its active version was taught to ignore them.
-	IgnoreColour *bool `protobuf:"varint,50,opt,name=ignore_colour,json=ignoreColour,proto3,oneof" json:"ignore_colour,omitempty"`
-	// The requester's name. If the caller has a credential, the credential's name is used instead.
-	By string `protobuf:"bytes,7,opt,name=by,proto3" json:"by,omitempty"`
-	// Says which images show bad parts. If the tool has several regions, mark the defective regions with boxes. A bad
-	// part's unmarked regions are not used for training.
-	Labels []*SampleLabel `protobuf:"bytes,8,rep,name=labels,proto3" json:"labels,omitempty"`
-	// The time from one part to the next. Absent: one second is assumed.
-	CycleTime *durationpb.Duration `protobuf:"bytes,9,opt,name=cycle_time,json=cycleTime,proto3" json:"cycle_time,omitempty"`
-	// The side of the model's input in px.
-	Size int32 `protobuf:"varint,10,opt,name=size,proto3" json:"size,omitempty"`
-	// Only check the images for problems, and guess where the defects are. No model is saved.
-	DryRun bool `protobuf:"varint,11,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
-	// An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request gets
-	// the first request's answer. Use a new key for different images or settings.
-	Job string `protobuf:"bytes,12,opt,name=job,proto3" json:"job,omitempty"`
-	// Also add the training images to the recipe's test set. To see the training report first, leave this unset. Then
-	// repeat the request with the same `job` and this field set.
-	AddToTestSet bool `protobuf:"varint,13,opt,name=add_to_test_set,json=addToTestSet,proto3" json:"add_to_test_set,omitempty"`
-	// Also teach from the images that the recipe's collection has for teaching. Their indices follow those of `results`.
-	FromCollection bool `protobuf:"varint,14,opt,name=from_collection,json=fromCollection,proto3" json:"from_collection,omitempty"`
-	// For a classifier, the classes of the uploaded images and of `results`, with one entry for each image in that order.
-	Classes       []*ImageClasses `protobuf:"bytes,40,rep,name=classes,proto3" json:"classes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *TeachToolRequest) Reset() {
-	*x = TeachToolRequest{}
-	mi := &file_assay_v1_trials_proto_msgTypes[18]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *TeachToolRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*TeachToolRequest) ProtoMessage() {}
-
-func (x *TeachToolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[18]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use TeachToolRequest.ProtoReflect.Descriptor instead.
-func (*TeachToolRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{18}
-}
-
-func (x *TeachToolRequest) GetEdited() *EditedRecipe {
-	if x != nil {
-		return x.Edited
-	}
-	return nil
-}
-
-func (x *TeachToolRequest) GetTool() string {
-	if x != nil {
-		return x.Tool
-	}
-	return ""
-}
-
-func (x *TeachToolRequest) GetResults() []string {
-	if x != nil {
-		return x.Results
-	}
-	return nil
-}
-
-func (x *TeachToolRequest) GetView() string {
-	if x != nil {
-		return x.View
-	}
-	return ""
-}
-
-func (x *TeachToolRequest) GetReference() string {
-	if x != nil {
-		return x.Reference
-	}
-	return ""
-}
-
-func (x *TeachToolRequest) GetGrade() string {
-	if x != nil {
-		return x.Grade
-	}
-	return ""
-}
-
-func (x *TeachToolRequest) GetIgnoreColour() bool {
-	if x != nil && x.IgnoreColour != nil {
-		return *x.IgnoreColour
-	}
-	return false
-}
-
-func (x *TeachToolRequest) GetBy() string {
-	if x != nil {
-		return x.By
-	}
-	return ""
-}
-
-func (x *TeachToolRequest) GetLabels() []*SampleLabel {
-	if x != nil {
-		return x.Labels
-	}
-	return nil
-}
-
-func (x *TeachToolRequest) GetCycleTime() *durationpb.Duration {
-	if x != nil {
-		return x.CycleTime
-	}
-	return nil
-}
-
-func (x *TeachToolRequest) GetSize() int32 {
-	if x != nil {
-		return x.Size
-	}
-	return 0
-}
-
-func (x *TeachToolRequest) GetDryRun() bool {
-	if x != nil {
-		return x.DryRun
-	}
-	return false
-}
-
-func (x *TeachToolRequest) GetJob() string {
-	if x != nil {
-		return x.Job
-	}
-	return ""
-}
-
-func (x *TeachToolRequest) GetAddToTestSet() bool {
-	if x != nil {
-		return x.AddToTestSet
-	}
-	return false
-}
-
-func (x *TeachToolRequest) GetFromCollection() bool {
-	if x != nil {
-		return x.FromCollection
-	}
-	return false
-}
-
-func (x *TeachToolRequest) GetClasses() []*ImageClasses {
-	if x != nil {
-		return x.Classes
-	}
-	return nil
-}
-
-type TeachToolResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The new model version, or absent after a dry run. The version is not active yet. To use it, list it in
-	// EditedRecipe.models and in the draft that you save.
-	Model *ModelRef `protobuf:"bytes,1,opt,name=model,proto3" json:"model,omitempty"`
-	// The result of checking each cropped training image. Entries are named IMAGE/REGION, and have no heatmap.
-	Crops []*ScreenedImage `protobuf:"bytes,2,rep,name=crops,proto3" json:"crops,omitempty"`
-	// Absent after a dry run.
-	Report *TeachingReport `protobuf:"bytes,3,opt,name=report,proto3" json:"report,omitempty"`
-	// About images that were left out or could not be added to the test set.
-	Notes []string `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
-	// The thresholds that the recipe needs with the new version, because each version scores on its own scale.
-	Changes []*RuleChange `protobuf:"bytes,5,rep,name=changes,proto3" json:"changes,omitempty"`
-	// What becomes of the verdict FAIL with those thresholds.
-	RejectNotes []*Problem `protobuf:"bytes,6,rep,name=reject_notes,json=rejectNotes,proto3" json:"reject_notes,omitempty"`
-	// The result of teaching a classifier. `crops` is then empty, and `report` has only the speed and `fallback`.
-	Classes       *ClassReport `protobuf:"bytes,40,opt,name=classes,proto3,oneof" json:"classes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *TeachToolResponse) Reset() {
-	*x = TeachToolResponse{}
-	mi := &file_assay_v1_trials_proto_msgTypes[19]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *TeachToolResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*TeachToolResponse) ProtoMessage() {}
-
-func (x *TeachToolResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[19]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use TeachToolResponse.ProtoReflect.Descriptor instead.
-func (*TeachToolResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{19}
-}
-
-func (x *TeachToolResponse) GetModel() *ModelRef {
-	if x != nil {
-		return x.Model
-	}
-	return nil
-}
-
-func (x *TeachToolResponse) GetCrops() []*ScreenedImage {
-	if x != nil {
-		return x.Crops
-	}
-	return nil
-}
-
-func (x *TeachToolResponse) GetReport() *TeachingReport {
-	if x != nil {
-		return x.Report
-	}
-	return nil
-}
-
-func (x *TeachToolResponse) GetNotes() []string {
-	if x != nil {
-		return x.Notes
-	}
-	return nil
-}
-
-func (x *TeachToolResponse) GetChanges() []*RuleChange {
-	if x != nil {
-		return x.Changes
-	}
-	return nil
-}
-
-func (x *TeachToolResponse) GetRejectNotes() []*Problem {
-	if x != nil {
-		return x.RejectNotes
-	}
-	return nil
-}
-
-func (x *TeachToolResponse) GetClasses() *ClassReport {
-	if x != nil {
-		return x.Classes
-	}
-	return nil
-}
-
-// The classes of one training image.
-type ImageClasses struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The number of each region's class, by the region's name. A region without an entry is not taught.
-	Regions       map[string]int32 `protobuf:"bytes,1,rep,name=regions,proto3" json:"regions,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ImageClasses) Reset() {
-	*x = ImageClasses{}
-	mi := &file_assay_v1_trials_proto_msgTypes[20]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ImageClasses) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ImageClasses) ProtoMessage() {}
-
-func (x *ImageClasses) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[20]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ImageClasses.ProtoReflect.Descriptor instead.
-func (*ImageClasses) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{20}
-}
-
-func (x *ImageClasses) GetRegions() map[string]int32 {
-	if x != nil {
-		return x.Regions
-	}
-	return nil
-}
-
-// The cross-validation of a classifier. Counting the examples by `label` and `answer` gives the confusion matrix.
-type ClassReport struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The names of the classes.
-	Classes  []string        `protobuf:"bytes,1,rep,name=classes,proto3" json:"classes,omitempty"`
-	Examples []*ClassExample `protobuf:"bytes,2,rep,name=examples,proto3" json:"examples,omitempty"`
-	// The pairs of classes that the model cannot tell apart reliably.
-	Confused      []*ClassPair `protobuf:"bytes,3,rep,name=confused,proto3" json:"confused,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ClassReport) Reset() {
-	*x = ClassReport{}
-	mi := &file_assay_v1_trials_proto_msgTypes[21]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ClassReport) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ClassReport) ProtoMessage() {}
-
-func (x *ClassReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[21]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ClassReport.ProtoReflect.Descriptor instead.
-func (*ClassReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{21}
-}
-
-func (x *ClassReport) GetClasses() []string {
-	if x != nil {
-		return x.Classes
-	}
-	return nil
-}
-
-func (x *ClassReport) GetExamples() []*ClassExample {
-	if x != nil {
-		return x.Examples
-	}
-	return nil
-}
-
-func (x *ClassReport) GetConfused() []*ClassPair {
-	if x != nil {
-		return x.Confused
-	}
-	return nil
-}
-
-// One region of an image from which a classifier was taught.
-type ClassExample struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The id of the image in the collection. It is empty for an image that came with the request.
-	Item string `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`
-	// The index of an image that came with the request. Uploaded files are counted first, and then recorded frames.
-	Image  int32  `protobuf:"varint,2,opt,name=image,proto3" json:"image,omitempty"`
-	Region string `protobuf:"bytes,3,opt,name=region,proto3" json:"region,omitempty"`
-	// The name of the class that an engineer gave.
-	Label string `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
-	// The name of the class that a model gave without having learned this part. It is empty if that model was unsure.
-	Answer        string `protobuf:"bytes,5,opt,name=answer,proto3" json:"answer,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ClassExample) Reset() {
-	*x = ClassExample{}
-	mi := &file_assay_v1_trials_proto_msgTypes[22]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ClassExample) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ClassExample) ProtoMessage() {}
-
-func (x *ClassExample) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[22]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ClassExample.ProtoReflect.Descriptor instead.
-func (*ClassExample) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{22}
-}
-
-func (x *ClassExample) GetItem() string {
-	if x != nil {
-		return x.Item
-	}
-	return ""
-}
-
-func (x *ClassExample) GetImage() int32 {
-	if x != nil {
-		return x.Image
-	}
-	return 0
-}
-
-func (x *ClassExample) GetRegion() string {
-	if x != nil {
-		return x.Region
-	}
-	return ""
-}
-
-func (x *ClassExample) GetLabel() string {
-	if x != nil {
-		return x.Label
-	}
-	return ""
-}
-
-func (x *ClassExample) GetAnswer() string {
-	if x != nil {
-		return x.Answer
-	}
-	return ""
-}
-
-// The names of two classes.
-type ClassPair struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	First         string                 `protobuf:"bytes,1,opt,name=first,proto3" json:"first,omitempty"`
-	Second        string                 `protobuf:"bytes,2,opt,name=second,proto3" json:"second,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ClassPair) Reset() {
-	*x = ClassPair{}
-	mi := &file_assay_v1_trials_proto_msgTypes[23]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ClassPair) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ClassPair) ProtoMessage() {}
-
-func (x *ClassPair) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[23]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ClassPair.ProtoReflect.Descriptor instead.
-func (*ClassPair) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{23}
-}
-
-func (x *ClassPair) GetFirst() string {
-	if x != nil {
-		return x.First
-	}
-	return ""
-}
-
-func (x *ClassPair) GetSecond() string {
-	if x != nil {
-		return x.Second
-	}
-	return ""
-}
-
 var File_assay_v1_trials_proto protoreflect.FileDescriptor
 
 const file_assay_v1_trials_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/trials.proto\x12\bassay.v1\x1a\x1bassay/v1/calibrations.proto\x1a\x17assay/v1/products.proto\x1a\x16assay/v1/recipes.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"p\n" +
+	"\x15assay/v1/trials.proto\x12\bassay.v1\x1a\x1bassay/v1/calibrations.proto\x1a\x16assay/v1/recipes.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"p\n" +
 	"\fEditedRecipe\x12\x12\n" +
 	"\x04yaml\x18\x01 \x01(\tR\x04yaml\x124\n" +
 	"\ttemplates\x18\x02 \x03(\v2\x16.assay.v1.TemplateFileR\ttemplates\x12\x16\n" +
@@ -1998,55 +1471,7 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"SketchMark\x12\x12\n" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12'\n" +
 	"\x06points\x18\x02 \x03(\v2\x0f.assay.v1.PointR\x06points\x12\x14\n" +
-	"\x05label\x18\x03 \x01(\tR\x05label\"\xae\x04\n" +
-	"\x10TeachToolRequest\x12.\n" +
-	"\x06edited\x18\x01 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12\x12\n" +
-	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x18\n" +
-	"\aresults\x18\x03 \x03(\tR\aresults\x12\x12\n" +
-	"\x04view\x18\x04 \x01(\tR\x04view\x12\x1c\n" +
-	"\treference\x18\x05 \x01(\tR\treference\x12\x14\n" +
-	"\x05grade\x18\x06 \x01(\tR\x05grade\x12(\n" +
-	"\rignore_colour\x182 \x01(\bH\x00R\fignoreColour\x88\x01\x01\x12\x0e\n" +
-	"\x02by\x18\a \x01(\tR\x02by\x12-\n" +
-	"\x06labels\x18\b \x03(\v2\x15.assay.v1.SampleLabelR\x06labels\x128\n" +
-	"\n" +
-	"cycle_time\x18\t \x01(\v2\x19.google.protobuf.DurationR\tcycleTime\x12\x12\n" +
-	"\x04size\x18\n" +
-	" \x01(\x05R\x04size\x12\x17\n" +
-	"\adry_run\x18\v \x01(\bR\x06dryRun\x12\x10\n" +
-	"\x03job\x18\f \x01(\tR\x03job\x12%\n" +
-	"\x0fadd_to_test_set\x18\r \x01(\bR\faddToTestSet\x12'\n" +
-	"\x0ffrom_collection\x18\x0e \x01(\bR\x0efromCollection\x120\n" +
-	"\aclasses\x18( \x03(\v2\x16.assay.v1.ImageClassesR\aclassesB\x10\n" +
-	"\x0e_ignore_colour\"\xdc\x02\n" +
-	"\x11TeachToolResponse\x12(\n" +
-	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12-\n" +
-	"\x05crops\x18\x02 \x03(\v2\x17.assay.v1.ScreenedImageR\x05crops\x120\n" +
-	"\x06report\x18\x03 \x01(\v2\x18.assay.v1.TeachingReportR\x06report\x12\x14\n" +
-	"\x05notes\x18\x04 \x03(\tR\x05notes\x12.\n" +
-	"\achanges\x18\x05 \x03(\v2\x14.assay.v1.RuleChangeR\achanges\x124\n" +
-	"\freject_notes\x18\x06 \x03(\v2\x11.assay.v1.ProblemR\vrejectNotes\x124\n" +
-	"\aclasses\x18( \x01(\v2\x15.assay.v1.ClassReportH\x00R\aclasses\x88\x01\x01B\n" +
-	"\n" +
-	"\b_classes\"\x89\x01\n" +
-	"\fImageClasses\x12=\n" +
-	"\aregions\x18\x01 \x03(\v2#.assay.v1.ImageClasses.RegionsEntryR\aregions\x1a:\n" +
-	"\fRegionsEntry\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\x8c\x01\n" +
-	"\vClassReport\x12\x18\n" +
-	"\aclasses\x18\x01 \x03(\tR\aclasses\x122\n" +
-	"\bexamples\x18\x02 \x03(\v2\x16.assay.v1.ClassExampleR\bexamples\x12/\n" +
-	"\bconfused\x18\x03 \x03(\v2\x13.assay.v1.ClassPairR\bconfused\"~\n" +
-	"\fClassExample\x12\x12\n" +
-	"\x04item\x18\x01 \x01(\tR\x04item\x12\x14\n" +
-	"\x05image\x18\x02 \x01(\x05R\x05image\x12\x16\n" +
-	"\x06region\x18\x03 \x01(\tR\x06region\x12\x14\n" +
-	"\x05label\x18\x04 \x01(\tR\x05label\x12\x16\n" +
-	"\x06answer\x18\x05 \x01(\tR\x06answer\"9\n" +
-	"\tClassPair\x12\x14\n" +
-	"\x05first\x18\x01 \x01(\tR\x05first\x12\x16\n" +
-	"\x06second\x18\x02 \x01(\tR\x06secondB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x05label\x18\x03 \x01(\tR\x05labelB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_trials_proto_rawDescOnce sync.Once
@@ -2060,7 +1485,7 @@ func file_assay_v1_trials_proto_rawDescGZIP() []byte {
 	return file_assay_v1_trials_proto_rawDescData
 }
 
-var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_assay_v1_trials_proto_goTypes = []any{
 	(*EditedRecipe)(nil),          // 0: assay.v1.EditedRecipe
 	(*CheckRecipeRequest)(nil),    // 1: assay.v1.CheckRecipeRequest
@@ -2080,77 +1505,51 @@ var file_assay_v1_trials_proto_goTypes = []any{
 	(*ProposalQuestion)(nil),      // 15: assay.v1.ProposalQuestion
 	(*ProposalOption)(nil),        // 16: assay.v1.ProposalOption
 	(*SketchMark)(nil),            // 17: assay.v1.SketchMark
-	(*TeachToolRequest)(nil),      // 18: assay.v1.TeachToolRequest
-	(*TeachToolResponse)(nil),     // 19: assay.v1.TeachToolResponse
-	(*ImageClasses)(nil),          // 20: assay.v1.ImageClasses
-	(*ClassReport)(nil),           // 21: assay.v1.ClassReport
-	(*ClassExample)(nil),          // 22: assay.v1.ClassExample
-	(*ClassPair)(nil),             // 23: assay.v1.ClassPair
-	nil,                           // 24: assay.v1.TryImageRequest.AnswersEntry
-	nil,                           // 25: assay.v1.TryImageResponse.ToolsEntry
-	nil,                           // 26: assay.v1.ProposedLimits.SettingsEntry
-	nil,                           // 27: assay.v1.ImageClasses.RegionsEntry
-	(*TemplateFile)(nil),          // 28: assay.v1.TemplateFile
-	(*Optics)(nil),                // 29: assay.v1.Optics
-	(*Judgement)(nil),             // 30: assay.v1.Judgement
-	(*Region)(nil),                // 31: assay.v1.Region
-	(*durationpb.Duration)(nil),   // 32: google.protobuf.Duration
-	(*Box)(nil),                   // 33: assay.v1.Box
-	(*Point)(nil),                 // 34: assay.v1.Point
-	(*SampleLabel)(nil),           // 35: assay.v1.SampleLabel
-	(*ModelRef)(nil),              // 36: assay.v1.ModelRef
-	(*ScreenedImage)(nil),         // 37: assay.v1.ScreenedImage
-	(*TeachingReport)(nil),        // 38: assay.v1.TeachingReport
-	(*RuleChange)(nil),            // 39: assay.v1.RuleChange
-	(*Problem)(nil),               // 40: assay.v1.Problem
-	(*Tool)(nil),                  // 41: assay.v1.Tool
+	nil,                           // 18: assay.v1.TryImageRequest.AnswersEntry
+	nil,                           // 19: assay.v1.TryImageResponse.ToolsEntry
+	nil,                           // 20: assay.v1.ProposedLimits.SettingsEntry
+	(*TemplateFile)(nil),          // 21: assay.v1.TemplateFile
+	(*Optics)(nil),                // 22: assay.v1.Optics
+	(*Judgement)(nil),             // 23: assay.v1.Judgement
+	(*Region)(nil),                // 24: assay.v1.Region
+	(*durationpb.Duration)(nil),   // 25: google.protobuf.Duration
+	(*Box)(nil),                   // 26: assay.v1.Box
+	(*Point)(nil),                 // 27: assay.v1.Point
+	(*Tool)(nil),                  // 28: assay.v1.Tool
 }
 var file_assay_v1_trials_proto_depIdxs = []int32{
-	28, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
+	21, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
 	0,  // 1: assay.v1.CheckRecipeRequest.edited:type_name -> assay.v1.EditedRecipe
 	3,  // 2: assay.v1.CheckRecipeResponse.problems:type_name -> assay.v1.RecipeProblem
 	0,  // 3: assay.v1.TryImageRequest.edited:type_name -> assay.v1.EditedRecipe
-	29, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
-	24, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
-	30, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
-	31, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
-	32, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
-	29, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
+	22, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
+	18, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
+	23, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
+	24, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
+	25, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
+	22, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
 	14, // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
 	6,  // 11: assay.v1.TryImageResponse.readings:type_name -> assay.v1.LimitReading
-	25, // 12: assay.v1.TryImageResponse.tools:type_name -> assay.v1.TryImageResponse.ToolsEntry
+	19, // 12: assay.v1.TryImageResponse.tools:type_name -> assay.v1.TryImageResponse.ToolsEntry
 	6,  // 13: assay.v1.MeasuredImage.readings:type_name -> assay.v1.LimitReading
 	0,  // 14: assay.v1.ProposeLimitsRequest.edited:type_name -> assay.v1.EditedRecipe
 	7,  // 15: assay.v1.ProposeLimitsRequest.images:type_name -> assay.v1.MeasuredImage
 	10, // 16: assay.v1.ProposeLimitsResponse.tools:type_name -> assay.v1.ProposedLimits
 	11, // 17: assay.v1.ProposeLimitsResponse.outliers:type_name -> assay.v1.LimitOutlier
-	26, // 18: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
+	20, // 18: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
 	6,  // 19: assay.v1.LimitOutlier.reading:type_name -> assay.v1.LimitReading
-	33, // 20: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
+	26, // 20: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
 	17, // 21: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
 	15, // 22: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
 	16, // 23: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
 	17, // 24: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
-	34, // 25: assay.v1.SketchMark.points:type_name -> assay.v1.Point
-	0,  // 26: assay.v1.TeachToolRequest.edited:type_name -> assay.v1.EditedRecipe
-	35, // 27: assay.v1.TeachToolRequest.labels:type_name -> assay.v1.SampleLabel
-	32, // 28: assay.v1.TeachToolRequest.cycle_time:type_name -> google.protobuf.Duration
-	20, // 29: assay.v1.TeachToolRequest.classes:type_name -> assay.v1.ImageClasses
-	36, // 30: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
-	37, // 31: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
-	38, // 32: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
-	39, // 33: assay.v1.TeachToolResponse.changes:type_name -> assay.v1.RuleChange
-	40, // 34: assay.v1.TeachToolResponse.reject_notes:type_name -> assay.v1.Problem
-	21, // 35: assay.v1.TeachToolResponse.classes:type_name -> assay.v1.ClassReport
-	27, // 36: assay.v1.ImageClasses.regions:type_name -> assay.v1.ImageClasses.RegionsEntry
-	22, // 37: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
-	23, // 38: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
-	41, // 39: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
-	40, // [40:40] is the sub-list for method output_type
-	40, // [40:40] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	27, // 25: assay.v1.SketchMark.points:type_name -> assay.v1.Point
+	28, // 26: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
+	27, // [27:27] is the sub-list for method output_type
+	27, // [27:27] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_trials_proto_init() }
@@ -2159,19 +1558,16 @@ func file_assay_v1_trials_proto_init() {
 		return
 	}
 	file_assay_v1_calibrations_proto_init()
-	file_assay_v1_products_proto_init()
 	file_assay_v1_recipes_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_trials_proto_msgTypes[13].OneofWrappers = []any{}
-	file_assay_v1_trials_proto_msgTypes[18].OneofWrappers = []any{}
-	file_assay_v1_trials_proto_msgTypes[19].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_trials_proto_rawDesc), len(file_assay_v1_trials_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   28,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -95,13 +95,15 @@ func (l line) releaseCaps(text string, base int32, versions ...string) error {
 }
 
 func (l line) teachCaps(text string) *assayv1.ClassReport {
-	return must(assayv1.NewCollectionServiceClient(l.Conn()).TeachCollection(l.Context(), &assayv1.TeachCollectionRequest{
-		Recipe:  "caps",
-		Edited:  &assayv1.EditedRecipe{Yaml: text},
-		Size:    128,
-		NoDraft: true,
-		By:      "eve",
-	})).GetClasses()
+	return must(
+		assayv1.NewCollectionServiceClient(l.Conn()).TeachCollection(l.Context(), &assayv1.TeachCollectionRequest{
+			Recipe:  "caps",
+			Edited:  &assayv1.EditedRecipe{Yaml: text},
+			Size:    128,
+			NoDraft: true,
+			By:      "eve",
+		}),
+	).GetClasses()
 }
 
 func (l line) createCaps() {

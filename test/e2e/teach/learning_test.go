@@ -170,7 +170,12 @@ func TestRegionsThatHideThePartNeedAnOverride(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
 	covers := goodCovers(3)
-	_, err := l.create(covers, "ignore={x1:0 y1:0 x2:480 y2:240}", "ignore={x1:0 y1:240 x2:480 y2:480}", "accept_hidden=true")
+	_, err := l.create(
+		covers,
+		"ignore={x1:0 y1:0 x2:480 y2:240}",
+		"ignore={x1:0 y1:240 x2:480 y2:480}",
+		"accept_hidden=true",
+	)
 	wantError(t, err, "cover the whole image")
 	// This box hides the part, although it covers less than half of the image.
 	const aroundThePart = "ignore={x1:75 y1:75 x2:405 y2:405}"
@@ -204,13 +209,13 @@ func TestDoubtfulImagesAreNamedBeforeTheyAreLearned(t *testing.T) {
 	testutil.WantText(t, doubts, "7.jpg [IMAGE_WARNING_SAME_PART]", "8.jpg [IMAGE_WARNING_OUTLIER",
 		"9.jpg [IMAGE_WARNING_SAME_PART]", "IMAGE_WARNING_OTHER_LIGHT]")
 	for field, want := range map[string]string{
-		"recipe=pcb-pair":                     "another name",
-		"recipe=X":                         "a-z",
-		"ignore={x1:5 y1:5 x2:1 y2:9}":                    "x1 < x2",
-		"ignore={x1:0 y1:0 x2:481 y2:9}":                  "outside",
-		"grade=fine":                        "models install backbone",
-		"review_share=5":                    "at most 50 %",
-		"size=64":                           "128 to 640",
+		"recipe=pcb-pair":                "another name",
+		"recipe=X":                       "a-z",
+		"ignore={x1:5 y1:5 x2:1 y2:9}":   "x1 < x2",
+		"ignore={x1:0 y1:0 x2:481 y2:9}": "outside",
+		"grade=fine":                     "models install backbone",
+		"review_share=5":                 "at most 50 %",
+		"size=64":                        "128 to 640",
 	} {
 		_, err := l.create(files[:3], field)
 		wantError(t, err, want)

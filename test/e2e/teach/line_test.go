@@ -99,7 +99,10 @@ func (l line) upload(product string, labels []*assayv1.LabelledFile, files [][]b
 			check(stream.Send(&assayv1.AddTestFilesRequest{Message: &assayv1.AddTestFilesRequest_Chunk{Chunk: chunk}}))
 		}
 	}
-	return slices.DeleteFunc(must(stream.CloseAndRecv()).GetAddition().GetItems(), func(id string) bool { return id == "" })
+	return slices.DeleteFunc(
+		must(stream.CloseAndRecv()).GetAddition().GetItems(),
+		func(id string) bool { return id == "" },
+	)
 }
 
 // uploadGood is like upload, for good parts. It names the files 0.jpg, 1.jpg and so on.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/synthetic/assembly"
+	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -91,10 +92,22 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 	}
 	items := l.upload("cover", labels, files)
 	foreign := &assayv1.EditedRecipe{Yaml: strings.Replace(housingRecipe, "model: cover", "model: pcb-pair", 1)}
-	err := l.postForm(teachCover, &assayv1.TeachCollectionRequest{Edited: foreign, Tool: "screws", By: "a"}, nil, template)
+	err := l.postForm(
+		teachCover,
+		&assayv1.TeachCollectionRequest{Edited: foreign, Tool: "screws", By: "a"},
+		nil,
+		template,
+	)
 	wantError(t, err, "was not made by teaching")
 	taught := &assayv1.TeachCollectionResponse{}
-	check(l.postForm(teachCover, &assayv1.TeachCollectionRequest{Edited: edited, NoDraft: true, By: "a"}, taught, template))
+	check(
+		l.postForm(
+			teachCover,
+			&assayv1.TeachCollectionRequest{Edited: edited, NoDraft: true, By: "a"},
+			taught,
+			template,
+		),
+	)
 	if crops := taught.GetImages(); len(crops) != 14 || crops[0].Learned ||
 		!strings.Contains(crops[0].Detail, "located") {
 		t.Fatalf("got %v, want two crops of each image, and those of the empty belt left out", crops)
