@@ -32,7 +32,7 @@ async function addFolders(review: ReviewPage, folder: string) {
 }
 
 async function teach(review: ReviewPage) {
-  const answered = review.page.waitForResponse('**/v1/recipes/teach', long)
+  const answered = review.page.waitForResponse('**/v1/collections/*/teach', long)
   await review.button('Teach').click()
   const response = await answered
   expect(response.ok(), response.ok() ? undefined : await response.text()).toBe(true)

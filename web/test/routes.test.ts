@@ -32,11 +32,11 @@ test('a call sends an object as JSON, a form as it is, and otherwise no body', a
   })
   const form = new FormData()
   await call('POST /v1/drafts/{id}/discard', { path: { id: 'd' }, body: { by: 'eve' } })
-  await call('POST /v1/products', { body: form })
+  await call('POST /v1/try', { body: form })
   await call('GET /v1/me')
   expect(sent).toEqual([
     ['POST', '/v1/drafts/d/discard', '{"by":"eve"}'],
-    ['POST', '/v1/products', form],
+    ['POST', '/v1/try', form],
     ['GET', '/v1/me', undefined],
   ])
 })

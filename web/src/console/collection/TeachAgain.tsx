@@ -43,7 +43,7 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
     notes = [],
     rejectNotes = [],
     report,
-  } = taught && taught.draft === draft ? taught.taught : {}
+  } = taught && taught.draft === draft ? taught : {}
   // The summary compares the draft with the active version, so it does not know what an earlier draft had set.
   const problems = summary.notes.length > 0 ? summary.notes : rejectNotes
   const unmarked = entries.filter(
@@ -101,9 +101,9 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
           />
         )}
         <ErrorText error={request.error || stopping.error} />
-        {taught?.taught.classes && taught.draft === draft && (
+        {taught?.classes && taught.draft === draft && (
           <ClassResult
-            taught={taught.taught}
+            taught={taught}
             onOpen={(examples) =>
               open(
                 entries.filter(({ item }) => examples.some((it) => it.item === item.id)),

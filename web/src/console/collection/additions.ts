@@ -1,5 +1,5 @@
-// The images that this browser tab has added to a product's filmstrip. They wait here until the node knows the product,
-// and then join its collection (ADR 0146). Like the unsaved edits, they outlast every view.
+// The images that this browser tab has added to a product's filmstrip. They wait here until the node knows the product or
+// must teach from them, and then join its collection (ADR 0146). Like the unsaved edits, they outlast every view.
 import { useSyncExternalStore } from 'react'
 import { RefusedError } from '../../api/http.ts'
 import { longCall } from '../../api/routes.ts'
@@ -29,8 +29,8 @@ interface Additions {
 }
 
 /** The limits of one request. */
-const maxFiles = 25
-const maxBytes = 128 << 20
+export const maxFiles = 25
+export const maxBytes = 128 << 20
 
 const none: Additions = { all: [], uploads: 0, rejected: [] }
 const byProduct = new Map<string, Additions>()
@@ -118,7 +118,7 @@ export function setClasses(
 }
 
 /** The classes as a request states them. */
-export const numbersOf = (classes: ClassLabel[]) =>
+const numbersOf = (classes: ClassLabel[]) =>
   Object.fromEntries(classes.map(({ region, number }) => [region, number]))
 
 /** A new product must not get the images of an abandoned one with the same name. */
@@ -183,13 +183,16 @@ function asRejected(batch: Addition[], error: unknown): { items: string[]; rejec
   return { items: [], rejected: batch.map(({ image }) => `${nameOf(image)}: ${error.message}`) }
 }
 
-/** Sends the images that are due. The node must have the product, or a draft of it. */
-export async function uploadImages(product: string, by: string): Promise<void> {
+/** Whether an image is due, and can join even if the node has neither the product nor a draft of it. */
+export const isDueForTeaching = (it: Addition) => isDue(it) && isForTeaching(it.item)
+
+/** Sends the images that are due. */
+export async function uploadImages(product: string, by: string, isSent = isDue): Promise<void> {
   if (additionsOf(product).isUploading) return
   update(product, () => ({ isUploading: true, error: undefined }))
   try {
-    while (additionsOf(product).all.some(isDue)) {
-      const batch = nextBatch(additionsOf(product).all.filter(isDue))
+    while (additionsOf(product).all.some(isSent)) {
+      const batch = nextBatch(additionsOf(product).all.filter(isSent))
       const { items, rejected } = await send(product, batch, by).catch((error) =>
         asRejected(batch, error),
       )

@@ -48,7 +48,8 @@ export function useStripImages({ name, user, isStored, facts, otherKeys }: Optio
   const { all, uploads, isUploading } = useAdditions(name)
   const [reloads, setReloads] = useState(0)
   const [chosen, select] = useState<StripImage[]>([])
-  const reads = isStored && user.canChange
+  // Teaching a classifier adds its examples to the collection, even if the product is not saved yet.
+  const reads = (isStored || all.some((it) => it.joinedAt)) && user.canChange
   const load = async () => ({ entries: reads ? (await readSet(name)).entries : [], uploads })
   const { value, error } = usePolled(load, pollInterval, `${name} ${reads} ${uploads} ${reloads}`)
   const readAt = value?.uploads ?? 0

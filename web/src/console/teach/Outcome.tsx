@@ -155,7 +155,7 @@ function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingRepor
           <InspectedArea report={report} teaching={teaching} />
           <ModelInput report={report} teaching={teaching} pxPerMm={pxPerMm} />
           <BackgroundAdvice report={report} teaching={teaching} />
-          {teaching.answer?.notes?.map((note) => (
+          {teaching.answer?.notes.map((note) => (
             <Note key={note} tone="warning">
               <NodeText>{note}</NodeText>
             </Note>

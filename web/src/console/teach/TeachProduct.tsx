@@ -1,16 +1,19 @@
 import { ImagePlus } from 'lucide-react'
 import { useEffect, useRef, useState, type DragEvent, type ReactNode } from 'react'
+import { call, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { NodeText } from '../../problems/NodeText.tsx'
+import type { Work } from '../../ui/hooks.ts'
 import { droppedFiles, imageTypes } from '../products/try/files.ts'
 import { SkippedFiles, useImageSelection } from '../products/try/SkippedFiles.tsx'
 import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
 import { UploadSteps } from '../ui/Steps.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import type { Tab } from '../versions/api.ts'
-import { createProduct, fetchRenderedPart, type StationKey } from './api.ts'
+import { assignStation, fetchRenderedPart, removeAttempts, type Lesson, type StationKey } from './api.ts'
 import { BoxEditor } from './BoxEditor.tsx'
 import { Capture } from './Capture.tsx'
+import { EarlierImages } from './EarlierImages.tsx'
 import { texts } from './i18n/index.ts'
 import { Outcome } from './Outcome.tsx'
 import { sampleFromFile } from './samples.ts'
@@ -23,16 +26,6 @@ import { useTeaching, type Settings } from './useTeaching.ts'
 const renderedBadParts = 8
 /** SampleTrial tries parts with lower numbers. */
 const firstBadPart = 1000
-
-/** The settings that say what a new product's model sees. */
-const areasOf = ({ ignore, outline, align, wholeCrop, anyAngle, box }: Settings) => ({
-  ignore,
-  outline,
-  align,
-  wholeCrop,
-  anyAngle,
-  box,
-})
 
 interface Props {
   name: string
@@ -62,16 +55,18 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
   const cameraLabel = chosenCamera ?? (station && cameraLabels[0]) ?? ''
   const camera = cameras.get(cameraLabel)
   const place = station ?? (camera && { line: camera.line, station: camera.station })
-  const draft = { name, place, acceptHidden: false, by: operator }
-  const teaching = useTeaching({
-    product: name,
-    send: (lesson, dryRun, work, chosen) =>
-      createProduct(
-        { ...draft, ...lesson, ...areasOf(chosen) },
-        dryRun ? 'dry_run' : 'evaluate',
-        work,
-      ),
-  })
+  /** Only `create` asks for a draft, so that the attempts before it leave none. */
+  const post = (lesson: Lesson, work: Work, chosen: Settings, noDraft = true) => {
+    const { ignore, outline, align, wholeCrop, anyAngle, box } = chosen
+    // The form cannot create a product before the engineer has accepted what is hidden.
+    const newProduct = { ignore, outline, align, anyAngle, box, acceptHidden: !noDraft }
+    return longCall('POST /v1/collections/{recipe}/teach', {
+      path: { recipe: name },
+      body: { ...lesson, newProduct, wholeCrop, noDraft, by: operator },
+      ...work,
+    })
+  }
+  const teaching = useTeaching({ product: name, send: post })
   const { request, samples, selected, good, answer, settings, isCurrent, isRestored } = teaching
   const { ignore, outline } = settings
   const isTaught = isCurrent && !!answer?.report
@@ -97,17 +92,29 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
     else teaching.addFirst(first!)
   }, [isRestored, rendered, first])
 
+  /** Returns what went wrong after the release, which no longer keeps the product from being created. */
+  const tidyUp = async () => {
+    const assign = async () => {
+      const other = place && (await assignStation(place, name, operator))
+      if (other) throw new Error(text.otherRecipe(other))
+    }
+    const steps = [assign(), teaching.finish(), removeAttempts(name, operator)]
+    return (await Promise.allSettled(steps)).flatMap((it) =>
+      it.status === 'rejected' ? (it.reason as Error).message : [],
+    )
+  }
   const create = (tab: Tab) =>
-    request.run(async ({ onUpload }) => {
-      const response = await createProduct(
-        { ...draft, ...teaching.lesson, ...areasOf(settings), acceptHidden },
-        'accept_warnings',
-        { onUpload },
-      )
-      await teaching.discard()
+    request.run(async (work) => {
+      // With the same job, the node answers with the version whose result the form shows.
+      const { draft: id } = await post(answer!.lesson, work, settings, false)
+      const { draft } = await call('GET /v1/drafts/{id}', { path: { id } })
+      await longCall('POST /v1/drafts/{id}/release', {
+        path: { id },
+        body: { by: operator, reason: `new product, ${draft!.reason}` },
+      })
+      const problems = await tidyUp()
       setNextTab(tab)
-      const unread = response.notes.filter((note) => !answer?.notes?.includes(note))
-      if (unread.length > 0) setNotes(unread)
+      if (problems.length > 0) setNotes(problems)
       else onCreated(name, tab)
     })
 
@@ -156,6 +163,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
         event.preventDefault()
       }}
     >
+      <EarlierImages teaching={teaching} />
       <Outcome teaching={teaching} pxPerMm={pxPerMm} />
       {hidden > 0 && (
         <label className="check hint">

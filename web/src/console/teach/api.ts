@@ -1,7 +1,7 @@
-// The node's API for teaching a product. Names and meaning: proto/assay/v1/products.proto.
-import { apiURL, call, longCall, type Query } from '../../api/routes.ts'
-import type { Work } from '../../ui/hooks.ts'
-import type { Box, Point, Result, SampleLabel } from '../../wire.gen.ts'
+// The node's API for teaching a product. Names and meaning: proto/assay/v1/collections.proto.
+import { apiURL, call, type Query } from '../../api/routes.ts'
+import type { Result, TeachCollectionRequest } from '../../wire.gen.ts'
+import { setJob, stationQuery } from '../stations/api.ts'
 
 export interface StationKey {
   line: string
@@ -15,69 +15,33 @@ export interface Camera extends StationKey {
 /** A file, or the result id of a camera's frame. */
 export type ImageSource = File | string
 
-/** What a product or a tool is taught from. */
-export interface Lesson {
-  /** Files before frames. */
-  images: ImageSource[]
-  labels: SampleLabel[]
-  grade?: string
-  size?: number
-  ignoreColour?: boolean
-  cycleTime?: string
-  /** 0: not stated. */
-  reviewPercent: number
-  /** With this key the node goes on without the page, and repeats its answer. */
-  job: string
+/** The part of a request that a form's samples and settings decide, for a product as for a tool. */
+export type Lesson = Pick<
+  TeachCollectionRequest,
+  'items' | 'grade' | 'size' | 'ignoreColour' | 'cycleTime' | 'reviewShare' | 'dryRun' | 'job'
+>
+
+/**
+ * Puts a new product into a station's job order. If that order names another recipe, it stays as it is, because a
+ * changeover is up to the MES. The result is then the name of that recipe.
+ */
+export async function assignStation(station: StationKey, recipe: string, by: string) {
+  const { job } = await call('GET /v1/job', { query: stationQuery(station) })
+  if (job?.recipe && job.recipe !== recipe) return job.recipe
+  const { lot, workOrder, product, expected, expiry } = job ?? {}
+  await setJob(station, { lot, workOrder, product, expected, expiry, recipe, by })
 }
 
-export interface Draft extends Lesson {
-  name: string
-  place?: StationKey
-  ignore: Box[]
-  outline: Point[]
-  align?: string
-  wholeCrop?: boolean
-  anyAngle?: boolean
-  box?: Box
-  acceptHidden: boolean
-  by: string
-}
-
-const sidesOf = ({ x1, y1, x2, y2 }: Box) => [x1, y1, x2, y2].join()
-
-/** The response lists files before frames. */
-export function createProduct(
-  draft: Draft,
-  mode: 'dry_run' | 'evaluate' | 'accept_warnings',
-  work?: Partial<Work>,
-) {
-  const form = new FormData()
-  const { name, grade, size, by, job } = draft
-  const fields = {
-    name,
-    grade,
-    size,
-    by,
-    job,
-    ...draft.place,
-    align: draft.align,
-    whole_crop: draft.wholeCrop,
-    any_angle: draft.anyAngle,
-    box: draft.box && sidesOf(draft.box),
-    cycle_time: draft.cycleTime,
-    review_share: draft.reviewPercent / 100,
-    ignore_colour: draft.ignoreColour,
-    accept_hidden: draft.acceptHidden,
-    [mode]: true,
+/** Removes the versions that the attempts at a new product have left. The node keeps any version that is in use. */
+export async function removeAttempts(name: string, by: string): Promise<void> {
+  const { models } = await call('GET /v1/models')
+  for (const { ref, active } of models) {
+    if (ref?.name !== name || active) continue
+    await call('POST /v1/models/{name}/versions/{version}/remove', {
+      path: { name, version: ref.version },
+      body: { by, reason: 'an attempt that was not released' },
+    })
   }
-  for (const [key, value] of Object.entries(fields)) if (value) form.append(key, `${value}`)
-  for (const label of draft.labels) form.append('label', JSON.stringify(label))
-  for (const box of draft.ignore) form.append('ignore', sidesOf(box))
-  for (const { x, y } of draft.outline) form.append('outline', `${x},${y}`)
-  for (const image of draft.images) {
-    form.append(typeof image === 'string' ? 'result' : 'image', image)
-  }
-  return longCall('POST /v1/products', { body: form, ...work })
 }
 
 /** Lists results, setup frames among them. */

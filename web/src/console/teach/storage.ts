@@ -1,5 +1,6 @@
 // Unfinished teachings in IndexedDB, so that they outlast a reload and a closed tab (ADR 0125).
 import type { ImageSource } from './api.ts'
+import type { Joined } from './lessonImages.ts'
 import { restoreSample, type Sample } from './samples.ts'
 import type { Job, Settings } from './useTeaching.ts'
 
@@ -11,6 +12,7 @@ export interface Unfinished {
   settings: Settings
   /** The last request to the node. */
   job?: Job
+  joined?: Joined
 }
 
 interface Form extends Omit<Unfinished, 'samples'> {
@@ -68,6 +70,12 @@ export const forget = (owner: Owner) =>
     forms.delete(owner)
     images.delete(below(owner))
   })
+
+/** The items that an unfinished teaching has added to its product's collection. */
+export async function ownItems(owner: Owner): Promise<string[]> {
+  const form = await transact((forms) => resultOf<Form | undefined>(forms.get(owner)))
+  return form?.joined?.own ?? []
+}
 
 /** Returns what was saved, if anything. `lost` names the images that can no longer be read. */
 export async function restore(owner: Owner) {

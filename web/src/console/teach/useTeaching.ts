@@ -3,10 +3,11 @@ import { call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { ownerOf } from '../../auth/api.ts'
 import { useRequest, type Work } from '../../ui/hooks.ts'
-import type { Box, Point, ScreenedImage, TeachingReport } from '../../wire.gen.ts'
+import type { Box, Point, ScreenedImage, TeachCollectionResponse } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import type { Lesson } from './api.ts'
 import { texts } from './i18n/index.ts'
+import { joinSamples, removeItems, type Joined, type Target } from './lessonImages.ts'
 import { isSameImage, sampleFromFile, type Label, type Sample } from './samples.ts'
 import * as storage from './storage.ts'
 
@@ -47,11 +48,12 @@ export interface Job {
 /** crypto.randomUUID is missing on a page without TLS. */
 export const newJobID = () => crypto.getRandomValues(new Uint32Array(3)).join('-')
 
-interface Answer {
-  images: ScreenedImage[]
-  report?: TeachingReport | null
-  hiddenShare?: number
-  notes?: string[]
+interface Answer extends TeachCollectionResponse {
+  key: string
+  /** The request, with which the same model version can be asked for again. */
+  lesson: Lesson
+  /** The id of the sample that each of the items is, if any. */
+  ids: (number | undefined)[]
 }
 
 /** The samples that a dialog shows one after another. */
@@ -61,30 +63,25 @@ interface Tour {
   thenTeach?: boolean
 }
 
-/** In the order of a request: files before frames. */
-const select = (samples: Sample[]) =>
-  samples
-    .filter(({ label }) => label !== 'out')
-    .sort((a, b) => Number(b.source instanceof File) - Number(a.source instanceof File))
+const select = (samples: Sample[]) => samples.filter(({ label }) => label !== 'out')
 
 const lessonOf = (
-  selected: Sample[],
+  items: string[],
   { grade, cycleTime, reviewShare, ignoreColour }: Settings,
-  job: string,
+  { id, dryRun }: Job,
 ): Lesson => ({
-  job,
-  images: selected.map(({ source }) => source),
-  labels: selected.map(({ label, boxes, serial }, image) => ({
-    image,
-    defective: label === 'bad',
-    boxes: label === 'bad' ? boxes : [],
-    serial,
-  })),
+  items,
+  job: id,
+  dryRun,
   ...(grade === 'fast' ? { size: 256 } : { grade }),
   cycleTime: cycleTime ? `${Number(cycleTime)}s` : undefined,
   ignoreColour,
-  reviewPercent: Number(reviewShare),
+  reviewShare: Number(reviewShare) / 100,
 })
+
+/** Whether training has used an image. A good image counts only with all its crops, since another may show a defect. */
+const isLearned = (crops: ScreenedImage[]) =>
+  crops.some((it) => it.learned) && crops.every((it) => it.learned || it.defective)
 
 export type Teaching = ReturnType<typeof useTeaching>
 
@@ -96,14 +93,17 @@ interface Options {
   context?: unknown
   /** The number of good parts that the node adds from the product's collection. */
   storedGood?: number
-  send(lesson: Lesson, dryRun: boolean, work: Work, settings: Settings): Promise<Answer>
+  /** What an added file shows. */
+  facts?: Pick<Target, 'view' | 'reference'>
+  send(lesson: Lesson, work: Work, settings: Settings): Promise<TeachCollectionResponse>
 }
 
 /**
  * The samples and settings of a product or tool, and what the node says of them. They are stored in
- * the browser until `discard` is called. The product and the tool must not change.
+ * the browser until `finish` or `discard` is called. The product and the tool must not change.
  */
-export function useTeaching({ product, toolModel = '', context, storedGood = 0, send }: Options) {
+export function useTeaching(options: Options) {
+  const { product, toolModel = '', context, storedGood = 0, facts, send } = options
   const { operator } = useApp()
   const text = useTexts(texts)
   const request = useRequest()
@@ -111,7 +111,8 @@ export function useTeaching({ product, toolModel = '', context, storedGood = 0, 
   const [samples, setSamples] = useState<Sample[]>([])
   const [settings, setSettings] = useState(defaults)
   const [job, setJob] = useState<Job>()
-  const [answer, setAnswer] = useState<Answer & { key: string; job: string; ids: number[] }>()
+  const [answer, setAnswer] = useState<Answer>()
+  const [joined, setJoined] = useState<Joined>({ items: {}, own: [] })
   const [tour, setTour] = useState<Tour>()
   const [problem, setProblem] = useState('')
   const [running, setRunning] = useState<'check' | 'teach'>()
@@ -120,16 +121,26 @@ export function useTeaching({ product, toolModel = '', context, storedGood = 0, 
   const [isResumed, setResumed] = useState(false)
   const [isUnstored, setUnstored] = useState(false)
   const model = toolModel || product
+  const target = { name: product, by: operator, ...facts }
 
   const keyOf = (selected: Sample[], chosen = settings) =>
     JSON.stringify([selected.map(({ id, label, boxes }) => [id, label, boxes]), chosen, context])
-  const run = (next: Job, selected: Sample[], chosen: Settings) =>
+  const run = (next: Job, selected: Sample[], chosen: Settings, known = joined) =>
     request.run(async (work) => {
       setJob(next)
       setRunning(next.dryRun ? 'check' : 'teach')
       try {
-        const got = await send(lessonOf(selected, chosen, next.id), next.dryRun, work, chosen)
-        setAnswer({ ...got, key: next.key, job: next.id, ids: selected.map(({ id }) => id) })
+        const now = structuredClone(known)
+        const onStep = () => setJoined(structuredClone(now))
+        const judgedBad = await joinSamples(target, selected, now, work, onStep)
+        if (judgedBad.length > 0) throw new Error(text.judgedBad(judgedBad.join(', ')))
+        const lesson = lessonOf([...new Set(selected.map(({ id }) => now.items[id]))], chosen, next)
+        const got = await send(lesson, work, chosen)
+        const ids = got.items.map((item) => {
+          const copies = selected.filter(({ id }) => now.items[id] === item)
+          return (copies.find(({ label }) => label === 'bad') ?? copies.at(0))?.id
+        })
+        setAnswer({ ...got, key: next.key, lesson, ids })
         setTour(next.tour)
       } finally {
         setRunning(undefined)
@@ -138,7 +149,7 @@ export function useTeaching({ product, toolModel = '', context, storedGood = 0, 
   const ask = (selected: Sample[], dryRun: boolean, next?: Tour, chosen = settings) => {
     const asked = keyOf(selected, chosen)
     // After a broken connection the node is still at work, so the same request joins that job.
-    const isRetry = job?.key === asked && job.dryRun === dryRun && answer?.job !== job.id
+    const isRetry = job?.key === asked && job.dryRun === dryRun && answer?.lesson.job !== job.id
     run({ id: isRetry ? job.id : newJobID(), key: asked, dryRun, tour: next }, selected, chosen)
   }
   const cancel = () => {
@@ -159,9 +170,10 @@ export function useTeaching({ product, toolModel = '', context, storedGood = 0, 
     ])
     setResumed(saved.samples.length > 0)
     setSettings(saved.settings)
+    if (saved.joined) setJoined(saved.joined)
     if (saved.lost.length > 0) setProblem(text.unreadable(saved.lost.join(', ')))
     const sent = select(saved.samples)
-    if (saved.job?.key === keyOf(sent, saved.settings)) run(saved.job, sent, saved.settings)
+    if (saved.job?.key === keyOf(sent, saved.settings)) run(saved.job, sent, saved.settings, saved.joined)
   }
   const hasBegun = useRef(false) // effects run again when a hidden page is shown
   useEffect(() => {
@@ -173,12 +185,12 @@ export function useTeaching({ product, toolModel = '', context, storedGood = 0, 
   }, [])
   useEffect(() => {
     // One image is only the first of a new product, which may yet get another kind of check.
-    if (!isRestored || samples.length < 2) return
-    storage.save(owner, { samples, settings, job }).then(
+    if (!isRestored || (samples.length < 2 && joined.own.length === 0)) return
+    storage.save(owner, { samples, settings, job, joined }).then(
       () => setUnstored(false),
       () => setUnstored(true),
     )
-  }, [isRestored, samples, settings, job])
+  }, [isRestored, samples, settings, job, joined])
 
   /** Keeps the form from being sent until the returned function is called. */
   const expectImages = () => {
@@ -205,9 +217,25 @@ export function useTeaching({ product, toolModel = '', context, storedGood = 0, 
       .filter(({ defective }) => label === 'out' || defective === (label === 'bad'))
       .sort((a, b) => Number(b.learned) - Number(a.learned) || b.score - a.score)
       .at(0)
+  /** Removes some of the form's own items from the collection, empties the form, and removes it from the browser. */
+  const close = async (unwanted: string[]) => {
+    await removeItems(target, unwanted)
+    setSamples([])
+    setSettings(defaults)
+    setAnswer(undefined)
+    setJob(undefined)
+    setJoined({ items: {}, own: [] })
+    await storage.forget(owner).catch(() => setUnstored(true))
+  }
+  const unlearned = joined.own.filter(
+    (item) => !isLearned(answer?.images.filter((it) => answer.items[it.image] === item) ?? []),
+  )
 
   return {
     model,
+    target,
+    /** The items of the collection that are samples of this form. */
+    items: Object.values(joined.items),
     isNewProduct: !toolModel,
     isRestored,
     /** The browser had stored samples of this teaching. */
@@ -243,7 +271,6 @@ export function useTeaching({ product, toolModel = '', context, storedGood = 0, 
     /** Whether a marked defect is too small for the model, in any crop of the sample. */
     isTooSmall: ({ id }: Sample) =>
       answer?.images.some(({ image, smallDefect }) => smallDefect && answer.ids[image] === id),
-    lesson: lessonOf(selected, settings, answer?.job ?? ''),
     hasEnough: good.length + storedGood >= minGood && loading === 0,
     isCurrent: answer?.key === key,
     /** Adds images one by one, and names those that cannot be read. */
@@ -277,15 +304,15 @@ export function useTeaching({ product, toolModel = '', context, storedGood = 0, 
       ask(selected, false, undefined, { ...settings, ...change })
     },
     cancel,
-    /** Stops teaching, empties the form, and removes it from the browser's storage. */
-    async discard() {
+    /** Marks the answer as stale, because the collection has changed. */
+    outdate: () => setAnswer((old) => old && { ...old, key: '' }),
+    /** Stops teaching, and takes the form's images out of the collection again. */
+    discard() {
       if (running) cancel()
-      setSamples([])
-      setSettings(defaults)
-      setAnswer(undefined)
-      setJob(undefined)
-      await storage.forget(owner).catch(() => setUnstored(true))
+      return close(joined.own)
     },
+    /** Leaves the learned images in the collection. The others may show no part, or may have a wrong label. */
+    finish: () => close(unlearned),
     show: (shown: Sample[]) => setTour(shown.length > 0 ? tourOf(shown) : undefined),
     back: () => setTour({ ...tour!, at: tour!.at - 1 }),
     /** Gives the shown sample its boxes, and goes on. */

@@ -4,11 +4,10 @@ import { useApp } from '../../../app/context.ts'
 import { inPageWords } from '../../../problems/pageWords.ts'
 import { ProblemText } from '../../../problems/ProblemText.tsx'
 import { Dialog } from '../../../ui/Dialog.tsx'
-import type { Work } from '../../../ui/hooks.ts'
-import type { ModelRef, Problem, TeachToolRequest } from '../../../wire.gen.ts'
+import { useRequest } from '../../../ui/hooks.ts'
+import type { ModelRef, Problem, TeachCollectionRequest } from '../../../wire.gen.ts'
 import { filters, isForTeaching } from '../../collection/images.ts'
 import { StripActions } from '../../collection/StripActions.tsx'
-import type { Lesson } from '../../teach/api.ts'
 import { texts } from '../../teach/i18n/index.ts'
 import { Outcome } from '../../teach/Outcome.tsx'
 import { sampleFromFile, sampleFromFrame } from '../../teach/samples.ts'
@@ -32,6 +31,9 @@ export const withVersion = (edit: Edit, { name, version }: ModelRef, crops?: str
   models: [...edit.models.filter((label) => !label.startsWith(`${name}@`)), `${name}@${version}`],
   taught: { ...edit.taught, [name]: crops },
 })
+
+const withShare = (yaml: string, share?: number) =>
+  share ? setValue(yaml, ['review_share'], `${Number((100 * share).toPrecision(4))}%`) : yaml
 
 interface Props {
   tool: string
@@ -79,9 +81,9 @@ export function TeachDialog(props: Props) {
 function Form({
   tool,
   shownKey,
-  collected,
   ignoresColour,
   onClose,
+  ...props
 }: Props & { collected: number; ignoresColour: boolean }) {
   const { t, operator } = useApp()
   const text = useTexts(texts)
@@ -89,47 +91,37 @@ function Form({
   const model = modelOf(recipe, tool)
   const [isNew] = useState(missing.includes(model))
   const [wantsCollection, setFromCollection] = useState(true)
+  // The form's own images join the collection when it teaches, and must not count from then on.
+  const [collectedBefore, setCollectedBefore] = useState<number>()
+  const collected = collectedBefore ?? props.collected
   const fromCollection = wantsCollection && collected > 0
+  const closing = useRequest()
   const [raisedBudget, setRaisedBudget] = useState(0)
   const [rejectNotes, setRejectNotes] = useState<Problem[]>([])
-  const [notes, setNotes] = useState<string[]>([])
 
-  const withShare = (yaml: string, percent: number) =>
-    percent ? setValue(yaml, ['review_share'], `${percent}%`) : yaml
-  const post = (
-    { images, reviewPercent, ...lesson }: Lesson,
-    mode: Partial<TeachToolRequest>,
-    work: Work,
-  ) => {
-    const body = {
-      ...factsOf(recipe, shownKey),
-      ...lesson,
-      ...mode,
-      fromCollection,
-      edited: toEdited({ ...edit, yaml: withShare(edit.yaml, reviewPercent) }),
-      tool,
-      results: images.filter((image) => typeof image === 'string'),
-      by: operator,
-    } satisfies TeachToolRequest
-    const files = images.filter((image) => image instanceof File).map((file) => ({ file }))
-    return longCall('POST /v1/recipes/teach', {
-      body: toForm(body, edit.templates, files),
-      ...work,
-    })
-  }
   const taughtCrops = cropsOf(edit)[model]
   const teaching = useTeaching({
     product: name,
     toolModel: model,
-    context: fromCollection ? [taughtCrops, collected] : taughtCrops,
+    context: [taughtCrops, wantsCollection],
     storedGood: fromCollection ? collected : 0,
-    async send(lesson, dryRun, work) {
-      const {
-        model: version,
-        report,
-        crops: images,
-        ...taught
-      } = await post(lesson, { dryRun }, work)
+    facts: factsOf(recipe, shownKey),
+    async send(lesson, work) {
+      setCollectedBefore(collected)
+      const body = {
+        ...lesson,
+        items: fromCollection ? [] : lesson.items,
+        edited: toEdited(edit),
+        tool,
+        noDraft: true, // The editor saves the draft, together with the engineer's other changes.
+        by: operator,
+      } satisfies TeachCollectionRequest
+      const taught = await longCall('POST /v1/collections/{recipe}/teach', {
+        path: { recipe: name },
+        body: toForm(body, edit.templates),
+        ...work,
+      })
+      const { model: version, report } = taught
       if (version && report) {
         const isTooShort = millisecondsOf(textAt(recipe, ['budget'])) < 2000 / report.partsPerSecond
         const budget = isTooShort ? Math.round(millisecondsOf(report.budget)) : 0
@@ -138,7 +130,7 @@ function Form({
         change((now) => {
           const yaml = withShare(
             withRuleChanges(now.yaml, isNew ? [] : taught.changes),
-            lesson.reviewPercent,
+            lesson.reviewShare,
           )
           return {
             ...withVersion(now, version, taughtCrops),
@@ -146,13 +138,13 @@ function Form({
           }
         })
       }
-      return { images, report }
+      return taught
     },
   })
   // Only the page stops waiting. The node goes on, and the dialog finds the job when it is opened again.
   useEffect(() => teaching.request.cancel, [])
 
-  // A product that is not saved yet has its images only in the browser, so they go with the request.
+  // A product that is not saved yet has its images only in the browser, so they become samples.
   const unsaved = collection.images.filter((image): image is TestImage => {
     const item = collection.itemOf(image)
     return !item.id && isForTeaching(item)
@@ -174,19 +166,18 @@ function Form({
     return filters.good(item) && !hasUse && (item.pinned || !item.id)
   })
 
-  const discard = () => void teaching.discard().then(collection.reload).then(onClose)
-  // The labels are final only now, and a test set does not let a label change without a reason.
-  const finish = () =>
-    teaching.request.run(async (work) => {
-      if (teaching.selected.length === 0) return discard()
-      const response = await post(teaching.lesson, { addToTestSet: true }, work)
-      if (response.notes.length > 0) setNotes(response.notes)
-      else discard()
-    })
+  const onMarked = () => {
+    collection.reload()
+    setCollectedBefore(undefined)
+    teaching.outdate()
+  }
+  const closeAfter = (step: () => Promise<void>) => () =>
+    closing.run(() => step().then(collection.reload).then(onClose))
 
   const { request, answer, selected, samples } = teaching
   const crops = teaching.isCurrent && answer?.report ? answer.images : undefined
   const leftOut = crops?.filter(({ learned, defective }) => !learned && !defective) ?? []
+  const nameOf = (image: number) => samples.find(({ id }) => id === answer!.ids[image])?.name
   const status = crops
     ? text.taught(crops.filter(({ learned }) => learned).length)
     : text.chosen(selected.length, samples.length)
@@ -210,7 +201,7 @@ function Form({
           <ul className="teach-left-out">
             {leftOut.map(({ name: crop, image, detail }) => (
               <li key={crop}>
-                <b>{crop.replace(/^[^/]*/, (own) => selected[image]?.name ?? own)}</b>{' '}
+                <b>{crop.replace(/^[^/]*/, (own) => nameOf(image) ?? own)}</b>{' '}
                 <span className="muted">{inPageWords(detail) || text.warning.outlier}</span>
               </li>
             ))}
@@ -234,7 +225,7 @@ function Form({
         {unused.length > 0 && (
           <div className="button-row">
             <StripActions
-              collection={collection}
+              collection={{ ...collection, reload: onMarked }}
               images={unused}
               only={['teaching']}
               describe={text.unusedImages}
@@ -263,19 +254,19 @@ function Form({
       </div>
       <div className="button-row">
         <div className="grow">
-          <ErrorText error={request.error || notes.join(' ')} />
+          <ErrorText error={request.error || closing.error} />
           <p role="status">{request.busy ? text.working : status}</p>
         </div>
         {crops ? (
           <button
             className="button-primary"
-            disabled={request.busy}
-            onClick={notes.length > 0 ? discard : finish}
+            disabled={request.busy || closing.busy}
+            onClick={closeAfter(teaching.finish)}
           >
             {text.done}
           </button>
         ) : (
-          <button className="button-secondary" onClick={discard}>
+          <button className="button-secondary" onClick={closeAfter(teaching.discard)}>
             {t.cancel}
           </button>
         )}

@@ -11,6 +11,13 @@ export const en = {
   lost: (why: string) => `An image was lost: ${why}`,
   created: (name: string) => `“${name}” is created`,
   next: 'Continue',
+  otherRecipe: (recipe: string) =>
+    `The station was not changed, because its job order names the product “${recipe}”. Change over in the MES, or on the station’s page.`,
+  earlierImages: (n: number) =>
+    `Images that were added under this name earlier: ${n}. They are not taught now, but the product will be tested and taught again with them.`,
+  removeEarlier: 'Remove them',
+  judgedBad: (names: string) =>
+    `An operator has judged these parts bad: ${names}. Leave them out, or label them bad.`,
   intro:
     'Give one image each of 20 or more good parts, taken just as they will be in production. Bad parts show what the model misses.',
   station: 'Take images from',
@@ -53,8 +60,8 @@ export const en = {
   createAndTest: 'Create and test',
   incomplete: 'Choose at least 3 good images.',
   working: 'Working. This takes longer while parts are being inspected.',
-  unsaved: 'Nothing is saved yet.',
-  warned: (n: number) => `Images with warnings: ${n}. Nothing is saved yet.`,
+  unsaved: 'The product is not created yet.',
+  warned: (n: number) => `Images with warnings: ${n}. The product is not created yet.`,
   automatic: 'Automatic',
   cycleTime: 'Seconds from one part to the next',
   cycleTimeHint: 'More time allows a more accurate model.',

@@ -8,6 +8,11 @@ export const zh: typeof en = {
   lost: (why) => `丢失了一张图像：${why}`,
   created: (name) => `已创建“${name}”`,
   next: '继续',
+  otherRecipe: (recipe) => `工位未更改，因为其工单指定了产品“${recipe}”。请在 MES 或工位页面中换型。`,
+  earlierImages: (n) =>
+    `此名称下已有先前添加的图像 ${n} 张。本次示教不使用它们，但以后测试和重新示教时会用到。`,
+  removeEarlier: '移除这些图像',
+  judgedBad: (names) => `操作员已将这些零件判为不良：${names}。请排除它们，或将其标为不良。`,
   intro:
     '请提供至少 20 个良品的图像，每件一张，拍摄条件须与生产时相同。不良品用于了解模型的漏检情况。',
   station: '图像来源',
@@ -45,8 +50,8 @@ export const zh: typeof en = {
   createAndTest: '创建并测试',
   incomplete: '请至少选择 3 张良品图像。',
   working: '正在处理。同时有工件在检测时，耗时更长。',
-  unsaved: '尚未保存。',
-  warned: (n) => `${n} 张图像有警告。尚未保存。`,
+  unsaved: '产品尚未创建。',
+  warned: (n) => `${n} 张图像有警告。产品尚未创建。`,
   automatic: '自动',
   cycleTime: '相邻两个工件的间隔（秒）',
   cycleTimeHint: '时间越充裕，可用的模型越准确。',

@@ -1,4 +1,4 @@
-import type { ClassExample, ClassReport, TeachToolResponse } from '../../../../../wire.gen.ts'
+import type { ClassExample, ClassReport, TeachCollectionResponse } from '../../../../../wire.gen.ts'
 import { InstallAddon } from '../../../../addons/Addon.tsx'
 import { Note } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
@@ -8,7 +8,7 @@ import './style.css'
 type OnOpen = (examples: ClassExample[], title: string) => void
 
 /** How a newly taught classifier did in cross-validation. `onOpen` gets the examples of a cell of the matrix. */
-export function ClassResult({ taught, onOpen }: { taught: TeachToolResponse; onOpen: OnOpen }) {
+export function ClassResult({ taught, onOpen }: { taught: TeachCollectionResponse; onOpen: OnOpen }) {
   const text = useTexts(texts)
   const report = taught.classes!
   const right = report.examples.filter((it) => it.answer === it.label).length

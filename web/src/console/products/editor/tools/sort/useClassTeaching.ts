@@ -1,13 +1,13 @@
 import { useEffect, useState } from 'react'
 import { apiURL, call, longCall } from '../../../../../api/routes.ts'
 import { useRequest } from '../../../../../ui/hooks.ts'
-import type { ClassExample, TeachToolRequest, TeachToolResponse } from '../../../../../wire.gen.ts'
-import { numbersOf } from '../../../../collection/additions.ts'
+import type { ClassExample, TeachCollectionRequest, TeachCollectionResponse } from '../../../../../wire.gen.ts'
+import { additionsOf, isDueForTeaching, uploadImages } from '../../../../collection/additions.ts'
 import { newJobID } from '../../../../teach/useTeaching.ts'
 import { useResource } from '../../../../ui/useResource.ts'
-import { toEdited, toForm, type TestImage } from '../../../try/api.ts'
+import { toEdited, toForm } from '../../../try/api.ts'
 import { useEditing } from '../../context.ts'
-import { cropsOf, factsOf, millisecondsOf, modelOf, textAt } from '../../recipe.ts'
+import { cropsOf, millisecondsOf, modelOf, textAt } from '../../recipe.ts'
 import { withVersion } from '../../TeachDialog.tsx'
 import { setValue } from '../../yamlEdit.ts'
 import type { Example, Examples } from './useExamples.ts'
@@ -16,17 +16,18 @@ import type { Example, Examples } from './useExamples.ts'
 const jobs = new Map<string, string>()
 
 interface Outcome {
-  taught: TeachToolResponse
-  /** The images that went with the request. */
-  local: TestImage[]
+  taught: TeachCollectionResponse
   /** The new budget in milliseconds, or 0 if the budget was long enough. */
   budget: number
   state: string
 }
 
+/** The id of an example's item. An image knows it before the collection has been read again. */
+const idOf = ({ image, item }: Example) => item.id || image.stored?.item || []
+
 /** Teaches a classifier, and lets the edit judge with the new version. */
 export function useClassTeaching(tool: string, examples: Examples) {
-  const { edit, recipe, template, collection, change } = useEditing()
+  const { name, edit, recipe, collection, change } = useEditing()
   const request = useRequest()
   const stopping = useRequest()
   const [outcome, setOutcome] = useState<Outcome>()
@@ -39,22 +40,26 @@ export function useClassTeaching(tool: string, examples: Examples) {
 
   const teach = () =>
     request.run(async (work) => {
-      const { local } = examples
+      const { by } = collection.user
+      await uploadImages(name, by, isDueForTeaching)
+      const { error, rejected } = additionsOf(name)
+      if (error) throw new Error(error)
       jobs.set(model, jobs.get(model) ?? newJobID())
       const body = {
-        ...factsOf(recipe, template.key),
         edited: toEdited(edit),
         tool,
-        fromCollection: true,
-        results: local.flatMap((it) => ('result' in it ? it.result : [])),
-        classes: local.map((it) => ({ regions: numbersOf(examples.labelsOf(it)) })),
+        // An abandoned product of the same name may have left images, which the dialog has not shown yet.
+        items: collection.isStored ? [] : [...new Set(examples.all.filter((it) => it.isTaught).flatMap(idOf))],
+        noDraft: true,
         job: jobs.get(model),
-        by: collection.user.by,
-      } satisfies TeachToolRequest
-      const taught = await longCall('POST /v1/recipes/teach', {
-        body: toForm(body, edit.templates, local),
+        by,
+      } satisfies TeachCollectionRequest
+      const taught = await longCall('POST /v1/collections/{recipe}/teach', {
+        path: { recipe: name },
+        body: toForm(body, edit.templates),
         ...work,
       })
+      if (!collection.isStored) taught.notes.push(...rejected)
       jobs.delete(model)
       const report = taught.report!
       const isTooShort = millisecondsOf(textAt(recipe, ['budget'])) < 2000 / report.partsPerSecond
@@ -63,7 +68,7 @@ export function useClassTeaching(tool: string, examples: Examples) {
         ...withVersion(now, taught.model!, cropsOf(edit)[model]),
         yaml: budget ? setValue(now.yaml, ['budget'], `${budget}ms`) : now.yaml,
       }))
-      setOutcome({ taught, local, budget, state })
+      setOutcome({ taught, budget, state })
     })
   const stop = () =>
     stopping.run(async () => {
@@ -76,8 +81,7 @@ export function useClassTeaching(tool: string, examples: Examples) {
     share: done < total ? done / total : undefined,
     /** No class and no example has changed since teaching. */
     isCurrent: outcome?.state === state,
-    matches: ({ image, item, region }: Example, taught: ClassExample) =>
-      taught.region === region.name &&
-      (taught.item ? taught.item === item.id : outcome!.local[taught.image] === image),
+    matches: (example: Example, taught: ClassExample) =>
+      taught.region === example.region.name && taught.item === idOf(example),
   }
 }

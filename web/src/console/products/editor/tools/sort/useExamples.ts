@@ -215,17 +215,13 @@ export function useExamples(tool: string) {
     return leftOut
   }
   return {
-    ...{ all, classes, changes, numbering, give, add, addFolders, addRecorded, labelsOf },
+    ...{ all, classes, changes, numbering, give, add, addFolders, addRecorded },
     save: (reason: string) => save(reason).finally(collection.reload),
     discard: () => collection.images.forEach((it) => unsent.delete(it)),
     contradicted: contradictedFiles(name),
     hasUnsent: collection.images.some((it) => unsent.has(it)),
     countOf: ({ number }: SortClass) =>
       all.filter(({ label, isTaught }) => isTaught && label?.number === number).length,
-    /** The images to teach that only the browser has, with the files first. */
-    local: [...new Set(all.filter((it) => it.label && it.isTaught).map((it) => it.image))]
-      .filter((image): image is TestImage => !idOf(image))
-      .toSorted((a, b) => Number('result' in a) - Number('result' in b)),
   }
 }
 
