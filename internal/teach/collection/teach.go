@@ -225,9 +225,7 @@ func fitToFirstVersion(made *learn.TaughtProduct, r *inspection.Recipe) (err err
 	if made.Report == nil || r.Budget >= min(2*made.Report.Choice.PartTime, made.Report.Choice.Budget) {
 		return nil
 	}
-	budget := made.Report.Choice.Budget
-	made.Notes = append(made.Notes, fmt.Sprintf("The budget is now %s, because the model needs that time.", budget))
-	made.Recipe.YAML, err = recipe.SetBudget(made.Recipe.YAML, budget)
+	made.Recipe.YAML, err = recipe.SetBudget(made.Recipe.YAML, made.Report.Choice.Budget)
 	return err
 }
 

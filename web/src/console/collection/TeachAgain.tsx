@@ -39,11 +39,7 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
     useResource(request.busy ? apiURL('/v1/products/{name}/progress', { path }) : undefined, 1000)
       .value ?? {}
   const { taughtTools: tools, relabelled, refusedGood } = summary
-  const {
-    notes = [],
-    rejectNotes = [],
-    report,
-  } = taught && taught.draft === draft ? taught : {}
+  const { notes = [], rejectNotes = [], report } = taught && taught.draft === draft ? taught : {}
   // The summary compares the draft with the active version, so it does not know what an earlier draft had set.
   const problems = summary.notes.length > 0 ? summary.notes : rejectNotes
   const unmarked = entries.filter(

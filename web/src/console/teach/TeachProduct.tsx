@@ -10,7 +10,13 @@ import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
 import { UploadSteps } from '../ui/Steps.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import type { Tab } from '../versions/api.ts'
-import { assignStation, fetchRenderedPart, removeAttempts, type Lesson, type StationKey } from './api.ts'
+import {
+  assignStation,
+  fetchRenderedPart,
+  removeAttempts,
+  type Lesson,
+  type StationKey,
+} from './api.ts'
 import { BoxEditor } from './BoxEditor.tsx'
 import { Capture } from './Capture.tsx'
 import { EarlierImages } from './EarlierImages.tsx'

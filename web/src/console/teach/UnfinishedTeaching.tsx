@@ -34,11 +34,7 @@ export function UnfinishedTeaching({ onContinue }: { onContinue(name: string): v
     <Note key={name} tone="neutral">
       <div className="button-row" role="group" aria-label={name}>
         <p className="grow">{text.unfinished(name)}</p>
-        <button
-          type="button"
-          className="button-secondary"
-          onClick={() => discard(name)}
-        >
+        <button type="button" className="button-secondary" onClick={() => discard(name)}>
           {text.discard}
         </button>
         <button type="button" className="button-secondary" onClick={() => onContinue(name)}>

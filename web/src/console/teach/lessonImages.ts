@@ -113,7 +113,7 @@ export async function joinSamples(
   const { name, by } = target
   let stored = await readItems(name)
   const missing = selected.filter(({ id }) => !stored.has(joined.items[id]))
-  for (let rest = missing; rest.length > 0; ) {
+  for (let rest = missing; rest.length > 0;) {
     const batch = nextBatch(rest)
     const done = missing.length - rest.length
     const onShare = (share: number) => onUpload((done + share * batch.length) / missing.length)

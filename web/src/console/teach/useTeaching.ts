@@ -79,6 +79,14 @@ const lessonOf = (
   reviewShare: Number(reviewShare) / 100,
 })
 
+const secondCopy = {
+  learned: false,
+  score: 0,
+  detail: '',
+  heatmap: [] as number[],
+  warnings: ['IMAGE_WARNING_UNUSABLE', 'IMAGE_WARNING_SAME_PART'],
+} as ScreenedImage
+
 /** Whether training has used an image. A good image counts only with all its crops, since another may show a defect. */
 const isLearned = (crops: ScreenedImage[]) =>
   crops.some((it) => it.learned) && crops.every((it) => it.learned || it.defective)
@@ -140,6 +148,12 @@ export function useTeaching(options: Options) {
           const copies = selected.filter(({ id }) => now.items[id] === item)
           return (copies.find(({ label }) => label === 'bad') ?? copies.at(0))?.id
         })
+        // The collection has an image only once, so the node knows nothing of a second copy.
+        for (const { id, name, label } of selected) {
+          if (ids.includes(id) || !got.items.includes(now.items[id])) continue
+          got.images.push({ ...secondCopy, name, defective: label === 'bad', image: ids.length })
+          ids.push(id)
+        }
         setAnswer({ ...got, key: next.key, lesson, ids })
         setTour(next.tour)
       } finally {
@@ -173,7 +187,8 @@ export function useTeaching(options: Options) {
     if (saved.joined) setJoined(saved.joined)
     if (saved.lost.length > 0) setProblem(text.unreadable(saved.lost.join(', ')))
     const sent = select(saved.samples)
-    if (saved.job?.key === keyOf(sent, saved.settings)) run(saved.job, sent, saved.settings, saved.joined)
+    if (saved.job?.key === keyOf(sent, saved.settings))
+      run(saved.job, sent, saved.settings, saved.joined)
   }
   const hasBegun = useRef(false) // effects run again when a hidden page is shown
   useEffect(() => {

@@ -8,7 +8,8 @@ export const zh: typeof en = {
   lost: (why) => `丢失了一张图像：${why}`,
   created: (name) => `已创建“${name}”`,
   next: '继续',
-  otherRecipe: (recipe) => `工位未更改，因为其工单指定了产品“${recipe}”。请在 MES 或工位页面中换型。`,
+  otherRecipe: (recipe) =>
+    `工位未更改，因为其工单指定了产品“${recipe}”。请在 MES 或工位页面中换型。`,
   earlierImages: (n) =>
     `此名称下已有先前添加的图像 ${n} 张。本次示教不使用它们，但以后测试和重新示教时会用到。`,
   removeEarlier: '移除这些图像',

@@ -108,7 +108,9 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
     request.run(() =>
       prompt.attempt(async (reason) => {
         // A label protects no release before the first one, so the engineer need not explain a correction.
-        const leftOut = await examples.save(edit.base > 0 ? reason : 'corrected before the first release')
+        const leftOut = await examples.save(
+          edit.base > 0 ? reason : 'corrected before the first release',
+        )
         setWarning(leftOut.length > 0 ? text.judgedBad(leftOut.join(', ')) : '')
         if (leftOut.length === 0) next()
       }),

@@ -8,7 +8,13 @@ import './style.css'
 type OnOpen = (examples: ClassExample[], title: string) => void
 
 /** How a newly taught classifier did in cross-validation. `onOpen` gets the examples of a cell of the matrix. */
-export function ClassResult({ taught, onOpen }: { taught: TeachCollectionResponse; onOpen: OnOpen }) {
+export function ClassResult({
+  taught,
+  onOpen,
+}: {
+  taught: TeachCollectionResponse
+  onOpen: OnOpen
+}) {
   const text = useTexts(texts)
   const report = taught.classes!
   const right = report.examples.filter((it) => it.answer === it.label).length

@@ -1,7 +1,11 @@
 import { useEffect, useState } from 'react'
 import { apiURL, call, longCall } from '../../../../../api/routes.ts'
 import { useRequest } from '../../../../../ui/hooks.ts'
-import type { ClassExample, TeachCollectionRequest, TeachCollectionResponse } from '../../../../../wire.gen.ts'
+import type {
+  ClassExample,
+  TeachCollectionRequest,
+  TeachCollectionResponse,
+} from '../../../../../wire.gen.ts'
 import { additionsOf, isDueForTeaching, uploadImages } from '../../../../collection/additions.ts'
 import { newJobID } from '../../../../teach/useTeaching.ts'
 import { useResource } from '../../../../ui/useResource.ts'
@@ -49,7 +53,9 @@ export function useClassTeaching(tool: string, examples: Examples) {
         edited: toEdited(edit),
         tool,
         // An abandoned product of the same name may have left images, which the dialog has not shown yet.
-        items: collection.isStored ? [] : [...new Set(examples.all.filter((it) => it.isTaught).flatMap(idOf))],
+        items: collection.isStored
+          ? []
+          : [...new Set(examples.all.filter((it) => it.isTaught).flatMap(idOf))],
         noDraft: true,
         job: jobs.get(model),
         by,
