@@ -1,7 +1,7 @@
 // An engineer teaches a product on the page, and it learns from false calls.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename } from 'node:path'
-import type { ListResultsResponse } from '../src/wire.gen.ts'
+import type { GetTestSetResponse, ListResultsResponse } from '../src/wire.gen.ts'
 import { auditConsole, axeViolations } from './support/audit.ts'
 import { expect, test } from './support/fixtures.ts'
 import { openTab } from './support/journey.ts'
@@ -82,6 +82,12 @@ test('a product is taught from dropped images, learns a false call, and passes t
 
     await submit(review, 'Create product')
     await openTab(page, 'Run')
+    const { items } = await node.get<GetTestSetResponse>('v1/testsets/pump-cover')
+    expect(items.map(({ file }) => file).toSorted(), 'the empty fixture is not kept').toEqual(
+      covers(node, 'good')
+        .map((it) => basename(it))
+        .toSorted(),
+    )
     expect(await node.cli(['recipes', 'pump-cover'])).toMatch(
       /kind: exclude.*\[\[\d, \d\], \[1(19|20|21), \d\]/,
     )
@@ -155,6 +161,34 @@ test('a product is taught from dropped images, learns a false call, and passes t
     const manifest = readFileSync(node.modelPath('pump-cover@2', 'model.yaml'), 'utf8')
     expect(manifest).toContain('operators: [Li Na]')
   })
+})
+
+test('an abandoned attempt is neither taught nor kept silently', async ({ node, page, review }) => {
+  const images = async () => (await page.request.get(`${node.url}v1/testsets/lid`)).json()
+  const abandoned = {
+    name: 'old.jpg',
+    mimeType: 'image/jpeg',
+    buffer: readFileSync(covers(node, 'defective')[0]),
+  }
+  await page.request.post(`${node.url}v1/testsets/lid/files`, {
+    multipart: { use: 'teaching', by: 'eve', good: abandoned },
+  })
+  await review.open(node, { hash: teachingHash('lid') })
+  await chooseGrade(review, 'fast')
+  await dropImages(review, covers(node, 'good').slice(0, 5))
+  await submit(review, 'Teach')
+  await expect(review.section('What the model finds')).toContainText(/calls \d of 5.*old\.jpg/i)
+  await expect(page.getByText('Images that were added under this name earlier: 1.')).toBeVisible()
+  await review.screenshot('teach-earlier-images')
+  await review.button('Remove them').click()
+  await expect.poll(async () => (await images()).items.length).toBe(5)
+
+  await page.goto('about:blank')
+  await review.open(node, { hash: 'products?new' })
+  await review.button('Discard').click()
+  await expect(review.button('Go on teaching')).toBeHidden()
+  expect((await images()).items).toBeUndefined()
+  expect(await node.cli(['models'])).not.toMatch(/\blid\b/)
 })
 
 test('a product is taught from the next 20 frames of a camera', async ({ node, page, review }) => {

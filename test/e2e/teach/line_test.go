@@ -125,9 +125,6 @@ func (l line) create(files [][]byte, options ...string) (*assayv1.TeachCollectio
 			target = req.GetNewProduct()
 		}
 		field := target.ProtoReflect().Descriptor().Fields().ByTextName(key)
-		if field == nil {
-			continue // TODO(entrances): remove with accept_warnings
-		}
 		if field.Kind() == protoreflect.StringKind {
 			value = strconv.Quote(value)
 		}

@@ -34,12 +34,17 @@ export async function dropImages({ page }: ReviewPage, paths: string[]): Promise
 
 /** Presses a button, and fails at once if the node refuses the request. */
 export async function submit(review: ReviewPage, button: string | RegExp): Promise<void> {
+  const creates = typeof button === 'string' && button.startsWith('Create')
+  const last = creates ? /\/release$/ : /\/(teach|release)$/
   const answered = review.page.waitForResponse(
-    (response) => response.request().method() === 'POST' && response.url().includes('/products'),
+    (response) =>
+      response.request().method() === 'POST' && (!response.ok() || last.test(response.url())),
   )
   await review.button(button).click()
   const response = await answered
   expect(response.ok(), response.ok() ? undefined : await response.text()).toBe(true)
+  // The form closes once it has given the product to the station.
+  if (creates) await expect(review.button(button)).toBeHidden()
 }
 
 /** Answers "Where is the defect?" for each bad part, and returns how many guesses lay on the background. */
