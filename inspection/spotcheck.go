@@ -146,9 +146,7 @@ type ReviewedFrames struct {
 
 // LineRates describes the accuracy of a recipe's active revision and model on recent production frames.
 type LineRates struct {
-	Recipe         string
-	SpotCheckEvery int // SpotCheckEvery is n if the recipe sends one in n passed frames to review.
-	Called         ReviewedFrames
+	Called ReviewedFrames
 	// Passed counts the PASS frames and the reviews of them. Only reviews from spot checks are counted, because only
 	// those are a random sample.
 	Passed ReviewedFrames

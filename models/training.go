@@ -34,8 +34,7 @@ const (
 	ColourIgnored  ColourUse = "ignored"
 )
 
-// Training records how Assay trained a model version: the images, the settings and the requesting user. Training of the
-// next version starts from this record.
+// Training records how Assay trained a model version: the images, the settings and the requesting user.
 type Training struct {
 	// The user who requested the training.
 	By string `yaml:"by,omitempty"`
@@ -48,18 +47,18 @@ type Training struct {
 	// The number of rotation angles at which each image of a good part is used for training. Values: 0 to 64. Default:
 	// no rotated copies.
 	Turns int `yaml:"turns,omitempty"`
-	// Whether the graph compares colours. Learning gives the next version the same value.
+	// Whether the graph compares colours. Teaching again gives the next version the same value.
 	// Values: `compared`, `ignored`. Default: not compared.
 	Colour ColourUse `yaml:"colour,omitempty"`
-	// The highest number of bad parts detected in cross-validation, by this model version or any earlier version.
+	// The number of bad parts that were detected in cross-validation, and that no model had selected.
 	FoundHeldOut int `yaml:"found_held_out,omitempty"`
 	// The results of cross-validation, at the score threshold that was used in training.
 	HeldOut HeldOut `yaml:"held_out,omitempty,flow"`
 	// The pairs of classes that a taught classifier could not tell apart in cross-validation.
 	Confused [][]string `yaml:"confused,omitempty,flow"`
-	// The digest of the earlier version that this version was trained from and compared with.
+	// Written by Assay 0.4.0 and earlier, and now ignored.
 	BaseDigest string `yaml:"base_digest,omitempty"`
-	// The frames that operators had already reviewed, but that were left out of this training. Values: result ids.
+	// Written by Assay 0.4.0 and earlier, and now ignored. Values: result ids.
 	Considered []inspection.ResultID `yaml:"considered,omitempty,flow"`
 	// The training images. They are part of the version and its digest. Values: at most 1500.
 	Images []TrainingImage `yaml:"images"`
@@ -89,8 +88,8 @@ type TrainingImage struct {
 	Region string `yaml:"region,omitempty"`
 	// The operators who reviewed the frame.
 	Operators []string `yaml:"operators,omitempty,flow"`
-	// The ids of the dispositions on this frame. If a disposition later disappears, retraining uses its id to tell
-	// whether it was withdrawn or lost in a database restore.
+	// The ids of the dispositions on this frame. They tell a decision that was withdrawn later from one that was lost
+	// in a database restore.
 	Dispositions []string `yaml:"dispositions,omitempty,flow"`
 	// Hashes that identify the physical part, made from its serial number, run id and image. They keep other frames of
 	// the same part from counting as unseen test data.
@@ -105,11 +104,10 @@ type TrainingImage struct {
 	HeldOutClass string `yaml:"held_out_class,omitempty"`
 	// Whether this version passes the image although the part is bad.
 	Missed bool `yaml:"missed,omitempty"`
-	// Whether this bad part is a fair test of the model. That is so if it was among the first version's training
-	// images, and no model helped to find it.
+	// Whether this bad part is a fair test of the model. That is so if no model helped to find it.
 	Independent bool `yaml:"independent,omitempty"`
-	// Whether this good image was added after the first version, or was taught because a model had flagged it. Such an
-	// image never raises the threshold.
+	// Whether this good image is a false call or a spot check, and not an ordinary good image. Such an image never
+	// raises the threshold by itself.
 	Added bool `yaml:"added,omitempty"`
 	// The image's score in cross-validation. Values: 0 to 1. Default: unknown.
 	HeldOutScore float64 `yaml:"held_out_score,omitempty"`

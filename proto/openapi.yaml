@@ -7909,102 +7909,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List products
-  /v1/products/{name}/learn:
-    post:
-      tags:
-        - Products
-      description: Retrains a model, and compares the new version with the active one on stored images. Depending on the LearningOutcome, the new version is discarded or kept as a proposal. Nothing is activated. The call takes seconds to minutes. Cancelling it leaves nothing behind.
-      operationId: learn
-      parameters:
-        - name: name
-          in: path
-          required: true
-          schema:
-            type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/LearnRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/LearnResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: The model cannot be improved on this node.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Learn
-  /v1/products/{name}/activate:
-    post:
-      tags:
-        - Products
-      description: Puts a retrained model version into production on all nodes, together with its recipe changes. It first checks the version's training labels against the latest operator decisions. Returns FAILED_PRECONDITION if the version is out of date.
-      operationId: activateProposal
-      parameters:
-        - name: name
-          in: path
-          required: true
-          schema:
-            type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/ActivateProposalRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/ActivateProposalResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: The proposal is out of date.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Activate proposal
   /v1/products/{name}/progress:
     get:
       tags:
@@ -9599,29 +9503,6 @@ components:
       required:
         - activation
         - changed
-    ActivateProposalRequest:
-      type: object
-      properties:
-        version:
-          type: string
-        by:
-          type: string
-          description: The requester's name. With a credential, its name is recorded instead.
-        reason:
-          type: string
-          description: Added to the recorded reason.
-        override:
-          type: boolean
-          description: Make the change even if it fails the release checks (see DraftService). A reason is then required.
-      required:
-        - version
-    ActivateProposalResponse:
-      type: object
-      properties:
-        activation:
-          $ref: '#/components/schemas/Activation'
-      required:
-        - activation
     Activation:
       type: object
       properties:
@@ -11772,6 +11653,14 @@ components:
           items:
             $ref: '#/components/schemas/Problem'
           description: For a draft with a new version of a taught model, what becomes of the verdict FAIL.
+        goodDecisions:
+          type: integer
+          description: The number of good images that operators have decided, that have no use, and that the version has not learned.
+          format: int32
+        badDecisions:
+          type: integer
+          description: The same for bad images.
+          format: int32
       description: How one version of a product does on the whole collection.
       required:
         - recipe
@@ -11792,6 +11681,8 @@ components:
         - relabelled
         - refusedGood
         - notes
+        - goodDecisions
+        - badDecisions
     ConfirmTakeoverRequest:
       type: object
       properties: {}
@@ -12958,18 +12849,6 @@ components:
         - serial
         - address
         - busy
-    FrameCounts:
-      type: object
-      properties:
-        good:
-          type: integer
-          format: int32
-        defective:
-          type: integer
-          format: int32
-      required:
-        - good
-        - defective
     FrameInfo:
       type: object
       properties:
@@ -13801,27 +13680,6 @@ components:
         - state
         - xxh128
         - node
-    ImageLabel:
-      type: object
-      properties:
-        result:
-          type: string
-          description: The result's id; empty for a file.
-        name:
-          type: string
-          description: The name of the file, or of the training image in the active version.
-        defective:
-          type: boolean
-        score:
-          type: number
-          description: The retrained model's anomaly score for the image, from 0 to 1.
-          format: double
-      description: A labelled image for a person to look at.
-      required:
-        - result
-        - name
-        - defective
-        - score
     ImageState:
       description: |-
         The storage state of an image.
@@ -14479,187 +14337,6 @@ components:
         - serial
         - frame
         - fault
-    LearnRequest:
-      type: object
-      properties:
-        by:
-          type: string
-          description: The requester's name. With a credential, its name is recorded instead.
-        grade:
-          type: string
-          description: standard or fine. Defaults to the active version's grade.
-    LearnResponse:
-      type: object
-      properties:
-        report:
-          $ref: '#/components/schemas/LearningReport'
-      required:
-        - report
-    LearningOutcome:
-      description: |-
-        How a retrained model version compares with the active one. The new version is proposed for activation if the outcome is BETTER, TRADE_OFF, EXTENDED, CORRECTED or RECALIBRATED.
-
-        - `LEARNING_OUTCOME_CORRECTED`: Accuracy has not improved, but mislabelled training images were removed.
-        - `LEARNING_OUTCOME_LOSES_DEFECTS`: The new version misses defects that the active version finds.
-        - `LEARNING_OUTCOME_TOO_FEW`: There is nothing new to learn.
-        - `LEARNING_OUTCOME_TRADE_OFF`: The new version has advantages, but in cross-validation it misses some defects that the active version finds.
-        - `LEARNING_OUTCOME_EXTENDED`: Accuracy has not improved, but the new version adds uploaded images, defect classes or another model type.
-        - `LEARNING_OUTCOME_RECALIBRATED`: Accuracy has not measurably improved, but the rate of flagged parts moves towards its target.
-        - `LEARNING_OUTCOME_AWAITS_REVIEW`: The new version flags parts that had passed, and may be right. Review those parts in the queue, and then retrain.
-      enum:
-        - LEARNING_OUTCOME_UNSPECIFIED
-        - LEARNING_OUTCOME_BETTER
-        - LEARNING_OUTCOME_CORRECTED
-        - LEARNING_OUTCOME_NOT_BETTER
-        - LEARNING_OUTCOME_LOSES_DEFECTS
-        - LEARNING_OUTCOME_TOO_FEW
-        - LEARNING_OUTCOME_TRADE_OFF
-        - LEARNING_OUTCOME_EXTENDED
-        - LEARNING_OUTCOME_RECALIBRATED
-        - LEARNING_OUTCOME_AWAITS_REVIEW
-      type: string
-    LearningReport:
-      type: object
-      properties:
-        outcome:
-          $ref: '#/components/schemas/LearningOutcome'
-        base:
-          type: string
-          description: The version that was active.
-        version:
-          type: string
-          description: The new model version. Empty if that version was discarded.
-        operators:
-          type: array
-          items:
-            type: string
-          description: The operators whose decisions supplied new training labels.
-        added:
-          allOf:
-            - $ref: '#/components/schemas/FrameCounts'
-          description: Frames added to the training images.
-        retracted:
-          type: integer
-          description: Training images removed because their decision was withdrawn or contradicted.
-          format: int32
-        disputed:
-          type: integer
-          description: The number of frames that were left out because operators' decisions on their part conflict.
-          format: int32
-        unusable:
-          type: integer
-          description: Frames not used because the image is gone, or no model could judge it.
-          format: int32
-        heldOut:
-          allOf:
-            - $ref: '#/components/schemas/FrameCounts'
-          description: Counts the frames used for a fair comparison of the two versions. The active version has never seen their parts, and the new version is tested on them by cross-validation.
-        confirmed:
-          type: integer
-          description: The number of known defective frames on which both versions were tested.
-          format: int32
-        passed:
-          type: integer
-          description: The number of sampled production frames that passed and were never reviewed.
-          format: int32
-        active:
-          $ref: '#/components/schemas/VersionScore'
-        candidate:
-          $ref: '#/components/schemas/VersionScore'
-        lost:
-          type: array
-          items:
-            $ref: '#/components/schemas/ImageLabel'
-          description: The defective images that the active version detects but the new version misses.
-        outliers:
-          type: array
-          items:
-            $ref: '#/components/schemas/ImageLabel'
-          description: Images that were added as good although they are unlike most training images, such as an empty fixture. Frames like them will pass.
-        doubtful:
-          type: array
-          items:
-            $ref: '#/components/schemas/ImageLabel'
-          description: The images that the new version considers mislabelled, the most doubtful first.
-        notes:
-          type: array
-          items:
-            type: string
-          description: Notes about files that were not learned or that the recipe does not accept.
-        grade:
-          type: string
-          description: standard or fine.
-        classifier:
-          type: boolean
-          description: True if the new version also has a classifier that was trained on defects. Otherwise it only compares images with good examples.
-        classes:
-          type: array
-          items:
-            type: string
-          description: The defect classes that the new version can tell apart.
-        threshold:
-          type: number
-          description: The score that was chosen as the new version's threshold. The model's output was then rescaled, so that this score is now 0.5.
-          format: double
-        expected:
-          allOf:
-            - $ref: '#/components/schemas/ErrorRates'
-          description: The new version's error rates, estimated by cross-validation on the training images. The miss rate uses only defects that were found without a model's help. Absent if no version was trained.
-          nullable: true
-        changes:
-          type: array
-          items:
-            $ref: '#/components/schemas/RuleChange'
-          description: The threshold changes that will be made to recipes when the new version is activated.
-        replays:
-          type: array
-          items:
-            type: string
-          description: The ids of the test runs that compared the two versions on stored images.
-        draft:
-          type: string
-          description: The id of the pending change (draft) that activates the new version. Empty if that version was discarded.
-        reviewShare:
-          type: number
-          description: The fraction of good parts that this model may send to review, from 0 to 1.
-          format: double
-        lineParts:
-          type: integer
-          description: The number of recent production parts that were used to choose the threshold. It is 0 if there were too few. The original training images were then used instead.
-          format: int32
-        inReview:
-          type: integer
-          description: The number of frames that had passed, but now await review because the new version flags them.
-          format: int32
-      required:
-        - outcome
-        - base
-        - version
-        - operators
-        - added
-        - retracted
-        - disputed
-        - unusable
-        - heldOut
-        - confirmed
-        - passed
-        - active
-        - candidate
-        - lost
-        - outliers
-        - doubtful
-        - notes
-        - grade
-        - classifier
-        - classes
-        - threshold
-        - expected
-        - changes
-        - replays
-        - draft
-        - reviewShare
-        - lineParts
-        - inReview
     LimitOutlier:
       type: object
       properties:
@@ -15891,6 +15568,7 @@ components:
         - `OBJECTION_CAUSE_UNTRIED_SETTINGS`: The change has new camera settings that are untested. An image taken with them must first pass in the recipe editor.
         - `OBJECTION_CAUSE_CAMERA_NOT_SETTABLE`: The change states camera settings, but a connected camera that runs the recipe cannot be set.
         - `OBJECTION_CAUSE_CHANGES_CLASSES`: A region that gets its labelled class now would get another class.
+        - `OBJECTION_CAUSE_MISLABELLED`: A taught model has learned images that have since been withdrawn, judged bad or reserved for testing.
       enum:
         - OBJECTION_CAUSE_UNSPECIFIED
         - OBJECTION_CAUSE_NO_REPORT
@@ -15910,6 +15588,7 @@ components:
         - OBJECTION_CAUSE_UNTRIED_SETTINGS
         - OBJECTION_CAUSE_CAMERA_NOT_SETTABLE
         - OBJECTION_CAUSE_CHANGES_CLASSES
+        - OBJECTION_CAUSE_MISLABELLED
       type: string
     Optics:
       type: object
@@ -16583,19 +16262,6 @@ components:
           type: integer
           description: The number of images on which the active version was trained.
           format: int32
-        newDecisions:
-          allOf:
-            - $ref: '#/components/schemas/FrameCounts'
-          description: Counts the reviewed frames that have not yet been used to train or evaluate the model.
-        retracted:
-          type: integer
-          description: The number of training images whose label an operator has since withdrawn or contradicted.
-          format: int32
-        proposal:
-          allOf:
-            - $ref: '#/components/schemas/LearningReport'
-          description: The report on a retrained version that is waiting to be activated, if there is one.
-          nullable: true
         lineRates:
           type: array
           items:
@@ -16610,9 +16276,6 @@ components:
         - model
         - recipes
         - images
-        - newDecisions
-        - retracted
-        - proposal
         - lineRates
         - heldOut
     ProductSelection:
@@ -19966,7 +19629,7 @@ components:
           description: An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request with the same images and settings gets the same model version.
         wholeCrop:
           type: boolean
-          description: 'For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the background over. If it is absent, the background is painted unless the recipe has `paint_background: false`. An edited recipe is taken as it is written.'
+          description: For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the background over. If it is absent, a new product's background is painted, and a recipe stays as it is. An edited recipe is taken as it is written.
         items:
           type: array
           items:
@@ -19981,13 +19644,19 @@ components:
         by:
           type: string
           description: The requester's name. With a credential, its name is recorded instead.
+        decisions:
+          type: boolean
+          description: 'Also teach from the operators'' decisions: the images that an operator has labelled, and for which no engineer has chosen a use. Decisions that the replaced version has learned are taught again in any case.'
+        acceptOutliers:
+          type: boolean
+          description: Save the draft although the response has `outliers`.
       description: Set at most one of `draft`, `edited` and `new_product`. Without any, the active version is taught again.
     TeachCollectionResponse:
       type: object
       properties:
         draft:
           type: string
-          description: The id of the draft with the new version and its thresholds. It is empty if the request asked for no draft.
+          description: The id of the draft with the new version and its thresholds. It is empty if the request asked for no draft, or if outliers must be accepted first.
         model:
           allOf:
             - $ref: '#/components/schemas/ModelRef'
@@ -20034,6 +19703,15 @@ components:
           type: number
           description: The fraction of a new product's images that is not inspected, if that is more than half. Otherwise it is 0.
           format: double
+        comparison:
+          allOf:
+            - $ref: '#/components/schemas/TeachingComparison'
+          description: Absent unless the new version would replace the active version of a surface model.
+        outliers:
+          type: array
+          items:
+            type: string
+          description: The ids of the newly taught decisions that are good, but unlike most other images. Parts like them will pass, so a person must check that none shows an empty fixture or a bad part. If there are any, `draft` is empty unless the request has accept_outliers. Repeat the request with the same `job`, so that nothing is trained again.
       required:
         - draft
         - model
@@ -20045,6 +19723,7 @@ components:
         - changes
         - rejectNotes
         - hiddenShare
+        - outliers
     TeachingCandidate:
       type: object
       properties:
@@ -20080,6 +19759,57 @@ components:
         - tooSlow
         - auroc
         - chosen
+    TeachingComparison:
+      type: object
+      properties:
+        activeVersion:
+          type: string
+        newGood:
+          type: integer
+          description: The number of good training images whose parts the active version has not learned. The candidate is scored on them by cross-validation, so they are new to both versions.
+          format: int32
+        newBad:
+          type: integer
+          description: The same for bad images.
+          format: int32
+        active:
+          $ref: '#/components/schemas/VersionScore'
+        candidate:
+          $ref: '#/components/schemas/VersionScore'
+        missedHeldOut:
+          type: array
+          items:
+            type: string
+          description: The ids of the new bad images that the active version finds, but that the candidate misses in cross-validation. The candidate may therefore miss similar defects.
+        lost:
+          type: array
+          items:
+            type: string
+          description: The ids of the bad images that the active version finds and the candidate passes, because a threshold that finds them would flag too many good parts. The gate objects to such a draft.
+        reviewShare:
+          type: number
+          description: The fraction of good parts that this model may send to review, from 0 to 1.
+          format: double
+        lineParts:
+          type: integer
+          description: The number of recent production parts that were used to choose the threshold. It is 0 if there were too few. The ordinary good training images were then used instead.
+          format: int32
+        inReview:
+          type: integer
+          description: The number of frames that had passed, but now await review because the candidate flags them.
+          format: int32
+      description: Compares a newly taught version, the candidate, with the active version of its model.
+      required:
+        - activeVersion
+        - newGood
+        - newBad
+        - active
+        - candidate
+        - missedHeldOut
+        - lost
+        - reviewShare
+        - lineParts
+        - inReview
     TeachingReport:
       type: object
       properties:
@@ -21049,33 +20779,24 @@ components:
       properties:
         falseCalls:
           type: integer
-          description: How many good frames this version flags, out of the report's held_out.good.
+          description: How many of the new good images the version flags.
           format: int32
         missed:
           type: integer
-          description: How many of the frames in held_out.defective this version misses.
-          format: int32
-        found:
-          type: integer
-          description: How many known defective frames this version flags, out of the report's `confirmed`.
-          format: int32
-        passedCalled:
-          type: integer
-          description: How many previously passed frames this version flags, out of the report's `passed`.
+          description: How many of the new bad images the version misses.
           format: int32
         callRate:
           type: number
-          description: The estimated fraction of production parts that this version flags, from 0 to 1. Parts with a confirmed defect are left out.
+          description: The estimated fraction of production parts that the version flags, from 0 to 1. Parts with a confirmed defect are left out.
           format: double
         parts:
           type: integer
           description: The number of parts on which call_rate was measured, or 0 if the rate is unknown.
           format: int32
+      description: One version's results in a TeachingComparison.
       required:
         - falseCalls
         - missed
-        - found
-        - passedCalled
         - callRate
         - parts
     WaitTime:

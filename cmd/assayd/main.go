@@ -14,6 +14,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
 )
 
 // version is set by the linker.
@@ -86,7 +87,7 @@ func newRoot() *cobra.Command {
 	root.Flags().StringVar(&camerasDir, "cameras", "",
 		"also run a camera agent, which keeps its cameras.yaml and its watched folders in this folder")
 	usage.Group(root, "Set up", configCommand(load), devicesCommand(load), runtimeCommand(load))
-	usage.Group(root, "Models", teachCommand(load), learnCommand(load), goldenCommand(load))
+	usage.Group(root, "Models", teachCommand(load), goldenCommand(load))
 	usage.Group(root, "Backup", backupCommand(load), restoreCommand(load))
 	usage.Group(root, "Cluster", initCommand(&path, &set), joinCommand(&path, &set), recordCommand(load))
 	root.AddCommand(workerCommand())
@@ -105,6 +106,18 @@ func configCommand(load func() (config.Config, error)) *cobra.Command {
 				return err
 			}
 			return cfg.Print(cmd.OutOrStdout())
+		},
+	}
+}
+
+// workerCommand returns the hidden command that a node runs as its training subprocess.
+func workerCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:    worker.Argument,
+		Hidden: true,
+		Args:   noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return worker.Serve(cmd.Context(), os.Stdin, os.Stdout)
 		},
 	}
 }

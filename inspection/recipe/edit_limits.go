@@ -26,14 +26,6 @@ func SetFlag(text []byte, key string, value bool) ([]byte, error) {
 	return setScalars(text, key, strconv.FormatBool(value))
 }
 
-// HasKey reports whether a recipe's YAML states a key of a section, such as "reference.area_px".
-func HasKey(text []byte, key string) bool {
-	sectionName, name, _ := strings.Cut(key, ".")
-	_, section := child((&reader{}).document(text), sectionName)
-	_, value := child(section, name)
-	return value != nil
-}
-
 func setScalars(text []byte, key string, written ...string) ([]byte, error) {
 	body, _ := bytes.CutPrefix(text, []byte("\ufeff"))
 	e := editor{text: string(body), newline: "\n"}

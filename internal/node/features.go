@@ -57,8 +57,6 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 	learner := learn.New(learn.Deps{
 		Node:     n.cfg.Name(),
 		Backbone: addons.Backbone,
-		NoRead:   n.noReadTexts,
-		Carriers: func() []string { return n.settings.Current().Parts.CarrierStations },
 		Results:  learn.SQLStore{Store: n.store},
 		Images:   images,
 		TestSets: sets,
@@ -68,6 +66,8 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		Versions: n.versions,
 		Worker:   worker.Runner{Config: workerConfig(n.cfg)},
 		Log:      n.log,
+
+		IsSharedSerial: n.isSharedSerial,
 	})
 	trials := trial.New(trial.Deps{
 		Node:        n.cfg.Name(),
@@ -84,8 +84,8 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		trials.Close()
 		return nil
 	})
-	n.catalog.SetGate(release.New(sets, replays, n.bindings, trials, n.camerasRunning))
-	n.catalog.SetLearner(learner)
+	n.catalog.SetGate(release.New(sets, replays, n.bindings, trials, n.camerasRunning, learner))
+	n.catalog.SetRejectNotes(learner.RejectNotes)
 
 	n.features = []api.Feature{
 		sets.Feature(n.log),

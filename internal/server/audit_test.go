@@ -157,15 +157,12 @@ var auditedRoutes = map[string][]string{
 	"model.add": {
 		"ImportProduct", "POST /v1/recipes/import", "POST /v1/models/golden",
 		"PushModel",
-		"Learn",
-		"LearnFromFiles",
 		"TeachCollection",
 		"POST /v1/collections/{recipe}/teach",
 		"PUT /v1/models/{name}/versions/{version}",
 	},
 	"model.activate": {
 		"ActivateModel",
-		"ActivateProposal",
 	},
 	"model.rollback":    {"RollbackModel"},
 	"model.remove":      {"RemoveModel"},

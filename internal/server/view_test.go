@@ -275,7 +275,7 @@ func TestImageSizeIsReadFromHeader(t *testing.T) {
 // display these images even if they are raw pixels, as from a GigE camera.
 func TestRawImageOfALiveReplayIsShown(t *testing.T) {
 	st := replay.SQLStore{Store: openTestStore(t)}
-	info, err := testset.New(testSets(st.Store), nil).Keep(t.Context(), inspection.Image{
+	info, err := testset.New(testSets(st.Store), nil).KeepForGood(t.Context(), inspection.Image{
 		Format:      inspection.FormatRaw,
 		PixelFormat: inspection.Mono8,
 		Width:       64,

@@ -98,7 +98,6 @@ func fillEveryTable(t *testing.T) string {
 	succeeds(drafts(s).SaveDraft(ctx, draft))
 	succeeds(consumers.Consumer(ctx, "mes"))
 	succeeds(testSets.PutTestImage(ctx, []byte("image"), time.Hour))
-	noError(t, s.ExecForTest(ctx, "INSERT INTO learning_reports VALUES ('digest', '{}')"))
 	succeeds(testSets.AddTestResults(ctx, testset.Change{Set: "board"}, []inspection.ResultID{fail.Key.ID()}))
 	noError(t, s.ExecForTest(ctx, "INSERT INTO test_drops VALUES ('board', 'good', 1)"))
 	noError(t, s.ExecForTest(ctx, "INSERT INTO setup_failures VALUES ('A', 'L1', 'S1', 1 << 60)"))

@@ -253,8 +253,7 @@ func describeObjects(p locate.Proposal) (note string) {
 // located are listed in Model.Skipped. The model's Frames and Limits describe the full frames, not the crops.
 // Request.Ignore must be empty.
 func (a Alignment) Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Model, error) {
-	// Never lower req.Turns, the number of rotations to train on. When a model is retrained, that number may come from
-	// the previous version.
+	// Never lower req.Turns, because that number of rotations may come from the recipe for which the model is taught.
 	req.Turns = max(req.Turns, a.Turns)
 	if !a.Crops() {
 		return Train(ctx, cfg, req, log)

@@ -96,8 +96,8 @@ func (f features) distance(a, b int) float64 {
 // even if the total then exceeds `size`.
 func (f features) sample(images []int, size int) (indices []int) {
 	perImage := min(f.patches, max(size/len(images), 1))
-	// Seed with k rather than i. Retraining drops outliers, which changes an image's index i but not its position k in
-	// this list, so the same patches are picked again.
+	// Seed with k rather than i. Removing an outlier from the collection changes an image's index i, but not its
+	// position k in this list, so the same patches are picked again.
 	for k, i := range images {
 		for _, p := range rand.New(rand.NewPCG(1, uint64(k))).Perm(f.patches)[:perImage] { //nolint:gosec // sampling needs no secure randomness
 			indices = append(indices, i*f.patches+p)

@@ -36,8 +36,6 @@ func TestOnlyANewModelOfALargeLocatedPartIsBinned(t *testing.T) {
 		"a large input":    {located, Request{Side: 256}, models.DecodeFull},
 		"a whole image":    {whole, Request{Side: 128}, models.DecodeFull},
 		"a reduced defect": {located, Request{Side: 128, Unbinned: true}, models.DecodeFull},
-		"learning, full":   {located, Request{Side: 128, BaseDecode: models.DecodeFull}, models.DecodeFull},
-		"learning, binned": {located, Request{Side: 128, BaseDecode: models.DecodeBinned}, models.DecodeBinned},
 	} {
 		crop := inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, c.file)}
 		c.req.Good = func(yield func(GoodImage, error) bool) { yield(GoodImage{Image: crop}, nil) }

@@ -161,20 +161,20 @@ func TestCacheDoesNotVouchForADamagedBackbone(t *testing.T) {
 	}
 }
 
-func TestSamplesOfManyInheritedImagesStillFindOutliersAndGiveAnInt8Graph(t *testing.T) {
-	const inherited = 2*statisticImages + 6
+func TestManyImagesGiveAnInt8GraphAndReportAnAddedOutlier(t *testing.T) {
+	const ordinary = 2*statisticImages + 6
 	var good []GoodImage
-	for i := range inherited + 2 {
+	for i := range ordinary + 2 {
 		im := grain(i, func(p image.Point) float64 { return float64(p.X % 32) })
-		if i == inherited {
+		if i == ordinary {
 			im = marked("red left", 1)
 		}
 		good = append(good, asPNG(t, strconv.Itoa(i), im))
-		good[i].FromBase = i < inherited
+		good[i].Added = i >= ordinary
 	}
-	m := trainFine(t, Request{Good: readable(good), BaseDecode: models.DecodeFull})
-	if !m.Images[inherited].KeptOutlier || m.Images[inherited+1].KeptOutlier {
-		t.Errorf("want only the foreign image reported as an outlier; it was: %t", m.Images[inherited].KeptOutlier)
+	m := trainFine(t, Request{Good: readable(good)})
+	if !m.Images[ordinary].KeptOutlier || m.Images[ordinary+1].KeptOutlier {
+		t.Errorf("want only the foreign image reported as an outlier; it was: %t", m.Images[ordinary].KeptOutlier)
 	}
 	if m.Int8Graph == nil || !(m.Int8Deviation > 0) {
 		t.Errorf("the int8 graph deviates by %g, want a small, measured deviation", m.Int8Deviation)

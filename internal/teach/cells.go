@@ -106,20 +106,25 @@ func (t *trainer) checkCells(good []int) error {
 	return nil
 }
 
-// screenCells finds outliers among the good training images of a region that is divided into grid cells.
+// screenByCell finds outliers among the given good images.
 //
-// Each image is compared with other images of the same cell, so that a cell with a logo does not always stand out. That
-// alone would flag harmless differences, such as an edge that sometimes shifts into the cell. So a mild outlier counts
-// only if it is also an outlier in `pooled`, the comparison across all cells.
-func (t *trainer) screenCells(ctx context.Context, pooled screening) (screening, error) {
-	n := len(t.set.images)
+// If a region is divided into grid cells, each image is compared with other images of the same cell, so that a cell
+// with a logo does not always stand out. That alone would flag harmless differences, such as an edge that sometimes
+// shifts into the cell. So a mild outlier counts only if it is also an outlier in the comparison across all cells.
+func (t *trainer) screenByCell(ctx context.Context, images []int) (screening, error) {
+	pooled, err := t.screenAmong(ctx, images)
+	if err != nil || len(t.extractor.Cells) == 0 {
+		return pooled, err
+	}
+	n := len(images)
 	s := screening{make([]bool, n), make([]bool, n), make([]float64, n)}
-	for _, images := range t.byCell(taught.Indices(n)) {
-		own, err := t.screenAmong(ctx, images)
+	for _, ofCell := range t.byCell(images) {
+		own, err := t.screenAmong(ctx, ofCell)
 		if err != nil {
 			return s, err
 		}
-		for k, i := range images {
+		for k, image := range ofCell {
+			i := slices.Index(images, image)
 			s.excluded[i] = own.excluded[k]
 			s.outliers[i] = own.outliers[k]
 			s.distances[i] = own.distances[k]

@@ -115,17 +115,20 @@ func TestCellMayNotLookLikeAnotherCell(t *testing.T) {
 		}
 		return strip(n, "o--")
 	})
-	files, training := filesOf(t, must(trainSmall(t.Context(), req)))
+	files, _ := filesOf(t, must(trainSmall(t.Context(), req)))
 	check(files, "o--", "---", "oo-", "--o")
 
-	// Retrain with extra good images whose third cell is white ("w"), as if overexposed. The model must still detect
+	// Teach again with added good images whose third cell is white ("w"), as if overexposed. The model must still detect
 	// wrong content in the first cell.
-	kept, _, _ := BaseImages(training.Images, files)
+	var kept []GoodImage
+	for im := range req.Good {
+		kept = append(kept, im)
+	}
 	for im := range dividedRequest(t, text, 2, func(n int) image.Image { return strip(50+n, "o-w") }).Good {
+		im.Added = true
 		kept = append(kept, im)
 	}
 	req.Good = readable(kept)
-	req.BaseDecode = models.DecodeFull
 	files, _ = filesOf(t, must(trainSmall(t.Context(), req)))
 	check(files, "o-w", "--w", "w-w")
 

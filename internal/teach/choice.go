@@ -113,7 +113,7 @@ func (r Request) settings() (all []setting) {
 	return all
 }
 
-func (r Request) chooses() bool { return r.Grade == "" && r.Side == 0 && r.BaseDecode == "" }
+func (r Request) chooses() bool { return r.Grade == "" && r.Side == 0 }
 
 // search finds the best model type and input size for a request. Its steps are function fields, so that tests can fake
 // the timings.

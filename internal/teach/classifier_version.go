@@ -46,7 +46,7 @@ func (m *SortModel) Version(
 		images = append(images, x.Resized)
 		t.Images = append(t.Images, entry)
 	}
-	if err := addPNGs(ctx, cfg.Cache, files, t.Images, images, nil); err != nil {
+	if err := addPNGs(ctx, cfg.Cache, files, t.Images, images); err != nil {
 		return nil, t, err
 	}
 	set, err := m.goldenSet(ctx, cfg, files)

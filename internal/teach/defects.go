@@ -20,15 +20,20 @@ type DefectImage struct {
 	Part string
 	Cell string // Cell names the cell that Image shows, if the inspected region is divided into a grid of cells.
 	File []byte // File is the original file from which Image was cropped, or nil if Image is not a crop.
+	// Selected is true if the part comes from production. The defects that a model has found there tend to be easy to
+	// find, so they are not a fair test of the new model.
+	Selected bool
 }
 
-// LearnedDefect is a DefectImage resized to the model's input. It is stored for training the next version.
+// LearnedDefect is a DefectImage resized to the model's input.
 type LearnedDefect struct {
 	Name    string
 	Resized *image.NRGBA
 	Boxes   []inspection.Box // Boxes marks the confirmed defects, in pixels of the resized image.
 	Class   string
 	Part    string
+	// Selected is as in DefectImage.
+	Selected bool
 	// Score is the trained model's anomaly score for this image. Below 0.5, the model misses the defect.
 	Score float64
 	// Guess is where the model locates the defect, in px of the original image.
@@ -79,7 +84,7 @@ func (m *Model) loadDefect(l *loader, d DefectImage) (LearnedDefect, error) {
 			return LearnedDefect{}, err
 		}
 	}
-	out := LearnedDefect{Name: d.Name, Resized: im.resized, Class: d.Class, Part: d.Part}
+	out := LearnedDefect{Name: d.Name, Resized: im.resized, Class: d.Class, Part: d.Part, Selected: d.Selected}
 	out.given = inspection.Size{Width: im.facts.Width, Height: im.facts.Height}
 	w := float64(m.Size.Width)
 	h := float64(m.Size.Height)

@@ -105,24 +105,18 @@ func TestTrainRebuildsAFineModelFromItsFiles(t *testing.T) {
 	if !slices.Equal(progress, []int{4, 3, 2, 1, 0}) {
 		t.Errorf("steps left: %v", progress)
 	}
-	var kept []GoodImage
-	for _, p := range first.Images {
-		kept = append(kept, GoodImage{Image: asPNG(t, "", p.Resized).Image, FromBase: true})
-	}
 	d := first.Defects[0]
 	if want := (inspection.Box{X1: 32, Y1: 32, X2: 96, Y2: 96}); d.Boxes[0] != want {
 		t.Errorf("box %v, want %v", d.Boxes[0], want)
 	}
-	// Leave Request.Side unset, because retraining keeps the input size of the previous version.
-	second := must(Train(t.Context(), Config{}, Request{
-		Grade:      taught.GradeOf(first.Graph),
-		Backbone:   first.Graph,
-		BaseDecode: first.Decode,
-		Good:       readable(kept),
-		Defects:    []DefectImage{{Name: d.Name, Image: asPNG(t, "", d.Resized).Image, Boxes: d.Boxes}},
-	}, slog.New(slog.DiscardHandler)))
+	second := must(trainSmall(t.Context(), Request{
+		Grade:    taught.GradeOf(first.Graph),
+		Backbone: first.Graph,
+		Good:     readable(covers(t, 3)),
+		Defects:  []DefectImage{withoutPlate(t, 51, middle)},
+	}))
 	if !bytes.Equal(first.Graph, second.Graph) {
-		t.Error("the kept images and backbone give another graph")
+		t.Error("the backbone in the first graph gives another graph")
 	}
 }
 

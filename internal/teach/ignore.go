@@ -14,14 +14,11 @@ func (m *Model) mask(req Request) (taught.Mask, error) {
 	if len(req.Ignore) == 0 {
 		return nil, nil
 	}
-	frame := req.Frame
-	if frame == (inspection.Size{}) {
-		if len(m.Frames) != 1 {
-			return nil, fmt.Errorf("%w: the images have %d sizes, but regions need one: give images of one size",
-				inspection.ErrInvalid, len(m.Frames))
-		}
-		frame = m.Frames[0]
+	if len(m.Frames) != 1 {
+		return nil, fmt.Errorf("%w: the images have %d sizes, but regions need one: give images of one size",
+			inspection.ErrInvalid, len(m.Frames))
 	}
+	frame := m.Frames[0]
 	for i, b := range req.Ignore {
 		if b.X1 < 0 || b.Y1 < 0 || b.X2 > float64(frame.Width) || b.Y2 > float64(frame.Height) {
 			return nil, fmt.Errorf("%w: region %d reaches outside the image: keep it within %s",

@@ -25,9 +25,8 @@ import (
 // unlit image still has sensor noise.
 const minContrast = 2
 
-// chooseInput decides how images are decoded and resized for the model, and sets m.Frames, m.Size and m.Decode. A
-// retrained model keeps its previous size and decode mode. For a new model, the size has the median aspect ratio of the
-// training images.
+// chooseInput decides how images are decoded and resized for the model, and sets m.Frames, m.Size and m.Decode.
+// The size has the median aspect ratio of the training images.
 // Decoding at reduced scale is chosen only if all good training images are JPEGs, and their most common size is much
 // larger than the model's input. It works only for JPEGs and changes the pixels slightly, and training must see the
 // same pixels as production. Binning is chosen if it shrinks the crop of a located part.
@@ -40,30 +39,27 @@ func (m *Model) chooseInput(ctx context.Context, req Request, side int) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if err != nil {
-			continue // Skip an unreadable image. It is reported later, by loadImages.
+		// An unreadable image is reported later, by loadImages. An added image may have been kept reduced, and can then
+		// be learned only if it has no say in the model's input.
+		if err != nil || p.Added {
+			continue
 		}
 		h, err := imaging.ReadHeader(p.Image, imaging.Limits{})
-		switch {
-		case err != nil:
-		case p.FromBase && req.BaseDecode == "":
-			return fmt.Errorf("%w: images of a base version came without its decode", inspection.ErrInvalid)
-		case p.FromBase:
-			m.Size = taught.Size{Width: h.Width, Height: h.Height}
-		default:
-			ratios = append(ratios, float64(h.Width)/float64(h.Height))
-			count[inspection.Size{Width: h.Width, Height: h.Height}]++
-			allJPEG = allJPEG && p.Image.Format == inspection.FormatJPEG
-			if imaging.HasBinnedCopies(p.Image) && !req.Unbinned {
-				binnable = append(binnable, image.Pt(h.Width, h.Height))
-			}
+		if err != nil {
+			continue
+		}
+		ratios = append(ratios, float64(h.Width)/float64(h.Height))
+		count[inspection.Size{Width: h.Width, Height: h.Height}]++
+		allJPEG = allJPEG && p.Image.Format == inspection.FormatJPEG
+		if imaging.HasBinnedCopies(p.Image) && !req.Unbinned {
+			binnable = append(binnable, image.Pt(h.Width, h.Height))
 		}
 	}
 	m.Frames = slices.SortedFunc(maps.Keys(count), func(a, b inspection.Size) int {
 		return cmp.Or(cmp.Compare(count[b], count[a]), cmp.Compare(a.Width, b.Width), cmp.Compare(a.Height, b.Height))
 	})
-	m.Decode = cmp.Or(req.BaseDecode, models.DecodeFull)
-	if m.Size != (taught.Size{}) || len(ratios) == 0 {
+	m.Decode = models.DecodeFull
+	if len(ratios) == 0 {
 		return nil
 	}
 	slices.Sort(ratios)
@@ -74,13 +70,11 @@ func (m *Model) chooseInput(ctx context.Context, req Request, side int) error {
 		shrinkage = append(shrinkage, slices.Repeat([]float64{by}, n)...)
 	}
 	m.PixelSize = vision.Linear.Quantile(shrinkage, 0.5)
-	if req.BaseDecode == "" {
-		m.Decode = m.chooseDecode(allJPEG, binnable)
-	}
+	m.Decode = m.chooseDecode(allJPEG, binnable)
 	return nil
 }
 
-// chooseDecode returns a new model's decode mode. binnable lists the sizes of the crops that have binned copies.
+// chooseDecode returns the model's decode mode. binnable lists the sizes of the crops that have binned copies.
 func (m *Model) chooseDecode(allJPEG bool, binnable []image.Point) models.Decode {
 	spec := imaging.Spec{Width: m.Size.Width, Height: m.Size.Height, Resize: imaging.Stretch, Binned: true}
 	switch {
@@ -94,22 +88,13 @@ func (m *Model) chooseDecode(allJPEG bool, binnable []image.Point) models.Decode
 
 // trainingSet holds the good images, resized to the model's input, with their measurements.
 type trainingSet struct {
-	names    []string
-	parts    []string // parts names the physical part in each image, or contains "" where the part is unknown.
-	images   []*image.NRGBA
-	colours  [][3]float64 // colours contains each image's mean red, green and blue values.
-	facts    []inspection.ImageFacts
-	fromBase []bool // fromBase[i] is true if image i is inherited from the model's previous version.
-	added    []bool // added[i] is true if image i was added during an earlier retraining of the model.
+	names   []string
+	parts   []string // parts names the physical part in each image, or contains "" where the part is unknown.
+	images  []*image.NRGBA
+	colours [][3]float64 // colours contains each image's mean red, green and blue values.
+	facts   []inspection.ImageFacts
+	added   []bool // added contains each image's GoodImage.Added.
 }
-
-// wasAdded reports whether image i was added after the model's first version.
-func (s trainingSet) wasAdded(i int) bool {
-	return s.added[i] || !s.fromBase[i] && s.hasBase()
-}
-
-// hasBase reports whether any image is inherited from a previous version of the model.
-func (s trainingSet) hasBase() bool { return slices.Contains(s.fromBase, true) }
 
 // loadImages resizes each image to the model's input. Unreadable, blank and duplicate images go to m.Skipped.
 func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[GoodImage, error]) (trainingSet, error) {
@@ -125,7 +110,6 @@ func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[Good
 		}
 		return g, err
 	}
-	m.basePNGs = map[*image.NRGBA][]byte{}
 	for g, err := range parallel.MapSeq(images, load) {
 		if ctx.Err() != nil {
 			return set, ctx.Err()
@@ -143,11 +127,6 @@ func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[Good
 			m.Skipped = append(m.Skipped, SkippedImage{p.Name, err})
 			continue
 		}
-		isUnchanged := p.Cell == "" && im.facts.Width == m.Size.Width && im.facts.Height == m.Size.Height
-		if p.FromBase && p.Image.Format == inspection.FormatPNG && isUnchanged {
-			m.basePNGs[im.resized] = p.Image.Data.Bytes()
-		}
-		set.fromBase = append(set.fromBase, p.FromBase)
 		set.added = append(set.added, p.Added)
 		set.colours = append(set.colours, im.colour)
 		set.facts = append(set.facts, im.facts)

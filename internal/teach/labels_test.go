@@ -154,7 +154,8 @@ func TestLearningFromLabels(t *testing.T) {
 			scores[1] != inspection.NoScore {
 			t.Errorf("Score: got %v, %v; want those of the engine, %v, and none for the second", scores, err, exact)
 		}
-		if _, kept, _ := BaseImages(training.Images, files); len(kept) != len(defects) || kept[1].Class != "crack" {
+		kept := slices.DeleteFunc(training.Images, func(im models.TrainingImage) bool { return !im.Defective() })
+		if len(kept) != len(defects) || kept[1].Class != "crack" {
 			t.Errorf("the version keeps %d of %d defects, or not their classes", len(kept), len(defects))
 		}
 	})
@@ -208,9 +209,8 @@ func TestDefectHeadCannotHideAGrossUnknownDefect(t *testing.T) {
 	const good, bad = 10, MinDefects
 	tr := trainer{
 		set: trainingSet{
-			images:   make([]*image.NRGBA, good),
-			added:    make([]bool, good),
-			fromBase: make([]bool, good),
+			images: make([]*image.NRGBA, good),
+			added:  make([]bool, good),
 		},
 		defects: make([]LearnedDefect, bad),
 		parts:   taught.Indices(good + bad),

@@ -99,15 +99,27 @@ func (t *trainer) thresholdRise(e evidence, c *taught.DefectHead, good []int) Th
 	return ThresholdRise{Regions: t.runs, Factor: factor}
 }
 
-// screen finds outliers among the good images, and says which to exclude from training. When an existing model is
-// retrained, outliers are reported but not excluded.
+// screen finds outliers among the good images, and says which to exclude from training. The ordinary images are
+// compared only with each other, because beside many false calls of one kind they would look like outliers themselves.
+// An added image is never excluded.
 func (t *trainer) screen(ctx context.Context) (excluded, outliers []bool, err error) {
-	s, err := t.screenAmong(ctx, taught.Indices(len(t.set.images)))
-	if err == nil && len(t.extractor.Cells) > 0 {
-		s, err = t.screenCells(ctx, s)
-	}
+	all := taught.Indices(len(t.set.images))
+	s, err := t.screenByCell(ctx, all)
 	if err != nil {
 		return nil, nil, err
+	}
+	if ordinary, added := t.firstAndAdded(all); len(added) > 0 && t.checkCells(ordinary) == nil {
+		own, err := t.screenByCell(ctx, ordinary)
+		if err != nil {
+			return nil, nil, err
+		}
+		for k, i := range ordinary {
+			s.excluded[i] = own.excluded[k]
+			s.outliers[i] = own.outliers[k]
+		}
+	}
+	for i, isAdded := range t.set.added {
+		s.excluded[i] = s.excluded[i] && !isAdded
 	}
 	if n := len(falseIndices(s.excluded)); n < minImages {
 		return nil, nil, fmt.Errorf("%w: only %d of the images are alike: give at least %d of one product and view",

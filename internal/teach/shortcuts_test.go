@@ -228,25 +228,21 @@ func TestNearlyIdenticalImagesGetNoInt8Graph(t *testing.T) {
 	}
 }
 
-func TestDecodingIsChosenOnceAndKept(t *testing.T) {
+func TestOnlyLargeJPEGsAreDecodedScaled(t *testing.T) {
 	large := plate(0, 3*taught.MinSide, 3*taught.MinSide)
 	small := plate(0, taught.MinSide, taught.MinSide)
 	largeJPEG := GoodImage{Image: asJPEG(large)}
-	base := GoodImage{Image: asPNG(t, "", small).Image, FromBase: true}
 	for name, c := range map[string]struct {
-		images     []GoodImage
-		base, want models.Decode
+		images []GoodImage
+		want   models.Decode
 	}{
-		"large JPEGs":       {[]GoodImage{largeJPEG}, "", models.DecodeScaled},
-		"small JPEGs":       {[]GoodImage{{Image: asJPEG(small)}}, "", models.DecodeFull},
-		"also a raw frame":  {[]GoodImage{largeJPEG, {Image: asRaw(large)}}, "", models.DecodeFull},
-		"a full base":       {[]GoodImage{base, largeJPEG}, models.DecodeFull, models.DecodeFull},
-		"a scaled base":     {[]GoodImage{base}, models.DecodeScaled, models.DecodeScaled},
-		"a base that hides": {[]GoodImage{base, largeJPEG}, "", ""},
+		"large JPEGs":      {[]GoodImage{largeJPEG}, models.DecodeScaled},
+		"small JPEGs":      {[]GoodImage{{Image: asJPEG(small)}}, models.DecodeFull},
+		"also a raw frame": {[]GoodImage{largeJPEG, {Image: asRaw(large)}}, models.DecodeFull},
 	} {
 		var m Model
-		err := m.chooseInput(t.Context(), Request{Good: readable(c.images), BaseDecode: c.base}, taught.MinSide)
-		if m.Decode != c.want || (err != nil) != (c.want == "") {
+		err := m.chooseInput(t.Context(), Request{Good: readable(c.images)}, taught.MinSide)
+		if m.Decode != c.want || err != nil {
 			t.Errorf("%s: decode %q, %v; want %q", name, m.Decode, err, c.want)
 		}
 	}

@@ -39,15 +39,12 @@ type GoodImage struct {
 	// example all crops of one frame.
 	Part string
 	// Cell says which of Request.Cells the image shows, as named by models.CellOf. Leave it empty if there are no
-	// cells. Also leave it empty for an image reused from an earlier model version, because its pixels already identify
-	// the cell.
+	// cells.
 	Cell string
 	// File contains the original file from which Image was cropped. It is nil if Image is not a crop.
 	File []byte
-	// FromBase is true if the image is inherited from the model's previous ("base") version. Such an image is already
-	// resized, so the new version keeps the same input size.
-	FromBase bool
-	// Added is true if the image was added during an earlier retraining, or because a model had flagged it.
+	// Added is true if the image comes from an operator's decision. Such images are a biased sample, because operators
+	// mostly see parts that a model has flagged.
 	Added bool
 }
 
@@ -64,17 +61,11 @@ type Request struct {
 	Good    iter.Seq2[GoodImage, error]
 	Defects []DefectImage
 	// Cells names the grid cells into which a large region is divided, if any. Each cell is compared only with good
-	// images of that same cell. A retrained model must keep the cells of its previous version.
+	// images of that same cell.
 	Cells models.Cells
-	// SelectedDefects is true if some of the Defects were found by a model in production. Such defects tend to be easy
-	// to find, so they are not a fair test of the new model.
-	SelectedDefects bool
-	// Ignore lists areas that the model must ignore, in pixels. Frame gives the image size that these coordinates refer
-	// to, and defaults to the size of the new training images.
+	// Ignore lists areas that the model must ignore, in pixels of the training images.
 	Ignore []inspection.Box
-	Frame  inspection.Size
 	// Side sets the size of the model's input, which will have about Side*Side pixels. Zero selects a default.
-	// Retraining ignores Side.
 	Side int
 	// MaxSide is an upper limit, in pixels, on the default that is chosen when Side is 0. A MaxSide of 0 means no
 	// limit.
@@ -88,16 +79,13 @@ type Request struct {
 	// ReviewShare is the share of good parts that the model may send to review, at most MaxReviewShare. 0 means
 	// the result of DefaultShareFor.
 	ReviewShare float64
-	// BaseDecode is the decoding mode of the model version that is being retrained. New images must be decoded in the
-	// same way as the training images taken over from that version. It is required if any image has FromBase set.
-	BaseDecode models.Decode
 	// Unbinned keeps a new model from getting models.DecodeBinned.
 	Unbinned bool
 	// Turns is the number of angles at which each good image is used for training. Use more than 1 for parts whose
 	// orientation cannot be determined. The model then stores and searches up to four times as many image patches.
 	Turns int
-	// Colour says whether the model compares colours. For a new model, pass the result of ColourUseFor, and for a
-	// retrained model, the value of its previous version. A model of grey images never compares colours.
+	// Colour says whether the model compares colours. Pass the result of ColourUseFor. A model of grey images never
+	// compares colours.
 	Colour models.ColourUse
 	// FloatOnly skips building the int8 graph, to save time.
 	FloatOnly bool
@@ -157,18 +145,16 @@ type Model struct {
 	Colour        models.ColourUse
 	// Threshold is the raw anomaly value (distance) that the model reports as a score of 0.5.
 	Threshold float64
-	// Frames lists the sizes of the training images, most common first. It excludes images carried over from the
-	// previous model version.
+	// Frames lists the sizes of the training images, most common first.
 	Frames  []inspection.Size
 	Images  []ScoredImage   // the good images that could be decoded
 	Defects []LearnedDefect // Defects lists the images of bad parts that were used in training.
 	Skipped []SkippedImage  // the images that could not be used
 	// PixelSize is the factor by which a typical good image is downscaled for the model. For example, it is 4 if 1024
-	// pixels become 256. If the two axes differ, the larger factor is used. It is 0 when an existing model is
-	// retrained.
+	// pixels become 256. If the two axes differ, the larger factor is used.
 	PixelSize float64
-	// Choice records how Grade and Size were chosen. It has no timings if an existing model was retrained, or if the
-	// request set FloatOnly together with Grade or Side.
+	// Choice records how Grade and Size were chosen. It has no timings if the request set FloatOnly together with
+	// Grade or Side.
 	Choice Choice
 	// Validation contains the results of cross-validation.
 	Validation Validation
@@ -184,17 +170,12 @@ type Model struct {
 	// amount of edge detail, and the larger value is used.
 	Hidden float64
 
-	// facts maps the name of each new good training image to its size, brightness and other properties.
-	facts    map[string]inspection.ImageFacts
-	fileKeys map[string][]string // fileKeys maps each image's name to the models.ImageKeys of its whole frame.
-	// basePNGs contains the file of each resized image that is inherited from the previous version.
-	basePNGs    map[*image.NRGBA][]byte
+	// facts maps the name of each good training image to its size, brightness and other properties.
+	facts       map[string]inspection.ImageFacts
+	fileKeys    map[string][]string // fileKeys maps each image's name to the models.ImageKeys of its whole frame.
 	cells       models.Cells
 	float, int8 graphSource
 	turns       int
-	// independent is true if the examples of bad parts were not selected by a model. Only then are they an unbiased
-	// test set.
-	independent bool
 	// addInt8 builds Int8Graph. The step is deferred because only the winning candidate needs it.
 	addInt8 func(context.Context) error
 
@@ -208,10 +189,9 @@ type ScoredImage struct {
 	// Excluded is true if the image is an outlier and was left out of training. It may show a defect, which the model
 	// would otherwise learn to accept.
 	Excluded bool
-	// KeptOutlier is true if the image is unusual but was used for training anyway, because a user added it to an
-	// existing model.
+	// KeptOutlier is true if the image is unlike most others, but was used for training anyway.
 	KeptOutlier bool
-	Added       bool         // Added is true if the image was added when the model was retrained.
+	Added       bool         // Added is as in GoodImage.
 	Resized     *image.NRGBA // Resized is the image, scaled to the model's input size.
 	part        string
 	heat        []float64 // heat contains the anomaly score of each image patch, row by row.
@@ -231,8 +211,7 @@ func (p ScoredImage) HeatAt(x, y int) float64 {
 }
 
 // Train builds an anomaly detection model (PatchCore) from at least 3 good images of one product and view. Outliers are
-// excluded from a new model. They are kept when an existing model is retrained, because a user has then added the
-// images deliberately.
+// excluded, unless they have GoodImage.Added set: a false call is unusual by its nature.
 // Given at least MinDefects bad parts, Train also fits and cross-validates a defect head. See Threshold for how the
 // threshold is chosen.
 // Train uses all cores. For a given Grade and Side, it gives the same model on any number of cores. Errors wrap
@@ -248,7 +227,7 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 	}
 	defer func() { _ = rt.Close() }()
 	backbones := map[taught.Grade]*taught.DINO{taught.Fine: dino}
-	isTimed := req.chooses() || req.BaseDecode == "" && !req.FloatOnly
+	isTimed := req.chooses() || !req.FloatOnly
 	s := search{Request: req}
 	// The time is that of all patches, because learning may later add a defect head, which needs them all.
 	timeOf := func(m *Model, inInt8 bool) (time.Duration, error) {
@@ -301,7 +280,6 @@ func (m *Model) train(
 		extractor:   taught.Extractor{Size: m.Size, DINO: dino, Cells: m.cells},
 		set:         set,
 		defects:     m.Defects,
-		independent: !set.hasBase() && !req.SelectedDefects,
 		statedShare: req.ReviewShare,
 		runs:        req.runs(),
 		turns:       turnsFor(req.Turns, len(set.images)),
@@ -313,7 +291,7 @@ func (m *Model) train(
 		return err
 	}
 	m.turns = req.Turns
-	if m.Colour == models.ColourCompared && !set.hasBase() && !slices.ContainsFunc(set.images, taught.HasColour) {
+	if m.Colour == models.ColourCompared && !slices.ContainsFunc(set.images, taught.HasColour) {
 		m.Colour = ""
 	}
 	t.extractor.Colour = m.Colour == models.ColourCompared
@@ -374,12 +352,9 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 			p.heat = append(p.heat, taught.ScoreOf(d, m.Threshold))
 		}
 		if !p.Excluded {
-			p.KeptOutlier = outliers[i] && !t.set.fromBase[i]
-			p.Added = t.set.wasAdded(i)
+			p.KeptOutlier = outliers[i]
+			p.Added = t.set.added[i]
 			lighting.Include(t.set.colours[i])
-		}
-		if !p.Excluded && !t.set.fromBase[i] {
-			// Record measurements only for new images, because inherited images have been resized.
 			m.facts[p.Name] = t.set.facts[i]
 		}
 		m.Images = append(m.Images, p)
@@ -390,7 +365,6 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 		m.Defects[k].Guess = m.Size.PeakBox(patches, m.Defects[k].given)
 		m.Defects[k].peak = m.Size.PeakBox(patches, inspection.Size{Width: 1, Height: 1})
 	}
-	m.independent = t.independent
 	m.NearDuplicates = taught.NearDuplicates(pick(t.set.images, good))
 	m.Manifest = taught.WithLighting(t.extractor.Manifest(m.Decode, len(good), len(m.Defects), m.Classes),
 		lighting.Brightness, lighting.RedToBlue)

@@ -90,14 +90,27 @@ func TestTrainExcludesADefectiveImage(t *testing.T) {
 	if !strings.Contains(string(m.Manifest), "from 14 good images") {
 		t.Errorf("the manifest does not say that 14 images were learned from:\n%s", m.Manifest)
 	}
-	for i := range inputImages[:14] {
-		seen := m.Images[i].Resized
-		inputImages[i] = asPNG(t, inputImages[i].Name, seen)
-		inputImages[i].FromBase = true
+	inputImages[14].Added = true
+	if p := train(t, inputImages).Images[14]; p.Excluded || !p.KeptOutlier {
+		t.Errorf("an image that an operator has judged good: excluded %t, reported %t", p.Excluded, p.KeptOutlier)
 	}
-	req := Request{Good: readable(inputImages), BaseDecode: m.Decode}
-	if m = must(Train(t.Context(), Config{}, req, slog.New(slog.DiscardHandler))); m.Images[14].Excluded {
-		t.Error("an image that a person added to a version is not remembered")
+}
+
+func TestManyFalseCallsDoNotMakeOutliersOfTheOrdinaryImages(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	const ordinary = 6
+	good := covers(t, ordinary)
+	for i := range 4 * ordinary {
+		im := cover(t, 50+i, parts.MissingPlate)
+		im.Added = true
+		good = append(good, im)
+	}
+	for _, p := range must(trainSmall(t.Context(), Request{Good: readable(good), FloatOnly: true})).Images {
+		if p.Excluded {
+			t.Errorf("%s is excluded", p.Name)
+		}
 	}
 }
 

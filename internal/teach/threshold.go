@@ -44,7 +44,7 @@ func DefaultShareFor(taughtParts int) float64 {
 }
 
 // setShare sets t.share from the review share that the user has stated, or else from the number of good parts. Parts
-// that were added for retraining do not count, because they are not a random sample.
+// with GoodImage.Added set do not count, because they are not a random sample.
 func (t *trainer) setShare(good []int) {
 	first, _ := t.firstAndAdded(good)
 	t.share = cmp.Or(t.statedShare, DefaultShareFor(distinct(pick(t.parts, first)))) / float64(t.runs)
@@ -82,14 +82,11 @@ func Lift(limit float64, good, independent []float64) float64 {
 // setThreshold sets s.Threshold from the cross-validated scores. It also sets the defect head's Floor, so that obvious
 // defects are not missed.
 //
-// Good images that were added for retraining are a biased sample, because most were picked for their high scores. They
+// Good images from decisions are a biased sample, because most were picked for their high scores. They
 // may therefore lower the threshold, but never raise it.
 func (t *trainer) setThreshold(s *taught.Scorer, e evidence, good []int) {
 	c := s.DefectHead
-	var independent []float64
-	if t.independent {
-		independent = t.lowestOfEachPart(t.heldOut(e, c, t.defective()))
-	}
+	independent := t.lowestOfEachPart(t.heldOut(e, c, t.defective()))
 	first, _ := t.firstAndAdded(good)
 	s.Threshold = min(Lift(t.capOf(e, c, first), t.heldOut(e, c, first), independent),
 		Lift(t.capOf(e, c, good), t.heldOut(e, c, good), independent))
@@ -107,11 +104,14 @@ func (t *trainer) capOf(e evidence, c *taught.DefectHead, good []int) float64 {
 	return Threshold(t.heldOut(e, c, good), nil, t.share)
 }
 
-// lowestOfEachPart takes one value per bad image, and returns the lowest value for each part.
+// lowestOfEachPart takes one value per bad image, and returns the lowest value for each part that no model has
+// selected.
 func (t *trainer) lowestOfEachPart(values []float64) (lowest []float64) {
 	byPart := map[int][]float64{}
 	for k, i := range t.defective() {
-		byPart[t.parts[i]] = append(byPart[t.parts[i]], values[k])
+		if !t.defects[k].Selected {
+			byPart[t.parts[i]] = append(byPart[t.parts[i]], values[k])
+		}
 	}
 	for _, of := range byPart {
 		lowest = append(lowest, slices.Min(of))

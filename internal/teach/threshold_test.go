@@ -15,25 +15,21 @@ func TestAddedImagesDoNotRaiseTheThreshold(t *testing.T) {
 	if testing.Short() {
 		t.Skip("trains a model")
 	}
-	m := must(trainSmall(t.Context(), Request{Good: readable(covers(t, 6))}))
-	first := m.Threshold
-	// Adding an unusual good image to a trained model should not raise its threshold. Retrain twice, to check that the
-	// first addition is not later mistaken for an original training image.
+	good := covers(t, 6)
+	first := must(trainSmall(t.Context(), Request{Good: readable(good)}))
+	_, training := filesOf(t, first)
+	file := models.ImageKeys(models.Checksums(good[0].Image.Data.Bytes()))
+	if got := training.Images[0].Part; !slices.Equal(got, file) {
+		t.Errorf("the first image has the keys %q, want those of its file, %s", got, file)
+	}
 	for i, kind := range []parts.Defect{parts.MissingPlate, parts.Stamped} {
-		files, training, err := m.Version(t.Context(), Config{}, models.Training{}, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		kept, _, _ := BaseImages(training.Images, files)
-		file := models.ImageKeys(models.Checksums(covers(t, 1)[0].Image.Data.Bytes()))
-		if got := training.Images[0].Part; i == 0 && !slices.Equal(got, file) {
-			t.Errorf("the first image has the keys %q, want those of its file, %s", got, file)
-		}
 		hard := cover(t, 50+i, kind)
-		m = must(trainSmall(t.Context(), Request{BaseDecode: models.DecodeFull, Good: readable(append(kept, hard))}))
-		if score := engineScore(t, m, hard); m.Threshold > first || score >= 0.5 {
-			t.Errorf("version %d: threshold %v after %v, and the added image scores %.2f",
-				i+2, m.Threshold, first, score)
+		hard.Added = true
+		good = append(good, hard)
+		m := must(trainSmall(t.Context(), Request{Good: readable(good)}))
+		if score := engineScore(t, m, hard); m.Threshold > first.Threshold || score >= 0.5 {
+			t.Errorf("%s: threshold %v after %v, and the added image scores %.2f",
+				kind, m.Threshold, first.Threshold, score)
 		}
 	}
 }
@@ -65,9 +61,9 @@ func TestOnlySamplesOfThirtyPartsLiftTheThreshold(t *testing.T) {
 		twin, selected bool
 		want           float64
 	}{
-		"30 parts":                  {want: 11},
-		"30 images of 29 parts":     {twin: true, want: 9},
-		"a model may have selected": {selected: true, want: 9},
+		"30 parts":                 {want: 11},
+		"30 images of 29 parts":    {twin: true, want: 9},
+		"a model has selected one": {selected: true, want: 9},
 	} {
 		tr := trainer{
 			share:   DefaultReviewShare,
@@ -76,8 +72,7 @@ func TestOnlySamplesOfThirtyPartsLiftTheThreshold(t *testing.T) {
 		}
 		tr.set.images = make([]*image.NRGBA, good)
 		tr.set.added = make([]bool, good)
-		tr.set.fromBase = make([]bool, good)
-		tr.independent = !c.selected
+		tr.defects[0].Selected = c.selected
 		if c.twin {
 			tr.parts[good+1] = good
 		}
@@ -105,7 +100,6 @@ func TestDefaultShareFallsWithManyTaughtParts(t *testing.T) {
 	} {
 		tr := trainer{statedShare: c.stated, runs: c.views, parts: slices.Repeat(taught.Indices(c.parts), c.views)}
 		for i := range tr.parts {
-			tr.set.fromBase = append(tr.set.fromBase, true)
 			tr.set.added = append(tr.set.added, i < c.added)
 		}
 		if tr.setShare(taught.Indices(len(tr.parts))); tr.share != c.want {

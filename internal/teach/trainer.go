@@ -15,7 +15,7 @@ import (
 
 const (
 	// bankImages is the size of a model's memory bank of good patches, as a multiple of the patches in one image.
-	// Retraining with more images can double the size.
+	// Images from operators' decisions can double the size.
 	bankImages = 8
 	// maxTurnedBanks limits the size of a model that is also trained on rotated images. Such a model may store at most
 	// this many times the usual number of patches.
@@ -34,12 +34,9 @@ type trainer struct {
 	extractor   taught.Extractor
 	set         trainingSet
 	defects     []LearnedDefect
-	statedShare float64 // statedShare is Request.ReviewShare.
-	share       float64 // share is the fraction of good images that the model may flag for review.
-	runs        int     // runs is the number of views and regions that the model inspects on each part.
-	// independent is true if the bad training parts were not originally detected by a model. Only then are they an
-	// unbiased test of the new model.
-	independent bool
+	statedShare float64     // statedShare is Request.ReviewShare.
+	share       float64     // share is the fraction of good images that the model may flag for review.
+	runs        int         // runs is the number of views and regions that the model inspects on each part.
 	turns       int         // turns is the number of angles at which each good image is used. It is at least 1.
 	parts       []int       // parts[i] is a number that identifies the physical part in image i.
 	foldOf      map[int]int // each part's cross-validation fold
@@ -158,37 +155,19 @@ func (t *trainer) screenAmong(ctx context.Context, images []int) (screening, err
 	excluded := make([]bool, n)
 	distances := make([]float64, n)
 	robust := make([]float64, n)
-	// An inherited image is never reported as an outlier, and only helps to say what is usual. So a sample of those
-	// images is measured, and each of the others takes the values of a sampled image.
-	fromBase := pick(t.set.fromBase, images)
-	inherited := slices.DeleteFunc(f.all(), func(i int) bool { return !fromBase[i] })
-	sampled := evenSample(inherited)
-	measured := slices.Concat(sampled, falseIndices(fromBase))
-	sample := f.sample(falseIndices(excluded), screeningPatches)
+	sample := f.sample(f.all(), screeningPatches)
 	build := func() ([]byte, error) { return taught.NearestInGroups(f.patches, f.width, f.gather(sample), n) }
-	input := f.of(measured).tensor
-	err := tensorGraph{build: build}.run(ctx, f.rt, len(measured), input, func(k int, nearest []float32) {
-		i := measured[k]
+	err := tensorGraph{build: build}.run(ctx, f.rt, n, f.tensor, func(i int, nearest []float32) {
 		distances[i] = taught.Distance(taught.Distances(nearest, n, i))
 		robust[i] = taught.RobustDistance(nearest, n)
 	})
 	if err != nil {
 		return screening{}, err
 	}
-	for k, i := range inherited {
-		if !slices.Contains(measured, i) {
-			distances[i] = distances[sampled[k%len(sampled)]]
-			robust[i] = robust[sampled[k%len(sampled)]]
-		}
-	}
 	outliers := taught.Outliers(robust, parallel.Map(f.images, taught.Embed))
-	if t.set.hasBase() {
-		return screening{excluded, outliers, distances}, nil
-	}
 	threshold := vision.Linear.Quantile(pick(distances, falseIndices(outliers)), 1-DefaultReviewShare)
 	for i, d := range distances {
-		// A false call is unusual by its nature, and an operator has looked at it.
-		excluded[i] = !t.set.added[images[i]] && (outliers[i] || taught.ScoreOf(d, threshold) > outlierScore)
+		excluded[i] = outliers[i] || taught.ScoreOf(d, threshold) > outlierScore
 	}
 	return screening{excluded, outliers, distances}, nil
 }
@@ -235,11 +214,11 @@ func bankSize(input taught.Size, turns int) int {
 	return bankImages * min(max(turns, 1), maxTurnedBanks) * input.Patches()
 }
 
-// firstAndAdded splits the good images into those of the model's first version and those added later. If the first
+// firstAndAdded splits the good images into the ordinary ones and those with GoodImage.Added set. If the first
 // group would have fewer than minImages, all images are put in that group.
 func (t *trainer) firstAndAdded(good []int) (first, added []int) {
 	for _, i := range good {
-		if t.set.wasAdded(i) {
+		if t.set.added[i] {
 			added = append(added, i)
 		} else {
 			first = append(first, i)

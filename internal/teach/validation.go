@@ -40,6 +40,7 @@ type HeldOutScore struct {
 	Name      string
 	Part      string // Part identifies the physical part in the image. It may be empty.
 	Defective bool
+	Selected  bool    // Selected is as in DefectImage.
 	Score     float64 // Score is the anomaly score, from 0 to 1.
 }
 
@@ -105,6 +106,7 @@ func (t *trainer) validate(s taught.Scorer, e evidence, good []int) Validation {
 			Name:      t.defects[k].Name,
 			Part:      t.partName(len(t.set.images) + k),
 			Defective: true,
+			Selected:  t.defects[k].Selected,
 			Score:     taught.ScoreOf(d, s.Threshold),
 		})
 	}

@@ -35,7 +35,7 @@ func (m *Model) Version(
 	t.Turns = m.turns
 	t.Colour = m.Colour
 	t.HeldOut = m.independentParts()
-	t.FoundHeldOut = max(t.FoundHeldOut, t.HeldOut.Found)
+	t.FoundHeldOut = t.HeldOut.Found
 	keep := func(im *image.NRGBA, entry models.TrainingImage) {
 		images = append(images, im)
 		t.Images = append(t.Images, entry)
@@ -56,8 +56,7 @@ func (m *Model) Version(
 			Part:         origin.Part,
 			HeldOutScore: heldOut[name],
 		}
-		// Record which physical part the image shows. Retraining needs this to keep a part's images together in
-		// cross-validation.
+		// Record which physical part the image shows. Later tests need this to tell learned parts from new ones.
 		if len(entry.Part) == 0 && part != "" {
 			entry.Part = models.PartKeys(inspection.Frame{Serial: part}, inspection.ImageInfo{})
 		}
@@ -79,13 +78,13 @@ func (m *Model) Version(
 	for i, d := range m.Defects {
 		entry := entryOf(fmt.Sprintf("defects/%04d.png", i+1), d.Name, d.Part)
 		entry.Bad = true
-		entry.Independent = m.independent || origins[d.Name].Independent
+		entry.Independent = !d.Selected
 		entry.Class = d.Class
 		entry.Defects = models.CornersOf(d.Boxes)
 		entry.Missed = d.Score < ProposedScore
 		keep(d.Resized, entry)
 	}
-	if err := addPNGs(ctx, cfg.Cache, files, t.Images, images, m.basePNGs); err != nil {
+	if err := addPNGs(ctx, cfg.Cache, files, t.Images, images); err != nil {
 		return nil, t, err
 	}
 	set, err := m.goldenSet(ctx, cfg, files, learned)
@@ -98,23 +97,20 @@ func (m *Model) Version(
 	return files, t, err
 }
 
-// addPNGs adds each image to `files`, under the name in the corresponding entry. It encodes only the images that have
-// no file in `known` or in the cache.
+// addPNGs adds each image to `files`, under the name in the corresponding entry. It encodes only the images that are
+// not in the cache.
 func addPNGs(
 	ctx context.Context,
 	cache *diskcache.Cache,
 	files map[string][]byte,
 	entries []models.TrainingImage,
 	images []*image.NRGBA,
-	known map[*image.NRGBA][]byte,
 ) error {
 	encoded := make([][]byte, len(images))
 	err := parallel.Try(ctx, len(images), func(_ *struct{}, i int) (err error) {
 		im := images[i]
-		if encoded[i] = known[im]; encoded[i] == nil {
-			key := diskcache.KeyOf("PNG", im.Rect, im.Stride, im.Pix)
-			encoded[i], err = diskcache.Memoize(cache, key, func() ([]byte, error) { return quickPNG(im) })
-		}
+		key := diskcache.KeyOf("PNG", im.Rect, im.Stride, im.Pix)
+		encoded[i], err = diskcache.Memoize(cache, key, func() ([]byte, error) { return quickPNG(im) })
 		return err
 	})
 	for i, entry := range entries {
@@ -123,15 +119,12 @@ func addPNGs(
 	return err
 }
 
-// independentParts returns the cross-validation results, counted in parts. If an earlier model helped to find the bad
-// parts, they are a biased sample that would overstate the detection rate, so their counts are set to 0.
+// independentParts returns the cross-validation results, counted in parts. It leaves out the selected bad parts,
+// because they are a biased sample that would overstate the detection rate.
 func (m *Model) independentParts() models.HeldOut {
-	parts := m.Validation.Parts()
-	if !m.independent {
-		parts.BadParts = 0
-		parts.Found = 0
-	}
-	return parts
+	v := m.Validation
+	v.Scores = slices.DeleteFunc(slices.Clone(v.Scores), func(s HeldOutScore) bool { return s.Selected })
+	return v.Parts()
 }
 
 // noteFile records the keys of a training image's whole frame. Later tests of the model use the keys to recognise
@@ -203,35 +196,6 @@ func (m *Model) goldenSet(
 		}
 	}
 	return newGoldenSet(m.Manifest, set, images, answers)
-}
-
-// BaseImages converts an existing model version's training images into input for retraining. The map `files` contains
-// the version's files by path. Each returned image has its path as its name.
-func BaseImages(
-	images []models.TrainingImage,
-	files map[string][]byte,
-) (good []GoodImage, defects []DefectImage, origins map[string]models.TrainingImage) {
-	origins = map[string]models.TrainingImage{}
-	for _, t := range images {
-		origins[t.File] = t
-		im := inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, files[t.File])}
-		if !t.Defective() {
-			good = append(good, GoodImage{
-				Name:     t.File,
-				Image:    im,
-				FromBase: true,
-				Added:    t.Added,
-			})
-		} else {
-			defects = append(defects, DefectImage{
-				Name:  t.File,
-				Image: im,
-				Boxes: models.Boxes(t.Defects),
-				Class: t.Class,
-			})
-		}
-	}
-	return good, defects, origins
 }
 
 // WriteFiles writes the files of a version into dir, readable for everybody.

@@ -12,6 +12,8 @@ import {
   expectTested,
   long,
   teachAgain,
+  teachWithDecisions,
+  releaseDraft,
   tilesOf,
 } from './support/collection.ts'
 import { dataDir, fineModelsDir, screenshotDir } from './support/environment.ts'
@@ -124,15 +126,6 @@ async function dragUntil(page: Page, maxFlagged: number) {
   print(`dragged to ${await slider.getAttribute('aria-valuenow')}`)
 }
 
-async function release(review: ReviewPage, reason: string) {
-  const { page } = review
-  await page.getByLabel('Reason for the change').fill(reason)
-  for (const consent of await page.getByLabel(/^I accept/).all()) await consent.check()
-  await review.button(/^Release the draft/).click()
-  const outcome = page.locator('.thresholds').locator('[role=status], [role=alert]')
-  expect(await outcome.innerText(long)).toContain('Released.')
-}
-
 async function openFolder(review: ReviewPage): Promise<string> {
   await openTab(review.page, 'Run')
   await review.button('Use a folder').click()
@@ -239,7 +232,7 @@ test('commutators are taught, tested, improved, run and learned', async ({
     const promise = await page.getByText('the new model may also flag').innerText()
     print(promise)
     share = /[\d.]+\s%/.exec(promise)![0]
-    await release(review, 'Taught with cracks')
+    await releaseDraft(review, 'Taught with cracks')
     await job.endJob('improve and release', 12)
     expect(mistakes.flagged).toBeLessThanOrEqual(4)
     expect.soft(mistakes.missed).toBeLessThanOrEqual(first.missed)
@@ -281,8 +274,8 @@ test('commutators are taught, tested, improved, run and learned', async ({
   })
 
   await test.step('learning keeps the choice, and is rolled back', async () => {
-    // A version is proposed only if it does better on new parts, and test images are never learned. The data set has
-    // no further parts, so mirror images with a harmless stamp stand in for a new lot that causes false calls.
+    // Test images are never learned, and the data set has no further parts. So mirror images with a harmless stamp
+    // stand in for a new lot that causes false calls.
     for (const file of photos('commutator/train/good').slice(0, 12)) {
       writeFileSync(join(folder, `stamped-${basename(file)}`), await convert(page, file, 'stamped'))
     }
@@ -293,19 +286,15 @@ test('commutators are taught, tested, improved, run and learned', async ({
     expect(falseCalls).not.toEqual([])
     for (const it of await node.openResults()) await decide(node, it)
     await openTab(page, 'Images')
-    const learning = review.section('Operators’ decisions')
-    await review.button('Teach again with decisions').click()
-    // Learning teaches a version, and then judges every bad image with both versions.
-    await learning.locator('.badge, .error:not(:empty)').waitFor({ timeout: 3 * long.timeout })
+    await teachWithDecisions(review)
+    const learning = page.locator('.collection-teaching')
+    await learning.getByText('About this comparison').click()
     const report = await learning.textContent()
     print(report!)
-    expect(report).toContain('Activate the new model')
     expect.soft(report).toContain(`The review share is ${share}`)
-    expect.soft(report).toContain('not learned, because they are reserved for testing')
+    expect.soft(report).toContain('reserved for testing')
     await look(review, 'learned', learning)
-    await review.button('Activate the new model').click()
-    // Until the new version is being tested, the table still has the counts of the old version.
-    await expect(page.getByText(/^Testing: /)).toBeVisible(long)
+    await releaseDraft(review, 'Stamps are harmless')
     await expect(page.locator('.thresholds')).toContainText('commutator, version 3', long)
     const learned = await mistakesIn(page, 'Test result')
     print(`after learning: ${JSON.stringify(learned)}`)

@@ -112,7 +112,7 @@ test('images are tested, relabelled, collected and taught on one tab', async ({
     await page.reload()
     await expectTested(review, 17)
     await expect(page.getByRole('table', { name: 'At this threshold' })).toBeVisible()
-    await expect(review.section('Operators’ decisions')).toBeVisible()
+    await expect(page.getByText('Measured on the line')).toBeVisible()
     await expect(page.getByText(/^Missed \d of/)).toBeVisible()
     const words = await wordsShown(page)
     process.stdout.write(`${words} words on the tab Images\n`)

@@ -258,7 +258,7 @@ test('an engineer passes unseen parts with a reason, nothing learns from it, and
   await expect(page.getByText(`Recorded for ${waiting} parts.`, { exact: true })).toBeVisible()
   expect(await node.openCount()).toBe(0)
   expect(await node.cli(['results', '--false-calls=false-calls'])).toContain('No false calls')
-  expect(await node.get('v1/products')).toMatchObject({ products: [{ newDecisions: { good: 0 } }] })
+  expect(await node.get('v1/collections/cover')).toMatchObject({ summary: { goodDecisions: 0 } })
 
   await page.reload()
   await review.button(/Undo/).click()

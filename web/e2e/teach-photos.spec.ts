@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import type { Result } from '../src/wire.gen.ts'
 import { auditConsole, axeViolations } from './support/audit.ts'
+import { releaseDraft, teachWithDecisions } from './support/collection.ts'
 import { dataDir, fineModelsDir } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
 import { openTab } from './support/journey.ts'
@@ -79,17 +80,16 @@ test("an engineer teaches from photos, and a reviewer's false calls are learned"
   await reviewer.open(node)
   await reviewer.logIn('anna')
   await expect(reviewer.userButton).toBeVisible()
-  const learnUrl = `${node.url}v1/products/cell/learn`
-  expect((await reviewer.page.request.post(learnUrl, { data: {} })).status()).toBe(403)
+  const teachUrl = `${node.url}v1/collections/cell/teach`
+  expect((await reviewer.page.request.post(teachUrl, { data: {} })).status()).toBe(403)
   await clearQueue(reviewer, listResults, (serial) => defective.map(serialOf).includes(serial))
   await reviewer.page.close()
 
-  await submit(engineer, 'Teach again with decisions')
-  await expect(page.getByText('The new model is better')).toBeVisible()
+  await teachWithDecisions(engineer)
   // These were neither learned nor compared on.
   const newFalseCalls = await calledAmong(cells('train/good', 0, 2).slice(20))
   await engineer.screenshot('photos')
-  await submit(engineer, 'Activate the new model')
+  await releaseDraft(engineer, 'Fewer false calls')
   expect((await calledAmong(newFalseCalls)).length).toBeLessThan(newFalseCalls.length)
   expect(await calledAmong(defective)).toEqual(defective)
 

@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import type { GetTestSetResponse, ListResultsResponse } from '../src/wire.gen.ts'
 import { auditConsole, axeViolations } from './support/audit.ts'
+import { expectTested, releaseDraft } from './support/collection.ts'
 import { expect, test } from './support/fixtures.ts'
 import { openTab } from './support/journey.ts'
 import { notJudged, type AssayNode } from './support/node.ts'
@@ -130,27 +131,26 @@ test('a product is taught from dropped images, learns a false call, and passes t
   await test.step('learn', async () => {
     await page.goto(`${node.url}#products/pump-cover`)
     await openTab(page, 'Images')
-    await submit(review, 'Teach again with decisions')
-    await expect(page.getByText('The new model is better')).toBeVisible()
-    // The stamp is new to the model.
-    await expect(page.getByAltText('An outlier that was taught as good')).not.toHaveCount(0)
-    const found = page.getByRole('row', { name: 'All confirmed defects found' })
-    await expect(found.getByRole('cell')).toHaveText(['2 of 2', '2 of 2'])
+    await submit(review, /^Teach with \d+ decisions$/)
+    // The stamp is new to the model, so a person must look at these covers before there is a draft.
+    const outliers = page.getByRole('list', { name: 'Unusual images that were judged good' })
+    await expect(outliers.getByRole('listitem')).not.toHaveCount(0)
+    expect(await node.cli(['recipes', 'drafts'])).not.toContain('pump-cover@2')
+    await auditConsole(review, 'decisions', { findFaults: axeViolations })
+    await submit(review, 'These parts are good')
+    await expect(page.getByText('Active version → draft')).toBeVisible()
+    await expectTested(review)
+    const missed = page.getByRole('row', { name: 'Bad images missed' })
+    await expect(missed.getByRole('cell')).toHaveText(['Bad images missed', '0 of 2', '0 of 2'])
 
-    expect(await inspect(node, [stamped[4]]), 'a proposal does not judge').toEqual(['REVIEW'])
-    await review.section('Operators’ decisions').evaluate((it) => it.scrollIntoView())
-    await auditConsole(review, 'proposal', { findFaults: axeViolations })
-    await page.getByText('Expected rates and details').click()
-    const escapes = page.getByRole('row', { name: 'Missed, of bad parts' }).first()
-    await expect(escapes.getByRole('cell')).toHaveText(['unknown', '–', '–']) // a model chose both
+    expect(await inspect(node, [stamped[4]]), 'a draft does not judge').toEqual(['REVIEW'])
     await page.getByText('Measured on the line').click()
     await expect(page.getByText(/decided spot checks: [1-9]/)).toBeVisible()
     await review.screenshot('line-rates')
   })
 
-  await test.step('activate', async () => {
-    await submit(review, 'Activate the new model')
-    await expect(page.getByText('The new model is active.')).toBeVisible()
+  await test.step('release', async () => {
+    await releaseDraft(review, 'Stamps are harmless')
     // stamped[4] was neither learned nor compared on. stamped[5] would be called without its stamp too.
     // It goes last: twice in a row, it would be taken for a frozen camera.
     const verdicts = await inspect(node, [...defective.slice(2), stamped[4]])

@@ -2978,46 +2978,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/products/{name}/learn": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Learn
-         * @description Retrains a model, and compares the new version with the active one on stored images. Depending on the LearningOutcome, the new version is discarded or kept as a proposal. Nothing is activated. The call takes seconds to minutes. Cancelling it leaves nothing behind.
-         */
-        post: operations["learn"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/products/{name}/activate": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Activate proposal
-         * @description Puts a retrained model version into production on all nodes, together with its recipe changes. It first checks the version's training labels against the latest operator decisions. Returns FAILED_PRECONDITION if the version is out of date.
-         */
-        post: operations["activateProposal"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/products/{name}/progress": {
         parameters: {
             query?: never;
@@ -3741,18 +3701,6 @@ export interface components {
             activation: components["schemas"]["Activation"];
             /** @description False if the version was already active. The `activation` field then describes the earlier activation. */
             changed: boolean;
-        };
-        ActivateProposalRequest: {
-            version: string;
-            /** @description The requester's name. With a credential, its name is recorded instead. */
-            by?: string;
-            /** @description Added to the recorded reason. */
-            reason?: string;
-            /** @description Make the change even if it fails the release checks (see DraftService). A reason is then required. */
-            override?: boolean;
-        };
-        ActivateProposalResponse: {
-            activation: components["schemas"]["Activation"];
         };
         /** @description One entry of a model's history. */
         Activation: {
@@ -4995,6 +4943,16 @@ export interface components {
             refusedGood: number;
             /** @description For a draft with a new version of a taught model, what becomes of the verdict FAIL. */
             notes: components["schemas"]["Problem"][];
+            /**
+             * Format: int32
+             * @description The number of good images that operators have decided, that have no use, and that the version has not learned.
+             */
+            goodDecisions: number;
+            /**
+             * Format: int32
+             * @description The same for bad images.
+             */
+            badDecisions: number;
         };
         ConfirmTakeoverRequest: Record<string, never>;
         ConfirmTakeoverResponse: {
@@ -5614,12 +5572,6 @@ export interface components {
             /** @description True if another program is using the camera. */
             busy: boolean;
         };
-        FrameCounts: {
-            /** Format: int32 */
-            good: number;
-            /** Format: int32 */
-            defective: number;
-        };
         /** @description The frame's metadata. */
         FrameInfo: {
             view: string;
@@ -6042,19 +5994,6 @@ export interface components {
             /** @description The node that stores the image file. Empty unless nodes share a database. */
             node: string;
         };
-        /** @description A labelled image for a person to look at. */
-        ImageLabel: {
-            /** @description The result's id; empty for a file. */
-            result: string;
-            /** @description The name of the file, or of the training image in the active version. */
-            name: string;
-            defective: boolean;
-            /**
-             * Format: double
-             * @description The retrained model's anomaly score for the image, from 0 to 1.
-             */
-            score: number;
-        };
         /**
          * @description The storage state of an image.
          *
@@ -6416,110 +6355,6 @@ export interface components {
             fault: boolean;
             /** @description The interlock's refusal, as in CheckInterlockResponse.problem. Absent unless `detail` is the interlock's text. */
             refusal?: components["schemas"]["Problem"];
-        };
-        LearnRequest: {
-            /** @description The requester's name. With a credential, its name is recorded instead. */
-            by?: string;
-            /** @description standard or fine. Defaults to the active version's grade. */
-            grade?: string;
-        };
-        LearnResponse: {
-            report: components["schemas"]["LearningReport"];
-        };
-        /**
-         * @description How a retrained model version compares with the active one. The new version is proposed for activation if the outcome is BETTER, TRADE_OFF, EXTENDED, CORRECTED or RECALIBRATED.
-         *
-         *     - `LEARNING_OUTCOME_CORRECTED`: Accuracy has not improved, but mislabelled training images were removed.
-         *     - `LEARNING_OUTCOME_LOSES_DEFECTS`: The new version misses defects that the active version finds.
-         *     - `LEARNING_OUTCOME_TOO_FEW`: There is nothing new to learn.
-         *     - `LEARNING_OUTCOME_TRADE_OFF`: The new version has advantages, but in cross-validation it misses some defects that the active version finds.
-         *     - `LEARNING_OUTCOME_EXTENDED`: Accuracy has not improved, but the new version adds uploaded images, defect classes or another model type.
-         *     - `LEARNING_OUTCOME_RECALIBRATED`: Accuracy has not measurably improved, but the rate of flagged parts moves towards its target.
-         *     - `LEARNING_OUTCOME_AWAITS_REVIEW`: The new version flags parts that had passed, and may be right. Review those parts in the queue, and then retrain.
-         * @enum {string}
-         */
-        LearningOutcome: "LEARNING_OUTCOME_UNSPECIFIED" | "LEARNING_OUTCOME_BETTER" | "LEARNING_OUTCOME_CORRECTED" | "LEARNING_OUTCOME_NOT_BETTER" | "LEARNING_OUTCOME_LOSES_DEFECTS" | "LEARNING_OUTCOME_TOO_FEW" | "LEARNING_OUTCOME_TRADE_OFF" | "LEARNING_OUTCOME_EXTENDED" | "LEARNING_OUTCOME_RECALIBRATED" | "LEARNING_OUTCOME_AWAITS_REVIEW";
-        LearningReport: {
-            outcome: components["schemas"]["LearningOutcome"];
-            /** @description The version that was active. */
-            base: string;
-            /** @description The new model version. Empty if that version was discarded. */
-            version: string;
-            /** @description The operators whose decisions supplied new training labels. */
-            operators: string[];
-            /** @description Frames added to the training images. */
-            added: components["schemas"]["FrameCounts"];
-            /**
-             * Format: int32
-             * @description Training images removed because their decision was withdrawn or contradicted.
-             */
-            retracted: number;
-            /**
-             * Format: int32
-             * @description The number of frames that were left out because operators' decisions on their part conflict.
-             */
-            disputed: number;
-            /**
-             * Format: int32
-             * @description Frames not used because the image is gone, or no model could judge it.
-             */
-            unusable: number;
-            /** @description Counts the frames used for a fair comparison of the two versions. The active version has never seen their parts, and the new version is tested on them by cross-validation. */
-            heldOut: components["schemas"]["FrameCounts"];
-            /**
-             * Format: int32
-             * @description The number of known defective frames on which both versions were tested.
-             */
-            confirmed: number;
-            /**
-             * Format: int32
-             * @description The number of sampled production frames that passed and were never reviewed.
-             */
-            passed: number;
-            active: components["schemas"]["VersionScore"];
-            candidate: components["schemas"]["VersionScore"];
-            /** @description The defective images that the active version detects but the new version misses. */
-            lost: components["schemas"]["ImageLabel"][];
-            /** @description Images that were added as good although they are unlike most training images, such as an empty fixture. Frames like them will pass. */
-            outliers: components["schemas"]["ImageLabel"][];
-            /** @description The images that the new version considers mislabelled, the most doubtful first. */
-            doubtful: components["schemas"]["ImageLabel"][];
-            /** @description Notes about files that were not learned or that the recipe does not accept. */
-            notes: string[];
-            /** @description standard or fine. */
-            grade: string;
-            /** @description True if the new version also has a classifier that was trained on defects. Otherwise it only compares images with good examples. */
-            classifier: boolean;
-            /** @description The defect classes that the new version can tell apart. */
-            classes: string[];
-            /**
-             * Format: double
-             * @description The score that was chosen as the new version's threshold. The model's output was then rescaled, so that this score is now 0.5.
-             */
-            threshold: number;
-            /** @description The new version's error rates, estimated by cross-validation on the training images. The miss rate uses only defects that were found without a model's help. Absent if no version was trained. */
-            expected: components["schemas"]["ErrorRates"] | null;
-            /** @description The threshold changes that will be made to recipes when the new version is activated. */
-            changes: components["schemas"]["RuleChange"][];
-            /** @description The ids of the test runs that compared the two versions on stored images. */
-            replays: string[];
-            /** @description The id of the pending change (draft) that activates the new version. Empty if that version was discarded. */
-            draft: string;
-            /**
-             * Format: double
-             * @description The fraction of good parts that this model may send to review, from 0 to 1.
-             */
-            reviewShare: number;
-            /**
-             * Format: int32
-             * @description The number of recent production parts that were used to choose the threshold. It is 0 if there were too few. The original training images were then used instead.
-             */
-            lineParts: number;
-            /**
-             * Format: int32
-             * @description The number of frames that had passed, but now await review because the new version flags them.
-             */
-            inReview: number;
         };
         /** @description A reading that lies far from those of the other good images. */
         LimitOutlier: {
@@ -7124,9 +6959,10 @@ export interface components {
          *     - `OBJECTION_CAUSE_UNTRIED_SETTINGS`: The change has new camera settings that are untested. An image taken with them must first pass in the recipe editor.
          *     - `OBJECTION_CAUSE_CAMERA_NOT_SETTABLE`: The change states camera settings, but a connected camera that runs the recipe cannot be set.
          *     - `OBJECTION_CAUSE_CHANGES_CLASSES`: A region that gets its labelled class now would get another class.
+         *     - `OBJECTION_CAUSE_MISLABELLED`: A taught model has learned images that have since been withdrawn, judged bad or reserved for testing.
          * @enum {string}
          */
-        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE" | "OBJECTION_CAUSE_CHANGES_CLASSES";
+        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE" | "OBJECTION_CAUSE_CHANGES_CLASSES" | "OBJECTION_CAUSE_MISLABELLED";
         /** @description The camera, sensor settings and calibration that determine an image's scale. */
         Optics: {
             /** @description LINE/STATION/CAMERA. */
@@ -7521,15 +7357,6 @@ export interface components {
              * @description The number of images on which the active version was trained.
              */
             images: number;
-            /** @description Counts the reviewed frames that have not yet been used to train or evaluate the model. */
-            newDecisions: components["schemas"]["FrameCounts"];
-            /**
-             * Format: int32
-             * @description The number of training images whose label an operator has since withdrawn or contradicted.
-             */
-            retracted: number;
-            /** @description The report on a retrained version that is waiting to be activated, if there is one. */
-            proposal: components["schemas"]["LearningReport"] | null;
             /** @description The error rates in production, for each recipe. They are set only for the product named in the request's rates_of. */
             lineRates: components["schemas"]["LineRates"][];
             /** @description The active version's cross-validation results. Absent if the version was imported, or was taught by Assay version 0.1.0. */
@@ -9437,7 +9264,7 @@ export interface components {
             ignoreColour?: boolean;
             /** @description An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request with the same images and settings gets the same model version. */
             job?: string;
-            /** @description For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the background over. If it is absent, the background is painted unless the recipe has `paint_background: false`. An edited recipe is taken as it is written. */
+            /** @description For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the background over. If it is absent, a new product's background is painted, and a recipe stays as it is. An edited recipe is taken as it is written. */
             wholeCrop?: boolean;
             /** @description The ids of the only images to teach from. By default, all images whose use is teaching are candidates. */
             items?: string[];
@@ -9447,9 +9274,13 @@ export interface components {
             noDraft?: boolean;
             /** @description The requester's name. With a credential, its name is recorded instead. */
             by?: string;
+            /** @description Also teach from the operators' decisions: the images that an operator has labelled, and for which no engineer has chosen a use. Decisions that the replaced version has learned are taught again in any case. */
+            decisions?: boolean;
+            /** @description Save the draft although the response has `outliers`. */
+            acceptOutliers?: boolean;
         };
         TeachCollectionResponse: {
-            /** @description The id of the draft with the new version and its thresholds. It is empty if the request asked for no draft. */
+            /** @description The id of the draft with the new version and its thresholds. It is empty if the request asked for no draft, or if outliers must be accepted first. */
             draft: string;
             /** @description The new model version, which is not active yet. It is absent after a dry run. */
             model: components["schemas"]["ModelRef"] | null;
@@ -9474,6 +9305,10 @@ export interface components {
              * @description The fraction of a new product's images that is not inspected, if that is more than half. Otherwise it is 0.
              */
             hiddenShare: number;
+            /** @description Absent unless the new version would replace the active version of a surface model. */
+            comparison?: components["schemas"]["TeachingComparison"];
+            /** @description The ids of the newly taught decisions that are good, but unlike most other images. Parts like them will pass, so a person must check that none shows an empty fixture or a bad part. If there are any, `draft` is empty unless the request has accept_outliers. Repeat the request with the same `job`, so that nothing is trained again. */
+            outliers: string[];
         };
         /** @description A combination of model type (grade) and input size that was considered for a new model. */
         TeachingCandidate: {
@@ -9498,6 +9333,41 @@ export interface components {
              */
             auroc: number;
             chosen: boolean;
+        };
+        /** @description Compares a newly taught version, the candidate, with the active version of its model. */
+        TeachingComparison: {
+            activeVersion: string;
+            /**
+             * Format: int32
+             * @description The number of good training images whose parts the active version has not learned. The candidate is scored on them by cross-validation, so they are new to both versions.
+             */
+            newGood: number;
+            /**
+             * Format: int32
+             * @description The same for bad images.
+             */
+            newBad: number;
+            active: components["schemas"]["VersionScore"];
+            candidate: components["schemas"]["VersionScore"];
+            /** @description The ids of the new bad images that the active version finds, but that the candidate misses in cross-validation. The candidate may therefore miss similar defects. */
+            missedHeldOut: string[];
+            /** @description The ids of the bad images that the active version finds and the candidate passes, because a threshold that finds them would flag too many good parts. The gate objects to such a draft. */
+            lost: string[];
+            /**
+             * Format: double
+             * @description The fraction of good parts that this model may send to review, from 0 to 1.
+             */
+            reviewShare: number;
+            /**
+             * Format: int32
+             * @description The number of recent production parts that were used to choose the threshold. It is 0 if there were too few. The ordinary good training images were then used instead.
+             */
+            lineParts: number;
+            /**
+             * Format: int32
+             * @description The number of frames that had passed, but now await review because the candidate flags them.
+             */
+            inReview: number;
         };
         /** @description The cross-validation results of a new model. Each part is scored by a model that was not trained on it. A score of 0.5 or more flags the part. */
         TeachingReport: {
@@ -10052,30 +9922,21 @@ export interface components {
             /** @description Other remarks about the log, for example that the database was restored from a backup. */
             notes: string[];
         };
+        /** @description One version's results in a TeachingComparison. */
         VersionScore: {
             /**
              * Format: int32
-             * @description How many good frames this version flags, out of the report's held_out.good.
+             * @description How many of the new good images the version flags.
              */
             falseCalls: number;
             /**
              * Format: int32
-             * @description How many of the frames in held_out.defective this version misses.
+             * @description How many of the new bad images the version misses.
              */
             missed: number;
             /**
-             * Format: int32
-             * @description How many known defective frames this version flags, out of the report's `confirmed`.
-             */
-            found: number;
-            /**
-             * Format: int32
-             * @description How many previously passed frames this version flags, out of the report's `passed`.
-             */
-            passedCalled: number;
-            /**
              * Format: double
-             * @description The estimated fraction of production parts that this version flags, from 0 to 1. Parts with a confirmed defect are left out.
+             * @description The estimated fraction of production parts that the version flags, from 0 to 1. Parts with a confirmed defect are left out.
              */
             callRate: number;
             /**
@@ -10303,8 +10164,6 @@ export type AcknowledgeAlarmsRequest = components['schemas']['AcknowledgeAlarmsR
 export type AcknowledgeAlarmsResponse = components['schemas']['AcknowledgeAlarmsResponse'];
 export type ActivateModelRequest = components['schemas']['ActivateModelRequest'];
 export type ActivateModelResponse = components['schemas']['ActivateModelResponse'];
-export type ActivateProposalRequest = components['schemas']['ActivateProposalRequest'];
-export type ActivateProposalResponse = components['schemas']['ActivateProposalResponse'];
 export type Activation = components['schemas']['Activation'];
 export type ActivationAction = components['schemas']['ActivationAction'];
 export type ActivityInterval = components['schemas']['ActivityInterval'];
@@ -10441,7 +10300,6 @@ export type ForgetCameraResponse = components['schemas']['ForgetCameraResponse']
 export type ForgetRequest = components['schemas']['ForgetRequest'];
 export type ForgetResponse = components['schemas']['ForgetResponse'];
 export type FoundDevice = components['schemas']['FoundDevice'];
-export type FrameCounts = components['schemas']['FrameCounts'];
 export type FrameInfo = components['schemas']['FrameInfo'];
 export type FrameKey = components['schemas']['FrameKey'];
 export type FreePartsRequest = components['schemas']['FreePartsRequest'];
@@ -10472,7 +10330,6 @@ export type HeldOutParts = components['schemas']['HeldOutParts'];
 export type Identity = components['schemas']['Identity'];
 export type ImageFormat = components['schemas']['ImageFormat'];
 export type ImageInfo = components['schemas']['ImageInfo'];
-export type ImageLabel = components['schemas']['ImageLabel'];
 export type ImageState = components['schemas']['ImageState'];
 export type ImageStats = components['schemas']['ImageStats'];
 export type ImageUse = components['schemas']['ImageUse'];
@@ -10494,10 +10351,6 @@ export type JobOrder = components['schemas']['JobOrder'];
 export type Judgement = components['schemas']['Judgement'];
 export type Key = components['schemas']['Key'];
 export type LastPart = components['schemas']['LastPart'];
-export type LearnRequest = components['schemas']['LearnRequest'];
-export type LearnResponse = components['schemas']['LearnResponse'];
-export type LearningOutcome = components['schemas']['LearningOutcome'];
-export type LearningReport = components['schemas']['LearningReport'];
 export type LimitOutlier = components['schemas']['LimitOutlier'];
 export type LimitReading = components['schemas']['LimitReading'];
 export type LineEvent = components['schemas']['LineEvent'];
@@ -10732,6 +10585,7 @@ export type TaughtImageResponse = components['schemas']['TaughtImageResponse'];
 export type TeachCollectionRequest = components['schemas']['TeachCollectionRequest'];
 export type TeachCollectionResponse = components['schemas']['TeachCollectionResponse'];
 export type TeachingCandidate = components['schemas']['TeachingCandidate'];
+export type TeachingComparison = components['schemas']['TeachingComparison'];
 export type TeachingReport = components['schemas']['TeachingReport'];
 export type TemplateFile = components['schemas']['TemplateFile'];
 export type TestCollectionRequest = components['schemas']['TestCollectionRequest'];
@@ -17062,92 +16916,6 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
-        };
-    };
-    learn: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["LearnRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["LearnResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The model cannot be improved on this node. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    activateProposal: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["ActivateProposalRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["ActivateProposalResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The proposal is out of date. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
         };
     };
     getTeachingProgress: {

@@ -15,6 +15,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
 	"github.com/assay-vision/assay/internal/plant/revisions"
 	"github.com/assay-vision/assay/internal/store"
@@ -68,7 +69,7 @@ type Catalog struct {
 	// gate tests each recipe or model change before it goes into production. If gate is nil, every change is allowed.
 	gate Gate
 	// learner proposes recipe thresholds for models that Assay has retrained. It may be nil.
-	learner Learner
+	rejectNotes func(draft.Effect) []inspection.Problem
 	// releaseConditions is the cache for conditionsOf. It maps a recipe revision's digest to its *releaseConditions.
 	releaseConditions sync.Map
 

@@ -18,9 +18,6 @@ import (
 // inspection.ErrInvalid or ErrUnknownModel.
 func (c *Catalog) SaveDraft(ctx context.Context, req draft.Request) (draft.Draft, error) {
 	d, err := c.newDraft(ctx, req)
-	if err == nil {
-		d, err = c.withThresholds(ctx, d)
-	}
 	if err != nil {
 		return d, err
 	}
@@ -62,14 +59,14 @@ func (c *Catalog) CheckDraft(ctx context.Context, d draft.Draft) (none draft.Gat
 			err = cmp.Or(err, change.CheckBase(active))
 		}
 	}
-	if err = cmp.Or(err, c.checkThresholds(ctx, d)); err != nil || c.gate == nil {
+	if err != nil || c.gate == nil {
 		return none, err
 	}
 	result, err := c.gate.DryRun(ctx, d, c.toCheck(&releaseAttempt{draft: d}, effects))
 	if err != nil {
 		return none, err
 	}
-	return c.withRejectNotes(ctx, result, effects)
+	return c.withRejectNotes(result, effects), nil
 }
 
 // newDraft parses a request into a draft, and loads the template images that the draft's recipes refer to.

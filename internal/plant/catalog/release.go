@@ -111,9 +111,6 @@ func (c *Catalog) Release(
 	if err := c.Sync(ctx); err != nil {
 		return nil, err
 	}
-	if err := c.checkThresholds(ctx, d); err != nil {
-		return nil, err
-	}
 	return c.release(ctx, releaseAttempt{draft: d, ReleaseRequest: req, peer: inspection.ActorOf(ctx).From})
 }
 
@@ -403,7 +400,7 @@ func (c *Catalog) commit(
 	}
 	result, err := c.consult(ctx, r, effects)
 	if err == nil && !r.rollback && r.undoes == nil {
-		result, err = c.withRejectNotes(ctx, result, effects)
+		result = c.withRejectNotes(result, effects)
 	}
 	if err != nil {
 		return nil, err

@@ -223,8 +223,6 @@ func (v *Versions) activate(ctx context.Context, by inspection.Activation) (_ []
 	}
 	if rollback {
 		err = c.undo(&r, c.plant.Active(inspection.RevisionActivation, by.Model))
-	} else {
-		r.draft, err = c.withThresholds(ctx, r.draft)
 	}
 	if err != nil {
 		return nil, err

@@ -179,6 +179,7 @@ const (
 
 	ObjectionCameraNotSettable ObjectionCause = "camera_not_settable"
 	ObjectionChangesClasses    ObjectionCause = "changes_classes"
+	ObjectionMislabelled       ObjectionCause = "mislabelled"
 )
 
 // Objection is one reason why a draft may not become active.

@@ -87,6 +87,9 @@ func (c *check) run(ctx context.Context, effects []draft.Effect) error {
 	for _, e := range effects {
 		err := c.effect(ctx, e)
 		if err == nil {
+			err = c.requireValidLabels(ctx, e)
+		}
+		if err == nil {
 			err = c.nameExclusions(ctx, e)
 		}
 		if err == nil {
@@ -166,6 +169,16 @@ func (c *check) effect(ctx context.Context, e draft.Effect) (err error) {
 		return err
 	}
 	return c.confirmedDefects(ctx, own, items, e.Rule)
+}
+
+// requireValidLabels blocks a draft whose model has learned an image with a label that no longer holds. A replay cannot
+// show that: for example, a part that was scrapped in bulk has no image in a test set.
+func (c *check) requireValidLabels(ctx context.Context, e draft.Effect) error {
+	problems, err := c.labels.Mislabelled(ctx, e)
+	for _, p := range problems {
+		c.object(mislabelled, draft.ObjectionMislabelled, evidence{}, p)
+	}
+	return err
 }
 
 // stoppedCameras blocks a draft that would keep some camera from passing any part. That happens if the draft changes a

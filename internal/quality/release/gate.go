@@ -41,6 +41,12 @@ type Bindings interface {
 	RecordUsers(ctx context.Context, recipe string) error
 }
 
+// Labels checks the training images of taught models against what people say about those parts today. See the
+// implementation, learn.Service, for details.
+type Labels interface {
+	Mislabelled(ctx context.Context, e draft.Effect) ([]inspection.Problem, error)
+}
+
 // Gate decides whether a proposed change to recipes or models may go into production. It is safe for concurrent use.
 type Gate struct {
 	sets     TestSets
@@ -48,11 +54,12 @@ type Gate struct {
 	bindings Bindings
 	trials   Trials
 	cameras  Cameras
+	labels   Labels
 }
 
 // New returns a Gate. It starts no goroutines.
-func New(sets TestSets, replays Replays, bindings Bindings, trials Trials, cameras Cameras) *Gate {
-	return &Gate{sets: sets, replays: replays, bindings: bindings, trials: trials, cameras: cameras}
+func New(sets TestSets, replays Replays, bindings Bindings, trials Trials, cameras Cameras, labels Labels) *Gate {
+	return &Gate{sets: sets, replays: replays, bindings: bindings, trials: trials, cameras: cameras, labels: labels}
 }
 
 // wouldStop returns the cameras that could no longer pass parts if the edited recipe in e were released. It returns
@@ -68,6 +75,7 @@ func (g *Gate) wouldStop(ctx context.Context, e draft.Effect) ([]string, error) 
 //   - has a release rule or an unsafe tool
 //   - gets new camera settings
 //   - would stop a camera from passing parts
+//   - gets a model that has learned images which it must not learn
 //   - has confirmed defects or labelled classes on which the change can be tested
 func (g *Gate) Applies(ctx context.Context, effects []draft.Effect) (bool, error) {
 	for _, e := range effects {
@@ -75,6 +83,9 @@ func (g *Gate) Applies(ctx context.Context, effects []draft.Effect) (bool, error
 			return true, nil
 		}
 		if cameras, err := g.wouldStop(ctx, e); err != nil || len(cameras) > 0 {
+			return err == nil, err
+		}
+		if problems, err := g.labels.Mislabelled(ctx, e); err != nil || len(problems) > 0 {
 			return err == nil, err
 		}
 		own, items, err := g.sets.Items(ctx, e.Draft.Recipe.Name, e.Replaces...)
@@ -163,7 +174,8 @@ func (c *check) result() draft.GateResult {
 type kind uint8
 
 const (
-	failsRule kind = iota
+	mislabelled kind = iota
+	failsRule
 	needsTrial
 	tooSlow
 	needsReport
@@ -184,6 +196,8 @@ func (c *check) remedy() string {
 	first := slices.MinFunc(c.objections, func(a, b objection) int { return int(a.kind) - int(b.kind) })
 	release := fmt.Sprintf("'assay recipes release %s --reason TEXT", c.draft.ID)
 	switch first.kind {
+	case mislabelled:
+		return "teach the product again, or let an admin run " + release + " --override'"
 	case failsRule:
 		return "correct the change or the test set, or let an admin run " + release + " --override'"
 	case needsTrial:

@@ -51,6 +51,12 @@ type plant struct {
 	replays []replay.Replay
 	kept    []string
 	fails   bool
+	// mislabelled is what Labels says about every effect.
+	mislabelled []inspection.Problem
+}
+
+func (p *plant) Mislabelled(context.Context, draft.Effect) ([]inspection.Problem, error) {
+	return p.mislabelled, nil
 }
 
 func (p *plant) Exclusions(context.Context, string, ...string) ([]testset.Exclusion, error) {
@@ -165,7 +171,14 @@ func (p *plant) check(
 	a draft.ReleaseRequest,
 ) (draft.GateResult, error) {
 	d := draft.Draft{ID: "d", Author: "ann", Authenticated: true}
-	return New(p, p, nil, nil, nil).Check(access.WithCaller(t.Context(), who), d, []draft.Effect{effectWith(rule)}, a)
+	return New(
+		p,
+		p,
+		nil,
+		nil,
+		nil,
+		p,
+	).Check(access.WithCaller(t.Context(), who), d, []draft.Effect{effectWith(rule)}, a)
 }
 
 var (
@@ -340,6 +353,7 @@ func TestDryRunAnswersAsTheGateDoes(t *testing.T) {
 			nil,
 			nil,
 			nil,
+			p,
 		).DryRun(access.WithCaller(t.Context(), ann), d, []draft.Effect{effectWith(c.rule)})
 		if err != nil || len(p.replays) != replays || len(p.kept) > 0 {
 			t.Errorf("%s: got %v, %d new replays and %d kept; want none",
@@ -382,6 +396,24 @@ func TestSlowDraftNeedsAnAdminUnlessTheNodeIsBusy(t *testing.T) {
 			if err != nil || len(result.Objections) != c.objections {
 				t.Errorf("%+v: an admin's override: got %+v, %v", c, result, err)
 			}
+		}
+	}
+}
+
+func TestOnlyAnAdminReleasesAModelWithMislabelledImages(t *testing.T) {
+	p := &plant{sets: map[string]outcome{"cups": {}}}
+	p.mislabelled = []inspection.Problem{inspection.Problemf("GATE_LABELS_CHANGED", "has learned a scrapped part")}
+	g := New(p, p, nil, nil, nil, p)
+	effects := []draft.Effect{effectWith(nil)}
+	if applies, err := g.Applies(t.Context(), effects); !applies {
+		t.Errorf("the gate does not apply to a recipe without confirmed defects: %v", err)
+	}
+	for role, want := range map[access.Role]error{access.Engineer: inspection.ErrForbidden, access.Admin: nil} {
+		ctx := access.WithCaller(t.Context(), access.Principal{Name: "bob", Role: role})
+		_, refusal := g.Check(ctx, draft.Draft{ID: "d"}, effects, draft.ReleaseRequest{})
+		_, err := g.Check(ctx, draft.Draft{ID: "d"}, effects, draft.ReleaseRequest{Override: true})
+		if !errors.Is(refusal, inspection.ErrRefused) || !errors.Is(err, want) {
+			t.Errorf("%v: got %v, and %v with an override", role, refusal, err)
 		}
 	}
 }

@@ -15,7 +15,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
-	"github.com/assay-vision/assay/internal/store"
 )
 
 const (
@@ -24,8 +23,6 @@ const (
 	retryAfter          = time.Minute // the delay before a failed background copy is retried
 	// keepUntilAdded is how long a newly stored image is kept while no test item refers to it yet.
 	keepUntilAdded = time.Hour
-	// keepGiven is how long an image passed to Service.Keep stays in the database.
-	keepGiven = store.TemporaryImageAge
 )
 
 // Images opens a result's image, whichever node stores the image.
@@ -91,8 +88,8 @@ func ImageOf(info inspection.ImageInfo, data []byte) inspection.Image {
 	return im
 }
 
-// Image reads an image from the test image store, which all nodes share. info comes from a TestItem or from Keep. It
-// returns ErrNotFound if there is no such image.
+// Image reads an image from the test image store, which all nodes share. info comes from a TestItem or from
+// KeepForGood. It returns ErrNotFound if there is no such image.
 func (s *Service) Image(ctx context.Context, info inspection.ImageInfo) (inspection.Image, error) {
 	data, err := s.store.TestImage(ctx, info.SHA256)
 	if err != nil {
@@ -101,15 +98,10 @@ func (s *Service) Image(ctx context.Context, info inspection.ImageInfo) (inspect
 	return ImageOf(info, data), nil
 }
 
-// Keep stores an image for one day, so that any node can read it with Image. The image is not added to a test set.
-func (s *Service) Keep(ctx context.Context, im inspection.Image) (inspection.ImageInfo, error) {
-	return s.put(ctx, im, keepGiven)
-}
-
 // CheckRoom returns scratch.ErrNoRoom unless images of size bytes in total can be stored.
 func (s *Service) CheckRoom(size int64) error { return s.store.CheckRoom(size) }
 
-// KeepForGood is like Keep, but stores the image permanently.
+// KeepForGood stores an image permanently, so that any node can read it with Image. It is not added to a test set.
 func (s *Service) KeepForGood(ctx context.Context, im inspection.Image) (inspection.ImageInfo, error) {
 	return s.put(ctx, im, math.MaxInt64)
 }

@@ -74,19 +74,18 @@ func (s handlers) summarize(
 	}
 	summary := out.summary()
 	summary.ToCollect = proto.FromInt(toCollect)
-	notes, err := s.deps.rejectNotes(ctx, out.version)
-	summary.Notes = proto.MapSlice(notes, proto.FromProblem)
-	return out, summary, err
+	summary.Notes = proto.MapSlice(s.deps.rejectNotes(ctx, out.version), proto.FromProblem)
+	return out, summary, nil
 }
 
 // rejectNotes says what releasing v would do to the verdict FAIL.
-func (d Deps) rejectNotes(ctx context.Context, v draft.Version) ([]inspection.Problem, error) {
+func (d Deps) rejectNotes(ctx context.Context, v draft.Version) []inspection.Problem {
 	if len(v.Draft.Models) == 0 {
-		return nil, nil
+		return nil
 	}
 	// A new product has no active version, and thus no threshold to lose.
 	active, _ := d.Catalog.Version(ctx, v.Recipe.Name, "")
-	return d.Learner.RejectNotes(ctx, draft.Effect{Draft: v.ResolvedRecipe, Active: active.ResolvedRecipe})
+	return d.Learner.RejectNotes(draft.Effect{Draft: v.ResolvedRecipe, Active: active.ResolvedRecipe})
 }
 
 func (s handlers) TestCollection(

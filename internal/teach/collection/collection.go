@@ -129,7 +129,7 @@ func (d Deps) evaluate(ctx context.Context, r request, scores scoreSource) (out 
 	if out.taught, err = d.taughtModels(v); err != nil {
 		return out, err
 	}
-	items, err := d.Learner.Collection(ctx, v.Recipe)
+	_, items, err := d.Sets.Items(ctx, v.Recipe.Name)
 	if err != nil {
 		return out, err
 	}

@@ -33,10 +33,15 @@ func (r result) summary() *assayv1.CollectionSummary {
 		}
 	}
 	outcomes := map[assayv1.TestOutcome]int32{}
+	decisions := map[inspection.Truth]int32{}
 	good := map[string]bool{}
 	bad := map[string]bool{}
 	for _, im := range r.images {
 		outcomes[im.outcome()]++
+		if it := im.item; it.Use == "" && im.source == thresholds.SourceRecorded &&
+			it.Frame.Recipe == s.GetRecipe().GetName() {
+			decisions[it.Kind.Truth()]++
+		}
 		switch label := im.item.Kind.Truth(); {
 		case label == inspection.TruthUndecided:
 			s.Unlabelled++
@@ -46,6 +51,8 @@ func (r result) summary() *assayv1.CollectionSummary {
 			bad[im.item.Part] = true
 		}
 	}
+	s.GoodDecisions = decisions[inspection.TruthGood]
+	s.BadDecisions = decisions[inspection.TruthDefective]
 	s.Pending = outcomes[assayv1.TestOutcome_TEST_OUTCOME_PENDING]
 	s.NotJudged = outcomes[assayv1.TestOutcome_TEST_OUTCOME_NOT_JUDGED]
 	s.GoodTeachingParts = proto.FromInt(len(good))

@@ -41,6 +41,7 @@ func (s handlers) teach(ctx context.Context, r *teachRequest, files api.FormFile
 		CycleTime:    r.GetCycleTime().AsDuration(),
 		IgnoreColour: r.IgnoreColour,
 		Only:         r.GetItems(),
+		Decisions:    r.GetDecisions(),
 		DryRun:       r.GetDryRun(),
 		Job:          r.GetJob(),
 		By:           api.AuthorName(ctx, r.GetBy()),
@@ -66,7 +67,9 @@ func (s handlers) teach(ctx context.Context, r *teachRequest, files api.FormFile
 	})
 }
 
-func wantsDraft(r *teachRequest) bool { return !r.GetDryRun() && !r.GetNoDraft() }
+func wantsDraft(r *teachRequest, made learn.TaughtProduct) bool {
+	return !r.GetDryRun() && !r.GetNoDraft() && (len(made.Outliers) == 0 || r.GetAcceptOutliers())
+}
 
 func (d Deps) teachNewProduct(ctx context.Context, r *teachRequest, req learn.NewProduct) (*teachResponse, error) {
 	req.Name = r.GetRecipe()
@@ -76,7 +79,7 @@ func (d Deps) teachNewProduct(ctx context.Context, r *teachRequest, req learn.Ne
 		return nil, err
 	}
 	made, err := d.Learner.Teach(ctx, nil, req)
-	if err != nil || !wantsDraft(r) {
+	if err != nil || !wantsDraft(r, made) {
 		return learn.FromTaughtProduct(made), err
 	}
 	if made.Hidden > 0 && !r.GetNewProduct().GetAcceptHidden() {
@@ -131,7 +134,7 @@ func (d Deps) teachEdited(
 		return nil, err
 	}
 	made, err := d.teachTool(ctx, r, req, edited)
-	if err != nil || !wantsDraft(r) {
+	if err != nil || !wantsDraft(r, made) {
 		return learn.FromTaughtProduct(made), err
 	}
 	edited.By = req.By
@@ -150,13 +153,13 @@ func (d Deps) teachVersion(ctx context.Context, r *teachRequest, req learn.NewPr
 	}
 	edited := v
 	var notes []string
-	if edited.Source.Body, notes, err = d.offerPainting(ctx, v, tool, r.WholeCrop); err != nil {
+	if edited.Source.Body, notes, err = d.withWholeCrop(v, tool, r.WholeCrop); err != nil {
 		return nil, err
 	}
 	made, err := d.teachTool(ctx, r, req, asEdited(edited))
 	made.Notes = slices.Concat(made.Notes, notes)
 	resp := learn.FromTaughtProduct(made)
-	if err != nil || !wantsDraft(r) {
+	if err != nil || !wantsDraft(r, made) {
 		return resp, err
 	}
 	saved, err := d.Catalog.Amend(ctx, v, draft.Amendment{
@@ -198,8 +201,9 @@ func (d Deps) teachTool(
 	req.Name = resolved.Recipe.Tool(tool).Model.Name
 	// The version that is replaced may be that of a draft, and not the active one.
 	ref := resolved.Recipe.ModelOf(tool, resolved.Model)
-	if m, err := d.Models.Get(req.Name, ref.Version); err == nil && req.IgnoreColour == nil {
-		req.IgnoreColour = new(m.Manifest.Training.Colour == models.ColourIgnored)
+	if m, err := d.Models.Get(req.Name, ref.Version); err == nil {
+		req.Base = m
+		req.IgnoreColour = cmp.Or(req.IgnoreColour, new(m.Manifest.Training.Colour == models.ColourIgnored))
 	}
 	if made, err = d.Learner.Teach(ctx, resolved.Recipe, req); err != nil {
 		return made, err

@@ -47,6 +47,8 @@ func FromTaughtProduct(p TaughtProduct) *assayv1.TeachCollectionResponse {
 		RejectNotes: proto.MapSlice(p.RejectNotes, proto.FromProblem),
 		Classes:     p.Classes,
 		HiddenShare: p.Hidden,
+		Comparison:  p.Comparison,
+		Outliers:    p.Outliers,
 	}
 	if p.Model.Name != "" {
 		m.Model = proto.FromModelRef(p.Model)

@@ -9,13 +9,6 @@ import (
 )
 
 func TestStringSetsMatchTheirEnums(t *testing.T) {
-	outcome := func(o Outcome) assayv1.LearningOutcome {
-		return fromLearningReport(Report{Outcome: o}).GetOutcome()
-	}
-	prototest.CheckEnum(t, outcome, OutcomeBetter, OutcomeCorrected, OutcomeNotBetter,
-		OutcomeLosesDefects, OutcomeTooFew, OutcomeTradeOff,
-		OutcomeExtended, OutcomeRecalibrated, OutcomeAwaitsReview)
-
 	warning := func(w worker.ImageWarning) assayv1.ImageWarning {
 		images := []worker.ScreenedImage{{Warnings: []worker.ImageWarning{w}}}
 		return FromTaughtProduct(TaughtProduct{Images: images}).GetImages()[0].GetWarnings()[0]

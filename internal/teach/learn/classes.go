@@ -155,12 +155,11 @@ func (s *Service) trainClassifier(
 	if err != nil {
 		return out, trained, err
 	}
-	frames, images := s.samples(req.items)
-	addSamples(&task, frames)
+	images := s.addExamples(&task, req)
 	classifyExamples(&task, req.items)
 	leftOut := omissions{}
 	task.New = limitExamples(task.New, min(maxClassExamples, models.MaxTrainingImages/len(task.Classes)), leftOut)
-	if trained, err = s.trainFirst(ctx, task, images); err != nil {
+	if trained, err = s.trainFirst(ctx, task, images, nil); err != nil {
 		return out, trained, err
 	}
 	for _, key := range slices.Sorted(maps.Keys(trained.Sorted.Skipped)) {

@@ -8,112 +8,183 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/quality/testset"
-	"github.com/assay-vision/assay/internal/teach"
-	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/models"
 )
 
-// The most images that one teaching takes from a collection.
+// group is a kind of image that has its own share of a teaching. The groups are filled in this order, so that false
+// calls never displace the ordinary good images.
+type group int
+
 const (
-	maxCollectionGood = 300
-	maxCollectionBad  = 100
+	chosenBad group = iota
+	chosenGood
+	decidedBad
+	// addedGood has the false calls and the spot checks. They are a biased sample, so they never raise the threshold.
+	addedGood
 )
 
-// Collection returns the items of a recipe's own test set. Assay 0.2.0 stored no use with the images from which a model
-// was taught, so such images get inspection.UseTeaching here.
-func (s *Service) Collection(ctx context.Context, r *inspection.Recipe) ([]inspection.TestItem, error) {
-	_, items, err := s.deps.TestSets.Items(ctx, r.Name)
-	first := map[string]bool{}
-	for _, selector := range r.Models() {
-		m, err := s.deps.Models.Get(selector.Name, selector.Version)
-		if err != nil {
-			continue // The model is not taught yet.
-		}
-		for _, im := range m.Manifest.Training.Images {
-			for _, key := range TrainingKeys(im) {
-				first[key] = first[key] || len(im.Operators) == 0 && !im.Added
+// groupLimits says how many images of each group one teaching takes, and up to which total of crops.
+var groupLimits = [...]struct {
+	name          string
+	images, crops int
+}{
+	chosenBad:  {"bad images", 100, models.MaxTrainingImages / 2},
+	chosenGood: {"ordinary good images", 300, models.MaxTrainingImages},
+	decidedBad: {"defects that operators have confirmed", 100, models.MaxTrainingImages},
+	addedGood:  {"false calls and spot checks", 200, models.MaxTrainingImages},
+}
+
+// choice contains what withCollection has found out about the images of a collection.
+type choice struct {
+	labels    *labels
+	decisions map[string]decision // decisions has an entry for each chosen image that is a decision, by the item's ID.
+	// learned has the keys of the images and parts that the versions to be replaced have learned, and byEngineer has
+	// those that came from no decision.
+	learned, byEngineer map[string]bool
+}
+
+func (c choice) groupOf(it inspection.TestItem) group {
+	_, isDecision := c.decisions[it.ID]
+	switch isBad := it.Kind.Truth() == inspection.TruthDefective; {
+	case isBad && isDecision:
+		return decidedBad
+	case isBad:
+		return chosenBad
+	case isDecision || it.Kind == inspection.TestFalseCall:
+		return addedGood
+	}
+	return chosenGood
+}
+
+// regions returns the regions of an image that the named model of recipe r learns.
+func (c choice) regions(it inspection.TestItem, r *inspection.Recipe, model string) []string {
+	if d, isDecision := c.decisions[it.ID]; isDecision {
+		return d.regions
+	}
+	return regionsOf(r, model, it.Frame.View)
+}
+
+// withCollection chooses the images of a request from `given`, which belong to the collection of recipe r. It takes the
+// images for teaching, those that a version in `earlier` has learned, and the decisions if the request asks for them.
+// The notes name what is left out.
+func (s *Service) withCollection(
+	ctx context.Context,
+	r *inspection.Recipe,
+	req *NewProduct,
+	given []inspection.TestItem,
+	earlier []*models.Model,
+) (notes []string, err error) {
+	c := choice{decisions: map[string]decision{}, learned: map[string]bool{}, byEngineer: map[string]bool{}}
+	for _, m := range earlier {
+		for _, im := range m.TrainingImages() {
+			addKeys(c.learned, TrainingKeys(im))
+			if len(im.Operators) == 0 {
+				addKeys(c.byEngineer, TrainingKeys(im))
 			}
 		}
 	}
-	for i, it := range items {
-		// The ID of an uploaded file begins with the file's part key.
-		isFirst := first[it.ID] ||
-			it.Result == "" && hasAny(first, models.ImageKeys(inspection.ImageInfo{SHA256: it.ID}))
-		if it.Use == "" && it.Pinned && isFirst {
-			items[i].Use = inspection.UseTeaching
+	isClassifier := classesOf(r, req.Name) != nil
+	wanted := slices.DeleteFunc(slices.Clone(given), func(it inspection.TestItem) bool {
+		// A recipe is tested on the decisions that it inherits from its predecessor, but is not taught from them.
+		isDecided := it.FromProduction() && it.Kind != inspection.TestUndecided && it.Frame.Recipe == r.Name
+		return it.Use != inspection.UseTeaching && !hasAny(c.learned, imageKeys(it)) && !(req.Decisions && isDecided)
+	})
+	var origins []models.TrainingImage
+	for _, it := range wanted {
+		origins = append(origins, originOf(it))
+	}
+	if c.labels, err = s.readLabels(ctx, []string{r.Name}, origins); err != nil {
+		return nil, err
+	}
+	// An operator may have judged a part bad after an engineer had confirmed its image.
+	judgedBad, err := s.deps.TestSets.ShowBadParts(ctx, wanted)
+	if err != nil {
+		return nil, err
+	}
+	leftOut := omissions{}
+	wanted = slices.DeleteFunc(wanted, func(it inspection.TestItem) bool {
+		why := c.exclusion(it, judgedBad[it.ID], isClassifier)
+		if why == "" && !isClassifier {
+			why = c.admit(it, r, req.Name)
 		}
-	}
-	return items, err
-}
-
-// TrainingKeys returns the keys that a training image shares with testset.PartKeys of the same part.
-func TrainingKeys(im models.TrainingImage) []string {
-	if im.Result == "" {
-		return im.Part
-	}
-	return append(slices.Clip(im.Part), string(im.Result))
-}
-
-func hasAny(set map[string]bool, keys []string) bool {
-	return slices.ContainsFunc(keys, func(key string) bool { return set[key] })
-}
-
-// markReserved marks the frames whose parts an engineer has reserved for testing one of the recipes. It returns the
-// keys of all reserved parts.
-func (s *Service) markReserved(ctx context.Context, frames []frame, recipes ...string) (map[string]bool, error) {
-	reserved := map[string]bool{}
-	for _, name := range recipes {
-		_, items, err := s.deps.TestSets.Items(ctx, name)
-		if err != nil {
-			return nil, err
+		if why != "" {
+			leftOut.add(why, cmp.Or(it.File, it.Serial, it.ID))
 		}
-		for _, it := range items {
-			if it.Use != inspection.UseTesting {
-				continue
-			}
-			for _, key := range testset.PartKeys(it) {
-				reserved[key] = true
-			}
-		}
+		return why != ""
+	})
+	req.choice = c
+	if isClassifier {
+		req.items, notes = chooseClassified(wanted, r, judgedBad)
+	} else {
+		req.items, notes = c.chooseTeaching(wanted, r, req.Name)
 	}
-	for i, f := range frames {
-		frames[i].reserved = reserved[string(f.ID)] || hasAny(reserved, f.part)
-	}
-	return reserved, nil
+	return slices.Concat(leftOut.notes(), notes, lackingImages(earlier, given)), nil
 }
 
-// chooseTeaching selects the images from which the named model of recipe r is taught again. If there are too many, it
-// takes the newest, and gives the bad images at most half of the crops. The notes say what was left out.
-func chooseTeaching(
+// exclusion returns the reason why an image must not be learned, or "".
+func (c choice) exclusion(it inspection.TestItem, judgedBad, isClassifier bool) string {
+	keys := TrainingKeys(originOf(it))
+	switch {
+	case it.Use == inspection.UseTesting || hasAny(c.labels.reserved, keys):
+		return "the image is reserved for testing"
+	case isClassifier: // chooseClassified compares the labels with the classes.
+	case it.Kind == inspection.TestUndecided:
+		return "the image has no label"
+	case it.Kind.Truth() == inspection.TruthDefective:
+	case judgedBad:
+		return "an operator has judged the part bad"
+	case c.labels.mayBeBad(keys, ""):
+		return "another image of the part is labelled bad"
+	}
+	return ""
+}
+
+// admit adds an image to c.decisions unless an engineer has chosen it. It returns the reason why the image cannot be
+// taught as a decision, or "".
+func (c choice) admit(it inspection.TestItem, r *inspection.Recipe, model string) string {
+	if it.Use == inspection.UseTeaching || hasAny(c.byEngineer, imageKeys(it)) {
+		return ""
+	}
+	d, stands := c.labels.decisionOn(it, r, model)
+	if !stands {
+		return "no operator's decision stands behind the label, and the image is not chosen for teaching"
+	}
+	if len(d.regions) == 0 && len(regionsOf(r, model, it.Frame.View)) > 0 {
+		return "the decision does not concern a region of this model"
+	}
+	c.decisions[it.ID] = d
+	return ""
+}
+
+// chooseTeaching selects the images from which the named model of recipe r is taught. If a group has too many, it takes
+// false calls before spot checks, and otherwise the newest. The notes say what was left out.
+func (c choice) chooseTeaching(
 	items []inspection.TestItem,
 	r *inspection.Recipe,
 	model string,
 ) (chosen []inspection.TestItem, notes []string) {
-	items = slices.Clone(items)
-	// Bad images come first, so that an image with both labels is never taught as good.
-	slices.SortStableFunc(items, func(a, b inspection.TestItem) int {
-		return cmp.Or(cmp.Compare(a.Kind.Truth(), b.Kind.Truth()), b.At.Compare(a.At))
+	items = slices.SortedStableFunc(slices.Values(items), func(a, b inspection.TestItem) int {
+		byKind := 0
+		if c.groupOf(a) == addedGood {
+			byKind = cmp.Compare(a.Kind, b.Kind) // "false_call" sorts before "good".
+		}
+		return cmp.Or(cmp.Compare(c.groupOf(a), c.groupOf(b)), byKind, b.At.Compare(a.At))
 	})
-	room := map[inspection.Truth]int{
-		inspection.TruthGood:      maxCollectionGood,
-		inspection.TruthDefective: maxCollectionBad,
-	}
-	maxCrops := map[inspection.Truth]int{
-		inspection.TruthGood:      models.MaxTrainingImages,
-		inspection.TruthDefective: models.MaxTrainingImages / 2,
-	}
+	taken := map[group]int{}
 	crops := 0
 	seen := map[string]bool{}
 	leftOut := omissions{}
 	for _, it := range items {
-		label := it.Kind.Truth()
-		regions := len(regionsOf(r, model, it.Frame.View))
-		if it.Use != inspection.UseTeaching || label == inspection.TruthUndecided || regions == 0 {
+		g := c.groupOf(it)
+		regions := len(c.regions(it, r, model))
+		if regions == 0 {
 			continue
 		}
+		// A reduced image cannot choose the model's input, but it can be learned if that input stays the same.
+		_, isDecision := c.decisions[it.ID]
 		var why string
-		switch {
-		case it.Image.State != inspection.ImageKept || it.Image.Format == inspection.FormatReduced:
+		switch limit := groupLimits[g]; {
+		case it.Image.State != inspection.ImageKept || it.Image.Format == inspection.FormatReduced && !isDecision:
 			why = "the whole image is not kept"
 		case inspection.IsCodeFault(it.Class):
 			why = "only the code is faulty"
@@ -121,12 +192,12 @@ func chooseTeaching(
 			why = "a region has a failing class, and no defect is marked"
 		case seen[it.Image.SHA256]:
 			why = "the collection has the same image twice"
-		case room[label] == 0 || crops+regions > maxCrops[label]:
-			why = fmt.Sprintf("a model takes at most %d good images, %d bad images and %d crops",
-				maxCollectionGood, maxCollectionBad, models.MaxTrainingImages)
+		case taken[g] == limit.images || crops+regions > limit.crops:
+			why = fmt.Sprintf("a model takes at most %d %s, and %d crops in all",
+				limit.images, limit.name, models.MaxTrainingImages)
 		default:
 			chosen = append(chosen, it)
-			room[label]--
+			taken[g]++
 			crops += regions
 		}
 		seen[it.Image.SHA256] = true
@@ -135,6 +206,42 @@ func chooseTeaching(
 		}
 	}
 	return chosen, leftOut.notes()
+}
+
+// checkEnough refuses a request whose chosen images cannot give a model.
+func (p NewProduct) checkEnough(r *inspection.Recipe) error {
+	ordinary := 0
+	for _, it := range p.items {
+		if p.choice.groupOf(it) == chosenGood {
+			ordinary++
+		}
+	}
+	switch isClassifier := classesOf(r, p.Name) != nil; {
+	case isClassifier && len(p.items) == 0:
+		return errNoExamples
+	// False calls do not count, because the threshold must not depend on them alone.
+	case !isClassifier && ordinary < minNewImages:
+		return refusal("the collection has %d whole images of ordinary good parts for teaching: "+
+			"add at least %d, and 20 or more if you can", ordinary, minNewImages)
+	}
+	return nil
+}
+
+// lackingImages returns a note for each version that has learned images which are not among `items`. A version keeps
+// only shrunken crops, so these images cannot join the collection.
+func lackingImages(versions []*models.Model, items []inspection.TestItem) (notes []string) {
+	present := map[string]bool{}
+	for _, it := range items {
+		addKeys(present, imageKeys(it))
+	}
+	for _, m := range versions {
+		isLacking := func(im models.TrainingImage) bool { return !hasAny(present, TrainingKeys(im)) }
+		if names := imageNames(m.TrainingImages(), isLacking); len(names) > 0 {
+			why := fmt.Sprintf("the collection lacks these images, which %s has learned", m.Ref.Label())
+			notes = append(notes, notTaught(why, names))
+		}
+	}
+	return notes
 }
 
 func notTaught(why string, names []string) string {
@@ -152,100 +259,4 @@ func (s *Service) mustStayUnbinned(ctx context.Context, r *inspection.Recipe, mo
 	return slices.ContainsFunc(items, func(it inspection.TestItem) bool {
 		return it.Image.Format == inspection.FormatReduced && it.Kind.Truth() == inspection.TruthDefective
 	}), err
-}
-
-// withCollection chooses the images of a request from `items`, which belong to the collection of recipe r.
-func (s *Service) withCollection(
-	ctx context.Context,
-	r *inspection.Recipe,
-	req *NewProduct,
-	items []inspection.TestItem,
-) (notes []string, _ error) {
-	items = slices.DeleteFunc(items, func(it inspection.TestItem) bool { return it.Use != inspection.UseTeaching })
-	// An operator may have judged a part bad after an engineer had confirmed its image.
-	judgedBad, err := s.deps.TestSets.ShowBadParts(ctx, items)
-	if err != nil {
-		return nil, err
-	}
-	if classesOf(r, req.Name) != nil {
-		if req.items, notes = chooseClassified(items, r, judgedBad); len(req.items) == 0 {
-			return nil, errNoExamples
-		}
-		return notes, nil
-	}
-	var allowed []inspection.TestItem
-	var overruled []string
-	for _, it := range items {
-		if judgedBad[it.ID] && it.Kind.Truth() == inspection.TruthGood {
-			overruled = append(overruled, cmp.Or(it.File, it.Serial, it.ID))
-		} else {
-			allowed = append(allowed, it)
-		}
-	}
-	req.items, notes = chooseTeaching(allowed, r, req.Name)
-	if len(overruled) > 0 {
-		notes = append(notes, notTaught("an operator has judged the part bad", overruled))
-	}
-	// False calls do not count, because the threshold must not depend on them alone.
-	ordinary := testset.NewSet(r.Name, req.items).Counts[inspection.TestGood]
-	if ordinary < minNewImages {
-		return nil, refusal("the collection has %d whole images of ordinary good parts for teaching: "+
-			"add at least %d, and 20 or more if you can", ordinary, minNewImages)
-	}
-	return notes, nil
-}
-
-// itemSample converts an image of a collection to a frame with the given ID.
-func itemSample(it inspection.TestItem, id string) frame {
-	it.Frame.Serial = it.Serial
-	if it.Class == inspection.ClassWrong { // This says why the image is bad, but it names no defect of the surface.
-		it.Class = ""
-	}
-	f := frame{
-		Frame:     worker.Frame{ID: inspection.ResultID(id), View: it.Frame.View, Reference: it.Frame.Reference},
-		part:      models.PartKeys(it.Frame, it.Image),
-		boxes:     it.Boxes,
-		falseCall: it.Kind == inspection.TestFalseCall,
-	}
-	if it.Result == "" {
-		f.file = id
-	}
-	if it.Kind.Truth() == inspection.TruthDefective {
-		f.label = defective
-		f.called = it.FromProduction()
-		f.class = namedClass([]inspection.Disposition{{Kind: inspection.JudgedBad, Class: it.Class}})
-	}
-	return f
-}
-
-// addThresholds sets out.Changes and out.RejectNotes for recipe r. The thresholds of an earlier version do not fit the
-// newly taught out.Model, because each version has its own scale.
-func (s *Service) addThresholds(ctx context.Context, r *inspection.Recipe, out *TaughtProduct) error {
-	m, err := s.deps.Models.Get(out.Model.Name, out.Model.Version)
-	if err != nil || m.Manifest.Sorts() {
-		return err
-	}
-	p := product{model: m, recipes: map[string]*inspection.Recipe{r.Name: r}}
-	aboveGood := rejectAt(validationOf(m))
-	out.Changes = p.ruleChanges(aboveGood, len(m.Manifest.Labels) > 1)
-	out.RejectNotes, err = s.describeRejects(ctx, m, p.newRules(aboveGood, false))
-	return err
-}
-
-// validationOf returns the held-out scores from a version's manifest, with the images' files as their names.
-func validationOf(m *models.Model) (v teach.Validation) {
-	for _, im := range m.Manifest.Training.Images {
-		if im.HeldOutScore == 0 {
-			continue
-		}
-		v.Scores = append(
-			v.Scores,
-			teach.HeldOutScore{Name: im.File, Defective: im.Defective(), Score: im.HeldOutScore},
-		)
-		if im.Defective() {
-			v.Defective++
-		}
-	}
-	v.Labelled = v.Parts().BadParts >= teach.MinDefects
-	return v
 }

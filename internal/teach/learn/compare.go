@@ -1,181 +1,256 @@
 package learn
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"slices"
 
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// comparison contains the data needed to compare a newly trained model version (the candidate) with the active version.
-// The data is gathered before training.
+// comparison contains the data needed to choose a candidate's threshold, and to compare the candidate with the active
+// version. The data is gathered before training.
 type comparison struct {
-	plan *plan
-	line lineSample
-	// known lists the known defects on which the new model version is tested. They come from frames confirmed as
-	// defective, and from earlier training images of bad parts.
-	known []frame
-	// active says, for each frame in `known` and plan.heldOut, whether the active model version flags it as defective.
-	active   calls
-	classes  []string // the active version's defect classes
-	regraded bool
-	// activeFiles contains the files of the active version, by path.
-	activeFiles map[string][]byte
-	// lifted is the lowest review threshold among the model's recipes, if all have been raised above the default.
-	// Otherwise it is 0.
-	lifted float64
-	// tiled is true if a recipe cuts frames into tiles. The training process then cannot score whole frames.
-	tiled bool
+	task  worker.TrainTask
+	items []inspection.TestItem // items are the training images, by worker.Example.Image.
+	// learned has the keys of the parts that the active version has learned.
+	learned map[string]bool
+	// calls has the regions that the active version flags in an image, by the item's ID. An image that the active
+	// version could not judge has no entry.
+	calls map[string][]string
+	found []foundDefect
+	line  []linePart
+	// statedShare is the recipe's review_share, or 0. A recipe's models divide it by their runs, so that a model which
+	// inspects 2 of 8 regions has an ownRuns of 0.25.
+	statedShare, ownRuns float64
 }
 
-func callAt(score, threshold float64) call {
-	return call{judged: true, called: score >= threshold, score: score}
+// foundDefect is a bad image of the collection that the active version finds.
+type foundDefect struct {
+	id   string   // the item's ID
+	keys []string // keys name the regions in which the defect is found, as in worker.Draft.Scores.
 }
 
-// callsAt applies a threshold to each score. Scores that reach the threshold are flagged as defects (called).
-func callsAt(scores map[string]float64, threshold float64) calls {
-	all := calls{}
-	for key, score := range scores {
-		all[key] = callAt(score, threshold)
+// isNew reports whether the active version has never seen an example's part. Only such parts compare the versions
+// fairly, because the candidate is scored by cross-validation.
+func (c *comparison) isNew(e worker.Example) bool { return !hasAny(c.learned, TrainingKeys(e.Origin)) }
+
+// trainAndCompare trains the version that would replace p's active version, and chooses its threshold with the help of
+// the line's parts and the confirmed defects.
+func (s *Service) trainAndCompare(
+	ctx context.Context,
+	p product,
+	task worker.TrainTask,
+	images worker.Source,
+	req NewProduct,
+) (out TaughtProduct, trained worker.Trained, err error) {
+	r := task.For
+	c := &comparison{task: task, items: req.items, learned: map[string]bool{}, statedShare: r.ReviewShare}
+	for _, im := range p.model.TrainingImages() {
+		addKeys(c.learned, TrainingKeys(im))
 	}
-	return all
-}
-
-// outOfFold returns the cross-validation scores, keyed by image name.
-func outOfFold(v teach.Validation) map[string]float64 {
-	scores := map[string]float64{}
-	for _, s := range v.Scores {
-		scores[s.Name] = s.Score
+	views := r.Views
+	if len(views) == 0 {
+		views = []string{""}
 	}
-	return scores
-}
-
-// tally compares the active and the new model version. It counts the frames that both judged, and how many of those
-// each version flagged.
-type tally struct {
-	frames, byActive, byCandidate int
-	// lost lists the frames that the active version flags but the new version passes.
-	lost []ImageLabel
-}
-
-func (c *comparison) tally(frames []frame, l label, candidate calls) (t tally) {
-	for _, f := range frames {
-		a := c.active[f.Key()]
-		b := candidate[f.Key()]
-		if f.label != l || !a.judged || !b.judged {
-			continue
-		}
-		t.frames++
-		if a.called {
-			t.byActive++
-		}
-		if b.called {
-			t.byCandidate++
-		} else if a.called {
-			t.lost = append(t.lost, f.imageLabel(b.score))
-		}
+	for _, view := range views {
+		c.ownRuns += float64(len(regionsOf(r, task.Model, view))) / float64(teach.RunsPerPart(r))
 	}
-	return t
+	bad := slices.DeleteFunc(slices.Clone(req.choice.labels.items), func(it inspection.TestItem) bool {
+		return it.Kind.Truth() != inspection.TruthDefective
+	})
+	// Teaching again may be the remedy for an active version that cannot run. The gate objects to the missing test.
+	if err := s.replayActive(ctx, c, bad, req.By); errors.Is(err, inspection.ErrRefused) {
+		out.Notes = append(out.Notes, "The active version could not be tested for the comparison: "+err.Error())
+	} else if err != nil {
+		return out, trained, err
+	}
+	if c.line, err = s.sampleLine(ctx, p, r, req.choice.labels); err != nil {
+		return out, trained, err
+	}
+	images = s.addFramesToScore(c, bad, images)
+	if trained, err = s.trainFirst(ctx, c.task, images, c.threshold); err != nil {
+		return out, trained, err
+	}
+	out.Comparison = c.report(trained.Draft)
+	out.Comparison.ActiveVersion = p.model.Ref.Version
+	out.suspects = c.suspects(trained.Draft)
+	files, err := p.model.Contents()
+	if note := teach.SlowdownNote(files, trained.Files); note != "" {
+		out.Notes = append(out.Notes, note)
+	}
+	return out, trained, err
 }
 
-// at compares the new model version with the active one, supposing that the new one used the given threshold. The
-// report covers:
-//   - training frames, using their cross-validation scores, since the new version has seen them
-//   - known defects, using the new version's results in `candidate`
-//   - recent production parts
-func (c *comparison) at(d worker.Draft, threshold float64, candidate calls) (r Report) {
-	folds := callsAt(outOfFold(d.Validation), threshold)
-	goodParts := c.tally(c.plan.heldOut, good, folds)
-	badParts := c.tally(c.plan.heldOut, defective, folds)
-	known := c.tally(c.known, defective, candidate)
-	r.HeldOut = FrameCounts{Good: goodParts.frames, Defective: badParts.frames}
-	r.Confirmed = known.frames
-	r.Lost = known.lost
-	score := func(called func(tally) int) VersionScore {
-		return VersionScore{
-			FalseCalls: called(goodParts),
-			Missed:     badParts.frames - called(badParts),
-			Found:      called(known),
+// replayActive sets c.calls for the bad images and for the new good ones. It replays them instead of using their
+// recorded verdicts, because the model or the recipe may have changed since.
+func (s *Service) replayActive(ctx context.Context, c *comparison, bad []inspection.TestItem, by string) error {
+	requests, err := s.deps.Replays.Requests(ctx, "", c.task.For.Name)
+	if err != nil {
+		return err
+	}
+	req := requests[0]
+	req.Purpose = replay.ForLearning
+	req.By = by
+	req.Items = slices.Clone(bad)
+	for _, e := range c.task.New {
+		if !e.Origin.Defective() && c.isNew(e) {
+			req.Items = append(req.Items, c.items[e.Image])
 		}
 	}
-	r.Active = score(func(t tally) int { return t.byActive })
-	r.Candidate = score(func(t tally) int { return t.byCandidate })
-	c.describeLine(&r, d, threshold, candidate)
-	r.Outcome = c.outcome(&r, c.extends(d), len(badParts.lost) > 0)
-	return r
+	req.Items = slices.CompactFunc(req.Items, func(a, b inspection.TestItem) bool { return a.ID == b.ID })
+	if len(req.Items) == 0 {
+		return nil
+	}
+	done, err := s.deps.Replays.Run(ctx, req)
+	if err != nil {
+		return err
+	}
+	c.calls = map[string][]string{}
+	for im, err := range s.deps.Replays.Images(ctx, done.ID) {
+		if err != nil {
+			return err
+		}
+		// A misshapen part breaks a rule of the recipe, but the model has judged it as well.
+		if j := im.Baseline; j != nil && (j.Source == inspection.SourceModel || j.Misshapen()) {
+			c.addCalls(im)
+		}
+	}
+	return nil
 }
 
-// describeLine adds two rates to the report: the fraction of recent production parts flagged by the active model
-// version, and by the new version.
-func (c *comparison) describeLine(r *Report, d worker.Draft, threshold float64, candidate calls) {
+// addCalls notes the regions that the active version flags in an image. In a bad image, it ignores the calls that
+// operators have cleared, because those do not find the defect.
+func (c *comparison) addCalls(im replay.ReplayImage) {
+	defects := im.Baseline.Called()
+	if im.Truth == inspection.TruthDefective {
+		defects = im.Finds(im.Baseline)
+	}
+	c.calls[im.Item] = nil
+	for _, d := range defects {
+		if len(c.task.For.Tools) == 0 {
+			d.Region = ""
+		}
+		c.calls[im.Item] = append(c.calls[im.Item], d.Region)
+	}
+}
+
+// addFramesToScore sets c.found, and asks the training to score those defects and the line's parts. It returns a Source
+// that loads their images as well as the training images.
+func (s *Service) addFramesToScore(c *comparison, bad []inspection.TestItem, training worker.Source) worker.Source {
+	taught := map[string]inspection.ResultID{}
+	for _, e := range c.task.New {
+		taught[c.items[e.Image].ID] = e.ID
+	}
+	untaught := map[string]inspection.ImageInfo{}
+	for _, it := range bad {
+		f := worker.Frame{Recipe: c.task.For.Name, View: it.Frame.View, Reference: it.Frame.Reference}
+		f.ID = cmp.Or(taught[it.ID], inspection.ResultID("item "+it.ID))
+		untaught["item "+it.ID] = it.Image
+		defect := foundDefect{id: it.ID}
+		for _, f.Region = range regionsOf(c.task.For, c.task.Model, f.View) {
+			if slices.Contains(c.calls[it.ID], f.Region) {
+				defect.keys = append(defect.keys, f.Key())
+				c.task.ForChooser = append(c.task.ForChooser, f)
+			}
+		}
+		c.found = append(c.found, defect)
+	}
+	nodeOf := map[string]string{}
+	for _, f := range scoredFrames(c.line) {
+		if taught[string(f.ID)] == "" { // A taught frame gets its score from cross-validation.
+			nodeOf[string(f.ID)] = f.result.Image.Node
+			c.task.ForChooser = append(c.task.ForChooser, f.Frame)
+		}
+	}
+	unreachable := map[string]bool{}
+	return func(ctx context.Context, key string) (inspection.Image, error) {
+		if info, found := untaught[key]; found {
+			return s.deps.TestSets.Image(ctx, info)
+		}
+		node, isFromLine := nodeOf[key]
+		if !isFromLine {
+			return training(ctx, key)
+		}
+		// A node that is down must neither stop the teaching nor be waited for 300 times. Its parts count like those
+		// whose images were not kept.
+		if !unreachable[node] {
+			im, err := testset.ReadImage(ctx, s.deps.Images, inspection.ResultID(key))
+			if err == nil || errors.Is(err, inspection.ErrNotFound) {
+				return im, err
+			}
+			unreachable[node] = true
+		}
+		return inspection.Image{}, inspection.ErrNotFound
+	}
+}
+
+// report compares the candidate, whose scores are in d, with the active version.
+func (c *comparison) report(d worker.Draft) *assayv1.TeachingComparison {
+	r := &assayv1.TeachingComparison{Active: &assayv1.VersionScore{}, Candidate: &assayv1.VersionScore{}}
+	c.countHeldOut(r, outOfFold(d.Validation))
+	for _, defect := range c.found {
+		if score, scored := highestScore(d.Scores, defect.keys); scored && score < teach.ProposedScore {
+			r.Lost = append(r.Lost, defect.id)
+		}
+	}
 	s := c.score(d)
 	r.ReviewShare = s.reviewShare
 	if s.fromLine {
-		r.LineParts = len(s.line)
+		r.LineParts = int32(len(s.line))
 	}
-	r.Active.CallRate, _, r.Active.Parts = c.line.callRates()
-	r.Candidate.Parts = len(s.line)
-	r.Candidate.CallRate = min(float64(countFrom(s.line, threshold))/float64(max(len(s.line), 1))/s.coverage, 1)
-	for _, f := range s.passed {
-		if _, scored := d.Scores[f.Key()]; scored || candidate[f.Key()].judged {
-			r.Passed++
-		}
-		if c.active[f.Key()].called {
-			r.Active.PassedCalled++
-		}
-		if candidate[f.Key()].called {
-			r.Candidate.PassedCalled++
+	r.Candidate.Parts = int32(len(s.line))
+	r.Candidate.CallRate = min(shareFrom(s.line, teach.ProposedScore)/s.coverage, 1)
+	for _, part := range c.line {
+		if part.current {
+			r.Active.Parts++
+			r.Active.CallRate += float64(count(part.called))
 		}
 	}
-	// Training yields no whole-frame scores for a tiled model. Estimate its CallRate instead from how many previously
-	// passed frames it flags.
-	if c.tiled && r.Passed > 0 {
-		r.Candidate.Parts = r.Passed
-		r.Candidate.CallRate = float64(r.Candidate.PassedCalled) / float64(r.Passed)
+	r.Active.CallRate /= float64(max(r.GetActive().GetParts(), 1))
+	return r
+}
+
+// countHeldOut counts the mistakes of both versions on the training images that are new to the active version.
+func (c *comparison) countHeldOut(r *assayv1.TeachingComparison, folds map[string]float64) {
+	type flags struct{ judged, byActive, byCandidate bool }
+	byImage := make([]flags, len(c.items))
+	for _, e := range c.task.New {
+		calls, judged := c.calls[c.items[e.Image].ID]
+		if score, scored := folds[e.Key()]; scored && judged && c.isNew(e) {
+			f := &byImage[e.Image]
+			f.judged = true
+			f.byActive = f.byActive || slices.Contains(calls, e.Region)
+			f.byCandidate = f.byCandidate || score >= teach.ProposedScore
+		}
+	}
+	for i, f := range byImage {
+		switch {
+		case !f.judged:
+		case c.items[i].Kind.Truth() == inspection.TruthGood:
+			r.NewGood++
+			r.Active.FalseCalls += count(f.byActive)
+			r.Candidate.FalseCalls += count(f.byCandidate)
+		default:
+			r.NewBad++
+			r.Active.Missed += count(!f.byActive)
+			r.Candidate.Missed += count(!f.byCandidate)
+			if f.byActive && !f.byCandidate {
+				r.MissedHeldOut = append(r.MissedHeldOut, c.items[i].ID)
+			}
+		}
 	}
 }
 
-// gains reports how the candidate model version improves on the active version:
-//   - better: it misses fewer defects, or makes fewer errors in total.
-//   - recalibrated: it moves CallRate, the share of parts flagged, towards the target r.ReviewShare.
-//
-// A model could avoid all misses by flagging every part. So both results are false if the candidate's CallRate exceeds
-// both the target and the active version's CallRate.
-func (c *comparison) gains(r *Report) (better, recalibrated bool) {
-	a := r.Active
-	b := r.Candidate
-	if b.CallRate > max(r.ReviewShare+c.line.tolerance(b.Parts), a.CallRate) {
-		return false, false
+func count(b bool) int32 {
+	if b {
+		return 1
 	}
-	better = b.Missed < a.Missed || b.FalseCalls+b.Missed < a.FalseCalls+a.Missed
-	return better, r.LineParts > 0 && float64(c.line.drift())*(a.CallRate-b.CallRate) > 0
-}
-
-// extends reports whether the new model version adds something that a user asked for: a different model type, an
-// uploaded image or a new defect class.
-func (c *comparison) extends(d worker.Draft) bool {
-	return c.regraded ||
-		slices.ContainsFunc(d.Classes, func(class string) bool { return !slices.Contains(c.classes, class) }) ||
-		slices.ContainsFunc(c.plan.add, func(f frame) bool { return f.file != "" && d.Skipped[f.Key()] == "" })
-}
-
-// outcome decides whether the new model version should be proposed for activation, and why. The argument missesOthers
-// is true if, in cross-validation, the new version misses a defect that the active version finds.
-func (c *comparison) outcome(r *Report, extends, missesOthers bool) Outcome {
-	better, recalibrated := c.gains(r)
-	switch {
-	case len(r.Lost) > 0: // No gain makes up for missing a confirmed defect that the active version finds.
-		return OutcomeLosesDefects
-	case !better && !recalibrated && !extends && c.plan.retracted == 0:
-		return OutcomeNotBetter
-	case missesOthers:
-		return OutcomeTradeOff
-	case better:
-		return OutcomeBetter
-	case c.plan.retracted > 0:
-		return OutcomeCorrected
-	case recalibrated:
-		return OutcomeRecalibrated
-	}
-	return OutcomeExtended
+	return 0
 }

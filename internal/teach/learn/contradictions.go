@@ -57,12 +57,13 @@ func (s *Service) WatchContradictions(ctx context.Context) {
 func (s *Service) checkContradictions(ctx context.Context) error {
 	warnings := s.staleThresholds()
 	for _, v := range s.watchedVersions() {
-		training := trainingOf(v.model)
-		frames, err := s.decisions(ctx, v.product, training)
+		training := v.model.TrainingImages()
+		l, err := s.readLabels(ctx, v.recipeNames(), training)
 		if err != nil {
 			return err
 		}
-		if images := newPlan(training, frames).contradicted; len(images) > 0 {
+		isHarmful := func(im models.TrainingImage) bool { return !im.Defective() && l.contradicts(im) }
+		if images := imageNames(training, isHarmful); len(images) > 0 {
 			text := s.contradictionWarning(ctx, v, images)
 			warning := inspection.Problemf("FORMER_MODEL_CONTRADICTED", "%s", text)
 			if v.inUse {
@@ -110,28 +111,20 @@ func (s *Service) watchedVersions() (watched []watchedVersion) {
 		for _, version := range slices.Sorted(maps.Keys(inUse)) {
 			// A version that was removed or is broken has no training images to check.
 			m, err := s.deps.Models.Get(name, version)
-			if err == nil && len(m.TrainingImages()) > 0 && !m.Manifest.Sorts() {
-				watched = append(watched, watchedVersion{product{m, recipes, s.noRead()}, inUse[version]})
+			if err == nil && isTaughtSurface(m) {
+				watched = append(watched, watchedVersion{product{m, recipes}, inUse[version]})
 			}
 		}
 	}
 	return watched
 }
 
-func (s *Service) contradictionWarning(ctx context.Context, v watchedVersion, images []models.TrainingImage) string {
+func (s *Service) contradictionWarning(ctx context.Context, v watchedVersion, images []string) string {
 	ref := v.model.Ref
-	var sources []string
-	for _, im := range images {
-		if im.Result == "" {
-			sources = append(sources, im.File)
-		} else {
-			sources = append(sources, "result "+string(im.Result))
-		}
-	}
 	text := fmt.Sprintf("model %s@%s learned %s as good, and that was since withdrawn or contradicted. ",
-		ref.Name, ref.Version, abbreviatedList(sources))
+		ref.Name, ref.Version, abbreviatedList(images))
 	if v.inUse {
-		text += fmt.Sprintf("It may pass such defects: roll it back, or run 'assayd learn %s --activate'. ", ref.Name)
+		text += "It may pass such defects: restore an earlier release, or teach the product again and release it. "
 	} else {
 		text += "It has been replaced. "
 	}

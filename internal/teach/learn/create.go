@@ -34,16 +34,15 @@ func (s *Service) trainProduct(
 	if err != nil {
 		return out, trained, err
 	}
-	frames, images := s.samples(req.items)
-	addSamples(&task, frames)
-	ignore, err := req.blindBoxes(ctx, frames[0], images)
+	images := s.addExamples(&task, req)
+	ignore, err := req.blindBoxes(ctx, task.New[0].Frame, images)
 	if err != nil {
 		return out, trained, err
 	}
-	task.Base.Ignore = models.CornersOf(ignore)
+	task.Ignore = ignore
 	task.Align = req.Align
 	task.Outlined = len(req.Outline) > 0
-	if trained, err = s.trainFirst(ctx, task, images); err != nil {
+	if trained, err = s.trainFirst(ctx, task, images, nil); err != nil {
 		return out, trained, err
 	}
 	out.Images = trained.Screened

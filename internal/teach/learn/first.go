@@ -57,9 +57,16 @@ func (s *Service) firstTask(req NewProduct) (t worker.TrainTask, err error) {
 
 func (p NewProduct) choosesGrade() bool { return p.Grade == "" && p.Size == 0 && !p.DryRun }
 
-// trainFirst trains a new model, and makes the progress available to API clients.
-func (s *Service) trainFirst(ctx context.Context, t worker.TrainTask, images worker.Source) (worker.Trained, error) {
+// trainFirst trains a new model, and makes the progress available to API clients. If `choose` is nil,
+// the threshold comes from the training images alone.
+func (s *Service) trainFirst(
+	ctx context.Context,
+	t worker.TrainTask,
+	images worker.Source,
+	choose worker.Chooser,
+) (worker.Trained, error) {
+	t.AsksChooser = choose != nil
 	t.OnProgress = func(p worker.Progress) { s.teaching.setProgress(t.Model, p) }
 	defer s.teaching.setProgress("", worker.Progress{})
-	return s.deps.Worker.Train(ctx, t, images, nil)
+	return s.deps.Worker.Train(ctx, t, images, choose)
 }

@@ -3,190 +3,150 @@ package learn
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
 	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
 )
 
 const (
-	maxLineResults = 5000 // maximum number of results read per recipe
-	// maxScored is roughly the most images or cropped regions to score when a new model version is tested on parts that
-	// passed in production.
+	maxLineResults = 5000 // maxLineResults is the maximum number of results that are read.
+	// maxScored is roughly the most images or cropped regions of production parts that a candidate scores.
 	maxScored = 1500
 )
 
+// lineFrame is an image of a production part, or one region of that image.
+type lineFrame struct {
+	worker.Frame
+	result *inspection.Result
+	keys   []string // keys identify the physical part.
+	called bool     // called is true if the frame or region was flagged when it was inspected.
+	good   bool     // good is true if an operator has judged the frame or region good.
+	// scored is false if the image is not kept, or if the part is left out to stay within maxScored.
+	scored bool
+}
+
 // linePart is one run of a production part that has no confirmed defect.
 type linePart struct {
-	results []inspection.Result
-	frames  []frame // frames lists the part's images, or cropped regions, that the model inspects.
-	// runs is the number of model runs for this part: one for each image or region that a model inspects.
-	runs    int
-	called  bool    // the part was flagged when it was inspected
-	score   float64 // the highest recorded score
-	current bool    // the part was judged by the active version and recipe
-	// skipped is true if the part is left out when a new model version is tested, to stay within maxScored.
-	skipped bool
+	frames  []lineFrame
+	called  bool    // called is true if one of the frames was flagged.
+	score   float64 // score is the highest recorded score.
+	current bool    // current is true if the active version of the model and of the recipe has judged the part.
+	suspect bool    // suspect is true if somebody has found a defect in the part, or has scrapped it.
 }
 
-// lineSample is a sample of recent production parts, used to choose a threshold. Dispositions alone would be a biased
-// sample, because operators mostly see parts with high scores.
-type lineSample struct {
-	// parts lists the passed parts first, and then the flagged ones. Each group is in ascending order of score.
-	parts []linePart
-	// stated is the largest review_share in the product's recipes, or 0 if none sets it. That setting is the fraction
-	// of good parts that may get REVIEW.
-	stated float64
-	// runs is the number of model runs for one part, counting each image or region that any of the recipe's models
-	// inspects. If the product has several recipes, it is their maximum.
-	runs int
-}
+// runKey identifies one run of a part at a station, which may consist of several frames.
+type runKey struct{ line, station, serial, id string }
 
-// sampleLine returns a sample of recent production: up to teach.LineParts parts without a confirmed defect, whichever
-// model version judged them.
-func (s *Service) sampleLine(ctx context.Context, p product, pl *plan) (l lineSample, _ error) {
-	var carriers []string
-	if s.deps.Carriers != nil {
-		carriers = s.deps.Carriers()
-	}
-	for _, name := range p.recipeNames() {
-		l.stated = max(l.stated, p.recipes[name].ReviewShare)
-		l.runs = max(l.runs, teach.RunsPerPart(p.recipes[name]))
-		var results []inspection.Result
-		var parts []linePart
-		q := inspection.Query{Recipe: name, Products: true, Limit: 500}
-		for len(parts) <= teach.LineParts && len(results) < maxLineResults {
-			page, err := s.deps.Results.List(ctx, q)
-			if err != nil {
-				return l, err
-			}
-			results = append(results, page.Results...)
-			parts = p.lineParts(results, pl, carriers)
-			if q.Cursor = page.Next; q.Cursor == "" {
-				break
-			}
+// sampleLine returns up to teach.LineParts of the newest production parts without a confirmed defect, whichever model
+// version has judged them. The passed parts come first, and each group is in ascending order of score. Decisions alone
+// would be a biased sample, because operators mostly see parts with high scores.
+func (s *Service) sampleLine(ctx context.Context, p product, r *inspection.Recipe, l *labels) ([]linePart, error) {
+	var results []inspection.Result
+	var parts []linePart
+	q := inspection.Query{Recipe: r.Name, Products: true, Limit: 500}
+	for len(parts) <= teach.LineParts && len(results) < maxLineResults {
+		page, err := s.deps.Results.List(ctx, q)
+		if err != nil {
+			return nil, err
 		}
-		l.parts = append(l.parts, parts...)
+		results = append(results, page.Results...)
+		parts = s.lineParts(results, p, r, l)
+		if q.Cursor = page.Next; q.Cursor == "" {
+			break
+		}
 	}
-	slices.SortFunc(l.parts, func(a, b linePart) int { return cmp.Compare(b.results[0].Number, a.results[0].Number) })
-	l.parts = l.parts[:min(len(l.parts), teach.LineParts)]
+	parts = parts[:min(len(parts), teach.LineParts)]
 	rank := func(p linePart) float64 {
 		if p.called {
 			return 1 + p.score
 		}
 		return p.score
 	}
-	slices.SortStableFunc(l.parts, func(a, b linePart) int { return cmp.Compare(rank(a), rank(b)) })
-	step := 1 + len(l.frames())/maxScored
-	for i := range l.parts {
-		l.parts[i].skipped = !l.parts[i].called && i%step != 0
+	slices.SortStableFunc(parts, func(a, b linePart) int { return cmp.Compare(rank(a), rank(b)) })
+	step := 1 + len(scoredFrames(parts))/maxScored
+	for i, part := range parts {
+		for k := range part.frames {
+			part.frames[k].scored = part.frames[k].scored && (part.called || i%step == 0)
+		}
 	}
-	return l, nil
+	return parts, nil
 }
 
-// lineParts groups results by physical part, leaving out parts that may be defective. A serial number may belong to a
-// reusable tray, so a second image with the same serial and view is treated as a new part.
-func (p product) lineParts(results []inspection.Result, pl *plan, carriers []string) (parts []linePart) {
+// lineParts groups results by physical part, and gives each part the regions that p's model has in recipe r. It leaves
+// out the parts that may be defective. A serial may belong to a reusable tray, so a second image with the same serial
+// and view is treated as a new part.
+func (s *Service) lineParts(results []inspection.Result, p product, r *inspection.Recipe, l *labels) (all []linePart) {
 	latest := map[runKey]int{}
-	for _, r := range results {
-		j := r.Primary()
-		if j.Source != inspection.SourceModel {
+	for i, result := range results {
+		f := result.Frame
+		j := result.Primary()
+		regions := regionsOf(r, p.model.Ref.Name, f.View)
+		if j.Source != inspection.SourceModel || len(regions) == 0 {
 			continue
 		}
-		recipe := p.recipes[r.Frame.Recipe]
-		sameView := func(other inspection.Result) bool { return other.Frame.View == r.Frame.View }
-		at, known := latest[runOf(r.Frame)]
-		if !known || r.Frame.Serial+r.Frame.RunID == "" || slices.ContainsFunc(parts[at].results, sameView) {
-			at = len(parts)
-			latest[runOf(r.Frame)] = at
-			current := j.Recipe.Digest == recipe.Digest && slices.Contains(j.Model.Members(), p.model.Ref)
-			parts = append(parts, linePart{runs: teach.RunsPerPart(recipe), current: current})
+		run := runKey{f.Key.Line, f.Key.Station, f.Serial, f.RunID}
+		sameView := func(other lineFrame) bool { return other.View == f.View }
+		at, known := latest[run]
+		if !known || f.Serial+f.RunID == "" || slices.ContainsFunc(all[at].frames, sameView) {
+			at = len(all)
+			latest[run] = at
+			current := j.Recipe.Digest == p.recipes[r.Name].Digest && slices.Contains(j.Model.Members(), p.model.Ref)
+			all = append(all, linePart{current: current})
 		}
-		part := &parts[at]
-		part.results = append(part.results, r)
-		if slices.Contains(carriers, r.Frame.Key.Line+"/"+r.Frame.Key.Station) {
-			// At this station the serial belongs to a reusable carrier, such as a tray, and so does not identify the
-			// part.
-			r.Frame.Serial = ""
-		}
-		recorded := calls{}
-		recorded.add(string(r.ID), &j)
-		for _, f := range p.examplesOf(r) {
-			part.frames = append(part.frames, f)
-			part.called = part.called || f.called
-			part.score = max(part.score, recorded[f.Key()].score)
+		part := &all[at]
+		decided := truth.Of(result)
+		keys := s.keysOf(result)
+		for _, region := range regions {
+			own := lineFrame{
+				Frame: worker.Frame{
+					ID:        result.ID,
+					Region:    region,
+					Recipe:    r.Name,
+					View:      f.View,
+					Reference: f.Reference,
+				},
+				result: &results[i],
+				keys:   keys,
+				called: region == "" && j.Verdict != inspection.Pass,
+				good:   region == "" && decided.Truth == inspection.TruthGood,
+				scored: result.Image.State == inspection.ImageKept || result.Image.State == inspection.ImagePending,
+			}
+			if k := slices.IndexFunc(
+				j.Regions,
+				func(g inspection.RegionResult) bool { return g.Name == region },
+			); k >= 0 {
+				own.called = j.Regions[k].Verdict != inspection.Pass
+				own.good = decided.IsGoodFor(j.Regions[k].Tool)
+			}
+			part.add(own, j.Defects)
+			part.suspect = part.suspect || l.mayBeBad(keys, region) || !truth.MayTeachAsGood(result)
 		}
 	}
-	return slices.DeleteFunc(parts, func(part linePart) bool {
-		return len(part.frames) == 0 || slices.ContainsFunc(part.frames, pl.mayBeDefective)
-	})
+	return slices.DeleteFunc(all, func(part linePart) bool { return part.suspect })
 }
 
-// frames returns the sampled frames that a new model version should score.
-func (l lineSample) frames() (frames []frame) {
-	for _, p := range l.parts {
+func (p *linePart) add(f lineFrame, recorded []inspection.Defect) {
+	p.frames = append(p.frames, f)
+	p.called = p.called || f.called
+	for _, d := range recorded {
+		// The score of a defect that reports a wrong number of objects does not come from the model.
+		if d.Count == nil && (f.Region == "" || d.Region == f.Region) {
+			p.score = max(p.score, d.Score)
+		}
+	}
+}
+
+// scoredFrames returns the frames that a candidate should score.
+func scoredFrames(parts []linePart) (frames []lineFrame) {
+	for _, p := range parts {
 		for _, f := range p.frames {
-			if f.usable && !p.skipped {
+			if f.scored {
 				frames = append(frames, f)
 			}
 		}
 	}
 	return frames
-}
-
-// share returns the fraction of good parts that this model may send to review. A recipe's models share one allowance.
-// For example, a model that inspects 2 of 8 regions gets a quarter of it.
-func (l lineSample) share() float64 {
-	own, all := 0, 0
-	for _, p := range l.parts {
-		own += len(p.frames)
-		all += p.runs
-	}
-	share := cmp.Or(l.stated, teach.LineReviewShare)
-	if own < all {
-		return share * float64(own) / float64(all)
-	}
-	return share
-}
-
-// tolerance returns how far the measured rate of flagged parts may differ from the target by chance. It is two standard
-// errors for a sample of the given size.
-func (l lineSample) tolerance(parts int) float64 {
-	share := l.share()
-	return 2 * math.Sqrt(share*(1-share)/float64(max(parts, 1)))
-}
-
-// callRates measures how often the active model version flags the sampled parts. It returns:
-//   - called: the fraction of parts that were flagged.
-//   - falseCalls: the fraction that were flagged, but that an operator found good.
-//   - parts: the number of sampled parts that this version judged.
-func (l lineSample) callRates() (called, falseCalls float64, parts int) {
-	for _, p := range l.parts {
-		if !p.current {
-			continue
-		}
-		parts++
-		if p.called {
-			called++
-		}
-		if slices.ContainsFunc(p.frames, func(f frame) bool { return f.called && f.label == good }) {
-			falseCalls++
-		}
-	}
-	n := float64(max(parts, 1))
-	return called / n, falseCalls / n, parts
-}
-
-// drift reports whether the model has strayed from l.share(), the fraction of parts that it should flag. It returns -1
-// if the model flags too few parts, 1 if it makes too many false calls, and 0 if neither is statistically significant.
-func (l lineSample) drift() int {
-	switch called, falseCalls, parts := l.callRates(); {
-	case parts < teach.MinLineParts:
-	case called < l.share()-l.tolerance(parts):
-		return -1
-	case falseCalls > l.share()+l.tolerance(parts):
-		return 1
-	}
-	return 0
 }

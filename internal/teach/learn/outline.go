@@ -32,7 +32,11 @@ func (p NewProduct) ignoredRegions(size inspection.Size) (regions []inspection.R
 
 // blindBoxes returns the image areas that p's model should ignore. The frame `first` is used only to find the image
 // size.
-func (p NewProduct) blindBoxes(ctx context.Context, first frame, images worker.Source) ([]inspection.Box, error) {
+func (p NewProduct) blindBoxes(
+	ctx context.Context,
+	first worker.Frame,
+	images worker.Source,
+) ([]inspection.Box, error) {
 	if len(p.Outline) == 0 {
 		return p.Ignore, nil
 	}

@@ -1,24 +1,22 @@
 package learn
 
 import (
-	"context"
 	"maps"
 	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/plant/draft"
-	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/models"
 )
 
 // RejectNotes says what becomes of the verdict FAIL when e replaces a taught model by another version (ADR 0144). If
 // reject_at equals review_at, a note states the share of good parts that will fail. Any other reject_at is named if it
-// is removed or moved. The errors are those of the database.
-func (s *Service) RejectNotes(ctx context.Context, e draft.Effect) (notes []inspection.Problem, _ error) {
+// is removed or moved.
+func (s *Service) RejectNotes(e draft.Effect) (notes []inspection.Problem) {
 	r := e.Draft.Recipe
 	if e.Active.Recipe == nil {
-		return nil, nil
+		return nil
 	}
 	for _, tool := range r.ModelTools() {
 		ref := r.ModelOf(tool, e.Draft.Model)
@@ -38,28 +36,18 @@ func (s *Service) RejectNotes(ctx context.Context, e draft.Effect) (notes []insp
 				})
 			}
 		}
-		more, err := s.describeRejects(ctx, m, changes)
-		if err != nil {
-			return nil, err
-		}
-		notes = append(notes, more...)
+		notes = append(notes, describeRejects(m, changes)...)
 	}
-	return notes, nil
+	return notes
 }
 
 // describeRejects returns the notes of RejectNotes for the rules that apply to the new version m.
-func (s *Service) describeRejects(
-	ctx context.Context,
-	m *models.Model,
-	rules []inspection.RuleChange,
-) (notes []inspection.Problem, err error) {
+func describeRejects(m *models.Model, rules []inspection.RuleChange) (notes []inspection.Problem) {
 	for _, c := range rules {
 		var note inspection.Problem
 		switch was, now := c.From.RejectAt, c.To.RejectAt; {
 		case now == c.To.ReviewAt:
-			if note, err = s.failedShare(ctx, m, c.Class, now); err != nil {
-				return nil, err
-			}
+			note = failedShare(m, c.Class, now)
 		case was == now || was == inspection.NeverReject:
 		case now == inspection.NeverReject:
 			note = inspection.Problemf("REJECT_AT_REMOVED",
@@ -78,37 +66,29 @@ func (s *Service) describeRejects(
 			)
 		}
 	}
-	return notes, nil
+	return notes
 }
 
 // failedShare returns a note on the share of good parts that reach the threshold with the model m. The share comes from
-// the held-out scores, unless learning has measured it on the line. The note is zero if neither is known.
-func (s *Service) failedShare(
-	ctx context.Context,
-	m *models.Model,
-	class string,
-	threshold float64,
-) (none inspection.Problem, _ error) {
-	p := newPlan(trainingOf(m), nil)
+// the held-out scores, so the note is zero if the manifest has none.
+func failedShare(m *models.Model, class string, threshold float64) inspection.Problem {
+	groups := partGroups{}
+	for _, im := range m.Manifest.Training.Images {
+		groups.join(im.File, TrainingKeys(im))
+	}
 	byPart := map[string]float64{}
-	for _, im := range p.valid {
+	for _, im := range m.Manifest.Training.Images {
 		// Added images were chosen for their high scores, so they would overstate the share.
-		if part := p.partOfImage(im); im.HeldOutScore > 0 && !im.Defective() && !im.Added {
+		if part := groups.find(im.File); im.HeldOutScore > 0 && !im.Defective() && !im.Added {
 			byPart[part] = max(byPart[part], im.HeldOutScore)
 		}
 	}
 	parts := len(byPart)
-	share := float64(countFrom(slices.Collect(maps.Values(byPart)), threshold)) / float64(max(parts, 1))
-	report, err := s.deps.Results.LearningReport(ctx, m.Ref)
-	if report != nil && report.LineParts > 0 && threshold == teach.ProposedScore {
-		parts = report.LineParts
-		share = report.Candidate.CallRate
+	if parts == 0 {
+		return inspection.Problem{}
 	}
-	if err != nil || parts == 0 {
-		return none, err
-	}
-	percent := math.Round(1000*share) / 10
+	percent := math.Round(1000*shareFrom(slices.Collect(maps.Values(byPart)), threshold)) / 10
 	return inspection.Problemf("REJECTS_GOOD_PARTS",
 		"reject_at of class %s equals review_at, so about %g %% of good parts will FAIL, as measured on %d parts",
-		class, percent, parts).With("percent", percent).With("parts", parts), nil
+		class, percent, parts).With("percent", percent).With("parts", parts)
 }

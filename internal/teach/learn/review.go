@@ -12,53 +12,42 @@ import (
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 )
 
-const (
-	// maxInReview limits how many frames retraining may send to operators for review. It is enough for the parts that
-	// normally decide the new threshold: the highest-scoring 5 % of 300 parts, which is 15.
-	maxInReview = 20
-	// tiledSample is roughly how many passed frames are inspected again to test a new tiled model. Such a model is
-	// trained on tiles of an image, so training provides no scores for whole frames.
-	tiledSample = 60
-)
+// maxInReview limits how many frames one teaching may send to operators for review. It is enough for the parts that
+// normally decide the new threshold: the highest-scoring 5 % of 300 parts, which is 15.
+const maxInReview = 20
 
-// suspects returns the frames that passed in production but may look defective to the new model version. Frames that an
-// operator has reviewed are left out. The highest score comes first.
-func (c *comparison) suspects(d worker.Draft) (frames []frame) {
+// suspects returns the frames that passed in production but look defective to the candidate, so that they may be
+// escapes. Frames that an operator has reviewed are left out. The highest score comes first.
+func (c *comparison) suspects(d worker.Draft) (results []inspection.Result) {
 	passed := c.score(d).passed
-	for i, f := range passed {
-		if d.Scores[f.Key()] >= teach.ProposedScore || c.tiled && i%(1+len(passed)/tiledSample) == 0 {
-			frames = append(frames, f)
+	slices.SortStableFunc(passed, func(a, b lineFrame) int { return cmp.Compare(d.Scores[b.Key()], d.Scores[a.Key()]) })
+	seen := map[inspection.ResultID]bool{}
+	for _, f := range passed {
+		if d.Scores[f.Key()] >= teach.ProposedScore && !seen[f.ID] {
+			seen[f.ID] = true
+			results = append(results, *f.result)
 		}
 	}
-	slices.SortStableFunc(frames, func(a, b frame) int { return cmp.Compare(d.Scores[b.Key()], d.Scores[a.Key()]) })
-	return frames
+	return results
 }
 
-// sendToReview queues the frames in `called` for operator review. These frames passed in production, but the candidate
-// model flags them. It fills the queue up to maxInReview, never queues a frame twice, and returns how many are waiting.
+// sendToReview queues the suspects for review. It fills the queue up to maxInReview, never queues a frame twice, and
+// returns how many of the suspects are waiting.
 //
 // Queueing adds a judgement to the frame but leaves its verdict alone, so no part is stopped.
 func (s *Service) sendToReview(
-	ctx context.Context, p product, line lineSample, candidate inspection.ModelRef, called []frame,
-) (waiting int, err error) {
-	if len(called) == 0 {
+	ctx context.Context, recipe string, candidate inspection.ModelRef, suspects []inspection.Result,
+) (waiting int32, err error) {
+	if len(suspects) == 0 {
 		return 0, nil
 	}
-	if waiting, err = s.countWaiting(ctx, p, called); err != nil {
+	if waiting, err = s.countWaiting(ctx, recipe, suspects); err != nil {
 		return 0, err
 	}
-	unsent := map[inspection.ResultID]inspection.Result{}
-	for _, part := range line.parts {
-		for _, r := range part.results {
-			if !slices.ContainsFunc(r.Judgements, func(j inspection.Judgement) bool { return j.SpotCheck }) {
-				unsent[r.ID] = r
-			}
-		}
-	}
 	var entries []inspection.Entry
-	for _, f := range called {
-		if r, ok := unsent[f.ID]; ok && waiting+len(entries) < maxInReview {
-			delete(unsent, f.ID)
+	for _, r := range suspects {
+		isSent := slices.ContainsFunc(r.Judgements, func(j inspection.Judgement) bool { return j.SpotCheck })
+		if !isSent && int(waiting)+len(entries) < maxInReview {
 			entries = append(entries, inspection.Entry{Key: r.Frame.Key, Judgement: &inspection.Judgement{
 				Kind:      inspection.JudgementRejudge,
 				Verdict:   inspection.Review,
@@ -74,22 +63,15 @@ func (s *Service) sendToReview(
 	if err := s.deps.Results.Commit(ctx, entries); err != nil {
 		return 0, fmt.Errorf("send passed frames to review: %w", err)
 	}
-	return s.countWaiting(ctx, p, called)
+	return s.countWaiting(ctx, recipe, suspects)
 }
 
 // countWaiting returns how many of the given frames are waiting for review. It has to ask the database, because a frame
 // is left out of the review queue if it is a duplicate or its part has been inspected again.
-func (s *Service) countWaiting(ctx context.Context, p product, frames []frame) (n int, _ error) {
-	for name := range p.recipes {
-		page, err := s.deps.Results.List(ctx, inspection.Query{Recipe: name, Open: true, Limit: maxDecisions})
-		if err != nil {
-			return 0, err
-		}
-		for _, r := range page.Results {
-			if slices.ContainsFunc(frames, func(f frame) bool { return f.ID == r.ID }) {
-				n++
-			}
-		}
+func (s *Service) countWaiting(ctx context.Context, recipe string, frames []inspection.Result) (n int32, _ error) {
+	page, err := s.deps.Results.List(ctx, inspection.Query{Recipe: recipe, Open: true, Limit: maxDecisions})
+	for _, r := range page.Results {
+		n += count(slices.ContainsFunc(frames, func(f inspection.Result) bool { return f.ID == r.ID }))
 	}
-	return n, nil
+	return n, err
 }

@@ -1,67 +1,71 @@
 package learn
 
 import (
-	"errors"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/models"
 )
 
-var activateSecond = inspection.Activation{Model: "part", To: "2", By: "eve"}
-
-// proposeWithClass retrains the model so that it recognises the defect class "crack". The result is version 2, which is
-// not activated yet.
-func (p *serviceFixture) proposeWithClass(rules string) {
-	p.setRules(rules)
-	p.decide("b1 b2", inspection.FalseCall)
-	p.decide("c1", inspection.RealDefect)
-	p.results[len(p.results)-1].Dispositions[0].Class = "crack"
-	p.learn(OutcomeBetter)
+func seatProduct(r *inspection.Recipe) product {
+	return product{
+		model:   &models.Model{Ref: inspection.ModelRef{Name: "seat"}},
+		recipes: map[string]*inspection.Recipe{r.Name: r},
+	}
 }
 
-func TestVersionAndThresholdsAreActivatedTogether(t *testing.T) {
-	for _, tc := range []struct{ before, after string }{
-		{`{"*": {review_at: 0.5}}`, `{"*": {review_at: 0.5}}`},
-		{`{anomaly: {review_at: 0.62, reject_at: 0.7}}`, `{"*": {review_at: 0.5}}`},
-		{`{"*": {review_at: 0.4}}`, `{"*": {review_at: 0.5}}`},
-		{`{"*": {reject_at: 0.6}}`, `{"*": {reject_at: 0.5, review_at: 0.5}}`},
+func TestNewVersionBringsItsThresholds(t *testing.T) {
+	const head = "name: part\nmodel: seat\nbudget: 1s\nclasses: "
+	for before, after := range map[string]string{
+		`{"*": {review_at: 0.5}}`:                      `{"*": {review_at: 0.5}}`,
+		`{anomaly: {review_at: 0.62, reject_at: 0.7}}`: `{"*": {review_at: 0.5}}`,
+		`{"*": {review_at: 0.4}}`:                      `{"*": {review_at: 0.5}}`,
+		`{"*": {reject_at: 0.6}}`:                      `{"*": {reject_at: 0.5, review_at: 0.5}}`,
 	} {
-		p := newServiceFixture(t)
-		p.proposeWithClass(tc.before)
-		_, err := p.Activate(t.Context(), activateSecond)
-		if p.check(err); p.rules() != tc.after {
-			t.Errorf("%s: got %s, want %s", tc.before, p.rules(), tc.after)
+		text := []byte(head + before)
+		r, err := recipe.Parse("part", text, nil)
+		if err != nil {
+			t.Fatal(err)
 		}
-		if got := p.staleThresholds(); len(got) > 0 {
-			t.Errorf("%s: got the warning %q", tc.before, got)
+		for _, c := range seatProduct(r).ruleChanges(inspection.NeverReject, true) {
+			text, err = recipe.ChangeRule(text, c)
+		}
+		if err != nil || string(text) != head+after {
+			t.Errorf("%s: got %s and %v, want %s", before, text, err, after)
 		}
 	}
 }
 
-func TestProposalIsRefusedAfterTuning(t *testing.T) {
-	const retuned = `{anomaly: {review_at: 0.7}}`
-	p := newServiceFixture(t)
-	p.proposeWithClass(`{anomaly: {review_at: 0.62}}`)
-	p.setRules(retuned)
-	_, err := p.Activate(t.Context(), activateSecond)
-	m, _ := p.deps.Models.Get("part", "")
-	if !errors.Is(err, inspection.ErrRefused) || m.Ref.Version != "1" || p.rules() != retuned {
-		t.Errorf("got %v, version %s and %s; want a refusal, 1 and %s", err, m.Ref.Version, p.rules(), retuned)
+func TestNewVersionChangesOnlyTheRulesOfItsTool(t *testing.T) {
+	p := seatProduct(toolsRecipe(t))
+	changes := p.ruleChanges(inspection.NeverReject, true)
+	if len(changes) != 1 {
+		t.Fatalf("got %+v, want one change", changes)
+	}
+	text, err := recipe.ChangeRule([]byte(toolsText), changes[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	edited, err := recipe.Parse("part.yaml", text, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if tools := edited.Tools; tools["screws"].Classes["*"].ReviewAt != 0.5 ||
+		tools["seal"].Classes["anomaly"].ReviewAt != 0.7 {
+		t.Errorf("got %+v, want 0.5 for all classes of screws, and the seal as it was", tools)
+	}
+	if rules := p.recipes["part"].Tools["screws"].Classes; len(rules) != 1 || rules["anomaly"].ReviewAt != 0.6 {
+		t.Errorf("the active recipe has become %+v", rules)
 	}
 }
 
-func TestActivationByHandWarnsOfOldThresholds(t *testing.T) {
-	p := newServiceFixture(t)
-	p.proposeWithClass(`{"*": {review_at: 0.62}}`)
-	p.catalog.status.Revision.At = time.Now().Add(-time.Hour)
-	if got := p.staleThresholds(); len(got) > 0 {
-		t.Errorf("with the first version: got %q", got)
-	}
-	_, _, err := p.deps.Versions.Activate(t.Context(), activateSecond)
-	p.check(err)
-	if got := p.staleThresholds(); len(got) != 1 || !strings.Contains(got[0].Text, "set before part@2") {
-		t.Errorf("got %q, want a warning", got)
+func TestToolWithAPinnedVersionKeepsItsRules(t *testing.T) {
+	p := seatProduct(toolsRecipe(t))
+	seal := p.recipes["part"].Tools["seal"]
+	seal.Model = inspection.ModelSelector{Name: "seat", Version: "1"}
+	p.recipes["part"].Tools["seal"] = seal
+	if got := p.ruleChanges(inspection.NeverReject, false); len(got) != 1 || got[0].Class != "screws/anomaly" {
+		t.Errorf("got %+v, want only the rule of screws", got)
 	}
 }

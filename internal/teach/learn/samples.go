@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/models"
 )
 
 // restrict keeps only the images that the request names, if it names any. The notes name the images for teaching that
@@ -55,40 +57,75 @@ func inTeachingOrder(items []inspection.TestItem) []inspection.TestItem {
 	})
 }
 
-// samples converts the images of a collection to frames, whose IDs are the images' names. It also returns a Source that
-// loads the images.
-func (s *Service) samples(items []inspection.TestItem) (frames []frame, _ worker.Source) {
-	images := map[string]inspection.ImageInfo{}
-	for _, it := range items {
-		key := it.Name()
-		for n := 2; images[key].SHA256 != ""; n++ { // Files from different folders may have the same name.
-			key = fmt.Sprintf("%s (%d)", it.Name(), n)
-		}
-		images[key] = it.Image
-		frames = append(frames, itemSample(it, key))
+// originOf returns the entry that a manifest gets for an image of the collection.
+func originOf(it inspection.TestItem) models.TrainingImage {
+	it.Frame.Serial = it.Serial
+	im := models.TrainingImage{
+		Result:  it.Result,
+		Part:    models.PartKeys(it.Frame, it.Image),
+		Defects: models.CornersOf(it.Boxes),
+		Bad:     it.Kind.Truth() == inspection.TruthDefective,
 	}
-	return frames, func(ctx context.Context, key string) (inspection.Image, error) {
-		return s.deps.TestSets.Image(ctx, images[key])
+	// ClassWrong says why the image is bad, but it names no defect of the surface.
+	class := strings.TrimSpace(it.Class)
+	if class != unnamedClass && class != inspection.ClassWrong && models.CheckLabels("", []string{class}) == nil {
+		im.Class = class
+	}
+	return im
+}
+
+// addExamples adds a training example to the task for each of req.items, or for each of its regions that the model
+// learns. It also records which images show the same physical part. The returned Source loads the images.
+func (s *Service) addExamples(t *worker.TrainTask, req NewProduct) worker.Source {
+	images := map[string]inspection.ImageInfo{}
+	parts := partGroups{}
+	for i, it := range req.items {
+		name := it.Name()
+		for n := 2; images[name].SHA256 != ""; n++ { // Files from different folders may have the same name.
+			name = fmt.Sprintf("%s (%d)", it.Name(), n)
+		}
+		images[name] = it.Image
+		e := worker.Example{Origin: originOf(it), Image: i}
+		e.Frame = worker.Frame{ID: inspection.ResultID(name), View: it.Frame.View, Reference: it.Frame.Reference}
+		e.Selected = e.Origin.Bad && it.FromProduction()
+		e.Origin.Added = req.choice.groupOf(it) == addedGood
+		e.Origin.Operators = req.choice.decisions[it.ID].operators
+		e.Origin.Dispositions = req.choice.decisions[it.ID].dispositions
+		parts.join(name, e.Origin.Part)
+		regions := []string{""}
+		if t.For != nil {
+			e.Recipe = t.For.Name
+			regions = req.choice.regions(it, t.For, t.Model)
+		}
+		for _, e.Region = range regions {
+			e.Origin.Region = e.Region
+			t.New = append(t.New, e)
+		}
+	}
+	t.Parts = map[string]string{}
+	for _, e := range t.New {
+		t.Parts[e.Key()] = parts.find(string(e.ID))
+	}
+	return func(ctx context.Context, name string) (inspection.Image, error) {
+		return s.deps.TestSets.Image(ctx, images[name])
 	}
 }
 
-// addSamples adds a training example to the task for each frame, or for each region that the model inspects. It also
-// records which frames show the same physical part.
-func addSamples(t *worker.TrainTask, frames []frame) {
-	parts := partGroups{}
-	for _, f := range frames {
-		parts.join(string(f.ID), f.part)
+// partGroups groups the names and the keys that belong to one physical part (union-find).
+type partGroups map[string]string
+
+func (p partGroups) find(key string) string {
+	for p[key] != "" {
+		key = p[key]
 	}
-	t.Parts = map[string]string{}
-	for i, f := range frames {
-		regions := []string{""}
-		if t.For != nil {
-			f.Recipe = t.For.Name
-			regions = regionsOf(t.For, t.Model, f.View)
-		}
-		for _, f.Region = range regions {
-			t.Parts[f.Key()] = parts.find(string(f.ID))
-			t.New = append(t.New, worker.Example{Frame: f.Frame, Origin: f.origin(), Image: i, Selected: f.called})
+	return key
+}
+
+// join puts a name and all keys into one group.
+func (p partGroups) join(name string, keys []string) {
+	for _, key := range keys {
+		if a, b := p.find(name), p.find(key); a != b {
+			p[a] = b
 		}
 	}
 }

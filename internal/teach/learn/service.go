@@ -10,14 +10,13 @@ import (
 	"sync"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/models"
 )
 
-// Results gives access to inspection results, and stores the reports on retrained models. SQLStore implements it.
+// Results gives access to inspection results. SQLStore implements it.
 type Results interface {
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
@@ -26,8 +25,6 @@ type Results interface {
 	CountReviews(
 		ctx context.Context, recipe inspection.RecipeRef, model inspection.ModelRef,
 	) (inspection.LineRates, error)
-	SaveLearningReport(ctx context.Context, m inspection.ModelRef, r Report) error
-	LearningReport(ctx context.Context, m inspection.ModelRef) (*Report, error)
 }
 
 // Replays inspects stored images again, using all nodes of the cluster. See replay.Service, which implements it.
@@ -42,32 +39,18 @@ type Replays interface {
 // TestSets stores labelled test images where all nodes can read them. testset.Service implements it.
 type TestSets interface {
 	Items(ctx context.Context, name string, replaces ...string) (testset.Set, []inspection.TestItem, error)
-	JudgedBad(ctx context.Context, ids ...inspection.ResultID) (map[inspection.ResultID]bool, error)
 	ShowBadParts(ctx context.Context, items []inspection.TestItem) (map[string]bool, error)
-	CheckRoom(size int64) error
 	Image(ctx context.Context, info inspection.ImageInfo) (inspection.Image, error)
-	Keep(ctx context.Context, im inspection.Image) (inspection.ImageInfo, error)
 }
 
-// Catalog reads and changes recipes, including saved changes that are not active yet (drafts). It is implemented by
-// catalog.Catalog.
+// Catalog lists the active recipes. It is implemented by catalog.Catalog.
 type Catalog interface {
 	Recipes() []inspection.RecipeStatus
-	Recipe(ctx context.Context, name string, revision int) (_ inspection.RecipeStatus, text string, _ error)
-	ApplyRecipe(
-		ctx context.Context,
-		c inspection.RecipeChange,
-	) (active inspection.ConfigRevision, changed bool, err error)
-	SaveDraft(ctx context.Context, r draft.Request) (draft.Draft, error)
-	DiscardDraft(ctx context.Context, id, by, reason string) (draft.Draft, error)
-	Release(ctx context.Context, d draft.Draft, req draft.ReleaseRequest) ([]inspection.ConfigRevision, error)
 }
 
-// Versions adds, activates and removes model versions on all nodes. See catalog.Versions, which implements it.
+// Versions adds model versions on all nodes. See catalog.Versions, which implements it.
 type Versions interface {
 	BeginUpload(by inspection.Activation) (inspection.ModelUpload, error)
-	Activate(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error)
-	RemoveModel(ctx context.Context, by inspection.Activation) error
 	Activations(name string, withVersions bool) []inspection.Activation
 	NextVersion(name string) string
 }
@@ -84,12 +67,9 @@ type Deps struct {
 	// Backbone reads the pretrained network that models of grade "fine" are built on. It returns fs.ErrNotExist if the
 	// network is not installed.
 	Backbone func() ([]byte, error)
-	// NoRead returns the plant's additional no-read texts. A barcode reader sends such a text when it cannot read a
-	// serial. NoRead may be nil.
-	NoRead func() []string
-	// Carriers lists the stations that read the serial of a reusable tray or pallet, instead of the part's serial. It
-	// may be nil.
-	Carriers func() []string
+	// IsSharedSerial reports whether a serial at a station stands for many parts, as that of a carrier does.
+	IsSharedSerial func(at inspection.FrameKey, serial string) bool
+
 	Results  Results
 	Images   testset.Images
 	TestSets TestSets
@@ -101,7 +81,7 @@ type Deps struct {
 	Log      *slog.Logger
 }
 
-// Service teaches and retrains models. It is safe for concurrent use, and runs one training request at a time.
+// Service teaches models. It is safe for concurrent use, and runs one training request at a time.
 type Service struct {
 	deps         Deps
 	trainingSlot chan struct{}
@@ -131,39 +111,26 @@ func (s *Service) acquireTrainingSlot(ctx context.Context) (done func(), err err
 type product struct {
 	model   *models.Model
 	recipes map[string]*inspection.Recipe
-	noRead  []string // noRead lists additional texts that barcode readers send in place of a serial when they fail.
 }
 
 func (p product) recipeNames() []string { return slices.Sorted(maps.Keys(p.recipes)) }
 
-// tiled reports whether a recipe cuts frames into tiles.
-func (p product) tiled() bool {
-	return slices.ContainsFunc(p.recipeNames(), func(name string) bool {
-		return p.recipes[name].Tiling != (inspection.Tiling{})
-	})
-}
+func isTaughtSurface(m *models.Model) bool { return len(m.TrainingImages()) > 0 && !m.Manifest.Sorts() }
 
-func (s *Service) product(name string) (product, error) {
+// product returns the active version of the named model with its recipes. The result `ok` is false unless that is a
+// taught surface model which a recipe follows.
+func (s *Service) product(name string) (p product, ok bool) {
 	m, err := s.deps.Models.Get(name, "")
-	if err != nil {
-		return product{}, err
+	if err != nil || !isTaughtSurface(m) {
+		return p, false
 	}
-	p := product{model: m, recipes: map[string]*inspection.Recipe{}, noRead: s.noRead()}
+	p = product{model: m, recipes: map[string]*inspection.Recipe{}}
 	for _, r := range s.deps.Catalog.Recipes() {
 		if slices.Contains(r.Recipe.Models(), inspection.ModelSelector{Name: name}) {
 			p.recipes[r.Recipe.Name] = r.Recipe
 		}
 	}
-	switch {
-	case len(m.TrainingImages()) == 0:
-		return p, refusal("%s@%s has no training images: only a taught model can learn", name, m.Ref.Version)
-	case m.Manifest.Sorts():
-		return p, refusal("%s is a classifier, and an operator's decision names no class: "+
-			"give the parts their classes in the collection, and teach again", name)
-	case len(p.recipes) == 0:
-		return p, refusal("no recipe follows the active version: write model: %s in one", name)
-	}
-	return p, nil
+	return p, len(p.recipes) > 0
 }
 
 func refusal(format string, args ...any) error {
@@ -172,8 +139,7 @@ func refusal(format string, args ...any) error {
 
 func (s *Service) products() (all []product) {
 	for _, name := range s.deps.Models.Names() {
-		// Skip models that cannot be retrained, for example because they have no training images or no recipe.
-		if p, err := s.product(name); err == nil {
+		if p, ok := s.product(name); ok {
 			all = append(all, p)
 		}
 	}
@@ -184,45 +150,4 @@ func (s *Service) products() (all []product) {
 func (s *Service) IsTaught(sel inspection.ModelSelector) bool {
 	m, err := s.deps.Models.Get(sel.Name, sel.Version)
 	return err == nil && len(m.TrainingImages()) > 0
-}
-
-// Products lists the models that can be retrained, sorted by name. Each entry includes the model's recipes and any
-// proposed new version.
-func (s *Service) Products(ctx context.Context) ([]Product, error) {
-	var all []Product
-	for _, p := range s.products() {
-		base := trainingOf(p.model)
-		frames, err := s.decisions(ctx, p, base)
-		if err == nil {
-			_, err = s.markReserved(ctx, frames, p.recipeNames()...)
-		}
-		if err != nil {
-			return nil, err
-		}
-		bad, err := s.applyBadLabels(ctx, p, base, frames)
-		if err != nil {
-			return nil, err
-		}
-		pl := newPlanWithout(bad, base, frames)
-		out := Product{
-			Model:        p.model.Ref,
-			Recipes:      p.recipeNames(),
-			Images:       len(base.Images),
-			NewGood:      pl.fresh.Good,
-			NewDefective: pl.fresh.Defective,
-			Retracted:    pl.retracted,
-			HeldOut:      base.HeldOut,
-		}
-		if _, out.Proposal, err = s.proposal(ctx, p); err != nil {
-			return nil, err
-		}
-		all = append(all, out)
-	}
-	return all, nil
-}
-
-func trainingOf(m *models.Model) models.Training {
-	t := m.Manifest.Training
-	t.Images = m.TrainingImages()
-	return t
 }

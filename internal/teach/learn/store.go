@@ -2,7 +2,6 @@ package learn
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -11,45 +10,8 @@ import (
 	"github.com/assay-vision/assay/internal/store"
 )
 
-// SQLStore extends the node's store with learning reports and review statistics.
+// SQLStore extends the node's store with review statistics.
 type SQLStore struct{ *store.Store }
-
-// SaveLearningReport stores the report on a retrained model version, and protects r.Replays from deletion.
-//
-// The report goes in the database because adding it to the model's files would change the model's digest. The replays
-// would then no longer refer to this model.
-func (s SQLStore) SaveLearningReport(ctx context.Context, m inspection.ModelRef, r Report) error {
-	body, err := json.Marshal(r)
-	if err == nil {
-		err = s.DB().Transact(ctx, func(t *store.Tx) error {
-			for _, id := range r.Replays {
-				if err := t.KeepReplay(id); err != nil {
-					return err
-				}
-			}
-			return t.Upsert(
-				"learning_reports",
-				[]store.Column{{"digest", m.Digest}},
-				[]store.Column{{"report", string(body)}},
-			)
-		})
-	}
-	if err != nil {
-		return fmt.Errorf("store: save the report on %s: %w", m.Label(), err)
-	}
-	return nil
-}
-
-// LearningReport returns what SaveLearningReport has recorded for a version, or nil.
-func (s SQLStore) LearningReport(ctx context.Context, m inspection.ModelRef) (*Report, error) {
-	r, err := store.ReadFirst(ctx, s.DB().Queries, store.SelectRows(func(r **Report) []store.Column {
-		return []store.Column{{"report", store.JSONColumn{r}}}
-	}, "learning_reports WHERE digest = $1", m.Digest))
-	if err != nil {
-		return nil, fmt.Errorf("store: read the report on %s: %w", m.Label(), err)
-	}
-	return r, nil
-}
 
 // ratedFrames is the number of recent frames that CountReviews reads. If one frame in twenty is spot-checked, that
 // gives 2,500 spot checks.

@@ -29,12 +29,16 @@ func (s *Service) Teach(ctx context.Context, r *inspection.Recipe, req NewProduc
 		r = &inspection.Recipe{Name: req.Name}
 		train, check = s.trainProduct, func() error { return s.checkNameFree(req.Name) }
 	} else if classesOf(r, req.Name) != nil {
+		if req.Decisions {
+			return none, refusal("%s is a classifier, and an operator's decision names no class: "+
+				"give the parts their classes in the collection, and teach again", req.Name)
+		}
 		train = s.trainClassifier
 	}
 	if err := cmp.Or(validate(req), check()); err != nil {
 		return none, err
 	}
-	items, err := s.Collection(ctx, r)
+	_, items, err := s.deps.TestSets.Items(ctx, r.Name)
 	if err != nil {
 		return none, err
 	}
@@ -42,9 +46,12 @@ func (s *Service) Teach(ctx context.Context, r *inspection.Recipe, req NewProduc
 	if err != nil {
 		return none, err
 	}
-	leftOut, err := s.withCollection(ctx, r, &req, items)
+	leftOut, err := s.withCollection(ctx, r, &req, items, s.replacedVersions(req))
 	if err != nil {
 		return none, err
+	}
+	if err := req.checkEnough(r); err != nil {
+		return none, withOmissions(err, leftOut)
 	}
 	req.items = inTeachingOrder(req.items)
 	// Key the job on just the recipe settings that affect training. The console may repeat the request after changing
@@ -54,19 +61,40 @@ func (s *Service) Teach(ctx context.Context, r *inspection.Recipe, req NewProduc
 		classesOf(r, req.Name),
 	}
 	for _, it := range req.items {
-		settings = append(settings, regionsOf(r, req.Name, it.Frame.View), it.Frame.View, it.Frame.Reference)
+		settings = append(settings, req.choice.regions(it, r, req.Name), it.Frame.View, it.Frame.Reference)
 	}
 	out, err := s.jobs.do(ctx, req, settings, func(ctx context.Context) (TaughtProduct, error) {
 		return s.trainAndStore(ctx, r, req, train)
 	})
-	if errors.Is(err, inspection.ErrInvalid) && len(leftOut) > 0 { // The omissions may be why images are lacking.
-		return out, fmt.Errorf("%w. %s", err, strings.Join(leftOut, ". "))
+	if errors.Is(err, inspection.ErrInvalid) {
+		return out, withOmissions(err, leftOut)
 	}
 	out.Notes = slices.Concat(out.Notes, leftOut, notNamed)
 	if err == nil && !req.DryRun && !isNew {
-		err = s.addThresholds(ctx, r, &out)
+		err = s.addThresholds(r, &out)
 	}
 	return out, err
+}
+
+// withOmissions adds the notes on the images that were left out to an error, because they may explain why images are
+// lacking.
+func withOmissions(err error, notes []string) error {
+	if len(notes) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w. %s", err, strings.Join(notes, ". "))
+}
+
+// replacedVersions returns the versions whose examples the new version must not drop silently. These are the one in
+// production, and the one on which the request builds.
+func (s *Service) replacedVersions(req NewProduct) (versions []*models.Model) {
+	if p, ok := s.product(req.Name); ok {
+		versions = append(versions, p.model)
+	}
+	if req.Base != nil && (versions == nil || versions[0].Ref != req.Base.Ref) {
+		versions = append(versions, req.Base)
+	}
+	return versions
 }
 
 // trainer trains one kind of model from req.items.
@@ -98,6 +126,10 @@ func (s *Service) trainAndStore(
 		Peer:   req.Peer,
 		Reason: fmt.Sprintf("taught for recipe %s from %d images", r.Name, len(req.items)),
 	}, trained)
+	if err == nil && out.Comparison != nil {
+		out.Comparison.InReview, err = s.sendToReview(ctx, r.Name, out.Model, out.suspects)
+	}
+	out.suspects = nil
 	return out, err
 }
 
@@ -111,27 +143,45 @@ func (s *Service) trainSurface(
 	if err != nil {
 		return out, trained, err
 	}
-	frames, images := s.samples(req.items)
-	addSamples(&task, frames)
-	if err := teach.CheckCrops(len(frames), len(task.New)); err != nil {
+	images := s.addExamples(&task, req)
+	if err := teach.CheckCrops(len(req.items), len(task.New)); err != nil {
 		return out, trained, err
 	}
-	if trained, err = s.trainFirst(ctx, task, images); err != nil {
+	if p, ok := s.product(req.Name); ok && p.recipes[r.Name] != nil && !req.DryRun {
+		out, trained, err = s.trainAndCompare(ctx, p, task, images, req)
+	} else {
+		trained, err = s.trainFirst(ctx, task, images, nil)
+	}
+	if err != nil {
 		return out, trained, err
 	}
+	out.Outliers = newOutliers(req, task.New, trained.Outliers)
 	out.Images = trained.Screened
 	for i := range out.Images { // No client can place the heatmap of a crop, and 1,500 of them would be large.
 		out.Images[i].Heat = nil
 		out.Images[i].HeatWidth = 0
 	}
 	leftOut := omissions{}
-	for i, f := range frames {
+	for i, it := range req.items {
 		if !isLearned(out.Images, i) {
-			leftOut.add("the image is unusable or unlike the others, or its defect has no box", string(f.ID))
+			leftOut.add("the image is unusable or unlike the others, or its defect has no box", it.Name())
 		}
 	}
-	out.Notes = leftOut.notes()
+	out.Notes = append(out.Notes, leftOut.notes()...)
 	return out, trained, nil
+}
+
+// newOutliers returns the IDs of the decisions that were learned as good for the first time, although they are unlike
+// most training images. Such an image may show an empty fixture that an operator has cleared by mistake.
+func newOutliers(req NewProduct, examples []worker.Example, outliers []string) (ids []string) {
+	for _, e := range examples {
+		it := req.items[e.Image]
+		isNew := len(e.Origin.Operators) > 0 && !hasAny(req.choice.learned, imageKeys(it))
+		if isNew && slices.Contains(outliers, e.Key()) {
+			ids = append(ids, it.ID)
+		}
+	}
+	return slices.Compact(ids)
 }
 
 // isLearned reports whether training has used an image. A good image counts only with all its crops, because a crop
@@ -193,7 +243,7 @@ func (s *Service) toolTask(ctx context.Context, r *inspection.Recipe, req NewPro
 	}
 	// Hide the recipe's excluded regions from the model, because variation in them would raise the threshold.
 	if size, ok := r.SizeOf(""); ok && len(r.Tools) == 0 && r.Reference.Align == inspection.AlignNone {
-		t.Base.Ignore = models.CornersOf(teach.BlindBoxes(r, size))
+		t.Ignore = teach.BlindBoxes(r, size)
 	}
 	return t, nil
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
-	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
 const (
@@ -23,88 +22,73 @@ const (
 	// confirmed defect. If the defect is still missed, it looks so much like a good part that a person should check its
 	// label.
 	maxShareForDefect = 0.25
+	// minAddedImages is the number of learned false calls from which their median counts. A few wrong labels could
+	// distort the median of a smaller sample.
+	minAddedImages = 10
 )
 
-// threshold is a worker.Chooser that picks the threshold for a retrained model. It starts from the value that flags the
-// allowed fraction of good parts. It then tries to lower that value until the model catches every defect that the
-// active version catches. See ADR 0094.
+// threshold is a worker.Chooser that picks the candidate's threshold. It starts from the value that flags the review
+// share of the line's parts, or from the threshold of the training if the line has seen too few. It then tries to lower
+// that value until the candidate catches every defect that the active version catches. See ADR 0094.
 func (c *comparison) threshold(d worker.Draft) float64 {
-	// Thresholds are not tuned for tiled recipes. Returning the default leaves the model's scores unchanged.
-	if c.tiled {
-		return teach.ProposedScore
-	}
 	s := c.score(d)
-	limit := teach.Lift(s.limit, s.good, c.independent(d)) + aboveTies
-	// Without enough production data, use the engineer's manual threshold (c.lifted) as a lower bound. That threshold
-	// is meaningless for a different model grade or a classifier, because their scores are on another scale. The
-	// same holds if the recipe states a share, which has then moved the scale already.
-	if c.line.stated == 0 && !s.fromLine && !c.regraded && !d.Validation.DefectHead {
-		limit = max(limit, c.lifted)
+	limit := teach.ProposedScore
+	if s.fromLine {
+		limit = min(teach.Threshold(s.good, independentScores(d.Validation), s.share)+aboveTies, 1-margin)
 	}
 	lowered := limit
-	for _, f := range c.known {
-		if score, scored := d.Scores[f.Key()]; scored && c.active[f.Key()].called {
+	for _, defect := range c.found {
+		if score, scored := highestScore(d.Scores, defect.keys); scored {
 			lowered = min(lowered, score-margin)
 		}
 	}
-	if lowered < teach.Threshold(s.good, nil, max(s.share, maxShareForDefect)) {
+	if lowered <= 0 || lowered < teach.Threshold(s.good, nil, max(s.share, maxShareForDefect)) {
 		// Lowering the threshold enough to catch these defects would flag too many good parts. Leave it as it is; the
-		// report will list the missed defects.
+		// comparison lists the lost defects, and the gate objects to them.
 		return limit
 	}
 	return lowered
 }
 
-// partScores is the data for choosing a retrained model's threshold: the model's scores on parts that were not used in
-// training.
+// partScores is the data for choosing a candidate's threshold: its scores on parts that it has not learned.
 type partScores struct {
-	// good contains the scores of good parts from which the threshold is derived. It is never empty.
+	// good has one score for each good part from which the threshold is derived. It is never empty.
 	good  []float64
 	share float64 // share is the fraction of the scores in `good` that may exceed the threshold.
-	limit float64 // limit is the threshold that results from the fields `good` and `share`.
-	// reviewShare is the fraction of whole parts that may be flagged, from which `share` is derived.
+	// reviewShare is the fraction of parts that this model may flag, from which `share` is derived.
 	reviewShare float64
-	// fromLine is true if the scores in `good` come from production parts, rather than from the original training
+	// fromLine is true if the scores in `good` come from production parts, rather than from the ordinary training
 	// images.
 	fromLine bool
 
-	line     []float64 // the score of each sampled production part, reviewed or not
-	coverage float64   // coverage is the fraction of the parts' images and regions that could be scored.
-	// passed lists the production frames that passed, and were neither reviewed nor used for training.
-	passed []frame
+	line     []float64   // the score of each sampled production part, reviewed or not
+	coverage float64     // coverage is the fraction of the parts' images and regions that could be scored.
+	passed   []lineFrame // passed lists the production frames that passed, and were neither reviewed nor learned.
 }
 
-// score collects a retrained model's scores for good parts, and uses them to set an upper limit for the model's
-// threshold. It corrects for two biases.
+// score collects a candidate's scores for good parts. It corrects for two biases.
 //
 // First, images are stored for all flagged parts but only for some passed parts. Using only stored images would
 // overweight the flagged parts. So a part without an image gets an estimated score: the new score of the passed part
 // that originally ranked just below it.
 //
-// Second, an unreviewed part may be defective, and must not raise the limit. Its score is therefore capped at the
+// Second, an unreviewed part may be defective, and must not raise the threshold. Its score is therefore capped at the
 // higher of:
-//   - the limit derived from the original training images;
-//   - the median score of the good images added since, so that earlier increases of the threshold are kept.
+//   - the threshold of the training, which comes from the ordinary good images;
+//   - the median score of the false calls that earlier versions have learned, so that their increases are kept.
 //
 // An unreviewed part that was flagged is also capped at its estimated score.
 func (c *comparison) score(d worker.Draft) partScores {
-	first, parts, heldOut := c.plan.goodScores(outOfFold(d.Validation))
-	taughtParts := len(slices.Compact(slices.Sorted(slices.Values(parts))))
-	reviewShare := cmp.Or(c.line.stated, teach.DefaultShareFor(taughtParts))
-	s := partScores{
-		good:        first,
-		reviewShare: reviewShare,
-		share:       reviewShare / float64(max(c.line.runs, 1)),
-		coverage:    1,
-	}
-	s.limit = c.firstCap(first, parts, s.share)
-	ceiling := max(s.limit, c.plan.medianOfAdded(outOfFold(d.Validation)))
+	ordinary, heldOut, ceiling := c.goodScores(outOfFold(d.Validation))
+	s := partScores{good: ordinary, coverage: 1}
+	s.reviewShare = cmp.Or(c.statedShare, teach.DefaultShareFor(len(ordinary))) * c.ownRuns
+	s.share = s.reviewShare
 	var capping []float64
 	var below partScore
 	scored, frames := 0, 0
-	for i, part := range c.line.parts {
+	for i, part := range c.line {
 		if below.frames == 0 {
-			below.all = min(first[i%len(first)], ceiling)
+			below.all = min(ordinary[i%len(ordinary)], ceiling)
 			below.capping = below.all
 		}
 		own := scorePart(part, d.Scores, heldOut, ceiling)
@@ -132,27 +116,12 @@ func (c *comparison) score(d worker.Draft) partScores {
 	s.coverage = float64(scored) / float64(frames)
 	if s.fromLine = len(capping) >= teach.MinLineParts; s.fromLine {
 		s.good = capping
-		s.reviewShare = c.line.share()
+		s.reviewShare = cmp.Or(c.statedShare, teach.LineReviewShare) * c.ownRuns
 		// Only the fraction s.coverage of the frames was scored. In production every frame can flag its part, so scale
 		// down the share of parts that may be flagged here.
 		s.share = s.reviewShare * s.coverage
-		s.limit = teach.Threshold(s.good, nil, s.share)
 	}
 	return s
-}
-
-// firstCap returns a threshold that would flag the fraction `share` of the scores. For consistency, it computes the
-// threshold in the same way as for the model's first version.
-func (c *comparison) firstCap(scores []float64, parts []string, share float64) float64 {
-	if c.line.runs <= 1 {
-		return teach.Threshold(scores, nil, share)
-	}
-	// Convert the scores back to the raw distances that RegionCap expects, scaled so that the current threshold is 1.
-	var distances []float64
-	for _, score := range scores {
-		distances = append(distances, score/(1-score))
-	}
-	return taught.ScoreOf(teach.RegionCap(distances, parts, share), 1)
 }
 
 // partScore summarises the anomaly scores of a part's frames. The field `all` is the highest score. The field
@@ -162,103 +131,115 @@ type partScore struct {
 	all, capping float64
 	frames       int  // number of frames with a score
 	waits        bool // a flagged frame has not been reviewed yet
-	passed       []frame
+	passed       []lineFrame
 }
+
+// place identifies one region of a part or of an image, by one of its keys.
+type place struct{ key, region string }
 
 func scorePart(part linePart, scores map[string]float64, heldOut map[place]float64, ceiling float64) (p partScore) {
 	for _, f := range part.frames {
 		score, scored := scores[f.Key()]
 		learned := false
-		// If the model was trained on this part, use the cross-validation score instead. f.ID is tried last, so that a
-		// score for this very frame overrides one for another frame of the part.
-		for _, key := range append(slices.Clone(f.part), string(f.ID)) {
+		// If the model was trained on this part, use the cross-validation score instead. The result's ID is the last
+		// key, so that a score for this very frame overrides one for another frame of the part.
+		for _, key := range f.keys {
 			if fold, ok := heldOut[place{key, f.Region}]; ok {
 				score = fold
 				learned = true
 			}
 		}
-		isGood := learned || f.label == good
-		if !isGood && !f.called && f.usable && !part.skipped {
-			p.passed = append(p.passed, f)
-		}
 		if !learned && !scored {
 			continue
 		}
 		p.frames++
-		p.waits = p.waits || f.called && f.label != good
+		p.waits = p.waits || f.called && !f.good
 		p.all = max(p.all, score)
-		if !isGood {
+		if !learned && !f.good {
 			score = min(score, ceiling)
+			if !f.called {
+				p.passed = append(p.passed, f)
+			}
 		}
 		p.capping = max(p.capping, score)
 	}
 	return p
 }
 
-// goodScores returns the cross-validation scores of the good training images, in two forms:
-//   - `first` has the scores of the images from which the model was first taught, and parts[i] is the part for
-//     first[i].
-//   - heldOut has the scores of all good images, keyed by region and by either result ID or part key.
-func (p *plan) goodScores(folds map[string]float64) (first []float64, parts []string, heldOut map[place]float64) {
+// goodScores returns the cross-validation scores of the good training images. The result `ordinary` has the highest
+// score of each ordinary part, and heldOut has the scores of all good images. See score for the ceiling.
+func (c *comparison) goodScores(
+	folds map[string]float64,
+) (ordinary []float64, heldOut map[place]float64, ceiling float64) {
 	heldOut = map[place]float64{}
-	for name, im := range p.images() {
-		score, scored := folds[name]
-		if !scored || im.Defective() {
+	byPart := map[string]float64{}
+	var added []float64
+	for _, e := range c.task.New {
+		score, scored := folds[e.Key()]
+		if !scored || e.Origin.Defective() {
 			continue
 		}
-		for _, key := range append(slices.Clone(im.Part), string(im.Result)) {
-			heldOut[place{key, im.Region}] = score
+		for _, key := range TrainingKeys(e.Origin) {
+			heldOut[place{key, e.Region}] = score
 		}
-		if !im.Added {
-			first = append(first, score)
-			parts = append(parts, p.partOfImage(im))
+		if part := c.task.Parts[e.Key()]; !e.Origin.Added {
+			byPart[part] = max(byPart[part], score)
+		} else if !c.isNew(e) {
+			added = append(added, score)
 		}
 	}
-	if len(first) == 0 { // If none of the original training images is left, fall back to the default threshold.
-		first = []float64{teach.ProposedScore}
-		parts = []string{""}
+	for _, part := range slices.Sorted(maps.Keys(byPart)) {
+		ordinary = append(ordinary, byPart[part])
 	}
-	return first, parts, heldOut
+	if len(ordinary) == 0 { // Training could use none of the ordinary images.
+		ordinary = []float64{teach.ProposedScore}
+	}
+	ceiling = teach.ProposedScore
+	if len(added) >= minAddedImages {
+		ceiling = max(ceiling, slices.Sorted(slices.Values(added))[len(added)/2])
+	}
+	return ordinary, heldOut, ceiling
 }
 
-// medianOfAdded returns the median cross-validation score of the good images added by earlier retraining. It returns 0
-// if there are fewer than 10, because a few wrong labels could distort the median of so small a sample.
-func (p *plan) medianOfAdded(folds map[string]float64) float64 {
-	const minImages = 10
-	var scores []float64
-	for _, im := range p.kept {
-		if score, scored := folds[im.File]; scored && im.Added {
-			scores = append(scores, score)
-		}
+// outOfFold returns the cross-validation scores, keyed by image name.
+func outOfFold(v teach.Validation) map[string]float64 {
+	scores := map[string]float64{}
+	for _, s := range v.Scores {
+		scores[s.Name] = s.Score
 	}
-	if len(scores) < minImages {
-		return 0
-	}
-	return slices.Sorted(slices.Values(scores))[len(scores)/2]
+	return scores
 }
 
-// independent returns the lowest cross-validation score of each defective part that was found without a model's help,
-// such as an uploaded sample. Only these parts give an unbiased estimate of how many defects the model misses.
-func (c *comparison) independent(d worker.Draft) []float64 {
-	folds := outOfFold(d.Validation)
+// independentScores returns the lowest cross-validation score of each bad part that was found without a model's help,
+// such as an uploaded sample. Only these parts may lift the threshold.
+func independentScores(v teach.Validation) []float64 {
 	byPart := map[string]float64{}
-	for name, im := range c.plan.images() {
-		if score, scored := folds[name]; scored && im.Defective() && (im.Result == "" || im.Independent) {
-			part := c.plan.partOfImage(im)
-			byPart[part] = min(score, cmp.Or(byPart[part], 1))
+	for _, s := range v.Scores {
+		if s.Defective && !s.Selected {
+			byPart[s.Part] = min(s.Score, cmp.Or(byPart[s.Part], 1))
 		}
 	}
 	return slices.Collect(maps.Values(byPart))
 }
 
-// countFrom counts the scores at or above the threshold.
-func countFrom(scores []float64, threshold float64) (n int) {
+// highestScore returns the highest score that one of the keys has. The result `scored` is false if none has a score.
+func highestScore(scores map[string]float64, keys []string) (highest float64, scored bool) {
+	for _, key := range keys {
+		score, known := scores[key]
+		highest = max(highest, score)
+		scored = scored || known
+	}
+	return highest, scored
+}
+
+// shareFrom returns the share of the scores that reach the threshold, or 0 if there are none.
+func shareFrom(scores []float64, threshold float64) (share float64) {
 	for _, score := range scores {
 		if score >= threshold {
-			n++
+			share++
 		}
 	}
-	return n
+	return share / float64(max(len(scores), 1))
 }
 
 // rejectAt returns a threshold for the verdict FAIL, just above every good image's cross-validation score. It returns

@@ -9,140 +9,185 @@ import (
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/models"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// scene is a fixture for choosing a retrained model's threshold. It starts with two groups of good images:
-//   - 21 original training images, which score 0.32 to 0.52 and would cap the threshold at 0.5.
+// scene is a fixture for choosing a candidate's threshold. It starts with two groups of good images:
+//   - 21 ordinary training images, which score 0.32 to 0.52, so that training has chosen the threshold 0.5.
 //   - 201 passed production parts, which score 0.2 to 0.4 and would cap it at 0.39.
 type scene struct {
 	comparison
 	worker.Draft
-	frames int
+	images int
 }
 
+// sample describes an image of a scene.
+type sample struct {
+	kind   inspection.TestKind // kind is empty if nobody has labelled the image.
+	called bool                // called is true if the active version flags the image.
+	isFile bool
+}
+
+var (
+	falseCall    = sample{kind: inspection.TestFalseCall, called: true}
+	calledDefect = sample{kind: inspection.TestDefect, called: true}
+	escape       = sample{kind: inspection.TestEscape}
+	badFile      = sample{kind: inspection.TestDefect, isFile: true}
+	goodFile     = sample{kind: inspection.TestGood, isFile: true}
+)
+
 func newScene() *scene {
-	s := &scene{comparison: comparison{plan: newPlan(models.Training{}, nil), active: calls{}}}
+	s := &scene{comparison: comparison{learned: map[string]bool{}, calls: map[string][]string{}, ownRuns: 1}}
+	s.task.Parts = map[string]string{}
 	s.Scores = map[string]float64{}
 	for i := range 21 {
-		s.plan.kept = append(s.plan.kept, models.TrainingImage{File: fmt.Sprint("first", i)})
-		score := teach.HeldOutScore{Name: s.plan.kept[i].File, Score: 0.32 + float64(i)/100}
-		s.Validation.Scores = append(s.Validation.Scores, score)
+		s.add(1, goodFile, 0.32+float64(i)/100)
 	}
 	for i := range 201 {
-		s.add(1, frame{}, 0.2+float64(i)/1000)
+		s.add(1, sample{}, 0.2+float64(i)/1000)
 	}
 	return s
 }
 
-// add adds n copies of frame f with the given score, each as a separate part. If a reviewer has labelled f, the copies
-// become training images, and score is their cross-validation score.
-func (s *scene) add(n int, f frame, score float64) {
+// add adds n images with the given score, each of a separate part. Labelled images become training images, and score
+// is then their cross-validation score.
+func (s *scene) add(n int, like sample, score float64) {
 	for range n {
-		s.frames++
-		f.ID = inspection.ResultID(fmt.Sprint(s.frames))
-		f.usable = true
-		s.Scores[f.Key()] = score
-		s.active[f.Key()] = call{judged: true, called: f.called}
-		if f.label != undecided {
-			s.plan.add = append(s.plan.add, f)
-			s.plan.heldOut = append(s.plan.heldOut, f)
-			fold := teach.HeldOutScore{Name: f.Key(), Defective: f.label == defective, Score: score}
-			s.Validation.Scores = append(s.Validation.Scores, fold)
+		s.images++
+		id := fmt.Sprint(s.images)
+		f := worker.Frame{ID: inspection.ResultID(id)}
+		isBad := like.kind.Truth() == inspection.TruthDefective
+		s.Scores[id] = score
+		if s.calls[id] = nil; like.called {
+			s.calls[id] = []string{""}
 		}
-		if f.label == good {
-			s.Scores[f.Key()] = 0 // A good image that was used in training scores 0 in the final model.
+		if like.kind != "" {
+			origin := models.TrainingImage{Part: []string{id}, Bad: isBad, Added: like == falseCall}
+			s.task.New = append(s.task.New, worker.Example{Frame: f, Origin: origin, Image: len(s.items)})
+			s.task.Parts[id] = id
+			s.items = append(s.items, inspection.TestItem{ID: id, Kind: like.kind})
+			s.learned[id] = like == goodFile
+			s.Validation.Scores = append(s.Validation.Scores,
+				teach.HeldOutScore{Name: id, Part: id, Defective: isBad, Selected: !like.isFile, Score: score})
 		}
-		if f.label == defective {
-			s.known = append(s.known, f)
-		} else {
-			s.line.parts = append(s.line.parts, linePart{frames: []frame{f}, runs: 1, called: f.called, current: true})
+		if like == falseCall {
+			s.Scores[id] = 0 // A good image that was used in training scores 0 in the final model.
+		}
+		if like == calledDefect {
+			s.found = append(s.found, foundDefect{id, []string{id}})
+		}
+		if !isBad && !like.isFile {
+			own := lineFrame{Frame: f, keys: []string{id}, called: like.called, good: like == falseCall}
+			own.result = &inspection.Result{ID: f.ID}
+			s.line = append(s.line, linePart{frames: []lineFrame{own}, called: like.called, current: true})
 		}
 	}
 }
 
-var (
-	falseCall    = frame{label: good, called: true}
-	calledDefect = frame{label: defective, called: true}
-	escape       = frame{label: defective}
-	badSample    = frame{label: defective, file: "sample"}
-)
+// compare chooses the threshold, rescales the scores as training does, and returns the comparison.
+func (s *scene) compare() (threshold float64, _ *assayv1.TeachingComparison) {
+	threshold = s.threshold(s.Draft)
+	rescale := func(score float64) float64 {
+		return score * (1 - threshold) / (score*(1-threshold) + threshold*(1-score))
+	}
+	for key, score := range s.Scores {
+		s.Scores[key] = rescale(score)
+	}
+	for i, heldOut := range s.Validation.Scores {
+		s.Validation.Scores[i].Score = rescale(heldOut.Score)
+	}
+	return threshold, s.report(s.Draft)
+}
 
-func TestThresholdAndOutcome(t *testing.T) {
+func TestThresholdAndComparison(t *testing.T) {
 	for _, tc := range []struct {
 		name             string
 		n                int
-		like             frame
+		like             sample
 		score, threshold float64
-		outcome          Outcome
+		// mistakes counts those of the active version and of the candidate on the new images, and the lost defects.
+		mistakes [3]int32
 	}{
-		{"nothing is new", 0, frame{}, 0, 0.39, OutcomeRecalibrated},
-		{"false calls are learned", 20, falseCall, 0.3, 0.389, OutcomeBetter},
-		{"confirmed ones raise it", 20, falseCall, 0.6, 0.6, OutcomeBetter},
-		{"an undecided burst does not", 60, frame{called: true}, 0.9, 0.4, OutcomeNotBetter},
-		{"nor one that had passed", 60, frame{}, 0.9, 0.5, OutcomeNotBetter},
-		{"more calls find an escape", 1, escape, 0.395, 0.39, OutcomeBetter},
-		{"an escape does not lower it", 1, escape, 0.38, 0.39, OutcomeRecalibrated},
-		{"a called defect does", 1, calledDefect, 0.407, 0.387, OutcomeRecalibrated},
-		{"which may call too many", 1, calledDefect, 0.38, 0.36, OutcomeNotBetter},
-		{"a defect among the good parts", 1, calledDefect, 0.3, 0.39, OutcomeLosesDefects},
-		{"called defects do not lift it", 30, calledDefect, 0.55, 0.39, OutcomeRecalibrated},
-		{"nor do 29 samples", 29, badSample, 0.55, 0.39, OutcomeBetter},
-		{"30 do", 30, badSample, 0.55, 0.47, OutcomeBetter},
+		{"nothing is new", 0, sample{}, 0, 0.39, [3]int32{}},
+		{"false calls are learned", 20, falseCall, 0.3, 0.389, [3]int32{20, 0, 0}},
+		{"confirmed ones raise it", 20, falseCall, 0.6, 0.6, [3]int32{20, 0, 0}},
+		{"an undecided burst does not", 60, sample{called: true}, 0.9, 0.4, [3]int32{}},
+		{"nor one that had passed", 60, sample{}, 0.9, 0.5, [3]int32{}},
+		{"more calls find an escape", 1, escape, 0.395, 0.39, [3]int32{1, 0, 0}},
+		{"an escape does not lower it", 1, escape, 0.38, 0.39, [3]int32{1, 1, 0}},
+		{"a called defect does", 1, calledDefect, 0.407, 0.387, [3]int32{}},
+		{"which may call too many", 1, calledDefect, 0.38, 0.36, [3]int32{}},
+		{"a defect among the good parts", 1, calledDefect, 0.3, 0.39, [3]int32{0, 1, 1}},
+		{"called defects do not lift it", 30, calledDefect, 0.55, 0.39, [3]int32{}},
+		{"nor do 29 samples", 29, badFile, 0.55, 0.39, [3]int32{29, 0, 0}},
+		{"30 do", 30, badFile, 0.55, 0.47, [3]int32{30, 0, 0}},
 	} {
 		s := newScene()
 		s.add(tc.n, tc.like, tc.score)
-		got := s.threshold(s.Draft)
-		r := s.at(s.Draft, got, callsAt(s.Scores, got))
-		if math.Abs(got-tc.threshold) > 1e-4 || r.Outcome != tc.outcome {
-			t.Errorf("%s: got %g and %+v, want %g and %s", tc.name, got, r, tc.threshold, tc.outcome)
+		got, r := s.compare()
+		mistakes := [3]int32{
+			r.GetActive().GetFalseCalls() + r.GetActive().GetMissed(),
+			r.GetCandidate().GetFalseCalls() + r.GetCandidate().GetMissed(),
+			int32(len(r.GetLost())),
+		}
+		if math.Abs(got-tc.threshold) > 1e-4 || mistakes != tc.mistakes {
+			t.Errorf("%s: got %g and %v, want %g and %v", tc.name, got, r, tc.threshold, tc.mistakes)
 		}
 	}
 }
 
-func TestDefaultShareOfANewLineDependsOnTheTaughtParts(t *testing.T) {
-	for parts, share := range map[int]float64{149: 0.1, 150: 0.05} {
-		s := &scene{comparison: comparison{plan: newPlan(models.Training{}, nil)}}
-		for i := range parts {
-			score := teach.HeldOutScore{Name: fmt.Sprint("first", i), Score: float64(i) / float64(parts-1)}
-			s.plan.kept = append(s.plan.kept, models.TrainingImage{File: score.Name})
-			s.Validation.Scores = append(s.Validation.Scores, score)
-		}
-		got := s.threshold(s.Draft)
-		if r := s.at(s.Draft, got, nil); math.Abs(got-(1-share)) > 1e-4 || r.ReviewShare != share {
-			t.Errorf("%d parts: got the threshold %g for a share of %g, want %g", parts, got, r.ReviewShare, share)
+func TestDefectLowersTheThresholdOfANewLineToo(t *testing.T) {
+	for score, want := range map[float64]float64{0.6: 0.5, 0.5: 0.48, 0.4: 0.5} {
+		s := newScene()
+		s.line = nil
+		s.add(1, calledDefect, score)
+		if got, r := s.compare(); math.Abs(got-want) > 1e-4 || r.GetReviewShare() != teach.DefaultReviewShare {
+			t.Errorf("a defect at %g: got %g and %v, want %g", score, got, r, want)
 		}
 	}
 }
 
 func TestThresholdThatDecisionsRaisedStays(t *testing.T) {
-	s := newScene()
-	s.add(60, frame{}, 0.58)
-	for i := range 10 {
-		name := fmt.Sprint("added", i)
-		s.plan.kept = append(s.plan.kept, models.TrainingImage{File: name, Added: true})
-		s.Validation.Scores = append(s.Validation.Scores, teach.HeldOutScore{Name: name, Score: 0.6})
-	}
-	if got := s.threshold(s.Draft); math.Abs(got-0.58) > 1e-4 {
-		t.Errorf("got %g, want 0.58", got)
+	for isLearned, want := range map[bool]float64{true: 0.58, false: 0.5} {
+		s := newScene()
+		s.add(60, sample{}, 0.58)
+		line := s.line
+		s.add(minAddedImages, falseCall, 0.6)
+		s.line = line
+		for _, it := range s.items {
+			s.learned[it.ID] = isLearned
+		}
+		if got := s.threshold(s.Draft); math.Abs(got-want) > 1e-4 {
+			t.Errorf("learned before: %t: got %g, want %g", isLearned, got, want)
+		}
 	}
 }
 
-func TestDefectThatIsMissedOutOfFoldIsATradeOff(t *testing.T) {
+func TestDefectThatIsMissedOnlyInCrossValidationIsNamed(t *testing.T) {
 	s := newScene()
 	s.add(1, calledDefect, 0.3)
-	s.Scores[s.known[0].Key()] = 0.8
-	at := s.threshold(s.Draft)
-	if r := s.at(s.Draft, at, callsAt(s.Scores, at)); r.Outcome != OutcomeTradeOff {
-		t.Errorf("got %+v, want a trade-off", r)
+	s.Scores[s.found[0].id] = 0.8
+	if _, r := s.compare(); len(r.GetMissedHeldOut()) != 1 || len(r.GetLost()) > 0 {
+		t.Errorf("got %v, want one defect that is missed when held out, and none lost", r)
+	}
+}
+
+func TestOnlyUndecidedPassedFramesAreSuspects(t *testing.T) {
+	s := newScene()
+	s.add(1, sample{called: true}, 0.9)
+	s.add(1, falseCall, 0.9)
+	s.add(1, sample{}, 0.7)
+	s.add(1, sample{}, 0.8)
+	if got := s.suspects(s.Draft); len(got) != 2 || s.Scores[string(got[0].ID)] != 0.8 {
+		t.Errorf("got %v, want the two frames that had passed, the highest score first", got)
 	}
 }
 
 func TestCapIsAShareOfParts(t *testing.T) {
 	secondView := func(kept bool) func(*scene, int, *linePart) {
 		return func(s *scene, i int, p *linePart) {
-			f := frame{Frame: worker.Frame{ID: p.frames[0].ID + "b"}, usable: kept}
+			f := lineFrame{Frame: worker.Frame{ID: p.frames[0].ID + "b"}}
 			p.frames = append(p.frames, f)
-			p.runs = 2
 			if kept {
 				s.Scores[f.Key()] = 0.4 - float64(i)/1000
 			}
@@ -152,10 +197,11 @@ func TestCapIsAShareOfParts(t *testing.T) {
 		change func(s *scene, i int, p *linePart)
 		want   float64
 	}{
-		"a stated share":         {func(s *scene, _ int, _ *linePart) { s.line.stated = 0.2 }, 0.36},
-		"too few parts":          {func(s *scene, _ int, _ *linePart) { s.line.parts = s.line.parts[:49] }, 0.5},
+		"a stated share":         {func(s *scene, _ int, _ *linePart) { s.statedShare = 0.2 }, 0.36},
+		"less than one part":     {func(s *scene, _ int, _ *linePart) { s.statedShare = 0.001 }, 0.4016},
+		"too few parts":          {func(s *scene, _ int, _ *linePart) { s.line = s.line[:49] }, 0.5},
 		"no image is kept":       {func(s *scene, _ int, _ *linePart) { clear(s.Scores) }, 0.5},
-		"another model's region": {func(_ *scene, _ int, p *linePart) { p.runs = 2 }, 0.395},
+		"another model's region": {func(s *scene, _ int, _ *linePart) { s.ownRuns = 0.5 }, 0.395},
 		"two views":              {secondView(true), 0.395},
 		"one is not kept":        {secondView(false), 0.395},
 		"mostly high scores are kept": {func(s *scene, i int, p *linePart) {
@@ -165,7 +211,7 @@ func TestCapIsAShareOfParts(t *testing.T) {
 		}, 0.39},
 	} {
 		s := newScene()
-		parts := s.line.parts
+		parts := s.line
 		for i := range parts {
 			tc.change(s, i, &parts[i])
 		}
@@ -181,26 +227,15 @@ func TestLineGroupsViewsAndLeavesOutDefects(t *testing.T) {
 		results = append(results, decided(fmt.Sprint(i), serial))
 		results[i].Frame.View = fmt.Sprint(i % 2)
 	}
-	earlier := newFrame(decided("earlier", "bad", inspection.RealDefect), nil)
-	p := product{model: &models.Model{}, recipes: map[string]*inspection.Recipe{"": {}}}
-	pl := newPlan(models.Training{}, []frame{earlier})
-	if got := p.lineParts(results, pl, []string{"/"}); len(got) != 3 {
-		t.Errorf("at a station with carriers: got %d parts, want all three", len(got))
+	results = append(results, decided("scrapped", "", "bulk judged_bad"))
+	s := (&plant{results: []inspection.Result{decided("a", "bad", "real"), decided("b", "carrier", "real")}}).service()
+	l, err := s.readLabels(t.Context(), []string{"part"}, nil)
+	if err != nil {
+		t.Fatal(err)
 	}
-	got := p.lineParts(results, pl, nil)
+	got := s.lineParts(results, seatProduct(wholeFrames), wholeFrames, l)
 	if len(got) != 2 || len(got[0].frames) != 2 || len(got[1].frames) != 2 {
-		t.Errorf("got %+v, want two parts with two views each", got)
-	}
-}
-
-func TestEscapesCountOnlyIndependentDefects(t *testing.T) {
-	s := newScene()
-	s.add(9, calledDefect, 0.8)
-	s.add(1, escape, 0.3)
-	s.add(3, badSample, 0.8)
-	s.add(1, badSample, 0.3)
-	if got := s.report(worker.Trained{Draft: s.Draft}, nil).Expected.Escapes; got.Count != 1 || got.Of != 4 {
-		t.Errorf("got %+v, want 1 of the 4 samples", got)
+		t.Errorf("got %+v, want the two parts on the carrier, with two views each", got)
 	}
 }
 
@@ -210,17 +245,5 @@ func TestRejectAtFailsNoHeldOutGoodPart(t *testing.T) {
 		if got := rejectAt(teach.Validation{Labelled: true, Defective: 1, Scores: scores}); got != want {
 			t.Errorf("good parts up to %g: got %g, want %g", highestGood, got, want)
 		}
-	}
-}
-
-func TestExpectedFalseCallsCountParts(t *testing.T) {
-	p := &plan{parts: partGroups{}}
-	var v teach.Validation
-	for i, name := range []string{"A1", "A2", "B1", "A3"} {
-		p.kept = append(p.kept, models.TrainingImage{File: name, Part: []string{name[:1]}})
-		v.Scores = append(v.Scores, teach.HeldOutScore{Name: name, Score: float64(i)})
-	}
-	if got := p.firstGoodScores(v); len(got) != 2 || got[0] != 0 || got[1] != 2 {
-		t.Errorf("got %v, want the scores of A1 and B1", got)
 	}
 }

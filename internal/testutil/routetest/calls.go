@@ -73,7 +73,6 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.ModelService/ActivateModel",
 	"/assay.v1.ModelService/RollbackModel",
 	"/assay.v1.ModelService/RemoveModel",
-	"/assay.v1.ProductService/ActivateProposal",
 	"/assay.v1.ThresholdService/SaveThresholds",
 	"/assay.v1.RecipeService/RollbackRecipe",
 	"/assay.v1.RecipeService/RetireRecipe",
@@ -86,8 +85,8 @@ var fixedSizeRoutes = []string{
 	"POST /v1/first-admin",
 	"POST /v1/login", "POST /v1/logout", "POST /v2/",
 	// These routes can take a long time, but do the slow work outside any transaction. They have their own tests.
-	"/assay.v1.ModelService/ProfileModel", "/assay.v1.ProductService/Learn",
-	"/assay.v1.ProductService/LearnFromFiles", "/assay.v1.ProductService/CancelTeaching",
+	"/assay.v1.ModelService/ProfileModel",
+	"/assay.v1.ProductService/CancelTeaching",
 	"POST /v1/recipes/check", "POST /v1/try", "POST /v1/models/golden", "POST /v1/images/png",
 	"POST /v1/part-box",
 	"POST /v1/recipes/limits",

@@ -314,7 +314,11 @@ type CollectionSummary struct {
 	// The number of good images that the recipe refuses. WidenLimits may offer a remedy.
 	RefusedGood int32 `protobuf:"varint,16,opt,name=refused_good,json=refusedGood,proto3" json:"refused_good,omitempty"`
 	// For a draft with a new version of a taught model, what becomes of the verdict FAIL.
-	Notes         []*Problem `protobuf:"bytes,17,rep,name=notes,proto3" json:"notes,omitempty"`
+	Notes []*Problem `protobuf:"bytes,17,rep,name=notes,proto3" json:"notes,omitempty"`
+	// The number of good images that operators have decided, that have no use, and that the version has not learned.
+	GoodDecisions int32 `protobuf:"varint,60,opt,name=good_decisions,json=goodDecisions,proto3" json:"good_decisions,omitempty"`
+	// The same for bad images.
+	BadDecisions  int32 `protobuf:"varint,61,opt,name=bad_decisions,json=badDecisions,proto3" json:"bad_decisions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -473,6 +477,20 @@ func (x *CollectionSummary) GetNotes() []*Problem {
 		return x.Notes
 	}
 	return nil
+}
+
+func (x *CollectionSummary) GetGoodDecisions() int32 {
+	if x != nil {
+		return x.GoodDecisions
+	}
+	return 0
+}
+
+func (x *CollectionSummary) GetBadDecisions() int32 {
+	if x != nil {
+		return x.BadDecisions
+	}
+	return 0
 }
 
 // Counts the judged physical parts of one source.
@@ -947,7 +965,7 @@ type TeachCollectionRequest struct {
 	// the same images and settings gets the same model version.
 	Job string `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`
 	// For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the
-	// background over. If it is absent, the background is painted unless the recipe has `paint_background: false`. An
+	// background over. If it is absent, a new product's background is painted, and a recipe stays as it is. An
 	// edited recipe is taken as it is written.
 	WholeCrop *bool `protobuf:"varint,30,opt,name=whole_crop,json=wholeCrop,proto3,oneof" json:"whole_crop,omitempty"`
 	// The ids of the only images to teach from. By default, all images whose use is teaching are candidates.
@@ -957,9 +975,14 @@ type TeachCollectionRequest struct {
 	// Store the model version, but save no draft. To get the draft later, repeat the request with the same `job`.
 	NoDraft bool `protobuf:"varint,17,opt,name=no_draft,json=noDraft,proto3" json:"no_draft,omitempty"`
 	// The requester's name. With a credential, its name is recorded instead.
-	By            string `protobuf:"bytes,6,opt,name=by,proto3" json:"by,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	By string `protobuf:"bytes,6,opt,name=by,proto3" json:"by,omitempty"`
+	// Also teach from the operators' decisions: the images that an operator has labelled, and for which no engineer has
+	// chosen a use. Decisions that the replaced version has learned are taught again in any case.
+	Decisions bool `protobuf:"varint,60,opt,name=decisions,proto3" json:"decisions,omitempty"`
+	// Save the draft although the response has `outliers`.
+	AcceptOutliers bool `protobuf:"varint,61,opt,name=accept_outliers,json=acceptOutliers,proto3" json:"accept_outliers,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *TeachCollectionRequest) Reset() {
@@ -1104,6 +1127,20 @@ func (x *TeachCollectionRequest) GetBy() string {
 	return ""
 }
 
+func (x *TeachCollectionRequest) GetDecisions() bool {
+	if x != nil {
+		return x.Decisions
+	}
+	return false
+}
+
+func (x *TeachCollectionRequest) GetAcceptOutliers() bool {
+	if x != nil {
+		return x.AcceptOutliers
+	}
+	return false
+}
+
 // Says what the model of a new product sees. All positions are in px of the images.
 type NewProduct struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1197,7 +1234,8 @@ func (x *NewProduct) GetAcceptHidden() bool {
 
 type TeachCollectionResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The id of the draft with the new version and its thresholds. It is empty if the request asked for no draft.
+	// The id of the draft with the new version and its thresholds. It is empty if the request asked for no draft, or
+	// if outliers must be accepted first.
 	Draft string `protobuf:"bytes,1,opt,name=draft,proto3" json:"draft,omitempty"`
 	// The new model version, which is not active yet. It is absent after a dry run.
 	Model *ModelRef `protobuf:"bytes,10,opt,name=model,proto3" json:"model,omitempty"`
@@ -1219,7 +1257,13 @@ type TeachCollectionResponse struct {
 	// The cross-validation of a classifier.
 	Classes *ClassReport `protobuf:"bytes,18,opt,name=classes,proto3,oneof" json:"classes,omitempty"`
 	// The fraction of a new product's images that is not inspected, if that is more than half. Otherwise it is 0.
-	HiddenShare   float64 `protobuf:"fixed64,19,opt,name=hidden_share,json=hiddenShare,proto3" json:"hidden_share,omitempty"`
+	HiddenShare float64 `protobuf:"fixed64,19,opt,name=hidden_share,json=hiddenShare,proto3" json:"hidden_share,omitempty"`
+	// Absent unless the new version would replace the active version of a surface model.
+	Comparison *TeachingComparison `protobuf:"bytes,60,opt,name=comparison,proto3,oneof" json:"comparison,omitempty"`
+	// The ids of the newly taught decisions that are good, but unlike most other images. Parts like them will pass, so
+	// a person must check that none shows an empty fixture or a bad part. If there are any, `draft` is empty unless the
+	// request has accept_outliers. Repeat the request with the same `job`, so that nothing is trained again.
+	Outliers      []string `protobuf:"bytes,61,rep,name=outliers,proto3" json:"outliers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1331,6 +1375,222 @@ func (x *TeachCollectionResponse) GetHiddenShare() float64 {
 	return 0
 }
 
+func (x *TeachCollectionResponse) GetComparison() *TeachingComparison {
+	if x != nil {
+		return x.Comparison
+	}
+	return nil
+}
+
+func (x *TeachCollectionResponse) GetOutliers() []string {
+	if x != nil {
+		return x.Outliers
+	}
+	return nil
+}
+
+// Compares a newly taught version, the candidate, with the active version of its model.
+type TeachingComparison struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ActiveVersion string                 `protobuf:"bytes,1,opt,name=active_version,json=activeVersion,proto3" json:"active_version,omitempty"`
+	// The number of good training images whose parts the active version has not learned. The candidate is scored on them
+	// by cross-validation, so they are new to both versions.
+	NewGood int32 `protobuf:"varint,2,opt,name=new_good,json=newGood,proto3" json:"new_good,omitempty"`
+	// The same for bad images.
+	NewBad    int32         `protobuf:"varint,3,opt,name=new_bad,json=newBad,proto3" json:"new_bad,omitempty"`
+	Active    *VersionScore `protobuf:"bytes,4,opt,name=active,proto3" json:"active,omitempty"`
+	Candidate *VersionScore `protobuf:"bytes,5,opt,name=candidate,proto3" json:"candidate,omitempty"`
+	// The ids of the new bad images that the active version finds, but that the candidate misses in cross-validation.
+	// The candidate may therefore miss similar defects.
+	MissedHeldOut []string `protobuf:"bytes,6,rep,name=missed_held_out,json=missedHeldOut,proto3" json:"missed_held_out,omitempty"`
+	// The ids of the bad images that the active version finds and the candidate passes, because a threshold that finds
+	// them would flag too many good parts. The gate objects to such a draft.
+	Lost []string `protobuf:"bytes,7,rep,name=lost,proto3" json:"lost,omitempty"`
+	// The fraction of good parts that this model may send to review, from 0 to 1.
+	ReviewShare float64 `protobuf:"fixed64,8,opt,name=review_share,json=reviewShare,proto3" json:"review_share,omitempty"`
+	// The number of recent production parts that were used to choose the threshold. It is 0 if there were too few. The
+	// ordinary good training images were then used instead.
+	LineParts int32 `protobuf:"varint,9,opt,name=line_parts,json=lineParts,proto3" json:"line_parts,omitempty"`
+	// The number of frames that had passed, but now await review because the candidate flags them.
+	InReview      int32 `protobuf:"varint,10,opt,name=in_review,json=inReview,proto3" json:"in_review,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TeachingComparison) Reset() {
+	*x = TeachingComparison{}
+	mi := &file_assay_v1_collections_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TeachingComparison) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TeachingComparison) ProtoMessage() {}
+
+func (x *TeachingComparison) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TeachingComparison.ProtoReflect.Descriptor instead.
+func (*TeachingComparison) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *TeachingComparison) GetActiveVersion() string {
+	if x != nil {
+		return x.ActiveVersion
+	}
+	return ""
+}
+
+func (x *TeachingComparison) GetNewGood() int32 {
+	if x != nil {
+		return x.NewGood
+	}
+	return 0
+}
+
+func (x *TeachingComparison) GetNewBad() int32 {
+	if x != nil {
+		return x.NewBad
+	}
+	return 0
+}
+
+func (x *TeachingComparison) GetActive() *VersionScore {
+	if x != nil {
+		return x.Active
+	}
+	return nil
+}
+
+func (x *TeachingComparison) GetCandidate() *VersionScore {
+	if x != nil {
+		return x.Candidate
+	}
+	return nil
+}
+
+func (x *TeachingComparison) GetMissedHeldOut() []string {
+	if x != nil {
+		return x.MissedHeldOut
+	}
+	return nil
+}
+
+func (x *TeachingComparison) GetLost() []string {
+	if x != nil {
+		return x.Lost
+	}
+	return nil
+}
+
+func (x *TeachingComparison) GetReviewShare() float64 {
+	if x != nil {
+		return x.ReviewShare
+	}
+	return 0
+}
+
+func (x *TeachingComparison) GetLineParts() int32 {
+	if x != nil {
+		return x.LineParts
+	}
+	return 0
+}
+
+func (x *TeachingComparison) GetInReview() int32 {
+	if x != nil {
+		return x.InReview
+	}
+	return 0
+}
+
+// One version's results in a TeachingComparison.
+type VersionScore struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many of the new good images the version flags.
+	FalseCalls int32 `protobuf:"varint,1,opt,name=false_calls,json=falseCalls,proto3" json:"false_calls,omitempty"`
+	// How many of the new bad images the version misses.
+	Missed int32 `protobuf:"varint,2,opt,name=missed,proto3" json:"missed,omitempty"`
+	// The estimated fraction of production parts that the version flags, from 0 to 1. Parts with a confirmed defect are
+	// left out.
+	CallRate float64 `protobuf:"fixed64,3,opt,name=call_rate,json=callRate,proto3" json:"call_rate,omitempty"`
+	// The number of parts on which call_rate was measured, or 0 if the rate is unknown.
+	Parts         int32 `protobuf:"varint,4,opt,name=parts,proto3" json:"parts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VersionScore) Reset() {
+	*x = VersionScore{}
+	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VersionScore) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VersionScore) ProtoMessage() {}
+
+func (x *VersionScore) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VersionScore.ProtoReflect.Descriptor instead.
+func (*VersionScore) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *VersionScore) GetFalseCalls() int32 {
+	if x != nil {
+		return x.FalseCalls
+	}
+	return 0
+}
+
+func (x *VersionScore) GetMissed() int32 {
+	if x != nil {
+		return x.Missed
+	}
+	return 0
+}
+
+func (x *VersionScore) GetCallRate() float64 {
+	if x != nil {
+		return x.CallRate
+	}
+	return 0
+}
+
+func (x *VersionScore) GetParts() int32 {
+	if x != nil {
+		return x.Parts
+	}
+	return 0
+}
+
 // The cross-validation of a classifier. Counting the examples by `label` and `answer` gives the confusion matrix.
 type ClassReport struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1345,7 +1605,7 @@ type ClassReport struct {
 
 func (x *ClassReport) Reset() {
 	*x = ClassReport{}
-	mi := &file_assay_v1_collections_proto_msgTypes[12]
+	mi := &file_assay_v1_collections_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1357,7 +1617,7 @@ func (x *ClassReport) String() string {
 func (*ClassReport) ProtoMessage() {}
 
 func (x *ClassReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[12]
+	mi := &file_assay_v1_collections_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1370,7 +1630,7 @@ func (x *ClassReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassReport.ProtoReflect.Descriptor instead.
 func (*ClassReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ClassReport) GetClasses() []string {
@@ -1410,7 +1670,7 @@ type ClassExample struct {
 
 func (x *ClassExample) Reset() {
 	*x = ClassExample{}
-	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	mi := &file_assay_v1_collections_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1422,7 +1682,7 @@ func (x *ClassExample) String() string {
 func (*ClassExample) ProtoMessage() {}
 
 func (x *ClassExample) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	mi := &file_assay_v1_collections_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1435,7 +1695,7 @@ func (x *ClassExample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassExample.ProtoReflect.Descriptor instead.
 func (*ClassExample) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ClassExample) GetItem() string {
@@ -1477,7 +1737,7 @@ type ClassPair struct {
 
 func (x *ClassPair) Reset() {
 	*x = ClassPair{}
-	mi := &file_assay_v1_collections_proto_msgTypes[14]
+	mi := &file_assay_v1_collections_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1489,7 +1749,7 @@ func (x *ClassPair) String() string {
 func (*ClassPair) ProtoMessage() {}
 
 func (x *ClassPair) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[14]
+	mi := &file_assay_v1_collections_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1502,7 +1762,7 @@ func (x *ClassPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassPair.ProtoReflect.Descriptor instead.
 func (*ClassPair) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ClassPair) GetFirst() string {
@@ -1536,7 +1796,7 @@ type WidenLimitsRequest struct {
 
 func (x *WidenLimitsRequest) Reset() {
 	*x = WidenLimitsRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[15]
+	mi := &file_assay_v1_collections_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1548,7 +1808,7 @@ func (x *WidenLimitsRequest) String() string {
 func (*WidenLimitsRequest) ProtoMessage() {}
 
 func (x *WidenLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[15]
+	mi := &file_assay_v1_collections_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1561,7 +1821,7 @@ func (x *WidenLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WidenLimitsRequest.ProtoReflect.Descriptor instead.
 func (*WidenLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *WidenLimitsRequest) GetRecipe() string {
@@ -1620,7 +1880,7 @@ type WidenLimitsResponse struct {
 
 func (x *WidenLimitsResponse) Reset() {
 	*x = WidenLimitsResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[16]
+	mi := &file_assay_v1_collections_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1632,7 +1892,7 @@ func (x *WidenLimitsResponse) String() string {
 func (*WidenLimitsResponse) ProtoMessage() {}
 
 func (x *WidenLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[16]
+	mi := &file_assay_v1_collections_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1645,7 +1905,7 @@ func (x *WidenLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WidenLimitsResponse.ProtoReflect.Descriptor instead.
 func (*WidenLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *WidenLimitsResponse) GetLimits() []*WiderLimit {
@@ -1714,7 +1974,7 @@ type WiderLimit struct {
 
 func (x *WiderLimit) Reset() {
 	*x = WiderLimit{}
-	mi := &file_assay_v1_collections_proto_msgTypes[17]
+	mi := &file_assay_v1_collections_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1726,7 +1986,7 @@ func (x *WiderLimit) String() string {
 func (*WiderLimit) ProtoMessage() {}
 
 func (x *WiderLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[17]
+	mi := &file_assay_v1_collections_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1739,7 +1999,7 @@ func (x *WiderLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WiderLimit.ProtoReflect.Descriptor instead.
 func (*WiderLimit) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *WiderLimit) GetKey() string {
@@ -1785,7 +2045,7 @@ type CollectImagesRequest struct {
 
 func (x *CollectImagesRequest) Reset() {
 	*x = CollectImagesRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[18]
+	mi := &file_assay_v1_collections_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1797,7 +2057,7 @@ func (x *CollectImagesRequest) String() string {
 func (*CollectImagesRequest) ProtoMessage() {}
 
 func (x *CollectImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[18]
+	mi := &file_assay_v1_collections_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1810,7 +2070,7 @@ func (x *CollectImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectImagesRequest.ProtoReflect.Descriptor instead.
 func (*CollectImagesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CollectImagesRequest) GetRecipe() string {
@@ -1849,7 +2109,7 @@ type CollectImagesResponse struct {
 
 func (x *CollectImagesResponse) Reset() {
 	*x = CollectImagesResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[19]
+	mi := &file_assay_v1_collections_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1861,7 +2121,7 @@ func (x *CollectImagesResponse) String() string {
 func (*CollectImagesResponse) ProtoMessage() {}
 
 func (x *CollectImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[19]
+	mi := &file_assay_v1_collections_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1874,7 +2134,7 @@ func (x *CollectImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectImagesResponse.ProtoReflect.Descriptor instead.
 func (*CollectImagesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{21}
 }
 
 var File_assay_v1_collections_proto protoreflect.FileDescriptor
@@ -1891,7 +2151,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x15GetCollectionResponse\x125\n" +
 	"\asummary\x18\x01 \x01(\v2\x1b.assay.v1.CollectionSummaryR\asummary\x121\n" +
 	"\x06images\x18\x02 \x03(\v2\x19.assay.v1.CollectionImageR\x06images\x12&\n" +
-	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\xfb\x05\n" +
+	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\xc7\x06\n" +
 	"\x11CollectionSummary\x12+\n" +
 	"\x06recipe\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x06recipe\x12(\n" +
 	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x16\n" +
@@ -1917,7 +2177,9 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"relabelled\x18\x0f \x01(\x05R\n" +
 	"relabelled\x12!\n" +
 	"\frefused_good\x18\x10 \x01(\x05R\vrefusedGood\x12'\n" +
-	"\x05notes\x18\x11 \x03(\v2\x11.assay.v1.ProblemR\x05notes\x1a:\n" +
+	"\x05notes\x18\x11 \x03(\v2\x11.assay.v1.ProblemR\x05notes\x12%\n" +
+	"\x0egood_decisions\x18< \x01(\x05R\rgoodDecisions\x12#\n" +
+	"\rbad_decisions\x18= \x01(\x05R\fbadDecisions\x1a:\n" +
 	"\fColoursEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x95\x01\n" +
@@ -1953,7 +2215,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x19TryCollectionImageRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
-	"\x05draft\x18\x03 \x01(\tR\x05draft\"\xa3\x04\n" +
+	"\x05draft\x18\x03 \x01(\tR\x05draft\"\xea\x04\n" +
 	"\x16TeachCollectionRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
 	"\x05draft\x18\x02 \x01(\tR\x05draft\x12.\n" +
@@ -1974,7 +2236,9 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x05items\x18\x0f \x03(\tR\x05items\x12\x17\n" +
 	"\adry_run\x18\x10 \x01(\bR\x06dryRun\x12\x19\n" +
 	"\bno_draft\x18\x11 \x01(\bR\anoDraft\x12\x0e\n" +
-	"\x02by\x18\x06 \x01(\tR\x02byB\x10\n" +
+	"\x02by\x18\x06 \x01(\tR\x02by\x12\x1c\n" +
+	"\tdecisions\x18< \x01(\bR\tdecisions\x12'\n" +
+	"\x0faccept_outliers\x18= \x01(\bR\x0eacceptOutliersB\x10\n" +
 	"\x0e_ignore_colourB\r\n" +
 	"\v_whole_crop\"\xe4\x01\n" +
 	"\n" +
@@ -1985,7 +2249,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x06ignore\x18\x04 \x03(\v2\r.assay.v1.BoxR\x06ignore\x12)\n" +
 	"\aoutline\x18\x05 \x03(\v2\x0f.assay.v1.PointR\aoutline\x12#\n" +
 	"\raccept_hidden\x18\x06 \x01(\bR\facceptHiddenB\x06\n" +
-	"\x04_box\"\xc7\x03\n" +
+	"\x04_box\"\xb5\x04\n" +
 	"\x17TeachCollectionResponse\x12\x14\n" +
 	"\x05draft\x18\x01 \x01(\tR\x05draft\x12(\n" +
 	"\x05model\x18\n" +
@@ -1998,9 +2262,33 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\achanges\x18\x10 \x03(\v2\x14.assay.v1.RuleChangeR\achanges\x124\n" +
 	"\freject_notes\x18\x11 \x03(\v2\x11.assay.v1.ProblemR\vrejectNotes\x124\n" +
 	"\aclasses\x18\x12 \x01(\v2\x15.assay.v1.ClassReportH\x00R\aclasses\x88\x01\x01\x12!\n" +
-	"\fhidden_share\x18\x13 \x01(\x01R\vhiddenShareB\n" +
+	"\fhidden_share\x18\x13 \x01(\x01R\vhiddenShare\x12A\n" +
 	"\n" +
-	"\b_classes\"\x8c\x01\n" +
+	"comparison\x18< \x01(\v2\x1c.assay.v1.TeachingComparisonH\x01R\n" +
+	"comparison\x88\x01\x01\x12\x1a\n" +
+	"\boutliers\x18= \x03(\tR\boutliersB\n" +
+	"\n" +
+	"\b_classesB\r\n" +
+	"\v_comparison\"\xf0\x02\n" +
+	"\x12TeachingComparison\x12%\n" +
+	"\x0eactive_version\x18\x01 \x01(\tR\ractiveVersion\x12\x19\n" +
+	"\bnew_good\x18\x02 \x01(\x05R\anewGood\x12\x17\n" +
+	"\anew_bad\x18\x03 \x01(\x05R\x06newBad\x12.\n" +
+	"\x06active\x18\x04 \x01(\v2\x16.assay.v1.VersionScoreR\x06active\x124\n" +
+	"\tcandidate\x18\x05 \x01(\v2\x16.assay.v1.VersionScoreR\tcandidate\x12&\n" +
+	"\x0fmissed_held_out\x18\x06 \x03(\tR\rmissedHeldOut\x12\x12\n" +
+	"\x04lost\x18\a \x03(\tR\x04lost\x12!\n" +
+	"\freview_share\x18\b \x01(\x01R\vreviewShare\x12\x1d\n" +
+	"\n" +
+	"line_parts\x18\t \x01(\x05R\tlineParts\x12\x1b\n" +
+	"\tin_review\x18\n" +
+	" \x01(\x05R\binReview\"z\n" +
+	"\fVersionScore\x12\x1f\n" +
+	"\vfalse_calls\x18\x01 \x01(\x05R\n" +
+	"falseCalls\x12\x16\n" +
+	"\x06missed\x18\x02 \x01(\x05R\x06missed\x12\x1b\n" +
+	"\tcall_rate\x18\x03 \x01(\x01R\bcallRate\x12\x14\n" +
+	"\x05parts\x18\x04 \x01(\x05R\x05parts\"\x8c\x01\n" +
 	"\vClassReport\x12\x18\n" +
 	"\aclasses\x18\x01 \x03(\tR\aclasses\x122\n" +
 	"\bexamples\x18\x02 \x03(\v2\x16.assay.v1.ClassExampleR\bexamples\x12/\n" +
@@ -2075,7 +2363,7 @@ func file_assay_v1_collections_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_collections_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_assay_v1_collections_proto_goTypes = []any{
 	(Advice)(0),                        // 0: assay.v1.Advice
 	(TestOutcome)(0),                   // 1: assay.v1.TestOutcome
@@ -2091,82 +2379,87 @@ var file_assay_v1_collections_proto_goTypes = []any{
 	(*TeachCollectionRequest)(nil),     // 11: assay.v1.TeachCollectionRequest
 	(*NewProduct)(nil),                 // 12: assay.v1.NewProduct
 	(*TeachCollectionResponse)(nil),    // 13: assay.v1.TeachCollectionResponse
-	(*ClassReport)(nil),                // 14: assay.v1.ClassReport
-	(*ClassExample)(nil),               // 15: assay.v1.ClassExample
-	(*ClassPair)(nil),                  // 16: assay.v1.ClassPair
-	(*WidenLimitsRequest)(nil),         // 17: assay.v1.WidenLimitsRequest
-	(*WidenLimitsResponse)(nil),        // 18: assay.v1.WidenLimitsResponse
-	(*WiderLimit)(nil),                 // 19: assay.v1.WiderLimit
-	(*CollectImagesRequest)(nil),       // 20: assay.v1.CollectImagesRequest
-	(*CollectImagesResponse)(nil),      // 21: assay.v1.CollectImagesResponse
-	nil,                                // 22: assay.v1.CollectionSummary.ColoursEntry
-	(*RecipeRef)(nil),                  // 23: assay.v1.RecipeRef
-	(*ModelRef)(nil),                   // 24: assay.v1.ModelRef
-	(*Problem)(nil),                    // 25: assay.v1.Problem
-	(ScoreSource)(0),                   // 26: assay.v1.ScoreSource
-	(*TestItem)(nil),                   // 27: assay.v1.TestItem
-	(Verdict)(0),                       // 28: assay.v1.Verdict
-	(*Box)(nil),                        // 29: assay.v1.Box
-	(*EditedRecipe)(nil),               // 30: assay.v1.EditedRecipe
-	(*durationpb.Duration)(nil),        // 31: google.protobuf.Duration
-	(*Point)(nil),                      // 32: assay.v1.Point
-	(*ScreenedImage)(nil),              // 33: assay.v1.ScreenedImage
-	(*TeachingReport)(nil),             // 34: assay.v1.TeachingReport
-	(*RuleChange)(nil),                 // 35: assay.v1.RuleChange
-	(*GetScoresResponse)(nil),          // 36: assay.v1.GetScoresResponse
-	(*TryImageResponse)(nil),           // 37: assay.v1.TryImageResponse
+	(*TeachingComparison)(nil),         // 14: assay.v1.TeachingComparison
+	(*VersionScore)(nil),               // 15: assay.v1.VersionScore
+	(*ClassReport)(nil),                // 16: assay.v1.ClassReport
+	(*ClassExample)(nil),               // 17: assay.v1.ClassExample
+	(*ClassPair)(nil),                  // 18: assay.v1.ClassPair
+	(*WidenLimitsRequest)(nil),         // 19: assay.v1.WidenLimitsRequest
+	(*WidenLimitsResponse)(nil),        // 20: assay.v1.WidenLimitsResponse
+	(*WiderLimit)(nil),                 // 21: assay.v1.WiderLimit
+	(*CollectImagesRequest)(nil),       // 22: assay.v1.CollectImagesRequest
+	(*CollectImagesResponse)(nil),      // 23: assay.v1.CollectImagesResponse
+	nil,                                // 24: assay.v1.CollectionSummary.ColoursEntry
+	(*RecipeRef)(nil),                  // 25: assay.v1.RecipeRef
+	(*ModelRef)(nil),                   // 26: assay.v1.ModelRef
+	(*Problem)(nil),                    // 27: assay.v1.Problem
+	(ScoreSource)(0),                   // 28: assay.v1.ScoreSource
+	(*TestItem)(nil),                   // 29: assay.v1.TestItem
+	(Verdict)(0),                       // 30: assay.v1.Verdict
+	(*Box)(nil),                        // 31: assay.v1.Box
+	(*EditedRecipe)(nil),               // 32: assay.v1.EditedRecipe
+	(*durationpb.Duration)(nil),        // 33: google.protobuf.Duration
+	(*Point)(nil),                      // 34: assay.v1.Point
+	(*ScreenedImage)(nil),              // 35: assay.v1.ScreenedImage
+	(*TeachingReport)(nil),             // 36: assay.v1.TeachingReport
+	(*RuleChange)(nil),                 // 37: assay.v1.RuleChange
+	(*GetScoresResponse)(nil),          // 38: assay.v1.GetScoresResponse
+	(*TryImageResponse)(nil),           // 39: assay.v1.TryImageResponse
 }
 var file_assay_v1_collections_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.GetCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
 	6,  // 1: assay.v1.GetCollectionResponse.images:type_name -> assay.v1.CollectionImage
-	23, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
-	24, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
+	25, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
+	26, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
 	5,  // 4: assay.v1.CollectionSummary.counts:type_name -> assay.v1.SourceCounts
 	0,  // 5: assay.v1.CollectionSummary.advice:type_name -> assay.v1.Advice
-	22, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
-	25, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
-	26, // 8: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
-	27, // 9: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
+	24, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
+	27, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
+	28, // 8: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
+	29, // 9: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
 	1,  // 10: assay.v1.CollectionImage.outcome:type_name -> assay.v1.TestOutcome
-	28, // 11: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
-	26, // 12: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
-	25, // 13: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
-	29, // 14: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
+	30, // 11: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
+	28, // 12: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
+	27, // 13: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
+	31, // 14: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
 	4,  // 15: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
-	30, // 16: assay.v1.TeachCollectionRequest.edited:type_name -> assay.v1.EditedRecipe
+	32, // 16: assay.v1.TeachCollectionRequest.edited:type_name -> assay.v1.EditedRecipe
 	12, // 17: assay.v1.TeachCollectionRequest.new_product:type_name -> assay.v1.NewProduct
-	31, // 18: assay.v1.TeachCollectionRequest.cycle_time:type_name -> google.protobuf.Duration
-	29, // 19: assay.v1.NewProduct.box:type_name -> assay.v1.Box
-	29, // 20: assay.v1.NewProduct.ignore:type_name -> assay.v1.Box
-	32, // 21: assay.v1.NewProduct.outline:type_name -> assay.v1.Point
-	24, // 22: assay.v1.TeachCollectionResponse.model:type_name -> assay.v1.ModelRef
-	33, // 23: assay.v1.TeachCollectionResponse.images:type_name -> assay.v1.ScreenedImage
-	34, // 24: assay.v1.TeachCollectionResponse.report:type_name -> assay.v1.TeachingReport
-	35, // 25: assay.v1.TeachCollectionResponse.changes:type_name -> assay.v1.RuleChange
-	25, // 26: assay.v1.TeachCollectionResponse.reject_notes:type_name -> assay.v1.Problem
-	14, // 27: assay.v1.TeachCollectionResponse.classes:type_name -> assay.v1.ClassReport
-	15, // 28: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
-	16, // 29: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
-	19, // 30: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
-	2,  // 31: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
-	7,  // 32: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
-	9,  // 33: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
-	10, // 34: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
-	11, // 35: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
-	17, // 36: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
-	20, // 37: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
-	3,  // 38: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
-	8,  // 39: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
-	36, // 40: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
-	37, // 41: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
-	13, // 42: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
-	18, // 43: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
-	21, // 44: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
-	38, // [38:45] is the sub-list for method output_type
-	31, // [31:38] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	33, // 18: assay.v1.TeachCollectionRequest.cycle_time:type_name -> google.protobuf.Duration
+	31, // 19: assay.v1.NewProduct.box:type_name -> assay.v1.Box
+	31, // 20: assay.v1.NewProduct.ignore:type_name -> assay.v1.Box
+	34, // 21: assay.v1.NewProduct.outline:type_name -> assay.v1.Point
+	26, // 22: assay.v1.TeachCollectionResponse.model:type_name -> assay.v1.ModelRef
+	35, // 23: assay.v1.TeachCollectionResponse.images:type_name -> assay.v1.ScreenedImage
+	36, // 24: assay.v1.TeachCollectionResponse.report:type_name -> assay.v1.TeachingReport
+	37, // 25: assay.v1.TeachCollectionResponse.changes:type_name -> assay.v1.RuleChange
+	27, // 26: assay.v1.TeachCollectionResponse.reject_notes:type_name -> assay.v1.Problem
+	16, // 27: assay.v1.TeachCollectionResponse.classes:type_name -> assay.v1.ClassReport
+	14, // 28: assay.v1.TeachCollectionResponse.comparison:type_name -> assay.v1.TeachingComparison
+	15, // 29: assay.v1.TeachingComparison.active:type_name -> assay.v1.VersionScore
+	15, // 30: assay.v1.TeachingComparison.candidate:type_name -> assay.v1.VersionScore
+	17, // 31: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
+	18, // 32: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
+	21, // 33: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
+	2,  // 34: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
+	7,  // 35: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
+	9,  // 36: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
+	10, // 37: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
+	11, // 38: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
+	19, // 39: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
+	22, // 40: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
+	3,  // 41: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
+	8,  // 42: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
+	38, // 43: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
+	39, // 44: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
+	13, // 45: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
+	20, // 46: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
+	23, // 47: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
+	41, // [41:48] is the sub-list for method output_type
+	34, // [34:41] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_collections_proto_init() }
@@ -2190,7 +2483,7 @@ func file_assay_v1_collections_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_collections_proto_rawDesc), len(file_assay_v1_collections_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   21,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -23,85 +23,6 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// How a retrained model version compares with the active one. The new version is proposed for activation if the outcome
-// is BETTER, TRADE_OFF, EXTENDED, CORRECTED or RECALIBRATED.
-type LearningOutcome int32
-
-const (
-	LearningOutcome_LEARNING_OUTCOME_UNSPECIFIED LearningOutcome = 0
-	LearningOutcome_LEARNING_OUTCOME_BETTER      LearningOutcome = 1
-	// Accuracy has not improved, but mislabelled training images were removed.
-	LearningOutcome_LEARNING_OUTCOME_CORRECTED  LearningOutcome = 2
-	LearningOutcome_LEARNING_OUTCOME_NOT_BETTER LearningOutcome = 3
-	// The new version misses defects that the active version finds.
-	LearningOutcome_LEARNING_OUTCOME_LOSES_DEFECTS LearningOutcome = 4
-	// There is nothing new to learn.
-	LearningOutcome_LEARNING_OUTCOME_TOO_FEW LearningOutcome = 5
-	// The new version has advantages, but in cross-validation it misses some defects that the active version finds.
-	LearningOutcome_LEARNING_OUTCOME_TRADE_OFF LearningOutcome = 6
-	// Accuracy has not improved, but the new version adds uploaded images, defect classes or another model type.
-	LearningOutcome_LEARNING_OUTCOME_EXTENDED LearningOutcome = 7
-	// Accuracy has not measurably improved, but the rate of flagged parts moves towards its target.
-	LearningOutcome_LEARNING_OUTCOME_RECALIBRATED LearningOutcome = 8
-	// The new version flags parts that had passed, and may be right. Review those parts in the queue, and then retrain.
-	LearningOutcome_LEARNING_OUTCOME_AWAITS_REVIEW LearningOutcome = 9
-)
-
-// Enum value maps for LearningOutcome.
-var (
-	LearningOutcome_name = map[int32]string{
-		0: "LEARNING_OUTCOME_UNSPECIFIED",
-		1: "LEARNING_OUTCOME_BETTER",
-		2: "LEARNING_OUTCOME_CORRECTED",
-		3: "LEARNING_OUTCOME_NOT_BETTER",
-		4: "LEARNING_OUTCOME_LOSES_DEFECTS",
-		5: "LEARNING_OUTCOME_TOO_FEW",
-		6: "LEARNING_OUTCOME_TRADE_OFF",
-		7: "LEARNING_OUTCOME_EXTENDED",
-		8: "LEARNING_OUTCOME_RECALIBRATED",
-		9: "LEARNING_OUTCOME_AWAITS_REVIEW",
-	}
-	LearningOutcome_value = map[string]int32{
-		"LEARNING_OUTCOME_UNSPECIFIED":   0,
-		"LEARNING_OUTCOME_BETTER":        1,
-		"LEARNING_OUTCOME_CORRECTED":     2,
-		"LEARNING_OUTCOME_NOT_BETTER":    3,
-		"LEARNING_OUTCOME_LOSES_DEFECTS": 4,
-		"LEARNING_OUTCOME_TOO_FEW":       5,
-		"LEARNING_OUTCOME_TRADE_OFF":     6,
-		"LEARNING_OUTCOME_EXTENDED":      7,
-		"LEARNING_OUTCOME_RECALIBRATED":  8,
-		"LEARNING_OUTCOME_AWAITS_REVIEW": 9,
-	}
-)
-
-func (x LearningOutcome) Enum() *LearningOutcome {
-	p := new(LearningOutcome)
-	*p = x
-	return p
-}
-
-func (x LearningOutcome) String() string {
-	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
-}
-
-func (LearningOutcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_assay_v1_products_proto_enumTypes[0].Descriptor()
-}
-
-func (LearningOutcome) Type() protoreflect.EnumType {
-	return &file_assay_v1_products_proto_enumTypes[0]
-}
-
-func (x LearningOutcome) Number() protoreflect.EnumNumber {
-	return protoreflect.EnumNumber(x)
-}
-
-// Deprecated: Use LearningOutcome.Descriptor instead.
-func (LearningOutcome) EnumDescriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{0}
-}
-
 // A problem with a training image.
 type ImageWarning int32
 
@@ -154,11 +75,11 @@ func (x ImageWarning) String() string {
 }
 
 func (ImageWarning) Descriptor() protoreflect.EnumDescriptor {
-	return file_assay_v1_products_proto_enumTypes[1].Descriptor()
+	return file_assay_v1_products_proto_enumTypes[0].Descriptor()
 }
 
 func (ImageWarning) Type() protoreflect.EnumType {
-	return &file_assay_v1_products_proto_enumTypes[1]
+	return &file_assay_v1_products_proto_enumTypes[0]
 }
 
 func (x ImageWarning) Number() protoreflect.EnumNumber {
@@ -167,7 +88,7 @@ func (x ImageWarning) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ImageWarning.Descriptor instead.
 func (ImageWarning) EnumDescriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{1}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{0}
 }
 
 type ListProductsRequest struct {
@@ -268,12 +189,6 @@ type Product struct {
 	Recipes []string `protobuf:"bytes,2,rep,name=recipes,proto3" json:"recipes,omitempty"`
 	// The number of images on which the active version was trained.
 	Images int32 `protobuf:"varint,3,opt,name=images,proto3" json:"images,omitempty"`
-	// Counts the reviewed frames that have not yet been used to train or evaluate the model.
-	NewDecisions *FrameCounts `protobuf:"bytes,4,opt,name=new_decisions,json=newDecisions,proto3" json:"new_decisions,omitempty"`
-	// The number of training images whose label an operator has since withdrawn or contradicted.
-	Retracted int32 `protobuf:"varint,5,opt,name=retracted,proto3" json:"retracted,omitempty"`
-	// The report on a retrained version that is waiting to be activated, if there is one.
-	Proposal *LearningReport `protobuf:"bytes,6,opt,name=proposal,proto3" json:"proposal,omitempty"`
 	// The error rates in production, for each recipe. They are set only for the product named in the request's rates_of.
 	LineRates []*LineRates `protobuf:"bytes,7,rep,name=line_rates,json=lineRates,proto3" json:"line_rates,omitempty"`
 	// The active version's cross-validation results. Absent if the version was imported, or was taught by Assay version
@@ -332,27 +247,6 @@ func (x *Product) GetImages() int32 {
 		return x.Images
 	}
 	return 0
-}
-
-func (x *Product) GetNewDecisions() *FrameCounts {
-	if x != nil {
-		return x.NewDecisions
-	}
-	return nil
-}
-
-func (x *Product) GetRetracted() int32 {
-	if x != nil {
-		return x.Retracted
-	}
-	return 0
-}
-
-func (x *Product) GetProposal() *LearningReport {
-	if x != nil {
-		return x.Proposal
-	}
-	return nil
 }
 
 func (x *Product) GetLineRates() []*LineRates {
@@ -669,421 +563,6 @@ func (x *ReviewedFrames) GetWaiting() int32 {
 	return 0
 }
 
-type FrameCounts struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Good          int32                  `protobuf:"varint,1,opt,name=good,proto3" json:"good,omitempty"`
-	Defective     int32                  `protobuf:"varint,2,opt,name=defective,proto3" json:"defective,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *FrameCounts) Reset() {
-	*x = FrameCounts{}
-	mi := &file_assay_v1_products_proto_msgTypes[7]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *FrameCounts) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*FrameCounts) ProtoMessage() {}
-
-func (x *FrameCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[7]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use FrameCounts.ProtoReflect.Descriptor instead.
-func (*FrameCounts) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{7}
-}
-
-func (x *FrameCounts) GetGood() int32 {
-	if x != nil {
-		return x.Good
-	}
-	return 0
-}
-
-func (x *FrameCounts) GetDefective() int32 {
-	if x != nil {
-		return x.Defective
-	}
-	return 0
-}
-
-type LearningReport struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Outcome LearningOutcome        `protobuf:"varint,1,opt,name=outcome,proto3,enum=assay.v1.LearningOutcome" json:"outcome,omitempty"`
-	// The version that was active.
-	Base string `protobuf:"bytes,2,opt,name=base,proto3" json:"base,omitempty"`
-	// The new model version. Empty if that version was discarded.
-	Version string `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
-	// The operators whose decisions supplied new training labels.
-	Operators []string `protobuf:"bytes,4,rep,name=operators,proto3" json:"operators,omitempty"`
-	// Frames added to the training images.
-	Added *FrameCounts `protobuf:"bytes,5,opt,name=added,proto3" json:"added,omitempty"`
-	// Training images removed because their decision was withdrawn or contradicted.
-	Retracted int32 `protobuf:"varint,6,opt,name=retracted,proto3" json:"retracted,omitempty"`
-	// The number of frames that were left out because operators' decisions on their part conflict.
-	Disputed int32 `protobuf:"varint,7,opt,name=disputed,proto3" json:"disputed,omitempty"`
-	// Frames not used because the image is gone, or no model could judge it.
-	Unusable int32 `protobuf:"varint,8,opt,name=unusable,proto3" json:"unusable,omitempty"`
-	// Counts the frames used for a fair comparison of the two versions. The active version has never seen their parts,
-	// and the new version is tested on them by cross-validation.
-	HeldOut *FrameCounts `protobuf:"bytes,9,opt,name=held_out,json=heldOut,proto3" json:"held_out,omitempty"`
-	// The number of known defective frames on which both versions were tested.
-	Confirmed int32 `protobuf:"varint,10,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
-	// The number of sampled production frames that passed and were never reviewed.
-	Passed    int32         `protobuf:"varint,11,opt,name=passed,proto3" json:"passed,omitempty"`
-	Active    *VersionScore `protobuf:"bytes,12,opt,name=active,proto3" json:"active,omitempty"`
-	Candidate *VersionScore `protobuf:"bytes,13,opt,name=candidate,proto3" json:"candidate,omitempty"`
-	// The defective images that the active version detects but the new version misses.
-	Lost []*ImageLabel `protobuf:"bytes,14,rep,name=lost,proto3" json:"lost,omitempty"`
-	// Images that were added as good although they are unlike most training images, such as an empty fixture. Frames like
-	// them will pass.
-	Outliers []*ImageLabel `protobuf:"bytes,15,rep,name=outliers,proto3" json:"outliers,omitempty"`
-	// The images that the new version considers mislabelled, the most doubtful first.
-	Doubtful []*ImageLabel `protobuf:"bytes,16,rep,name=doubtful,proto3" json:"doubtful,omitempty"`
-	// Notes about files that were not learned or that the recipe does not accept.
-	Notes []string `protobuf:"bytes,17,rep,name=notes,proto3" json:"notes,omitempty"`
-	// standard or fine.
-	Grade string `protobuf:"bytes,18,opt,name=grade,proto3" json:"grade,omitempty"`
-	// True if the new version also has a classifier that was trained on defects. Otherwise it only compares images with
-	// good examples.
-	Classifier bool `protobuf:"varint,19,opt,name=classifier,proto3" json:"classifier,omitempty"`
-	// The defect classes that the new version can tell apart.
-	Classes []string `protobuf:"bytes,20,rep,name=classes,proto3" json:"classes,omitempty"`
-	// The score that was chosen as the new version's threshold. The model's output was then rescaled, so that this score
-	// is now 0.5.
-	Threshold float64 `protobuf:"fixed64,21,opt,name=threshold,proto3" json:"threshold,omitempty"`
-	// The new version's error rates, estimated by cross-validation on the training images. The miss rate uses only
-	// defects that were found without a model's help. Absent if no version was trained.
-	Expected *ErrorRates `protobuf:"bytes,22,opt,name=expected,proto3" json:"expected,omitempty"`
-	// The threshold changes that will be made to recipes when the new version is activated.
-	Changes []*RuleChange `protobuf:"bytes,23,rep,name=changes,proto3" json:"changes,omitempty"`
-	// The ids of the test runs that compared the two versions on stored images.
-	Replays []string `protobuf:"bytes,24,rep,name=replays,proto3" json:"replays,omitempty"`
-	// The id of the pending change (draft) that activates the new version. Empty if that version was discarded.
-	Draft string `protobuf:"bytes,25,opt,name=draft,proto3" json:"draft,omitempty"`
-	// The fraction of good parts that this model may send to review, from 0 to 1.
-	ReviewShare float64 `protobuf:"fixed64,26,opt,name=review_share,json=reviewShare,proto3" json:"review_share,omitempty"`
-	// The number of recent production parts that were used to choose the threshold. It is 0 if there were too few. The
-	// original training images were then used instead.
-	LineParts int32 `protobuf:"varint,27,opt,name=line_parts,json=lineParts,proto3" json:"line_parts,omitempty"`
-	// The number of frames that had passed, but now await review because the new version flags them.
-	InReview      int32 `protobuf:"varint,28,opt,name=in_review,json=inReview,proto3" json:"in_review,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *LearningReport) Reset() {
-	*x = LearningReport{}
-	mi := &file_assay_v1_products_proto_msgTypes[8]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *LearningReport) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*LearningReport) ProtoMessage() {}
-
-func (x *LearningReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[8]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use LearningReport.ProtoReflect.Descriptor instead.
-func (*LearningReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{8}
-}
-
-func (x *LearningReport) GetOutcome() LearningOutcome {
-	if x != nil {
-		return x.Outcome
-	}
-	return LearningOutcome_LEARNING_OUTCOME_UNSPECIFIED
-}
-
-func (x *LearningReport) GetBase() string {
-	if x != nil {
-		return x.Base
-	}
-	return ""
-}
-
-func (x *LearningReport) GetVersion() string {
-	if x != nil {
-		return x.Version
-	}
-	return ""
-}
-
-func (x *LearningReport) GetOperators() []string {
-	if x != nil {
-		return x.Operators
-	}
-	return nil
-}
-
-func (x *LearningReport) GetAdded() *FrameCounts {
-	if x != nil {
-		return x.Added
-	}
-	return nil
-}
-
-func (x *LearningReport) GetRetracted() int32 {
-	if x != nil {
-		return x.Retracted
-	}
-	return 0
-}
-
-func (x *LearningReport) GetDisputed() int32 {
-	if x != nil {
-		return x.Disputed
-	}
-	return 0
-}
-
-func (x *LearningReport) GetUnusable() int32 {
-	if x != nil {
-		return x.Unusable
-	}
-	return 0
-}
-
-func (x *LearningReport) GetHeldOut() *FrameCounts {
-	if x != nil {
-		return x.HeldOut
-	}
-	return nil
-}
-
-func (x *LearningReport) GetConfirmed() int32 {
-	if x != nil {
-		return x.Confirmed
-	}
-	return 0
-}
-
-func (x *LearningReport) GetPassed() int32 {
-	if x != nil {
-		return x.Passed
-	}
-	return 0
-}
-
-func (x *LearningReport) GetActive() *VersionScore {
-	if x != nil {
-		return x.Active
-	}
-	return nil
-}
-
-func (x *LearningReport) GetCandidate() *VersionScore {
-	if x != nil {
-		return x.Candidate
-	}
-	return nil
-}
-
-func (x *LearningReport) GetLost() []*ImageLabel {
-	if x != nil {
-		return x.Lost
-	}
-	return nil
-}
-
-func (x *LearningReport) GetOutliers() []*ImageLabel {
-	if x != nil {
-		return x.Outliers
-	}
-	return nil
-}
-
-func (x *LearningReport) GetDoubtful() []*ImageLabel {
-	if x != nil {
-		return x.Doubtful
-	}
-	return nil
-}
-
-func (x *LearningReport) GetNotes() []string {
-	if x != nil {
-		return x.Notes
-	}
-	return nil
-}
-
-func (x *LearningReport) GetGrade() string {
-	if x != nil {
-		return x.Grade
-	}
-	return ""
-}
-
-func (x *LearningReport) GetClassifier() bool {
-	if x != nil {
-		return x.Classifier
-	}
-	return false
-}
-
-func (x *LearningReport) GetClasses() []string {
-	if x != nil {
-		return x.Classes
-	}
-	return nil
-}
-
-func (x *LearningReport) GetThreshold() float64 {
-	if x != nil {
-		return x.Threshold
-	}
-	return 0
-}
-
-func (x *LearningReport) GetExpected() *ErrorRates {
-	if x != nil {
-		return x.Expected
-	}
-	return nil
-}
-
-func (x *LearningReport) GetChanges() []*RuleChange {
-	if x != nil {
-		return x.Changes
-	}
-	return nil
-}
-
-func (x *LearningReport) GetReplays() []string {
-	if x != nil {
-		return x.Replays
-	}
-	return nil
-}
-
-func (x *LearningReport) GetDraft() string {
-	if x != nil {
-		return x.Draft
-	}
-	return ""
-}
-
-func (x *LearningReport) GetReviewShare() float64 {
-	if x != nil {
-		return x.ReviewShare
-	}
-	return 0
-}
-
-func (x *LearningReport) GetLineParts() int32 {
-	if x != nil {
-		return x.LineParts
-	}
-	return 0
-}
-
-func (x *LearningReport) GetInReview() int32 {
-	if x != nil {
-		return x.InReview
-	}
-	return 0
-}
-
-// A labelled image for a person to look at.
-type ImageLabel struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The result's id; empty for a file.
-	Result string `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
-	// The name of the file, or of the training image in the active version.
-	Name      string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Defective bool   `protobuf:"varint,3,opt,name=defective,proto3" json:"defective,omitempty"`
-	// The retrained model's anomaly score for the image, from 0 to 1.
-	Score         float64 `protobuf:"fixed64,4,opt,name=score,proto3" json:"score,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ImageLabel) Reset() {
-	*x = ImageLabel{}
-	mi := &file_assay_v1_products_proto_msgTypes[9]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ImageLabel) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ImageLabel) ProtoMessage() {}
-
-func (x *ImageLabel) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[9]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ImageLabel.ProtoReflect.Descriptor instead.
-func (*ImageLabel) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{9}
-}
-
-func (x *ImageLabel) GetResult() string {
-	if x != nil {
-		return x.Result
-	}
-	return ""
-}
-
-func (x *ImageLabel) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *ImageLabel) GetDefective() bool {
-	if x != nil {
-		return x.Defective
-	}
-	return false
-}
-
-func (x *ImageLabel) GetScore() float64 {
-	if x != nil {
-		return x.Score
-	}
-	return 0
-}
-
 // A change to the thresholds of one defect class, which a recipe needs for a new model version.
 type RuleChange struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -1100,7 +579,7 @@ type RuleChange struct {
 
 func (x *RuleChange) Reset() {
 	*x = RuleChange{}
-	mi := &file_assay_v1_products_proto_msgTypes[10]
+	mi := &file_assay_v1_products_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1112,7 +591,7 @@ func (x *RuleChange) String() string {
 func (*RuleChange) ProtoMessage() {}
 
 func (x *RuleChange) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[10]
+	mi := &file_assay_v1_products_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1125,7 +604,7 @@ func (x *RuleChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RuleChange.ProtoReflect.Descriptor instead.
 func (*RuleChange) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *RuleChange) GetRecipe() string {
@@ -1163,302 +642,6 @@ func (x *RuleChange) GetWiden() bool {
 	return false
 }
 
-type VersionScore struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// How many good frames this version flags, out of the report's held_out.good.
-	FalseCalls int32 `protobuf:"varint,1,opt,name=false_calls,json=falseCalls,proto3" json:"false_calls,omitempty"`
-	// How many of the frames in held_out.defective this version misses.
-	Missed int32 `protobuf:"varint,2,opt,name=missed,proto3" json:"missed,omitempty"`
-	// How many known defective frames this version flags, out of the report's `confirmed`.
-	Found int32 `protobuf:"varint,3,opt,name=found,proto3" json:"found,omitempty"`
-	// How many previously passed frames this version flags, out of the report's `passed`.
-	PassedCalled int32 `protobuf:"varint,4,opt,name=passed_called,json=passedCalled,proto3" json:"passed_called,omitempty"`
-	// The estimated fraction of production parts that this version flags, from 0 to 1. Parts with a confirmed defect are
-	// left out.
-	CallRate float64 `protobuf:"fixed64,5,opt,name=call_rate,json=callRate,proto3" json:"call_rate,omitempty"`
-	// The number of parts on which call_rate was measured, or 0 if the rate is unknown.
-	Parts         int32 `protobuf:"varint,6,opt,name=parts,proto3" json:"parts,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *VersionScore) Reset() {
-	*x = VersionScore{}
-	mi := &file_assay_v1_products_proto_msgTypes[11]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *VersionScore) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*VersionScore) ProtoMessage() {}
-
-func (x *VersionScore) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[11]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use VersionScore.ProtoReflect.Descriptor instead.
-func (*VersionScore) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{11}
-}
-
-func (x *VersionScore) GetFalseCalls() int32 {
-	if x != nil {
-		return x.FalseCalls
-	}
-	return 0
-}
-
-func (x *VersionScore) GetMissed() int32 {
-	if x != nil {
-		return x.Missed
-	}
-	return 0
-}
-
-func (x *VersionScore) GetFound() int32 {
-	if x != nil {
-		return x.Found
-	}
-	return 0
-}
-
-func (x *VersionScore) GetPassedCalled() int32 {
-	if x != nil {
-		return x.PassedCalled
-	}
-	return 0
-}
-
-func (x *VersionScore) GetCallRate() float64 {
-	if x != nil {
-		return x.CallRate
-	}
-	return 0
-}
-
-func (x *VersionScore) GetParts() int32 {
-	if x != nil {
-		return x.Parts
-	}
-	return 0
-}
-
-type LearnRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The requester's name. With a credential, its name is recorded instead.
-	By string `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`
-	// standard or fine. Defaults to the active version's grade.
-	Grade         string `protobuf:"bytes,3,opt,name=grade,proto3" json:"grade,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *LearnRequest) Reset() {
-	*x = LearnRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[12]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *LearnRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*LearnRequest) ProtoMessage() {}
-
-func (x *LearnRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[12]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use LearnRequest.ProtoReflect.Descriptor instead.
-func (*LearnRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{12}
-}
-
-func (x *LearnRequest) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *LearnRequest) GetBy() string {
-	if x != nil {
-		return x.By
-	}
-	return ""
-}
-
-func (x *LearnRequest) GetGrade() string {
-	if x != nil {
-		return x.Grade
-	}
-	return ""
-}
-
-type LearnResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Report        *LearningReport        `protobuf:"bytes,1,opt,name=report,proto3" json:"report,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *LearnResponse) Reset() {
-	*x = LearnResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[13]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *LearnResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*LearnResponse) ProtoMessage() {}
-
-func (x *LearnResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[13]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use LearnResponse.ProtoReflect.Descriptor instead.
-func (*LearnResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{13}
-}
-
-func (x *LearnResponse) GetReport() *LearningReport {
-	if x != nil {
-		return x.Report
-	}
-	return nil
-}
-
-// First the header, then each file followed by its bytes in chunks.
-type LearnFromFilesRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Types that are valid to be assigned to Message:
-	//
-	//	*LearnFromFilesRequest_Header
-	//	*LearnFromFilesRequest_File
-	//	*LearnFromFilesRequest_Chunk
-	Message       isLearnFromFilesRequest_Message `protobuf_oneof:"message"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *LearnFromFilesRequest) Reset() {
-	*x = LearnFromFilesRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[14]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *LearnFromFilesRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*LearnFromFilesRequest) ProtoMessage() {}
-
-func (x *LearnFromFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[14]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use LearnFromFilesRequest.ProtoReflect.Descriptor instead.
-func (*LearnFromFilesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{14}
-}
-
-func (x *LearnFromFilesRequest) GetMessage() isLearnFromFilesRequest_Message {
-	if x != nil {
-		return x.Message
-	}
-	return nil
-}
-
-func (x *LearnFromFilesRequest) GetHeader() *LearnRequest {
-	if x != nil {
-		if x, ok := x.Message.(*LearnFromFilesRequest_Header); ok {
-			return x.Header
-		}
-	}
-	return nil
-}
-
-func (x *LearnFromFilesRequest) GetFile() *LabelledFile {
-	if x != nil {
-		if x, ok := x.Message.(*LearnFromFilesRequest_File); ok {
-			return x.File
-		}
-	}
-	return nil
-}
-
-func (x *LearnFromFilesRequest) GetChunk() []byte {
-	if x != nil {
-		if x, ok := x.Message.(*LearnFromFilesRequest_Chunk); ok {
-			return x.Chunk
-		}
-	}
-	return nil
-}
-
-type isLearnFromFilesRequest_Message interface {
-	isLearnFromFilesRequest_Message()
-}
-
-type LearnFromFilesRequest_Header struct {
-	Header *LearnRequest `protobuf:"bytes,1,opt,name=header,proto3,oneof"`
-}
-
-type LearnFromFilesRequest_File struct {
-	File *LabelledFile `protobuf:"bytes,2,opt,name=file,proto3,oneof"`
-}
-
-type LearnFromFilesRequest_Chunk struct {
-	Chunk []byte `protobuf:"bytes,3,opt,name=chunk,proto3,oneof"`
-}
-
-func (*LearnFromFilesRequest_Header) isLearnFromFilesRequest_Message() {}
-
-func (*LearnFromFilesRequest_File) isLearnFromFilesRequest_Message() {}
-
-func (*LearnFromFilesRequest_Chunk) isLearnFromFilesRequest_Message() {}
-
 type LabelledFile struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Name      string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1481,7 +664,7 @@ type LabelledFile struct {
 
 func (x *LabelledFile) Reset() {
 	*x = LabelledFile{}
-	mi := &file_assay_v1_products_proto_msgTypes[15]
+	mi := &file_assay_v1_products_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1493,7 +676,7 @@ func (x *LabelledFile) String() string {
 func (*LabelledFile) ProtoMessage() {}
 
 func (x *LabelledFile) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[15]
+	mi := &file_assay_v1_products_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1506,7 +689,7 @@ func (x *LabelledFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LabelledFile.ProtoReflect.Descriptor instead.
 func (*LabelledFile) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *LabelledFile) GetName() string {
@@ -1579,173 +762,6 @@ func (x *LabelledFile) GetSerial() string {
 	return ""
 }
 
-type LearnFromFilesResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Report        *LearningReport        `protobuf:"bytes,1,opt,name=report,proto3" json:"report,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *LearnFromFilesResponse) Reset() {
-	*x = LearnFromFilesResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[16]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *LearnFromFilesResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*LearnFromFilesResponse) ProtoMessage() {}
-
-func (x *LearnFromFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[16]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use LearnFromFilesResponse.ProtoReflect.Descriptor instead.
-func (*LearnFromFilesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{16}
-}
-
-func (x *LearnFromFilesResponse) GetReport() *LearningReport {
-	if x != nil {
-		return x.Report
-	}
-	return nil
-}
-
-type ActivateProposalRequest struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Version string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
-	// The requester's name. With a credential, its name is recorded instead.
-	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
-	// Added to the recorded reason.
-	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
-	// Make the change even if it fails the release checks (see DraftService). A reason is then required.
-	Override      bool `protobuf:"varint,5,opt,name=override,proto3" json:"override,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ActivateProposalRequest) Reset() {
-	*x = ActivateProposalRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[17]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ActivateProposalRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ActivateProposalRequest) ProtoMessage() {}
-
-func (x *ActivateProposalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[17]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ActivateProposalRequest.ProtoReflect.Descriptor instead.
-func (*ActivateProposalRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{17}
-}
-
-func (x *ActivateProposalRequest) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *ActivateProposalRequest) GetVersion() string {
-	if x != nil {
-		return x.Version
-	}
-	return ""
-}
-
-func (x *ActivateProposalRequest) GetBy() string {
-	if x != nil {
-		return x.By
-	}
-	return ""
-}
-
-func (x *ActivateProposalRequest) GetReason() string {
-	if x != nil {
-		return x.Reason
-	}
-	return ""
-}
-
-func (x *ActivateProposalRequest) GetOverride() bool {
-	if x != nil {
-		return x.Override
-	}
-	return false
-}
-
-type ActivateProposalResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Activation    *Activation            `protobuf:"bytes,1,opt,name=activation,proto3" json:"activation,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ActivateProposalResponse) Reset() {
-	*x = ActivateProposalResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[18]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ActivateProposalResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ActivateProposalResponse) ProtoMessage() {}
-
-func (x *ActivateProposalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[18]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ActivateProposalResponse.ProtoReflect.Descriptor instead.
-func (*ActivateProposalResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{18}
-}
-
-func (x *ActivateProposalResponse) GetActivation() *Activation {
-	if x != nil {
-		return x.Activation
-	}
-	return nil
-}
-
 // The cross-validation results of a new model. Each part is scored by a model that was not trained on it. A score of
 // 0.5 or more flags the part.
 type TeachingReport struct {
@@ -1805,7 +821,7 @@ type TeachingReport struct {
 
 func (x *TeachingReport) Reset() {
 	*x = TeachingReport{}
-	mi := &file_assay_v1_products_proto_msgTypes[19]
+	mi := &file_assay_v1_products_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1817,7 +833,7 @@ func (x *TeachingReport) String() string {
 func (*TeachingReport) ProtoMessage() {}
 
 func (x *TeachingReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[19]
+	mi := &file_assay_v1_products_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1830,7 +846,7 @@ func (x *TeachingReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachingReport.ProtoReflect.Descriptor instead.
 func (*TeachingReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *TeachingReport) GetBadParts() int32 {
@@ -2002,7 +1018,7 @@ type ThresholdRise struct {
 
 func (x *ThresholdRise) Reset() {
 	*x = ThresholdRise{}
-	mi := &file_assay_v1_products_proto_msgTypes[20]
+	mi := &file_assay_v1_products_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2014,7 +1030,7 @@ func (x *ThresholdRise) String() string {
 func (*ThresholdRise) ProtoMessage() {}
 
 func (x *ThresholdRise) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[20]
+	mi := &file_assay_v1_products_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2027,7 +1043,7 @@ func (x *ThresholdRise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ThresholdRise.ProtoReflect.Descriptor instead.
 func (*ThresholdRise) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ThresholdRise) GetRegions() int32 {
@@ -2064,7 +1080,7 @@ type TeachingCandidate struct {
 
 func (x *TeachingCandidate) Reset() {
 	*x = TeachingCandidate{}
-	mi := &file_assay_v1_products_proto_msgTypes[21]
+	mi := &file_assay_v1_products_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2076,7 +1092,7 @@ func (x *TeachingCandidate) String() string {
 func (*TeachingCandidate) ProtoMessage() {}
 
 func (x *TeachingCandidate) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[21]
+	mi := &file_assay_v1_products_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2089,7 +1105,7 @@ func (x *TeachingCandidate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachingCandidate.ProtoReflect.Descriptor instead.
 func (*TeachingCandidate) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TeachingCandidate) GetGrade() string {
@@ -2151,7 +1167,7 @@ type GetTeachingProgressRequest struct {
 
 func (x *GetTeachingProgressRequest) Reset() {
 	*x = GetTeachingProgressRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[22]
+	mi := &file_assay_v1_products_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2163,7 +1179,7 @@ func (x *GetTeachingProgressRequest) String() string {
 func (*GetTeachingProgressRequest) ProtoMessage() {}
 
 func (x *GetTeachingProgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[22]
+	mi := &file_assay_v1_products_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2176,7 +1192,7 @@ func (x *GetTeachingProgressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTeachingProgressRequest.ProtoReflect.Descriptor instead.
 func (*GetTeachingProgressRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetTeachingProgressRequest) GetName() string {
@@ -2199,7 +1215,7 @@ type GetTeachingProgressResponse struct {
 
 func (x *GetTeachingProgressResponse) Reset() {
 	*x = GetTeachingProgressResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[23]
+	mi := &file_assay_v1_products_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2211,7 +1227,7 @@ func (x *GetTeachingProgressResponse) String() string {
 func (*GetTeachingProgressResponse) ProtoMessage() {}
 
 func (x *GetTeachingProgressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[23]
+	mi := &file_assay_v1_products_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2224,7 +1240,7 @@ func (x *GetTeachingProgressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTeachingProgressResponse.ProtoReflect.Descriptor instead.
 func (*GetTeachingProgressResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{23}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GetTeachingProgressResponse) GetCandidates() []*TeachingCandidate {
@@ -2260,7 +1276,7 @@ type CancelTeachingRequest struct {
 
 func (x *CancelTeachingRequest) Reset() {
 	*x = CancelTeachingRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[24]
+	mi := &file_assay_v1_products_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2272,7 +1288,7 @@ func (x *CancelTeachingRequest) String() string {
 func (*CancelTeachingRequest) ProtoMessage() {}
 
 func (x *CancelTeachingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[24]
+	mi := &file_assay_v1_products_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2285,7 +1301,7 @@ func (x *CancelTeachingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelTeachingRequest.ProtoReflect.Descriptor instead.
 func (*CancelTeachingRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{24}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CancelTeachingRequest) GetName() string {
@@ -2310,7 +1326,7 @@ type CancelTeachingResponse struct {
 
 func (x *CancelTeachingResponse) Reset() {
 	*x = CancelTeachingResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[25]
+	mi := &file_assay_v1_products_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2322,7 +1338,7 @@ func (x *CancelTeachingResponse) String() string {
 func (*CancelTeachingResponse) ProtoMessage() {}
 
 func (x *CancelTeachingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[25]
+	mi := &file_assay_v1_products_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2335,7 +1351,7 @@ func (x *CancelTeachingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelTeachingResponse.ProtoReflect.Descriptor instead.
 func (*CancelTeachingResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{25}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{15}
 }
 
 // A training image, compared with the others.
@@ -2373,7 +1389,7 @@ type ScreenedImage struct {
 
 func (x *ScreenedImage) Reset() {
 	*x = ScreenedImage{}
-	mi := &file_assay_v1_products_proto_msgTypes[26]
+	mi := &file_assay_v1_products_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2385,7 +1401,7 @@ func (x *ScreenedImage) String() string {
 func (*ScreenedImage) ProtoMessage() {}
 
 func (x *ScreenedImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[26]
+	mi := &file_assay_v1_products_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2398,7 +1414,7 @@ func (x *ScreenedImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScreenedImage.ProtoReflect.Descriptor instead.
 func (*ScreenedImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{26}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ScreenedImage) GetName() string {
@@ -2516,7 +1532,7 @@ type FindTaughtImageRequest struct {
 
 func (x *FindTaughtImageRequest) Reset() {
 	*x = FindTaughtImageRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[27]
+	mi := &file_assay_v1_products_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2528,7 +1544,7 @@ func (x *FindTaughtImageRequest) String() string {
 func (*FindTaughtImageRequest) ProtoMessage() {}
 
 func (x *FindTaughtImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[27]
+	mi := &file_assay_v1_products_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2541,7 +1557,7 @@ func (x *FindTaughtImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindTaughtImageRequest.ProtoReflect.Descriptor instead.
 func (*FindTaughtImageRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{27}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *FindTaughtImageRequest) GetId() string {
@@ -2569,7 +1585,7 @@ type TaughtImageResponse struct {
 
 func (x *TaughtImageResponse) Reset() {
 	*x = TaughtImageResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[28]
+	mi := &file_assay_v1_products_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2581,7 +1597,7 @@ func (x *TaughtImageResponse) String() string {
 func (*TaughtImageResponse) ProtoMessage() {}
 
 func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[28]
+	mi := &file_assay_v1_products_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2594,7 +1610,7 @@ func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaughtImageResponse.ProtoReflect.Descriptor instead.
 func (*TaughtImageResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{28}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *TaughtImageResponse) GetKey() string {
@@ -2638,7 +1654,7 @@ type RecordGoldenRequest struct {
 
 func (x *RecordGoldenRequest) Reset() {
 	*x = RecordGoldenRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[29]
+	mi := &file_assay_v1_products_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2650,7 +1666,7 @@ func (x *RecordGoldenRequest) String() string {
 func (*RecordGoldenRequest) ProtoMessage() {}
 
 func (x *RecordGoldenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[29]
+	mi := &file_assay_v1_products_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2663,7 +1679,7 @@ func (x *RecordGoldenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordGoldenRequest.ProtoReflect.Descriptor instead.
 func (*RecordGoldenRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{29}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RecordGoldenRequest) GetName() string {
@@ -2691,18 +1707,15 @@ var File_assay_v1_products_proto protoreflect.FileDescriptor
 
 const file_assay_v1_products_proto_rawDesc = "" +
 	"\n" +
-	"\x17assay/v1/products.proto\x12\bassay.v1\x1a\x15assay/v1/models.proto\x1a\x16assay/v1/options.proto\x1a\x19assay/v1/thresholds.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"0\n" +
+	"\x17assay/v1/products.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x19assay/v1/thresholds.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"0\n" +
 	"\x13ListProductsRequest\x12\x19\n" +
 	"\brates_of\x18\x01 \x01(\tR\aratesOf\"E\n" +
 	"\x14ListProductsResponse\x12-\n" +
-	"\bproducts\x18\x01 \x03(\v2\x11.assay.v1.ProductR\bproducts\"\xdc\x02\n" +
+	"\bproducts\x18\x01 \x03(\v2\x11.assay.v1.ProductR\bproducts\"\xcc\x01\n" +
 	"\aProduct\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x18\n" +
 	"\arecipes\x18\x02 \x03(\tR\arecipes\x12\x16\n" +
-	"\x06images\x18\x03 \x01(\x05R\x06images\x12:\n" +
-	"\rnew_decisions\x18\x04 \x01(\v2\x15.assay.v1.FrameCountsR\fnewDecisions\x12\x1c\n" +
-	"\tretracted\x18\x05 \x01(\x05R\tretracted\x124\n" +
-	"\bproposal\x18\x06 \x01(\v2\x18.assay.v1.LearningReportR\bproposal\x122\n" +
+	"\x06images\x18\x03 \x01(\x05R\x06images\x122\n" +
 	"\n" +
 	"line_rates\x18\a \x03(\v2\x13.assay.v1.LineRatesR\tlineRates\x121\n" +
 	"\bheld_out\x18\b \x01(\v2\x16.assay.v1.HeldOutPartsR\aheldOut\"\x81\x01\n" +
@@ -2730,75 +1743,14 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x06frames\x18\x01 \x01(\x05R\x06frames\x12\x12\n" +
 	"\x04good\x18\x02 \x01(\x05R\x04good\x12\x1c\n" +
 	"\tdefective\x18\x03 \x01(\x05R\tdefective\x12\x18\n" +
-	"\awaiting\x18\x04 \x01(\x05R\awaiting\"?\n" +
-	"\vFrameCounts\x12\x12\n" +
-	"\x04good\x18\x01 \x01(\x05R\x04good\x12\x1c\n" +
-	"\tdefective\x18\x02 \x01(\x05R\tdefective\"\xe5\a\n" +
-	"\x0eLearningReport\x123\n" +
-	"\aoutcome\x18\x01 \x01(\x0e2\x19.assay.v1.LearningOutcomeR\aoutcome\x12\x12\n" +
-	"\x04base\x18\x02 \x01(\tR\x04base\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\tR\aversion\x12\x1c\n" +
-	"\toperators\x18\x04 \x03(\tR\toperators\x12+\n" +
-	"\x05added\x18\x05 \x01(\v2\x15.assay.v1.FrameCountsR\x05added\x12\x1c\n" +
-	"\tretracted\x18\x06 \x01(\x05R\tretracted\x12\x1a\n" +
-	"\bdisputed\x18\a \x01(\x05R\bdisputed\x12\x1a\n" +
-	"\bunusable\x18\b \x01(\x05R\bunusable\x120\n" +
-	"\bheld_out\x18\t \x01(\v2\x15.assay.v1.FrameCountsR\aheldOut\x12\x1c\n" +
-	"\tconfirmed\x18\n" +
-	" \x01(\x05R\tconfirmed\x12\x16\n" +
-	"\x06passed\x18\v \x01(\x05R\x06passed\x12.\n" +
-	"\x06active\x18\f \x01(\v2\x16.assay.v1.VersionScoreR\x06active\x124\n" +
-	"\tcandidate\x18\r \x01(\v2\x16.assay.v1.VersionScoreR\tcandidate\x12(\n" +
-	"\x04lost\x18\x0e \x03(\v2\x14.assay.v1.ImageLabelR\x04lost\x120\n" +
-	"\boutliers\x18\x0f \x03(\v2\x14.assay.v1.ImageLabelR\boutliers\x120\n" +
-	"\bdoubtful\x18\x10 \x03(\v2\x14.assay.v1.ImageLabelR\bdoubtful\x12\x14\n" +
-	"\x05notes\x18\x11 \x03(\tR\x05notes\x12\x14\n" +
-	"\x05grade\x18\x12 \x01(\tR\x05grade\x12\x1e\n" +
-	"\n" +
-	"classifier\x18\x13 \x01(\bR\n" +
-	"classifier\x12\x18\n" +
-	"\aclasses\x18\x14 \x03(\tR\aclasses\x12\x1c\n" +
-	"\tthreshold\x18\x15 \x01(\x01R\tthreshold\x120\n" +
-	"\bexpected\x18\x16 \x01(\v2\x14.assay.v1.ErrorRatesR\bexpected\x12.\n" +
-	"\achanges\x18\x17 \x03(\v2\x14.assay.v1.RuleChangeR\achanges\x12\x18\n" +
-	"\areplays\x18\x18 \x03(\tR\areplays\x12\x14\n" +
-	"\x05draft\x18\x19 \x01(\tR\x05draft\x12!\n" +
-	"\freview_share\x18\x1a \x01(\x01R\vreviewShare\x12\x1d\n" +
-	"\n" +
-	"line_parts\x18\x1b \x01(\x05R\tlineParts\x12\x1b\n" +
-	"\tin_review\x18\x1c \x01(\x05R\binReview\"l\n" +
-	"\n" +
-	"ImageLabel\x12\x16\n" +
-	"\x06result\x18\x01 \x01(\tR\x06result\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1c\n" +
-	"\tdefective\x18\x03 \x01(\bR\tdefective\x12\x14\n" +
-	"\x05score\x18\x04 \x01(\x01R\x05score\"\xa0\x01\n" +
+	"\awaiting\x18\x04 \x01(\x05R\awaiting\"\xa0\x01\n" +
 	"\n" +
 	"RuleChange\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
 	"\x05class\x18\x02 \x01(\tR\x05class\x12(\n" +
 	"\x04from\x18\x03 \x01(\v2\x14.assay.v1.ThresholdsR\x04from\x12$\n" +
 	"\x02to\x18\x04 \x01(\v2\x14.assay.v1.ThresholdsR\x02to\x12\x14\n" +
-	"\x05widen\x18\x05 \x01(\bR\x05widen\"\xb5\x01\n" +
-	"\fVersionScore\x12\x1f\n" +
-	"\vfalse_calls\x18\x01 \x01(\x05R\n" +
-	"falseCalls\x12\x16\n" +
-	"\x06missed\x18\x02 \x01(\x05R\x06missed\x12\x14\n" +
-	"\x05found\x18\x03 \x01(\x05R\x05found\x12#\n" +
-	"\rpassed_called\x18\x04 \x01(\x05R\fpassedCalled\x12\x1b\n" +
-	"\tcall_rate\x18\x05 \x01(\x01R\bcallRate\x12\x14\n" +
-	"\x05parts\x18\x06 \x01(\x05R\x05parts\"H\n" +
-	"\fLearnRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
-	"\x02by\x18\x02 \x01(\tR\x02by\x12\x14\n" +
-	"\x05grade\x18\x03 \x01(\tR\x05grade\"A\n" +
-	"\rLearnResponse\x120\n" +
-	"\x06report\x18\x01 \x01(\v2\x18.assay.v1.LearningReportR\x06report\"\x9a\x01\n" +
-	"\x15LearnFromFilesRequest\x120\n" +
-	"\x06header\x18\x01 \x01(\v2\x16.assay.v1.LearnRequestH\x00R\x06header\x12,\n" +
-	"\x04file\x18\x02 \x01(\v2\x16.assay.v1.LabelledFileH\x00R\x04file\x12\x16\n" +
-	"\x05chunk\x18\x03 \x01(\fH\x00R\x05chunkB\t\n" +
-	"\amessage\"\xab\x02\n" +
+	"\x05widen\x18\x05 \x01(\bR\x05widen\"\xab\x02\n" +
 	"\fLabelledFile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
 	"\tdefective\x18\x02 \x01(\bR\tdefective\x12\x14\n" +
@@ -2810,19 +1762,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x06height\x18\b \x01(\rR\x06height\x12\x16\n" +
 	"\x06stride\x18\t \x01(\rR\x06stride\x12\x16\n" +
 	"\x06serial\x18\n" +
-	" \x01(\tR\x06serial\"J\n" +
-	"\x16LearnFromFilesResponse\x120\n" +
-	"\x06report\x18\x01 \x01(\v2\x18.assay.v1.LearningReportR\x06report\"\x8b\x01\n" +
-	"\x17ActivateProposalRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\tR\aversion\x12\x0e\n" +
-	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boverride\x18\x05 \x01(\bR\boverride\"P\n" +
-	"\x18ActivateProposalResponse\x124\n" +
-	"\n" +
-	"activation\x18\x01 \x01(\v2\x14.assay.v1.ActivationR\n" +
-	"activation\"\xe0\x06\n" +
+	" \x01(\tR\x06serial\"\xe0\x06\n" +
 	"\x0eTeachingReport\x12\x1b\n" +
 	"\tbad_parts\x18\x01 \x01(\x05R\bbadParts\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x12\x1a\n" +
@@ -2906,18 +1846,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x13RecordGoldenRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x0e\n" +
-	"\x02by\x18\x03 \x01(\tR\x02by*\xd9\x02\n" +
-	"\x0fLearningOutcome\x12 \n" +
-	"\x1cLEARNING_OUTCOME_UNSPECIFIED\x10\x00\x12\x1b\n" +
-	"\x17LEARNING_OUTCOME_BETTER\x10\x01\x12\x1e\n" +
-	"\x1aLEARNING_OUTCOME_CORRECTED\x10\x02\x12\x1f\n" +
-	"\x1bLEARNING_OUTCOME_NOT_BETTER\x10\x03\x12\"\n" +
-	"\x1eLEARNING_OUTCOME_LOSES_DEFECTS\x10\x04\x12\x1c\n" +
-	"\x18LEARNING_OUTCOME_TOO_FEW\x10\x05\x12\x1e\n" +
-	"\x1aLEARNING_OUTCOME_TRADE_OFF\x10\x06\x12\x1d\n" +
-	"\x19LEARNING_OUTCOME_EXTENDED\x10\a\x12!\n" +
-	"\x1dLEARNING_OUTCOME_RECALIBRATED\x10\b\x12\"\n" +
-	"\x1eLEARNING_OUTCOME_AWAITS_REVIEW\x10\t*\xde\x01\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by*\xde\x01\n" +
 	"\fImageWarning\x12\x1d\n" +
 	"\x19IMAGE_WARNING_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16IMAGE_WARNING_UNUSABLE\x10\x01\x12\x19\n" +
@@ -2925,12 +1854,9 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x18IMAGE_WARNING_WOULD_PASS\x10\x03\x12\x1b\n" +
 	"\x17IMAGE_WARNING_SAME_PART\x10\x04\x12\x1d\n" +
 	"\x19IMAGE_WARNING_OTHER_LIGHT\x10\x05\x12\x1e\n" +
-	"\x1aIMAGE_WARNING_ANOTHER_SIZE\x10\x062\xe0\x06\n" +
+	"\x1aIMAGE_WARNING_ANOTHER_SIZE\x10\x062\x8c\x04\n" +
 	"\x0eProductService\x12i\n" +
-	"\fListProducts\x12\x1d.assay.v1.ListProductsRequest\x1a\x1e.assay.v1.ListProductsResponse\"\x1a\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x0e\x12\f/v1/products\x12f\n" +
-	"\x05Learn\x12\x16.assay.v1.LearnRequest\x1a\x17.assay.v1.LearnResponse\",\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x1e:\x01*\"\x19/v1/products/{name}/learn\x12]\n" +
-	"\x0eLearnFromFiles\x12\x1f.assay.v1.LearnFromFilesRequest\x1a .assay.v1.LearnFromFilesResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12\x8a\x01\n" +
-	"\x10ActivateProposal\x12!.assay.v1.ActivateProposalRequest\x1a\".assay.v1.ActivateProposalResponse\"/\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/v1/products/{name}/activate\x12\x8e\x01\n" +
+	"\fListProducts\x12\x1d.assay.v1.ListProductsRequest\x1a\x1e.assay.v1.ListProductsResponse\"\x1a\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x0e\x12\f/v1/products\x12\x8e\x01\n" +
 	"\x13GetTeachingProgress\x12$.assay.v1.GetTeachingProgressRequest\x1a%.assay.v1.GetTeachingProgressResponse\"*\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x1e\x12\x1c/v1/products/{name}/progress\x12\x80\x01\n" +
 	"\x0eCancelTeaching\x12\x1f.assay.v1.CancelTeachingRequest\x1a .assay.v1.CancelTeachingResponse\"+\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/v1/products/{name}/cancel\x12{\n" +
 	"\x0fFindTaughtImage\x12 .assay.v1.FindTaughtImageRequest\x1a\x1d.assay.v1.TaughtImageResponse\"'\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x19\x12\x17/v1/results/{id}/taughtB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
@@ -2947,111 +1873,76 @@ func file_assay_v1_products_proto_rawDescGZIP() []byte {
 	return file_assay_v1_products_proto_rawDescData
 }
 
-var file_assay_v1_products_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_assay_v1_products_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_assay_v1_products_proto_goTypes = []any{
-	(LearningOutcome)(0),                // 0: assay.v1.LearningOutcome
-	(ImageWarning)(0),                   // 1: assay.v1.ImageWarning
-	(*ListProductsRequest)(nil),         // 2: assay.v1.ListProductsRequest
-	(*ListProductsResponse)(nil),        // 3: assay.v1.ListProductsResponse
-	(*Product)(nil),                     // 4: assay.v1.Product
-	(*HeldOutParts)(nil),                // 5: assay.v1.HeldOutParts
-	(*ErrorRates)(nil),                  // 6: assay.v1.ErrorRates
-	(*LineRates)(nil),                   // 7: assay.v1.LineRates
-	(*ReviewedFrames)(nil),              // 8: assay.v1.ReviewedFrames
-	(*FrameCounts)(nil),                 // 9: assay.v1.FrameCounts
-	(*LearningReport)(nil),              // 10: assay.v1.LearningReport
-	(*ImageLabel)(nil),                  // 11: assay.v1.ImageLabel
-	(*RuleChange)(nil),                  // 12: assay.v1.RuleChange
-	(*VersionScore)(nil),                // 13: assay.v1.VersionScore
-	(*LearnRequest)(nil),                // 14: assay.v1.LearnRequest
-	(*LearnResponse)(nil),               // 15: assay.v1.LearnResponse
-	(*LearnFromFilesRequest)(nil),       // 16: assay.v1.LearnFromFilesRequest
-	(*LabelledFile)(nil),                // 17: assay.v1.LabelledFile
-	(*LearnFromFilesResponse)(nil),      // 18: assay.v1.LearnFromFilesResponse
-	(*ActivateProposalRequest)(nil),     // 19: assay.v1.ActivateProposalRequest
-	(*ActivateProposalResponse)(nil),    // 20: assay.v1.ActivateProposalResponse
-	(*TeachingReport)(nil),              // 21: assay.v1.TeachingReport
-	(*ThresholdRise)(nil),               // 22: assay.v1.ThresholdRise
-	(*TeachingCandidate)(nil),           // 23: assay.v1.TeachingCandidate
-	(*GetTeachingProgressRequest)(nil),  // 24: assay.v1.GetTeachingProgressRequest
-	(*GetTeachingProgressResponse)(nil), // 25: assay.v1.GetTeachingProgressResponse
-	(*CancelTeachingRequest)(nil),       // 26: assay.v1.CancelTeachingRequest
-	(*CancelTeachingResponse)(nil),      // 27: assay.v1.CancelTeachingResponse
-	(*ScreenedImage)(nil),               // 28: assay.v1.ScreenedImage
-	(*FindTaughtImageRequest)(nil),      // 29: assay.v1.FindTaughtImageRequest
-	(*TaughtImageResponse)(nil),         // 30: assay.v1.TaughtImageResponse
-	(*RecordGoldenRequest)(nil),         // 31: assay.v1.RecordGoldenRequest
-	(*ModelRef)(nil),                    // 32: assay.v1.ModelRef
-	(*Rate)(nil),                        // 33: assay.v1.Rate
-	(*Thresholds)(nil),                  // 34: assay.v1.Thresholds
-	(*Box)(nil),                         // 35: assay.v1.Box
-	(ImageFormat)(0),                    // 36: assay.v1.ImageFormat
-	(*Activation)(nil),                  // 37: assay.v1.Activation
-	(*durationpb.Duration)(nil),         // 38: google.protobuf.Duration
-	(*Point)(nil),                       // 39: assay.v1.Point
-	(*Pose)(nil),                        // 40: assay.v1.Pose
+	(ImageWarning)(0),                   // 0: assay.v1.ImageWarning
+	(*ListProductsRequest)(nil),         // 1: assay.v1.ListProductsRequest
+	(*ListProductsResponse)(nil),        // 2: assay.v1.ListProductsResponse
+	(*Product)(nil),                     // 3: assay.v1.Product
+	(*HeldOutParts)(nil),                // 4: assay.v1.HeldOutParts
+	(*ErrorRates)(nil),                  // 5: assay.v1.ErrorRates
+	(*LineRates)(nil),                   // 6: assay.v1.LineRates
+	(*ReviewedFrames)(nil),              // 7: assay.v1.ReviewedFrames
+	(*RuleChange)(nil),                  // 8: assay.v1.RuleChange
+	(*LabelledFile)(nil),                // 9: assay.v1.LabelledFile
+	(*TeachingReport)(nil),              // 10: assay.v1.TeachingReport
+	(*ThresholdRise)(nil),               // 11: assay.v1.ThresholdRise
+	(*TeachingCandidate)(nil),           // 12: assay.v1.TeachingCandidate
+	(*GetTeachingProgressRequest)(nil),  // 13: assay.v1.GetTeachingProgressRequest
+	(*GetTeachingProgressResponse)(nil), // 14: assay.v1.GetTeachingProgressResponse
+	(*CancelTeachingRequest)(nil),       // 15: assay.v1.CancelTeachingRequest
+	(*CancelTeachingResponse)(nil),      // 16: assay.v1.CancelTeachingResponse
+	(*ScreenedImage)(nil),               // 17: assay.v1.ScreenedImage
+	(*FindTaughtImageRequest)(nil),      // 18: assay.v1.FindTaughtImageRequest
+	(*TaughtImageResponse)(nil),         // 19: assay.v1.TaughtImageResponse
+	(*RecordGoldenRequest)(nil),         // 20: assay.v1.RecordGoldenRequest
+	(*ModelRef)(nil),                    // 21: assay.v1.ModelRef
+	(*Rate)(nil),                        // 22: assay.v1.Rate
+	(*Thresholds)(nil),                  // 23: assay.v1.Thresholds
+	(*Box)(nil),                         // 24: assay.v1.Box
+	(ImageFormat)(0),                    // 25: assay.v1.ImageFormat
+	(*durationpb.Duration)(nil),         // 26: google.protobuf.Duration
+	(*Point)(nil),                       // 27: assay.v1.Point
+	(*Pose)(nil),                        // 28: assay.v1.Pose
 }
 var file_assay_v1_products_proto_depIdxs = []int32{
-	4,  // 0: assay.v1.ListProductsResponse.products:type_name -> assay.v1.Product
-	32, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
-	9,  // 2: assay.v1.Product.new_decisions:type_name -> assay.v1.FrameCounts
-	10, // 3: assay.v1.Product.proposal:type_name -> assay.v1.LearningReport
-	7,  // 4: assay.v1.Product.line_rates:type_name -> assay.v1.LineRates
-	5,  // 5: assay.v1.Product.held_out:type_name -> assay.v1.HeldOutParts
-	33, // 6: assay.v1.ErrorRates.false_calls:type_name -> assay.v1.Rate
-	33, // 7: assay.v1.ErrorRates.escapes:type_name -> assay.v1.Rate
-	8,  // 8: assay.v1.LineRates.called:type_name -> assay.v1.ReviewedFrames
-	8,  // 9: assay.v1.LineRates.passed:type_name -> assay.v1.ReviewedFrames
-	6,  // 10: assay.v1.LineRates.rates:type_name -> assay.v1.ErrorRates
-	0,  // 11: assay.v1.LearningReport.outcome:type_name -> assay.v1.LearningOutcome
-	9,  // 12: assay.v1.LearningReport.added:type_name -> assay.v1.FrameCounts
-	9,  // 13: assay.v1.LearningReport.held_out:type_name -> assay.v1.FrameCounts
-	13, // 14: assay.v1.LearningReport.active:type_name -> assay.v1.VersionScore
-	13, // 15: assay.v1.LearningReport.candidate:type_name -> assay.v1.VersionScore
-	11, // 16: assay.v1.LearningReport.lost:type_name -> assay.v1.ImageLabel
-	11, // 17: assay.v1.LearningReport.outliers:type_name -> assay.v1.ImageLabel
-	11, // 18: assay.v1.LearningReport.doubtful:type_name -> assay.v1.ImageLabel
-	6,  // 19: assay.v1.LearningReport.expected:type_name -> assay.v1.ErrorRates
-	12, // 20: assay.v1.LearningReport.changes:type_name -> assay.v1.RuleChange
-	34, // 21: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
-	34, // 22: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
-	10, // 23: assay.v1.LearnResponse.report:type_name -> assay.v1.LearningReport
-	14, // 24: assay.v1.LearnFromFilesRequest.header:type_name -> assay.v1.LearnRequest
-	17, // 25: assay.v1.LearnFromFilesRequest.file:type_name -> assay.v1.LabelledFile
-	35, // 26: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
-	36, // 27: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
-	10, // 28: assay.v1.LearnFromFilesResponse.report:type_name -> assay.v1.LearningReport
-	37, // 29: assay.v1.ActivateProposalResponse.activation:type_name -> assay.v1.Activation
-	23, // 30: assay.v1.TeachingReport.candidates:type_name -> assay.v1.TeachingCandidate
-	38, // 31: assay.v1.TeachingReport.budget:type_name -> google.protobuf.Duration
-	39, // 32: assay.v1.TeachingReport.outline:type_name -> assay.v1.Point
-	22, // 33: assay.v1.TeachingReport.threshold_rise:type_name -> assay.v1.ThresholdRise
-	39, // 34: assay.v1.TeachingReport.inspected:type_name -> assay.v1.Point
-	38, // 35: assay.v1.TeachingCandidate.part_time:type_name -> google.protobuf.Duration
-	23, // 36: assay.v1.GetTeachingProgressResponse.candidates:type_name -> assay.v1.TeachingCandidate
-	1,  // 37: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
-	35, // 38: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
-	40, // 39: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
-	2,  // 40: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
-	14, // 41: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
-	16, // 42: assay.v1.ProductService.LearnFromFiles:input_type -> assay.v1.LearnFromFilesRequest
-	19, // 43: assay.v1.ProductService.ActivateProposal:input_type -> assay.v1.ActivateProposalRequest
-	24, // 44: assay.v1.ProductService.GetTeachingProgress:input_type -> assay.v1.GetTeachingProgressRequest
-	26, // 45: assay.v1.ProductService.CancelTeaching:input_type -> assay.v1.CancelTeachingRequest
-	29, // 46: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
-	3,  // 47: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
-	15, // 48: assay.v1.ProductService.Learn:output_type -> assay.v1.LearnResponse
-	18, // 49: assay.v1.ProductService.LearnFromFiles:output_type -> assay.v1.LearnFromFilesResponse
-	20, // 50: assay.v1.ProductService.ActivateProposal:output_type -> assay.v1.ActivateProposalResponse
-	25, // 51: assay.v1.ProductService.GetTeachingProgress:output_type -> assay.v1.GetTeachingProgressResponse
-	27, // 52: assay.v1.ProductService.CancelTeaching:output_type -> assay.v1.CancelTeachingResponse
-	30, // 53: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
-	47, // [47:54] is the sub-list for method output_type
-	40, // [40:47] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	3,  // 0: assay.v1.ListProductsResponse.products:type_name -> assay.v1.Product
+	21, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
+	6,  // 2: assay.v1.Product.line_rates:type_name -> assay.v1.LineRates
+	4,  // 3: assay.v1.Product.held_out:type_name -> assay.v1.HeldOutParts
+	22, // 4: assay.v1.ErrorRates.false_calls:type_name -> assay.v1.Rate
+	22, // 5: assay.v1.ErrorRates.escapes:type_name -> assay.v1.Rate
+	7,  // 6: assay.v1.LineRates.called:type_name -> assay.v1.ReviewedFrames
+	7,  // 7: assay.v1.LineRates.passed:type_name -> assay.v1.ReviewedFrames
+	5,  // 8: assay.v1.LineRates.rates:type_name -> assay.v1.ErrorRates
+	23, // 9: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
+	23, // 10: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
+	24, // 11: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
+	25, // 12: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
+	12, // 13: assay.v1.TeachingReport.candidates:type_name -> assay.v1.TeachingCandidate
+	26, // 14: assay.v1.TeachingReport.budget:type_name -> google.protobuf.Duration
+	27, // 15: assay.v1.TeachingReport.outline:type_name -> assay.v1.Point
+	11, // 16: assay.v1.TeachingReport.threshold_rise:type_name -> assay.v1.ThresholdRise
+	27, // 17: assay.v1.TeachingReport.inspected:type_name -> assay.v1.Point
+	26, // 18: assay.v1.TeachingCandidate.part_time:type_name -> google.protobuf.Duration
+	12, // 19: assay.v1.GetTeachingProgressResponse.candidates:type_name -> assay.v1.TeachingCandidate
+	0,  // 20: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
+	24, // 21: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
+	28, // 22: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
+	1,  // 23: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
+	13, // 24: assay.v1.ProductService.GetTeachingProgress:input_type -> assay.v1.GetTeachingProgressRequest
+	15, // 25: assay.v1.ProductService.CancelTeaching:input_type -> assay.v1.CancelTeachingRequest
+	18, // 26: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
+	2,  // 27: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
+	14, // 28: assay.v1.ProductService.GetTeachingProgress:output_type -> assay.v1.GetTeachingProgressResponse
+	16, // 29: assay.v1.ProductService.CancelTeaching:output_type -> assay.v1.CancelTeachingResponse
+	19, // 30: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
+	27, // [27:31] is the sub-list for method output_type
+	23, // [23:27] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_products_proto_init() }
@@ -3059,23 +1950,17 @@ func file_assay_v1_products_proto_init() {
 	if File_assay_v1_products_proto != nil {
 		return
 	}
-	file_assay_v1_models_proto_init()
 	file_assay_v1_options_proto_init()
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_products_proto_msgTypes[14].OneofWrappers = []any{
-		(*LearnFromFilesRequest_Header)(nil),
-		(*LearnFromFilesRequest_File)(nil),
-		(*LearnFromFilesRequest_Chunk)(nil),
-	}
-	file_assay_v1_products_proto_msgTypes[19].OneofWrappers = []any{}
+	file_assay_v1_products_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_products_proto_rawDesc), len(file_assay_v1_products_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   30,
+			NumEnums:      1,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

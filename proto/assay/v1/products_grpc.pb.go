@@ -20,9 +20,6 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	ProductService_ListProducts_FullMethodName        = "/assay.v1.ProductService/ListProducts"
-	ProductService_Learn_FullMethodName               = "/assay.v1.ProductService/Learn"
-	ProductService_LearnFromFiles_FullMethodName      = "/assay.v1.ProductService/LearnFromFiles"
-	ProductService_ActivateProposal_FullMethodName    = "/assay.v1.ProductService/ActivateProposal"
 	ProductService_GetTeachingProgress_FullMethodName = "/assay.v1.ProductService/GetTeachingProgress"
 	ProductService_CancelTeaching_FullMethodName      = "/assay.v1.ProductService/CancelTeaching"
 	ProductService_FindTaughtImage_FullMethodName     = "/assay.v1.ProductService/FindTaughtImage"
@@ -32,21 +29,11 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Retrains models from the decisions that operators make during review. A product is identified by its model's name.
-// See docs/how-to/learn.md.
+// Describes the taught models, and follows their teaching, which CollectionService.TeachCollection starts. A product is
+// identified by its model's name. See docs/how-to/learn.md.
 type ProductServiceClient interface {
 	// Lists the models that Assay has trained and that this node's recipes use.
 	ListProducts(ctx context.Context, in *ListProductsRequest, opts ...grpc.CallOption) (*ListProductsResponse, error)
-	// Retrains a model, and compares the new version with the active one on stored images. Depending on the
-	// LearningOutcome, the new version is discarded or kept as a proposal. Nothing is activated. The call takes seconds
-	// to minutes. Cancelling it leaves nothing behind.
-	Learn(ctx context.Context, in *LearnRequest, opts ...grpc.CallOption) (*LearnResponse, error)
-	// Like Learn, but also learns from uploaded labelled images, up to 1 GiB in total.
-	LearnFromFiles(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[LearnFromFilesRequest, LearnFromFilesResponse], error)
-	// Puts a retrained model version into production on all nodes, together with its recipe changes. It first checks the
-	// version's training labels against the latest operator decisions. Returns FAILED_PRECONDITION if the version is out
-	// of date.
-	ActivateProposal(ctx context.Context, in *ActivateProposalRequest, opts ...grpc.CallOption) (*ActivateProposalResponse, error)
 	// Returns this node's progress in teaching a new product or tool. The response is empty if no teaching is running.
 	GetTeachingProgress(ctx context.Context, in *GetTeachingProgressRequest, opts ...grpc.CallOption) (*GetTeachingProgressResponse, error)
 	// Stops a teaching job on this node. It does nothing if the job does not run.
@@ -67,39 +54,6 @@ func (c *productServiceClient) ListProducts(ctx context.Context, in *ListProduct
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListProductsResponse)
 	err := c.cc.Invoke(ctx, ProductService_ListProducts_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *productServiceClient) Learn(ctx context.Context, in *LearnRequest, opts ...grpc.CallOption) (*LearnResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(LearnResponse)
-	err := c.cc.Invoke(ctx, ProductService_Learn_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *productServiceClient) LearnFromFiles(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[LearnFromFilesRequest, LearnFromFilesResponse], error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &ProductService_ServiceDesc.Streams[0], ProductService_LearnFromFiles_FullMethodName, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	x := &grpc.GenericClientStream[LearnFromFilesRequest, LearnFromFilesResponse]{ClientStream: stream}
-	return x, nil
-}
-
-// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
-type ProductService_LearnFromFilesClient = grpc.ClientStreamingClient[LearnFromFilesRequest, LearnFromFilesResponse]
-
-func (c *productServiceClient) ActivateProposal(ctx context.Context, in *ActivateProposalRequest, opts ...grpc.CallOption) (*ActivateProposalResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ActivateProposalResponse)
-	err := c.cc.Invoke(ctx, ProductService_ActivateProposal_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -140,21 +94,11 @@ func (c *productServiceClient) FindTaughtImage(ctx context.Context, in *FindTaug
 // All implementations must embed UnimplementedProductServiceServer
 // for forward compatibility.
 //
-// Retrains models from the decisions that operators make during review. A product is identified by its model's name.
-// See docs/how-to/learn.md.
+// Describes the taught models, and follows their teaching, which CollectionService.TeachCollection starts. A product is
+// identified by its model's name. See docs/how-to/learn.md.
 type ProductServiceServer interface {
 	// Lists the models that Assay has trained and that this node's recipes use.
 	ListProducts(context.Context, *ListProductsRequest) (*ListProductsResponse, error)
-	// Retrains a model, and compares the new version with the active one on stored images. Depending on the
-	// LearningOutcome, the new version is discarded or kept as a proposal. Nothing is activated. The call takes seconds
-	// to minutes. Cancelling it leaves nothing behind.
-	Learn(context.Context, *LearnRequest) (*LearnResponse, error)
-	// Like Learn, but also learns from uploaded labelled images, up to 1 GiB in total.
-	LearnFromFiles(grpc.ClientStreamingServer[LearnFromFilesRequest, LearnFromFilesResponse]) error
-	// Puts a retrained model version into production on all nodes, together with its recipe changes. It first checks the
-	// version's training labels against the latest operator decisions. Returns FAILED_PRECONDITION if the version is out
-	// of date.
-	ActivateProposal(context.Context, *ActivateProposalRequest) (*ActivateProposalResponse, error)
 	// Returns this node's progress in teaching a new product or tool. The response is empty if no teaching is running.
 	GetTeachingProgress(context.Context, *GetTeachingProgressRequest) (*GetTeachingProgressResponse, error)
 	// Stops a teaching job on this node. It does nothing if the job does not run.
@@ -173,15 +117,6 @@ type UnimplementedProductServiceServer struct{}
 
 func (UnimplementedProductServiceServer) ListProducts(context.Context, *ListProductsRequest) (*ListProductsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListProducts not implemented")
-}
-func (UnimplementedProductServiceServer) Learn(context.Context, *LearnRequest) (*LearnResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method Learn not implemented")
-}
-func (UnimplementedProductServiceServer) LearnFromFiles(grpc.ClientStreamingServer[LearnFromFilesRequest, LearnFromFilesResponse]) error {
-	return status.Error(codes.Unimplemented, "method LearnFromFiles not implemented")
-}
-func (UnimplementedProductServiceServer) ActivateProposal(context.Context, *ActivateProposalRequest) (*ActivateProposalResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ActivateProposal not implemented")
 }
 func (UnimplementedProductServiceServer) GetTeachingProgress(context.Context, *GetTeachingProgressRequest) (*GetTeachingProgressResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetTeachingProgress not implemented")
@@ -227,49 +162,6 @@ func _ProductService_ListProducts_Handler(srv interface{}, ctx context.Context, 
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ProductServiceServer).ListProducts(ctx, req.(*ListProductsRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _ProductService_Learn_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(LearnRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ProductServiceServer).Learn(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: ProductService_Learn_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ProductServiceServer).Learn(ctx, req.(*LearnRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _ProductService_LearnFromFiles_Handler(srv interface{}, stream grpc.ServerStream) error {
-	return srv.(ProductServiceServer).LearnFromFiles(&grpc.GenericServerStream[LearnFromFilesRequest, LearnFromFilesResponse]{ServerStream: stream})
-}
-
-// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
-type ProductService_LearnFromFilesServer = grpc.ClientStreamingServer[LearnFromFilesRequest, LearnFromFilesResponse]
-
-func _ProductService_ActivateProposal_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ActivateProposalRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ProductServiceServer).ActivateProposal(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: ProductService_ActivateProposal_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ProductServiceServer).ActivateProposal(ctx, req.(*ActivateProposalRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -340,14 +232,6 @@ var ProductService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _ProductService_ListProducts_Handler,
 		},
 		{
-			MethodName: "Learn",
-			Handler:    _ProductService_Learn_Handler,
-		},
-		{
-			MethodName: "ActivateProposal",
-			Handler:    _ProductService_ActivateProposal_Handler,
-		},
-		{
 			MethodName: "GetTeachingProgress",
 			Handler:    _ProductService_GetTeachingProgress_Handler,
 		},
@@ -360,12 +244,6 @@ var ProductService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _ProductService_FindTaughtImage_Handler,
 		},
 	},
-	Streams: []grpc.StreamDesc{
-		{
-			StreamName:    "LearnFromFiles",
-			Handler:       _ProductService_LearnFromFiles_Handler,
-			ClientStreams: true,
-		},
-	},
+	Streams:  []grpc.StreamDesc{},
 	Metadata: "assay/v1/products.proto",
 }

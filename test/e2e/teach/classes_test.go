@@ -134,7 +134,8 @@ func TestClassKeepsItsNumberAndItsImages(t *testing.T) {
 	swapped := strings.NewReplacer("left", "right", "right", "left").Replace(capsRecipe)
 	wantError(t, l.releaseCaps(swapped, 1), "(left: red → blue)")
 	wantError(t, l.releaseCaps(strings.Replace(capsRecipe, "number: 2", "number: 7", 1), 1), "keep the number 2")
-	_, err := l.client().Learn(t.Context(), &assayv1.LearnRequest{Name: "caps", By: "eve"})
+	_, err := assayv1.NewCollectionServiceClient(l.Conn()).TeachCollection(t.Context(),
+		&assayv1.TeachCollectionRequest{Recipe: "caps", By: "eve", Decisions: true})
 	wantError(t, err, "decision names no class")
 
 	withGreen := strings.Replace(capsRecipe, "sort: [{name: red", "sort: [{name: green, number: 3}, {name: ruby", 1)

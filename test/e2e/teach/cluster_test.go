@@ -28,9 +28,7 @@ func TestClusterSharesALearnedVersion(t *testing.T) {
 	for i := range 3 {
 		b.decide(100+i, parts.Stamped, "judged_good")
 	}
-	b.learn("better") // To retrain, b must fetch the original training images from the other node.
-	testutil.WaitFor(t, "a has the proposal", func() bool { return a.product().GetProposal() != nil })
-	check(a.activate("2"))
+	check(a.releaseDraft(b.learn().GetDraft()))
 	number := 200
 	testutil.Eventually(t, "b judges by version 2", func() error {
 		number++
@@ -41,10 +39,12 @@ func TestClusterSharesALearnedVersion(t *testing.T) {
 		return nil
 	})
 
+	// The collection has copied the decided image. Only node b has the images of the undecided frames.
 	b.decide(300, parts.MissingPlate, "judged_bad")
-	b.decide(301, parts.Stamped, "judged_good")
-	b.decide(302, parts.Stamped, "judged_good")
+	b.WaitImageKept(b.inspect(301, parts.MissingBolt).ID)
+	b.images("")
 	b.Stop()
-	_, err := a.client().Learn(t.Context(), learnCover)
-	wantError(t, err, "the image is on node b")
+	if good, bad := a.decidedCrops(a.learn()); good != 3 || bad != 1 {
+		t.Errorf("without node b: got %d good and %d bad decisions, want 3 and 1", good, bad)
+	}
 }

@@ -128,7 +128,8 @@ func TestCollectionIsTestedTaughtAgainAndReleased(t *testing.T) {
 		t.Errorf("the chart has the parts %v, want %v", bySource, want)
 	}
 	l.MustAssay("collection", "label", "cover", predicted[parts.Serial(106)].GetItem().GetId(), "--use", "testing")
-	testutil.WantText(t, fmt.Sprint(l.learn("too_few").GetNotes()), "3 labelled images were not learned")
+	testutil.WantText(t, fmt.Sprint(l.learn().GetNotes()), "reserved for testing: ",
+		parts.Serial(100), parts.Serial(101), parts.Serial(106))
 
 	l.wantReleases("r3@2 r2@1 r1@1")
 	l.MustAssay("recipes", "restore", "cover", "--to", "2", "--reason", "back")

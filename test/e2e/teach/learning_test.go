@@ -51,72 +51,71 @@ func (l line) training(version string) models.Training {
 	return must(models.ParseManifest("", text)).Training
 }
 
-func TestProposalFollowsTheDispositions(t *testing.T) {
+func TestDecisionsAreTaughtAndCheckedAgainAtTheRelease(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
 	l.teach()
-	l.learn("too_few")
 	learned := l.decide(100, parts.Stamped, "judged_good")
-	l.learn("not_better")
-	if _, err := l.Models().GetModel(l.Context(), &assayv1.GetModelRequest{Name: "cover", Version: "2"}); err == nil {
-		t.Error("the candidate that was not better stays as version 2")
-	}
 	l.decide(101, parts.Stamped, "judged_good")
 	l.decide(102, parts.Stamped, "judged_good")
 	l.decide(103, parts.MissingPlate, "judged_bad")
-	l.learn("better")
-	tr := l.training("3")
-	if tr.By != "eve" || len(tr.Images) != 12 || string(tr.Images[8].Result) != learned ||
-		!slices.Equal(tr.Images[8].Operators, []string{"anna"}) {
-		t.Errorf("got %+v, want four more images with their origin", tr)
+	if summary, _ := l.images(""); summary.GetGoodDecisions() != 3 || summary.GetBadDecisions() != 1 {
+		t.Errorf("got %v, want three good decisions and a bad one", summary)
+	}
+
+	// The stamped covers are unlike the others, so there is no draft until somebody accepts them.
+	client := assayv1.NewCollectionServiceClient(l.Conn())
+	req := &assayv1.TeachCollectionRequest{Recipe: "cover", By: "eve", Decisions: true, Job: "j"}
+	second := must(client.TeachCollection(t.Context(), req))
+	if second.GetDraft() != "" || !slices.Contains(second.GetOutliers(), learned) {
+		t.Fatalf("got the draft %q and the outliers %q, want only outliers", second.GetDraft(), second.GetOutliers())
+	}
+	req.AcceptOutliers = true
+	second = must(client.TeachCollection(t.Context(), req))
+	if c := second.GetComparison(); c.GetNewGood() != 3 || c.GetActive().GetFalseCalls() != 3 || c.GetNewBad() != 1 ||
+		c.GetCandidate().GetFalseCalls() == 3 || c.GetCandidate().GetMissed() > 0 || len(c.GetLost()) > 0 {
+		t.Errorf("got %v, want fewer false calls, and the defect found", c)
+	}
+	tr := l.training(second.GetModel().GetVersion())
+	if second.GetModel().GetVersion() != "2" || len(tr.Images) != 12 || string(tr.Images[8].Result) != learned ||
+		!slices.Equal(tr.Images[8].Operators, []string{"anna"}) || tr.HeldOut.BadParts > 0 {
+		t.Errorf("got %+v, want version 2 with four more images and their origin, but no independent defect", tr)
 	}
 	l.Restart()
 	l.WaitReady()
-	if p := l.product(); p.GetModel().GetVersion() != "1" || p.GetProposal().GetVersion() != "3" {
-		t.Fatalf("after a restart: got %v, want 1 active and 3 proposed", p)
-	}
 
-	cited := l.product().GetProposal().GetReplays()
-	replay := must(
-		assayv1.NewReplayServiceClient(l.Conn()).GetReplay(l.Context(), &assayv1.GetReplayRequest{Id: cited[0]}),
-	)
-	if got := replay.GetReplay(); got.GetTestSet() != "cover" || got.GetReport().GetAll().GetDefective() != 1 {
-		t.Errorf("the proposal cites %v, want a report on the one defect of the recipe's own test set", got)
-	}
-
-	// Version 3 learned that stamped covers are good. Now an operator judges one bad. Version 3 would pass that
-	// confirmed defect, so activating it must fail.
+	// Version 2 learned that stamped covers are good. Now an operator judges one bad. Version 2 would pass that
+	// confirmed defect, so releasing it must fail.
 	contrary := l.decide(104, parts.Stamped, "judged_bad")
-	wantError(t, l.activate("3"), "would pass 1 confirmed defect (cover-104)")
+	wantError(t, l.releaseDraft(second.GetDraft()), "would pass 1 confirmed defect (cover-104)")
+	l.withdraw(contrary, "first")
+	l.withdraw(learned, "first")
+	wantError(t, l.releaseDraft(second.GetDraft()), "withdrawn or contradicted: result "+learned)
+	l.withdraw(learned, "not first")
+	l.MustAssay("collection", "label", "cover", learned, "--use", "testing")
+	wantError(t, l.releaseDraft(second.GetDraft()), "reserved for testing")
+	l.MustAssay("testsets", "remove", "cover", learned)
 	if rule := l.Recipe("cover").GetClasses()["*"]; rule.GetReviewAt() != 0.62 {
 		t.Errorf("got %v, want the threshold of version 1", rule)
 	}
-	l.withdraw(contrary, "first")
-	l.withdraw(learned, "first")
-	wantError(t, l.activate("3"), "withdrawn")
-	l.withdraw(learned, "not first")
-	l.MustAssay("collection", "label", "cover", learned, "--use", "testing")
-	wantError(t, l.activate("3"), "reserved for testing")
-	l.MustAssay("testsets", "remove", "cover", learned)
-	check(l.activate("3"))
+	check(l.releaseDraft(second.GetDraft()))
 	if rule := l.Recipe("cover").GetClasses()["*"]; rule.GetReviewAt() != 0.5 {
-		t.Errorf("got %v, want the threshold that is built into version 3", rule)
+		t.Errorf("got %v, want the threshold that is built into version 2", rule)
 	}
 	if a := l.inspect(105, parts.Stamped); a.Verdict != inspection.Pass {
 		t.Errorf("the next stamped cover: got %+v, want PASS", a.Judgement)
 	}
-	wantError(t, l.activate("3"), "not the proposal")
-	l.learn("too_few")
 
+	// Teaching again keeps the learned decisions without being asked, and names the one that was withdrawn.
 	l.withdraw(learned, "not not first")
-	l.waitForWarning("cover@3 learned result "+learned, "It may pass such defects", "it passed: "+parts.Serial(105)+";")
-	l.learn("corrected")
-	isLearned := func(im models.TrainingImage) bool { return string(im.Result) == learned }
-	if slices.ContainsFunc(l.training("4").Images, isLearned) {
-		t.Error("version 4 still has the image whose decision was withdrawn")
+	l.waitForWarning("cover@2 learned result "+learned, "It may pass such defects", "it passed: "+parts.Serial(105)+";")
+	third := must(client.TeachCollection(t.Context(), &assayv1.TeachCollectionRequest{Recipe: "cover", By: "eve"}))
+	if good, bad := l.decidedCrops(third); good != 2 || bad != 1 {
+		t.Errorf("got %d good and %d bad decisions, want all but the withdrawn one", good, bad)
 	}
-	check(l.activate("4"))
-	l.waitForWarning("cover@3 learned result "+learned, "It has been replaced", parts.Serial(105))
+	testutil.WantText(t, fmt.Sprint(third.GetNotes()), "cover@2 has learned: result "+learned)
+	check(l.releaseDraft(third.GetDraft()))
+	l.waitForWarning("cover@2 learned result "+learned, "It has been replaced", parts.Serial(105))
 }
 
 // waitForWarning waits until one warning of the node's status has all the texts.
@@ -246,13 +245,11 @@ func TestIgnoredRegionHasNoEffectOnScores(t *testing.T) {
 	wantError(t, l.apply(strings.ReplaceAll(recipe, "272", "250")), "taught to ignore")
 }
 
-func TestLearnChangesTheGradeAndAddsFiles(t *testing.T) {
+func TestTeachingAgainChangesTheGradeAndTakesFilesAndDecisions(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
 	backbone := testutil.TempFile(t, teach.BackboneFile, string(taughttest.Backbone(t)))
 	l.MustAssay("--addr", l.ControlAddr(), "models", "install", "backbone", backbone)
-	// A retrained model is discarded if it misses a defect that the active model finds, and the fake backbone makes
-	// that likely. Set review_at to 1, so that the active model finds nothing.
 	text := must(l.create(goodCovers(4), "size=128", "ignore={x1:0 y1:0 x2:40 y2:40}")).GetYaml()
 	check(l.apply(strings.Replace(text, "review_at: 0.5", "review_at: 1", 1)))
 	plate := &assayv1.Box{X1: 196, Y1: 309, X2: 284, Y2: 335}
@@ -263,29 +260,14 @@ func TestLearnChangesTheGradeAndAddsFiles(t *testing.T) {
 		Class: "plate",
 	})
 
-	type request = assayv1.LearnFromFilesRequest
-	stream := must(l.client().LearnFromFiles(l.Context()))
-	header := &assayv1.LearnRequest{Name: "cover", By: "eve", Grade: "fine"}
-	check(stream.Send(&request{Message: &assayv1.LearnFromFilesRequest_Header{Header: header}}))
-	for name, data := range map[string][]byte{
-		"good.jpg":   must(parts.JPEG(50, parts.Good)),
-		"bad.jpg":    must(parts.JPEG(51, parts.MissingPlate)),
-		"broken.jpg": []byte("no image"),
-	} {
-		file := &assayv1.LabelledFile{
-			Name:      name,
-			Defective: name == "bad.jpg",
-			Format:    assayv1.ImageFormat_IMAGE_FORMAT_JPEG,
-		}
-		check(stream.Send(&request{Message: &assayv1.LearnFromFilesRequest_File{File: file}}))
-		for chunk := range slices.Chunk(data, 4096) {
-			check(stream.Send(&request{Message: &assayv1.LearnFromFilesRequest_Chunk{Chunk: chunk}}))
-		}
-	}
-	r := must(stream.CloseAndRecv()).GetReport()
-	if r.GetVersion() != "2" || r.GetGrade() != "fine" || r.GetAdded().GetGood() != 1 ||
-		r.GetAdded().GetDefective() != 2 || !testutil.AnyContains(r.GetNotes(), "broken.jpg was not learned") {
-		t.Fatalf("got %v, want a version of grade fine with one good and two defective images, and a note", r)
+	l.addCovers("teaching", "good", parts.Good, 50)
+	l.addCovers("teaching", "defect", parts.MissingPlate, 51)
+	req := &assayv1.TeachCollectionRequest{Recipe: "cover", By: "eve", Grade: "fine", Size: 128, Decisions: true}
+	r := must(assayv1.NewCollectionServiceClient(l.Conn()).TeachCollection(t.Context(), req))
+	if c := r.GetComparison(); c.GetNewGood() != 1 || c.GetNewBad() != 2 || l.training("2").HeldOut.BadParts != 1 ||
+		!testutil.AnyContains(r.GetNotes(), "slower than the active one, because it has the grade fine") {
+		t.Fatalf("got %v and %q, want grade fine with one good and two bad images, of which one is independent",
+			c, r.GetNotes())
 	}
 	isPlate := func(im models.TrainingImage) bool { return im.Class == "plate" && len(im.Defects) == 1 }
 	if !slices.ContainsFunc(l.training("2").Images, isPlate) {
@@ -331,31 +313,6 @@ func TestSpotChecksMeasureEscapesAndHoldNoPart(t *testing.T) {
 	}
 }
 
-func TestLearnedVersionBringsItsThresholdsOnEveryWay(t *testing.T) {
-	t.Parallel()
-	l := startLine(t)
-	l.teach()
-	for i := range 3 {
-		l.decide(100+i, parts.Stamped, "judged_good")
-	}
-	l.decide(103, parts.MissingPlate, "judged_bad")
-	l.learn("better")
-	for _, step := range []struct {
-		command, says string
-		reviewAt      float64
-	}{
-		{"models activate cover@2", "Recipe cover now has the thresholds", 0.5},
-		{"models rollback cover", "version 1 is active", 0.62},
-		{"recipes release cover@2 --reason again", "revision 5 is active", 0.5},
-		{"models activate cover@1", "keep their thresholds", 0.5},
-	} {
-		testutil.WantText(t, l.MustAssay(strings.Fields(step.command)...), step.says)
-		if got := l.Recipe("cover").GetClasses()["*"].GetReviewAt(); got != step.reviewAt {
-			t.Errorf("%s: got review_at %g, want %g", step.command, got, step.reviewAt)
-		}
-	}
-}
-
 func TestPassedPartsThatACandidateCallsAreReviewedFirst(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
@@ -372,9 +329,9 @@ func TestPassedPartsThatACandidateCallsAreReviewedFirst(t *testing.T) {
 	}
 	l.decide(108, parts.Good, "judged_good")
 
-	r := l.learn("awaits_review")
+	r := l.learn().GetComparison()
 	queue := l.ListResults(inspection.Query{Open: true})
-	if len(queue) != int(r.GetInReview()) || r.GetHeldOut().GetGood() != 1 {
+	if len(queue) < 4 || len(queue) != int(r.GetInReview()) || r.GetNewGood() != 1 {
 		t.Fatalf(
 			"got %v with %d frames in the queue, want those in review, and only the decided one as good",
 			r,
@@ -393,7 +350,7 @@ func TestPassedPartsThatACandidateCallsAreReviewedFirst(t *testing.T) {
 		}
 		l.dispose(string(waiting.ID), d)
 	}
-	if r = l.learn("better"); r.GetCandidate().GetFound() != 4 || r.GetExpected().GetEscapes().GetOf() != 0 {
-		t.Errorf("got %v, want all 4 defects found, and no escape rate from them", r)
+	if r = l.learn().GetComparison(); r.GetActive().GetMissed() != 4 || r.GetCandidate().GetMissed() != 0 {
+		t.Errorf("got %v, want all 4 defects found by the candidate alone", r)
 	}
 }

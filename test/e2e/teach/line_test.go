@@ -199,19 +199,28 @@ func (l line) product() *assayv1.Product {
 	return nil
 }
 
-var learnCover = &assayv1.LearnRequest{Name: "cover", By: "eve"}
-
-func (l line) learn(outcome string) *assayv1.LearningReport {
-	l.t.Helper()
-	resp, err := l.client().Learn(l.Context(), learnCover)
-	if err != nil || proto.EnumName(resp.GetReport().GetOutcome()) != outcome {
-		l.t.Fatalf("got %v, %v; want %s", resp, err, outcome)
-	}
-	return resp.GetReport()
+// learn teaches the cover again with the operators' decisions, and accepts any outliers.
+func (l line) learn() *assayv1.TeachCollectionResponse {
+	req := &assayv1.TeachCollectionRequest{Recipe: "cover", By: "eve", Decisions: true, AcceptOutliers: true}
+	return must(assayv1.NewCollectionServiceClient(l.Conn()).TeachCollection(l.t.Context(), req))
 }
 
-func (l line) activate(version string) error {
-	_, err := l.client().ActivateProposal(l.Context(),
-		&assayv1.ActivateProposalRequest{Name: "cover", Version: version, By: "eve"})
+func (l line) releaseDraft(id string) error {
+	req := &assayv1.ReleaseDraftRequest{Id: id, By: "eve", Reason: "learned"}
+	_, err := assayv1.NewDraftServiceClient(l.Conn()).ReleaseDraft(l.Context(), req)
 	return err
+}
+
+// decidedCrops counts the good and the bad training images of a version that come from operators' decisions.
+func (l line) decidedCrops(taught *assayv1.TeachCollectionResponse) (good, bad int) {
+	for _, im := range l.training(taught.GetModel().GetVersion()).Images {
+		switch {
+		case len(im.Operators) == 0:
+		case im.Defective():
+			bad++
+		default:
+			good++
+		}
+	}
+	return good, bad
 }

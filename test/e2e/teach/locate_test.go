@@ -68,16 +68,16 @@ func TestPartsAtAnyAngleAreTaughtLocatedAndCalledInTheFrame(t *testing.T) {
 	}
 	l.WaitHTTPOK("/v1/results/" + string(answer.ID) + "/taught/0004.png/view")
 
-	// Retraining must crop and straighten each part as the first training did. An uncropped frame would be reported as
+	// Teaching again must crop and straighten each part as the first training did. An uncropped frame would be reported as
 	// an outlier.
 	decide := func(p assembly.Part, kind assayv1.DispositionKind) {
 		l.dispose(string(l.send(p.Code, halfSize(p)).ID), &assayv1.NewDisposition{Id: "first", Kind: kind})
 	}
 	decide(assembly.New(23, assembly.Good), assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD)
 	decide(assembly.New(24, assembly.MissingSeal), assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_BAD)
-	r := must(l.client().Learn(l.Context(), learnCover)).GetReport()
-	if r.GetAdded().GetGood() != 1 || r.GetAdded().GetDefective() != 1 || len(r.GetOutliers()) > 0 ||
-		r.GetCandidate().GetFound() != 1 {
+	r := l.learn()
+	if good, bad := l.decidedCrops(r); good != 1 || bad != 1 || len(r.GetOutliers()) > 0 ||
+		r.GetComparison().GetCandidate().GetMissed() > 0 {
 		t.Errorf("got %v, want both parts learned, no outlier, and the defect found", r)
 	}
 
@@ -148,8 +148,8 @@ func TestStillPartsAreCutOutByTheirSilhouetteUnlessTheUserDeclines(t *testing.T)
 	// Learning must cut out a new part as the first teaching did. A whole frame would be reported as an outlier.
 	l.dispose(string(l.send("new", still(21)).ID),
 		&assayv1.NewDisposition{Id: "first", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD})
-	r := must(l.client().Learn(l.Context(), learnCover)).GetReport()
-	if r.GetAdded().GetGood() != 1 || len(r.GetOutliers()) > 0 {
+	r := l.learn()
+	if good, _ := l.decidedCrops(r); good != 1 || len(r.GetOutliers()) > 0 {
 		t.Errorf("got %v, want the new part learned, and no outlier", r)
 	}
 }

@@ -164,7 +164,8 @@ func TestEveryPassedPartCanBeJudgedAgainAtAnyNode(t *testing.T) {
 		t.Errorf("got %v unjudged in the test set, want 1 with tiles and 0 without", ofSet)
 	}
 
-	if r := must(b.client().Learn(b.Context(), learnCover)).GetReport(); r.GetAdded().GetDefective() != 1 {
-		t.Errorf("got %v, want the escape learned from its reduced image", r)
+	r := b.learn()
+	if _, bad := b.decidedCrops(r); bad != 1 {
+		t.Errorf("got %v, want the escape learned from its reduced image", r.GetNotes())
 	}
 }

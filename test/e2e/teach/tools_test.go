@@ -73,11 +73,12 @@ func TestToolIsTaughtFromItsCropsAndLearnsFromDecisionsOnThem(t *testing.T) {
 	decide(22, assembly.WrongCode,
 		&assayv1.NewDisposition{Kind: assayv1.DispositionKind_DISPOSITION_KIND_REAL, DefectId: 1})
 
-	r := must(l.client().Learn(l.Context(), learnCover)).GetReport()
-	if added := r.GetAdded(); added.GetGood() != 4 || added.GetDefective() != 1 {
-		t.Errorf("got %v, want the four screws of the good parts, and the one that is missing", added)
+	r := l.learn()
+	if good, bad := l.decidedCrops(r); good != 4 || bad != 1 {
+		t.Errorf("got %d and %d, want the four screws of the good parts, and the one that is missing", good, bad)
 	}
-	if c := r.GetCandidate(); c.GetFalseCalls() > 1 || c.GetMissed() > 0 || c.GetFound() != 2 {
-		t.Errorf("got %v, want a candidate that passes good crops, and finds both known defects", r)
+	if c := r.GetComparison(); c.GetCandidate().GetFalseCalls() > 1 || c.GetCandidate().GetMissed() > 0 ||
+		len(c.GetLost()) > 0 {
+		t.Errorf("got %v, want a candidate that passes good crops, and finds the known defects", c)
 	}
 }

@@ -32,6 +32,32 @@ export async function teachAgain(review: ReviewPage): Promise<void> {
   await expectTested(review)
 }
 
+/** Teaches with the operators' decisions, accepts any outliers, and waits until the draft is tested. */
+export async function teachWithDecisions(review: ReviewPage): Promise<void> {
+  const press = async (button: string | RegExp) => {
+    const answered = review.page.waitForResponse('**/v1/collections/*/teach', long)
+    await review.button(button).click()
+    const response = await answered
+    expect(response.ok(), response.ok() ? undefined : await response.text()).toBe(true)
+  }
+  await press(/^Teach with \d+ decisions?$/)
+  const accept = review.button('These parts are good')
+  await expect(accept.or(review.page.getByText('Active version → draft'))).toBeVisible(long)
+  if (await accept.isVisible()) await press('These parts are good')
+  await expect(review.page.getByText('Active version → draft')).toBeVisible()
+  await expectTested(review)
+}
+
+/** Releases the draft that the tab Images shows. */
+export async function releaseDraft(review: ReviewPage, reason: string): Promise<void> {
+  const { page } = review
+  await page.getByLabel('Reason for the change').fill(reason)
+  for (const consent of await page.getByLabel(/^I accept/).all()) await consent.check()
+  await review.button(/^Release the draft/).click()
+  const outcome = page.locator('.thresholds').locator('[role=status], [role=alert]')
+  expect(await outcome.innerText(long)).toContain('Released.')
+}
+
 /** Drags a box in the open image, and waits until the box is saved. The size and the box are in pixels of the image. */
 export async function drawBox(review: ReviewPage, size: number[], [x, y, width, height]: number[]) {
   const stage = review.dialog.locator('.drawing').getByRole('application')

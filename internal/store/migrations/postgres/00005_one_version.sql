@@ -2,3 +2,6 @@
 -- The nodes of a cluster run one minor version. A node of 0.4.0 that was cut off during the upgrade reads this number
 -- in each transaction, and stops using the database. The last migration must always set it to its own number.
 UPDATE server SET oldest_version = 5;
+
+-- Proposals no longer exist. The version and the draft of one that was waiting stay, and can be released.
+DROP TABLE learning_reports;

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/internal/teach"
-	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
 // chunkSize is the largest piece of a file that one message carries. A model's files do not travel inside a request or
@@ -58,14 +57,8 @@ func (r request) send(enc *gob.Encoder) error {
 		return enc.Encode(r)
 	}
 	task := *r.Train
-	task.BaseFiles = nil
 	task.Backbone = nil
 	if err := enc.Encode(request{Config: r.Config, Train: &task}); err != nil {
-		return err
-	}
-	base := maps.Clone(r.Train.BaseFiles)
-	delete(base, taught.Int8File) // Training reads only the float graph.
-	if err := sendFiles(enc, base); err != nil {
 		return err
 	}
 	return sendFiles(enc, map[string][]byte{teach.BackboneFile: r.Train.Backbone})
@@ -73,9 +66,6 @@ func (r request) send(enc *gob.Encoder) error {
 
 func receiveRequest(dec *gob.Decoder) (r request, err error) {
 	if err = dec.Decode(&r); err != nil || r.Train == nil {
-		return r, err
-	}
-	if r.Train.BaseFiles, err = receiveFiles(dec); err != nil {
 		return r, err
 	}
 	backbone, err := receiveFiles(dec)

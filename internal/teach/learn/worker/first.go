@@ -13,7 +13,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// Progress reports the progress of training a model's first version.
+// Progress reports the progress of training.
 type Progress struct {
 	// Candidates lists the combinations of model type and input size that have been tried so far.
 	Candidates  []teach.Candidate
@@ -85,7 +85,6 @@ func (t *TrainTask) firstRequest(req teach.Request, set trainingSet) teach.Reque
 		req = req.ForRecipe(t.For, t.Model)
 	}
 	req.Defects = t.markedDefects(req.Defects, set)
-	req.SelectedDefects = slices.ContainsFunc(t.New, func(e Example) bool { return e.Selected })
 	// ScreenOnly only looks for problems in the images, so skip the slow steps. Fixing the grade avoids training
 	// several candidate models. Assigning all bad images to one part leaves too few bad parts to train a classifier.
 	if t.ScreenOnly {
@@ -143,6 +142,11 @@ func (t *TrainTask) describeFirst(
 	out.Screened, out.Report = t.report(m, set)
 	if err := t.describeInput(m, out); err != nil {
 		return err
+	}
+	for _, p := range m.Images {
+		if p.KeptOutlier {
+			out.Outliers = append(out.Outliers, p.Name)
+		}
 	}
 	out.Limits = m.Limits()
 	out.Hidden = m.Hidden

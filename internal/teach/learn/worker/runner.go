@@ -66,7 +66,7 @@ type imageMessage struct {
 	Data                  []byte
 }
 
-// Train trains a model version in a child process. The callback `choose` picks the threshold when a model is retrained,
+// Train trains a model version in a child process. The callback `choose` picks the threshold if t.AsksChooser is set,
 // and may otherwise be nil. The error wraps inspection.ErrInvalid if the images are unsuitable.
 func (r Runner) Train(ctx context.Context, t TrainTask, images Source, choose Chooser) (Trained, error) {
 	out, err := run(ctx, request{Config: r.Config, Train: &t}, images, choose)

@@ -114,7 +114,6 @@ document:
       RetireRecipeRequest: { required: [base, reason] }
       SaveThresholdsRequest: { required: [digest, class, thresholds, reason] }
       ActivateModelRequest: { required: [version], example: { version: "1", by: eve, reason: ECO-112 } }
-      ActivateProposalRequest: { required: [version] }
       CreateFirstAdminRequest: { required: [token, name, password] }
       LoginRequest: { required: [name, password] }
       Readiness: { required: [ready, reasons, warnings] }
@@ -526,12 +525,6 @@ operations:
                 description: New templates of the last recipe, as files named KEY.png or KEY.jpg.
                 type: array
                 items: { type: string, format: binary }
-  learn:
-    responses:
-      "409": { description: The model cannot be improved on this node., content: *error }
-  activateProposal:
-    responses:
-      "409": { description: The proposal is out of date., content: *error }
   getSample:
     responses:
       "200": *jpeg
@@ -585,7 +578,6 @@ neverNull:
   TeachingReport: [budget]
   TryImageResponse: [judgement, budget]
   ActivateModelResponse: [activation]
-  ActivateProposalResponse: [activation]
   CheckInterlockResponse: [checkedAt]
   ClaimResponse: [claim, result]
   ClassScores: [current]
@@ -598,12 +590,11 @@ neverNull:
   GetResultResponse: [result]
   GetScoresResponse: [recipe, model]
   Judgement: [model, recipe, timings]
-  LearnResponse: [report]
-  LearningReport: [added, heldOut, active, candidate]
+  TeachingComparison: [active, candidate]
   LineRates: [called, passed, rates]
   Model: [ref]
   Part: [firstFrameAt, lastFrameAt]
-  Product: [model, newDecisions]
+  Product: [model]
   Recipe: [ref, model]
   RecordDispositionsResponse: [result]
   RecordPartDispositionsResponse: [part]

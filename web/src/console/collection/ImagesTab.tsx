@@ -3,7 +3,7 @@ import { useEffect, useState } from 'react'
 import { useApp } from '../../app/context.ts'
 import type { Params } from '../../app/route.ts'
 import type { CollectionSummary, ListProductsResponse } from '../../wire.gen.ts'
-import { LearningCards } from '../products/learning/LearningCards.tsx'
+import { LineRates } from '../products/rates/LineRates.tsx'
 import { ThresholdsView } from '../thresholds/ThresholdsView.tsx'
 import { Anchor } from '../ui/Anchor.tsx'
 import { ErrorText, Note } from '../ui/layout.tsx'
@@ -123,6 +123,7 @@ export function ImagesTab({ tab, taught, onParams, onTested, ...props }: Props) 
     props.reload()
     reload()
   }
+  const taughtModel = taught?.value?.products.find(({ recipes }) => recipes.includes(name))?.model
   const canChange = user.canChange && active
   return (
     <SetContext value={{ name, isCollection, draft, entries, user, reload, open }}>
@@ -163,11 +164,7 @@ export function ImagesTab({ tab, taught, onParams, onTested, ...props }: Props) 
           </>
         )}
         <AllImages {...props} />
-        <Anchor isTarget={tab === 'learning'}>
-          {taught && isCollection && (
-            <LearningCards recipe={recipe.name} taught={taught} onChanged={() => props.reload()} />
-          )}
-        </Anchor>
+        {isCollection && taughtModel && <LineRates recipe={name} model={taughtModel} />}
       </div>
       {tour && <ImageDialog tour={tour} onTour={setTour} />}
     </SetContext>

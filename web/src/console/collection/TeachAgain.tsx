@@ -14,6 +14,7 @@ import { useResource } from '../ui/useResource.ts'
 import { Button } from '../versions/parts.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
+import { Comparison, NamedImages } from './Comparison.tsx'
 import { useShownSet } from './context.ts'
 import { filters, isForTeaching } from './images.ts'
 
@@ -23,6 +24,13 @@ interface Props {
   onTaught(draft: string): void
 }
 
+interface Options {
+  wholeCrop?: boolean
+  decisions?: boolean
+  /** Repeats the last request, whose model is not trained again, and saves its draft. */
+  acceptOutliers?: boolean
+}
+
 /** Teaches from the collection. The result is a draft, which the tab then shows beside the active version. */
 export function TeachAgain({ recipe, summary, onTaught }: Props) {
   const text = useTexts(texts).teach
@@ -30,7 +38,7 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
   const { name, draft, entries, user, open } = useShownSet()
   const request = useRequest()
   const stopping = useRequest()
-  const [job, setJob] = useState({ id: '', model: '', tool: '' })
+  const [job, setJob] = useState({ id: '', model: '', tool: '', options: {} as Options })
   const [taught, setTaught] = useState<TeachCollectionResponse>()
   const [switched, setSwitched] = useState<Record<string, boolean>>({})
   const ignoresColour = (tool: string) => switched[tool] ?? summary.colours[tool] === 'ignored'
@@ -39,7 +47,11 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
     useResource(request.busy ? apiURL('/v1/products/{name}/progress', { path }) : undefined, 1000)
       .value ?? {}
   const { taughtTools: tools, relabelled, refusedGood } = summary
-  const { notes = [], rejectNotes = [], report } = taught && taught.draft === draft ? taught : {}
+  const decisions = summary.goodDecisions + summary.badDecisions
+  // A model that has learned outliers gets no draft until they are accepted.
+  const outliers = taught && !taught.draft ? taught.outliers : []
+  const shown = taught && (taught.draft === draft || outliers.length > 0) ? taught : undefined
+  const { notes = [], rejectNotes = [], report, comparison } = shown ?? {}
   // The summary compares the draft with the active version, so it does not know what an earlier draft had set.
   const problems = summary.notes.length > 0 ? summary.notes : rejectNotes
   const unmarked = entries.filter(
@@ -50,18 +62,18 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
       !item.classes.some((it) => it.fails),
   )
 
-  const teach = (tool: string, wholeCrop?: boolean) =>
+  const teach = (tool: string, options: Options = {}) =>
     request.run(async ({ signal }) => {
-      const id = newJobID()
-      setJob({ id, tool, model: (recipe.tools[tool] ?? recipe).modelSelector || name })
-      const body = { draft, tool, wholeCrop, ignoreColour: switched[tool], job: id, by: user.by }
+      const id = options.acceptOutliers ? job.id : newJobID()
+      setJob({ id, tool, options, model: (recipe.tools[tool] ?? recipe).modelSelector || name })
+      const body = { draft, tool, ...options, ignoreColour: switched[tool], job: id, by: user.by }
       const response = await longCall('POST /v1/collections/{recipe}/teach', {
         path: { recipe: name },
         body,
         signal,
       })
       setTaught(response)
-      onTaught(response.draft)
+      if (response.draft) onTaught(response.draft)
     })
   const stop = () =>
     stopping.run(async () => {
@@ -78,6 +90,16 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
           {tools.length > 1 ? text.tool(tool) : text.action}
         </Button>
       ))}
+      {decisions > 0 &&
+        Object.keys(summary.colours).map((tool) => (
+          <Button
+            key={tool}
+            disabled={request.busy}
+            onClick={() => teach(tool, { decisions: true })}
+          >
+            {text.withDecisions(decisions, tools.length > 1 ? tool : '')}
+          </Button>
+        ))}
       {Object.keys(summary.colours).map((tool) => (
         <IgnoreColour
           key={tool}
@@ -108,10 +130,23 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
             }
           />
         )}
+        <NamedImages ids={outliers} label={text.outlierImages}>
+          <p>{text.outliers(outliers.length)}</p>
+          <Button
+            disabled={request.busy}
+            onClick={() => teach(job.tool, { ...job.options, acceptOutliers: true })}
+          >
+            {text.acceptOutliers}
+          </Button>
+        </NamedImages>
+        {comparison && <Comparison comparison={comparison} />}
         {report?.backgroundPainted && (
           <Note tone="neutral">
             <p>{teachText.backgroundHidden}</p>
-            <Button disabled={request.busy} onClick={() => teach(job.tool, true)}>
+            <Button
+              disabled={request.busy}
+              onClick={() => teach(job.tool, { wholeCrop: true, decisions: job.options.decisions })}
+            >
               {teachText.keepWholeCrop}
             </Button>
           </Note>

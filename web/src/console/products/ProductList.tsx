@@ -85,7 +85,6 @@ function Tile({ product, edited, taught, user, stations }: TileProps) {
           <ProductState product={product} />
           {isEdited && active && <Status tone="warning">{text.unsaved}</Status>}
           {drafts > 0 && <Status tone="warning">{versionText.openDrafts(drafts)}</Status>}
-          {models?.some((it) => it.proposal) && <Status tone="good">{text.proposalWaits}</Status>}
         </div>
         {active && fact(text.stations, places && (places.join(', ') || text.noStation))}
         {active && fact(text.yieldToday, today ? yieldToday : error)}

@@ -50,7 +50,7 @@ export type Change = Partial<Record<'revision' | 'activation', Changed | null>>
 /** The four tabs of a product's page. A link opens a tab by its first name, and a card within the tab by a further name. */
 export const sections = {
   checks: ['checks'],
-  images: ['images', 'tests', 'thresholds', 'learning'],
+  images: ['images', 'tests', 'thresholds'],
   run: ['run'],
   versions: ['revisions', 'models', 'replays', 'containment'],
 } as const

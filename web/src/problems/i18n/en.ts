@@ -16,7 +16,6 @@ export const en = {
     checks: 'Edit the product',
     images: 'Add parts to test',
     thresholds: 'See the scores',
-    learning: 'See the decisions',
     run: 'See where it is used',
     versions: 'See the history',
     containment: 'Find the affected parts',

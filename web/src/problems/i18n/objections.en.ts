@@ -26,6 +26,10 @@ export const objections = {
     `It refuses ${count(p.count, 'image')} with a confirmed defect, for example because of the size.`,
   GATE_CHANGES_CLASSES: (p: Params) =>
     `It gives a wrong class to ${count(p.count, 'image')} that the active version sorts correctly: ${p.images}`,
+  GATE_LABELS_CHANGED: (p: Params) =>
+    `Its model has learned ${count(p.count, 'image')} whose label was since withdrawn or contradicted. Teach the product again.`,
+  GATE_LEARNED_TEST_IMAGES: (p: Params) =>
+    `Its model has learned ${count(p.count, 'image')} that somebody has since reserved for testing. Teach the product again.`,
   GATE_CLASS_IMAGES_GONE: (p: Params) =>
     `The classes of some parts are not checked, because their images are gone: ${p.parts}`,
   GATE_IMAGES_GONE: (p: Params) =>

@@ -16,6 +16,10 @@ export const objections: typeof en = {
   GATE_REFUSES_IMAGES: (p) => `它拒绝判定 ${p.count} 张有已确认缺陷的图像，例如因为尺寸不符。`,
   GATE_CHANGES_CLASSES: (p) =>
     `当前版本分类正确的 ${p.count} 张图像会被分到错误的类别：${p.images}`,
+  GATE_LABELS_CHANGED: (p) =>
+    `其模型学习过的 ${p.count} 张图像的标签已被撤回或推翻。请重新示教该产品。`,
+  GATE_LEARNED_TEST_IMAGES: (p) =>
+    `其模型学习过的 ${p.count} 张图像现已保留用于测试。请重新示教该产品。`,
   GATE_CLASS_IMAGES_GONE: (p) => `部分工件的图像已不存在，因此未检查其类别：${p.parts}`,
   GATE_IMAGES_GONE: (p) => `有 ${p.count} 个已确认缺陷的图像已丢失，未作检查：${p.parts}`,
   GATE_IMAGES_EXCLUDED: (p) =>

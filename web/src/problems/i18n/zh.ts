@@ -16,7 +16,6 @@ export const zh: typeof en = {
     checks: '编辑产品',
     images: '添加测试图像',
     thresholds: '查看得分',
-    learning: '查看判定',
     run: '查看使用它的工位',
     versions: '查看历史',
     containment: '查找受影响的工件',

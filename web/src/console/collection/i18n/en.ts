@@ -105,12 +105,43 @@ export const en = {
   teach: {
     action: 'Teach again',
     tool: (tool: string) => `Teach ${tool} again`,
+    withDecisions: (n: number, tool: string) =>
+      `Teach${tool && ` ${tool}`} with ${count(n, 'decision')}`,
+    outliers: (n: number) =>
+      `Operators judged ${count(n, 'unusual image')} good, and parts like these would pass. ` +
+      'If one shows an empty fixture or a bad part, label it bad or withdraw its decision, and teach again.',
+    outlierImages: 'Unusual images that were judged good',
+    acceptOutliers: 'These parts are good',
     mark: (n: number) => `Mark the defects in ${count(n, 'image')}`,
     step: 'Teaching from the product’s images',
     relabelled: (n: number) =>
       `The label of ${count(n, 'taught image')} has changed, but the model still follows the old label. Teach again.`,
     refusedGood: (n: number) =>
       `The line would refuse ${count(n, 'good image')}. Teach again, and Assay offers wider limits where they help.`,
+  },
+  comparison: {
+    title: 'On parts that are new to both',
+    active: 'Active model',
+    candidate: 'New model',
+    falseCalls: 'Good images flagged',
+    missed: 'Bad images missed',
+    callRate: 'The line’s parts flagged without a known defect',
+    outOf: (n: number, total: number) => `${n} of ${total}`,
+    lost: (n: number) =>
+      `The new model passes ${count(n, 'bad image')} that the active model finds, so the gate will object. ` +
+      'Check these labels, and those of good parts that look like them.',
+    lostImages: 'Bad images that would pass',
+    missedHeldOut: (n: number) =>
+      `The new model finds ${count(n, 'bad image')} only because it has learned them, so it may miss similar defects that the active model finds.`,
+    missedImages: 'Bad images whose like may be missed',
+    inReview: (n: number) =>
+      `The new model flags ${count(n, 'image')} that had passed. They wait for review, and no part is on hold.`,
+    callsFewer: 'It flags fewer parts, so it may miss more. To miss less, lower the threshold.',
+    about: 'About this comparison',
+    heldOut:
+      'Each image was judged by a model that had not learned its part. Flagged defects are the easy ones, so these counts give no rate of missed defects.',
+    reviewShare: (percent: number, parts: number) =>
+      `The review share is ${percent} % of ${parts ? `the line’s last ${parts} parts` : 'the ordinary good parts for teaching'}.`,
   },
   limits: {
     title: 'Good images that are refused',

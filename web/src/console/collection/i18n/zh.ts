@@ -100,11 +100,38 @@ export const zh: typeof en = {
   teach: {
     action: '重新示教',
     tool: (tool) => `重新示教 ${tool}`,
+    withDecisions: (n, tool) => `用 ${n} 个复判结果示教${tool && ` ${tool}`}`,
+    outliers: (n) =>
+      `操作员将 ${n} 张异常图像判为良品，类似的工件将被判为合格。如其中有空治具或不良品，请将其标为不良或撤回判定，然后重新示教。`,
+    outlierImages: '被判为良品的异常图像',
+    acceptOutliers: '这些工件是良品',
     mark: (n) => `标记 ${n} 张图像中的缺陷`,
     step: '正在用产品的图像示教',
     relabelled: (n) => `${n} 张已示教图像的标签已更改，但模型仍按旧标签判定。请重新示教。`,
     refusedGood: (n) =>
       `产线会拒判 ${n} 张良品图像。请重新示教；若放宽限值有帮助，Assay 会给出建议。`,
+  },
+  comparison: {
+    title: '对两个模型都是新的工件',
+    active: '当前模型',
+    candidate: '新模型',
+    falseCalls: '被报出的良品图像',
+    missed: '漏检的不良图像',
+    callRate: '产线上无已知缺陷工件的报出率',
+    outOf: (n, total) => `${n} / ${total}`,
+    lost: (n) =>
+      `新模型会放过 ${n} 张当前模型能检出的不良图像，因此发布检查将提出异议。请检查这些标签以及外观相似的良品的标签。`,
+    lostImages: '会被放过的不良图像',
+    missedHeldOut: (n) =>
+      `新模型仅因学习过才检出 ${n} 张不良图像，因此可能漏检当前模型能检出的类似缺陷。`,
+    missedImages: '同类缺陷可能漏检的不良图像',
+    inReview: (n) => `新模型报出了 ${n} 张原判合格的图像。它们正在等待复判，工件不会被拦下。`,
+    callsFewer: '它报出的工件更少，因此可能漏检更多。如需减少漏检，请降低阈值。',
+    about: '关于此比较',
+    heldOut:
+      '每张图像都由未学习过该工件的模型判定。已报出的缺陷都是容易检出的，因此这些数量不代表漏检率。',
+    reviewShare: (percent, parts) =>
+      `复判比例为${parts ? `产线最近 ${parts} 个工件` : '用于示教的普通良品'}的 ${percent} %。`,
   },
   limits: {
     title: '被拒判的良品图像',

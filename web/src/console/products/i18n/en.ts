@@ -32,7 +32,6 @@ export const en = {
   unsaved: 'Unsaved',
   loading: 'Loading',
   notReady: 'Not ready',
-  proposalWaits: 'Proposal',
   toActive: 'Open the active version',
   draftWaits: (n: number, author: string, reason: string) =>
     `Draft ${n} by ${author} is not released yet: ${reason}`,
@@ -60,8 +59,6 @@ export const en = {
         : 'The change could not be checked on all confirmed defects.',
     kept: 'Nothing has changed on the line. The change is kept as a draft.',
     risk: 'confirmed defects may pass',
-    reason: 'Reason to accept that',
-    activateAnyway: 'Accept and activate',
     review: 'Review the draft',
   },
   fromModel: {

@@ -31,7 +31,6 @@ export const zh: typeof en = {
   unsaved: '未保存',
   loading: '加载中',
   notReady: '未就绪',
-  proposalWaits: '新版待启用',
   toActive: '打开当前版本',
   draftWaits: (n, author, reason) => `${author} 的草稿 ${n} 尚未发布：${reason}`,
   reviewDraft: '审核',
@@ -54,8 +53,6 @@ export const zh: typeof en = {
       n > 0 ? `此更改会放过 ${n} 个已确认的缺陷。` : '未能在全部已确认的缺陷上检查此更改。',
     kept: '产线未作任何更改。此更改已保存为草稿。',
     risk: '已确认的缺陷可能被放过',
-    reason: '接受的原因',
-    activateAnyway: '接受并启用',
     review: '审核草稿',
   },
   fromModel: {
