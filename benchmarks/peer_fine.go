@@ -51,9 +51,7 @@ func (w *peerWorkload) teachFine(ctx context.Context, images string, align teach
 		return notMeasuredError{"the backbone is missing: run make fine MODELS=" + w.config.BackboneDir}
 	}
 	// The cycle time becomes the recipe's budget, which must allow for the wait behind the other frames in flight.
-	return runProgram(ctx, w.config.Program, "teach", "--grade=fine", "--align="+string(align), "--cycle-time=60s",
-		"--set=models.dir="+w.config.BackboneDir, "--name="+w.model, "--models="+w.models(), "--recipes="+w.recipes(),
-		images)
+	return w.teach(ctx, "--grade=fine", "--align="+string(align), "--cycle-time=60s", images)
 }
 
 // readPhotos returns the first `count` JPEG files in a folder of the data set that is named like the model, unchanged.

@@ -1,10 +1,12 @@
 package benchmarks
 
 import (
+	"archive/zip"
 	"cmp"
 	"context"
 	"fmt"
 	"image"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +16,7 @@ import (
 
 	"github.com/assay-vision/assay/benchmarks/raw"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli/childnode"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
 	"github.com/assay-vision/assay/models"
 )
@@ -146,13 +149,13 @@ func (e notMeasuredError) Error() string { return e.reason }
 const (
 	// largeFrames is the number of distinct 5 MP frames that a workload cycles through. The first shows a defect.
 	largeFrames = 16
-	// peerReportAt is the lowest score at which a detection is reported. Recipes written by `assayd teach` use the same
+	// peerReportAt is the lowest score at which a detection is reported. Recipes written by `assay teach` use the same
 	// value.
 	peerReportAt = 0.1
 	// optimisedVariant is the name of the quantised version that Assay creates from a user's model.
 	optimisedVariant = "int8"
 	// taughtKeeps describes which images the recipe of a taught product saves.
-	taughtKeeps = "every frame, most passed ones reduced, as `assayd teach` writes it"
+	taughtKeeps = "every frame, most passed ones reduced, as `assay teach` writes it"
 )
 
 func (w *peerWorkload) models() string  { return filepath.Join(w.dir, "models") }
@@ -230,7 +233,7 @@ func (w *peerWorkload) frameSize() image.Point {
 	return image.Pt(largeWidth, largeHeight)
 }
 
-// prepareTaught runs `assayd teach` on 20 images of good pump covers, which creates the model and the recipe. It also
+// prepareTaught runs `assay teach` on 20 images of good pump covers, which creates the model and the recipe. It also
 // generates the frames to inspect.
 func (w *peerWorkload) prepareTaught(ctx context.Context) error {
 	const goodImages = 20
@@ -250,20 +253,41 @@ func (w *peerWorkload) prepareTaught(ctx context.Context) error {
 	if err := writeFrames(good, all[:goodImages]); err != nil {
 		return err
 	}
-	return runProgram(
-		ctx,
-		w.config.Program,
-		"teach",
-		"--grade=standard",
-		"--align=none", // The other servers cannot locate a part, so all servers judge the whole image.
-		"--name",
-		w.model,
-		"--models",
-		w.models(),
-		"--recipes",
-		w.recipes(),
-		good,
-	)
+	// The other servers cannot locate a part, so all servers judge the whole image.
+	return w.teach(ctx, "--grade=standard", "--align=none", good)
+}
+
+// teach runs `assay teach` on a node of its own, and downloads the product into the workload's folders. The nodes that
+// are measured then start without a collection.
+func (w *peerWorkload) teach(ctx context.Context, args ...string) error {
+	dir := filepath.Join(w.dir, "teacher")
+	defer os.RemoveAll(dir)
+	node, err := childnode.Launch(ctx, w.config.Program, dir,
+		"recipes.dir=", "models.dir="+w.config.BackboneDir, "inference.measure=0s")
+	if err != nil {
+		return err
+	}
+	defer node.Stop()
+	file := filepath.Join(dir, "product.zip")
+	for _, command := range [][]string{
+		append([]string{"teach", "--release", "--name", w.model}, args...),
+		{"products", "export", w.model, "--out", file},
+		{"recipes", "export", w.model, "--dir", w.recipes()},
+	} {
+		if err := runProgram(ctx, w.config.CLI, append(command, "--addr", node.GRPC)...); err != nil {
+			return err
+		}
+	}
+	product, err := zip.OpenReader(file)
+	if err != nil {
+		return err
+	}
+	defer product.Close()
+	taught, err := fs.Sub(product, "models")
+	if err != nil {
+		return err
+	}
+	return os.CopyFS(w.models(), taught)
 }
 
 // recipesKeeping copies the recipes to a new directory, and returns its path. In the copy, the setting keep.pass (which

@@ -27,7 +27,7 @@ const (
 )
 
 // replayBesideLine measures how much a replay disturbs live inspection. It runs with a built-in model, and with a model
-// trained by `assayd teach`. See benchmarks/replay.md.
+// trained by `assay teach`. See benchmarks/replay.md.
 func replayBesideLine(ctx context.Context, s *suite) error {
 	for _, c := range []peerCase{
 		{name: "steel", prepare: (*peerWorkload).prepareSteel, format: inspection.FormatJPEG, small: true},
@@ -53,7 +53,8 @@ type replayBench struct {
 }
 
 func measureReplay(ctx context.Context, s *suite, c peerCase) error {
-	w, err := newPeerWorkload(ctx, PeersConfig{Program: s.Program, Dir: s.Dir}, c)
+	client := filepath.Join(filepath.Dir(s.Program), "assay")
+	w, err := newPeerWorkload(ctx, PeersConfig{Program: s.Program, CLI: client, Dir: s.Dir}, c)
 	if err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ type Manifest struct {
 	// outside the limits is refused, because the model would miss its defects.
 	MadeFor MadeFor `yaml:"made_for"`
 	// The range of lighting in the training images. A frame more than 3 % outside the range is reported, but still
-	// inspected. `assayd teach` writes this section.
+	// inspected. Teaching writes this section.
 	Lighting Lighting `yaml:"lighting"`
 	// The grid cells that the model was taught on, if the recipe divides an area into a grid. The name `*` stands for
 	// all other regions. To tell the model which cell it sees, the node writes the cell's index into the first byte of

@@ -19,7 +19,7 @@ pairs=7 unit=5s rounds=16 turn=2s
 [ -z "${BENCH_QUICK:-}" ] || { pairs=1 unit=1s rounds=1 turn=500ms; }
 # The node with failpoints can let its models sleep, for the cluster and GPU benchmarks.
 build_node build/bench/assayd-failpoints assay_failpoint
-go build -ldflags -w -o build/bench/bench ./benchmarks/cmd/bench
+go build -ldflags -w -o build/bench/ ./cmd/assay ./benchmarks/cmd/bench
 exec build/bench/bench "${common[@]}" -assayd build/bench/assayd -failpoints build/bench/assayd-failpoints \
   -before-failpoints "$before_failpoints" -variants "${BENCH_VARIANTS:-}" -name "${BENCH_NAME:-}" \
   -pairs "${BENCH_PAIRS:-$pairs}" -unit "${BENCH_UNIT:-$unit}" \

@@ -5,13 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/assay-vision/assay/internal/cli"
-	"github.com/assay-vision/assay/internal/cli/childnode"
 	"github.com/assay-vision/assay/internal/cli/demo"
 	"github.com/assay-vision/assay/internal/synthetic"
 	"github.com/assay-vision/assay/internal/synthetic/assembly"
@@ -21,7 +19,7 @@ const assemblyProduct = "housing"
 
 // assemblyRecipe is the format string for the demo's recipe. Its arguments are the regions, the serial number's
 // pattern, and the tool that reads the lot number. The recipe is written before its models are trained, so reject_at is
-// hard-coded to 0.5, the value that `assayd teach` will propose.
+// hard-coded to 0.5, the value that `assay teach` will propose.
 const assemblyRecipe = `name: ` + assemblyProduct + `
 noun: {en: housing, zh-CN: 泵壳}
 reference:
@@ -63,37 +61,28 @@ const (
 // that were not used in training.
 func runAssembly(ctx context.Context, a *cli.App, o demo.Options, seed uint64, textModel string) error {
 	fmt.Fprintf(a.Out, "Drawing pump housings at any angle into %s ...\n", o.Dir)
-	recipe, err := writeAssemblyRecipe(filepath.Join(o.Dir, "recipes"), textModel)
+	recipe, err := writeAssemblyRecipe(filepath.Join(o.Dir, "my-recipes"), textModel)
 	if err != nil {
 		return err
 	}
 	if err := writeLabelledHousings(filepath.Join(o.Dir, "labelled"), seed*numbersPerSeed+1); err != nil {
 		return err
 	}
-	fmt.Fprintf(a.Out, "\n$ cat recipes/%s.yaml\n%s", assemblyProduct, recipe)
+	fmt.Fprintf(a.Out, "\n$ cat my-recipes/%s.yaml\n%s", assemblyProduct, recipe)
 
-	program, err := childnode.Program()
-	if err != nil {
-		return err
-	}
-	recipeFile := "recipes/" + assemblyProduct + ".yaml"
-	args := []string{"teach", "--recipe", recipeFile, "--grade", "standard", "--models", "models", "labelled"}
-	fmt.Fprintf(a.Out, "\n$ assayd %s\n", strings.Join(args, " "))
-	teach := exec.CommandContext(ctx, program, args...)
-	teach.Dir = o.Dir
-	teach.Stdout = a.Out
-	teach.Stderr = os.Stderr
-	if err := teach.Run(); err != nil {
-		return fmt.Errorf("assayd teach: %w", err)
-	}
-
-	models := "models.dir=" + filepath.Join(o.Dir, "models")
-	node, err := childnode.Start(ctx, program, o.Dir, reportLongWaits(), models, "inference.measure=0s")
+	node, err := demo.StartEmptyNode(ctx, a, o.Dir)
 	if err != nil {
 		return err
 	}
 	defer node.Stop()
-	a.UseLocalNode(node.GRPC)
+	err = demo.Teach(ctx, a, "--recipe", filepath.Join(o.Dir, "my-recipes", assemblyProduct+".yaml"),
+		"--grade", "standard", "--release", filepath.Join(o.Dir, "labelled"))
+	if err != nil {
+		return err
+	}
+	if err := node.WaitReady(ctx, reportLongWaits()); err != nil {
+		return err
+	}
 	faults := append(assembly.Faults(), assembly.WideBore)
 	if textModel == "" {
 		fmt.Fprintln(a.Out, "\nThe printed lot is skipped: it needs --text-model FOLDER. See docs/how-to/print.md.")
@@ -101,7 +90,7 @@ func runAssembly(ctx context.Context, a *cli.App, o demo.Options, seed uint64, t
 		faults = append(faults, assembly.OldLot)
 	}
 	lot := newHousingLot(seed*numbersPerSeed+numbersPerSeed/2, faults)
-	fmt.Fprintf(a.Out, "\nA node is up. %d new housings and an empty belt pass its camera, which sends no serials.\n\n",
+	fmt.Fprintf(a.Out, "\n%d new housings and an empty belt pass the camera, which sends no serials.\n\n",
 		len(lot)-1)
 	if err := inspectHousings(ctx, a, lot); err != nil {
 		return err
@@ -146,8 +135,8 @@ func writeAssemblyRecipe(dir, textModel string) (text string, _ error) {
 		writeInFolder(dir, assemblyProduct+".yaml", []byte(text)))
 }
 
-// writeLabelledHousings generates the training images in the folder layout that `assayd teach --recipe` expects. Good
-// parts go into good/, and defective parts into CLASS/REGION/.
+// writeLabelledHousings generates the training images in the folder layout that `assay teach` expects. Good parts go
+// into good/, and defective parts into a folder for their class, whose annotations.json marks the faulty regions.
 func writeLabelledHousings(dir string, first uint64) error {
 	classes := map[assembly.Fault]string{
 		assembly.Good:         "good",
@@ -157,13 +146,21 @@ func writeLabelledHousings(dir string, first uint64) error {
 	}
 	faults := slices.Concat(slices.Repeat([]assembly.Fault{assembly.Good}, taughtGood),
 		slices.Repeat([]assembly.Fault{assembly.MissingScrew, assembly.MissingSeal, assembly.Scratch}, taughtPerFault))
+	byClass := map[string][]assembly.Part{}
 	for _, p := range housings(first, faults) {
 		data, err := p.JPEG()
 		if err != nil {
 			return err
 		}
-		err = writeInFolder(filepath.Join(dir, classes[p.Fault], p.FaultyRegion()), p.Code+".jpg", data)
-		if err != nil {
+		if err := writeInFolder(filepath.Join(dir, classes[p.Fault]), p.Code+".jpg", data); err != nil {
+			return err
+		}
+		if p.Fault != assembly.Good {
+			byClass[classes[p.Fault]] = append(byClass[classes[p.Fault]], p)
+		}
+	}
+	for class, parts := range byClass {
+		if err := writeInFolder(filepath.Join(dir, class), "annotations.json", assembly.Annotations(parts)); err != nil {
 			return err
 		}
 	}

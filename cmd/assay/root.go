@@ -38,7 +38,7 @@ func newRoot(completionTimeout time.Duration) *cobra.Command {
 		Long: usage.OpenThePage +
 			"assay is the client: it sends images to a running node, queries its results and administers it.\n" +
 			"The node itself is the program assayd, which has these commands (see 'assayd --help'):\n\n" +
-			"  Models    teach, learn, golden\n" +
+			"  Models    golden\n" +
 			"  Set up    config, devices, runtime\n" +
 			"  Backup    backup, restore\n" +
 			"  Cluster   init, join, record\n\n" +
@@ -47,8 +47,8 @@ func newRoot(completionTimeout time.Duration) *cobra.Command {
 			"demo).",
 		Example: "  assay demo --dir my-demo --stay 600                       # try it: " +
 			"a node, boards, verdicts, a recipe to copy\n\n" +
-			"  assayd --set recipes.dir=my-recipes &                     # 1. start a node\n" +
-			"  assay status && assay recipes                             # 2. see that it is ready\n" +
+			"  assayd                                                    # 1. start a node\n" +
+			"  assay teach --name my-product --release good-parts/       # 2. teach it a product\n" +
 			"  assay stream --recipe my-product my-images/               # 3. send images to it\n" +
 			"  assay results --verdict FAIL,REVIEW,UNDETERMINED          # 4. see what is not good, and why\n" +
 			"  assay results 208f21b5ff2d93c47320dc96cf64a647            # 5. one result with its evidence",
@@ -99,6 +99,7 @@ func addCommands(a *cli.App, root *cobra.Command) {
 		hermescmd.Command(a),
 	)
 	usage.Group(root, "Models and recipes",
+		collectioncmd.TeachCommand(a),
 		modelcmd.Command(a),
 		recipes.Command(a),
 		recipes.DraftsCommand(a),

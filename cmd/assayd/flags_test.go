@@ -12,9 +12,16 @@ func TestNoFlagHidesAGlobalOne(t *testing.T) { usagetest.NoShadowedFlags(t, newR
 func TestAssayKnowsTheCommands(t *testing.T) { usagetest.KnownToOtherPrograms(t, newRoot()) }
 
 func TestACommandOfAssayNamesIt(t *testing.T) {
-	root := newRoot()
-	root.SetArgs([]string{"status", "--json"})
-	if err := root.Execute(); err == nil || !strings.Contains(err.Error(), "run 'assay status'") {
-		t.Errorf("got %v, want it to name assay", err)
+	for typed, want := range map[string]string{
+		"status --json":           "run 'assay status'",
+		"teach --name cover good": "run 'assay teach'",
+		"teach good":              "run 'assay teach'",
+		"learn cover --activate":  "run 'assay teach --name",
+	} {
+		root := newRoot()
+		root.SetArgs(strings.Fields(typed))
+		if err := root.Execute(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", typed, err, want)
+		}
 	}
 }

@@ -86,7 +86,7 @@ func newRoot() *cobra.Command {
 	root.Flags().StringVar(&camerasDir, "cameras", "",
 		"also run a camera agent, which keeps its cameras.yaml and its watched folders in this folder")
 	usage.Group(root, "Set up", configCommand(load), devicesCommand(load), runtimeCommand(load))
-	usage.Group(root, "Models", teachCommand(load), learnCommand(load), goldenCommand(load))
+	usage.Group(root, "Models", learnCommand(load), goldenCommand(load))
 	usage.Group(root, "Backup", backupCommand(load), restoreCommand(load))
 	usage.Group(root, "Cluster", initCommand(&path, &set), joinCommand(&path, &set), recordCommand(load))
 	root.AddCommand(workerCommand())

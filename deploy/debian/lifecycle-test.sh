@@ -93,16 +93,10 @@ reads_code() {
 await reads_code
 echo "the packaged zxing-cpp reads a serial"
 
-# With learn it is the service that teaches, in its sandbox. The root has no network.
+# The service teaches in its sandbox. The root has no network.
 assay render /tmp/covers --covers >/root/render.log
-(cd /root && assayd teach --name cover --grade standard --size 128 /tmp/covers/good >teach.log 2>&1)
-{
-  assay models push /root/my-models/cover/1
-  assay models activate cover@1 --reason test
-  assay recipes apply /root/my-recipes/cover.yaml --reason test
-  runuser -u assay -- assayd --config /etc/assay/assay.yaml learn cover --grade fine
-} >/root/learn.log 2>&1
-grep -q 'The candidate has grade fine' /root/learn.log
+assay teach --name cover --grade fine --size 128 --release /tmp/covers/good >/root/teach.log 2>&1
+grep -q 'cover@1 has grade fine' /root/teach.log
 echo "the service teaches grade fine without a download"
 
 install_packages ./assay-video_*.deb

@@ -17,11 +17,6 @@ assay-opcua --version >opcua.log
 assay demo --boards 10 >demo.log 2>&1
 echo "tarball: assay-opcua loads, and the demo passes"
 
-assay render covers --covers >render.log
-assayd teach --name cover --grade fine --size 128 covers/good >teach.log 2>&1
-grep -q 'grade fine' my-models/cover/1/*.yaml
-echo "tarball: assayd teaches grade fine"
-
 cp /packages/marked.yaml recipes/
 assayd --set recipes.dir=recipes >node.log 2>&1 &
 trap 'kill $!; wait' EXIT
@@ -31,3 +26,8 @@ assay results --json --serial PC00000049 | grep PASS >/dev/null
 assay stream --recipe marked --camera video --no-serial --video /packages/clip.mp4 >video.log 2>&1 || [ $? = 3 ]
 [ "$(assay results --json --camera video | wc -l)" = 5 ]
 echo "tarball: the node reads a serial, and gets 5 of 5 frames of a video"
+
+assay render covers --covers >render.log
+assay teach --name cover --grade fine --size 128 covers/good >teach.log 2>&1
+grep -q 'cover@1 has grade fine' teach.log
+echo "tarball: the node teaches grade fine"

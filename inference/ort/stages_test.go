@@ -22,7 +22,7 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// taughtModel returns an anomaly model like those from "assayd teach", but with random data. If hiddenKey is not empty,
+// taughtModel returns an anomaly model like those from "assay teach", but with random data. If hiddenKey is not empty,
 // that key in the graph's metadata is misspelt, so that the runtime does not see it.
 func taughtModel(t *testing.T, e taught.Extractor, hiddenKey string) *models.Model {
 	s := taught.Scorer{Threshold: 1, LateRatio: 1}

@@ -131,6 +131,15 @@ func Progress(total int, what string) *progressbar.ProgressBar {
 	)
 }
 
+// Spinner is like Progress, but shows only a description and the elapsed time.
+func Spinner(what string) *progressbar.ProgressBar {
+	if !term.IsTerminal(int(os.Stderr.Fd())) {
+		return NoProgress()
+	}
+	return progressbar.NewOptions(-1, progressbar.OptionSetDescription(what), progressbar.OptionSetWriter(os.Stderr),
+		progressbar.OptionClearOnFinish(), progressbar.OptionSetSpinnerChangeInterval(0))
+}
+
 // NoProgress returns a bar that shows nothing.
 func NoProgress() *progressbar.ProgressBar {
 	return progressbar.NewOptions(-1, progressbar.OptionSetWriter(io.Discard), progressbar.OptionSetVisibility(false))

@@ -34,7 +34,6 @@ const (
 // Cache is one job's access to a cache folder. It is safe for concurrent use. A nil Cache keeps nothing.
 type Cache struct {
 	Dir      string
-	Fallback string // Fallback optionally names another cache's folder, which is read if Dir lacks an entry.
 	MaxBytes int64  // MaxBytes limits the size of Dir. The least recently used entries are evicted first.
 	MinFree  int64  // No entry is written that would leave fewer than MinFree bytes of the disk free.
 
@@ -59,17 +58,15 @@ func (c *Cache) Get(key Key, buffer []byte) (data []byte, found bool) {
 	if c == nil {
 		return nil, false
 	}
-	if data, found = c.read(c.Dir, key, buffer); found {
+	if data, found = c.read(key, buffer); found {
 		_ = os.Chtimes(filepath.Join(c.Dir, key.file()), time.Time{}, time.Now())
 		c.markUsed(key)
-	} else if c.Fallback != "" {
-		return c.read(c.Fallback, key, buffer)
 	}
 	return data, found
 }
 
-func (c *Cache) read(dir string, key Key, buffer []byte) ([]byte, bool) {
-	path := filepath.Join(dir, key.file())
+func (c *Cache) read(key Key, buffer []byte) ([]byte, bool) {
+	path := filepath.Join(c.Dir, key.file())
 	info, err := os.Stat(path)
 	if err != nil || info.Size() < int64(checksumSize) || info.Size() > c.MaxBytes/evictionShares {
 		return nil, false

@@ -65,14 +65,10 @@ func TestCacheIsBoundedAndEvictsTheLeastRecentlyUsed(t *testing.T) {
 	}
 }
 
-func TestCacheOnAFullDiskWritesNothingAndReadsItsFallback(t *testing.T) {
+func TestCacheOnAFullDiskWritesNothing(t *testing.T) {
 	c := newJob(t.TempDir())
-	c.Fallback = t.TempDir()
 	c.MinFree = math.MaxInt64
 	if c.Store(KeyOf(1), 1); has(c.Dir, KeyOf(1)) && runtime.GOOS == "linux" {
 		t.Error("the cache has taken the disk's reserve")
-	}
-	if newJob(c.Fallback).Store(KeyOf(2), 2); !c.Load(KeyOf(2), new(int)) {
-		t.Error("the fallback's entry was not found")
 	}
 }

@@ -86,26 +86,15 @@ func TeachConfig(c config.Config) teach.Config {
 	return teach.Config{Runtime: ort.Config{Library: c.Models.OnnxRuntime}, Limits: imageLimits(c)}
 }
 
-// TeachingCacheIn returns the cache that "assayd teach" keeps in a folder of models. The name of the cache's folder
-// starts with a dot, so that nodes do not take it for a model.
-func TeachingCacheIn(c config.Config, modelsDir string) *diskcache.Cache {
+// workerConfig is TeachConfig with the node's cache.
+func workerConfig(c config.Config) teach.Config {
 	const headroom = 512 << 20 // The new model, and the images that arrive meanwhile, need space too.
-	return &diskcache.Cache{
-		Dir:      filepath.Join(modelsDir, "."+datadir.TeachingCacheDir),
+	cfg := TeachConfig(c)
+	cfg.Cache = &diskcache.Cache{
+		Dir:      filepath.Join(c.Node.DataDir, datadir.TeachingCacheDir),
 		MaxBytes: 2 << 30,
 		MinFree:  int64(c.Images.MinFree) + headroom,
 	}
-}
-
-// workerConfig is TeachConfig with the node's cache. The node also reads the cache in models.dir, so that it learns
-// quickly for a model that "assayd teach" has made.
-func workerConfig(c config.Config) teach.Config {
-	cfg := TeachConfig(c)
-	cfg.Cache = TeachingCacheIn(c, c.Models.Dir)
-	if c.Models.Dir != "" {
-		cfg.Cache.Fallback = cfg.Cache.Dir
-	}
-	cfg.Cache.Dir = filepath.Join(c.Node.DataDir, datadir.TeachingCacheDir)
 	return cfg
 }
 

@@ -14,11 +14,6 @@ import (
 // `make fine` creates the file. Assay's packages install it next to the executable.
 const BackboneFile = "dinov2-small.onnx"
 
-// FineHint tells the user how to install BackboneFile. It is shown when training had to use the less accurate model
-// because that file is missing.
-const FineHint = "To get fine on a node, run `assay models install backbone`. " +
-	"For `assayd teach` in a source checkout, run `make fine`. Then teach again."
-
 // FindBackbone reads the file at BackbonePath.
 func FindBackbone(dirs ...string) ([]byte, error) {
 	path, err := BackbonePath(dirs...)

@@ -229,15 +229,18 @@ func TestArm64AndX86RunEachOthersTaughtModels(t *testing.T) {
 		testutil.WriteFile(t, filepath.Join(images, fmt.Sprint(i, ".jpg")), must(parts.JPEG(i, parts.Good)))
 	}
 	var recipes []string
-	for _, teacher := range []string{x86, arm} {
-		name := "taught-on-" + teacher
-		dir := t.TempDir()
-		teach := exec.CommandContext(t.Context(), packaged(t, teacher, "assayd"), "teach", "--name", name,
-			"--grade", "standard", "--size", "128", "--models", dir, "--recipes", n.Config.Recipes.Dir, images)
+	for _, architecture := range []string{x86, arm} {
+		name := "taught-on-" + architecture
+		teacher := testutil.NewEmptyChildNode(t)
+		startPackaged(t, teacher, architecture)
+		// Run the command without testutil's timeout, because teaching under QEMU takes minutes.
+		teach := teacher.AssayCommand("teach", "--name", name, "--grade=standard", "--size=128", "--release", images)
 		if output, err := teach.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", teach, err, output)
 		}
-		recipes = append(recipes, addGraphs(t, n, name, os.DirFS(filepath.Join(dir, name, "1")))...)
+		teacher.MustAssay("recipes", "export", name, "--dir", n.Config.Recipes.Dir)
+		recipes = append(recipes, addGraphs(t, n, name, must(fs.Sub(teacher.DownloadModels(name), name+"/1")))...)
+		teacher.Stop()
 	}
 	if len(recipes) != 4 {
 		t.Errorf("got %q, want a float and an int8 graph from each", recipes)

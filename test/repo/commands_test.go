@@ -163,7 +163,7 @@ func TestWrongCommandLinesAreFound(t *testing.T) {
 	for line, valid := range map[string]bool{
 		"assay --addr node:7070 stream -r board --loop=2 images": true,
 		"assay audit verify --json audit.jsonl":                  true,
-		"assayd teach --set a=b --name cover good":               true,
+		"assayd backup --set a=b backup.tar.zst":                 true,
 		"assay straem images":                                    false,
 		"assay stream --recipes board":                           false,
 		"assay audit check":                                      false,

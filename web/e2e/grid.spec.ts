@@ -4,7 +4,6 @@ import { auditConsole } from './support/audit.ts'
 import { expect, test } from './support/fixtures.ts'
 import { placeOf, tryFiles } from './support/editor.ts'
 import { beginProduct, saveAndRelease } from './support/journey.ts'
-import { Program } from './support/program.ts'
 import { filesIn } from './support/teaching.ts'
 
 const lid = `name: lid
@@ -27,8 +26,7 @@ test.use({
       cpSync(good[0], node.path('recipes/lid-template/part.jpg'))
       for (const i of [0, 1, 2]) cpSync(good[i], node.path(`good/${i}.jpg`))
       writeFileSync(node.path('recipes/lid.yaml'), lid)
-      const teach = ['teach', '--recipe=recipes/lid.yaml', '--size=128', 'good']
-      await new Program('assayd', teach, node.dir).output()
+      await node.addTaughtFiles('lid', ['--recipe=recipes/lid.yaml', '--size=128', 'good'])
     },
   },
 })

@@ -69,15 +69,7 @@ test.describe('with a taught product', () => {
         copy(defective.slice(0, 4), 'mine/bad/B')
         writeFileSync(node.path('mine/notes.txt'), 'no image')
         writeFileSync(node.path('mine/.hidden.png'), '')
-        const teach = [
-          'teach',
-          '--name=cover',
-          '--grade=standard',
-          `--models=${modelsDir}`,
-          '--recipes=recipes',
-          'taught',
-        ]
-        await new Program('assayd', teach, node.dir).output()
+        await node.addTaughtFiles('cover', ['--name=cover', '--grade=standard', 'taught'])
       },
       populate: (node) => node.post('v1/stations', { line: 'L1', station: 'top', by: 'test' }),
     },

@@ -3,7 +3,6 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dataDir, fullSize } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
 import { AssayNode, notJudged } from './support/node.ts'
-import { Program } from './support/program.ts'
 import { filesIn } from './support/teaching.ts'
 
 test.skip(
@@ -37,8 +36,7 @@ test('the Line page says why photographs of capsules were lost', async ({ page, 
   const photos = filesIn(dataDir, 'teach/capsule/train/good')
   const node = new AssayNode({ 'models.dir': 'my-models' })
   try {
-    const teach = ['teach', '--name=capsule', '--recipes=recipes', ...photos.splice(0, 20)]
-    await new Program('assayd', teach, node.dir).output()
+    await node.addTaughtFiles('capsule', ['--name=capsule', ...photos.splice(0, 20)])
     for (const { folder, count, filter, scale } of faults) {
       mkdirSync(node.path(folder))
       for (const [n, photo] of photos.splice(0, count).entries()) {

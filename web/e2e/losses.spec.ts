@@ -5,7 +5,6 @@ import { audit, axeViolations } from './support/audit.ts'
 import { expect, test } from './support/fixtures.ts'
 import { AssayNode, notJudged } from './support/node.ts'
 import { startPostgres } from './support/postgres.ts'
-import { Program } from './support/program.ts'
 import type { ReviewPage } from './support/review-page.ts'
 import { unbrokenShift } from './support/shift.ts'
 
@@ -82,8 +81,7 @@ async function runLine(node: AssayNode, review: ReviewPage) {
     const good = await draw('good', { count: 5 })
     mkdirSync(node.path('recipes'))
     writeFileSync(node.path('recipes/disc.yaml'), recipe)
-    const teach = ['teach', '--recipe=recipes/disc.yaml', '--size=128', ...good]
-    await new Program('assayd', teach, node.dir).output()
+    await node.addTaughtFiles('disc', ['--recipe=recipes/disc.yaml', '--size=128', ...good])
     await node.start()
     await node.waitUntilReady()
     await node.stream(good, flags)

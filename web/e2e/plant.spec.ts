@@ -8,7 +8,6 @@ import { audit, layoutFaults } from './support/audit.ts'
 import { photoDir } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
 import { notJudged, type AssayNode } from './support/node.ts'
-import { Program } from './support/program.ts'
 import type { ReviewPage } from './support/review-page.ts'
 import { filesIn } from './support/teaching.ts'
 
@@ -45,8 +44,7 @@ async function teachProduct(node: AssayNode): Promise<void> {
   for (const [index, image] of goodImages(node).entries()) {
     copyFileSync(image, node.path('taught/good', 100 + index + extname(image)))
   }
-  const teach = ['teach', '--name=product', '--grade=standard', 'taught/good']
-  await new Program('assayd', teach, node.dir).output()
+  await node.addTaughtFiles('product', ['--name=product', '--grade=standard', 'taught/good'])
 
   const file = node.path('my-recipes/product.yaml')
   // Random spot checks would change the length of the queue.

@@ -7,7 +7,6 @@ import { cutOffOptions, field, marks, panel, placeOf, tryFiles } from './support
 import { expect, test } from './support/fixtures.ts'
 import { openTab, saveAndRelease, saveDraft } from './support/journey.ts'
 import type { AssayNode } from './support/node.ts'
-import { Program } from './support/program.ts'
 import type { ReviewPage } from './support/review-page.ts'
 import { filesIn } from './support/teaching.ts'
 
@@ -35,15 +34,7 @@ test.use({
     async prepare(node) {
       await node.cli(['render', '--covers', 'covers'])
       for (const file of goodCovers(node)) cpSync(file, node.path('few', file.slice(-7)))
-      const teach = [
-        'teach',
-        '--name=cover',
-        '--size=128',
-        '--align=none',
-        '--recipes=recipes',
-        'few',
-      ]
-      await new Program('assayd', teach, node.dir).output()
+      await node.addTaughtFiles('cover', ['--name=cover', '--size=128', '--align=none', 'few'])
       cpSync(goodCovers(node)[0], node.path('recipes/lid-template/part.jpg'))
       writeFileSync(node.path('recipes/lid.yaml'), lid)
     },

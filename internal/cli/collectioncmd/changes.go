@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -78,14 +79,22 @@ func (f labelFlags) apply(req *assayv1.UpdateTestItemsRequest) (err error) {
 		if text == "none" {
 			continue
 		}
-		var b inspection.Box
-		if _, err := fmt.Sscanf(text+"\n", "%g,%g,%g,%g\n", &b.X1, &b.Y1, &b.X2, &b.Y2); err != nil {
-			return fmt.Errorf("%w: --box is %q: give left,top,right,bottom in px, or none", usage.Err, text)
+		box, err := parseBox(text)
+		if err != nil {
+			return fmt.Errorf("%w, or none", err)
 		}
-		req.Boxes = append(req.Boxes, proto.FromBox(b))
+		req.Boxes = append(req.Boxes, box)
 	}
 	req.Use, err = cli.ParseUse(f.use)
 	return err
+}
+
+func parseBox(text string) (*assayv1.Box, error) {
+	var b inspection.Box
+	if _, err := fmt.Sscanf(text+"\n", "%g,%g,%g,%g\n", &b.X1, &b.Y1, &b.X2, &b.Y2); err != nil {
+		return nil, fmt.Errorf("%w: --box is %q: give left,top,right,bottom in px", usage.Err, text)
+	}
+	return proto.FromBox(b), nil
 }
 
 func labelCommand(a *cli.App) *cobra.Command {
@@ -160,85 +169,8 @@ func label(ctx context.Context, a *cli.App, c assayv1.TestSetServiceClient, req 
 	return err
 }
 
-func teachCommand(a *cli.App) *cobra.Command {
-	req := &assayv1.TeachCollectionRequest{}
-	var ignoreColour, wholeCrop bool
-	cmd := &cobra.Command{
-		Use:   "teach RECIPE",
-		Short: "Teach again from the collection, and compare the result with the active version",
-		Long: "Teach a model again from up to 300 good and 100 bad images whose use is teaching. The new version is\n" +
-			"saved as a draft, so nothing changes on the line.\n\n" + cli.ExitStatusHelp,
-		Example: "  assay collection teach cups",
-		Args:    cli.Args(1, 1, "the name of a recipe"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			req.Recipe = args[0]
-			if cmd.Flags().Changed("ignore-colour") {
-				req.IgnoreColour = &ignoreColour
-			}
-			if cmd.Flags().Changed("whole-crop") {
-				req.WholeCrop = &wholeCrop
-			}
-			return callUntimed(a, cmd, "teach", func(ctx context.Context, conn *grpc.ClientConn) error {
-				return teachAndCompare(ctx, a, assayv1.NewCollectionServiceClient(conn), req)
-			})
-		},
-	}
-	cmd.Flags().StringVar(&req.Draft, "draft", "", "build on this draft instead of the active version")
-	cmd.Flags().BoolVar(&wholeCrop, "whole-crop", false,
-		"let the model see the background around a silhouette; --whole-crop=false paints it over again")
-	cmd.Flags().StringVar(&req.Tool, "tool", "", "the tool to teach, if the recipe has several taught models")
-	cmd.Flags().BoolVar(&ignoreColour, "ignore-colour", false,
-		"do not compare colours; the model remembers this until you give --ignore-colour=false")
-	cmd.Flags().StringVar(&req.Grade, "grade", "", "standard or fine (default: that of the active version)")
-	registerBy(cmd, &req.By)
-	return cmd
-}
-
-func teachAndCompare(ctx context.Context, a *cli.App, c client, req *assayv1.TeachCollectionRequest) error {
-	resp, err := c.TeachCollection(ctx, req)
-	if err != nil {
-		return err
-	}
-	if a.JSON {
-		return a.PrintProto(resp)
-	}
-	printDraft(a, resp.GetDraft())
-	if resp.GetTaught().GetReport().GetBackgroundPainted() {
-		fmt.Fprintln(a.Out, "The new model sees only the part, so small loose fragments beside it are not inspected. "+
-			"To inspect them too, teach with --whole-crop.")
-	}
-	printClasses(a, resp.GetTaught())
-	var tested *assayv1.GetCollectionResponse
-	for _, side := range []struct{ title, draftID string }{{"Before", req.GetDraft()}, {"After", resp.GetDraft()}} {
-		if tested, err = test(ctx, c, req.GetRecipe(), side.draftID); err != nil {
-			return err
-		}
-		fmt.Fprintf(a.Out, "\n%s teaching:\n", side.title)
-		if err := printSummary(a, tested.GetSummary()); err != nil {
-			return err
-		}
-	}
-	printed := proto.MapSlice(tested.GetSummary().GetNotes(), (*assayv1.Problem).GetText)
-	rejectNotes := proto.MapSlice(resp.GetTaught().GetRejectNotes(), (*assayv1.Problem).GetText)
-	for _, note := range append(rejectNotes, resp.GetTaught().GetNotes()...) {
-		if !slices.Contains(printed, note) {
-			fmt.Fprintln(a.Out, cli.OneLine(note))
-		}
-	}
-	if tested.GetSummary().GetRefusedGood() == 0 {
-		return nil
-	}
-	fmt.Fprintln(a.Out)
-	return widen(
-		ctx,
-		a,
-		c,
-		&assayv1.WidenLimitsRequest{Recipe: req.GetRecipe(), Draft: resp.GetDraft(), By: req.GetBy()},
-	)
-}
-
-func printDraft(a *cli.App, id string) {
-	fmt.Fprintf(a.Out, "Draft %s is saved. To release it: assay recipes release %[1]s --reason TEXT\n", id)
+func printDraft(out io.Writer, id string) {
+	fmt.Fprintf(out, "Draft %s is saved. To release it: assay recipes release %[1]s --reason TEXT\n", id)
 }
 
 func thresholdCommand(a *cli.App) *cobra.Command {
@@ -301,7 +233,7 @@ func saveThreshold(ctx context.Context, a *cli.App, conn *grpc.ClientConn, req *
 	case a.JSON:
 		return a.PrintProto(resp)
 	case resp.GetDraft() != "":
-		printDraft(a, resp.GetDraft())
+		printDraft(a.Out, resp.GetDraft())
 	default:
 		fmt.Fprintf(a.Out, "Revision %d is active.\n", resp.GetRevision())
 	}

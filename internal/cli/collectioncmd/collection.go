@@ -1,4 +1,4 @@
-// Package collectioncmd implements "assay collection", which teaches and tests a product on its images.
+// Package collectioncmd implements "assay teach" and "assay collection", which teach and test a product on its images.
 package collectioncmd
 
 import (
@@ -29,7 +29,7 @@ func Command(a *cli.App) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "collection RECIPE",
-		Short: "Test a product on its images, collect more, and teach it again",
+		Short: "Test a product on its images, and collect and label more",
 		Long: "Judge the images of a product's collection that have no score yet. Then list the mistakes and the\n" +
 			"images without a label, and say what would help. The collection is the recipe's own test set, so\n" +
 			"'assay testsets add' adds files to it. See docs/how-to/collection.md.\n\n" + cli.ExitStatusHelp,
@@ -51,7 +51,7 @@ func Command(a *cli.App) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&draftID, "draft", "", "test this draft instead of the active version")
 	cmd.Flags().BoolVar(&all, "all", false, "also list the images that are judged correctly")
-	cmd.AddCommand(collectCommand(a), labelCommand(a), teachCommand(a), widenCommand(a), thresholdCommand(a))
+	cmd.AddCommand(collectCommand(a), labelCommand(a), widenCommand(a), thresholdCommand(a))
 	return cmd
 }
 
@@ -160,7 +160,7 @@ func printSummary(a *cli.App, s *assayv1.CollectionSummary) error {
 		fmt.Fprintf(
 			a.Out,
 			"Images whose label has changed since they were taught: %d. The model still follows the old "+
-				"label, so teach again: assay collection teach %s\n",
+				"label, so teach again: assay teach --name %s\n",
 			s.GetRelabelled(),
 			s.GetRecipe().GetName(),
 		)

@@ -48,7 +48,7 @@ func widen(ctx context.Context, a *cli.App, c client, req *assayv1.WidenLimitsRe
 	case a.JSON:
 		return a.PrintProto(offer)
 	case offer.GetDraft() != "":
-		printDraft(a, offer.GetDraft())
+		printDraft(a.Out, offer.GetDraft())
 		return nil
 	}
 	all, err := read(ctx, c, req.GetRecipe(), req.GetDraft())

@@ -111,7 +111,7 @@ func runLine(ctx context.Context, a *cli.App, opts Options) error {
 		printFinalHints(a, "demo", opts.Dir, opts.keepDir)
 		return verdict
 	}
-	printLiveHints(a, node, opts.Dir, "demo-board")
+	printLiveHints(a, node, filepath.Join(opts.Dir, "recipes", "demo-board.yaml"))
 	if !opts.faulty {
 		fmt.Fprintf(
 			a.Out,
@@ -276,15 +276,19 @@ func (g *groundTruthScore) report(out io.Writer, sum *cli.Summary) (failedCheck,
 	return sum.Check(), nil
 }
 
-// printLiveHints suggests things to try while the node is running.
-func printLiveHints(a *cli.App, n *childnode.Node, dir, recipe string) {
+// printLiveHints suggests things to try while the node is running. The argument recipeFile is empty if the node's
+// recipe does not come from a file.
+func printLiveHints(a *cli.App, n *childnode.Node, recipeFile string) {
 	node := usage.ShellPath(cli.ProgramPath()) + " --addr " + n.GRPC
-	PrintHints(a, "Where to look next, while the node is up:", Hints{
+	hints := Hints{
 		{node + " results --verdict FAIL,REVIEW", "what was recorded; 'results ID' shows one with its evidence"},
 		{node + " status", "the node's health"},
 		{"curl http://" + n.HTTP + "/metrics", "its counters and timings"},
-		{filepath.Join(dir, "recipes", recipe+".yaml"), "the recipe: edit it, and a new revision takes effect"},
-	})
+	}
+	if recipeFile != "" {
+		hints = append(hints, [2]string{recipeFile, "the recipe: edit it, and a new revision takes effect"})
+	}
+	PrintHints(a, "Where to look next, while the node is up:", hints)
 	fmt.Fprintf(
 		a.Out,
 		"\nOpen this page in a browser, and decide with one key each which of the called defects are real:\n"+
@@ -293,15 +297,14 @@ func printLiveHints(a *cli.App, n *childnode.Node, dir, recipe string) {
 	)
 }
 
-// printFinalHints suggests commands to try after the demo. Any settings are added as --set flags to the suggested
-// assayd command.
-func printFinalHints(a *cli.App, demo, dir string, kept bool, settings ...string) {
+// printFinalHints suggests commands to try after the demo.
+func printFinalHints(a *cli.App, demo, dir string, kept bool) {
 	again := usage.ShellPath(cli.ProgramPath()) + " " + demo
 	next := Hints{{again + " --stay 600", "the same, and the node stays up for ten minutes"}}
 	if kept {
 		node := usage.Sibling(cli.ProgramPath(), "assayd")
 		dirs := []string{"node.data_dir=" + filepath.Join(dir, "data"), "recipes.dir=" + filepath.Join(dir, "recipes")}
-		for _, s := range append(dirs, settings...) {
+		for _, s := range dirs {
 			node += " --set " + usage.ShellPath(s)
 		}
 		next = append(next, [2]string{node, "a node with the demo's recipe and what was recorded"})

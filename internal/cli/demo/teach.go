@@ -1,13 +1,12 @@
 package demo
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/cli/collectioncmd"
 	"github.com/assay-vision/assay/internal/cli/results"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
 	"github.com/assay-vision/assay/proto"
@@ -62,77 +62,99 @@ type lotScore struct {
 // from a simulated operator's corrections. Finally it compares both versions on new covers.
 func runTeach(ctx context.Context, a *cli.App, opts Options) error {
 	good := filepath.Join(opts.Dir, "good-covers")
-	models := filepath.Join(opts.Dir, "models")
 	fmt.Fprintf(a.Out, "Drawing pump covers into %s ...\n", opts.Dir)
 	if err := parts.Write(good, 0, slices.Repeat([]parts.Defect{parts.Good}, trainingCovers)); err != nil {
 		return err
 	}
-	program, err := childnode.Program()
-	if err != nil {
-		return err
-	}
-	assayd := func(shown string, more ...string) error {
-		fmt.Fprintf(a.Out, "\n$ assayd %s\n", shown)
-		cmd := exec.CommandContext(ctx, program, append(strings.Fields(shown), more...)...)
-		cmd.Stdout = os.Stdout
-		cmd.Stderr = os.Stderr
-		return cmd.Run()
-	}
-	err = assayd("teach --name cover --grade standard --size 256",
-		"--models", models, "--recipes", filepath.Join(opts.Dir, "recipes"), good)
-	if err != nil {
-		return fmt.Errorf("assayd teach: %w", err)
-	}
-	if err := checkMoreOften(filepath.Join(opts.Dir, "recipes", "cover.yaml")); err != nil {
-		return err
-	}
-	node, err := childnode.Start(ctx, program, opts.Dir, ReportWaiting, "models.dir="+models, "inference.measure=0s")
+	node, err := StartEmptyNode(ctx, a, opts.Dir)
 	if err != nil {
 		return err
 	}
 	defer node.Stop()
-	a.UseLocalNode(node.GRPC)
-	fmt.Fprintf(a.Out, "\nA node is up at %s with version 1, and 40 new covers pass its camera.\n", node.GRPC)
-	learn := func(flags string) error {
-		return assayd("learn cover "+flags,
-			"--set", "node.data_dir="+filepath.Join(opts.Dir, "data"), "--set", "listen.grpc="+node.GRPC)
+	if err := Teach(ctx, a, "--name", "cover", "--grade", "standard", "--size", "256", "--release", good); err != nil {
+		return err
 	}
-	if err := improveCovers(ctx, a, opts.Dir, learn); err != nil {
+	if err := checkMoreOften(ctx, node); err != nil {
+		return err
+	}
+	fmt.Fprintln(a.Out, "\nVersion 1 is active, and 40 new covers pass the camera.")
+	if err := improveCovers(ctx, a, opts.Dir); err != nil {
 		return err
 	}
 	if opts.keepDir {
 		fmt.Fprintf(a.Out, "%s shows what version 2 called.\n", filepath.Join(opts.Dir, "called-covers"))
 	}
 	if opts.Stay == 0 {
-		printFinalHints(a, "demo --teach", opts.Dir, opts.keepDir, "models.dir="+models)
+		printFinalHints(a, "demo --teach", opts.Dir, opts.keepDir)
 		return nil
 	}
-	printLiveHints(a, node, opts.Dir, "cover")
+	printLiveHints(a, node, "")
 	Wait(ctx, opts.Stay)
 	return nil
 }
 
-// checkMoreOften edits the recipe so that every passing part is offered to an operator for review. Normally only a
+// StartEmptyNode starts a node without a product in dir, and makes the app call it.
+func StartEmptyNode(ctx context.Context, a *cli.App, dir string) (*childnode.Node, error) {
+	program, err := childnode.Program()
+	if err = cmp.Or(err, os.MkdirAll(filepath.Join(dir, "recipes"), 0o750)); err != nil {
+		return nil, err
+	}
+	node, err := childnode.Launch(ctx, program, dir, "inference.measure=0s")
+	if err != nil {
+		return nil, err
+	}
+	a.UseLocalNode(node.GRPC)
+	fmt.Fprintf(a.Out, "\nA node is up at %s.\n", node.GRPC)
+	return node, nil
+}
+
+// Teach shows and runs the command "assay teach".
+func Teach(ctx context.Context, a *cli.App, args ...string) error {
+	fmt.Fprintf(a.Out, "\n$ assay teach %s\n", strings.Join(args, " "))
+	cmd := collectioncmd.TeachCommand(a)
+	cmd.SilenceErrors = true
+	cmd.SilenceUsage = true
+	cmd.SetArgs(args)
+	return cmd.ExecuteContext(ctx)
+}
+
+// checkMoreOften changes the recipe so that every passing part is offered to an operator for review. Normally only a
 // random sample is offered, which would make the demo learn a different model each time.
-func checkMoreOften(file string) error {
-	text, err := os.ReadFile(file)
+func checkMoreOften(ctx context.Context, node *childnode.Node) error {
+	conn, err := node.Dial()
 	if err != nil {
 		return err
 	}
-	text = bytes.Replace(text, []byte("spot_check: "+inspection.TaughtSpotCheck), []byte("spot_check: all "), 1)
-	return os.WriteFile(file, text, 0o600)
+	defer conn.Close()
+	client := assayv1.NewRecipeServiceClient(conn)
+	taught, err := client.GetRecipe(ctx, &assayv1.GetRecipeRequest{Name: "cover"})
+	if err != nil {
+		return err
+	}
+	stream, err := client.ApplyRecipe(ctx)
+	if err != nil {
+		return err
+	}
+	_ = stream.Send(&assayv1.ApplyRecipeRequest{ // If Send fails, CloseAndRecv returns the real error.
+		Yaml:      strings.Replace(taught.GetYaml(), "spot_check: "+inspection.TaughtSpotCheck, "spot_check: all ", 1),
+		Templates: taught.GetTemplates(),
+		Base:      taught.GetRecipe().GetRevision().GetNumber(),
+		By:        "demo",
+		Reason:    "offer every part for review",
+	})
+	if _, err := stream.CloseAndRecv(); err != nil {
+		return err
+	}
+	return node.WaitReady(ctx, ReportWaiting)
 }
 
-func improveCovers(ctx context.Context, a *cli.App, dir string, learn func(flags string) error) error {
+func improveCovers(ctx context.Context, a *cli.App, dir string) error {
 	first, err := renderLot(filepath.Join(dir, "lot-1"), 100)
 	if err != nil {
 		return err
 	}
 	if err := reviewCovers(ctx, a, first); err != nil {
 		return err
-	}
-	if err := learn("--rates"); err != nil {
-		return fmt.Errorf("assayd learn: %w", err)
 	}
 	second, err := renderLot(filepath.Join(dir, "lot-2"), 200)
 	if err != nil {
@@ -145,8 +167,8 @@ func improveCovers(ctx context.Context, a *cli.App, dir string, learn func(flags
 	}
 	// Retrain the model and activate the new version. Some good parts carry a stamp that the model has never seen, so
 	// --accept-outliers is needed to learn from them.
-	if err := learn("--activate --accept-outliers"); err != nil {
-		return fmt.Errorf("assayd learn: %w", err)
+	if err := Teach(ctx, a, "--name", "cover", "--release"); err != nil {
+		return err
 	}
 	after, err := streamCovers(ctx, a, second, false)
 	if err != nil {

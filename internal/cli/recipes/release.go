@@ -59,7 +59,7 @@ func releaseFiles(a *cli.App, cmd *cobra.Command, files []recipeFile, req *assay
 	if a.JSON {
 		return a.PrintProto(resp)
 	}
-	return printRelease(a, req.GetId(), resp)
+	return PrintRelease(a, req.GetId(), resp)
 }
 
 func printSavedDraft(a *cli.App, d *assayv1.Draft) error {
@@ -110,7 +110,7 @@ func releaseCommand(a *cli.App) *cobra.Command {
 			if a.JSON {
 				return a.PrintProto(resp)
 			}
-			return printRelease(a, req.GetId(), resp)
+			return PrintRelease(a, req.GetId(), resp)
 		},
 	}
 	flags := cmd.Flags()
@@ -120,7 +120,8 @@ func releaseCommand(a *cli.App) *cobra.Command {
 	return cmd
 }
 
-func printRelease(a *cli.App, id string, resp *assayv1.ReleaseDraftResponse) error {
+// PrintRelease says what the release of the draft with the given ID has changed.
+func PrintRelease(a *cli.App, id string, resp *assayv1.ReleaseDraftResponse) error {
 	if len(resp.GetRecipes())+len(resp.GetModels()) == 0 {
 		_, err := fmt.Fprintf(a.Out, "Nothing has changed: all of draft %s is active already.\n", id)
 		return err

@@ -88,7 +88,7 @@ func saveFalseCalls(
 				"before a model learns from them.",
 		)
 	case saved > 0:
-		fmt.Fprintln(a.Out, "A model that was made by 'assayd teach' learns from them with 'assayd learn'.")
+		fmt.Fprintln(a.Out, "A taught model learns from them with 'assay teach --name PRODUCT --decisions'.")
 	}
 	return nil
 }

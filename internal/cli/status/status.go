@@ -1,7 +1,6 @@
 package status
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -11,8 +10,6 @@ import (
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/internal/cli"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -31,7 +28,7 @@ func Command(a *cli.App) *cobra.Command {
 			"  assay --addr 10.0.0.5:7070 status --json",
 		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := awaitReady(cmd, a, wait)
+			s, err := a.AwaitStatus(cmd, wait, (*assayv1.GetStatusResponse).GetReady)
 			if err != nil {
 				return err
 			}
@@ -51,42 +48,6 @@ func Command(a *cli.App) *cobra.Command {
 	}
 	cmd.Flags().DurationVar(&wait, "wait", 0, "wait this long for the node to start and become ready")
 	return cmd
-}
-
-// awaitReady polls the node's status until the node is ready or the duration `wait` has passed. It returns the last
-// status.
-func awaitReady(cmd *cobra.Command, a *cli.App, wait time.Duration) (*assayv1.GetStatusResponse, error) {
-	const pause = 250 * time.Millisecond
-	for end := time.Now().Add(wait); ; {
-		s, err := getStatus(cmd.Context(), a)
-		starting := err == nil && !s.GetReady() || grpcstatus.Code(err) == codes.Unavailable
-		if !starting || !time.Now().Before(end) {
-			if err != nil {
-				return nil, a.WrapError("get status", err)
-			}
-			return s, nil
-		}
-		select {
-		case <-cmd.Context().Done():
-			return nil, cmd.Context().Err()
-		case <-time.After(pause):
-		}
-		// The node may have created its control socket while we waited, so choose again which address to call.
-		if err := a.ChooseNode(cmd, cmd.Flag("as").Value.String()); err != nil {
-			return nil, err
-		}
-	}
-}
-
-func getStatus(ctx context.Context, a *cli.App) (*assayv1.GetStatusResponse, error) {
-	conn, err := a.Dial()
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Close()
-	ctx, cancel := cli.CallContext(ctx)
-	defer cancel()
-	return assayv1.NewNodeServiceClient(conn).GetStatus(ctx, &assayv1.GetStatusRequest{})
 }
 
 // describeDevice formats a device for the status table. It omits the device's message, which is printed as a warning.

@@ -14,10 +14,10 @@ func Programs() map[string][]string {
 			"alarms", "audit", "bench", "cameras", "certs", "challenges", "cluster", "collection", "containments",
 			"deliveries", "demo", "drafts", "eval", "export", "hermes", "interlock", "job", "keys", "models", "parts",
 			"products", "receive", "recipes", "release", "render", "replay", "results", "settings", "stations",
-			"status", "stream", "takeover", "template", "testsets", "thresholds", "users", "version",
+			"status", "stream", "takeover", "teach", "template", "testsets", "thresholds", "users", "version",
 		},
 		"assayd": {
-			"backup", "config", "devices", "golden", "init", "join", "learn", "record", "restore", "runtime", "teach",
+			"backup", "config", "devices", "golden", "init", "join", "record", "restore", "runtime",
 		},
 	}
 }

@@ -29,6 +29,9 @@ func Mistyped(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 || !cmd.HasAvailableSubCommands() {
 		return nil
 	}
+	if args[0] == "learn" && !cmd.HasParent() {
+		return fmt.Errorf("%w: the command learn is gone: run 'assay teach --name PRODUCT --decisions'", Err)
+	}
 	if other := otherProgram(cmd, args[0]); other != "" && !cmd.HasParent() {
 		return fmt.Errorf("%w: %q is a command of %s: run '%[3]s %[2]s'", Err, args[0], other)
 	}

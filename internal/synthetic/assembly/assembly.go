@@ -12,6 +12,8 @@ import (
 	"image/jpeg"
 	"math"
 	"math/rand/v2"
+	"slices"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -152,6 +154,23 @@ func (p Part) FaultyRegion() string {
 	default:
 		return ""
 	}
+}
+
+// Annotations returns a COCO file with a box around the faulty region of each part. The parts' faults must lie in one
+// of Regions, and their images must be named CODE.jpg.
+func Annotations(parts []Part) []byte {
+	var images, boxes []string
+	for i, p := range parts {
+		regions := Regions()
+		b := regions[slices.IndexFunc(regions, func(g Region) bool { return g.Name == p.FaultyRegion() })].Box
+		centre := p.ToImage(inspection.Point{X: (b.X1 + b.X2) / 2, Y: (b.Y1 + b.Y2) / 2})
+		side := b.W() * p.scale()
+		images = append(images, fmt.Sprintf(`{"id": %d, "file_name": "%s.jpg"}`, i, p.Code))
+		boxes = append(boxes, fmt.Sprintf(`{"image_id": %d, "category_id": 1, "bbox": [%g, %g, %g, %[4]g]}`,
+			i, centre.X-side/2, centre.Y-side/2, side))
+	}
+	return fmt.Appendf(nil, `{"categories": [{"id": 1, "name": "defect"}], "images": [%s], "annotations": [%s]}`,
+		strings.Join(images, ", "), strings.Join(boxes, ", "))
 }
 
 // ToImage converts a point in the unscaled template image to the matching point in this part's image. The origin is the

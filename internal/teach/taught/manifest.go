@@ -42,7 +42,7 @@ func InputOf(s Size, decode models.Decode) models.Input {
 
 // manifestText is the format string for a trained model's manifest. It lists only two batch sizes, because each size
 // costs memory and warm-up time, and batching helps only on a GPU.
-const manifestText = `# Written by assayd teach. What is unlike all good images scores high.
+const manifestText = `# Written by teaching. What is unlike all good images scores high.
 task: anomaly
 description: %q
 license: %q

@@ -137,7 +137,7 @@ func TestDemoTeachImprovesTheModel(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "demo")
 	out := testutil.MustAssay(t, "demo", "--teach", "--stay", "0", "--dir", dir)
-	testutil.WantText(t, out, "Version 2 is active", "12 of 12    12 of 12")
+	testutil.WantText(t, out, "cover@2 is active", "12 of 12    12 of 12")
 	drawn, err := os.ReadDir(filepath.Join(dir, "called-covers"))
 	if err != nil || len(drawn) < 12 {
 		t.Errorf("%d covers are drawn, %v; want the 12 defective ones at least", len(drawn), err)

@@ -37,7 +37,6 @@ func TestBundledModelsGiveTheVerdictsOfTheCPU(t *testing.T) {
 func TestTaughtModelGivesTheVerdictsOfTheCPU(t *testing.T) {
 	const name = "cover"
 	images := t.TempDir()
-	taught := t.TempDir()
 	// Train with defective images as well as good images. The graph then also includes the operators that classify and
 	// name defects.
 	for i, kind := range []parts.Defect{parts.Good, parts.MissingPlate} {
@@ -45,10 +44,12 @@ func TestTaughtModelGivesTheVerdictsOfTheCPU(t *testing.T) {
 		testutil.NoError(t, os.Mkdir(dir, 0o750))
 		testutil.NoError(t, parts.Write(dir, 20*i, slices.Repeat([]parts.Defect{kind}, 8-3*i)))
 	}
-	testutil.MustRun(t, testutil.Command(t, "assayd", "teach", "--grade=standard", "--name", name, "--models", taught,
-		"--recipes", t.TempDir(), images))
+	teacher := testutil.NewEmptyChildNode(t).Start()
+	teacher.Teach("--grade=standard", "--name", name, images)
+	taught := teacher.DownloadModels(name)
+	teacher.Stop()
 	compareWithCPU(t, func(n *testutil.Node) (covers []part) {
-		copyModel(n, os.DirFS(taught), name)
+		copyModel(n, taught, name)
 		// This threshold clearly separates the scores of good and defective covers.
 		writeRecipe(n, name, `{"*": {reject_at: 0.5}}`)
 		for i, kind := range []parts.Defect{parts.Good, parts.MissingPlate, parts.Good, parts.BlockedBore} {
@@ -64,14 +65,15 @@ func TestTaughtModelGivesTheVerdictsOfTheCPU(t *testing.T) {
 func TestSelectingModelGivesTheVerdictsOfTheCPU(t *testing.T) {
 	const name = "cover"
 	images := t.TempDir()
-	taught := t.TempDir()
 	// With ten images, most patches of a golden image are in the memory bank, and tie for the last selected places.
 	testutil.NoError(t, parts.Write(images, 0, slices.Repeat([]parts.Defect{parts.Good}, 10)))
-	testutil.WriteFile(t, filepath.Join(taught, teach.BackboneFile), taughttest.Backbone(t))
-	testutil.MustRun(t, testutil.Command(t, "assayd", "teach", "--grade=fine", "--size=128", "--align=none",
-		"--name", name, "--models", taught, "--recipes", t.TempDir(), images))
+	backbone := testutil.TempFile(t, teach.BackboneFile, taughttest.Backbone(t))
+	teacher := testutil.NewEmptyChildNode(t, "models.dir="+filepath.Dir(backbone)).Start()
+	teacher.Teach("--grade=fine", "--size=128", "--align=none", "--name", name, images)
+	taught := teacher.DownloadModels(name)
+	teacher.Stop()
 	compareWithCPU(t, func(n *testutil.Node) (covers []part) {
-		copyModel(n, os.DirFS(taught), name)
+		copyModel(n, taught, name)
 		writeRecipe(n, name, `{"*": {reject_at: 0.5}}`)
 		for _, kind := range []parts.Defect{parts.Good, parts.MissingPlate} {
 			image, err := parts.JPEG(100, kind)

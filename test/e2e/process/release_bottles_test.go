@@ -55,21 +55,16 @@ func (f fixture) encodePNG(im image.Image) []byte {
 	return file.Bytes()
 }
 
-// setUpBottles adds the product "bottle". It teaches the classifier in dir, which must contain the backbone.
+// setUpBottles adds the product "bottle", and teaches its classifier from images that it writes into dir.
 func (f fixture) setUpBottles(dir string) {
 	for class, colour := range map[string]color.RGBA{"blue": bottleBlue, "red": bottleRed} {
 		for n := range 6 {
-			crop := bottleImage(n, colour, bottleRed, 160).SubImage(image.Rect(0, 0, 128, 128))
-			testutil.WriteFile(f.t, filepath.Join(dir, "caps", class, fmt.Sprintf("%d.png", n)), f.encodePNG(crop))
+			file := f.encodePNG(bottleImage(n, colour, bottleRed, 160))
+			testutil.WriteFile(f.t, filepath.Join(dir, "caps", class, fmt.Sprintf("%d.png", n)), file)
 		}
 	}
-	cmd := testutil.Command(f.t, "assayd", "teach", "--classes", "--name", "cap", "--pass", "blue",
-		"--grade", "fine", "--size", "128", "caps")
-	cmd.Dir = dir
-	testutil.MustRun(f.t, cmd)
-	f.asEve("models", "push", filepath.Join(dir, "my-models/cap/1"))
-	f.asEve("models", "activate", "cap@1", "--reason", "taught from 12 caps")
-	f.asEve("recipes", "apply", testutil.TempFile(f.t, "bottle.yaml", bottleRecipe), "--reason", "ECO-3")
+	f.asEve("teach", "--classes", "--recipe", testutil.TempFile(f.t, "bottle.yaml", bottleRecipe), "--grade", "fine",
+		"--size", "128", "--release", "--reason", "ECO-3", filepath.Join(dir, "caps"))
 	f.asEve("job", "--line", "line-1", "--station", "bottle", "--recipe", "bottle", "--lot", "LOT-1")
 }
 

@@ -3,11 +3,8 @@ package process_test
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/teach"
-	"github.com/assay-vision/assay/internal/teach/taught/taughttest"
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
@@ -41,43 +38,27 @@ func (f fixture) setUpTools() {
 	dir := f.t.TempDir()
 	testutil.MustAssay(f.t, "render", "--covers", filepath.Join(dir, "cover"))
 	testutil.MustAssay(f.t, "render", "--washers", filepath.Join(dir, "washer"))
-	// Use a tiny fake backbone. The taught model is checked in as a fixture for each version of Assay, and the real
-	// backbone would add 11 MB each time.
-	testutil.WriteFile(f.t, filepath.Join(dir, "my-models", teach.BackboneFile), taughttest.Backbone(f.t))
-	cmd := testutil.Command(f.t, "assayd", "teach", "--name", "cover", "--grade", "fine", "--size", "128", "cover/good")
-	cmd.Dir = dir
-	testutil.MustRun(f.t, cmd)
-	f.asEve("models", "push", filepath.Join(dir, "my-models/cover/1"))
-	f.asEve("models", "activate", "cover@1", "--reason", "taught from 20 covers")
-
-	// Raise the recipe's budget to 10 minutes. The recipe becomes part of a test fixture, which may later be run on a
-	// very slow machine.
-	cover := filepath.Join(dir, "my-recipes/cover.yaml")
-	text := regexp.MustCompile(`(?m)^budget:.*$`).ReplaceAll(testutil.ReadFile(f.t, cover), []byte("budget: 10m"))
-	testutil.WriteFile(f.t, cover, text)
-	f.asEve("recipes", "apply", cover, testutil.TempFile(f.t, "washer.yaml", washerRecipe), "--reason", "ECO-2")
+	// The cycle time becomes the recipe's budget. It is long, because the fixture may be opened on a very slow machine.
+	f.asEve("teach", "--name", "cover", "--grade", "fine", "--size", "128", "--cycle-time", "10m", "--release",
+		filepath.Join(dir, "cover/good"))
+	f.asEve("recipes", "apply", testutil.TempFile(f.t, "washer.yaml", washerRecipe), "--reason", "ECO-2")
 	for _, recipe := range []string{"cover", "washer"} {
 		f.asEve("job", "--line", "line-1", "--station", recipe, "--recipe", recipe, "--lot", "LOT-1")
 	}
-	f.fillCollection(filepath.Join(dir, "cover"))
+	f.reserveBadCover(filepath.Join(dir, "cover"))
 	f.setUpBottles(dir)
 	for _, s := range toolSamples {
 		testutil.NoError(f.t, os.Rename(filepath.Join(dir, s.recipe, s.file), f.path(filepath.Base(s.file))))
 	}
 }
 
-// fillCollection gives the product "cover" a good image for teaching and a bad image for testing, from the rendered
-// covers in dir. An upgrade must keep each image's use, or else a model could learn the images that test it.
-func (f fixture) fillCollection(dir string) {
-	for _, image := range []struct{ file, label, use string }{
-		{"good/cover-001.jpg", "good", "teaching"},
-		{"defective/cover-302.jpg", "defect", "testing"},
-	} {
-		folder := f.t.TempDir()
-		content := testutil.ReadFile(f.t, filepath.Join(dir, image.file))
-		testutil.WriteFile(f.t, filepath.Join(folder, image.label, filepath.Base(image.file)), content)
-		f.asEve("testsets", "add", "cover", folder, "--use", image.use)
-	}
+// reserveBadCover gives the product "cover" a bad image for testing, from the rendered covers in dir. An upgrade must
+// keep each image's use, or else a model could learn the images that test it.
+func (f fixture) reserveBadCover(dir string) {
+	folder := f.t.TempDir()
+	content := testutil.ReadFile(f.t, filepath.Join(dir, "defective/cover-302.jpg"))
+	testutil.WriteFile(f.t, filepath.Join(folder, "defect/cover-302.jpg"), content)
+	f.asEve("testsets", "add", "cover", folder, "--use", "testing")
 }
 
 // judgeToolSamples inspects each of the toolSamples as a new part, whose serial starts with prefix.

@@ -33,7 +33,7 @@ func TestOnlyTeachingAgainHidesTheBeltFromAnOlderProduct(t *testing.T) {
 	e := newEngineer(t, renderTablet, "silhouette")
 	recipe := func() string { return e.MustAssay("recipes", "cover") }
 	testutil.WantText(t, recipe(), "paint_background: true", "max_angle_deg: 180")
-	e.draft = draftIn(e.MustAssay("collection", "teach", "cover", "--whole-crop"))
+	e.draft = draftIn(e.MustAssay("teach", "--name", "cover", "--whole-crop"))
 	e.teachAgain() // The draft remembers the choice.
 	e.release()
 	testutil.WantText(t, recipe(), "paint_background: false")

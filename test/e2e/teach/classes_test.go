@@ -182,7 +182,7 @@ func TestClassifierTravelsInABackupAndAProductFile(t *testing.T) {
 	draft := regexp.MustCompile(`draft (\w{12})`).FindStringSubmatch(imported)[1]
 	l.MustAssay("recipes", "release", draft, "--reason", "second line")
 	wantClass(t, l, "copy", 1, "red")
-	testutil.WantText(t, l.MustAssay("collection", "teach", "copy", "--grade", "standard"), "Of 12 held-out examples")
+	testutil.WantText(t, l.MustAssay("teach", "--name", "copy", "--grade", "standard"), "Each of the 12 examples")
 }
 
 func TestClusterSharesAClassifierAndItsLabels(t *testing.T) {

@@ -76,7 +76,7 @@ func TestCollectionIsTestedTaughtAgainAndReleased(t *testing.T) {
 	l.decide(106, parts.Stamped, "judged_good")
 	l.MustAssay(append([]string{"collection", "label", "cover", "--use", "teaching"}, falseCalls...)...)
 
-	first := draftIn(l.MustAssay("collection", "teach", "cover"))
+	first := draftIn(l.MustAssay("teach", "--name", "cover"))
 	learned := l.training("2").Images
 	for _, im := range learned {
 		if len(learned) != 12 || im.Added != slices.Contains(falseCalls, string(im.Result)) || im.HeldOutScore == 0 {
@@ -180,7 +180,7 @@ func TestCollectionTravelsInABackup(t *testing.T) {
 		t.Errorf("got the collection\n%s\nwant\n%s", got, want)
 	}
 	// Teaching again and testing the draft read the pixels of every image.
-	testutil.WantText(t, restored.MustAssay("collection", "teach", "cover"), "5 images: 0 could not be judged")
+	testutil.WantText(t, restored.MustAssay("teach", "--name", "cover"), "5 images: 0 could not be judged")
 }
 
 func TestClusterCollectsExactlyTheNextFramesWhole(t *testing.T) {

@@ -10,9 +10,9 @@ func TestModelRemembersToIgnoreColour(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
 	must(l.create(goodCovers(4), "size=128", "align=none", "accept_warnings=true", "ignore_colour=true"))
-	l.MustAssay("collection", "teach", "cover")
-	compares := draftIn(l.MustAssay("collection", "teach", "cover", "--ignore-colour=false"))
-	l.MustAssay("collection", "teach", "cover", "--draft", compares)
+	l.MustAssay("teach", "--name", "cover")
+	compares := draftIn(l.MustAssay("teach", "--name", "cover", "--ignore-colour=false"))
+	l.MustAssay("teach", "--name", "cover", "--draft", compares)
 	for version, want := range map[string]models.ColourUse{
 		"1": models.ColourIgnored, "2": models.ColourIgnored, "3": models.ColourCompared, "4": models.ColourCompared,
 	} {

@@ -33,7 +33,7 @@ func TestScrappedPartIsTaughtAsGoodOnNoPath(t *testing.T) {
 	l.addCovers("teaching", "good", parts.MissingPlate, 20)
 	testutil.WantText(
 		t,
-		l.MustAssay("collection", "teach", "cover"),
+		l.MustAssay("teach", "--name", "cover"),
 		"an operator has judged the part bad: good/20.jpg",
 	)
 }

@@ -145,11 +145,8 @@ func TestUploadsAreConvertedAsFramesAre(t *testing.T) {
 func TestModelFromTheCommandLineRecognisesItsImagesAfterCuttingThemOut(t *testing.T) {
 	t.Parallel()
 	dir, files := writeFormats(t)
-	l := newLine(t)
-	l.Config.Models.Dir = t.TempDir()
-	l.Config.Recipes.Dir = t.TempDir()
-	testutil.MustRun(t, testutil.Command(t, "assayd", "teach", dir, "--name=cover", "--size=128", "--grade=standard",
-		"--align=silhouette", "--models", l.Config.Models.Dir, "--recipes", l.Config.Recipes.Dir))
-	l.start().WaitRecipeReady("cover")
+	l := startLine(t)
+	l.Teach(dir, "--name=cover", "--size=128", "--grade=standard", "--align=silhouette")
+	l.WaitRecipeReady("cover")
 	l.wantOneIdentity(dir, files)
 }

@@ -1,10 +1,12 @@
 package teach_test
 
 import (
+	"archive/zip"
 	"bytes"
 	"context"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"math"
 	"math/rand/v2"
@@ -234,9 +236,11 @@ func TestTemporaryFilesCostNoImage(t *testing.T) {
 	n.upload("/v1/recipes/import", 8, "file", map[string][]byte{"cover.zip": product})
 	n.run("assay products import", 8, n.assay("products", "import", testutil.TempFile(t, "cover.zip", product)))
 	n.download("/v1/export/results")
-	n.run("assayd teach", 8,
-		n.assayd("teach", "--name=lid", "--size=128", "--grade=standard", "--models=taught", "--recipes=.", coversDir))
-	n.run("assay models push", 8, n.assay("models", "push", "taught/lid/1"))
+	n.run("assay teach", 40, n.assay("teach", "--name=lid", "--size=128", "--grade=standard", coversDir))
+	taught := t.TempDir()
+	check(os.CopyFS(taught, must(fs.Sub(must(zip.NewReader(bytes.NewReader(product), int64(len(product)))), "models"))))
+	check(os.Rename(filepath.Join(taught, "cover"), filepath.Join(taught, "cap")))
+	n.run("assay models push", 8, n.assay("models", "push", filepath.Join(taught, "cap/1")))
 	yolo := onnxtest.YOLO(0).File(t)
 	n.upload("/v1/models/yolo/import", 0, "file", map[string][]byte{"model.onnx": yolo, "0.jpg": covers["0.jpg"]})
 	bright := filepath.Dir(testutil.TempFile(t, "a.pgm", "P5 64 64 255\n"+strings.Repeat("\xc8", 64*64)))

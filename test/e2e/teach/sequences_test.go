@@ -183,7 +183,7 @@ func (e *engineer) drag() {
 
 // teachAgain returns what the command has printed.
 func (e *engineer) teachAgain() string {
-	out := e.MustAssay("collection", "teach", "cover", "--draft", e.draft)
+	out := e.MustAssay("teach", "--name", "cover", "--draft", e.draft)
 	e.draft = draftIn(out)
 	summary, images := e.images(e.draft)
 	labels := map[string]bool{}

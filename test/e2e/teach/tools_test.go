@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/synthetic/assembly"
 	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -43,16 +42,14 @@ func TestToolIsTaughtFromItsCropsAndLearnsFromDecisionsOnThem(t *testing.T) {
 		write(fmt.Sprintf("parts/good/%d.jpg", i), halfSize(assembly.New(i, assembly.Good)))
 	}
 	write("parts/good/belt.jpg", halfSize(assembly.New(6, assembly.Absent)))
-	write("parts/missing/screw-r1c2/7.jpg", halfSize(assembly.New(7, assembly.MissingScrew)))
-	cmd := testutil.Command(t, "assayd", "teach", "--recipe", "recipes/cover.yaml", "parts")
-	cmd.Dir = dir
-	testutil.WantText(t, testutil.MustRun(t, cmd), "belt.jpg: the part was not located",
-		"flagged 0 of 6 good parts", "missed 0 of 1 bad parts")
-
-	l := startLine(t, func(c *config.Config) {
-		c.Models.Dir = filepath.Join(dir, "my-models")
-		c.Recipes.Dir = filepath.Join(dir, "recipes")
-	})
+	missing := assembly.New(7, assembly.MissingScrew)
+	missing.Scale = 0.5
+	missing.Screw = 1
+	write("parts/missing/"+missing.Code+".jpg", halfSize(missing))
+	write("parts/missing/annotations.json", assembly.Annotations([]assembly.Part{missing}))
+	l := startLine(t)
+	testutil.WantText(t, l.Teach("--recipe", filepath.Join(dir, "recipes/cover.yaml"), filepath.Join(dir, "parts")),
+		"belt.jpg", "the part was not located", "flagged 0 of 6 good parts", "missed 0 of 1 bad parts")
 	l.WaitReady()
 	decide := func(number uint64, fault assembly.Fault, d *assayv1.NewDisposition) inspection.Judgement {
 		answer := l.send("", halfSize(assembly.New(number, fault)))

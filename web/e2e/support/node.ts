@@ -123,6 +123,26 @@ export class AssayNode {
     return new Program('assay', ['--addr', address, ...args], this.dir, input).output(status)
   }
 
+  /**
+   * Runs `assay teach` on a scratch node, and puts the product into this node's folders of models and recipes.
+   * This node then has the product, but no collection. Paths in args are relative to this node's folder.
+   */
+  async addTaughtFiles(product: string, args: string[]): Promise<void> {
+    const teacher = new AssayNode()
+    try {
+      await teacher.start()
+      const assay = (...command: string[]) =>
+        new Program('assay', ['--addr', teacher.grpcAddress, ...command], this.dir).output()
+      const [taught] = (await assay('--json', 'teach', '--release', ...args)).split('\n')
+      const { name } = (JSON.parse(taught) as { model: { name: string } }).model
+      const version = this.path(this.settings['models.dir'] ?? modelsDir, name, '1')
+      cpSync(teacher.modelPath(`${name}@1`, '.'), version, { recursive: true })
+      await assay('recipes', 'export', product, '--dir', this.settings['recipes.dir'])
+    } finally {
+      await teacher.dispose()
+    }
+  }
+
   /** Starts a command of `assay` that prints JSON and runs until the node is disposed of. */
   startClient(args: string[]): Program {
     const client = new Program('assay', ['--addr', this.grpcAddress, '--json', ...args], this.dir)

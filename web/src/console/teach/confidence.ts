@@ -1,4 +1,4 @@
-// What a count of errors proves. internal/teach/confidence.go does the same, and its
+// What a count of errors proves. internal/teach/eval/confidence.go does the same, and its
 // testdata/limits.json tests both.
 
 /** The share of missed bad parts above which teaching warns. */

@@ -1,0 +1,239 @@
+package collectioncmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/capture/files"
+	"github.com/assay-vision/assay/internal/capture/formats"
+	"github.com/assay-vision/assay/internal/cli/upload"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// allRegions names the subfolder of a class for the images in which every region shows that class.
+const allRegions = "all"
+
+const classifierRecipe = `# The recipe of a taught classifier. docs/reference/recipe.md explains each line.
+name: %[1]q
+model: %[1]q
+sort:
+%[2]sunsure: REVIEW
+plc_values: [{region: ` + inspection.WholeImage + `, value: ` + inspection.ValueClassNumber + `}]
+image: {refuse_repeated: true}
+budget: %[3]s
+fallback: REVIEW
+keep: {pass: 1/100, reduced: true}
+spot_check: ` + inspection.TaughtSpotCheck + "\n"
+
+// addImages adds the images under the paths to the product's collection, as images for teaching.
+func (t *teaching) addImages(ctx context.Context, paths []string) (_ []upload.File, err error) {
+	u := &upload.Uploader{
+		Client: assayv1.NewTestSetServiceClient(t.conn),
+		Header: &assayv1.TestFilesHeader{
+			Name:   t.req.GetRecipe(),
+			By:     t.req.GetBy(),
+			Reason: t.reason,
+			Use:    assayv1.ImageUse_IMAGE_USE_TEACHING,
+			// The class of one region does not make a part good, so the node derives the label from all classes.
+			Unlabelled: t.classes,
+		},
+		Warn: upload.WarnOnce(t.remarks),
+	}
+	if t.levels != "" {
+		if u.Levels, err = formats.ParseLevels(t.levels); err != nil {
+			return nil, fmt.Errorf("%w: --levels: %w", usage.Err, err)
+		}
+	}
+	var selection upload.Selection
+	if t.classes {
+		selection, err = t.classFolders(paths)
+	} else {
+		selection, err = upload.Label(paths, t.recursive)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := u.Add(ctx, selection); err != nil {
+		return nil, err
+	}
+	upload.PrintAddition(t.remarks, &u.Sum)
+	uploaded := slices.DeleteFunc(u.Files, func(f upload.File) bool { return f.Item == "" })
+	switch {
+	case len(uploaded) == 0:
+		return nil, fmt.Errorf("%w: no image could be read: see the files that were left out", usage.Err)
+	case t.classes:
+		err = t.labelClasses(ctx, uploaded)
+	case len(uploaded) > int(u.Sum.GetAdded()):
+		err = t.labelDefects(ctx, uploaded)
+	}
+	return uploaded, err
+}
+
+func (t *teaching) update(ctx context.Context, req *assayv1.UpdateTestItemsRequest) (changed bool, _ error) {
+	req.Name = t.req.GetRecipe()
+	req.By = t.req.GetBy()
+	req.Reason = t.reason
+	resp, err := assayv1.NewTestSetServiceClient(t.conn).UpdateTestItems(ctx, req)
+	return resp.GetUpdated() > 0, err
+}
+
+// labelDefects gives the label and the boxes of each bad file to its image in the collection. Adding a known image does
+// not change its label, so a file that was moved from good/ to defect/ would otherwise still be learned as good.
+func (t *teaching) labelDefects(ctx context.Context, uploaded []upload.File) error {
+	for _, f := range uploaded {
+		if !f.Label.GetDefective() {
+			continue
+		}
+		changed, err := t.update(ctx, &assayv1.UpdateTestItemsRequest{
+			Items:    []string{f.Item},
+			Truth:    assayv1.Truth_TRUTH_DEFECTIVE,
+			SetBoxes: len(f.Label.GetBoxes()) > 0,
+			Boxes:    f.Label.GetBoxes(),
+		})
+		if err != nil {
+			return err
+		}
+		if changed {
+			fmt.Fprintf(t.remarks, "%s was in the collection already, and is now labelled as your files say: bad.\n",
+				f.Label.GetName())
+		}
+	}
+	return nil
+}
+
+// classFolders returns the folder of each class, and writes the recipe of a new classifier. A single path contains the
+// folders, whereas several paths are the folders themselves, as the shell gives them for parts/*.
+func (t *teaching) classFolders(paths []string) (s upload.Selection, err error) {
+	if len(paths) == 1 {
+		if s, err = upload.Subfolders(paths[0]); err != nil {
+			return s, err
+		}
+	} else {
+		for _, path := range paths {
+			if info, err := os.Stat(path); err == nil && !info.IsDir() {
+				s.Skipped = append(s.Skipped, files.SkippedFile{Name: path, Reason: "not in the folder of a class"})
+			} else {
+				s.Folders = append(s.Folders, upload.Folder{Path: path})
+			}
+		}
+	}
+	var names []string
+	for i, f := range s.Folders {
+		s.Folders[i] = upload.Folder{Path: f.Path, Recursive: true}
+		names = append(names, filepath.Base(f.Path))
+	}
+	if t.recipe == nil {
+		return s, t.writeClassifierRecipe(names)
+	}
+	tools := t.chooseTools()
+	if len(tools) > 1 || t.recipe.Tool(tools[0]).Classifier == nil {
+		return s, fmt.Errorf("%w: recipe %s has no classifier, or several: name the tool of one with --tool",
+			usage.Err, t.recipe.Name)
+	}
+	for _, name := range names {
+		if _, known := t.recipe.Tool(tools[0]).Classifier.ByName(name); !known {
+			return s, fmt.Errorf("%w: recipe %s has no class %q: rename the folder, or add the class under sort in "+
+				"the recipe's file and give that with --recipe", usage.Err, t.recipe.Name, name)
+		}
+	}
+	return s, nil
+}
+
+// writeClassifierRecipe makes the request teach a new product that sorts whole images into the named classes.
+func (t *teaching) writeClassifierRecipe(names []string) error {
+	if len(names) < inspection.MinSortClasses {
+		return fmt.Errorf("%w: there are fewer than two subfolders: give one for each class", usage.Err)
+	}
+	for _, name := range t.pass {
+		if !slices.Contains(names, name) {
+			return fmt.Errorf("%w: --pass %q is not a class: choose from %s", usage.Err, name, strings.Join(names, ", "))
+		}
+	}
+	if len(t.pass) == 0 {
+		t.pass = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !models.IsGoodLabel(name) })
+	}
+	if len(t.pass) == 0 {
+		fmt.Fprintln(t.remarks, "Warning: no class passes. Name those that may with --pass, or in the recipe.")
+	}
+	var sort strings.Builder
+	for i, name := range names {
+		fmt.Fprintf(&sort, "  - {name: %q, number: %d, pass: %t}\n", name, i+1, slices.Contains(t.pass, name))
+	}
+	text := fmt.Appendf(nil, classifierRecipe, t.req.GetRecipe(), &sort, cmp.Or(t.cycleTime, 2*time.Second))
+	r, err := recipe.Parse("the new recipe", text, nil)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(t.remarks, "The recipe gets these classes:\n%s", &sort)
+	t.teachRecipe(r, text)
+	return nil
+}
+
+// labelClasses gives the uploaded images the classes of their folders. Copies of one image may lie in several folders,
+// each of which names the class of another region.
+func (t *teaching) labelClasses(ctx context.Context, uploaded []upload.File) error {
+	tool := t.chooseTools()[0]
+	byItem := map[string]map[string]int32{}
+	for _, f := range uploaded {
+		folders := strings.Split(f.Label.GetName(), "/")
+		class, _ := t.recipe.Tool(tool).Classifier.ByName(folders[0])
+		regions, err := t.regionsIn(tool, f.View, folders[1])
+		if err != nil {
+			return fmt.Errorf("%w: %s: %w", usage.Err, f.Label.GetName(), err)
+		}
+		if byItem[f.Item] == nil {
+			byItem[f.Item] = map[string]int32{}
+		}
+		for _, region := range regions {
+			if other := byItem[f.Item][region]; other != 0 && other != int32(class.Number) {
+				return fmt.Errorf("%w: the folder of another class has the same image as %s: remove the wrong copy",
+					usage.Err, f.Label.GetName())
+			}
+			byItem[f.Item][region] = int32(class.Number)
+		}
+	}
+	requests := map[string]*assayv1.UpdateTestItemsRequest{} // Images with the same classes share a request.
+	for item, classes := range byItem {
+		key := fmt.Sprint(classes)
+		if requests[key] == nil {
+			requests[key] = &assayv1.UpdateTestItemsRequest{Classes: classes, Yaml: t.recipeText}
+		}
+		requests[key].Items = append(requests[key].Items, item)
+	}
+	for _, key := range slices.Sorted(maps.Keys(requests)) {
+		if _, err := t.update(ctx, requests[key]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// regionsIn returns the regions of a classifier that show their class in the images of a class's subfolder.
+func (t *teaching) regionsIn(tool, view, subfolder string) ([]string, error) {
+	if tool == "" {
+		return []string{inspection.WholeImage}, nil
+	}
+	regions := proto.MapSlice(t.recipe.ForTool(tool).ToolRegions(view), func(g inspection.Region) string { return g.Name })
+	switch {
+	case len(regions) == 0:
+		return nil, fmt.Errorf("the classifier does not check view %q: give the view in a %s", view, files.FramesCSV)
+	case slices.Contains(regions, subfolder):
+		return []string{subfolder}, nil
+	case len(regions) > 1 && subfolder != allRegions:
+		return nil, fmt.Errorf("it does not say which region shows its class: move it into a subfolder such as %s/, "+
+			"or into %s/", regions[0], allRegions)
+	}
+	return regions, nil
+}
