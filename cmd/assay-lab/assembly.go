@@ -160,7 +160,11 @@ func writeLabelledHousings(dir string, first uint64) error {
 		}
 	}
 	for class, parts := range byClass {
-		if err := writeInFolder(filepath.Join(dir, class), "annotations.json", assembly.Annotations(parts)); err != nil {
+		if err := writeInFolder(
+			filepath.Join(dir, class),
+			"annotations.json",
+			assembly.Annotations(parts),
+		); err != nil {
 			return err
 		}
 	}

@@ -34,8 +34,8 @@ const (
 // Cache is one job's access to a cache folder. It is safe for concurrent use. A nil Cache keeps nothing.
 type Cache struct {
 	Dir      string
-	MaxBytes int64  // MaxBytes limits the size of Dir. The least recently used entries are evicted first.
-	MinFree  int64  // No entry is written that would leave fewer than MinFree bytes of the disk free.
+	MaxBytes int64 // MaxBytes limits the size of Dir. The least recently used entries are evicted first.
+	MinFree  int64 // No entry is written that would leave fewer than MinFree bytes of the disk free.
 
 	mu sync.Mutex
 	// used contains the files that this job has read or written. The job never evicts them, because a job that is

@@ -67,7 +67,7 @@ type teaching struct {
 	// These fields contain the flags that the request does not take as they are.
 	recipeFile, reviewShare, levels, box, reason string
 	tools, pass                                  []string
-	cycleTime, wait time.Duration
+	cycleTime, wait                              time.Duration
 	recursive, classes, release, override        bool
 	ignoreColour, wholeCrop                      bool
 	newProduct                                   *assayv1.NewProduct
@@ -89,7 +89,11 @@ func TeachCommand(a *cli.App) *cobra.Command {
 				return err
 			}
 			if t.wait > 0 { // A node without a product is never ready, so any answer will do.
-				if _, err := a.AwaitStatus(cmd, t.wait, func(*assayv1.GetStatusResponse) bool { return true }); err != nil {
+				if _, err := a.AwaitStatus(
+					cmd,
+					t.wait,
+					func(*assayv1.GetStatusResponse) bool { return true },
+				); err != nil {
 					return err
 				}
 			}
@@ -345,7 +349,9 @@ func (t *teaching) teachWithProgress(ctx context.Context) (*assayv1.TeachCollect
 		for syncutil.Sleep(ctx, pollEvery) {
 			// An error only hides the progress. If the node has failed, TeachCollection says so.
 			if p, _ := assayv1.NewProductServiceClient(t.conn).GetTeachingProgress(ctx, ask); p.GetTotal() > 0 {
-				bar.Describe(fmt.Sprintf("model %d: step %d of %d", len(p.GetCandidates())+1, p.GetDone(), p.GetTotal()))
+				bar.Describe(
+					fmt.Sprintf("model %d: step %d of %d", len(p.GetCandidates())+1, p.GetDone(), p.GetTotal()),
+				)
 			}
 			_ = bar.Add(1)
 		}

@@ -158,7 +158,12 @@ func (t *teaching) writeClassifierRecipe(names []string) error {
 	}
 	for _, name := range t.pass {
 		if !slices.Contains(names, name) {
-			return fmt.Errorf("%w: --pass %q is not a class: choose from %s", usage.Err, name, strings.Join(names, ", "))
+			return fmt.Errorf(
+				"%w: --pass %q is not a class: choose from %s",
+				usage.Err,
+				name,
+				strings.Join(names, ", "),
+			)
 		}
 	}
 	if len(t.pass) == 0 {
@@ -225,7 +230,10 @@ func (t *teaching) regionsIn(tool, view, subfolder string) ([]string, error) {
 	if tool == "" {
 		return []string{inspection.WholeImage}, nil
 	}
-	regions := proto.MapSlice(t.recipe.ForTool(tool).ToolRegions(view), func(g inspection.Region) string { return g.Name })
+	regions := proto.MapSlice(
+		t.recipe.ForTool(tool).ToolRegions(view),
+		func(g inspection.Region) string { return g.Name },
+	)
 	switch {
 	case len(regions) == 0:
 		return nil, fmt.Errorf("the classifier does not check view %q: give the view in a %s", view, files.FramesCSV)

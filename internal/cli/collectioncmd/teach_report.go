@@ -87,7 +87,11 @@ func printChoice(a *cli.App, model *assayv1.ModelRef, r *assayv1.TeachingReport)
 // printInspectedArea says what the model sees of an image, and names the flags that change it.
 func printInspectedArea(out io.Writer, r *assayv1.TeachingReport) {
 	if by := map[string]string{"rigid": "edges", "silhouette": "silhouette"}[r.GetAlign()]; by != "" {
-		fmt.Fprintf(out, "Each part is found by its %s, and cut out. To inspect the whole image, give --align none.\n", by)
+		fmt.Fprintf(
+			out,
+			"Each part is found by its %s, and cut out. To inspect the whole image, give --align none.\n",
+			by,
+		)
 	}
 	if r.GetBackgroundPainted() {
 		fmt.Fprintln(out, "The background is hidden, so dirt and small loose fragments beside the part are not "+
@@ -108,8 +112,12 @@ func printInspectedArea(out io.Writer, r *assayv1.TeachingReport) {
 		}
 		return text
 	}
-	fmt.Fprintf(out, "One of the model's pixels covers %s of your images, so it may not see a defect narrower than %s.\n",
-		length(1), length(minDefectPixels/min(r.GetPixelSize(), 1)))
+	fmt.Fprintf(
+		out,
+		"One of the model's pixels covers %s of your images, so it may not see a defect narrower than %s.\n",
+		length(1),
+		length(minDefectPixels/min(r.GetPixelSize(), 1)),
+	)
 }
 
 type screened = assayv1.ScreenedImage

@@ -69,7 +69,11 @@ func TestReportNamesTheImagesThatNeedALook(t *testing.T) {
 	var out strings.Builder
 	printFindings(&out, []*screened{
 		{Name: "ordinary", Score: 0.3},
-		{Name: "belt", Score: 0.48, Warnings: []assayv1.ImageWarning{outlier, assayv1.ImageWarning_IMAGE_WARNING_WOULD_PASS}},
+		{
+			Name:     "belt",
+			Score:    0.48,
+			Warnings: []assayv1.ImageWarning{outlier, assayv1.ImageWarning_IMAGE_WARNING_WOULD_PASS},
+		},
 		{Name: "stripes", Score: 0.9, Warnings: []assayv1.ImageWarning{outlier}},
 		{Name: "faint", Score: 0.49, Defective: true, Misjudged: true},
 		{Name: "scratch", Score: 0.6, Defective: true, SmallDefect: true},

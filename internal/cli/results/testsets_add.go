@@ -88,7 +88,11 @@ func addToTestSet(
 		return err
 	}
 	defer conn.Close()
-	u := &upload.Uploader{Client: assayv1.NewTestSetServiceClient(conn), Header: header, Warn: upload.WarnOnce(os.Stderr)}
+	u := &upload.Uploader{
+		Client: assayv1.NewTestSetServiceClient(conn),
+		Header: header,
+		Warn:   upload.WarnOnce(os.Stderr),
+	}
 	sum := &u.Sum
 	if req.GetFilter() == nil && len(req.GetResults()) == 0 {
 		err = uploadFolder(ctx, u, folder)

@@ -42,7 +42,7 @@ const annotationsFile = "annotations.json"
 type File struct {
 	// Label has the image's label and its name. The name starts with the name of the Folder, as in "good/1.png".
 	Label *assayv1.LabelledFile
-	View string
+	View  string
 	// Item is the ID of the image in the test set. It is empty if the node could not read the image.
 	Item string
 }

@@ -94,7 +94,10 @@ func TestFoldersAreLabels(t *testing.T) {
 		}
 		// The good image comes last, because the first label wins if the images are the same.
 		want := []string{
-			`defect/a.png true "" 0`, `defect/b.png true "pit" 1`, `crack/a.png true "crack" 0`, `good/a.png false "" 0`,
+			`defect/a.png true "" 0`,
+			`defect/b.png true "pit" 1`,
+			`crack/a.png true "crack" 0`,
+			`good/a.png false "" 0`,
 		}
 		if !slices.Equal(got, want) {
 			t.Fatalf("%v: got %q, want %q", paths, got, want)

@@ -146,8 +146,16 @@ func TestCommandTeachesADraftAndThenTeachesAgainFromTheCollection(t *testing.T) 
 	// An image that is moved from good/ to defect/ must no longer be learned as good.
 	check(os.Mkdir(filepath.Join(dir, "defect"), 0o700))
 	check(os.Rename(filepath.Join(good, "cover-003.jpg"), filepath.Join(dir, "defect/cover-003.jpg")))
-	testutil.WantText(t, l.MustAssay("teach", "--name=cover", dir), "defect/cover-003.jpg was in the collection already",
-		"cover@3 has grade fine", "of 6 good parts", "of 1 bad parts", "Before teaching", "After teaching")
+	testutil.WantText(
+		t,
+		l.MustAssay("teach", "--name=cover", dir),
+		"defect/cover-003.jpg was in the collection already",
+		"cover@3 has grade fine",
+		"of 6 good parts",
+		"of 1 bad parts",
+		"Before teaching",
+		"After teaching",
+	)
 }
 
 func TestCommandNamesOutliersAndRepeatedParts(t *testing.T) {
