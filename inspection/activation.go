@@ -20,7 +20,7 @@ const (
 // Activation records a change to a model, usually a switch to another version. It is stored as JSON, in a Revision of
 // kind RevisionActivation.
 //
-// Callers also use an Activation to request a switch. They set Model to the model's name and To to the new version,
+// Callers also use an Activation to add or remove a version. They set Model to the model's name and To to the version,
 // identify themselves in By and Peer, and give a Reason.
 type Activation struct {
 	Model      string         `json:"-"`
@@ -36,8 +36,7 @@ type Activation struct {
 	// thresholds.
 	Recipes []string `json:"recipes,omitempty"`
 
-	// Base is the revision that the requester expects to be active, and guards against concurrent changes. Zero stands
-	// for whichever revision is active when the request arrives.
+	// Base is the revision that this entry replaces, and guards against concurrent changes.
 	Base     int       `json:"-"`
 	Revision int       `json:"-"` // the revision number of this entry
 	At       time.Time `json:"-"`

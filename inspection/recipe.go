@@ -138,7 +138,6 @@ type RecipeRequest struct {
 	Name       string
 	Base       int // Base is the revision that the requester believes to be active.
 	By, Reason string
-	Override   bool // Override asks to make the change even if the release checks object. See draft.ReleaseRequest.
 }
 
 // ModelSelector names a model and optionally a version. A recipe writes it as "model" or "model@version".

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
+	"slices"
 
 	"go.yaml.in/yaml/v3"
 
@@ -51,6 +52,9 @@ type Training struct {
 	// Whether the graph compares colours. Learning gives the next version the same value.
 	// Values: `compared`, `ignored`. Default: not compared.
 	Colour ColourUse `yaml:"colour,omitempty"`
+	// What a surface model saw around the part. A draft whose recipe shows the model another background cannot be
+	// released. Values: `visible`, `masked`, `painted`. Default: that of the recipe with which the version was released.
+	Background Background `yaml:"background,omitempty"`
 	// The highest number of bad parts detected in cross-validation, by this model version or any earlier version.
 	FoundHeldOut int `yaml:"found_held_out,omitempty"`
 	// The results of cross-validation, at the score threshold that was used in training.
@@ -188,6 +192,9 @@ func (d *manifestParser) validateTraining(t Training) {
 	}
 	if t.Colour != "" && t.Colour != ColourCompared && t.Colour != ColourIgnored {
 		d.errorf("training.colour", "%q: want %s or %s", t.Colour, ColourCompared, ColourIgnored)
+	}
+	if !slices.Contains([]Background{"", BackgroundVisible, BackgroundMasked, BackgroundPainted}, t.Background) {
+		d.errorf("training.background", "%q: want visible, masked or painted", t.Background)
 	}
 	if h := t.HeldOut; min(h.Found, h.FalseCalls) < 0 || h.Found > h.BadParts || h.FalseCalls > h.GoodParts {
 		d.errorf("training.held_out", "want found from 0 to bad_parts, and false_calls from 0 to good_parts")

@@ -5691,51 +5691,6 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Rollback settings
-  /v1/recipes/{recipe}/scores:
-    get:
-      tags:
-        - Recipes
-      description: Returns the scores of recent parts, and suggests thresholds based on them. Returns NOT_FOUND for an unknown recipe or class, and UNAVAILABLE if the recipe's model is not ready.
-      operationId: getScores
-      parameters:
-        - name: recipe
-          in: path
-          required: true
-          schema:
-            type: string
-        - name: class
-          in: query
-          description: The defect class to report, as named in the recipe. Empty means every class that the recipe does not ignore.
-          schema:
-            type: string
-        - name: last
-          in: query
-          description: How many of the newest parts to read, 1 to 10000; 0 means 1000.
-          schema:
-            type: integer
-            format: int32
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/GetScoresResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-      summary: Get scores
   /v1/recipes/{recipe}/thresholds:
     post:
       tags:
@@ -5905,41 +5860,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Get recipe
-  /v1/recipes/{name}/revisions:
-    get:
-      tags:
-        - Recipes
-      description: Returns a recipe's change history, newest first, with the author, time and reason of each revision. Returns NOT_FOUND for an unknown name.
-      operationId: listRecipeRevisions
-      parameters:
-        - name: name
-          in: path
-          description: 'Empty: all recipes.'
-          required: true
-          schema:
-            type: string
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/ListRecipeRevisionsResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-      summary: List recipe revisions
   /v1/recipes/revisions:
     get:
       tags:
@@ -5966,65 +5886,11 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List all recipe revisions
-  /v1/recipes/{name}/rollback:
-    post:
-      tags:
-        - Recipes
-      description: Restores a recipe's earlier content, by saving it as a new revision.
-      operationId: rollbackRecipe
-      parameters:
-        - name: name
-          in: path
-          required: true
-          schema:
-            type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/RollbackRecipeRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/RollbackRecipeResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: The recipe cannot judge, for example without its model.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "412":
-          description: The change is not based on the active revision.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Rollback recipe
   /v1/recipes/{name}/retire:
     post:
       tags:
         - Recipes
-      description: Withdraws a recipe from all nodes, by adding a revision that marks it as retired. A rollback undoes this.
+      description: Withdraws a recipe from all nodes, by adding a revision that marks it as retired. DraftService.RestoreRelease undoes this.
       operationId: retireRecipe
       parameters:
         - name: name
@@ -6390,106 +6256,6 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Profile model
-  /v1/models/{name}/activate:
-    post:
-      tags:
-        - Models
-      description: Makes a model version the active one. Recipes use the active version unless they specify @version. First, every running node loads the version for each recipe, warms it up and runs its self-test (golden set). Other nodes get two minutes for this. The switch is then recorded, and takes effect without losing a frame. On error, the previous version stays active. The call returns NOT_FOUND for an unknown version. It returns FAILED_PRECONDITION if the self-test fails or another node cannot run the version. It returns INVALID_ARGUMENT if the version cannot be loaded or does not fit a recipe. It also fails if a concurrent activation finishes first.
-      operationId: activateModel
-      parameters:
-        - name: name
-          in: path
-          required: true
-          schema:
-            type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/ActivateModelRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/ActivateModelResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: The version fails its golden check.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "412":
-          $ref: '#/components/responses/Stale'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Activate model
-  /v1/models/{name}/rollback:
-    post:
-      tags:
-        - Models
-      description: Activates the previously active version, or returns FAILED_PRECONDITION if there is none. Other nodes have ten seconds to prepare, but cannot prevent the rollback.
-      operationId: rollbackModel
-      parameters:
-        - name: name
-          in: path
-          required: true
-          schema:
-            type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/RollbackModelRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/RollbackModelResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: No other version was active before, or it fails its golden check.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "412":
-          $ref: '#/components/responses/Stale'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Rollback model
   /v1/models/{name}/versions/{version}/remove:
     post:
       tags:
@@ -7146,7 +6912,7 @@ paths:
     post:
       tags:
         - Drafts
-      description: Puts a draft into production on all nodes. Either all of its changes take effect, or none. Returns ABORTED if a recipe has changed since the draft was made, and PERMISSION_DENIED if the requested override needs an admin.
+      description: Puts a draft into production on all nodes. Either all of its changes take effect, or none. This is the only way to activate a model version, also one that no recipe uses. Every running node first loads such a version, warms it up and runs its self-test (golden set), for which the other nodes get two minutes. The switch loses no frame. Returns ABORTED if a recipe has changed since the draft was made, or if another release of the same model finishes first. Returns FAILED_PRECONDITION if the self-test fails or another node cannot run the version, and PERMISSION_DENIED if the requested override needs an admin.
       operationId: releaseDraft
       parameters:
         - name: id
@@ -8219,7 +7985,7 @@ paths:
     get:
       tags:
         - Products
-      description: Like ThresholdService.GetScores, but with the collection's labelled images as well as the line's parts. A part that is in both is listed once.
+      description: Returns the scores of the line's recent parts and of the collection's labelled images, and suggests thresholds based on them. A part that is in both is listed once.
       operationId: getCollectionScores
       parameters:
         - name: recipe
@@ -9564,41 +9330,6 @@ components:
           description: The requested alarms that are still active, with their acknowledgements. Cleared and unknown alarms are omitted.
       required:
         - alarms
-    ActivateModelRequest:
-      type: object
-      properties:
-        version:
-          type: string
-        by:
-          type: string
-          description: The requester's name, for the audit log.
-        reason:
-          type: string
-          description: For the audit log.
-        base:
-          type: integer
-          description: The Activation.revision that the caller expects to replace, as a guard against concurrent changes. With 0, the current revision is used.
-          format: int32
-        override:
-          type: boolean
-          description: Make the change even if it fails the release checks (see DraftService). A reason is then required.
-      required:
-        - version
-      example:
-        version: "1"
-        by: eve
-        reason: ECO-112
-    ActivateModelResponse:
-      type: object
-      properties:
-        activation:
-          $ref: '#/components/schemas/Activation'
-        changed:
-          type: boolean
-          description: False if the version was already active. The `activation` field then describes the earlier activation.
-      required:
-        - activation
-        - changed
     ActivateProposalRequest:
       type: object
       properties:
@@ -15891,6 +15622,7 @@ components:
         - `OBJECTION_CAUSE_UNTRIED_SETTINGS`: The change has new camera settings that are untested. An image taken with them must first pass in the recipe editor.
         - `OBJECTION_CAUSE_CAMERA_NOT_SETTABLE`: The change states camera settings, but a connected camera that runs the recipe cannot be set.
         - `OBJECTION_CAUSE_CHANGES_CLASSES`: A region that gets its labelled class now would get another class.
+        - `OBJECTION_CAUSE_OTHER_PREPROCESSING`: The recipe would prepare its images for a model in another way than that model was taught with. Nobody can override this objection.
       enum:
         - OBJECTION_CAUSE_UNSPECIFIED
         - OBJECTION_CAUSE_NO_REPORT
@@ -15910,6 +15642,7 @@ components:
         - OBJECTION_CAUSE_UNTRIED_SETTINGS
         - OBJECTION_CAUSE_CAMERA_NOT_SETTABLE
         - OBJECTION_CAUSE_CHANGES_CLASSES
+        - OBJECTION_CAUSE_OTHER_PREPROCESSING
       type: string
     Optics:
       type: object
@@ -18397,75 +18130,6 @@ components:
         - ROLE_DUPLICATE
         - ROLE_REJUDGE
       type: string
-    RollbackModelRequest:
-      type: object
-      properties:
-        by:
-          type: string
-          description: The requester's name, for the audit log.
-        reason:
-          type: string
-          description: For the audit log.
-        base:
-          type: integer
-          description: The Activation.revision to undo. With 0, the current activation is undone.
-          format: int32
-        override:
-          type: boolean
-          description: Make the change even if it fails the release checks (see DraftService). A reason is then required.
-    RollbackModelResponse:
-      type: object
-      properties:
-        activation:
-          $ref: '#/components/schemas/Activation'
-        changed:
-          type: boolean
-          description: False if the model had already been rolled back. The `activation` field then describes that earlier rollback.
-      required:
-        - activation
-        - changed
-    RollbackRecipeRequest:
-      type: object
-      properties:
-        base:
-          type: integer
-          description: The number of the active revision. Required.
-          format: int32
-        by:
-          type: string
-          description: The requester's name. If the caller has a credential, the credential's name is used instead.
-        reason:
-          type: string
-          description: Required.
-        to:
-          type: integer
-          description: The revision to restore. 0 selects the revision before `base`, but does not go back further if the recipe was just rolled back.
-          format: int32
-        override:
-          type: boolean
-          description: Make the change even if it fails the release checks (see DraftService). A reason is then required.
-      required:
-        - base
-        - reason
-      example:
-        base: 8
-        to: 6
-        by: eve
-        reason: ECO-113
-    RollbackRecipeResponse:
-      type: object
-      properties:
-        revision:
-          allOf:
-            - $ref: '#/components/schemas/Revision'
-          description: The active revision.
-          nullable: true
-        changed:
-          type: boolean
-          description: False if the active revision already had this content.
-      required:
-        - revision
-        - changed
     RollbackSettingsRequest:
       type: object
       properties:

@@ -107,9 +107,8 @@ func (a *App) PrintRollback(r *assayv1.Revision, changed bool) error {
 	return err
 }
 
-// PrintRevisions prints a revision history as a table or as lines of JSON. The text `what` is the heading of the first
-// column, such as RECIPE.
-func (a *App) PrintRevisions(what string, all []*assayv1.Revision) error {
+// PrintRevisions prints revisions of the settings as a table or as lines of JSON.
+func (a *App) PrintRevisions(all []*assayv1.Revision) error {
 	if a.JSON {
 		for _, r := range all {
 			if err := a.PrintProto(r); err != nil {
@@ -134,7 +133,7 @@ func (a *App) PrintRevisions(what string, all []*assayv1.Revision) error {
 		})
 	}
 	return a.PrintGrid([]Column{
-		{Name: what, Width: 32},
+		{Name: "SECTION", Width: 32},
 		{Name: "REVISION"},
 		{Name: "TIME"},
 		{Name: "DIGEST", DropPriority: 1},

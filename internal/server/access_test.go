@@ -440,11 +440,11 @@ func TestAuditLogNamesTheKeyHolder(t *testing.T) {
 	secure := startSecureServer(t)
 	key := secure.createKey(t, access.Principal{Name: "anna", Role: access.Engineer})
 	_, err := assayv1.NewModelServiceClient(secure.tlsConn).
-		ActivateModel(withKey(testContext(t), key), &assayv1.ActivateModelRequest{Name: "m", Version: "1", By: "bert"})
+		RemoveModel(withKey(testContext(t), key), &assayv1.RemoveModelRequest{Name: "m", Version: "1", By: "bert"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if by := secure.versions.activations[0].By; by != "anna" {
+	if by := secure.versions.removed[0].By; by != "anna" {
 		t.Errorf("the record says %q, want anna", by)
 	}
 }

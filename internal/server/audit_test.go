@@ -152,7 +152,7 @@ var auditedRoutes = map[string][]string{
 	"recipe.change": {
 		"ApplyRecipe", "POST /v1/recipes", "SaveThresholds",
 	},
-	"recipe.rollback": {"RollbackRecipe", "RestoreRelease"},
+	"recipe.rollback": {"RestoreRelease"},
 	"recipe.retire":   {"RetireRecipe"},
 	"model.add": {
 		"ImportProduct", "POST /v1/recipes/import", "POST /v1/models/golden",
@@ -164,10 +164,8 @@ var auditedRoutes = map[string][]string{
 		"PUT /v1/models/{name}/versions/{version}",
 	},
 	"model.activate": {
-		"ActivateModel",
 		"ActivateProposal",
 	},
-	"model.rollback":    {"RollbackModel"},
 	"model.remove":      {"RemoveModel"},
 	"settings.rollback": {"RollbackSettings"},
 	"settings.change": {

@@ -56,7 +56,7 @@ func TestExportAndThresholdsFollowTheCredential(t *testing.T) {
 	secure := startSecureServer(t)
 	base := "https://" + secure.HTTPAddr() + "/v1/"
 	key := secure.createKey(t, access.Principal{Name: "anna", Role: access.Viewer, Lines: []string{"L3"}})
-	for _, path := range []string{"export/parts", "export/labels?line=L4", "recipes/r/scores"} {
+	for _, path := range []string{"export/parts", "export/labels?line=L4"} {
 		if _, body := secure.request(t, "GET", base+path, key, ""); !strings.Contains(body, "L3") {
 			t.Errorf("%s is not limited to L3: %s", path, body)
 		}

@@ -227,14 +227,6 @@ func (*fakeCatalog) ApplyRecipe(_ context.Context, c inspection.RecipeChange) (i
 	return r, true, nil
 }
 
-func (*fakeCatalog) RollBackRecipe(
-	context.Context,
-	inspection.RecipeRequest,
-	int,
-) (inspection.ConfigRevision, bool, error) {
-	return inspection.ConfigRevision{}, false, inspection.ErrStale
-}
-
 func (*fakeCatalog) RetireRecipe(
 	context.Context,
 	inspection.RecipeRequest,

@@ -74,16 +74,16 @@ func TestOnlyKnownHostsAreServed(t *testing.T) {
 				path, got, header)
 		}
 	}
-	const body = `{"version":"2","by":"ann"}`
-	got, _ := ts.requestWithHost(t, "POST", "/v1/models/pair/activate", "evil.example", body)
-	if got != 421 || len(ts.versions.activations) != 0 {
-		t.Errorf("activate for a foreign host: got %d and activations %v, want 421 and none",
-			got, ts.versions.activations)
+	const body = `{"by":"ann"}`
+	got, _ := ts.requestWithHost(t, "POST", "/v1/models/pair/versions/2/remove", "evil.example", body)
+	if got != 421 || len(ts.versions.removed) != 0 {
+		t.Errorf("remove for a foreign host: got %d and removals %v, want 421 and none",
+			got, ts.versions.removed)
 	}
-	got, _ = ts.requestWithHost(t, "POST", "/v1/models/pair/activate", "node1.plant", body)
-	if got != 200 || len(ts.versions.activations) != 1 {
-		t.Errorf("activate for the node's own name: got %d and activations %v, want 200 and one",
-			got, ts.versions.activations)
+	got, _ = ts.requestWithHost(t, "POST", "/v1/models/pair/versions/2/remove", "node1.plant", body)
+	if got != 200 || len(ts.versions.removed) != 1 {
+		t.Errorf("remove for the node's own name: got %d and removals %v, want 200 and one",
+			got, ts.versions.removed)
 	}
 }
 

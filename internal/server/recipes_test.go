@@ -94,8 +94,7 @@ func TestRecipeChangesOverHTTP(t *testing.T) {
 		{"", `{"yaml": "name: pcb", "by": "ann"}`, 400},
 		{"", `{"by": "ann", "reason": "why"}`, 400},
 		{"", `{"yaml": "name: pcb", "by": "ann", "reason": "why", "templates": [{"name": "../a.png"}]}`, 400},
-		{"/pcb/rollback", `{"by": "ann", "reason": "why"}`, 400},
-		{"/pcb/rollback", `{"by": "ann", "reason": "why", "base": 2}`, 412},
+		{"/pcb/retire", `{"by": "ann", "reason": "why"}`, 400},
 		{"/pcb/retire", `{"by": "ann", "reason": "why", "base": 2}`, 412},
 	} {
 		if got, body := ts.do(t, "POST", "/v1/recipes"+c.path, c.body); got != c.want {

@@ -3,7 +3,6 @@ package server_test
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -28,7 +27,7 @@ type fakeVersions struct {
 	mu          sync.Mutex
 	err         error
 	activations []inspection.Activation
-	removed     []string
+	removed     []inspection.Activation
 	uploads     []*fakeUpload
 }
 
@@ -68,24 +67,8 @@ func (v *fakeVersions) BeginUpload(by inspection.Activation) (inspection.ModelUp
 
 func (v *fakeVersions) NextVersion(string) string { return "2" }
 
-func (v *fakeVersions) Activate(_ context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	by.Act = "activate"
-	by.From = "1"
-	v.activations = append(v.activations, by)
-	return by, true, v.err
-}
-
-func (v *fakeVersions) Rollback(_ context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
-	by.Act = "rollback"
-	by.To = "1"
-	v.activations = append(v.activations, by)
-	return by, true, v.err
-}
-
 func (v *fakeVersions) RemoveModel(_ context.Context, by inspection.Activation) error {
-	v.removed = append(v.removed, by.Model+"@"+by.To)
+	v.removed = append(v.removed, by)
 	return v.err
 }
 
@@ -214,74 +197,40 @@ func TestInterruptedUploadIsClosed(t *testing.T) {
 	}
 }
 
-func TestActivationsCarryAuthorAndReason(t *testing.T) {
+func TestRemovalCarriesAuthorAndReason(t *testing.T) {
 	ts := startServer(t, nil)
 	client := assayv1.NewModelServiceClient(ts.conn)
-	activated, err := client.ActivateModel(testContext(t), &assayv1.ActivateModelRequest{
-		Name:    "pair",
-		Version: "2",
-		By:      "ann",
-		Reason:  "new lot",
-	})
-	if err != nil || !activated.GetChanged() || activated.GetActivation().GetFrom() != "1" {
-		t.Fatalf("got %v, %v", activated, err)
-	}
-	_, err = client.RollbackModel(testContext(t), &assayv1.RollbackModelRequest{
-		Name:   "pair",
-		By:     "bob",
-		Reason: "worse",
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, want := range []inspection.Activation{
-		{Model: "pair", To: "2", By: "ann", Reason: "new lot"},
-		{Model: "pair", To: "1", By: "bob", Reason: "worse"},
+	for name, req := range map[string]*assayv1.RemoveModelRequest{
+		"all versions":              {Name: "pair"},
+		"a reason that is too long": {Name: "pair", Version: "1", By: "ann", Reason: strings.Repeat("x", 1001)},
 	} {
-		got := ts.versions.activations[i]
-		if got.Model != want.Model || got.To != want.To || got.By != want.By || got.Reason != want.Reason ||
-			!strings.HasPrefix(got.Peer, "127.0.0.1:") {
-			t.Errorf("activation %d: got %+v, want %+v from this machine", i, got, want)
+		if _, err := client.RemoveModel(testContext(t), req); status.Code(err) != codes.InvalidArgument {
+			t.Errorf("%s: got %v, want INVALID_ARGUMENT", name, err)
 		}
 	}
+	req := &assayv1.RemoveModelRequest{Name: "pair", Version: "2", By: "ann", Reason: "worse"}
+	if _, err := client.RemoveModel(testContext(t), req); err != nil || len(ts.versions.removed) != 1 {
+		t.Fatalf("got %v and the removals %v, want only the valid one", err, ts.versions.removed)
+	}
+	if got := ts.versions.removed[0]; got.Model != "pair" || got.To != "2" || got.By != "ann" ||
+		got.Reason != "worse" ||
+		!strings.HasPrefix(got.Peer, "127.0.0.1:") {
+		t.Errorf("got %+v, want %v from this machine", got, req)
+	}
+}
+
+func TestActivationsAreListedLatestFirst(t *testing.T) {
+	ts := startServer(t, nil)
+	client := assayv1.NewModelServiceClient(ts.conn)
+	ts.versions.activations = append([]inspection.Activation{{Model: "pair", By: "ann"}, {Model: "pair", By: "bob"}},
+		make([]inspection.Activation, 1000)...)
 	resp, err := client.ListActivations(testContext(t), &assayv1.ListActivationsRequest{Name: "pair"})
 	if err != nil || len(resp.GetActivations()) != 2 || resp.GetActivations()[1].GetBy() != "bob" {
 		t.Errorf("got %v, %v", resp, err)
 	}
-	ts.versions.activations = append(ts.versions.activations, make([]inspection.Activation, 1000)...)
 	resp, err = client.ListActivations(testContext(t), &assayv1.ListActivationsRequest{PageSize: 1000})
 	if err != nil || len(resp.GetActivations()) != 1000 || resp.GetActivations()[0].GetBy() != "ann" {
 		t.Errorf("got %d activations, %v; want the latest 1000", len(resp.GetActivations()), err)
-	}
-	ts.versions.activations = ts.versions.activations[:2]
-	for name, call := range map[string]func() error{
-		"by nobody": func() error {
-			_, err := client.ActivateModel(testContext(t), &assayv1.ActivateModelRequest{Name: "pair", Version: "2"})
-			return err
-		},
-		"no version": func() error {
-			_, err := client.ActivateModel(testContext(t), &assayv1.ActivateModelRequest{Name: "pair", By: "ann"})
-			return err
-		},
-		"a reason that is too long": func() error {
-			_, err := client.RollbackModel(testContext(t), &assayv1.RollbackModelRequest{
-				Name:   "pair",
-				By:     "ann",
-				Reason: strings.Repeat("x", 1001),
-			})
-			return err
-		},
-		"remove all of them": func() error {
-			_, err := client.RemoveModel(testContext(t), &assayv1.RemoveModelRequest{Name: "pair"})
-			return err
-		},
-	} {
-		if err := call(); status.Code(err) != codes.InvalidArgument {
-			t.Errorf("%s: got %v, want INVALID_ARGUMENT", name, err)
-		}
-	}
-	if len(ts.versions.activations) != 2 || len(ts.versions.removed) != 0 {
-		t.Errorf("what was refused was done: %v, %v", ts.versions.activations, ts.versions.removed)
 	}
 }
 
@@ -310,26 +259,14 @@ func (ts *testServer) do(t *testing.T, method, path, body string, headers ...str
 
 func TestVersionsOverHTTP(t *testing.T) {
 	ts := startServer(t, nil)
-	code, text := ts.do(t, "POST", "/v1/models/pair/activate", `{"version":"2","by":"ann","reason":"new lot"}`)
-	var got struct {
-		Changed    bool
-		Activation struct{ From, To, By, Reason string }
-	}
-	err := json.Unmarshal([]byte(text), &got)
-	if err != nil || code != 200 || !got.Changed || got.Activation.To != "2" || got.Activation.By != "ann" ||
-		got.Activation.Reason != "new lot" {
-		t.Errorf("activate: got %d %s", code, text)
-	}
-	code, text = ts.do(t, "POST", "/v1/models/pair/rollback", `{"by":"ann"}`)
-	if code != 200 || !strings.Contains(text, `"action":"ACTIVATION_ACTION_ROLLBACK"`) {
-		t.Errorf("rollback: got %d %s", code, text)
-	}
-	code, text = ts.do(t, "POST", "/v1/models/pair/versions/1/remove", "{}")
-	if code != 200 || ts.versions.removed[0] != "pair@1" {
+	const remove = "/v1/models/pair/versions/1/remove"
+	code, text := ts.do(t, "POST", remove, "{}")
+	if code != 200 || ts.versions.removed[0].Model != "pair" || ts.versions.removed[0].To != "1" {
 		t.Errorf("remove: got %d %s", code, text)
 	}
+	ts.versions.activations = []inspection.Activation{{Model: "pair", Act: inspection.ActivationRollback}}
 	code, text = ts.do(t, "GET", "/v1/activations?name=pair", "")
-	if code != 200 || strings.Count(text, `"name":"pair"`) != 2 {
+	if code != 200 || !strings.Contains(text, `"name":"pair","action":"ACTIVATION_ACTION_ROLLBACK"`) {
 		t.Errorf("history: got %d %s", code, text)
 	}
 	if code, text := ts.do(t, "GET", "/v1/models", ""); code != 200 || !strings.Contains(text, `"models":[`) {
@@ -340,23 +277,16 @@ func TestVersionsOverHTTP(t *testing.T) {
 		headers          []string
 		want             int
 	}{
-		{"no JSON", "/v1/models/pair/activate", "version=2", nil, 400},
-		{"a field that there is not", "/v1/models/pair/activate", `{"version":"2","by":"ann","force":true}`, nil, 400},
-		{"a rollback to a version", "/v1/models/pair/rollback", `{"version":"2","by":"ann"}`, nil, 400},
-		{
-			"a page of somebody else",
-			"/v1/models/pair/activate",
-			`{"version":"2","by":"ann"}`,
-			[]string{"Sec-Fetch-Site", "cross-site"},
-			403,
-		},
+		{"no JSON", remove, "by=ann", nil, 400},
+		{"a field that there is not", remove, `{"by":"ann","force":true}`, nil, 400},
+		{"a page of somebody else", remove, `{"by":"ann"}`, []string{"Sec-Fetch-Site", "cross-site"}, 403},
 	} {
 		if code, text := ts.do(t, "POST", c.path, c.body, c.headers...); code != c.want {
 			t.Errorf("%s: got %d %s, want %d", c.what, code, text, c.want)
 		}
 	}
 	ts.versions.err = fmt.Errorf("%w: golden/a.png: open score 0.9, want 0.97 +- 0.02", inspection.ErrGolden)
-	code, text = ts.do(t, "POST", "/v1/models/pair/activate", `{"version":"3","by":"ann"}`)
+	code, text = ts.do(t, "POST", remove, "{}")
 	if code != 409 || !strings.Contains(text, "want 0.97 +- 0.02") {
 		t.Errorf("a failing golden set: got %d %s, want 409 that says by how much", code, text)
 	}

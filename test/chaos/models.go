@@ -120,6 +120,12 @@ func (n *node) pushAndActivate(name, version string) string {
 	}
 	pushed, err := push.CloseAndRecv()
 	p.must(err)
-	n.mustPost("/v1/models/"+name+"/activate", fmt.Sprintf(`{"version": %q, "by": "chaos"}`, version))
+	drafts := assayv1.NewDraftServiceClient(conn)
+	save, err := drafts.SaveDraft(p.ctx)
+	p.must(err)
+	p.must(save.Send(&assayv1.SaveDraftRequest{Models: []string{name + "@" + version}, By: "chaos"}))
+	saved, err := save.CloseAndRecv()
+	p.must(err)
+	n.mustPost("/v1/drafts/"+saved.GetDraft().GetId()+"/release", `{"by": "chaos", "reason": "a new version"}`)
 	return pushed.GetModel().GetDigest()
 }

@@ -92,10 +92,12 @@ type recipeRef struct {
 // recipeHistory returns a map from each revision number of the named recipe to that revision's digest.
 func (n *node) recipeHistory(name string) map[int32]string {
 	var history assayv1.ListRecipeRevisionsResponse
-	n.plant.must(n.get("/v1/recipes/"+name+"/revisions", waitTimeout).decode(&history))
+	n.plant.must(n.get("/v1/recipes/revisions", waitTimeout).decode(&history))
 	digests := map[int32]string{}
 	for _, r := range history.GetRevisions() {
-		digests[r.GetNumber()] = r.GetDigest()
+		if r.GetName() == name {
+			digests[r.GetNumber()] = r.GetDigest()
+		}
 	}
 	return digests
 }

@@ -77,7 +77,7 @@ test('a product is taught from dropped images, learns a false call, and passes t
     await expect(page.getByText('Images with warnings: 1.')).toBeVisible()
     const warned = page.getByRole('listitem').filter({ hasText: 'empty fixture' })
     await expect(warned).toContainText('cover-400.jpg')
-    expect(await node.cli(['recipes', 'history'])).toContain('There is no revision yet.')
+    expect(await node.get('v1/recipes/revisions')).toEqual({ revisions: [] })
     await auditConsole(review, 'new-product', { findFaults: axeViolations })
 
     await submit(review, 'Create product')
@@ -278,7 +278,7 @@ test('bad parts get boxes, and the engineer sees what is missed before the produ
     await review.button(/^Show misses/).click()
     await expect(review.dialog).toContainText(/cover-00[0-3]\.jpg.*Missed/)
     await review.button('Close').click()
-    expect(await node.cli(['recipes', 'history'])).toContain('There is no revision yet.')
+    expect(await node.get('v1/recipes/revisions')).toEqual({ revisions: [] })
   })
 
   await test.step('correct the labels, teach again, and create', async () => {

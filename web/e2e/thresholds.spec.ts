@@ -112,7 +112,7 @@ test('missing defects needs consent, and a change by somebody else is not overwr
   expect(await main.evaluate((element) => element.scrollWidth - element.clientWidth)).toBe(0)
   await review.screenshot('thresholds-stale')
   expect(await allFaults(page)).toEqual([])
-  expect(await node.cli(['recipes', 'history', recipe])).not.toContain('trial')
+  expect(await node.cli(['recipes', 'versions', recipe])).not.toContain('trial')
 
   // The other person's revision arrives. What was typed stays, but the consent was given to other figures.
   await page.getByText('About this chart').click()
@@ -142,7 +142,7 @@ test('a release rule keeps new thresholds as a draft, also with consent', async 
   }).toPass()
   await expect(page.getByText(/has a release rule.* kept as a draft/)).toBeVisible()
   expect(await node.cli(['drafts'])).toContain('blocked')
-  expect(await node.cli(['recipes', 'history', recipe])).not.toContain('trial')
+  expect(await node.cli(['recipes', 'versions', recipe])).not.toContain('trial')
 })
 
 test.describe('without saving', () => {

@@ -2062,26 +2062,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/recipes/{recipe}/scores": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Get scores
-         * @description Returns the scores of recent parts, and suggests thresholds based on them. Returns NOT_FOUND for an unknown recipe or class, and UNAVAILABLE if the recipe's model is not ready.
-         */
-        get: operations["getScores"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/recipes/{recipe}/thresholds": {
         parameters: {
             query?: never;
@@ -2146,26 +2126,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/recipes/{name}/revisions": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * List recipe revisions
-         * @description Returns a recipe's change history, newest first, with the author, time and reason of each revision. Returns NOT_FOUND for an unknown name.
-         */
-        get: operations["listRecipeRevisions"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/recipes/revisions": {
         parameters: {
             query?: never;
@@ -2186,26 +2146,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/recipes/{name}/rollback": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Rollback recipe
-         * @description Restores a recipe's earlier content, by saving it as a new revision.
-         */
-        post: operations["rollbackRecipe"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/recipes/{name}/retire": {
         parameters: {
             query?: never;
@@ -2217,7 +2157,7 @@ export interface paths {
         put?: never;
         /**
          * Retire recipe
-         * @description Withdraws a recipe from all nodes, by adding a revision that marks it as retired. A rollback undoes this.
+         * @description Withdraws a recipe from all nodes, by adding a revision that marks it as retired. DraftService.RestoreRelease undoes this.
          */
         post: operations["retireRecipe"];
         delete?: never;
@@ -2348,46 +2288,6 @@ export interface paths {
          * @description Reports how fast a model runs on this node, and which run configuration was chosen. If the model has not been measured yet, that is done now. It takes a few seconds, and production frames keep priority. Returns NOT_FOUND for an unknown name or version, and RESOURCE_EXHAUSTED if the node is too busy to measure.
          */
         post: operations["profileModel"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/models/{name}/activate": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Activate model
-         * @description Makes a model version the active one. Recipes use the active version unless they specify @version. First, every running node loads the version for each recipe, warms it up and runs its self-test (golden set). Other nodes get two minutes for this. The switch is then recorded, and takes effect without losing a frame. On error, the previous version stays active. The call returns NOT_FOUND for an unknown version. It returns FAILED_PRECONDITION if the self-test fails or another node cannot run the version. It returns INVALID_ARGUMENT if the version cannot be loaded or does not fit a recipe. It also fails if a concurrent activation finishes first.
-         */
-        post: operations["activateModel"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/models/{name}/rollback": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Rollback model
-         * @description Activates the previously active version, or returns FAILED_PRECONDITION if there is none. Other nodes have ten seconds to prepare, but cannot prevent the rollback.
-         */
-        post: operations["rollbackModel"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2689,7 +2589,7 @@ export interface paths {
         put?: never;
         /**
          * Release draft
-         * @description Puts a draft into production on all nodes. Either all of its changes take effect, or none. Returns ABORTED if a recipe has changed since the draft was made, and PERMISSION_DENIED if the requested override needs an admin.
+         * @description Puts a draft into production on all nodes. Either all of its changes take effect, or none. This is the only way to activate a model version, also one that no recipe uses. Every running node first loads such a version, warms it up and runs its self-test (golden set), for which the other nodes get two minutes. The switch loses no frame. Returns ABORTED if a recipe has changed since the draft was made, or if another release of the same model finishes first. Returns FAILED_PRECONDITION if the self-test fails or another node cannot run the version, and PERMISSION_DENIED if the requested override needs an admin.
          */
         post: operations["releaseDraft"];
         delete?: never;
@@ -3127,7 +3027,7 @@ export interface paths {
         };
         /**
          * Get collection scores
-         * @description Like ThresholdService.GetScores, but with the collection's labelled images as well as the line's parts. A part that is in both is listed once.
+         * @description Returns the scores of the line's recent parts and of the collection's labelled images, and suggests thresholds based on them. A part that is in both is listed once.
          */
         get: operations["getCollectionScores"];
         put?: never;
@@ -3715,32 +3615,6 @@ export interface components {
         AcknowledgeAlarmsResponse: {
             /** @description The requested alarms that are still active, with their acknowledgements. Cleared and unknown alarms are omitted. */
             alarms: components["schemas"]["Alarm"][];
-        };
-        /**
-         * @example {
-         *       "version": "1",
-         *       "by": "eve",
-         *       "reason": "ECO-112"
-         *     }
-         */
-        ActivateModelRequest: {
-            version: string;
-            /** @description The requester's name, for the audit log. */
-            by?: string;
-            /** @description For the audit log. */
-            reason?: string;
-            /**
-             * Format: int32
-             * @description The Activation.revision that the caller expects to replace, as a guard against concurrent changes. With 0, the current revision is used.
-             */
-            base?: number;
-            /** @description Make the change even if it fails the release checks (see DraftService). A reason is then required. */
-            override?: boolean;
-        };
-        ActivateModelResponse: {
-            activation: components["schemas"]["Activation"];
-            /** @description False if the version was already active. The `activation` field then describes the earlier activation. */
-            changed: boolean;
         };
         ActivateProposalRequest: {
             version: string;
@@ -7124,9 +6998,10 @@ export interface components {
          *     - `OBJECTION_CAUSE_UNTRIED_SETTINGS`: The change has new camera settings that are untested. An image taken with them must first pass in the recipe editor.
          *     - `OBJECTION_CAUSE_CAMERA_NOT_SETTABLE`: The change states camera settings, but a connected camera that runs the recipe cannot be set.
          *     - `OBJECTION_CAUSE_CHANGES_CLASSES`: A region that gets its labelled class now would get another class.
+         *     - `OBJECTION_CAUSE_OTHER_PREPROCESSING`: The recipe would prepare its images for a model in another way than that model was taught with. Nobody can override this objection.
          * @enum {string}
          */
-        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE" | "OBJECTION_CAUSE_CHANGES_CLASSES";
+        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE" | "OBJECTION_CAUSE_CHANGES_CLASSES" | "OBJECTION_CAUSE_OTHER_PREPROCESSING";
         /** @description The camera, sensor settings and calibration that determine an image's scale. */
         Optics: {
             /** @description LINE/STATION/CAMERA. */
@@ -8501,56 +8376,6 @@ export interface components {
          * @enum {string}
          */
         Role: "ROLE_PRIMARY" | "ROLE_LATE" | "ROLE_DUPLICATE" | "ROLE_REJUDGE";
-        RollbackModelRequest: {
-            /** @description The requester's name, for the audit log. */
-            by?: string;
-            /** @description For the audit log. */
-            reason?: string;
-            /**
-             * Format: int32
-             * @description The Activation.revision to undo. With 0, the current activation is undone.
-             */
-            base?: number;
-            /** @description Make the change even if it fails the release checks (see DraftService). A reason is then required. */
-            override?: boolean;
-        };
-        RollbackModelResponse: {
-            activation: components["schemas"]["Activation"];
-            /** @description False if the model had already been rolled back. The `activation` field then describes that earlier rollback. */
-            changed: boolean;
-        };
-        /**
-         * @example {
-         *       "base": 8,
-         *       "to": 6,
-         *       "by": "eve",
-         *       "reason": "ECO-113"
-         *     }
-         */
-        RollbackRecipeRequest: {
-            /**
-             * Format: int32
-             * @description The number of the active revision. Required.
-             */
-            base: number;
-            /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
-            by?: string;
-            /** @description Required. */
-            reason: string;
-            /**
-             * Format: int32
-             * @description The revision to restore. 0 selects the revision before `base`, but does not go back further if the recipe was just rolled back.
-             */
-            to?: number;
-            /** @description Make the change even if it fails the release checks (see DraftService). A reason is then required. */
-            override?: boolean;
-        };
-        RollbackRecipeResponse: {
-            /** @description The active revision. */
-            revision: components["schemas"]["Revision"] | null;
-            /** @description False if the active revision already had this content. */
-            changed: boolean;
-        };
         RollbackSettingsRequest: {
             section?: string;
             /**
@@ -10301,8 +10126,6 @@ export interface components {
 export type Account = components['schemas']['Account'];
 export type AcknowledgeAlarmsRequest = components['schemas']['AcknowledgeAlarmsRequest'];
 export type AcknowledgeAlarmsResponse = components['schemas']['AcknowledgeAlarmsResponse'];
-export type ActivateModelRequest = components['schemas']['ActivateModelRequest'];
-export type ActivateModelResponse = components['schemas']['ActivateModelResponse'];
 export type ActivateProposalRequest = components['schemas']['ActivateProposalRequest'];
 export type ActivateProposalResponse = components['schemas']['ActivateProposalResponse'];
 export type Activation = components['schemas']['Activation'];
@@ -10670,10 +10493,6 @@ export type RevokeCertificateResponse = components['schemas']['RevokeCertificate
 export type RevokeKeyRequest = components['schemas']['RevokeKeyRequest'];
 export type RevokeKeyResponse = components['schemas']['RevokeKeyResponse'];
 export type Role = components['schemas']['Role'];
-export type RollbackModelRequest = components['schemas']['RollbackModelRequest'];
-export type RollbackModelResponse = components['schemas']['RollbackModelResponse'];
-export type RollbackRecipeRequest = components['schemas']['RollbackRecipeRequest'];
-export type RollbackRecipeResponse = components['schemas']['RollbackRecipeResponse'];
 export type RollbackSettingsRequest = components['schemas']['RollbackSettingsRequest'];
 export type RollbackSettingsResponse = components['schemas']['RollbackSettingsResponse'];
 export type RuleChange = components['schemas']['RuleChange'];
@@ -15170,40 +14989,6 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
-    getScores: {
-        parameters: {
-            query?: {
-                /** @description The defect class to report, as named in the recipe. Empty means every class that the recipe does not ignore. */
-                class?: string;
-                /** @description How many of the newest parts to read, 1 to 10000; 0 means 1000. */
-                last?: number;
-            };
-            header?: never;
-            path: {
-                recipe: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["GetScoresResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
     saveThresholds: {
         parameters: {
             query?: never;
@@ -15363,36 +15148,6 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
-    listRecipeRevisions: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @description Empty: all recipes. */
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["ListRecipeRevisionsResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
     listAllRecipeRevisions: {
         parameters: {
             query?: never;
@@ -15417,58 +15172,6 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
-        };
-    };
-    rollbackRecipe: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["RollbackRecipeRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["RollbackRecipeResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The recipe cannot judge, for example without its model. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            /** @description The change is not based on the active revision. */
-            412: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
         };
     };
     retireRecipe: {
@@ -15797,94 +15500,6 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
             409: components["responses"]["Conflict"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    activateModel: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["ActivateModelRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["ActivateModelResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The version fails its golden check. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            412: components["responses"]["Stale"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    rollbackModel: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["RollbackModelRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["RollbackModelResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description No other version was active before, or it fails its golden check. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            412: components["responses"]["Stale"];
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];

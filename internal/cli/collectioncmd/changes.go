@@ -247,7 +247,7 @@ func thresholdCommand(a *cli.App) *cobra.Command {
 		Use:   "threshold RECIPE",
 		Short: "Set a threshold so that learning keeps it",
 		Long: "Set the thresholds of one class. For a taught model, this also writes the matching review_share.\n" +
-			"'assay thresholds RECIPE --collection' shows the scores from which to choose.\n\n" + cli.ExitStatusHelp,
+			"'assay thresholds RECIPE' shows the scores from which to choose.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay collection threshold cups --review-at 0.61 --reason \"fewer false calls\"",
 		Args:    cli.Args(1, 1, "the name of a recipe"),
 		RunE: func(cmd *cobra.Command, args []string) error {

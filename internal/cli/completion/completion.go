@@ -69,15 +69,14 @@ func (c completer) register(cmd *cobra.Command) {
 	arguments := map[string]nameLister{
 		"assay recipes":          recipeNames,
 		"assay recipes export":   recipeNames,
-		"assay recipes history":  recipeNames,
-		"assay recipes rollback": recipeNames,
+		"assay recipes versions": recipeNames,
+		"assay recipes restore":  recipeNames,
 		"assay recipes retire":   recipeNames,
 		"assay thresholds":       recipeNames,
 		"assay models":           modelNames(name, both),
 		"assay models profile":   modelNames(name, both),
 		"assay models activate":  modelNames(both),
 		"assay models rm":        modelNames(both),
-		"assay models rollback":  modelNames(name),
 		"assay models history":   modelNames(name),
 	}
 	if source, ok := arguments[cmd.CommandPath()]; ok {

@@ -358,7 +358,7 @@ func printImport(a *cli.App, result importResult) error {
 		usage.Sibling(a.Program, "assayd"), cli.Sanitize(usage.ShellPath(repository)))
 	assay := usage.ShellPath(a.Program)
 	fmt.Fprintf(a.Out, "\nOn a node that runs\n  %s models push %s\n", assay, cli.Sanitize(usage.ShellPath(dir)))
-	fmt.Fprintf(a.Out, "  %s models activate %s@%s --reason imported\n", assay, name, filepath.Base(dir))
+	fmt.Fprintf(a.Out, "  %s recipes release %s@%s --reason imported\n", assay, name, filepath.Base(dir))
 	_, err := fmt.Fprintln(a.Out, "If no recipe there names the model yet, write one, and use 'assay recipes apply'.")
 	return err
 }

@@ -66,7 +66,6 @@ func Command(a *cli.App) *cobra.Command {
 		installCommand(a),
 		pushCommand(a),
 		activateCommand(a),
-		rollbackCommand(a),
 		removeCommand(a),
 		historyCommand(a),
 	)

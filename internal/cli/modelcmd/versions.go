@@ -1,6 +1,7 @@
 package modelcmd
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -111,8 +112,13 @@ func push(ctx context.Context, a *cli.App, dir string, header *assayv1.PushHeade
 	if resp.GetExisted() {
 		how = "was there already"
 	}
-	_, err = fmt.Fprintf(a.Out, "%s@%s %s: digest %s\nTo activate it: assay models activate %s@%s\n",
-		name, version, how, resp.GetModel().GetDigest(), name, version)
+	_, err = fmt.Fprintf(
+		a.Out,
+		"%s %s: digest %s\nTo put it into production: assay recipes release %[1]s --reason TEXT\n",
+		name+"@"+version,
+		how,
+		resp.GetModel().GetDigest(),
+	)
 	return err
 }
 
@@ -159,11 +165,9 @@ func sendFile(dir, name string, send func(*assayv1.PushModelRequest) error) erro
 	}
 }
 
-// authorFlags are the flags of commands that change models. They mainly say who makes the change and why.
+// authorFlags are the flags of commands that change models. They say who makes the change and why.
 type authorFlags struct {
 	by, reason string
-	base       int32
-	override   bool
 }
 
 func (s *authorFlags) register(cmd *cobra.Command) {
@@ -171,112 +175,65 @@ func (s *authorFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&s.reason, "reason", "", "reason, for the audit log")
 }
 
-func (s *authorFlags) registerWithBase(cmd *cobra.Command) {
-	s.register(cmd)
-	cmd.Flags().Int32Var(&s.base, "base", 0, "refuse unless this revision of 'assay models history' is the active one")
-	cmd.Flags().BoolVar(&s.override, "override", false, cli.OverrideHelp)
-}
-
 func activateCommand(a *cli.App) *cobra.Command {
 	var s authorFlags
 	cmd := &cobra.Command{
 		Use:   "activate name@version",
-		Short: "Activate a model version",
-		Long: "Activate a model version for all recipes that name the model without a version. The nodes " +
-			"first load\n" +
-			"it, warm it up and check it against its golden set. The previous version stays active until then,\n" +
-			"and on any error. The change is recorded: see 'assay models history'.\n\n" +
-			"A version made by learning also sets the thresholds proposed with it. Other versions leave the\n" +
-			"recipes' thresholds unchanged.\n\n" +
-			"The gate blocks a version that would pass a confirmed defect, or that lacks a replay report\n" +
-			"required by a recipe. The change is then saved as a draft: see docs/how-to/release.md.\n\n" +
-			cli.ExitStatusHelp,
+		Short: "Activate a version of a model that no recipe uses",
+		Long: "Activate a model version for Triton clients, or for a recipe that you have yet to apply. The previous\n" +
+			"version stays active until the new one has passed its golden set. To go back, activate the earlier one.\n\n" +
+			"A model that a recipe uses goes live only through a release, so this command then just saves a draft.\n" +
+			"See docs/how-to/release.md.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay models activate scratch-net@2 --reason \"trained on the new lot\"",
 		Args:    cli.Args(1, 1, "name@version"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			name, version, err := splitNameVersion(args[0])
-			if err != nil {
+			if _, _, err := splitNameVersion(args[0]); err != nil {
 				return err
 			}
-			return withModels(
-				cmd.Context(),
-				a,
-				activationTimeout,
-				func(ctx context.Context, c assayv1.ModelServiceClient) error {
-					resp, err := c.ActivateModel(
-						ctx,
-						&assayv1.ActivateModelRequest{
-							Name:     name,
-							Version:  version,
-							By:       s.by,
-							Reason:   s.reason,
-							Base:     s.base,
-							Override: s.override,
-						},
-					)
-					if err != nil {
-						return a.WrapError("activate", err)
-					}
-					if a.JSON {
-						return a.PrintProto(resp)
-					}
-					if !resp.GetChanged() {
-						_, err = fmt.Fprintf(a.Out, "%s@%s is active already\n", name, version)
-						return err
-					}
-					return printActivation(a, resp.GetActivation())
-				},
-			)
+			return activate(cmd.Context(), a, args[0], s)
 		},
 	}
-	s.registerWithBase(cmd)
+	s.register(cmd)
 	return cmd
 }
 
-func rollbackCommand(a *cli.App) *cobra.Command {
-	var s authorFlags
-	cmd := &cobra.Command{
-		Use:   "rollback name",
-		Short: "Reactivate the previous model version",
-		Long: "Reactivate the previous model version. Nothing changes if the active one came from a\n" +
-			"rollback. To go back further or forward again, activate a version by its number. Recipes that were\n" +
-			"released with the version go back too.\n\n" + cli.ExitStatusHelp,
-		Args: cli.Args(1, 1, "one model"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return withModels(
-				cmd.Context(),
-				a,
-				activationTimeout,
-				func(ctx context.Context, c assayv1.ModelServiceClient) error {
-					resp, err := c.RollbackModel(
-						ctx,
-						&assayv1.RollbackModelRequest{
-							Name:     args[0],
-							By:       s.by,
-							Reason:   s.reason,
-							Base:     s.base,
-							Override: s.override,
-						},
-					)
-					if err != nil {
-						return a.WrapError("roll back", err)
-					}
-					if a.JSON {
-						return a.PrintProto(resp)
-					}
-					if x := resp.GetActivation(); !resp.GetChanged() {
-						_, err = fmt.Fprintf(a.Out, "%s: unchanged, version %s stays active\n"+
-							"%s has rolled it back already. For another version, run 'assay models activate'.\n",
-							x.GetName(), x.GetTo(), cli.Sanitize(x.GetBy()))
-						return err
-					}
-					return printActivation(a, resp.GetActivation())
-				},
-			)
-		},
+// activate saves a model version as a draft, and releases that draft unless it affects a recipe.
+func activate(ctx context.Context, a *cli.App, version string, s authorFlags) error {
+	conn, err := a.Dial()
+	if err != nil {
+		return err
 	}
-	s.registerWithBase(cmd)
-	return cmd
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(ctx, activationTimeout)
+	defer cancel()
+	reason := cmp.Or(s.reason, "no reason was given")
+	d, err := a.SaveDraft(
+		ctx,
+		conn,
+		&assayv1.SaveDraftRequest{Models: []string{version}, By: s.by, Reason: reason},
+		nil,
+	)
+	if err != nil {
+		return err
+	}
+	drafts := assayv1.NewDraftServiceClient(conn)
+	saved, err := drafts.GetDraft(ctx, &assayv1.GetDraftRequest{Id: d.GetId()})
+	if err != nil {
+		return a.WrapError("activate", err)
+	}
+	if users := proto.MapSlice(saved.GetEffects(), (*assayv1.DraftEffect).GetRecipe); len(users) > 0 {
+		return fmt.Errorf("recipe %s uses this model, so %s is saved as draft %s: test it with 'assay replay %[3]s', "+
+			"and run 'assay recipes release %[3]s --reason TEXT'", strings.Join(users, ", recipe "), version, d.GetId())
+	}
+	resp, err := drafts.ReleaseDraft(ctx, &assayv1.ReleaseDraftRequest{Id: d.GetId(), By: s.by, Reason: reason})
+	if err != nil {
+		return a.WrapError("activate", err)
+	}
+	if a.JSON {
+		return a.PrintProto(resp)
+	}
+	fmt.Fprintf(a.Out, "%s is active\n", version)
+	return a.PrintWarning(strings.Join(resp.GetWarnings(), "; "))
 }
 
 func removeCommand(a *cli.App) *cobra.Command {
@@ -360,7 +317,6 @@ func printHistory(a *cli.App, all []*assayv1.Activation) error {
 			cli.FormatTime(x.GetTime().AsTime()),
 			cli.Sanitize(x.GetName()),
 			proto.EnumName(x.GetAction()),
-			activationRevision(x),
 			cli.OrDash(x.GetFrom()),
 			cli.OrDash(x.GetTo()),
 			fmt.Sprintf("%.12s", x.GetDigest()),
@@ -380,7 +336,6 @@ func printHistory(a *cli.App, all []*assayv1.Activation) error {
 		{Name: "TIME"},
 		{Name: "MODEL", Width: 32},
 		{Name: "ACTION"},
-		{Name: "REV"},
 		{Name: "FROM"},
 		{Name: "TO"},
 		{Name: "DIGEST", DropPriority: 1},
@@ -388,32 +343,6 @@ func printHistory(a *cli.App, all []*assayv1.Activation) error {
 		{Name: "PEER", DropPriority: 2},
 		{Name: "REASON"},
 	}, rows)
-}
-
-// activationRevision formats x's revision number, which the user can pass to --base. Additions and removals of model
-// versions have a separate numbering, so they are shown as "-".
-func activationRevision(x *assayv1.Activation) string {
-	switch x.GetAction() {
-	case assayv1.ActivationAction_ACTIVATION_ACTION_ADD, assayv1.ActivationAction_ACTIVATION_ACTION_REMOVE:
-		return "-"
-	default:
-		return fmt.Sprint(x.GetRevision())
-	}
-}
-
-func printActivation(a *cli.App, x *assayv1.Activation) error {
-	_, err := fmt.Fprintf(a.Out, "%s: version %s is active, %s was before\n",
-		x.GetName(), x.GetTo(), cli.OrDash(x.GetFrom()))
-	for _, name := range x.GetRecipes() {
-		fmt.Fprintf(a.Out, "Recipe %s now has the thresholds of this version.\n", cli.Sanitize(name))
-	}
-	if len(x.GetRecipes()) == 0 && x.GetFrom() != "" {
-		fmt.Fprintln(a.Out, cli.KeptThresholds)
-	}
-	if err == nil && x.GetWarning() != "" {
-		_, err = fmt.Fprintf(a.Out, "Warning: %s\n", cli.Sanitize(x.GetWarning()))
-	}
-	return err
 }
 
 // withModels connects to the node and passes a ModelService client to the callback. The callback's context expires

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -158,87 +157,6 @@ func applyFile(a *cli.App, cmd *cobra.Command, f recipeFile, flags cli.ChangeFla
 	})
 }
 
-func historyCommand(a *cli.App) *cobra.Command {
-	return &cobra.Command{
-		Use:   "history [NAME]",
-		Short: "Show who changed a recipe when, and why",
-		Long: "Show the revisions of a recipe, or of all, the latest first. Retired recipes are included.\n\n" +
-			cli.ExitStatusHelp,
-		Example: "  assay recipes history board-top",
-		Args:    cli.Args(0, 1, "at most one"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return cli.Call(a, cmd, "list revisions", assayv1.NewRecipeServiceClient,
-				func(ctx context.Context, c assayv1.RecipeServiceClient) error {
-					resp, err := c.ListRecipeRevisions(ctx,
-						&assayv1.ListRecipeRevisionsRequest{Name: strings.Join(args, "")})
-					if err != nil {
-						return err
-					}
-					return a.PrintRevisions("RECIPE", resp.GetRevisions())
-				})
-		},
-	}
-}
-
-// baseOrActive returns base or, if base is 0, the number of the recipe's active revision.
-func baseOrActive(ctx context.Context, c assayv1.RecipeServiceClient, name string, base int32) (int32, error) {
-	if base != 0 {
-		return base, nil
-	}
-	resp, err := c.ListRecipeRevisions(ctx, &assayv1.ListRecipeRevisionsRequest{Name: name})
-	for _, r := range resp.GetRevisions() {
-		base = max(base, r.GetNumber())
-	}
-	return base, err
-}
-
-func rollbackCommand(a *cli.App) *cobra.Command {
-	var flags cli.ChangeFlags
-	var to int32
-	var override bool
-	cmd := &cobra.Command{
-		Use:   "rollback NAME",
-		Short: "Make an earlier revision of a recipe active again",
-		Long: "Make a new revision with the text and templates of the previous one, or of the one that --to names.\n" +
-			"Without --to, nothing changes if the active revision came from a rollback. A rollback also\n" +
-			"brings a retired recipe back.\n\n" +
-			"Rolling back to the previous revision needs no replay report, and also undoes the changes that\n" +
-			"were released together with the active revision. A rollback to any other revision must pass the\n" +
-			"gate: see docs/how-to/release.md.\n\n" + cli.ExitStatusHelp,
-		Example: "  assay recipes rollback board-top --to 7 --reason \"too many false calls\"",
-		Args:    cli.Args(1, 1, "the name of a recipe"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := flags.Validate(); err != nil {
-				return err
-			}
-			return call(a, cmd, "roll back", func(ctx context.Context, c assayv1.RecipeServiceClient) (err error) {
-				req := &assayv1.RollbackRecipeRequest{
-					Name:     args[0],
-					To:       to,
-					Override: override,
-					By:       flags.By,
-					Reason:   flags.Reason,
-				}
-				if req.Base, err = baseOrActive(ctx, c, req.GetName(), flags.Base); err != nil {
-					return err
-				}
-				resp, err := c.RollbackRecipe(ctx, req)
-				if err != nil {
-					return err
-				}
-				if a.JSON {
-					return a.PrintProto(resp)
-				}
-				return a.PrintRollback(resp.GetRevision(), resp.GetChanged())
-			})
-		},
-	}
-	flags.Register(cmd, "the active one")
-	cmd.Flags().Int32Var(&to, "to", 0, "the revision whose content becomes active (default: the previous one)")
-	cmd.Flags().BoolVar(&override, "override", false, cli.OverrideHelp)
-	return cmd
-}
-
 func retireCommand(a *cli.App) *cobra.Command {
 	var flags cli.ChangeFlags
 	var force bool
@@ -247,22 +165,27 @@ func retireCommand(a *cli.App) *cobra.Command {
 		Aliases: []string{"archive"},
 		Short:   "Take a recipe out of service on all nodes",
 		Long: "Take a recipe out of service on all nodes. Its frames are then UNDETERMINED, and its model is unloaded\n" +
-			"unless another recipe uses it. Its history stays, and 'rollback' brings it back.\n\n" + cli.ExitStatusHelp,
+			"unless another recipe uses it. Its history stays, and 'restore' brings it back.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay recipes retire board-top --reason \"end of production\"",
 		Args:    cli.Args(1, 1, "the name of a recipe"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := flags.Validate(); err != nil {
 				return err
 			}
-			return call(a, cmd, "retire", func(ctx context.Context, c assayv1.RecipeServiceClient) (err error) {
+			return call(a, cmd, "retire", func(ctx context.Context, c assayv1.RecipeServiceClient) error {
 				req := &assayv1.RetireRecipeRequest{
 					Name:   args[0],
+					Base:   flags.Base,
 					Force:  force,
 					By:     flags.By,
 					Reason: flags.Reason,
 				}
-				if req.Base, err = baseOrActive(ctx, c, req.GetName(), flags.Base); err != nil {
-					return err
+				if req.GetBase() == 0 {
+					active, err := c.GetRecipe(ctx, &assayv1.GetRecipeRequest{Name: args[0]})
+					if err != nil {
+						return err
+					}
+					req.Base = active.GetRecipe().GetRef().GetRevision()
 				}
 				resp, err := c.RetireRecipe(ctx, req)
 				if err != nil {

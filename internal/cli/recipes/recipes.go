@@ -63,8 +63,6 @@ func Command(a *cli.App) *cobra.Command {
 		applyCommand(a),
 		releaseCommand(a),
 		exportCommand(a),
-		historyCommand(a),
-		rollbackCommand(a),
 		versionsCommand(a),
 		restoreCommand(a),
 		retireCommand(a),

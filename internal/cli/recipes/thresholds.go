@@ -16,14 +16,13 @@ import (
 
 // ThresholdsCommand returns "assay thresholds".
 func ThresholdsCommand(a *cli.App) *cobra.Command {
-	req := &assayv1.GetScoresRequest{}
-	var withImages bool
-	var draftID string
+	req := &assayv1.GetCollectionScoresRequest{}
+	var class string
 	cmd := &cobra.Command{
 		Use:   "thresholds RECIPE",
 		Short: "Show how good and defective parts scored, and propose review_at and reject_at",
-		Long: "Show how the last parts of a recipe scored, by class and by operator decision, and what the\n" +
-			"current and the proposed thresholds would have done to them. It changes nothing.\n\n" +
+		Long: "Show how a recipe's last parts and the tested images of its collection scored, by class and by label,\n" +
+			"and what the current and the proposed thresholds would have done to them. It changes nothing.\n\n" +
 			"  MISSED          defective parts in which no defect is called\n" +
 			"  FALSE CALLS     good parts that get REVIEW or FAIL\n" +
 			"  FALSE REJECTS   good parts that get FAIL\n" +
@@ -42,28 +41,26 @@ func ThresholdsCommand(a *cli.App) *cobra.Command {
 			defer conn.Close()
 			ctx, cancel := cli.CallContext(cmd.Context())
 			defer cancel()
-			var report *assayv1.GetScoresResponse
-			if withImages || draftID != "" {
-				report, err = assayv1.NewCollectionServiceClient(conn).GetCollectionScores(ctx,
-					&assayv1.GetCollectionScoresRequest{Recipe: args[0], Draft: draftID, Last: req.GetLast()})
-			} else {
-				report, err = assayv1.NewThresholdServiceClient(conn).GetScores(ctx, req)
-			}
+			report, err := assayv1.NewCollectionServiceClient(conn).GetCollectionScores(ctx, req)
 			if err != nil {
 				return a.WrapError("read scores", err)
 			}
-			report.Classes = slices.DeleteFunc(report.Classes, func(c *assayv1.ClassScores) bool {
-				return req.GetClass() != "" && c.GetClass() != req.GetClass()
-			})
+			if class != "" {
+				names := proto.MapSlice(report.GetClasses(), (*assayv1.ClassScores).GetClass)
+				i := slices.Index(names, class)
+				if i < 0 {
+					return fmt.Errorf("class %q has no thresholds: name one of %q", class, names)
+				}
+				report.Classes = report.GetClasses()[i : i+1]
+			}
 			if a.JSON {
 				return a.PrintProto(report)
 			}
 			return printScores(a, report)
 		},
 	}
-	cmd.Flags().BoolVar(&withImages, "collection", false, "also count the images that 'assay collection' has judged")
-	cmd.Flags().StringVar(&draftID, "draft", "", "show the scores of this draft; implies --collection")
-	cmd.Flags().StringVar(&req.Class, "class", "", "only this key of the recipe's classes")
+	cmd.Flags().StringVar(&req.Draft, "draft", "", "show the scores of this draft")
+	cmd.Flags().StringVar(&class, "class", "", "only this key of the recipe's classes")
 	cmd.Flags().Int32Var(&req.Last, "last", 1000, "how many of the newest parts to read, up to 10000")
 	return cmd
 }

@@ -1,6 +1,7 @@
 package recipes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -8,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/assay-vision/assay/internal/cli"
-	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -75,14 +75,17 @@ func restoreCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore RECIPE",
 		Short: "Go back to the recipe and the models of an earlier release",
-		Long: "Restore a release from 'assay recipes versions'. Undoing the latest release takes effect at once.\n" +
-			"Going back further passes the gate like any other change.\n\n" + cli.ExitStatusHelp,
-		Example: "  assay recipes restore cups --to 3 --reason \"the new model flags the new lot\"",
-		Args:    cli.Args(1, 1, "the name of a recipe"),
+		Long: "Undo a product's latest release, which takes effect at once and needs no test. This also brings a\n" +
+			"retired recipe back. If somebody has gone back already, nothing changes.\n\n" +
+			"With --to, restore a release from 'assay recipes versions'. Going back by more than one release passes\n" +
+			"the gate like any other change.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay recipes restore cups --reason \"the new model flags the new lot\"\n" +
+			"  assay recipes restore cups --to 3 --reason \"the old supplier is back\"",
+		Args: cli.Args(1, 1, "the name of a recipe"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Name = args[0]
-			if req.GetTo() == 0 || req.GetReason() == "" {
-				return fmt.Errorf("%w: give --to and --reason", usage.Err)
+			if err := (&cli.ChangeFlags{Reason: req.GetReason()}).Validate(); err != nil {
+				return err
 			}
 			conn, err := a.Dial()
 			if err != nil {
@@ -96,7 +99,17 @@ func restoreCommand(a *cli.App) *cobra.Command {
 			if err != nil {
 				return a.WrapError("list the releases", err)
 			}
-			req.Base = proto.FromInt(len(history.GetReleases()))
+			latest := history.GetReleases()[0]
+			// If two people react to the same problem, the second must not bring back what the first has withdrawn.
+			if req.GetTo() == 0 && latest.GetRollback() {
+				return fmt.Errorf(
+					"%s has gone back already (%s), so nothing is changed: for another release, give --to",
+					cli.Sanitize(latest.GetAuthor()),
+					cli.OneLine(latest.GetReason()),
+				)
+			}
+			req.Base = latest.GetNumber()
+			req.To = cmp.Or(req.GetTo(), req.GetBase()-1)
 			resp, err := client.RestoreRelease(ctx, req)
 			if err != nil {
 				return a.WrapError("restore", err)
@@ -109,7 +122,7 @@ func restoreCommand(a *cli.App) *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.Int32Var(&req.To, "to", 0, "the number of the release (required)")
+	flags.Int32Var(&req.To, "to", 0, "the number of the release (default: the one before the latest)")
 	flags.StringVar(&req.By, "by", cli.CurrentUser(), "your name (ignored if you use a credential)")
 	flags.StringVar(&req.Reason, "reason", "", "why the change is made (required)")
 	flags.BoolVar(&req.Override, "override", false, cli.OverrideHelp)

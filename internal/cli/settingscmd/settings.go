@@ -39,7 +39,7 @@ func Command(a *cli.App) *cobra.Command {
 			for _, s := range sections {
 				active = append(active, s.GetRevision())
 			}
-			return a.PrintRevisions("SECTION", active)
+			return a.PrintRevisions(active)
 		},
 	}
 	cmd.AddCommand(applyCommand(a), exportCommand(a), historyCommand(a), rollbackCommand(a))
@@ -129,7 +129,7 @@ func historyCommand(a *cli.App) *cobra.Command {
 					if err != nil {
 						return err
 					}
-					return a.PrintRevisions("SECTION", resp.GetRevisions())
+					return a.PrintRevisions(resp.GetRevisions())
 				})
 		},
 	}

@@ -285,7 +285,7 @@ func (u *unit) statusOf(s *selection, recipe inspection.RecipeStatus) (assayv1.S
 	case !sameProduct(now, s.order):
 		return selectionReplaced, fmt.Sprintf("%s has since ordered recipe %q and lot %q", now.By, now.Recipe, now.Lot)
 	case recipe.Recipe == nil:
-		return selectionUnknown, "the recipe was retired: see 'assay recipes history'"
+		return selectionUnknown, "the recipe was retired: 'assay recipes restore' brings it back"
 	case recipe.Ready:
 		if why := u.server.cfg.Plant.Status(s.order.Line, s.order.Station).WrongSettings; why != "" {
 			return selectionBusy, why

@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -25,80 +24,11 @@ func (c *Catalog) ApplyRecipe(
 		return active, false, err
 	}
 	request := draft.ReleaseRequest{By: req.By, Reason: req.Reason, Override: req.Override}
-	return c.releaseRecipe(ctx, d.Recipes[0].Name, releaseAttempt{draft: d, ReleaseRequest: request})
-}
-
-// releaseRecipe puts the change in r into production. It returns the named recipe's active revision, and whether the
-// change created that revision.
-func (c *Catalog) releaseRecipe(
-	ctx context.Context,
-	name string,
-	r releaseAttempt,
-) (active inspection.ConfigRevision, changed bool, err error) {
-	added, err := c.release(ctx, r)
-	for _, rev := range added {
-		if rev.Kind == inspection.RevisionRecipe && rev.Name == name {
-			return rev, true, nil
-		}
+	added, err := c.release(ctx, releaseAttempt{draft: d, ReleaseRequest: request})
+	if len(added) > 0 {
+		return added[0], true, nil
 	}
-	return c.plant.Active(inspection.RevisionRecipe, name), false, err
-}
-
-// RollBackRecipe implements api.RecipeCatalog.
-func (c *Catalog) RollBackRecipe(
-	ctx context.Context,
-	req inspection.RecipeRequest,
-	to int,
-) (active inspection.ConfigRevision, changed bool, err error) {
-	if err := c.Sync(ctx); err != nil {
-		return active, false, err
-	}
-	// Do nothing if the active revision is already a rollback. Otherwise, if two people react to the same problem, the
-	// second rollback would undo the first.
-	if active = c.plant.Active(inspection.RevisionRecipe, req.Name); to == 0 && active.Rollback {
-		return active, false, nil
-	}
-	previous, undone, err := c.revisionBefore(req.Name, req.Base)
-	if err != nil && to == 0 {
-		return active, false, err
-	}
-	to = cmp.Or(to, previous.Number)
-	target, err := c.Revision(ctx, req.Name, to)
-	if err != nil {
-		return active, false, err
-	}
-	r := releaseAttempt{
-		draft:    draft.New([]draft.Recipe{draftRecipe(target, req.Base)}, nil),
-		rollback: true,
-		ReleaseRequest: draft.ReleaseRequest{
-			By:       req.By,
-			Reason:   fmt.Sprintf("rollback to revision %d: %s", to, req.Reason),
-			Override: req.Override,
-		},
-	}
-	if to == previous.Number {
-		if err := c.undo(&r, undone); err != nil {
-			return active, false, err
-		}
-	}
-	return c.releaseRecipe(ctx, req.Name, r)
-}
-
-// revisionBefore returns the revision to roll back to, and the revision that followed it. It picks the newest revision
-// with a number below `base`, skipping those that retire the recipe.
-func (c *Catalog) revisionBefore(name string, base int) (previous, next inspection.ConfigRevision, _ error) {
-	history, err := c.RecipeHistory(name)
-	if err != nil {
-		return previous, next, err
-	}
-	for _, r := range slices.Backward(history) {
-		if r.Number < base && !recipe.IsRetirement(r) {
-			return r, next, nil
-		}
-		next = r
-	}
-	return previous, next, fmt.Errorf("%w: recipe %q has no revision before %d: see 'assay recipes history'",
-		inspection.ErrRefused, name, base)
+	return c.plant.Active(inspection.RevisionRecipe, d.Recipes[0].Name), false, err
 }
 
 // RetireRecipe implements api.RecipeCatalog.
@@ -174,7 +104,7 @@ func (c *Catalog) RecipeHistory(name string) ([]inspection.ConfigRevision, error
 		if len(history) > 0 {
 			return history, nil
 		}
-		return nil, fmt.Errorf("%w %q: the plant has no revision of it: see 'assay recipes history'",
+		return nil, fmt.Errorf("%w %q: the plant has no revision of it: see 'assay recipes'",
 			inspection.ErrUnknownRecipe, name)
 	}
 	var all []inspection.ConfigRevision
@@ -208,6 +138,6 @@ func (c *Catalog) Revision(ctx context.Context, name string, number int) (rev in
 }
 
 func retiredError(rev inspection.ConfigRevision) error {
-	return fmt.Errorf("%w %q: %s retired it in revision %d: 'assay recipes rollback' brings it back",
+	return fmt.Errorf("%w %q: %s retired it in revision %d: 'assay recipes restore' brings it back",
 		inspection.ErrUnknownRecipe, rev.Name, rev.Author, rev.Number)
 }

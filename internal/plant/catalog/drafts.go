@@ -65,6 +65,10 @@ func (c *Catalog) CheckDraft(ctx context.Context, d draft.Draft) (none draft.Gat
 	if err = cmp.Or(err, c.checkThresholds(ctx, d)); err != nil || c.gate == nil {
 		return none, err
 	}
+	objections, err := c.otherBackgrounds(ctx, effects, false)
+	if err != nil || len(objections) > 0 {
+		return draft.GateResult{Objections: objections, Remedy: backgroundRemedy}, err
+	}
 	result, err := c.gate.DryRun(ctx, d, c.toCheck(&releaseAttempt{draft: d}, effects))
 	if err != nil {
 		return none, err

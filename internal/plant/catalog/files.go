@@ -291,7 +291,7 @@ func fileRefused(id, why string) error {
 func (c *Catalog) explain(f fileStatus, outcome revisions.FileStatus) string {
 	if active := outcome.Active; recipe.IsRetirement(active) {
 		return fmt.Sprintf("%s is not used, because %s has retired recipe %q: remove the file, "+
-			"or run 'assay recipes rollback %s'", f.Name, active.Author, f.Defines, f.Defines)
+			"or run 'assay recipes restore %s'", f.Name, active.Author, f.Defines, f.Defines)
 	}
 	return outcome.Explain(f.Name, fmt.Sprintf("assay recipes export %s --dir %s", f.Defines, c.cfg.Dir))
 }

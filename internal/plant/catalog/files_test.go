@@ -92,7 +92,8 @@ func TestOutdatedFileIsANoteAndItsEditAWarning(t *testing.T) {
 }
 
 func TestChangesNeedTheActiveBaseAndARecipeThatCanJudge(t *testing.T) {
-	s := newFixture(t, time.Millisecond)
+	s := withVersions(t)
+	s.retireDelay = time.Millisecond
 	s.engine.prepare = func(_ context.Context, r *inspection.Recipe) error {
 		if r.Budget == time.Hour {
 			return inspection.ErrUnknownModel
@@ -110,7 +111,8 @@ func TestChangesNeedTheActiveBaseAndARecipeThatCanJudge(t *testing.T) {
 	}
 	rollBack := func(base, to int) step {
 		return func() (inspection.ConfigRevision, bool, error) {
-			return s.RollBackRecipe(t.Context(), request(base), to)
+			added, err := s.RestoreRelease(t.Context(), "x", to, base, byAnn)
+			return inspection.ConfigRevision{}, len(added) > 0, err
 		}
 	}
 	retire := func(base int) step {
@@ -136,10 +138,10 @@ func TestChangesNeedTheActiveBaseAndARecipeThatCanJudge(t *testing.T) {
 		{"change", apply(1, "2s"), nil, 2, 2 * time.Second},
 		{"stale change", apply(1, "3s"), inspection.ErrStale, 2, 2 * time.Second},
 		{"stale retirement", retire(1), inspection.ErrStale, 2, 2 * time.Second},
-		{"rollback", rollBack(2, 0), nil, 3, time.Second},
-		{"the same rollback again", rollBack(2, 0), nil, 3, time.Second},
+		{"rollback", rollBack(2, 1), nil, 3, time.Second},
+		{"the same rollback again", rollBack(2, 1), inspection.ErrStale, 3, time.Second},
 		{"retire", retire(3), nil, 4, 0},
-		{"back to the retirement", rollBack(4, 4), inspection.ErrUnknownRecipe, 4, 0},
+		{"back to the retirement", rollBack(4, 4), inspection.ErrInvalid, 4, 0},
 		{"bring back", rollBack(4, 2), nil, 5, 2 * time.Second},
 		{"retire again", retire(5), nil, 6, 0},
 		{"its name is free", apply(0, "4s"), nil, 7, 4 * time.Second},

@@ -14,14 +14,17 @@ import (
 // Releases returns a product's history, the oldest release first. It is derived from the revisions of the recipe, and
 // from the activations of the models that the recipe followed at the time. The error wraps
 // inspection.ErrUnknownRecipe.
-func (c *Catalog) Releases(ctx context.Context, name string) (all []draft.Release, _ error) {
+func (c *Catalog) Releases(ctx context.Context, name string) ([]draft.Release, error) {
 	if err := c.Sync(ctx); err != nil {
 		return nil, err
 	}
-	history, err := c.RecipeHistory(name)
-	if err != nil {
-		return nil, err
-	}
+	_, err := c.RecipeHistory(name)
+	return c.releases(name), err
+}
+
+// releases is like Releases, but uses only this node's cached state.
+func (c *Catalog) releases(name string) (all []draft.Release) {
+	history := c.plant.History(inspection.RevisionRecipe, name)
 	changes := slices.Clone(history)
 	selectors := map[int][]inspection.ModelSelector{}     // by the recipe's revision
 	activated := map[string]map[int]inspection.ModelRef{} // by the model's name and the activation's revision
@@ -63,7 +66,7 @@ func (c *Catalog) Releases(ctx context.Context, name string) (all []draft.Releas
 			last = next
 		}
 	}
-	return all, nil
+	return all
 }
 
 // selectorsOf returns the models that a recipe's revision names. A retirement names none.
@@ -111,6 +114,9 @@ func (c *Catalog) RestoreRelease(
 	case base != len(all):
 		return nil, fmt.Errorf("%w: the latest release is %d, and not %d: reload the history",
 			inspection.ErrStale, len(all), base)
+	case base == 1:
+		return nil, fmt.Errorf("%w: recipe %s has had only one release: to take it out of service, retire it",
+			inspection.ErrRefused, name)
 	case to < 1 || to >= base || recipe.IsRetirement(all[to-1].Recipe):
 		return nil, fmt.Errorf("%w: release %d cannot be restored: name an earlier release that did not retire "+
 			"the recipe", inspection.ErrInvalid, to)

@@ -40,18 +40,13 @@ type releaseAttempt struct {
 	draft.ReleaseRequest
 	peer     string // the requester's network address
 	rollback bool   // rollback is true for a return to any earlier state.
-	// undoes is the time of the change being rolled back. It is nil unless the rollback undoes just the latest change.
-	undoes *inspection.Instant
-	// redoes is true if this release undoes a rollback. The gate checks such a release, because the reason for the
-	// rollback may have been an escape.
-	redoes bool
+	// undoes is nil unless a rollback undoes just the latest release.
+	undoes *undoneRelease
 	// waits, if not nil, is called when the release is about to block for a long time. That happens before the draft is
 	// tested on stored images, and again after the release is committed.
 	waits func()
 
-	// turn records whether this release holds the semaphore for model activations. It may be left nil for Catalog.begin
-	// to fill in.
-	turn   *turn
+	turn   turn // turn records whether this release holds the semaphore for model activations.
 	stored bool
 	// bases contains the activations that this release replaces, keyed by model name.
 	bases map[string]inspection.Activation
@@ -78,7 +73,7 @@ func (r *releaseAttempt) activates(ref inspection.ModelRef) bool {
 //
 // The node's status warns about unsafe settings either way.
 func (r *releaseAttempt) answersForRisks(recipe string) bool {
-	if r.rollback || r.undoes != nil {
+	if r.rollback {
 		return false
 	}
 	return slices.ContainsFunc(r.draft.Recipes, func(proposed draft.Recipe) bool {
@@ -170,20 +165,14 @@ func (c *Catalog) begin(ctx context.Context, r *releaseAttempt) (err error) {
 	if r.draft, err = c.withData(ctx, r.draft); err != nil {
 		return err
 	}
-	r.turn = cmp.Or(r.turn, &turn{})
 	r.warnings = map[string]string{}
-	bases := map[string]inspection.Activation{}
+	r.bases = map[string]inspection.Activation{}
 	for _, ref := range r.draft.Models {
-		base, known := r.bases[ref.Name]
-		if !known {
-			base = c.versions.registry.Active(ref.Name)
-		}
-		bases[ref.Name] = base
+		r.bases[ref.Name] = c.versions.registry.Active(ref.Name)
 		if _, err := c.versions.registry.Obtain(ctx, ref.Name, ref.Version); err != nil {
 			return err
 		}
 	}
-	r.bases = bases
 	return nil
 }
 
@@ -200,11 +189,6 @@ func (c *Catalog) changes(r *releaseAttempt) (all []inspection.ConfigChange, _ e
 			Attachments: proposed.Attachments,
 			Author:      r.By,
 			Reason:      r.Reason,
-		}
-		if r.undoes != nil {
-			change.Reason = cmp.Or(r.Reason, "rolled back with its model")
-		} else if len(r.draft.Models) > 0 {
-			change.Reason = cmp.Or(r.Reason, "changed with its model")
 		}
 		if err := change.Validate(); err != nil {
 			return nil, err
@@ -287,11 +271,11 @@ func (c *Catalog) prepareDraft(
 }
 
 // toCheck returns the recipe changes that the release gate must check. A recipe needs no check if it is unchanged, or
-// if a rollback only returns it to its previous state. Undoing a rollback is checked against the known defects, but is
-// exempt from the recipe's ReleaseRule.
+// if a rollback only returns it to its previous state. Undoing a rollback is checked against the known defects, because
+// the reason for that rollback may have been an escape, but it is exempt from the recipe's ReleaseRule.
 func (c *Catalog) toCheck(r *releaseAttempt, effects []draft.Effect) (checked []draft.Effect) {
 	for _, e := range effects {
-		returns := r.undoes != nil && c.restores(e, *r.undoes)
+		returns := c.restores(r, e)
 		if returns {
 			e.Rule = nil
 			e.Drops = nil
@@ -300,7 +284,7 @@ func (c *Catalog) toCheck(r *releaseAttempt, effects []draft.Effect) (checked []
 			e.Edited = true
 			e.Risks = e.Draft.Recipe.Risks()
 		}
-		if !e.Draft.Same(e.Active) && (!returns || r.redoes) {
+		if !e.Draft.Same(e.Active) && (!returns || r.undoes.Rollback) {
 			checked = append(checked, e)
 		}
 	}
@@ -314,8 +298,8 @@ func (c *Catalog) consult(
 	r *releaseAttempt,
 	effects []draft.Effect,
 ) (none draft.GateResult, _ error) {
-	if c.gate == nil {
-		return none, nil
+	if err := c.refuseOtherBackgrounds(ctx, r, effects); err != nil || c.gate == nil {
+		return none, err
 	}
 	effects = c.toCheck(r, effects)
 	if applies, err := c.gate.Applies(ctx, effects); err != nil || !applies {
@@ -402,7 +386,7 @@ func (c *Catalog) commit(
 		return nil, err
 	}
 	result, err := c.consult(ctx, r, effects)
-	if err == nil && !r.rollback && r.undoes == nil {
+	if err == nil && !r.rollback {
 		result, err = c.withRejectNotes(ctx, result, effects)
 	}
 	if err != nil {

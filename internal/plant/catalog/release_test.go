@@ -104,10 +104,7 @@ func (s gated) request() inspection.RecipeRequest {
 	return inspection.RecipeRequest{Name: "x", Base: s.base(), By: "ann", Reason: "a test"}
 }
 
-func (s gated) rollBack(to int) error {
-	_, _, err := s.RollBackRecipe(s.t.Context(), s.request(), to)
-	return err
-}
+func (s gated) rollBack(to int) error { return s.restore("x", to) }
 
 func (s gated) retire() error {
 	_, _, err := s.RetireRecipe(s.t.Context(), s.request(), true)
@@ -115,8 +112,9 @@ func (s gated) retire() error {
 }
 
 func (s gated) activate(override bool) error {
-	_, _, err := s.Activate(s.t.Context(),
-		inspection.Activation{Model: "m", To: "2", By: "ann", Reason: "a test", Override: override})
+	req := byAnn
+	req.Override = override
+	_, err := s.Release(s.t.Context(), draft.New(nil, []inspection.ModelRef{s.two()}), req)
 	return err
 }
 
@@ -145,7 +143,6 @@ func TestDryRunRefusesAStaleDraft(t *testing.T) {
 
 func TestNoWayLeadsRoundTheGate(t *testing.T) {
 	loose := recipeText("x", "3s")
-	pinned := strings.Replace(recipeText("x", "2s"+withRule), "model: m", "model: m@1", 1)
 	for name, try := range map[string]func(s gated) error{
 		"remove the rule":  func(s gated) error { return s.apply(loose, false) },
 		"activate a model": func(s gated) error { return s.activate(false) },
@@ -160,14 +157,6 @@ func TestNoWayLeadsRoundTheGate(t *testing.T) {
 		"retire and make anew": func(s gated) error {
 			s.must(s.retire())
 			return s.apply(loose, false)
-		},
-		"activate while it is retired": func(s gated) error {
-			s.must(s.retire(), s.activate(false))
-			return s.rollBack(0)
-		},
-		"activate while it is pinned": func(s gated) error {
-			s.must(s.apply(pinned, true), s.activate(false))
-			return s.rollBack(0)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -216,13 +205,7 @@ func TestRecipeAndVersionGoLiveAndBackTogether(t *testing.T) {
 	if d, err = s.Draft(t.Context(), d.ID); err != nil || d.State != draft.Released || d.ClosedBy != "bob" {
 		t.Errorf("got %+v, %v; want it released by bob", d, err)
 	}
-	_, _, err = s.Rollback(t.Context(), toTwo)
-	s.must(err)
-	want("2s", "1")
 	s.must(s.rollBack(0))
-	want("2s", "1")
-	_, _, err = s.Rollback(t.Context(), toTwo)
-	s.must(err)
 	want("2s", "1")
 	s.must(s.rollBack(3))
 	want("5s", "2")
@@ -242,20 +225,47 @@ func TestChangeBetweenCheckAndCommitIsCheckedToo(t *testing.T) {
 	}
 }
 
-func TestSecondRollbackChangesNothing(t *testing.T) {
-	for _, to := range []int{0, 1} {
-		s := newGated(t)
-		s.start()
-		s.must(s.apply(recipeText("x", "4s"+withRule), true))
-		first := s.request()
-		first.By = "bob"
-		first.Override = true
-		_, _, err := s.RollBackRecipe(t.Context(), first, to)
-		s.must(err)
-		active, changed, err := s.RollBackRecipe(t.Context(), s.request(), 0)
-		if err != nil || changed || active.Author != "bob" || s.base() != 4 {
-			t.Errorf("after a rollback to %d: got %+v, %v, %v; want that of bob", to, active, changed, err)
-		}
+// A recipe comes back with the model version that it had, although another version was activated meanwhile.
+func TestUndoBringsBackTheModelOfTheEarlierRelease(t *testing.T) {
+	pinned := strings.Replace(recipeText("x", "2s"+withRule), "model: m", "model: m@1", 1)
+	for name, leave := range map[string]func(s gated) error{
+		"retired": gated.retire,
+		"pinned":  func(s gated) error { return s.apply(pinned, true) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newGated(t)
+			s.start()
+			s.must(leave(s), s.activate(false), s.rollBack(0))
+			s.waitFor("x has version 1", func() bool { return s.version("x") == "1" })
+		})
+		// That undo must not take a later release away from another recipe without a check.
+		t.Run(name+" beside another recipe", func(t *testing.T) {
+			s := newGated(t)
+			s.commit("y", "1s"+withRule)
+			s.start()
+			s.must(leave(s), s.activate(true))
+			if _, refused := errors.AsType[*draft.GateError](s.rollBack(0)); !refused {
+				t.Error("recipe y has lost version 2 without a check")
+			}
+		})
+	}
+}
+
+func TestTwoPeopleUndoOnlyOneRelease(t *testing.T) {
+	s := newGated(t)
+	s.start()
+	s.must(s.apply(recipeText("x", "4s"+withRule), true), s.rollBack(0))
+	if _, err := s.RestoreRelease(t.Context(), "x", 2, 3, byAnn); !errors.Is(err, inspection.ErrStale) {
+		t.Errorf("got %v, want the second request to be stale", err)
+	}
+}
+
+func TestUndoNeedsTheFilesOfTheEarlierVersion(t *testing.T) {
+	s := newGated(t)
+	s.start()
+	s.must(s.activate(true), s.registry.Remove(t.Context(), inspection.Activation{Model: "m", To: "1", By: "ann"}))
+	if err := s.rollBack(0); !errors.Is(err, inspection.ErrRefused) || !strings.Contains(err.Error(), "push it again") {
+		t.Errorf("got %v, want a refusal with the remedy", err)
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/plant/catalog/registry"
-	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
 // lockSwitch acquires the lock that allows only one switch of a recipe revision or model version at a time. The error
@@ -69,8 +68,8 @@ type Peers interface {
 	WarmModel(ctx context.Context, ref inspection.ModelRef, forRecipe bool) map[string]error
 }
 
-// Versions adds, activates and removes the plant's model versions, and switches the catalog's recipes to the active
-// versions. It implements api.Versions and ingest.Models, and is safe for concurrent use.
+// Versions adds and removes the plant's model versions, and switches the catalog's recipes to the versions that a release
+// activates. It implements api.Versions and ingest.Models, and is safe for concurrent use.
 type Versions struct {
 	catalog  *Catalog
 	registry *registry.Registry
@@ -118,43 +117,6 @@ func (v *Versions) SendFile(digest, name string, w io.Writer) error {
 	return v.registry.SendFile(digest, name, w)
 }
 
-// Activate implements api.Versions.
-func (v *Versions) Activate(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
-	by.Act = inspection.ActivationSet
-	return v.change(ctx, by)
-}
-
-// Rollback implements api.Versions.
-func (v *Versions) Rollback(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
-	by.Act = inspection.ActivationRollback
-	return v.change(ctx, by)
-}
-
-// change activates a model version or rolls one back, and logs the outcome. On error, the previous version stays
-// active.
-func (v *Versions) change(
-	ctx context.Context,
-	by inspection.Activation,
-) (_ inspection.Activation, changed bool, _ error) {
-	c := v.catalog
-	start := time.Now()
-	added, err := v.activate(ctx, by)
-	a := v.registry.Active(by.Model)
-	if err != nil {
-		c.log.Warn("model version is not activated",
-			"model", by.Model, "version", by.To, "by", by.By, "peer", by.Peer, "error", err)
-		if a.To != "" {
-			return by, false, fmt.Errorf("%w; version %s stays active", err, a.To)
-		}
-		return by, false, fmt.Errorf("%w; no version is active", err)
-	}
-	changed = len(added) > 0
-	c.log.Info("model version is activated", "model", a.Model, "act", a.Act, "from", a.From, "to", a.To,
-		"digest", a.Digest, "changed", changed, "by", a.By, "peer", a.Peer, "reason", a.Reason, "warning", a.Warning,
-		"took", time.Since(start).Round(time.Millisecond))
-	return a, changed, nil
-}
-
 // turn is a handle on the semaphore Versions.activating that makes acquiring and releasing idempotent. The zero value
 // does not hold the semaphore.
 type turn struct{ taken chan struct{} }
@@ -178,58 +140,6 @@ func (t *turn) end() {
 		<-t.taken
 		t.taken = nil
 	}
-}
-
-// activate activates or rolls back a model version, as the argument `by` requests.
-func (v *Versions) activate(ctx context.Context, by inspection.Activation) (_ []inspection.ConfigRevision, err error) {
-	c := v.catalog
-	turn := &turn{}
-	// Wait for any other activation on this node to finish. Otherwise it could change the active version after we read
-	// it below.
-	if err := turn.take(ctx, v); err != nil {
-		return nil, err
-	}
-	defer turn.end()
-	if err := c.Sync(ctx); err != nil {
-		return nil, err
-	}
-	base := v.registry.Active(by.Model)
-	rollback := by.Act == inspection.ActivationRollback
-	// Ignore a second rollback in a row. If two people react to the same problem, the second must not undo the first
-	// rollback.
-	if rollback && base.Act == inspection.ActivationRollback {
-		return nil, nil
-	}
-	if by.Base != 0 && by.Base != base.Revision {
-		return nil, fmt.Errorf("%w: the request is based on revision %d, but revision %d is active (%s: %s): "+
-			"see 'assay models history %s'", inspection.ErrStale, by.Base, base.Revision, base.By, base.Reason, by.Model)
-	}
-	if rollback {
-		if by.To, err = v.registry.Previous(by.Model, base); err != nil {
-			return nil, err
-		}
-	}
-	ref, err := c.version(inspection.ModelSelector{Name: by.Model, Version: by.To})
-	if err != nil {
-		return nil, err
-	}
-	r := releaseAttempt{
-		draft:          draft.New(nil, []inspection.ModelRef{ref}),
-		ReleaseRequest: draft.ReleaseRequest{By: by.By, Reason: by.Reason, Override: by.Override},
-		peer:           by.Peer,
-		turn:           turn,
-		rollback:       rollback,
-		bases:          map[string]inspection.Activation{by.Model: base},
-	}
-	if rollback {
-		err = c.undo(&r, c.plant.Active(inspection.RevisionActivation, by.Model))
-	} else {
-		r.draft, err = c.withThresholds(ctx, r.draft)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return c.release(ctx, r)
 }
 
 // warmAll preloads a draft's model versions on all nodes. Nodes that were not ready in time are noted in r.warnings. It
@@ -404,7 +314,7 @@ func (c *Catalog) checkUnused(name, version string, isActive bool) error {
 				inspection.ErrRefused, r.recipe.Name, name, version)
 		case isActive && slices.Contains(named, inspection.ModelSelector{Name: name}):
 			return fmt.Errorf(
-				"%w: %s@%s is the active version, and recipe %q names %s: activate another one first, or change the recipe",
+				"%w: %s@%s is the active version, and recipe %q names %s: release another one first, or change the recipe",
 				inspection.ErrRefused,
 				name,
 				version,

@@ -1,8 +1,10 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/plant/catalog/registry"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/onnx/onnxtest"
 )
@@ -28,9 +31,13 @@ type versionsFixture struct {
 	warmPeers func(ctx context.Context, forRecipe bool) map[string]error
 }
 
-func withVersions(t *testing.T) *versionsFixture {
+// withVersions returns the fixture. The maps contain the files of further models.
+func withVersions(t *testing.T, more ...fstest.MapFS) *versionsFixture {
 	t.Helper()
 	fsys := fstest.MapFS{"m/active": {Data: []byte("1")}}
+	for _, files := range more {
+		maps.Copy(fsys, files)
+	}
 	for _, v := range []string{"1", "2"} {
 		fsys["m/"+v+"/model.onnx"] = &fstest.MapFile{Data: onnxtest.YOLO(0).File(t)}
 		fsys["m/"+v+"/model.yaml"] = &fstest.MapFile{Data: []byte(testManifest + "# " + v)}
@@ -66,7 +73,7 @@ func (s *versionsFixture) WarmModel(ctx context.Context, _ inspection.ModelRef, 
 // activateElsewhere activates a model version without going through this catalog, as if another node had done so.
 func (s *versionsFixture) activateElsewhere(ref inspection.ModelRef) {
 	s.t.Helper()
-	changes, err := s.registry.ActivationChanges(s.registry.Active("m"), ref, toTwo)
+	changes, err := s.registry.ActivationChanges(s.registry.Active("m"), ref, inspection.Activation{By: "ann"})
 	if err == nil {
 		_, err = s.plant.Submit(s.t.Context(), changes...)
 	}
@@ -94,7 +101,20 @@ func (s *fixture) version(name string) string {
 	return m.Version
 }
 
-var toTwo = inspection.Activation{Model: "m", To: "2", By: "ann"}
+var byAnn = draft.ReleaseRequest{By: "ann", Reason: "a test"}
+
+// releaseTwo releases a draft that contains only version 2 of model "m".
+func (s *versionsFixture) releaseTwo(ctx context.Context) error {
+	_, err := s.Release(ctx, draft.New(nil, []inspection.ModelRef{s.two()}), byAnn)
+	return err
+}
+
+// restore goes back to a recipe's release number `to`. The number 0 undoes the latest release.
+func (s *versionsFixture) restore(name string, to int) error {
+	latest := len(s.releases(name))
+	_, err := s.RestoreRelease(s.t.Context(), name, cmp.Or(to, latest-1), latest, byAnn)
+	return err
+}
 
 func TestActivateSwitchesAllUnpinnedRecipes(t *testing.T) {
 	s := withVersions(t)
@@ -102,9 +122,9 @@ func TestActivateSwitchesAllUnpinnedRecipes(t *testing.T) {
 	s.recipe("b")
 	s.start()
 	s.waitFor("both judge", func() bool { return s.version("a") == "1" && s.version("b") == "1" })
-	_, changed, err := s.Activate(t.Context(), toTwo)
-	if err != nil || !changed || s.version("a") != "2" || s.version("b") != "2" {
-		t.Errorf("got %v, %v; a on %s, b on %s", changed, err, s.version("a"), s.version("b"))
+	err := s.releaseTwo(t.Context())
+	if err != nil || s.version("a") != "2" || s.version("b") != "2" {
+		t.Errorf("got %v; a on %s, b on %s", err, s.version("a"), s.version("b"))
 	}
 	// Expect 4 pins: two recipes times two model versions. The old version is still pinned, because it is unloaded only
 	// after a delay.
@@ -129,7 +149,7 @@ func TestRecipeWithToolsFollowsEachOfItsModels(t *testing.T) {
 	apply("both", "{x: {model: m, "+classes+"}, y: {model: a, "+classes+"}}")
 	apply("pinned", "{x: {model: m, "+classes+"}, y: {model: m@1, "+classes+"}}")
 	apply("codes", "{x: {code: {format: qr}}, y: {code: {format: qr}}}")
-	_, _, err := s.Activate(t.Context(), toTwo)
+	err := s.releaseTwo(t.Context())
 	if err != nil || s.version("both") != "1+2" || s.version("pinned") != "2+1" {
 		t.Errorf("got %v, both on %q and pinned on %q; want 1+2 and 2+1", err, s.version("both"), s.version("pinned"))
 	}
@@ -160,9 +180,9 @@ func TestActivateRollsBackWhenOneRecipeFails(t *testing.T) {
 		}
 		return nil
 	}
-	_, _, err := s.Activate(t.Context(), toTwo)
-	if err == nil || !strings.Contains(err.Error(), "it does not fit; version 1 stays active") {
-		t.Errorf("got %v, want why and what stays", err)
+	err := s.releaseTwo(t.Context())
+	if err == nil || !strings.Contains(err.Error(), "it does not fit") {
+		t.Errorf("got %v, want the reason", err)
 	}
 	got := s.engine.pinned(1)
 	if got != 3 || s.version("a")+s.version("b")+s.version("c") != "111" || len(s.Activations("m", false)) != 1 ||
@@ -195,7 +215,7 @@ func TestActivateIgnoresFailingRecipe(t *testing.T) {
 		}
 		return nil
 	}
-	if _, _, err := s.Activate(t.Context(), toTwo); err != nil {
+	if err := s.releaseTwo(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if s.version("a") != "2" || s.version("bad") != "" || s.version("mended") != "2" {
@@ -266,7 +286,7 @@ func TestShutdownCancelsActivation(t *testing.T) {
 	}
 	failed := make(chan error, 1)
 	go func() {
-		_, _, err := s.Activate(context.Background(), toTwo)
+		err := s.releaseTwo(context.Background())
 		failed <- err
 	}()
 	<-loading
@@ -274,7 +294,7 @@ func TestShutdownCancelsActivation(t *testing.T) {
 	if err := <-failed; !errors.Is(err, context.Canceled) || len(s.Activations("m", false)) != 1 {
 		t.Errorf("got %v, record %v; want it given up", err, s.Activations("m", false))
 	}
-	if _, _, err := s.Activate(t.Context(), toTwo); !errors.Is(err, inspection.ErrClosed) {
+	if err := s.releaseTwo(t.Context()); !errors.Is(err, inspection.ErrClosed) {
 		t.Errorf("after the end: got %v, want ErrClosed", err)
 	}
 }
@@ -305,7 +325,7 @@ func TestActivateWaitsForLoadingRevision(t *testing.T) {
 	<-loading
 	done := make(chan error, 1)
 	go func() {
-		_, _, err := s.Activate(t.Context(), toTwo)
+		err := s.releaseTwo(t.Context())
 		done <- err
 	}()
 	loaded <- struct{}{}
@@ -325,12 +345,12 @@ func TestRemoveOnlyVersionUnlessInUse(t *testing.T) {
 		if named {
 			s.waitFor("it judges", func() bool { return s.version("a") == "1" })
 		}
-		if err := s.RemoveModel(t.Context(), toTwo); err != nil {
+		if err := s.RemoveModel(t.Context(), inspection.Activation{Model: "m", To: "2", By: "ann"}); err != nil {
 			t.Fatal(err)
 		}
 		err := s.RemoveModel(t.Context(), inspection.Activation{Model: "m", To: "1", By: "ann"})
 		_, withdrawn := s.models.Get("m", "1")
-		const says = `recipe "a" names m: activate another one first`
+		const says = `recipe "a" names m: release another one first`
 		if named &&
 			(!errors.Is(err, inspection.ErrRefused) || !strings.Contains(err.Error(), says) || withdrawn != nil) {
 			t.Errorf("named: got %v, %v; want ErrRefused that names the recipe", err, withdrawn)
@@ -402,17 +422,19 @@ func TestActivationWaitsForTheOtherNodes(t *testing.T) {
 		}
 	}
 	answer(inspection.ErrRefused)
-	_, _, err := s.Activate(t.Context(), toTwo)
+	err := s.releaseTwo(t.Context())
 	if !errors.Is(err, inspection.ErrRefused) || s.version("a") != "1" || s.engine.held.Load() != 0 {
 		t.Errorf("b cannot load it: got %v, a on %q; want a refusal", err, s.version("a"))
 	}
 	answer(errors.New("it is silent"))
-	a, _, err := s.Activate(t.Context(), toTwo)
+	err = s.releaseTwo(t.Context())
+	a := s.registry.Active("m")
 	if err != nil || !strings.Contains(a.Warning, "node b was not ready") || s.version("a") != "2" {
 		t.Errorf("b is silent: got %+v, %v; want it activated with a warning", a, err)
 	}
 	answer(inspection.ErrRefused)
-	if a, _, err := s.Rollback(t.Context(), toTwo); err != nil || a.Warning == "" || s.version("a") != "1" {
+	err = s.restore("a", 0)
+	if a := s.registry.Active("m"); err != nil || a.Warning == "" || s.version("a") != "1" {
 		t.Errorf("a rollback: got %+v, %v; want it done with a warning", a, err)
 	}
 
@@ -420,7 +442,7 @@ func TestActivationWaitsForTheOtherNodes(t *testing.T) {
 		s.activateElsewhere(s.registry.Resolve(inspection.ModelSelector{Name: "m", Version: "1"}))
 		return nil
 	}
-	if _, _, err := s.Activate(t.Context(), toTwo); !errors.Is(err, inspection.ErrStale) || s.version("a") != "1" {
+	if err := s.releaseTwo(t.Context()); !errors.Is(err, inspection.ErrStale) || s.version("a") != "1" {
 		t.Errorf("another activation came between: got %v, a on %q; want ErrStale", err, s.version("a"))
 	}
 }

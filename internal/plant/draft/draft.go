@@ -179,6 +179,8 @@ const (
 
 	ObjectionCameraNotSettable ObjectionCause = "camera_not_settable"
 	ObjectionChangesClasses    ObjectionCause = "changes_classes"
+	// ObjectionOtherPreprocessing is the only objection that nobody can override.
+	ObjectionOtherPreprocessing ObjectionCause = "other_preprocessing"
 )
 
 // Objection is one reason why a draft may not become active.

@@ -29,7 +29,7 @@ type ModelCatalog interface {
 	ProfileModel(ctx context.Context, name, version string, again bool) (inspection.ModelProfile, error)
 }
 
-// Versions uploads, activates and removes model versions. In each change, by.Model is the model and by.To is the
+// Versions uploads and removes model versions. In each change, by.Model is the model and by.To is the
 // version, while by.By, by.Peer and by.Reason are for the audit log. The errors are documented in
 // proto/assay/v1/models.proto.
 type Versions interface {
@@ -37,12 +37,6 @@ type Versions interface {
 	BeginUpload(by inspection.Activation) (inspection.ModelUpload, error)
 	// NextVersion returns a version number higher than any that the model has ever used.
 	NextVersion(name string) string
-	// Activate switches a model to the version named in by.To. It returns changed == false if that version was already
-	// active.
-	Activate(ctx context.Context, by inspection.Activation) (done inspection.Activation, changed bool, err error)
-	// Rollback switches a model back to its previous version. It returns changed == false if the last switch was
-	// already a rollback.
-	Rollback(ctx context.Context, by inspection.Activation) (done inspection.Activation, changed bool, err error)
 	// RemoveModel removes an unused version.
 	RemoveModel(ctx context.Context, by inspection.Activation) error
 	// Activations returns a model's history, newest first, or the history of all models if name is empty. If
@@ -50,7 +44,7 @@ type Versions interface {
 	Activations(name string, withVersions bool) []inspection.Activation
 }
 
-// ModelService lists, profiles, uploads and activates models.
+// ModelService lists, profiles, uploads and removes models.
 type ModelService struct {
 	assayv1.UnsafeModelServiceServer
 	*Env

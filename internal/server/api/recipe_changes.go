@@ -40,13 +40,6 @@ type RecipeChanges interface {
 		ctx context.Context,
 		c inspection.RecipeChange,
 	) (active inspection.ConfigRevision, changed bool, err error)
-	// RollBackRecipe creates a new revision with the content of an earlier one. The argument `to` is the number of that
-	// earlier revision, and 0 selects the revision before r.Base.
-	RollBackRecipe(
-		ctx context.Context,
-		r inspection.RecipeRequest,
-		to int,
-	) (active inspection.ConfigRevision, changed bool, err error)
 	// RetireRecipe creates a revision that withdraws the recipe from all nodes. It returns ErrRefused if the recipe is
 	// in use, unless force is set.
 	RetireRecipe(
@@ -56,28 +49,13 @@ type RecipeChanges interface {
 	) (active inspection.ConfigRevision, changed bool, err error)
 }
 
-// ListRecipeRevisions implements assayv1.RecipeServiceServer.
-func (s *RecipeService) ListRecipeRevisions(
-	_ context.Context,
-	r *assayv1.ListRecipeRevisionsRequest,
-) (*assayv1.ListRecipeRevisionsResponse, error) {
-	name := r.GetName()
-	if err := inspection.ValidName("name", name); err != nil {
-		return nil, err
-	}
-	history, err := s.Catalog.RecipeHistory(name)
-	if err != nil {
-		return nil, err
-	}
-	return &assayv1.ListRecipeRevisionsResponse{Revisions: proto.FromHistory(history)}, nil
-}
-
 // ListAllRecipeRevisions implements assayv1.RecipeServiceServer.
 func (s *RecipeService) ListAllRecipeRevisions(
-	ctx context.Context,
+	_ context.Context,
 	_ *assayv1.ListAllRecipeRevisionsRequest,
 ) (*assayv1.ListRecipeRevisionsResponse, error) {
-	return s.ListRecipeRevisions(ctx, &assayv1.ListRecipeRevisionsRequest{})
+	history, err := s.Catalog.RecipeHistory("")
+	return &assayv1.ListRecipeRevisionsResponse{Revisions: proto.FromHistory(history)}, err
 }
 
 // ExportRecipe implements assayv1.RecipeServiceServer.
@@ -212,15 +190,11 @@ func ValidateChange(by, reason string) error {
 	return ValidateAuthor(by, reason)
 }
 
-// changeRequest exposes the fields common to RollbackRecipeRequest and RetireRecipeRequest.
-type changeRequest interface {
-	GetName() string
-	GetBase() int32
-	GetBy() string
-	GetReason() string
-}
-
-func toRecipeRequest(ctx context.Context, m changeRequest) (inspection.RecipeRequest, error) {
+// RetireRecipe implements assayv1.RecipeServiceServer.
+func (s *RecipeService) RetireRecipe(
+	ctx context.Context,
+	m *assayv1.RetireRecipeRequest,
+) (*assayv1.RetireRecipeResponse, error) {
 	r := inspection.RecipeRequest{
 		Name:   m.GetName(),
 		Base:   int(m.GetBase()),
@@ -228,34 +202,9 @@ func toRecipeRequest(ctx context.Context, m changeRequest) (inspection.RecipeReq
 		Reason: m.GetReason(),
 	}
 	if r.Base < 1 {
-		return r, fmt.Errorf("%w: base is %d: give the number of the active revision", inspection.ErrInvalid, r.Base)
+		return nil, fmt.Errorf("%w: base is %d: give the number of the active revision", inspection.ErrInvalid, r.Base)
 	}
-	return r, errors.Join(ValidateName(r.Name, ""), ValidateChange(r.By, r.Reason))
-}
-
-// RollbackRecipe implements assayv1.RecipeServiceServer.
-func (s *RecipeService) RollbackRecipe(
-	ctx context.Context,
-	m *assayv1.RollbackRecipeRequest,
-) (*assayv1.RollbackRecipeResponse, error) {
-	r, err := toRecipeRequest(ctx, m)
-	if err != nil {
-		return nil, err
-	}
-	r.Override = m.GetOverride()
-	return AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.RollbackRecipeResponse, error) {
-		active, changed, err := s.Catalog.RollBackRecipe(ctx, r, int(m.GetTo()))
-		return &assayv1.RollbackRecipeResponse{Revision: s.Behind.revision(ctx, active), Changed: changed}, err
-	})
-}
-
-// RetireRecipe implements assayv1.RecipeServiceServer.
-func (s *RecipeService) RetireRecipe(
-	ctx context.Context,
-	m *assayv1.RetireRecipeRequest,
-) (*assayv1.RetireRecipeResponse, error) {
-	r, err := toRecipeRequest(ctx, m)
-	if err != nil {
+	if err := errors.Join(ValidateName(r.Name, ""), ValidateChange(r.By, r.Reason)); err != nil {
 		return nil, err
 	}
 	active, changed, err := s.Catalog.RetireRecipe(ctx, r, m.GetForce())

@@ -126,53 +126,6 @@ func receiveFiles(
 	}
 }
 
-// ActivateModel implements assayv1.ModelServiceServer.
-func (s *ModelService) ActivateModel(
-	ctx context.Context,
-	r *assayv1.ActivateModelRequest,
-) (*assayv1.ActivateModelResponse, error) {
-	by := AuthorName(ctx, r.GetBy())
-	if err := errors.Join(ValidateVersion(r.GetName(), r.GetVersion()), ValidateAuthor(by, r.GetReason())); err != nil {
-		return nil, err
-	}
-	a, changed, err := s.Versions.Activate(ctx, inspection.Activation{
-		Model:    r.GetName(),
-		To:       r.GetVersion(),
-		By:       by,
-		Peer:     transport.PeerAddress(ctx),
-		Reason:   r.GetReason(),
-		Base:     int(r.GetBase()),
-		Override: r.GetOverride(),
-	})
-	if err != nil {
-		return nil, fmt.Errorf("activate model %s@%s: %w", r.GetName(), r.GetVersion(), err)
-	}
-	return &assayv1.ActivateModelResponse{Activation: s.Behind.Activation(ctx, a), Changed: changed}, nil
-}
-
-// RollbackModel implements assayv1.ModelServiceServer.
-func (s *ModelService) RollbackModel(
-	ctx context.Context,
-	r *assayv1.RollbackModelRequest,
-) (*assayv1.RollbackModelResponse, error) {
-	by := AuthorName(ctx, r.GetBy())
-	if err := errors.Join(ValidateName(r.GetName(), ""), ValidateAuthor(by, r.GetReason())); err != nil {
-		return nil, err
-	}
-	a, changed, err := s.Versions.Rollback(ctx, inspection.Activation{
-		Model:    r.GetName(),
-		By:       by,
-		Peer:     transport.PeerAddress(ctx),
-		Reason:   r.GetReason(),
-		Base:     int(r.GetBase()),
-		Override: r.GetOverride(),
-	})
-	if err != nil {
-		return nil, fmt.Errorf("roll back model %s: %w", r.GetName(), err)
-	}
-	return &assayv1.RollbackModelResponse{Activation: s.Behind.Activation(ctx, a), Changed: changed}, nil
-}
-
 // RemoveModel implements assayv1.ModelServiceServer.
 func (s *ModelService) RemoveModel(
 	ctx context.Context,

@@ -59,7 +59,7 @@ func TestActivationByHandWarnsOfOldThresholds(t *testing.T) {
 	if got := p.staleThresholds(); len(got) > 0 {
 		t.Errorf("with the first version: got %q", got)
 	}
-	_, _, err := p.deps.Versions.Activate(t.Context(), activateSecond)
+	_, _, err := p.catalog.versions.Activate(t.Context(), activateSecond)
 	p.check(err)
 	if got := p.staleThresholds(); len(got) != 1 || !strings.Contains(got[0].Text, "set before part@2") {
 		t.Errorf("got %q, want a warning", got)

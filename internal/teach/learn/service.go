@@ -63,10 +63,9 @@ type Catalog interface {
 	Release(ctx context.Context, d draft.Draft, req draft.ReleaseRequest) ([]inspection.ConfigRevision, error)
 }
 
-// Versions adds, activates and removes model versions on all nodes. See catalog.Versions, which implements it.
+// Versions adds and removes model versions on all nodes. See catalog.Versions, which implements it.
 type Versions interface {
 	BeginUpload(by inspection.Activation) (inspection.ModelUpload, error)
-	Activate(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error)
 	RemoveModel(ctx context.Context, by inspection.Activation) error
 	Activations(name string, withVersions bool) []inspection.Activation
 	NextVersion(name string) string

@@ -7,14 +7,12 @@ import (
 	"fmt"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/trace"
-	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Feature returns the API for viewing a recipe's scores and changing its thresholds.
+// Feature returns the API for changing a recipe's thresholds.
 func (s *Service) Feature() api.Feature {
 	return api.Feature{Mount: s.mount}
 }
@@ -27,25 +25,6 @@ type handlers struct {
 	assayv1.UnsafeThresholdServiceServer
 	*api.Host
 	thresholds *Service
-}
-
-func (s handlers) GetScores(
-	ctx context.Context,
-	r *assayv1.GetScoresRequest,
-) (*assayv1.GetScoresResponse, error) {
-	if err := inspection.ValidName("recipe", r.GetRecipe()); err != nil {
-		return nil, err
-	}
-	q := trace.RunQuery{
-		Recipe: r.GetRecipe(),
-		Limit:  int(r.GetLast()),
-		Lines:  access.Caller(ctx).Lines,
-	}
-	report, err := s.thresholds.Scores(ctx, q, r.GetClass())
-	if err != nil {
-		return nil, err
-	}
-	return FromScoreReport(report), nil
 }
 
 func (s handlers) SaveThresholds(

@@ -149,9 +149,11 @@ func (r *rescorer) scoredPart(class string, p Part) inspection.ScoredPart {
 	return s
 }
 
-// ScoresWith is like Scores, but reports on the version v, and adds the parts of a collection. A part that the line has
-// seen too counts once. It counts for the line if it joined the collection through an operator's disposition, and
-// otherwise for the collection. Escape rates still come from the line alone.
+// ScoresWith reports the scores that the version v gives to the parts of a collection, and to the latest parts that the
+// line has inspected with q.Recipe. It reads q.Limit parts of the line, which is 1,000 by default and 10,000 at most.
+//
+// A part that is in both counts once. It counts for the line if it joined the collection through an operator's
+// disposition, and otherwise for the collection. Escape rates come from the line alone.
 func (s *Service) ScoresWith(
 	ctx context.Context,
 	q trace.RunQuery,
@@ -169,7 +171,7 @@ func (s *Service) ScoresWith(
 			labelled.byKey[key] = p
 		}
 	}
-	out, err := s.scoresOf(ctx, q, v, "", labelled)
+	out, err := s.scoresOf(ctx, q, v, labelled)
 	out.Sources = map[inspection.ResultID]Source{}
 	for _, p := range labelled.counted() {
 		out.Sources[inspection.ResultID(p.ID)] = p.Source

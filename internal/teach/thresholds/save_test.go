@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/trace"
 )
 
 func TestSaveSubmitsOneChangeOrNone(t *testing.T) {
@@ -70,9 +69,7 @@ func TestReportWarnsOfAConfirmedDefect(t *testing.T) {
 		// After a switch to a new model version, the report leaves out the old version's scores. It must still warn
 		// about the confirmed defect that was added above.
 		l.model.Digest = "2"
-		s := New(Deps{Catalog: l, Parts: l})
-		report := must(s.Scores(t.Context(), trace.RunQuery{}, "a"))
-		d := report.Classes[0].WeakestConfirmed
+		d := l.report("a", 0).Classes[0].WeakestConfirmed
 		warned := d != nil && !d.CalledBy(inspection.Thresholds{ReviewAt: c.reviewAt})
 		if warned != c.warned || warned && d.Score != c.score {
 			t.Errorf("%s: the report names %+v, want a warning: %v", name, d, c.warned)

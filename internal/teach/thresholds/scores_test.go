@@ -14,6 +14,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
 func must[T any](v T, err error) T {
@@ -110,7 +111,19 @@ func (l *fakeLine) judge(found candidates, decisions ...inspection.Disposition) 
 func (l *fakeLine) add(frames ...inspection.Result) { l.parts = append(l.parts, frames) }
 
 func (l *fakeLine) report(class string, last int) ScoreReport {
-	return must(New(Deps{Parts: l, Catalog: l}).Scores(context.Background(), trace.RunQuery{Limit: last}, class))
+	return l.reportBy(New(Deps{Parts: l, Catalog: l}), class, last)
+}
+
+// reportBy returns the service's report on the active revision. If class is not empty, it keeps only that class.
+func (l *fakeLine) reportBy(s *Service, class string, last int) ScoreReport {
+	active, _, _ := l.Recipe(context.Background(), "", 0)
+	v := draft.ResolvedRecipe{Recipe: active.Recipe, Model: active.Model}
+	report := must(s.ScoresWith(context.Background(), trace.RunQuery{Limit: last}, v, nil))
+	report.Classes = slices.DeleteFunc(
+		report.Classes,
+		func(c ClassScores) bool { return class != "" && c.Class != class },
+	)
+	return report
 }
 
 var (
@@ -262,7 +275,7 @@ func TestProposalForATaughtModelFollowsTheReviewShare(t *testing.T) {
 		add(c.bad, bad)
 		add(c.undecided)
 		s := New(Deps{Parts: l, Catalog: l, IsTaught: func(inspection.ModelSelector) bool { return true }})
-		p := must(s.Scores(t.Context(), trace.RunQuery{}, "a")).Classes[0].Proposal
+		p := l.reportBy(s, "a", 0).Classes[0].Proposal
 		if p == nil || p.ReviewAt != c.want {
 			t.Errorf("%s: got %+v, want review_at %g", c.what, p, c.want)
 		}

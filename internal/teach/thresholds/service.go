@@ -71,32 +71,11 @@ type Service struct{ deps Deps }
 // New returns a Service. It does not start any goroutines.
 func New(deps Deps) *Service { return &Service{deps: deps} }
 
-// Scores reports the scores of the latest parts that were inspected with q.Recipe. It reads q.Limit parts, which is
-// 1,000 by default and 10,000 at most. If `class` is not empty, only the defect class with that inspection.ClassKey is
-// reported. Errors wrap inspection.ErrInvalid, ErrUnknownRecipe, ErrNotFound or ErrNotReady.
-func (s *Service) Scores(
-	ctx context.Context,
-	q trace.RunQuery,
-	class string,
-) (out ScoreReport, err error) {
-	active, _, err := s.deps.Catalog.Recipe(ctx, q.Recipe, 0)
-	if err != nil {
-		return out, err
-	}
-	if !active.Ready {
-		return out, fmt.Errorf("%w: recipe %s has no model that is ready: see 'assay recipes'",
-			inspection.ErrNotReady, q.Recipe)
-	}
-	v := draft.ResolvedRecipe{Recipe: active.Recipe, Model: active.Model}
-	return s.scoresOf(ctx, q, v, class, labelledParts{})
-}
-
 // scoresOf reports the scores that are valid for the version v, for the line's parts and the labelled parts.
 func (s *Service) scoresOf(
 	ctx context.Context,
 	q trace.RunQuery,
 	v draft.ResolvedRecipe,
-	class string,
 	labelled labelledParts,
 ) (out ScoreReport, err error) {
 	last := cmp.Or(q.Limit, defaultParts)
@@ -105,13 +84,6 @@ func (s *Service) scoresOf(
 	}
 	r := newRescorer(v.Recipe)
 	names := r.classes
-	if class != "" {
-		if !slices.Contains(names, class) {
-			return out, fmt.Errorf("%w: class %.80q has no thresholds: name one of %q",
-				inspection.ErrNotFound, class, names)
-		}
-		names = []string{class}
-	}
 	history, err := s.deps.Catalog.RecipeHistory(q.Recipe)
 	if err != nil && !errors.Is(err, inspection.ErrUnknownRecipe) { // The draft of a new recipe has no history.
 		return out, err

@@ -40,8 +40,8 @@ type CollectionServiceClient interface {
 	// Starts judging up to 200 images that have no result yet, unless such a test is running, and returns at once. Repeat
 	// the call until summary.pending is 0, or summary.problem is set. The test does not count for a release rule.
 	TestCollection(ctx context.Context, in *TestCollectionRequest, opts ...grpc.CallOption) (*TestCollectionResponse, error)
-	// Like ThresholdService.GetScores, but with the collection's labelled images as well as the line's parts. A part that
-	// is in both is listed once.
+	// Returns the scores of the line's recent parts and of the collection's labelled images, and suggests thresholds
+	// based on them. A part that is in both is listed once.
 	GetCollectionScores(ctx context.Context, in *GetCollectionScoresRequest, opts ...grpc.CallOption) (*GetScoresResponse, error)
 	// Judges one image now, and returns its heatmap and its measured values. Nothing is recorded.
 	TryCollectionImage(ctx context.Context, in *TryCollectionImageRequest, opts ...grpc.CallOption) (*TryImageResponse, error)
@@ -148,8 +148,8 @@ type CollectionServiceServer interface {
 	// Starts judging up to 200 images that have no result yet, unless such a test is running, and returns at once. Repeat
 	// the call until summary.pending is 0, or summary.problem is set. The test does not count for a release rule.
 	TestCollection(context.Context, *TestCollectionRequest) (*TestCollectionResponse, error)
-	// Like ThresholdService.GetScores, but with the collection's labelled images as well as the line's parts. A part that
-	// is in both is listed once.
+	// Returns the scores of the line's recent parts and of the collection's labelled images, and suggests thresholds
+	// based on them. A part that is in both is listed once.
 	GetCollectionScores(context.Context, *GetCollectionScoresRequest) (*GetScoresResponse, error)
 	// Judges one image now, and returns its heatmap and its measured values. Nothing is recorded.
 	TryCollectionImage(context.Context, *TryCollectionImageRequest) (*TryImageResponse, error)

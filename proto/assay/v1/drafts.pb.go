@@ -116,6 +116,9 @@ const (
 	ObjectionCause_OBJECTION_CAUSE_CAMERA_NOT_SETTABLE ObjectionCause = 20
 	// A region that gets its labelled class now would get another class.
 	ObjectionCause_OBJECTION_CAUSE_CHANGES_CLASSES ObjectionCause = 40
+	// The recipe would prepare its images for a model in another way than that model was taught with. Nobody can
+	// override this objection.
+	ObjectionCause_OBJECTION_CAUSE_OTHER_PREPROCESSING ObjectionCause = 41
 )
 
 // Enum value maps for ObjectionCause.
@@ -139,6 +142,7 @@ var (
 		15: "OBJECTION_CAUSE_UNTRIED_SETTINGS",
 		20: "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE",
 		40: "OBJECTION_CAUSE_CHANGES_CLASSES",
+		41: "OBJECTION_CAUSE_OTHER_PREPROCESSING",
 	}
 	ObjectionCause_value = map[string]int32{
 		"OBJECTION_CAUSE_UNSPECIFIED":         0,
@@ -159,6 +163,7 @@ var (
 		"OBJECTION_CAUSE_UNTRIED_SETTINGS":    15,
 		"OBJECTION_CAUSE_CAMERA_NOT_SETTABLE": 20,
 		"OBJECTION_CAUSE_CHANGES_CLASSES":     40,
+		"OBJECTION_CAUSE_OTHER_PREPROCESSING": 41,
 	}
 )
 
@@ -1871,7 +1876,7 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x17DRAFT_STATE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10DRAFT_STATE_OPEN\x10\x01\x12\x18\n" +
 	"\x14DRAFT_STATE_RELEASED\x10\x02\x12\x19\n" +
-	"\x15DRAFT_STATE_DISCARDED\x10\x03*\xfe\x04\n" +
+	"\x15DRAFT_STATE_DISCARDED\x10\x03*\xa7\x05\n" +
 	"\x0eObjectionCause\x12\x1f\n" +
 	"\x1bOBJECTION_CAUSE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19OBJECTION_CAUSE_NO_REPORT\x10\x01\x12\x1b\n" +
@@ -1891,7 +1896,8 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x1bOBJECTION_CAUSE_UNSAFE_TOOL\x10\x0e\x12$\n" +
 	" OBJECTION_CAUSE_UNTRIED_SETTINGS\x10\x0f\x12'\n" +
 	"#OBJECTION_CAUSE_CAMERA_NOT_SETTABLE\x10\x14\x12#\n" +
-	"\x1fOBJECTION_CAUSE_CHANGES_CLASSES\x10(2\x91\a\n" +
+	"\x1fOBJECTION_CAUSE_CHANGES_CLASSES\x10(\x12'\n" +
+	"#OBJECTION_CAUSE_OTHER_PREPROCESSING\x10)2\x91\a\n" +
 	"\fDraftService\x12N\n" +
 	"\tSaveDraft\x12\x1a.assay.v1.SaveDraftRequest\x1a\x1b.assay.v1.SaveDraftResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12c\n" +
 	"\n" +

@@ -51,8 +51,12 @@ type DraftServiceClient interface {
 	CheckDraft(ctx context.Context, in *CheckDraftRequest, opts ...grpc.CallOption) (*CheckDraftResponse, error)
 	// Closes a draft without releasing it.
 	DiscardDraft(ctx context.Context, in *DiscardDraftRequest, opts ...grpc.CallOption) (*DiscardDraftResponse, error)
-	// Puts a draft into production on all nodes. Either all of its changes take effect, or none. Returns ABORTED if a
-	// recipe has changed since the draft was made, and PERMISSION_DENIED if the requested override needs an admin.
+	// Puts a draft into production on all nodes. Either all of its changes take effect, or none. This is the only
+	// way to activate a model version, also one that no recipe uses. Every running node first loads such a version, warms
+	// it up and runs its self-test (golden set), for which the other nodes get two minutes. The switch loses no frame.
+	// Returns ABORTED if a recipe has changed since the draft was made, or if another release of the same model finishes
+	// first. Returns FAILED_PRECONDITION if the self-test fails or another node cannot run the version, and
+	// PERMISSION_DENIED if the requested override needs an admin.
 	ReleaseDraft(ctx context.Context, in *ReleaseDraftRequest, opts ...grpc.CallOption) (*ReleaseDraftResponse, error)
 	// Returns a product's history, with one entry for each release that changed its recipe or one of its models.
 	ListReleases(ctx context.Context, in *ListReleasesRequest, opts ...grpc.CallOption) (*ListReleasesResponse, error)
@@ -174,8 +178,12 @@ type DraftServiceServer interface {
 	CheckDraft(context.Context, *CheckDraftRequest) (*CheckDraftResponse, error)
 	// Closes a draft without releasing it.
 	DiscardDraft(context.Context, *DiscardDraftRequest) (*DiscardDraftResponse, error)
-	// Puts a draft into production on all nodes. Either all of its changes take effect, or none. Returns ABORTED if a
-	// recipe has changed since the draft was made, and PERMISSION_DENIED if the requested override needs an admin.
+	// Puts a draft into production on all nodes. Either all of its changes take effect, or none. This is the only
+	// way to activate a model version, also one that no recipe uses. Every running node first loads such a version, warms
+	// it up and runs its self-test (golden set), for which the other nodes get two minutes. The switch loses no frame.
+	// Returns ABORTED if a recipe has changed since the draft was made, or if another release of the same model finishes
+	// first. Returns FAILED_PRECONDITION if the self-test fails or another node cannot run the version, and
+	// PERMISSION_DENIED if the requested override needs an admin.
 	ReleaseDraft(context.Context, *ReleaseDraftRequest) (*ReleaseDraftResponse, error)
 	// Returns a product's history, with one entry for each release that changed its recipe or one of its models.
 	ListReleases(context.Context, *ListReleasesRequest) (*ListReleasesResponse, error)

@@ -1341,281 +1341,6 @@ func (x *ImportModelResponse) GetWarnings() []string {
 	return nil
 }
 
-type ActivateModelRequest struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Version string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
-	// The requester's name, for the audit log.
-	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
-	// For the audit log.
-	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
-	// The Activation.revision that the caller expects to replace, as a guard against concurrent changes. With 0, the
-	// current revision is used.
-	Base int32 `protobuf:"varint,5,opt,name=base,proto3" json:"base,omitempty"`
-	// Make the change even if it fails the release checks (see DraftService). A reason is then required.
-	Override      bool `protobuf:"varint,6,opt,name=override,proto3" json:"override,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ActivateModelRequest) Reset() {
-	*x = ActivateModelRequest{}
-	mi := &file_assay_v1_models_proto_msgTypes[15]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ActivateModelRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ActivateModelRequest) ProtoMessage() {}
-
-func (x *ActivateModelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[15]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ActivateModelRequest.ProtoReflect.Descriptor instead.
-func (*ActivateModelRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{15}
-}
-
-func (x *ActivateModelRequest) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *ActivateModelRequest) GetVersion() string {
-	if x != nil {
-		return x.Version
-	}
-	return ""
-}
-
-func (x *ActivateModelRequest) GetBy() string {
-	if x != nil {
-		return x.By
-	}
-	return ""
-}
-
-func (x *ActivateModelRequest) GetReason() string {
-	if x != nil {
-		return x.Reason
-	}
-	return ""
-}
-
-func (x *ActivateModelRequest) GetBase() int32 {
-	if x != nil {
-		return x.Base
-	}
-	return 0
-}
-
-func (x *ActivateModelRequest) GetOverride() bool {
-	if x != nil {
-		return x.Override
-	}
-	return false
-}
-
-type ActivateModelResponse struct {
-	state      protoimpl.MessageState `protogen:"open.v1"`
-	Activation *Activation            `protobuf:"bytes,1,opt,name=activation,proto3" json:"activation,omitempty"`
-	// False if the version was already active. The `activation` field then describes the earlier activation.
-	Changed       bool `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ActivateModelResponse) Reset() {
-	*x = ActivateModelResponse{}
-	mi := &file_assay_v1_models_proto_msgTypes[16]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ActivateModelResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ActivateModelResponse) ProtoMessage() {}
-
-func (x *ActivateModelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[16]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ActivateModelResponse.ProtoReflect.Descriptor instead.
-func (*ActivateModelResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{16}
-}
-
-func (x *ActivateModelResponse) GetActivation() *Activation {
-	if x != nil {
-		return x.Activation
-	}
-	return nil
-}
-
-func (x *ActivateModelResponse) GetChanged() bool {
-	if x != nil {
-		return x.Changed
-	}
-	return false
-}
-
-type RollbackModelRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The requester's name, for the audit log.
-	By string `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`
-	// For the audit log.
-	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	// The Activation.revision to undo. With 0, the current activation is undone.
-	Base int32 `protobuf:"varint,4,opt,name=base,proto3" json:"base,omitempty"`
-	// Make the change even if it fails the release checks (see DraftService). A reason is then required.
-	Override      bool `protobuf:"varint,5,opt,name=override,proto3" json:"override,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *RollbackModelRequest) Reset() {
-	*x = RollbackModelRequest{}
-	mi := &file_assay_v1_models_proto_msgTypes[17]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *RollbackModelRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*RollbackModelRequest) ProtoMessage() {}
-
-func (x *RollbackModelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[17]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use RollbackModelRequest.ProtoReflect.Descriptor instead.
-func (*RollbackModelRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{17}
-}
-
-func (x *RollbackModelRequest) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *RollbackModelRequest) GetBy() string {
-	if x != nil {
-		return x.By
-	}
-	return ""
-}
-
-func (x *RollbackModelRequest) GetReason() string {
-	if x != nil {
-		return x.Reason
-	}
-	return ""
-}
-
-func (x *RollbackModelRequest) GetBase() int32 {
-	if x != nil {
-		return x.Base
-	}
-	return 0
-}
-
-func (x *RollbackModelRequest) GetOverride() bool {
-	if x != nil {
-		return x.Override
-	}
-	return false
-}
-
-type RollbackModelResponse struct {
-	state      protoimpl.MessageState `protogen:"open.v1"`
-	Activation *Activation            `protobuf:"bytes,1,opt,name=activation,proto3" json:"activation,omitempty"`
-	// False if the model had already been rolled back. The `activation` field then describes that earlier rollback.
-	Changed       bool `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *RollbackModelResponse) Reset() {
-	*x = RollbackModelResponse{}
-	mi := &file_assay_v1_models_proto_msgTypes[18]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *RollbackModelResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*RollbackModelResponse) ProtoMessage() {}
-
-func (x *RollbackModelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[18]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use RollbackModelResponse.ProtoReflect.Descriptor instead.
-func (*RollbackModelResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{18}
-}
-
-func (x *RollbackModelResponse) GetActivation() *Activation {
-	if x != nil {
-		return x.Activation
-	}
-	return nil
-}
-
-func (x *RollbackModelResponse) GetChanged() bool {
-	if x != nil {
-		return x.Changed
-	}
-	return false
-}
-
 type RemoveModelRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1630,7 +1355,7 @@ type RemoveModelRequest struct {
 
 func (x *RemoveModelRequest) Reset() {
 	*x = RemoveModelRequest{}
-	mi := &file_assay_v1_models_proto_msgTypes[19]
+	mi := &file_assay_v1_models_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1642,7 +1367,7 @@ func (x *RemoveModelRequest) String() string {
 func (*RemoveModelRequest) ProtoMessage() {}
 
 func (x *RemoveModelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[19]
+	mi := &file_assay_v1_models_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1655,7 +1380,7 @@ func (x *RemoveModelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveModelRequest.ProtoReflect.Descriptor instead.
 func (*RemoveModelRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_models_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RemoveModelRequest) GetName() string {
@@ -1694,7 +1419,7 @@ type RemoveModelResponse struct {
 
 func (x *RemoveModelResponse) Reset() {
 	*x = RemoveModelResponse{}
-	mi := &file_assay_v1_models_proto_msgTypes[20]
+	mi := &file_assay_v1_models_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1706,7 +1431,7 @@ func (x *RemoveModelResponse) String() string {
 func (*RemoveModelResponse) ProtoMessage() {}
 
 func (x *RemoveModelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[20]
+	mi := &file_assay_v1_models_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1719,7 +1444,7 @@ func (x *RemoveModelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveModelResponse.ProtoReflect.Descriptor instead.
 func (*RemoveModelResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_models_proto_rawDescGZIP(), []int{16}
 }
 
 type ListActivationsRequest struct {
@@ -1738,7 +1463,7 @@ type ListActivationsRequest struct {
 
 func (x *ListActivationsRequest) Reset() {
 	*x = ListActivationsRequest{}
-	mi := &file_assay_v1_models_proto_msgTypes[21]
+	mi := &file_assay_v1_models_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1750,7 +1475,7 @@ func (x *ListActivationsRequest) String() string {
 func (*ListActivationsRequest) ProtoMessage() {}
 
 func (x *ListActivationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[21]
+	mi := &file_assay_v1_models_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1763,7 +1488,7 @@ func (x *ListActivationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActivationsRequest.ProtoReflect.Descriptor instead.
 func (*ListActivationsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_models_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListActivationsRequest) GetName() string {
@@ -1805,7 +1530,7 @@ type ListActivationsResponse struct {
 
 func (x *ListActivationsResponse) Reset() {
 	*x = ListActivationsResponse{}
-	mi := &file_assay_v1_models_proto_msgTypes[22]
+	mi := &file_assay_v1_models_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1817,7 +1542,7 @@ func (x *ListActivationsResponse) String() string {
 func (*ListActivationsResponse) ProtoMessage() {}
 
 func (x *ListActivationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[22]
+	mi := &file_assay_v1_models_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1830,7 +1555,7 @@ func (x *ListActivationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActivationsResponse.ProtoReflect.Descriptor instead.
 func (*ListActivationsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_models_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListActivationsResponse) GetActivations() []*Activation {
@@ -1878,7 +1603,7 @@ type Activation struct {
 
 func (x *Activation) Reset() {
 	*x = Activation{}
-	mi := &file_assay_v1_models_proto_msgTypes[23]
+	mi := &file_assay_v1_models_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1890,7 +1615,7 @@ func (x *Activation) String() string {
 func (*Activation) ProtoMessage() {}
 
 func (x *Activation) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[23]
+	mi := &file_assay_v1_models_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1903,7 +1628,7 @@ func (x *Activation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activation.ProtoReflect.Descriptor instead.
 func (*Activation) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{23}
+	return file_assay_v1_models_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Activation) GetName() string {
@@ -2095,30 +1820,7 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\x05files\x18\x03 \x03(\tR\x05files\x12!\n" +
 	"\fnext_version\x18\x04 \x01(\tR\vnextVersion\x12\x16\n" +
 	"\x06family\x18\x05 \x01(\tR\x06family\x12\x1a\n" +
-	"\bwarnings\x18\x06 \x03(\tR\bwarnings\"\x9c\x01\n" +
-	"\x14ActivateModelRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\tR\aversion\x12\x0e\n" +
-	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x12\n" +
-	"\x04base\x18\x05 \x01(\x05R\x04base\x12\x1a\n" +
-	"\boverride\x18\x06 \x01(\bR\boverride\"g\n" +
-	"\x15ActivateModelResponse\x124\n" +
-	"\n" +
-	"activation\x18\x01 \x01(\v2\x14.assay.v1.ActivationR\n" +
-	"activation\x12\x18\n" +
-	"\achanged\x18\x02 \x01(\bR\achanged\"\x82\x01\n" +
-	"\x14RollbackModelRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
-	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x12\n" +
-	"\x04base\x18\x04 \x01(\x05R\x04base\x12\x1a\n" +
-	"\boverride\x18\x05 \x01(\bR\boverride\"g\n" +
-	"\x15RollbackModelResponse\x124\n" +
-	"\n" +
-	"activation\x18\x01 \x01(\v2\x14.assay.v1.ActivationR\n" +
-	"activation\x12\x18\n" +
-	"\achanged\x18\x02 \x01(\bR\achanged\"j\n" +
+	"\bwarnings\x18\x06 \x03(\tR\bwarnings\"j\n" +
 	"\x12RemoveModelRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x0e\n" +
@@ -2163,16 +1865,14 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\x1aACTIVATION_ACTION_ROLLBACK\x10\x02\x12 \n" +
 	"\x1cACTIVATION_ACTION_DEACTIVATE\x10\x03\x12\x19\n" +
 	"\x15ACTIVATION_ACTION_ADD\x10\x04\x12\x1c\n" +
-	"\x18ACTIVATION_ACTION_REMOVE\x10\x052\xbf\a\n" +
+	"\x18ACTIVATION_ACTION_REMOVE\x10\x052\xbd\x05\n" +
 	"\fModelService\x12c\n" +
 	"\n" +
 	"ListModels\x12\x1b.assay.v1.ListModelsRequest\x1a\x1c.assay.v1.ListModelsResponse\"\x1a\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02\f\x12\n" +
 	"/v1/models\x12w\n" +
 	"\bGetModel\x12\x19.assay.v1.GetModelRequest\x1a\x1a.assay.v1.GetModelResponse\"4\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02&\x12$/v1/models/{name}/versions/{version}\x12{\n" +
 	"\fProfileModel\x12\x1d.assay.v1.ProfileModelRequest\x1a\x1e.assay.v1.ProfileModelResponse\",\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x1e:\x01*\"\x19/v1/models/{name}/profile\x12N\n" +
-	"\tPushModel\x12\x1a.assay.v1.PushModelRequest\x1a\x1b.assay.v1.PushModelResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12\x7f\n" +
-	"\rActivateModel\x12\x1e.assay.v1.ActivateModelRequest\x1a\x1f.assay.v1.ActivateModelResponse\"-\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/v1/models/{name}/activate\x12\x7f\n" +
-	"\rRollbackModel\x12\x1e.assay.v1.RollbackModelRequest\x1a\x1f.assay.v1.RollbackModelResponse\"-\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/v1/models/{name}/rollback\x12\x88\x01\n" +
+	"\tPushModel\x12\x1a.assay.v1.PushModelRequest\x1a\x1b.assay.v1.PushModelResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12\x88\x01\n" +
 	"\vRemoveModel\x12\x1c.assay.v1.RemoveModelRequest\x1a\x1d.assay.v1.RemoveModelResponse\"<\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x020:\x01*\"+/v1/models/{name}/versions/{version}/remove\x12w\n" +
 	"\x0fListActivations\x12 .assay.v1.ListActivationsRequest\x1a!.assay.v1.ListActivationsResponse\"\x1f\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02\x11\x12\x0f/v1/activationsB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
@@ -2189,7 +1889,7 @@ func file_assay_v1_models_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_models_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_models_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_assay_v1_models_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_assay_v1_models_proto_goTypes = []any{
 	(ModelState)(0),                 // 0: assay.v1.ModelState
 	(ActivationAction)(0),           // 1: assay.v1.ActivationAction
@@ -2208,68 +1908,58 @@ var file_assay_v1_models_proto_goTypes = []any{
 	(*PushFile)(nil),                // 14: assay.v1.PushFile
 	(*PushModelResponse)(nil),       // 15: assay.v1.PushModelResponse
 	(*ImportModelResponse)(nil),     // 16: assay.v1.ImportModelResponse
-	(*ActivateModelRequest)(nil),    // 17: assay.v1.ActivateModelRequest
-	(*ActivateModelResponse)(nil),   // 18: assay.v1.ActivateModelResponse
-	(*RollbackModelRequest)(nil),    // 19: assay.v1.RollbackModelRequest
-	(*RollbackModelResponse)(nil),   // 20: assay.v1.RollbackModelResponse
-	(*RemoveModelRequest)(nil),      // 21: assay.v1.RemoveModelRequest
-	(*RemoveModelResponse)(nil),     // 22: assay.v1.RemoveModelResponse
-	(*ListActivationsRequest)(nil),  // 23: assay.v1.ListActivationsRequest
-	(*ListActivationsResponse)(nil), // 24: assay.v1.ListActivationsResponse
-	(*Activation)(nil),              // 25: assay.v1.Activation
-	(*ModelRef)(nil),                // 26: assay.v1.ModelRef
-	(*timestamppb.Timestamp)(nil),   // 27: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 28: google.protobuf.Duration
-	(*Problem)(nil),                 // 29: assay.v1.Problem
+	(*RemoveModelRequest)(nil),      // 17: assay.v1.RemoveModelRequest
+	(*RemoveModelResponse)(nil),     // 18: assay.v1.RemoveModelResponse
+	(*ListActivationsRequest)(nil),  // 19: assay.v1.ListActivationsRequest
+	(*ListActivationsResponse)(nil), // 20: assay.v1.ListActivationsResponse
+	(*Activation)(nil),              // 21: assay.v1.Activation
+	(*ModelRef)(nil),                // 22: assay.v1.ModelRef
+	(*timestamppb.Timestamp)(nil),   // 23: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),     // 24: google.protobuf.Duration
+	(*Problem)(nil),                 // 25: assay.v1.Problem
 }
 var file_assay_v1_models_proto_depIdxs = []int32{
-	26, // 0: assay.v1.Model.ref:type_name -> assay.v1.ModelRef
+	22, // 0: assay.v1.Model.ref:type_name -> assay.v1.ModelRef
 	3,  // 1: assay.v1.Model.inputs:type_name -> assay.v1.ModelInput
 	0,  // 2: assay.v1.Model.state:type_name -> assay.v1.ModelState
 	2,  // 3: assay.v1.ListModelsResponse.models:type_name -> assay.v1.Model
 	2,  // 4: assay.v1.GetModelResponse.model:type_name -> assay.v1.Model
-	26, // 5: assay.v1.ProfileModelResponse.model:type_name -> assay.v1.ModelRef
+	22, // 5: assay.v1.ProfileModelResponse.model:type_name -> assay.v1.ModelRef
 	10, // 6: assay.v1.ProfileModelResponse.points:type_name -> assay.v1.ProfilePoint
 	10, // 7: assay.v1.ProfileModelResponse.throughput:type_name -> assay.v1.ProfilePoint
 	10, // 8: assay.v1.ProfileModelResponse.idle:type_name -> assay.v1.ProfilePoint
-	27, // 9: assay.v1.ProfileModelResponse.measured:type_name -> google.protobuf.Timestamp
-	28, // 10: assay.v1.ProfileModelResponse.elapsed:type_name -> google.protobuf.Duration
+	23, // 9: assay.v1.ProfileModelResponse.measured:type_name -> google.protobuf.Timestamp
+	24, // 10: assay.v1.ProfileModelResponse.elapsed:type_name -> google.protobuf.Duration
 	11, // 11: assay.v1.ProfileModelResponse.single_threaded:type_name -> assay.v1.RunEstimate
 	11, // 12: assay.v1.ProfileModelResponse.multi_threaded:type_name -> assay.v1.RunEstimate
-	28, // 13: assay.v1.ProfilePoint.median:type_name -> google.protobuf.Duration
-	28, // 14: assay.v1.ProfilePoint.p99:type_name -> google.protobuf.Duration
-	28, // 15: assay.v1.RunEstimate.mean:type_name -> google.protobuf.Duration
-	28, // 16: assay.v1.RunEstimate.p99:type_name -> google.protobuf.Duration
+	24, // 13: assay.v1.ProfilePoint.median:type_name -> google.protobuf.Duration
+	24, // 14: assay.v1.ProfilePoint.p99:type_name -> google.protobuf.Duration
+	24, // 15: assay.v1.RunEstimate.mean:type_name -> google.protobuf.Duration
+	24, // 16: assay.v1.RunEstimate.p99:type_name -> google.protobuf.Duration
 	13, // 17: assay.v1.PushModelRequest.header:type_name -> assay.v1.PushHeader
 	14, // 18: assay.v1.PushModelRequest.file:type_name -> assay.v1.PushFile
-	26, // 19: assay.v1.PushModelResponse.model:type_name -> assay.v1.ModelRef
-	25, // 20: assay.v1.ActivateModelResponse.activation:type_name -> assay.v1.Activation
-	25, // 21: assay.v1.RollbackModelResponse.activation:type_name -> assay.v1.Activation
-	25, // 22: assay.v1.ListActivationsResponse.activations:type_name -> assay.v1.Activation
-	1,  // 23: assay.v1.Activation.action:type_name -> assay.v1.ActivationAction
-	27, // 24: assay.v1.Activation.time:type_name -> google.protobuf.Timestamp
-	29, // 25: assay.v1.Activation.nodes_behind:type_name -> assay.v1.Problem
-	4,  // 26: assay.v1.ModelService.ListModels:input_type -> assay.v1.ListModelsRequest
-	6,  // 27: assay.v1.ModelService.GetModel:input_type -> assay.v1.GetModelRequest
-	8,  // 28: assay.v1.ModelService.ProfileModel:input_type -> assay.v1.ProfileModelRequest
-	12, // 29: assay.v1.ModelService.PushModel:input_type -> assay.v1.PushModelRequest
-	17, // 30: assay.v1.ModelService.ActivateModel:input_type -> assay.v1.ActivateModelRequest
-	19, // 31: assay.v1.ModelService.RollbackModel:input_type -> assay.v1.RollbackModelRequest
-	21, // 32: assay.v1.ModelService.RemoveModel:input_type -> assay.v1.RemoveModelRequest
-	23, // 33: assay.v1.ModelService.ListActivations:input_type -> assay.v1.ListActivationsRequest
-	5,  // 34: assay.v1.ModelService.ListModels:output_type -> assay.v1.ListModelsResponse
-	7,  // 35: assay.v1.ModelService.GetModel:output_type -> assay.v1.GetModelResponse
-	9,  // 36: assay.v1.ModelService.ProfileModel:output_type -> assay.v1.ProfileModelResponse
-	15, // 37: assay.v1.ModelService.PushModel:output_type -> assay.v1.PushModelResponse
-	18, // 38: assay.v1.ModelService.ActivateModel:output_type -> assay.v1.ActivateModelResponse
-	20, // 39: assay.v1.ModelService.RollbackModel:output_type -> assay.v1.RollbackModelResponse
-	22, // 40: assay.v1.ModelService.RemoveModel:output_type -> assay.v1.RemoveModelResponse
-	24, // 41: assay.v1.ModelService.ListActivations:output_type -> assay.v1.ListActivationsResponse
-	34, // [34:42] is the sub-list for method output_type
-	26, // [26:34] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	22, // 19: assay.v1.PushModelResponse.model:type_name -> assay.v1.ModelRef
+	21, // 20: assay.v1.ListActivationsResponse.activations:type_name -> assay.v1.Activation
+	1,  // 21: assay.v1.Activation.action:type_name -> assay.v1.ActivationAction
+	23, // 22: assay.v1.Activation.time:type_name -> google.protobuf.Timestamp
+	25, // 23: assay.v1.Activation.nodes_behind:type_name -> assay.v1.Problem
+	4,  // 24: assay.v1.ModelService.ListModels:input_type -> assay.v1.ListModelsRequest
+	6,  // 25: assay.v1.ModelService.GetModel:input_type -> assay.v1.GetModelRequest
+	8,  // 26: assay.v1.ModelService.ProfileModel:input_type -> assay.v1.ProfileModelRequest
+	12, // 27: assay.v1.ModelService.PushModel:input_type -> assay.v1.PushModelRequest
+	17, // 28: assay.v1.ModelService.RemoveModel:input_type -> assay.v1.RemoveModelRequest
+	19, // 29: assay.v1.ModelService.ListActivations:input_type -> assay.v1.ListActivationsRequest
+	5,  // 30: assay.v1.ModelService.ListModels:output_type -> assay.v1.ListModelsResponse
+	7,  // 31: assay.v1.ModelService.GetModel:output_type -> assay.v1.GetModelResponse
+	9,  // 32: assay.v1.ModelService.ProfileModel:output_type -> assay.v1.ProfileModelResponse
+	15, // 33: assay.v1.ModelService.PushModel:output_type -> assay.v1.PushModelResponse
+	18, // 34: assay.v1.ModelService.RemoveModel:output_type -> assay.v1.RemoveModelResponse
+	20, // 35: assay.v1.ModelService.ListActivations:output_type -> assay.v1.ListActivationsResponse
+	30, // [30:36] is the sub-list for method output_type
+	24, // [24:30] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_models_proto_init() }
@@ -2290,7 +1980,7 @@ func file_assay_v1_models_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_models_proto_rawDesc), len(file_assay_v1_models_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   24,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -23,8 +23,6 @@ const (
 	ModelService_GetModel_FullMethodName        = "/assay.v1.ModelService/GetModel"
 	ModelService_ProfileModel_FullMethodName    = "/assay.v1.ModelService/ProfileModel"
 	ModelService_PushModel_FullMethodName       = "/assay.v1.ModelService/PushModel"
-	ModelService_ActivateModel_FullMethodName   = "/assay.v1.ModelService/ActivateModel"
-	ModelService_RollbackModel_FullMethodName   = "/assay.v1.ModelService/RollbackModel"
 	ModelService_RemoveModel_FullMethodName     = "/assay.v1.ModelService/RemoveModel"
 	ModelService_ListActivations_FullMethodName = "/assay.v1.ModelService/ListActivations"
 )
@@ -33,7 +31,8 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// The plant's model versions, and their state on this node. A change applies to all nodes.
+// The plant's model versions, and their state on this node. A change applies to all nodes. A version
+// becomes active through the release of a draft: see DraftService.
 type ModelServiceClient interface {
 	// Returns all model versions and their states on this node.
 	ListModels(ctx context.Context, in *ListModelsRequest, opts ...grpc.CallOption) (*ListModelsResponse, error)
@@ -47,16 +46,6 @@ type ModelServiceClient interface {
 	// Uploading identical files again succeeds. ALREADY_EXISTS if the version exists with different files,
 	// INVALID_ARGUMENT for an invalid version. A failed upload leaves nothing behind. The other nodes fetch the version.
 	PushModel(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[PushModelRequest, PushModelResponse], error)
-	// Makes a model version the active one. Recipes use the active version unless they specify @version.
-	// First, every running node loads the version for each recipe, warms it up and runs its self-test (golden set). Other
-	// nodes get two minutes for this. The switch is then recorded, and takes effect without losing a frame.
-	// On error, the previous version stays active. The call returns NOT_FOUND for an unknown version. It returns
-	// FAILED_PRECONDITION if the self-test fails or another node cannot run the version. It returns INVALID_ARGUMENT if
-	// the version cannot be loaded or does not fit a recipe. It also fails if a concurrent activation finishes first.
-	ActivateModel(ctx context.Context, in *ActivateModelRequest, opts ...grpc.CallOption) (*ActivateModelResponse, error)
-	// Activates the previously active version, or returns FAILED_PRECONDITION if there is none. Other nodes have ten
-	// seconds to prepare, but cannot prevent the rollback.
-	RollbackModel(ctx context.Context, in *RollbackModelRequest, opts ...grpc.CallOption) (*RollbackModelResponse, error)
 	// Removes a version from all nodes. Returns FAILED_PRECONDITION if the version is active, used by a recipe, judging
 	// frames, or bundled with Assay.
 	RemoveModel(ctx context.Context, in *RemoveModelRequest, opts ...grpc.CallOption) (*RemoveModelResponse, error)
@@ -115,26 +104,6 @@ func (c *modelServiceClient) PushModel(ctx context.Context, opts ...grpc.CallOpt
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type ModelService_PushModelClient = grpc.ClientStreamingClient[PushModelRequest, PushModelResponse]
 
-func (c *modelServiceClient) ActivateModel(ctx context.Context, in *ActivateModelRequest, opts ...grpc.CallOption) (*ActivateModelResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ActivateModelResponse)
-	err := c.cc.Invoke(ctx, ModelService_ActivateModel_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *modelServiceClient) RollbackModel(ctx context.Context, in *RollbackModelRequest, opts ...grpc.CallOption) (*RollbackModelResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(RollbackModelResponse)
-	err := c.cc.Invoke(ctx, ModelService_RollbackModel_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 func (c *modelServiceClient) RemoveModel(ctx context.Context, in *RemoveModelRequest, opts ...grpc.CallOption) (*RemoveModelResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RemoveModelResponse)
@@ -159,7 +128,8 @@ func (c *modelServiceClient) ListActivations(ctx context.Context, in *ListActiva
 // All implementations must embed UnimplementedModelServiceServer
 // for forward compatibility.
 //
-// The plant's model versions, and their state on this node. A change applies to all nodes.
+// The plant's model versions, and their state on this node. A change applies to all nodes. A version
+// becomes active through the release of a draft: see DraftService.
 type ModelServiceServer interface {
 	// Returns all model versions and their states on this node.
 	ListModels(context.Context, *ListModelsRequest) (*ListModelsResponse, error)
@@ -173,16 +143,6 @@ type ModelServiceServer interface {
 	// Uploading identical files again succeeds. ALREADY_EXISTS if the version exists with different files,
 	// INVALID_ARGUMENT for an invalid version. A failed upload leaves nothing behind. The other nodes fetch the version.
 	PushModel(grpc.ClientStreamingServer[PushModelRequest, PushModelResponse]) error
-	// Makes a model version the active one. Recipes use the active version unless they specify @version.
-	// First, every running node loads the version for each recipe, warms it up and runs its self-test (golden set). Other
-	// nodes get two minutes for this. The switch is then recorded, and takes effect without losing a frame.
-	// On error, the previous version stays active. The call returns NOT_FOUND for an unknown version. It returns
-	// FAILED_PRECONDITION if the self-test fails or another node cannot run the version. It returns INVALID_ARGUMENT if
-	// the version cannot be loaded or does not fit a recipe. It also fails if a concurrent activation finishes first.
-	ActivateModel(context.Context, *ActivateModelRequest) (*ActivateModelResponse, error)
-	// Activates the previously active version, or returns FAILED_PRECONDITION if there is none. Other nodes have ten
-	// seconds to prepare, but cannot prevent the rollback.
-	RollbackModel(context.Context, *RollbackModelRequest) (*RollbackModelResponse, error)
 	// Removes a version from all nodes. Returns FAILED_PRECONDITION if the version is active, used by a recipe, judging
 	// frames, or bundled with Assay.
 	RemoveModel(context.Context, *RemoveModelRequest) (*RemoveModelResponse, error)
@@ -209,12 +169,6 @@ func (UnimplementedModelServiceServer) ProfileModel(context.Context, *ProfileMod
 }
 func (UnimplementedModelServiceServer) PushModel(grpc.ClientStreamingServer[PushModelRequest, PushModelResponse]) error {
 	return status.Error(codes.Unimplemented, "method PushModel not implemented")
-}
-func (UnimplementedModelServiceServer) ActivateModel(context.Context, *ActivateModelRequest) (*ActivateModelResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ActivateModel not implemented")
-}
-func (UnimplementedModelServiceServer) RollbackModel(context.Context, *RollbackModelRequest) (*RollbackModelResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method RollbackModel not implemented")
 }
 func (UnimplementedModelServiceServer) RemoveModel(context.Context, *RemoveModelRequest) (*RemoveModelResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveModel not implemented")
@@ -304,42 +258,6 @@ func _ModelService_PushModel_Handler(srv interface{}, stream grpc.ServerStream) 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type ModelService_PushModelServer = grpc.ClientStreamingServer[PushModelRequest, PushModelResponse]
 
-func _ModelService_ActivateModel_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ActivateModelRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ModelServiceServer).ActivateModel(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: ModelService_ActivateModel_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ModelServiceServer).ActivateModel(ctx, req.(*ActivateModelRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _ModelService_RollbackModel_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(RollbackModelRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ModelServiceServer).RollbackModel(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: ModelService_RollbackModel_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ModelServiceServer).RollbackModel(ctx, req.(*RollbackModelRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 func _ModelService_RemoveModel_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(RemoveModelRequest)
 	if err := dec(in); err != nil {
@@ -394,14 +312,6 @@ var ModelService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ProfileModel",
 			Handler:    _ModelService_ProfileModel_Handler,
-		},
-		{
-			MethodName: "ActivateModel",
-			Handler:    _ModelService_ActivateModel_Handler,
-		},
-		{
-			MethodName: "RollbackModel",
-			Handler:    _ModelService_RollbackModel_Handler,
 		},
 		{
 			MethodName: "RemoveModel",

@@ -918,51 +918,6 @@ func (x *TemplateFile) GetData() []byte {
 	return nil
 }
 
-type ListRecipeRevisionsRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty: all recipes.
-	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ListRecipeRevisionsRequest) Reset() {
-	*x = ListRecipeRevisionsRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[10]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ListRecipeRevisionsRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ListRecipeRevisionsRequest) ProtoMessage() {}
-
-func (x *ListRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[10]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ListRecipeRevisionsRequest.ProtoReflect.Descriptor instead.
-func (*ListRecipeRevisionsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{10}
-}
-
-func (x *ListRecipeRevisionsRequest) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
 type ListAllRecipeRevisionsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -971,7 +926,7 @@ type ListAllRecipeRevisionsRequest struct {
 
 func (x *ListAllRecipeRevisionsRequest) Reset() {
 	*x = ListAllRecipeRevisionsRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	mi := &file_assay_v1_recipes_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -983,7 +938,7 @@ func (x *ListAllRecipeRevisionsRequest) String() string {
 func (*ListAllRecipeRevisionsRequest) ProtoMessage() {}
 
 func (x *ListAllRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	mi := &file_assay_v1_recipes_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -996,7 +951,7 @@ func (x *ListAllRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAllRecipeRevisionsRequest.ProtoReflect.Descriptor instead.
 func (*ListAllRecipeRevisionsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{10}
 }
 
 type ListRecipeRevisionsResponse struct {
@@ -1009,7 +964,7 @@ type ListRecipeRevisionsResponse struct {
 
 func (x *ListRecipeRevisionsResponse) Reset() {
 	*x = ListRecipeRevisionsResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1021,7 +976,7 @@ func (x *ListRecipeRevisionsResponse) String() string {
 func (*ListRecipeRevisionsResponse) ProtoMessage() {}
 
 func (x *ListRecipeRevisionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1034,7 +989,7 @@ func (x *ListRecipeRevisionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipeRevisionsResponse.ProtoReflect.Descriptor instead.
 func (*ListRecipeRevisionsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListRecipeRevisionsResponse) GetRevisions() []*Revision {
@@ -1055,7 +1010,7 @@ type ExportRecipeRequest struct {
 
 func (x *ExportRecipeRequest) Reset() {
 	*x = ExportRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1067,7 +1022,7 @@ func (x *ExportRecipeRequest) String() string {
 func (*ExportRecipeRequest) ProtoMessage() {}
 
 func (x *ExportRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1080,7 +1035,7 @@ func (x *ExportRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecipeRequest.ProtoReflect.Descriptor instead.
 func (*ExportRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ExportRecipeRequest) GetName() string {
@@ -1110,7 +1065,7 @@ type ExportRecipeResponse struct {
 
 func (x *ExportRecipeResponse) Reset() {
 	*x = ExportRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1122,7 +1077,7 @@ func (x *ExportRecipeResponse) String() string {
 func (*ExportRecipeResponse) ProtoMessage() {}
 
 func (x *ExportRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1135,7 +1090,7 @@ func (x *ExportRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecipeResponse.ProtoReflect.Descriptor instead.
 func (*ExportRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ExportRecipeResponse) GetRevision() *Revision {
@@ -1180,7 +1135,7 @@ type ApplyRecipeRequest struct {
 
 func (x *ApplyRecipeRequest) Reset() {
 	*x = ApplyRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1192,7 +1147,7 @@ func (x *ApplyRecipeRequest) String() string {
 func (*ApplyRecipeRequest) ProtoMessage() {}
 
 func (x *ApplyRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1205,7 +1160,7 @@ func (x *ApplyRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRecipeRequest.ProtoReflect.Descriptor instead.
 func (*ApplyRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ApplyRecipeRequest) GetYaml() string {
@@ -1262,7 +1217,7 @@ type ApplyRecipeResponse struct {
 
 func (x *ApplyRecipeResponse) Reset() {
 	*x = ApplyRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1274,7 +1229,7 @@ func (x *ApplyRecipeResponse) String() string {
 func (*ApplyRecipeResponse) ProtoMessage() {}
 
 func (x *ApplyRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1287,7 +1242,7 @@ func (x *ApplyRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRecipeResponse.ProtoReflect.Descriptor instead.
 func (*ApplyRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ApplyRecipeResponse) GetRevision() *Revision {
@@ -1298,150 +1253,6 @@ func (x *ApplyRecipeResponse) GetRevision() *Revision {
 }
 
 func (x *ApplyRecipeResponse) GetChanged() bool {
-	if x != nil {
-		return x.Changed
-	}
-	return false
-}
-
-type RollbackRecipeRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The number of the active revision. Required.
-	Base int32 `protobuf:"varint,2,opt,name=base,proto3" json:"base,omitempty"`
-	// The requester's name. If the caller has a credential, the credential's name is used instead.
-	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
-	// Required.
-	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
-	// The revision to restore. 0 selects the revision before `base`, but does not go back further if the recipe was just
-	// rolled back.
-	To int32 `protobuf:"varint,5,opt,name=to,proto3" json:"to,omitempty"`
-	// Make the change even if it fails the release checks (see DraftService). A reason is then required.
-	Override      bool `protobuf:"varint,6,opt,name=override,proto3" json:"override,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *RollbackRecipeRequest) Reset() {
-	*x = RollbackRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[17]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *RollbackRecipeRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*RollbackRecipeRequest) ProtoMessage() {}
-
-func (x *RollbackRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[17]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use RollbackRecipeRequest.ProtoReflect.Descriptor instead.
-func (*RollbackRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{17}
-}
-
-func (x *RollbackRecipeRequest) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *RollbackRecipeRequest) GetBase() int32 {
-	if x != nil {
-		return x.Base
-	}
-	return 0
-}
-
-func (x *RollbackRecipeRequest) GetBy() string {
-	if x != nil {
-		return x.By
-	}
-	return ""
-}
-
-func (x *RollbackRecipeRequest) GetReason() string {
-	if x != nil {
-		return x.Reason
-	}
-	return ""
-}
-
-func (x *RollbackRecipeRequest) GetTo() int32 {
-	if x != nil {
-		return x.To
-	}
-	return 0
-}
-
-func (x *RollbackRecipeRequest) GetOverride() bool {
-	if x != nil {
-		return x.Override
-	}
-	return false
-}
-
-type RollbackRecipeResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The active revision.
-	Revision *Revision `protobuf:"bytes,1,opt,name=revision,proto3" json:"revision,omitempty"`
-	// False if the active revision already had this content.
-	Changed       bool `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *RollbackRecipeResponse) Reset() {
-	*x = RollbackRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[18]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *RollbackRecipeResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*RollbackRecipeResponse) ProtoMessage() {}
-
-func (x *RollbackRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[18]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use RollbackRecipeResponse.ProtoReflect.Descriptor instead.
-func (*RollbackRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{18}
-}
-
-func (x *RollbackRecipeResponse) GetRevision() *Revision {
-	if x != nil {
-		return x.Revision
-	}
-	return nil
-}
-
-func (x *RollbackRecipeResponse) GetChanged() bool {
 	if x != nil {
 		return x.Changed
 	}
@@ -1466,7 +1277,7 @@ type RetireRecipeRequest struct {
 
 func (x *RetireRecipeRequest) Reset() {
 	*x = RetireRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[19]
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1478,7 +1289,7 @@ func (x *RetireRecipeRequest) String() string {
 func (*RetireRecipeRequest) ProtoMessage() {}
 
 func (x *RetireRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[19]
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1491,7 +1302,7 @@ func (x *RetireRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireRecipeRequest.ProtoReflect.Descriptor instead.
 func (*RetireRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RetireRecipeRequest) GetName() string {
@@ -1541,7 +1352,7 @@ type RetireRecipeResponse struct {
 
 func (x *RetireRecipeResponse) Reset() {
 	*x = RetireRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[20]
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1553,7 +1364,7 @@ func (x *RetireRecipeResponse) String() string {
 func (*RetireRecipeResponse) ProtoMessage() {}
 
 func (x *RetireRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[20]
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1566,7 +1377,7 @@ func (x *RetireRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireRecipeResponse.ProtoReflect.Descriptor instead.
 func (*RetireRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RetireRecipeResponse) GetRevision() *Revision {
@@ -1689,9 +1500,7 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\fTemplateFile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06sha256\x18\x02 \x01(\tR\x06sha256\x12\x12\n" +
-	"\x04data\x18\x03 \x01(\fR\x04data\"0\n" +
-	"\x1aListRecipeRevisionsRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\x1f\n" +
+	"\x04data\x18\x03 \x01(\fR\x04data\"\x1f\n" +
 	"\x1dListAllRecipeRevisionsRequest\"O\n" +
 	"\x1bListRecipeRevisionsResponse\x120\n" +
 	"\trevisions\x18\x01 \x03(\v2\x12.assay.v1.RevisionR\trevisions\"E\n" +
@@ -1711,16 +1520,6 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\boverride\x18\x06 \x01(\bR\boverride\"_\n" +
 	"\x13ApplyRecipeResponse\x12.\n" +
 	"\brevision\x18\x01 \x01(\v2\x12.assay.v1.RevisionR\brevision\x12\x18\n" +
-	"\achanged\x18\x02 \x01(\bR\achanged\"\x93\x01\n" +
-	"\x15RollbackRecipeRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
-	"\x04base\x18\x02 \x01(\x05R\x04base\x12\x0e\n" +
-	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x0e\n" +
-	"\x02to\x18\x05 \x01(\x05R\x02to\x12\x1a\n" +
-	"\boverride\x18\x06 \x01(\bR\boverride\"b\n" +
-	"\x16RollbackRecipeResponse\x12.\n" +
-	"\brevision\x18\x01 \x01(\v2\x12.assay.v1.RevisionR\brevision\x12\x18\n" +
 	"\achanged\x18\x02 \x01(\bR\achanged\"{\n" +
 	"\x13RetireRecipeRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -1730,15 +1529,13 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x05force\x18\x05 \x01(\bR\x05force\"`\n" +
 	"\x14RetireRecipeResponse\x12.\n" +
 	"\brevision\x18\x01 \x01(\v2\x12.assay.v1.RevisionR\brevision\x12\x18\n" +
-	"\achanged\x18\x02 \x01(\bR\achanged2\xce\a\n" +
+	"\achanged\x18\x02 \x01(\bR\achanged2\xb5\x05\n" +
 	"\rRecipeService\x12g\n" +
 	"\vListRecipes\x12\x1c.assay.v1.ListRecipesRequest\x1a\x1d.assay.v1.ListRecipesResponse\"\x1b\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02\r\x12\v/v1/recipes\x12}\n" +
-	"\tGetRecipe\x12\x1a.assay.v1.GetRecipeRequest\x1a\x1b.assay.v1.GetRecipeResponse\"7\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02)\x12'/v1/recipes/{name}/revisions/{revision}\x12\x90\x01\n" +
-	"\x13ListRecipeRevisions\x12$.assay.v1.ListRecipeRevisionsRequest\x1a%.assay.v1.ListRecipeRevisionsResponse\",\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02\x1e\x12\x1c/v1/recipes/{name}/revisions\x12\x8f\x01\n" +
+	"\tGetRecipe\x12\x1a.assay.v1.GetRecipeRequest\x1a\x1b.assay.v1.GetRecipeResponse\"7\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02)\x12'/v1/recipes/{name}/revisions/{revision}\x12\x8f\x01\n" +
 	"\x16ListAllRecipeRevisions\x12'.assay.v1.ListAllRecipeRevisionsRequest\x1a%.assay.v1.ListRecipeRevisionsResponse\"%\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02\x17\x12\x15/v1/recipes/revisions\x12Y\n" +
 	"\fExportRecipe\x12\x1d.assay.v1.ExportRecipeRequest\x1a\x1e.assay.v1.ExportRecipeResponse\"\b\x8a\xb5\x18\x04\b\x04\x10\x020\x01\x12T\n" +
-	"\vApplyRecipe\x12\x1c.assay.v1.ApplyRecipeRequest\x1a\x1d.assay.v1.ApplyRecipeResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12\x83\x01\n" +
-	"\x0eRollbackRecipe\x12\x1f.assay.v1.RollbackRecipeRequest\x1a .assay.v1.RollbackRecipeResponse\".\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/v1/recipes/{name}/rollback\x12y\n" +
+	"\vApplyRecipe\x12\x1c.assay.v1.ApplyRecipeRequest\x1a\x1d.assay.v1.ApplyRecipeResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12y\n" +
 	"\fRetireRecipe\x12\x1d.assay.v1.RetireRecipeRequest\x1a\x1e.assay.v1.RetireRecipeResponse\"*\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x1e:\x01*\"\x19/v1/recipes/{name}/retireB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
@@ -1753,7 +1550,7 @@ func file_assay_v1_recipes_proto_rawDescGZIP() []byte {
 	return file_assay_v1_recipes_proto_rawDescData
 }
 
-var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_assay_v1_recipes_proto_goTypes = []any{
 	(*Recipe)(nil),                        // 0: assay.v1.Recipe
 	(*Tool)(nil),                          // 1: assay.v1.Tool
@@ -1765,89 +1562,81 @@ var file_assay_v1_recipes_proto_goTypes = []any{
 	(*GetRecipeRequest)(nil),              // 7: assay.v1.GetRecipeRequest
 	(*GetRecipeResponse)(nil),             // 8: assay.v1.GetRecipeResponse
 	(*TemplateFile)(nil),                  // 9: assay.v1.TemplateFile
-	(*ListRecipeRevisionsRequest)(nil),    // 10: assay.v1.ListRecipeRevisionsRequest
-	(*ListAllRecipeRevisionsRequest)(nil), // 11: assay.v1.ListAllRecipeRevisionsRequest
-	(*ListRecipeRevisionsResponse)(nil),   // 12: assay.v1.ListRecipeRevisionsResponse
-	(*ExportRecipeRequest)(nil),           // 13: assay.v1.ExportRecipeRequest
-	(*ExportRecipeResponse)(nil),          // 14: assay.v1.ExportRecipeResponse
-	(*ApplyRecipeRequest)(nil),            // 15: assay.v1.ApplyRecipeRequest
-	(*ApplyRecipeResponse)(nil),           // 16: assay.v1.ApplyRecipeResponse
-	(*RollbackRecipeRequest)(nil),         // 17: assay.v1.RollbackRecipeRequest
-	(*RollbackRecipeResponse)(nil),        // 18: assay.v1.RollbackRecipeResponse
-	(*RetireRecipeRequest)(nil),           // 19: assay.v1.RetireRecipeRequest
-	(*RetireRecipeResponse)(nil),          // 20: assay.v1.RetireRecipeResponse
-	nil,                                   // 21: assay.v1.Recipe.ClassesEntry
-	nil,                                   // 22: assay.v1.Recipe.PxPerMmEntry
-	nil,                                   // 23: assay.v1.Recipe.ToolsEntry
-	nil,                                   // 24: assay.v1.Recipe.NounEntry
-	nil,                                   // 25: assay.v1.Tool.ClassesEntry
-	nil,                                   // 26: assay.v1.Tool.FaultsEntry
-	nil,                                   // 27: assay.v1.FaultName.LabelsEntry
-	nil,                                   // 28: assay.v1.ClassRule.LabelsEntry
-	(*RecipeRef)(nil),                     // 29: assay.v1.RecipeRef
-	(*ModelRef)(nil),                      // 30: assay.v1.ModelRef
-	(Verdict)(0),                          // 31: assay.v1.Verdict
-	(*durationpb.Duration)(nil),           // 32: google.protobuf.Duration
-	(*Problem)(nil),                       // 33: assay.v1.Problem
-	(*Revision)(nil),                      // 34: assay.v1.Revision
-	(*CountRange)(nil),                    // 35: assay.v1.CountRange
-	(*Point)(nil),                         // 36: assay.v1.Point
+	(*ListAllRecipeRevisionsRequest)(nil), // 10: assay.v1.ListAllRecipeRevisionsRequest
+	(*ListRecipeRevisionsResponse)(nil),   // 11: assay.v1.ListRecipeRevisionsResponse
+	(*ExportRecipeRequest)(nil),           // 12: assay.v1.ExportRecipeRequest
+	(*ExportRecipeResponse)(nil),          // 13: assay.v1.ExportRecipeResponse
+	(*ApplyRecipeRequest)(nil),            // 14: assay.v1.ApplyRecipeRequest
+	(*ApplyRecipeResponse)(nil),           // 15: assay.v1.ApplyRecipeResponse
+	(*RetireRecipeRequest)(nil),           // 16: assay.v1.RetireRecipeRequest
+	(*RetireRecipeResponse)(nil),          // 17: assay.v1.RetireRecipeResponse
+	nil,                                   // 18: assay.v1.Recipe.ClassesEntry
+	nil,                                   // 19: assay.v1.Recipe.PxPerMmEntry
+	nil,                                   // 20: assay.v1.Recipe.ToolsEntry
+	nil,                                   // 21: assay.v1.Recipe.NounEntry
+	nil,                                   // 22: assay.v1.Tool.ClassesEntry
+	nil,                                   // 23: assay.v1.Tool.FaultsEntry
+	nil,                                   // 24: assay.v1.FaultName.LabelsEntry
+	nil,                                   // 25: assay.v1.ClassRule.LabelsEntry
+	(*RecipeRef)(nil),                     // 26: assay.v1.RecipeRef
+	(*ModelRef)(nil),                      // 27: assay.v1.ModelRef
+	(Verdict)(0),                          // 28: assay.v1.Verdict
+	(*durationpb.Duration)(nil),           // 29: google.protobuf.Duration
+	(*Problem)(nil),                       // 30: assay.v1.Problem
+	(*Revision)(nil),                      // 31: assay.v1.Revision
+	(*CountRange)(nil),                    // 32: assay.v1.CountRange
+	(*Point)(nil),                         // 33: assay.v1.Point
 }
 var file_assay_v1_recipes_proto_depIdxs = []int32{
-	29, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
-	30, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
-	31, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
-	32, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
-	33, // 4: assay.v1.Recipe.problems:type_name -> assay.v1.Problem
-	34, // 5: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
-	21, // 6: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
-	22, // 7: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
+	26, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
+	27, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
+	28, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
+	29, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
+	30, // 4: assay.v1.Recipe.problems:type_name -> assay.v1.Problem
+	31, // 5: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
+	18, // 6: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
+	19, // 7: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
 	4,  // 8: assay.v1.Recipe.regions:type_name -> assay.v1.Region
-	23, // 9: assay.v1.Recipe.tools:type_name -> assay.v1.Recipe.ToolsEntry
-	24, // 10: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
-	30, // 11: assay.v1.Tool.model:type_name -> assay.v1.ModelRef
-	25, // 12: assay.v1.Tool.classes:type_name -> assay.v1.Tool.ClassesEntry
-	26, // 13: assay.v1.Tool.faults:type_name -> assay.v1.Tool.FaultsEntry
-	27, // 14: assay.v1.FaultName.labels:type_name -> assay.v1.FaultName.LabelsEntry
-	28, // 15: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
-	35, // 16: assay.v1.ClassRule.expect:type_name -> assay.v1.CountRange
-	36, // 17: assay.v1.Region.polygon:type_name -> assay.v1.Point
+	20, // 9: assay.v1.Recipe.tools:type_name -> assay.v1.Recipe.ToolsEntry
+	21, // 10: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
+	27, // 11: assay.v1.Tool.model:type_name -> assay.v1.ModelRef
+	22, // 12: assay.v1.Tool.classes:type_name -> assay.v1.Tool.ClassesEntry
+	23, // 13: assay.v1.Tool.faults:type_name -> assay.v1.Tool.FaultsEntry
+	24, // 14: assay.v1.FaultName.labels:type_name -> assay.v1.FaultName.LabelsEntry
+	25, // 15: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
+	32, // 16: assay.v1.ClassRule.expect:type_name -> assay.v1.CountRange
+	33, // 17: assay.v1.Region.polygon:type_name -> assay.v1.Point
 	0,  // 18: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
-	33, // 19: assay.v1.ListRecipesResponse.coded_problems:type_name -> assay.v1.Problem
+	30, // 19: assay.v1.ListRecipesResponse.coded_problems:type_name -> assay.v1.Problem
 	0,  // 20: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
 	9,  // 21: assay.v1.GetRecipeResponse.templates:type_name -> assay.v1.TemplateFile
-	34, // 22: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
-	34, // 23: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
+	31, // 22: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
+	31, // 23: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
 	9,  // 24: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
 	9,  // 25: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
-	34, // 26: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
-	34, // 27: assay.v1.RollbackRecipeResponse.revision:type_name -> assay.v1.Revision
-	34, // 28: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
-	3,  // 29: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	1,  // 30: assay.v1.Recipe.ToolsEntry.value:type_name -> assay.v1.Tool
-	3,  // 31: assay.v1.Tool.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	2,  // 32: assay.v1.Tool.FaultsEntry.value:type_name -> assay.v1.FaultName
-	5,  // 33: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
-	7,  // 34: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
-	10, // 35: assay.v1.RecipeService.ListRecipeRevisions:input_type -> assay.v1.ListRecipeRevisionsRequest
-	11, // 36: assay.v1.RecipeService.ListAllRecipeRevisions:input_type -> assay.v1.ListAllRecipeRevisionsRequest
-	13, // 37: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
-	15, // 38: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
-	17, // 39: assay.v1.RecipeService.RollbackRecipe:input_type -> assay.v1.RollbackRecipeRequest
-	19, // 40: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
-	6,  // 41: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
-	8,  // 42: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
-	12, // 43: assay.v1.RecipeService.ListRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
-	12, // 44: assay.v1.RecipeService.ListAllRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
-	14, // 45: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
-	16, // 46: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
-	18, // 47: assay.v1.RecipeService.RollbackRecipe:output_type -> assay.v1.RollbackRecipeResponse
-	20, // 48: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
-	41, // [41:49] is the sub-list for method output_type
-	33, // [33:41] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	31, // 26: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
+	31, // 27: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
+	3,  // 28: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	1,  // 29: assay.v1.Recipe.ToolsEntry.value:type_name -> assay.v1.Tool
+	3,  // 30: assay.v1.Tool.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	2,  // 31: assay.v1.Tool.FaultsEntry.value:type_name -> assay.v1.FaultName
+	5,  // 32: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
+	7,  // 33: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
+	10, // 34: assay.v1.RecipeService.ListAllRecipeRevisions:input_type -> assay.v1.ListAllRecipeRevisionsRequest
+	12, // 35: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
+	14, // 36: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
+	16, // 37: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
+	6,  // 38: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
+	8,  // 39: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
+	11, // 40: assay.v1.RecipeService.ListAllRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
+	13, // 41: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
+	15, // 42: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
+	17, // 43: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
+	38, // [38:44] is the sub-list for method output_type
+	32, // [32:38] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_recipes_proto_init() }
@@ -1864,7 +1653,7 @@ func file_assay_v1_recipes_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_recipes_proto_rawDesc), len(file_assay_v1_recipes_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   29,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

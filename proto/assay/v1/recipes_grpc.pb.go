@@ -21,11 +21,9 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	RecipeService_ListRecipes_FullMethodName            = "/assay.v1.RecipeService/ListRecipes"
 	RecipeService_GetRecipe_FullMethodName              = "/assay.v1.RecipeService/GetRecipe"
-	RecipeService_ListRecipeRevisions_FullMethodName    = "/assay.v1.RecipeService/ListRecipeRevisions"
 	RecipeService_ListAllRecipeRevisions_FullMethodName = "/assay.v1.RecipeService/ListAllRecipeRevisions"
 	RecipeService_ExportRecipe_FullMethodName           = "/assay.v1.RecipeService/ExportRecipe"
 	RecipeService_ApplyRecipe_FullMethodName            = "/assay.v1.RecipeService/ApplyRecipe"
-	RecipeService_RollbackRecipe_FullMethodName         = "/assay.v1.RecipeService/RollbackRecipe"
 	RecipeService_RetireRecipe_FullMethodName           = "/assay.v1.RecipeService/RetireRecipe"
 )
 
@@ -43,9 +41,6 @@ type RecipeServiceClient interface {
 	ListRecipes(ctx context.Context, in *ListRecipesRequest, opts ...grpc.CallOption) (*ListRecipesResponse, error)
 	// Returns one revision of a recipe. NOT_FOUND when the name or revision is unknown.
 	GetRecipe(ctx context.Context, in *GetRecipeRequest, opts ...grpc.CallOption) (*GetRecipeResponse, error)
-	// Returns a recipe's change history, newest first, with the author, time and reason of each revision. Returns
-	// NOT_FOUND for an unknown name.
-	ListRecipeRevisions(ctx context.Context, in *ListRecipeRevisionsRequest, opts ...grpc.CallOption) (*ListRecipeRevisionsResponse, error)
 	// Returns the revisions of all recipes, including retired recipes, newest first.
 	ListAllRecipeRevisions(ctx context.Context, in *ListAllRecipeRevisionsRequest, opts ...grpc.CallOption) (*ListRecipeRevisionsResponse, error)
 	// Sends a revision's text, and then its templates. NOT_FOUND when the name or revision is unknown, or retired.
@@ -53,9 +48,8 @@ type RecipeServiceClient interface {
 	// Saves a recipe's YAML and template images as a new, active revision. Messages after the first carry only template
 	// data.
 	ApplyRecipe(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[ApplyRecipeRequest, ApplyRecipeResponse], error)
-	// Restores a recipe's earlier content, by saving it as a new revision.
-	RollbackRecipe(ctx context.Context, in *RollbackRecipeRequest, opts ...grpc.CallOption) (*RollbackRecipeResponse, error)
-	// Withdraws a recipe from all nodes, by adding a revision that marks it as retired. A rollback undoes this.
+	// Withdraws a recipe from all nodes, by adding a revision that marks it as retired.
+	// DraftService.RestoreRelease undoes this.
 	RetireRecipe(ctx context.Context, in *RetireRecipeRequest, opts ...grpc.CallOption) (*RetireRecipeResponse, error)
 }
 
@@ -81,16 +75,6 @@ func (c *recipeServiceClient) GetRecipe(ctx context.Context, in *GetRecipeReques
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(GetRecipeResponse)
 	err := c.cc.Invoke(ctx, RecipeService_GetRecipe_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *recipeServiceClient) ListRecipeRevisions(ctx context.Context, in *ListRecipeRevisionsRequest, opts ...grpc.CallOption) (*ListRecipeRevisionsResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ListRecipeRevisionsResponse)
-	err := c.cc.Invoke(ctx, RecipeService_ListRecipeRevisions_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -139,16 +123,6 @@ func (c *recipeServiceClient) ApplyRecipe(ctx context.Context, opts ...grpc.Call
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type RecipeService_ApplyRecipeClient = grpc.ClientStreamingClient[ApplyRecipeRequest, ApplyRecipeResponse]
 
-func (c *recipeServiceClient) RollbackRecipe(ctx context.Context, in *RollbackRecipeRequest, opts ...grpc.CallOption) (*RollbackRecipeResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(RollbackRecipeResponse)
-	err := c.cc.Invoke(ctx, RecipeService_RollbackRecipe_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 func (c *recipeServiceClient) RetireRecipe(ctx context.Context, in *RetireRecipeRequest, opts ...grpc.CallOption) (*RetireRecipeResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RetireRecipeResponse)
@@ -173,9 +147,6 @@ type RecipeServiceServer interface {
 	ListRecipes(context.Context, *ListRecipesRequest) (*ListRecipesResponse, error)
 	// Returns one revision of a recipe. NOT_FOUND when the name or revision is unknown.
 	GetRecipe(context.Context, *GetRecipeRequest) (*GetRecipeResponse, error)
-	// Returns a recipe's change history, newest first, with the author, time and reason of each revision. Returns
-	// NOT_FOUND for an unknown name.
-	ListRecipeRevisions(context.Context, *ListRecipeRevisionsRequest) (*ListRecipeRevisionsResponse, error)
 	// Returns the revisions of all recipes, including retired recipes, newest first.
 	ListAllRecipeRevisions(context.Context, *ListAllRecipeRevisionsRequest) (*ListRecipeRevisionsResponse, error)
 	// Sends a revision's text, and then its templates. NOT_FOUND when the name or revision is unknown, or retired.
@@ -183,9 +154,8 @@ type RecipeServiceServer interface {
 	// Saves a recipe's YAML and template images as a new, active revision. Messages after the first carry only template
 	// data.
 	ApplyRecipe(grpc.ClientStreamingServer[ApplyRecipeRequest, ApplyRecipeResponse]) error
-	// Restores a recipe's earlier content, by saving it as a new revision.
-	RollbackRecipe(context.Context, *RollbackRecipeRequest) (*RollbackRecipeResponse, error)
-	// Withdraws a recipe from all nodes, by adding a revision that marks it as retired. A rollback undoes this.
+	// Withdraws a recipe from all nodes, by adding a revision that marks it as retired.
+	// DraftService.RestoreRelease undoes this.
 	RetireRecipe(context.Context, *RetireRecipeRequest) (*RetireRecipeResponse, error)
 	mustEmbedUnimplementedRecipeServiceServer()
 }
@@ -203,9 +173,6 @@ func (UnimplementedRecipeServiceServer) ListRecipes(context.Context, *ListRecipe
 func (UnimplementedRecipeServiceServer) GetRecipe(context.Context, *GetRecipeRequest) (*GetRecipeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetRecipe not implemented")
 }
-func (UnimplementedRecipeServiceServer) ListRecipeRevisions(context.Context, *ListRecipeRevisionsRequest) (*ListRecipeRevisionsResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ListRecipeRevisions not implemented")
-}
 func (UnimplementedRecipeServiceServer) ListAllRecipeRevisions(context.Context, *ListAllRecipeRevisionsRequest) (*ListRecipeRevisionsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListAllRecipeRevisions not implemented")
 }
@@ -214,9 +181,6 @@ func (UnimplementedRecipeServiceServer) ExportRecipe(*ExportRecipeRequest, grpc.
 }
 func (UnimplementedRecipeServiceServer) ApplyRecipe(grpc.ClientStreamingServer[ApplyRecipeRequest, ApplyRecipeResponse]) error {
 	return status.Error(codes.Unimplemented, "method ApplyRecipe not implemented")
-}
-func (UnimplementedRecipeServiceServer) RollbackRecipe(context.Context, *RollbackRecipeRequest) (*RollbackRecipeResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method RollbackRecipe not implemented")
 }
 func (UnimplementedRecipeServiceServer) RetireRecipe(context.Context, *RetireRecipeRequest) (*RetireRecipeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RetireRecipe not implemented")
@@ -278,24 +242,6 @@ func _RecipeService_GetRecipe_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
-func _RecipeService_ListRecipeRevisions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ListRecipeRevisionsRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(RecipeServiceServer).ListRecipeRevisions(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: RecipeService_ListRecipeRevisions_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(RecipeServiceServer).ListRecipeRevisions(ctx, req.(*ListRecipeRevisionsRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 func _RecipeService_ListAllRecipeRevisions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListAllRecipeRevisionsRequest)
 	if err := dec(in); err != nil {
@@ -332,24 +278,6 @@ func _RecipeService_ApplyRecipe_Handler(srv interface{}, stream grpc.ServerStrea
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type RecipeService_ApplyRecipeServer = grpc.ClientStreamingServer[ApplyRecipeRequest, ApplyRecipeResponse]
 
-func _RecipeService_RollbackRecipe_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(RollbackRecipeRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(RecipeServiceServer).RollbackRecipe(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: RecipeService_RollbackRecipe_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(RecipeServiceServer).RollbackRecipe(ctx, req.(*RollbackRecipeRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 func _RecipeService_RetireRecipe_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(RetireRecipeRequest)
 	if err := dec(in); err != nil {
@@ -384,16 +312,8 @@ var RecipeService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _RecipeService_GetRecipe_Handler,
 		},
 		{
-			MethodName: "ListRecipeRevisions",
-			Handler:    _RecipeService_ListRecipeRevisions_Handler,
-		},
-		{
 			MethodName: "ListAllRecipeRevisions",
 			Handler:    _RecipeService_ListAllRecipeRevisions_Handler,
-		},
-		{
-			MethodName: "RollbackRecipe",
-			Handler:    _RecipeService_RollbackRecipe_Handler,
 		},
 		{
 			MethodName: "RetireRecipe",

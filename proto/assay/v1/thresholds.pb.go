@@ -198,68 +198,6 @@ func (x *Thresholds) GetRejectAt() float64 {
 	return 0
 }
 
-type GetScoresRequest struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Recipe string                 `protobuf:"bytes,1,opt,name=recipe,proto3" json:"recipe,omitempty"`
-	// The defect class to report, as named in the recipe. Empty means every class that the recipe does not ignore.
-	Class string `protobuf:"bytes,2,opt,name=class,proto3" json:"class,omitempty"`
-	// How many of the newest parts to read, 1 to 10000; 0 means 1000.
-	Last          int32 `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *GetScoresRequest) Reset() {
-	*x = GetScoresRequest{}
-	mi := &file_assay_v1_thresholds_proto_msgTypes[1]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *GetScoresRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*GetScoresRequest) ProtoMessage() {}
-
-func (x *GetScoresRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_thresholds_proto_msgTypes[1]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use GetScoresRequest.ProtoReflect.Descriptor instead.
-func (*GetScoresRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{1}
-}
-
-func (x *GetScoresRequest) GetRecipe() string {
-	if x != nil {
-		return x.Recipe
-	}
-	return ""
-}
-
-func (x *GetScoresRequest) GetClass() string {
-	if x != nil {
-		return x.Class
-	}
-	return ""
-}
-
-func (x *GetScoresRequest) GetLast() int32 {
-	if x != nil {
-		return x.Last
-	}
-	return 0
-}
-
 type GetScoresResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Recipe  *RecipeRef             `protobuf:"bytes,1,opt,name=recipe,proto3" json:"recipe,omitempty"`
@@ -281,7 +219,7 @@ type GetScoresResponse struct {
 
 func (x *GetScoresResponse) Reset() {
 	*x = GetScoresResponse{}
-	mi := &file_assay_v1_thresholds_proto_msgTypes[2]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -293,7 +231,7 @@ func (x *GetScoresResponse) String() string {
 func (*GetScoresResponse) ProtoMessage() {}
 
 func (x *GetScoresResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_thresholds_proto_msgTypes[2]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -306,7 +244,7 @@ func (x *GetScoresResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetScoresResponse.ProtoReflect.Descriptor instead.
 func (*GetScoresResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *GetScoresResponse) GetRecipe() *RecipeRef {
@@ -382,7 +320,7 @@ type ClassScores struct {
 
 func (x *ClassScores) Reset() {
 	*x = ClassScores{}
-	mi := &file_assay_v1_thresholds_proto_msgTypes[3]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -394,7 +332,7 @@ func (x *ClassScores) String() string {
 func (*ClassScores) ProtoMessage() {}
 
 func (x *ClassScores) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_thresholds_proto_msgTypes[3]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -407,7 +345,7 @@ func (x *ClassScores) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassScores.ProtoReflect.Descriptor instead.
 func (*ClassScores) Descriptor() ([]byte, []int) {
-	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ClassScores) GetClass() string {
@@ -456,7 +394,7 @@ type ConfirmedDefect struct {
 
 func (x *ConfirmedDefect) Reset() {
 	*x = ConfirmedDefect{}
-	mi := &file_assay_v1_thresholds_proto_msgTypes[4]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -468,7 +406,7 @@ func (x *ConfirmedDefect) String() string {
 func (*ConfirmedDefect) ProtoMessage() {}
 
 func (x *ConfirmedDefect) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_thresholds_proto_msgTypes[4]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -481,7 +419,7 @@ func (x *ConfirmedDefect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmedDefect.ProtoReflect.Descriptor instead.
 func (*ConfirmedDefect) Descriptor() ([]byte, []int) {
-	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ConfirmedDefect) GetResult() string {
@@ -526,7 +464,7 @@ type ScoredPart struct {
 
 func (x *ScoredPart) Reset() {
 	*x = ScoredPart{}
-	mi := &file_assay_v1_thresholds_proto_msgTypes[5]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -538,7 +476,7 @@ func (x *ScoredPart) String() string {
 func (*ScoredPart) ProtoMessage() {}
 
 func (x *ScoredPart) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_thresholds_proto_msgTypes[5]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -551,7 +489,7 @@ func (x *ScoredPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScoredPart.ProtoReflect.Descriptor instead.
 func (*ScoredPart) Descriptor() ([]byte, []int) {
-	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ScoredPart) GetId() string {
@@ -653,7 +591,7 @@ type ThresholdOutcome struct {
 
 func (x *ThresholdOutcome) Reset() {
 	*x = ThresholdOutcome{}
-	mi := &file_assay_v1_thresholds_proto_msgTypes[6]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -665,7 +603,7 @@ func (x *ThresholdOutcome) String() string {
 func (*ThresholdOutcome) ProtoMessage() {}
 
 func (x *ThresholdOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_thresholds_proto_msgTypes[6]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -678,7 +616,7 @@ func (x *ThresholdOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ThresholdOutcome.ProtoReflect.Descriptor instead.
 func (*ThresholdOutcome) Descriptor() ([]byte, []int) {
-	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ThresholdOutcome) GetThresholds() *Thresholds {
@@ -783,7 +721,7 @@ type SaveThresholdsRequest struct {
 
 func (x *SaveThresholdsRequest) Reset() {
 	*x = SaveThresholdsRequest{}
-	mi := &file_assay_v1_thresholds_proto_msgTypes[7]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -795,7 +733,7 @@ func (x *SaveThresholdsRequest) String() string {
 func (*SaveThresholdsRequest) ProtoMessage() {}
 
 func (x *SaveThresholdsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_thresholds_proto_msgTypes[7]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -808,7 +746,7 @@ func (x *SaveThresholdsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveThresholdsRequest.ProtoReflect.Descriptor instead.
 func (*SaveThresholdsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *SaveThresholdsRequest) GetRecipe() string {
@@ -907,7 +845,7 @@ type SaveThresholdsResponse struct {
 
 func (x *SaveThresholdsResponse) Reset() {
 	*x = SaveThresholdsResponse{}
-	mi := &file_assay_v1_thresholds_proto_msgTypes[8]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -919,7 +857,7 @@ func (x *SaveThresholdsResponse) String() string {
 func (*SaveThresholdsResponse) ProtoMessage() {}
 
 func (x *SaveThresholdsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_thresholds_proto_msgTypes[8]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -932,7 +870,7 @@ func (x *SaveThresholdsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveThresholdsResponse.ProtoReflect.Descriptor instead.
 func (*SaveThresholdsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *SaveThresholdsResponse) GetRevision() int32 {
@@ -999,11 +937,7 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\n" +
 	"Thresholds\x12\x1b\n" +
 	"\treview_at\x18\x01 \x01(\x01R\breviewAt\x12\x1b\n" +
-	"\treject_at\x18\x02 \x01(\x01R\brejectAt\"T\n" +
-	"\x10GetScoresRequest\x12\x16\n" +
-	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
-	"\x05class\x18\x02 \x01(\tR\x05class\x12\x12\n" +
-	"\x04last\x18\x03 \x01(\x05R\x04last\"\xb2\x02\n" +
+	"\treject_at\x18\x02 \x01(\x01R\brejectAt\"\xb2\x02\n" +
 	"\x11GetScoresResponse\x12+\n" +
 	"\x06recipe\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x06recipe\x12(\n" +
 	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12/\n" +
@@ -1091,9 +1025,8 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\x15SCORE_SOURCE_HELD_OUT\x10\x02\x12\x19\n" +
 	"\x15SCORE_SOURCE_RECORDED\x10\x03\x12\x18\n" +
 	"\x14SCORE_SOURCE_LEARNED\x10\x04\x12\x15\n" +
-	"\x11SCORE_SOURCE_LINE\x10\x052\x8f\x02\n" +
-	"\x10ThresholdService\x12q\n" +
-	"\tGetScores\x12\x1a.assay.v1.GetScoresRequest\x1a\x1b.assay.v1.GetScoresResponse\"+\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x1d\x12\x1b/v1/recipes/{recipe}/scores\x12\x87\x01\n" +
+	"\x11SCORE_SOURCE_LINE\x10\x052\x9c\x01\n" +
+	"\x10ThresholdService\x12\x87\x01\n" +
 	"\x0eSaveThresholds\x12\x1f.assay.v1.SaveThresholdsRequest\x1a .assay.v1.SaveThresholdsResponse\"2\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02$:\x01*\"\x1f/v1/recipes/{recipe}/thresholdsB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
@@ -1109,46 +1042,43 @@ func file_assay_v1_thresholds_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_thresholds_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_thresholds_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_assay_v1_thresholds_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_assay_v1_thresholds_proto_goTypes = []any{
 	(Truth)(0),                     // 0: assay.v1.Truth
 	(ScoreSource)(0),               // 1: assay.v1.ScoreSource
 	(*Thresholds)(nil),             // 2: assay.v1.Thresholds
-	(*GetScoresRequest)(nil),       // 3: assay.v1.GetScoresRequest
-	(*GetScoresResponse)(nil),      // 4: assay.v1.GetScoresResponse
-	(*ClassScores)(nil),            // 5: assay.v1.ClassScores
-	(*ConfirmedDefect)(nil),        // 6: assay.v1.ConfirmedDefect
-	(*ScoredPart)(nil),             // 7: assay.v1.ScoredPart
-	(*ThresholdOutcome)(nil),       // 8: assay.v1.ThresholdOutcome
-	(*SaveThresholdsRequest)(nil),  // 9: assay.v1.SaveThresholdsRequest
-	(*SaveThresholdsResponse)(nil), // 10: assay.v1.SaveThresholdsResponse
-	(*RecipeRef)(nil),              // 11: assay.v1.RecipeRef
-	(*ModelRef)(nil),               // 12: assay.v1.ModelRef
-	(Verdict)(0),                   // 13: assay.v1.Verdict
-	(*Rate)(nil),                   // 14: assay.v1.Rate
-	(*Problem)(nil),                // 15: assay.v1.Problem
+	(*GetScoresResponse)(nil),      // 3: assay.v1.GetScoresResponse
+	(*ClassScores)(nil),            // 4: assay.v1.ClassScores
+	(*ConfirmedDefect)(nil),        // 5: assay.v1.ConfirmedDefect
+	(*ScoredPart)(nil),             // 6: assay.v1.ScoredPart
+	(*ThresholdOutcome)(nil),       // 7: assay.v1.ThresholdOutcome
+	(*SaveThresholdsRequest)(nil),  // 8: assay.v1.SaveThresholdsRequest
+	(*SaveThresholdsResponse)(nil), // 9: assay.v1.SaveThresholdsResponse
+	(*RecipeRef)(nil),              // 10: assay.v1.RecipeRef
+	(*ModelRef)(nil),               // 11: assay.v1.ModelRef
+	(Verdict)(0),                   // 12: assay.v1.Verdict
+	(*Rate)(nil),                   // 13: assay.v1.Rate
+	(*Problem)(nil),                // 14: assay.v1.Problem
 }
 var file_assay_v1_thresholds_proto_depIdxs = []int32{
-	11, // 0: assay.v1.GetScoresResponse.recipe:type_name -> assay.v1.RecipeRef
-	12, // 1: assay.v1.GetScoresResponse.model:type_name -> assay.v1.ModelRef
-	5,  // 2: assay.v1.GetScoresResponse.classes:type_name -> assay.v1.ClassScores
-	7,  // 3: assay.v1.ClassScores.parts:type_name -> assay.v1.ScoredPart
-	8,  // 4: assay.v1.ClassScores.current:type_name -> assay.v1.ThresholdOutcome
-	8,  // 5: assay.v1.ClassScores.proposal:type_name -> assay.v1.ThresholdOutcome
-	6,  // 6: assay.v1.ClassScores.weakest_confirmed:type_name -> assay.v1.ConfirmedDefect
+	10, // 0: assay.v1.GetScoresResponse.recipe:type_name -> assay.v1.RecipeRef
+	11, // 1: assay.v1.GetScoresResponse.model:type_name -> assay.v1.ModelRef
+	4,  // 2: assay.v1.GetScoresResponse.classes:type_name -> assay.v1.ClassScores
+	6,  // 3: assay.v1.ClassScores.parts:type_name -> assay.v1.ScoredPart
+	7,  // 4: assay.v1.ClassScores.current:type_name -> assay.v1.ThresholdOutcome
+	7,  // 5: assay.v1.ClassScores.proposal:type_name -> assay.v1.ThresholdOutcome
+	5,  // 6: assay.v1.ClassScores.weakest_confirmed:type_name -> assay.v1.ConfirmedDefect
 	0,  // 7: assay.v1.ScoredPart.truth:type_name -> assay.v1.Truth
-	13, // 8: assay.v1.ScoredPart.others:type_name -> assay.v1.Verdict
+	12, // 8: assay.v1.ScoredPart.others:type_name -> assay.v1.Verdict
 	1,  // 9: assay.v1.ScoredPart.source:type_name -> assay.v1.ScoreSource
 	2,  // 10: assay.v1.ThresholdOutcome.thresholds:type_name -> assay.v1.Thresholds
-	14, // 11: assay.v1.ThresholdOutcome.escapes:type_name -> assay.v1.Rate
+	13, // 11: assay.v1.ThresholdOutcome.escapes:type_name -> assay.v1.Rate
 	2,  // 12: assay.v1.SaveThresholdsRequest.thresholds:type_name -> assay.v1.Thresholds
-	15, // 13: assay.v1.SaveThresholdsResponse.nodes_behind:type_name -> assay.v1.Problem
-	3,  // 14: assay.v1.ThresholdService.GetScores:input_type -> assay.v1.GetScoresRequest
-	9,  // 15: assay.v1.ThresholdService.SaveThresholds:input_type -> assay.v1.SaveThresholdsRequest
-	4,  // 16: assay.v1.ThresholdService.GetScores:output_type -> assay.v1.GetScoresResponse
-	10, // 17: assay.v1.ThresholdService.SaveThresholds:output_type -> assay.v1.SaveThresholdsResponse
-	16, // [16:18] is the sub-list for method output_type
-	14, // [14:16] is the sub-list for method input_type
+	14, // 13: assay.v1.SaveThresholdsResponse.nodes_behind:type_name -> assay.v1.Problem
+	8,  // 14: assay.v1.ThresholdService.SaveThresholds:input_type -> assay.v1.SaveThresholdsRequest
+	9,  // 15: assay.v1.ThresholdService.SaveThresholds:output_type -> assay.v1.SaveThresholdsResponse
+	15, // [15:16] is the sub-list for method output_type
+	14, // [14:15] is the sub-list for method input_type
 	14, // [14:14] is the sub-list for extension type_name
 	14, // [14:14] is the sub-list for extension extendee
 	0,  // [0:14] is the sub-list for field type_name
@@ -1167,7 +1097,7 @@ func file_assay_v1_thresholds_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_thresholds_proto_rawDesc), len(file_assay_v1_thresholds_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   9,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

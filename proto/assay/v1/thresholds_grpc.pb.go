@@ -19,7 +19,6 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	ThresholdService_GetScores_FullMethodName      = "/assay.v1.ThresholdService/GetScores"
 	ThresholdService_SaveThresholds_FullMethodName = "/assay.v1.ThresholdService/SaveThresholds"
 )
 
@@ -27,11 +26,9 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Helps to tune a recipe's thresholds, using the scores of recent parts. See docs/how-to/learn.md#thresholds.
+// Changes a recipe's thresholds. CollectionService.GetCollectionScores shows what a change would do. See
+// docs/how-to/learn.md#thresholds.
 type ThresholdServiceClient interface {
-	// Returns the scores of recent parts, and suggests thresholds based on them. Returns NOT_FOUND for an unknown recipe
-	// or class, and UNAVAILABLE if the recipe's model is not ready.
-	GetScores(ctx context.Context, in *GetScoresRequest, opts ...grpc.CallOption) (*GetScoresResponse, error)
 	// Saves new thresholds as a new revision of the recipe. Returns ABORTED if the recipe or its model has changed since
 	// the caller loaded the scores.
 	SaveThresholds(ctx context.Context, in *SaveThresholdsRequest, opts ...grpc.CallOption) (*SaveThresholdsResponse, error)
@@ -43,16 +40,6 @@ type thresholdServiceClient struct {
 
 func NewThresholdServiceClient(cc grpc.ClientConnInterface) ThresholdServiceClient {
 	return &thresholdServiceClient{cc}
-}
-
-func (c *thresholdServiceClient) GetScores(ctx context.Context, in *GetScoresRequest, opts ...grpc.CallOption) (*GetScoresResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(GetScoresResponse)
-	err := c.cc.Invoke(ctx, ThresholdService_GetScores_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
 }
 
 func (c *thresholdServiceClient) SaveThresholds(ctx context.Context, in *SaveThresholdsRequest, opts ...grpc.CallOption) (*SaveThresholdsResponse, error) {
@@ -69,11 +56,9 @@ func (c *thresholdServiceClient) SaveThresholds(ctx context.Context, in *SaveThr
 // All implementations must embed UnimplementedThresholdServiceServer
 // for forward compatibility.
 //
-// Helps to tune a recipe's thresholds, using the scores of recent parts. See docs/how-to/learn.md#thresholds.
+// Changes a recipe's thresholds. CollectionService.GetCollectionScores shows what a change would do. See
+// docs/how-to/learn.md#thresholds.
 type ThresholdServiceServer interface {
-	// Returns the scores of recent parts, and suggests thresholds based on them. Returns NOT_FOUND for an unknown recipe
-	// or class, and UNAVAILABLE if the recipe's model is not ready.
-	GetScores(context.Context, *GetScoresRequest) (*GetScoresResponse, error)
 	// Saves new thresholds as a new revision of the recipe. Returns ABORTED if the recipe or its model has changed since
 	// the caller loaded the scores.
 	SaveThresholds(context.Context, *SaveThresholdsRequest) (*SaveThresholdsResponse, error)
@@ -87,9 +72,6 @@ type ThresholdServiceServer interface {
 // pointer dereference when methods are called.
 type UnimplementedThresholdServiceServer struct{}
 
-func (UnimplementedThresholdServiceServer) GetScores(context.Context, *GetScoresRequest) (*GetScoresResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method GetScores not implemented")
-}
 func (UnimplementedThresholdServiceServer) SaveThresholds(context.Context, *SaveThresholdsRequest) (*SaveThresholdsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SaveThresholds not implemented")
 }
@@ -112,24 +94,6 @@ func RegisterThresholdServiceServer(s grpc.ServiceRegistrar, srv ThresholdServic
 		t.testEmbeddedByValue()
 	}
 	s.RegisterService(&ThresholdService_ServiceDesc, srv)
-}
-
-func _ThresholdService_GetScores_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(GetScoresRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ThresholdServiceServer).GetScores(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: ThresholdService_GetScores_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ThresholdServiceServer).GetScores(ctx, req.(*GetScoresRequest))
-	}
-	return interceptor(ctx, in, info, handler)
 }
 
 func _ThresholdService_SaveThresholds_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
@@ -157,10 +121,6 @@ var ThresholdService_ServiceDesc = grpc.ServiceDesc{
 	ServiceName: "assay.v1.ThresholdService",
 	HandlerType: (*ThresholdServiceServer)(nil),
 	Methods: []grpc.MethodDesc{
-		{
-			MethodName: "GetScores",
-			Handler:    _ThresholdService_GetScores_Handler,
-		},
 		{
 			MethodName: "SaveThresholds",
 			Handler:    _ThresholdService_SaveThresholds_Handler,

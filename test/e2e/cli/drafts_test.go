@@ -41,6 +41,24 @@ func TestChangesPassTheGate(t *testing.T) {
 		key := testutil.MustAssay(t, "--addr", n.ControlAddr(), "keys", "create", name, "--role", "engineer")
 		keys[name] = []string{"--addr", n.Addr(), "--as", testutil.TempFile(t, name+".assay", key)}
 	}
+	// The scores from which a threshold is chosen show only the parts of the caller's lines.
+	key := testutil.MustAssay(
+		t,
+		"--addr",
+		n.ControlAddr(),
+		"keys",
+		"create",
+		"other",
+		"--role",
+		"viewer",
+		"--line",
+		"another",
+	)
+	keys["other"] = []string{"--addr", n.Addr(), "--as", testutil.TempFile(t, "other.assay", key)}
+	testutil.WantText(t, run("ann", 0, "thresholds", "boards"), "the last 1 parts")
+	testutil.WantText(t, run("other", 0, "thresholds", "boards"), "the last 0 parts")
+	testutil.WantText(t, run("ann", 1, "thresholds", "boards", "--class", "dent"), `name one of ["*"]`)
+
 	draftIn := func(out string) string { return regexp.MustCompile(`raft ([0-9a-f]{12})`).FindStringSubmatch(out)[1] }
 	checkout := t.TempDir()
 	edit := func(from, to string) string {
@@ -56,7 +74,7 @@ func TestChangesPassTheGate(t *testing.T) {
 	testutil.WantText(t, run("bob", 0, "drafts", "show", loose), "by ann", `-  "*": {review_at: 0.3`)
 	run("ann", 0, "recipes", "release", loose, "--override", "--reason", "the customer accepts them")
 	testutil.WantText(t, run("admin", 0, "audit", "--overrides"), "recipe", "ann")
-	run("ann", 0, "recipes", "rollback", "boards", "--reason", "the customer does not")
+	run("ann", 0, "recipes", "restore", "boards", "--reason", "the customer does not")
 
 	run("ann", 0, "recipes", "apply", edit("report_at", "release: {approver: other}\nreport_at"), "--reason", "a rule")
 	draft := draftIn(run("ann", 0, "recipes", "apply", edit("0.49", "0.48"), "--draft"))

@@ -95,7 +95,7 @@ func TestImportFailsOnSampleImagesUntilTheManifestIsRight(t *testing.T) {
 	testutil.NoError(t, err)
 	// With the changed scale, bright images get invalid scores above 1.
 	try(3, "could not judge", "--bad", "bright")
-	testutil.WantText(t, try(0, "models activate m@2", "--bad", "dark"), "the set has no good part")
+	testutil.WantText(t, try(0, "recipes release m@2", "--bad", "dark"), "the set has no good part")
 	if now, err := os.ReadFile(manifest); err != nil || !bytes.Equal(now, text) {
 		t.Errorf("version 1, which a node may have, was changed: %v", err)
 	}

@@ -29,7 +29,7 @@ func TestImportWritesAModelVersion(t *testing.T) {
 	out := testutil.MustAssay(t, "models", "import", file, "--out", dir, "--name", "grid", "--labels",
 		"open, short,spur")
 	testutil.WantText(t, out, filepath.Join(dir, "grid", "1")+": Assay's own peak grid", "Assumed, check them:",
-		" models push "+filepath.Join(dir, "grid", "1"), " models activate grid@1", "--set models.dir="+dir+" ")
+		" models push "+filepath.Join(dir, "grid", "1"), " recipes release grid@1", "--set models.dir="+dir+" ")
 	if strings.Contains(out, models.Placeholder) {
 		t.Errorf("got\n%s\nwant nothing left to state", out)
 	}

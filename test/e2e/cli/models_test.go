@@ -34,40 +34,33 @@ func TestModelsPushesActivatesAndRollsBack(t *testing.T) {
 		t.Errorf("golden/ holds %q, want two images and their templates", left)
 	}
 	n := testutil.StartDemoNode(t)
+	shipped := testutil.RepoPath("models/pcb-pair/1")
 	for _, step := range []struct {
-		args   []string
+		args   string
 		status int
 		says   []string
 	}{
-		{[]string{"activate", "pcb-pair@2"}, 1, []string{`no version "2"`, "version 1 stays active"}},
-		{[]string{"push", dir}, 0, []string{"pcb-pair@2 pushed: digest ", "assay models activate pcb-pair@2"}},
-		{[]string{"push", dir}, 0, []string{"pcb-pair@2 was there already"}},
-		{
-			[]string{"push", testutil.RepoPath("models/pcb-pair/1"), "--name", "pcb-pair@2"},
-			1,
-			[]string{"exists already", "a number of its own"},
-		},
-		{[]string{"push", testutil.RepoPath("models")}, 1, []string{"not a model version folder"}},
-		{
-			[]string{"rollback", "pcb-pair"},
-			1,
-			[]string{"assay: roll back model pcb-pair: ", "no version of pcb-pair was active before"},
-		},
-		{
-			[]string{"activate", "pcb-pair@2", "--by", "ann", "--reason", "new lot"},
-			0,
-			[]string{"version 2 is active, 1 was before"},
-		},
-		{[]string{"activate", "pcb-pair@2"}, 0, []string{"is active already"}},
-		{[]string{"rollback", "pcb-pair", "--base", "1"}, 1, []string{"but revision 2 is active (ann: new lot)"}},
-		{[]string{"rm", "pcb-pair@2"}, 1, []string{"is the active version"}},
-		{[]string{"rollback", "pcb-pair", "--by", "bob"}, 0, []string{"version 1 is active, 2 was before"}},
-		{[]string{"rollback", "pcb-pair"}, 0, []string{"version 1 stays active", "bob has rolled it back"}},
-		{[]string{"history", "pcb-pair"}, 0, []string{"rollback", "bob", "activate", "ann", "new lot", "add"}},
-		{[]string{"history", "nobody"}, 0, []string{"There is no such model"}},
-		{[]string{"activate", "pcb-pair"}, 2, []string{"write name@version"}},
+		{"models activate pcb-pair@2", 1, []string{`no version "2"`}},
+		{"models push " + dir, 0, []string{"pcb-pair@2 pushed: digest ", "assay recipes release pcb-pair@2"}},
+		{"models push " + dir, 0, []string{"pcb-pair@2 was there already"}},
+		{"models push " + shipped + " --name pcb-pair@2", 1, []string{"exists already", "a number of its own"}},
+		{"models push " + testutil.RepoPath("models"), 1, []string{"not a model version folder"}},
+		{"recipes restore boards --reason none", 1, []string{"only one release"}},
+		{"models activate pcb-pair@2", 1, []string{"recipe boards uses this model", "assay recipes release"}},
+		{"recipes release pcb-pair@2 --by ann --reason new-lot", 0, []string{"is released", "pcb-pair@2 is active"}},
+		{"recipes release pcb-pair@2 --reason again", 0, []string{"is active already"}},
+		{"models rm pcb-pair@2", 1, []string{"is the active version"}},
+		{"recipes restore boards --by bob --reason worse", 0, []string{"release 1 are active"}},
+		{"recipes restore boards --reason worse", 1, []string{"bob has gone back already"}},
+		{"models history pcb-pair", 0, []string{"rollback", "bob", "activate", "ann", "new-lot", "add"}},
+		{"models history nobody", 0, []string{"There is no such model"}},
+		{"models activate pcb-pair", 2, []string{"write name@version"}},
+		// No recipe uses this model, so it needs no release of a product.
+		{"models push " + dir + " --name served@1", 0, nil},
+		{"models activate served@1", 0, []string{"served@1 is active"}},
+		{"models history served", 0, []string{"activate"}},
 	} {
-		out, errs, status := n.Assay(append([]string{"models"}, step.args...)...)
+		out, errs, status := n.Assay(strings.Fields(step.args)...)
 		if status != step.status {
 			t.Errorf("%v: exit status %d, want %d\n%s%s", step.args, status, step.status, out, errs)
 		}

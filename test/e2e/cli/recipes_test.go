@@ -10,6 +10,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/testutil"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // A plant can keep its recipes in version control and apply them by command. The node then needs no recipes.dir
@@ -51,20 +52,25 @@ func TestRecipesAreKeptInACheckout(t *testing.T) {
 	edit(first, "0.49", "0.9")
 	fails(`is based on revision 1, but revision 3 of recipe "boards" is active (eve`, apply(first)...)
 
-	testutil.WantText(t, n.MustAssay("recipes", "rollback", "boards", "--reason", "worse"), "revision 4 is active")
-	testutil.WantText(t, n.MustAssay("recipes", "rollback", "boards", "--reason", "bad"), "rolled it back already")
+	testutil.WantText(t, n.MustAssay("recipes", "restore", "boards", "--reason", "worse"), "release 2 are active")
+	fails("has gone back already", "recipes", "restore", "boards", "--reason", "bad")
 	testutil.WantText(t, n.MustAssay("recipes", "boards"), "reject_at: 0.48")
 	fails("in the last 10 minutes", "recipes", "retire", "boards", "--reason", "sold")
 	n.MustAssay("recipes", "retire", "boards", "--reason", "sold", "--force")
 	fails("retired it in revision 5", "recipes", "export", "boards", "--dir", second)
-	history := n.MustAssay("recipes", "history")
-	testutil.WantText(t, history, "retired: sold", "rollback to revision 2: worse", "eve", "ECO-1")
+	history := n.MustAssay("recipes", "versions", "boards")
+	testutil.WantText(t, history, "retired: sold", "back to release 2: worse", "eve", "ECO-1")
 	t.Log("\n" + history)
 
 	testutil.NoError(t, os.RemoveAll(filepath.Join(first, "templates")))
 	n.MustAssay("recipes", "export", "boards", "--revision", "1", "--dir", first)
 	testutil.WantText(t, n.MustAssay(append(apply(first), "--base", "5")...), "revision 6 is active")
-	if r := n.Recipe(testutil.Boards); !r.GetReady() || !strings.Contains(history, r.GetRef().GetDigest()[:12]) {
+	var original assayv1.GetRecipeResponse
+	n.MustCall("GET", "/v1/recipes/boards/revisions/1", "", &original)
+	if r := n.Recipe(
+		testutil.Boards,
+	); !r.GetReady() ||
+		r.GetRef().GetDigest() != original.GetRecipe().GetRef().GetDigest() {
 		t.Errorf("got %v, want the content of revision 1, ready", r)
 	}
 }

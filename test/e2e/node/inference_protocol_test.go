@@ -16,7 +16,6 @@ import (
 
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/testutil"
-	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 	inferencepb "github.com/assay-vision/assay/proto/inference"
 )
 
@@ -105,9 +104,6 @@ func TestServedModelsRunOnTensors(t *testing.T) {
 	}
 
 	mustPush(n, "2", "two")
-	activate := &assayv1.ActivateModelRequest{Name: "pcb-pair", Version: "2", Reason: "test", By: "test"}
-	if _, err := n.Models().ActivateModel(t.Context(), activate); err != nil {
-		t.Fatal(err)
-	}
+	mustActivate(n, "2")
 	testutil.Eventually(t, "the active version is served", serves("2"))
 }

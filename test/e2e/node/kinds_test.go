@@ -125,7 +125,7 @@ tools:
 			t.Errorf("with %s, the status still warns:\n%s", key, got)
 		}
 	}
-	n.MustAssay("recipes", "rollback", "cap", "--to", "1", "--reason", "a rollback is never held up")
+	n.MustAssay("recipes", "restore", "cap", "--to", "1", "--reason", "a rollback is never held up")
 	testutil.WantText(t, status(), risk)
 }
 

@@ -78,12 +78,7 @@ func (p *fakeMember) join(t *testing.T, n *testutil.Node, creds credentials.Tran
 func (p *fakeMember) reached(t *testing.T) bool {
 	t.Helper()
 	before := p.calls.Load()
-	_, err := assayv1.NewModelServiceClient(p.admin).ActivateModel(t.Context(), &assayv1.ActivateModelRequest{
-		Name:    "tiny",
-		Version: fmt.Sprint(1 + p.activations%2),
-		By:      "ann",
-		Reason:  "a test",
-	})
+	_, err := testutil.ReleaseModel(t.Context(), p.admin, fmt.Sprint("tiny@", 1+p.activations%2))
 	p.activations++
 	testutil.NoError(t, err)
 	return p.calls.Load() > before

@@ -39,13 +39,13 @@ func TestModelVersionsReachAllNodes(t *testing.T) {
 	two := mustPush(a, "2", "two")
 	_, err := activate(a, "2")
 	if status.Code(err) != codes.FailedPrecondition ||
-		!testutil.ContainsAll(err.Error(), "node b", "its lines would stop", "version 1 stays active") {
+		!testutil.ContainsAll(err.Error(), "node b", "its lines would stop") {
 		t.Errorf("got %v, want a refusal that names b", err)
 	}
 	testutil.NoError(t, os.Rename(b.DataPath("elsewhere"), b.DataPath("models")))
 
 	resp, err := activate(a, "2")
-	if err != nil || resp.GetActivation().GetWarning() != "" {
+	if err != nil || len(resp.GetWarnings()) > 0 {
 		t.Fatalf("got %v, %v; want it activated without a warning", resp, err)
 	}
 	// Node b must have loaded the version before the activation was committed.
@@ -83,8 +83,7 @@ func TestModelVersionsReachAllNodes(t *testing.T) {
 
 	// Damage node b's copy of version 2, and roll back to that version. Node b must fetch an intact copy from node a.
 	testutil.NoError(t, os.Truncate(b.DataPath("models", two.GetDigest(), "model.onnx"), 100))
-	_, err = b.Models().RollbackModel(b.Context(), &assayv1.RollbackModelRequest{Name: "pcb-pair", By: "ann"})
-	testutil.NoError(t, err)
+	b.MustAssay("recipes", "restore", testutil.Boards, "--reason", "worse")
 	waitVersion(a, "2")
 	if got := activations(a); len(got) != 4 {
 		t.Errorf("a has the history %v, want all four activations", got)

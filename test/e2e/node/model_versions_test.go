@@ -85,9 +85,8 @@ func mustPush(n *testutil.Node, version, note string) *assayv1.ModelRef {
 	return resp.GetModel()
 }
 
-func activate(n *testutil.Node, version string) (*assayv1.ActivateModelResponse, error) {
-	return n.Models().ActivateModel(n.Context(),
-		&assayv1.ActivateModelRequest{Name: "pcb-pair", Version: version, By: "ann", Reason: "a test"})
+func activate(n *testutil.Node, version string) (*assayv1.ReleaseDraftResponse, error) {
+	return testutil.ReleaseModel(n.Context(), n.Conn(), "pcb-pair@"+version)
 }
 
 func mustActivate(n *testutil.Node, version string) {
@@ -126,8 +125,7 @@ func TestModelVersionIsPushedActivatedAndRolledBack(t *testing.T) {
 		t.Errorf("after the push version %s judges, want 1: a push activates nothing", got)
 	}
 	resp, err := activate(n, "2")
-	a := resp.GetActivation()
-	if err != nil || !resp.GetChanged() || a.GetFrom() != "1" || a.GetTo() != "2" || a.GetDigest() != two.GetDigest() {
+	if err != nil || len(resp.GetModels()) != 1 || resp.GetModels()[0].GetDigest() != two.GetDigest() {
 		t.Fatalf("activate: got %v, %v", resp, err)
 	}
 	if got := judgingVersion(n, s); got != "2" {
@@ -139,11 +137,7 @@ func TestModelVersionIsPushedActivatedAndRolledBack(t *testing.T) {
 	if got := judgingVersion(n, s); got != "2" {
 		t.Errorf("after a restart version %s judges, want 2", got)
 	}
-	_, err = n.Models().RollbackModel(n.Context(),
-		&assayv1.RollbackModelRequest{Name: "pcb-pair", By: "bob", Reason: "worse"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	n.MustAssay("recipes", "restore", testutil.Boards, "--by", "bob", "--reason", "worse")
 	if got := judgingVersion(n, s); got != "1" {
 		t.Errorf("after the rollback version %s judges, want 1", got)
 	}
@@ -156,7 +150,7 @@ func TestModelVersionIsPushedActivatedAndRolledBack(t *testing.T) {
 		)
 	}
 	want := []string{
-		"rollback 2>1 bob worse",
+		"rollback 2>1 bob back to release 1: worse",
 		"activate 1>2 ann a test",
 		"activate >1 node node-under-test the model's first active version, bundled with Assay",
 	}
@@ -217,10 +211,10 @@ func TestFailedActivationChangesNothing(t *testing.T) {
 		code    codes.Code
 		says    []string
 	}{
-		{"2", codes.FailedPrecondition, []string{"golden/board-1.png", "want 0.5", "+- 0.0", "version 1 stays active"}},
-		{"3", codes.InvalidArgument, []string{"inputs[0].height", "version 1 stays active"}},
-		{"4", codes.InvalidArgument, []string{"recipe strict", "pinhole", "version 1 stays active"}},
-		{"9", codes.NotFound, []string{`no version "9"`, "version 1 stays active"}},
+		{"2", codes.FailedPrecondition, []string{"golden/board-1.png", "want 0.5", "+- 0.0"}},
+		{"3", codes.InvalidArgument, []string{"inputs[0].height"}},
+		{"4", codes.InvalidArgument, []string{"recipe strict", "pinhole"}},
+		{"9", codes.NotFound, []string{`no version "9"`}},
 	} {
 		_, err := activate(n, c.version)
 		if status.Code(err) != c.code || !testutil.ContainsAll(err.Error(), c.says...) {
@@ -304,28 +298,30 @@ func TestRemoveRefusesVersionsInUse(t *testing.T) {
 	}
 }
 
-// After concurrent activations, the activation history must form an unbroken chain. Its newest entry must name the
-// model version in use.
+// Of concurrent releases of one model, those that another has overtaken are aborted. The history of activations must
+// form an unbroken chain, and its newest entry must name the model version in use.
 func TestConcurrentActivationsAreSerialized(t *testing.T) {
 	t.Parallel()
 	n := testutil.StartNode(t)
 	for _, v := range []string{"2", "3"} {
 		mustPush(n, v, v)
 	}
-	client := n.Models()
+	conn := n.Conn()
 	ctx := n.Context()
 	var work sync.WaitGroup
 	for i := range 5 {
 		work.Go(func() {
-			_, err := client.ActivateModel(ctx,
-				&assayv1.ActivateModelRequest{Name: "pcb-pair", Version: fmt.Sprint(1 + i%3), By: fmt.Sprint(i)})
-			if err != nil {
+			_, err := testutil.ReleaseModel(ctx, conn, fmt.Sprint("pcb-pair@", 1+i%3))
+			if err != nil && status.Code(err) != codes.Aborted {
 				t.Error(err)
 			}
 		})
 	}
 	work.Wait()
 	all := activations(n)
+	if len(all) < 2 {
+		t.Fatal("no release has succeeded")
+	}
 	for i := range all[:len(all)-1] {
 		if all[i].GetFrom() != all[i+1].GetTo() {
 			t.Errorf("line %d comes from %s, and %s was active", i, all[i].GetFrom(), all[i+1].GetTo())

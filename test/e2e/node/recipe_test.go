@@ -228,9 +228,7 @@ func TestFileRulesHoldAcrossRestarts(t *testing.T) {
 	}
 	restartWith(editedRecipe("0.48"), 2, 0.48) // An edit made while the node was down becomes revision 2.
 
-	_, err := assayv1.NewRecipeServiceClient(n.Conn()).RollbackRecipe(n.Context(),
-		&assayv1.RollbackRecipeRequest{Name: testutil.Boards, Base: 2, By: "eve", Reason: "false calls"})
-	testutil.NoError(t, err)
+	n.MustAssay("recipes", "restore", testutil.Boards, "--by", "eve", "--reason", "false calls")
 	restartWith(editedRecipe("0.48"), 3, 0.49) // The unchanged file must not undo the rollback.
 	export := "assay recipes export boards --dir " + n.Config.Recipes.Dir
 	if s := n.Status(); len(s.GetWarnings()) > 0 || !testutil.AnyContains(s.GetNotes(), "contains revision 2", export) {

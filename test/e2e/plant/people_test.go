@@ -248,22 +248,21 @@ func (c *cell) renameView(op operation) {
 	c.release(op, r, revision{isStrict: r.active.isStrict, view: r.active.view + 1})
 }
 
-// revise changes a recipe. Like the command line tool, it first looks up the current revision number, which it passes
-// to `change` as the base.
+// revise changes a recipe. Like the command line tool, it first looks up the latest release, which it passes to
+// `change` as the base. That release is nil if the recipe does not exist yet.
 func (c *cell) revise(
 	op operation,
 	r *recipe,
-	change func(ctx context.Context, recipes assayv1.RecipeServiceClient, base int32) (*assayv1.Revision, error),
+	change func(ctx context.Context, n *node, latest *assayv1.Release) (*assayv1.Revision, error),
 ) *assayv1.Revision {
 	got := command(c, op, func(ctx context.Context, n *node) (*assayv1.Revision, error) {
-		recipes := assayv1.NewRecipeServiceClient(n.conn)
-		// Ignore the error, because the recipe may not exist yet.
-		list, _ := recipes.ListRecipeRevisions(ctx, &assayv1.ListRecipeRevisionsRequest{Name: r.name})
-		base := r.number
-		for _, known := range list.GetRevisions() {
-			base = max(base, known.GetNumber())
+		list, err := assayv1.NewDraftServiceClient(n.conn).ListReleases(ctx, &assayv1.ListReleasesRequest{Name: r.name})
+		if status.Code(err) == codes.NotFound {
+			return change(ctx, n, nil)
+		} else if err != nil {
+			return nil, err
 		}
-		return change(ctx, recipes, base)
+		return change(ctx, n, list.GetReleases()[0])
 	})
 	r.number = max(r.number, got.GetNumber())
 	if c.plant.isSettled {
@@ -273,13 +272,13 @@ func (c *cell) revise(
 }
 
 func (c *cell) release(op operation, r *recipe, next revision) {
-	apply := func(ctx context.Context, recipes assayv1.RecipeServiceClient, base int32) (*assayv1.Revision, error) {
-		stream, err := recipes.ApplyRecipe(ctx)
+	apply := func(ctx context.Context, n *node, latest *assayv1.Release) (*assayv1.Revision, error) {
+		stream, err := assayv1.NewRecipeServiceClient(n.conn).ApplyRecipe(ctx)
 		if err != nil {
 			return nil, err
 		}
 		request := c.recipeRequest(r, next)
-		request.Base = base
+		request.Base = max(r.number, latest.GetRevision())
 		_ = stream.Send(request) // CloseAndRecv below reports any error
 		response, err := stream.CloseAndRecv()
 		return response.GetRevision(), err
@@ -293,10 +292,21 @@ func (c *cell) release(op operation, r *recipe, next revision) {
 
 func (c *cell) rollBack(op operation) {
 	r := c.stations[op.station].recipe
-	back := func(ctx context.Context, recipes assayv1.RecipeServiceClient, base int32) (*assayv1.Revision, error) {
-		request := &assayv1.RollbackRecipeRequest{Name: r.name, Base: base, By: engineer, Reason: reason}
-		response, err := recipes.RollbackRecipe(ctx, request)
-		return response.GetRevision(), err
+	back := func(ctx context.Context, n *node, latest *assayv1.Release) (*assayv1.Revision, error) {
+		// Like the command line tool, do not undo a rollback. It may be this operation's own, whose response was lost.
+		if latest.GetRollback() {
+			return &assayv1.Revision{Number: latest.GetRevision()}, nil
+		}
+		response, err := assayv1.NewDraftServiceClient(n.conn).RestoreRelease(ctx, &assayv1.RestoreReleaseRequest{
+			Name: r.name, To: latest.GetNumber() - 1, Base: latest.GetNumber(), By: engineer, Reason: reason,
+		})
+		if err != nil {
+			return nil, err
+		}
+		if len(response.GetRecipes()) == 0 {
+			return nil, status.Error(codes.Aborted, "the same request has just succeeded at another node")
+		}
+		return response.GetRecipes()[0], nil
 	}
 	if c.revise(op, r, back) != nil && r.previous != nil {
 		c.noteRelease(r, *r.previous)

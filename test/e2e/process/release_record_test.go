@@ -291,7 +291,7 @@ func (f fixture) recordAnswers() {
 	paths := []string{
 		"/v1/results",
 		"/v1/job?line=line-1&station=aoi",
-		"/v1/recipes/plate/revisions",
+		"/v1/recipes/revisions",
 		"/v1/containments",
 		"/v1/testsets",
 		"/v1/testsets/cover",

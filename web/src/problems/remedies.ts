@@ -91,6 +91,7 @@ const remedies: Partial<Record<Code, Place>> = {
   GATE_UNTRIED_SETTINGS: 'checks',
   GATE_CAMERA_NOT_SETTABLE: 'checks',
   GATE_NEEDS_KNOWN_PART: 'station',
+  GATE_OTHER_BACKGROUND: 'checks',
   GATE_DROPS_TEST_SETS: 'checks',
   GATE_NO_IDENTITY: 'access',
 

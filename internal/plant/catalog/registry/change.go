@@ -73,32 +73,6 @@ func existsError(v version, pushed inspection.ModelRef) error {
 		inspection.ErrExists, v.Name, v.Digest, pushed.Digest)
 }
 
-// Previous returns the model version that the given activation replaced.
-//
-// The error wraps inspection.ErrUnknownModel for an unknown model. It wraps ErrRefused if there was no previous
-// version, or if that version's number has since been reused for different files.
-func (r *Registry) Previous(model string, active inspection.Activation) (string, error) {
-	if !slices.Contains(r.repo.Names(), model) {
-		_, err := r.repo.Get(model, "")
-		return "", err
-	}
-	if active.From == "" {
-		return "", fmt.Errorf("%w: no version of %s was active before the present one: activate one by its number",
-			inspection.ErrRefused, model)
-	}
-	if v, ok := r.find(model, active.From); ok && v.Digest != active.FromDigest {
-		return "", fmt.Errorf(
-			"%w: %s with the digest %.12s… was active before the present one, and now it has %.12s…: "+
-				"activate %[2]s if that shall judge, or remove it and push the one that was recorded",
-			inspection.ErrRefused,
-			v.Name,
-			active.FromDigest,
-			v.Digest,
-		)
-	}
-	return active.From, nil
-}
-
 // ActivationChanges returns the configuration changes that make ref the active version on all nodes, replacing the
 // activation base. They record who acted and why, from by.Act, by.By, by.Peer, by.Reason and by.Warning.
 //

@@ -164,7 +164,7 @@ func (r *Registry) foundNote(ref inspection.ModelRef, active inspection.Activati
 	case e.Digest != ref.Digest:
 		return r.unusedFolder(e)
 	case e.Active && active.To != ref.Version && !isBundled(e):
-		return fmt.Sprintf("models.dir does not activate it: run 'assay models activate %s@%s'", ref.Name, ref.Version)
+		return fmt.Sprintf("models.dir does not activate it: run 'assay recipes release %s --reason TEXT'", ref.Label())
 	}
 	return ""
 }
@@ -205,6 +205,6 @@ func (r *Registry) unusedFolder(e models.Entry) string {
 	v, _ := r.find(e.Name, e.Version)
 	next := versionName(e.Name, r.NextVersion(e.Name))
 	return fmt.Sprintf("%s is not used, because the plant's %s has other files (%s: %s), and a version never changes: "+
-		"move the folder to %s, push that, and run 'assay models activate %s'; or delete the folder",
+		"move the folder to %s, push that, and run 'assay recipes release %s --reason TEXT'; or delete the folder",
 		folderOf(e), v.Name, v.Author, v.Reason, filepath.Join(e.Root, e.Name, r.NextVersion(e.Name)), next)
 }

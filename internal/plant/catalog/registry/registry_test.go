@@ -43,8 +43,8 @@ func TestFoundVersionsSubmitOnlyWhatThePlantLacks(t *testing.T) {
 	b.lay(b.modelsDir, "2", "b's own").lay(b.modelsDir, "3", "three").start()
 	b.wantMissing("", inspection.ErrNotReady, "is being fetched (m@2)")
 	b.catchUp().wantVersion("", "two")
-	b.wantWarning("dir/m/2 is not used", "node a: found in models.dir", "assay models activate m@4")
-	if notes := b.Notes(); len(notes) != 1 || !containsAll(notes[0], []string{"assay models activate m@3"}) {
+	b.wantWarning("dir/m/2 is not used", "node a: found in models.dir", "assay recipes release m@4")
+	if notes := b.Notes(); len(notes) != 1 || !containsAll(notes[0], []string{"assay recipes release m@3"}) {
 		t.Errorf("got the notes %q, want how to activate version 3", notes)
 	}
 	a.catchUp().wantVersion("3", "three")
@@ -65,7 +65,7 @@ func TestActiveFileChoosesOnlyTheFirstVersion(t *testing.T) {
 	a.lay(a.modelsDir, "1", "one").lay(a.modelsDir, "2", "two").start().wantVersion("", "one")
 	a.activate("2")
 	a.start().wantVersion("", "two")
-	if note := a.repo.List()[0].Note; !containsAll(note, []string{"assay models activate m@1"}) {
+	if note := a.repo.List()[0].Note; !containsAll(note, []string{"assay recipes release m@1"}) {
 		t.Errorf("version 1 has the note %q, want how to activate it", note)
 	}
 }
@@ -248,27 +248,4 @@ func TestChangesAtTwoNodesDoNotOverwriteEachOther(t *testing.T) {
 	noError(t, a.Remove(t.Context(), request("4")))
 	a.catchUp().wantVersion("", "number 4")
 	b.catchUp().wantVersion("", "number 4")
-}
-
-func TestPreviousVersion(t *testing.T) {
-	a := newPlant(t).newNode("a")
-	a.lay(a.bundled, "1", "one").start()
-	a.mustPush("2", "two")
-	a.mustPush("3", "two") // two versions may have the same files
-	_, err := a.Previous("m", a.Active("m"))
-	wantError(t, err, inspection.ErrRefused, "no version of m was active before")
-	_, err = a.Previous("n", a.Active("n"))
-	wantError(t, err, inspection.ErrUnknownModel)
-	for _, step := range []struct{ to, before string }{{"2", "1"}, {"3", "2"}, {"2", "3"}, {"1", "2"}} {
-		a.activate(step.to)
-		if got, err := a.start().Previous("m", a.Active("m")); err != nil || got != step.before {
-			t.Errorf("after %s: got %q, %v; want %s", step.to, got, err, step.before)
-		}
-	}
-
-	// Replace version 2 with different files. Rolling back to version 2 must then be refused.
-	noError(t, a.Remove(t.Context(), request("2")))
-	other := a.mustPush("2", "other")
-	_, err = a.Previous("m", a.Active("m"))
-	wantError(t, err, inspection.ErrRefused, other.Digest[:12], "activate m@2 if that shall judge")
 }

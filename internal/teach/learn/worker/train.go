@@ -258,6 +258,10 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 		if err := t.describeFirst(cfg, m, req, set, &out); err != nil {
 			return out, err
 		}
+		training.Background = models.BackgroundOf(out.Alignment.Reference)
+		if t.For != nil {
+			training.Background = models.BackgroundIn(t.For, t.Model)
+		}
 		if len(m.Frames) == 1 {
 			training.FrameSize = []int{m.Frames[0].Width, m.Frames[0].Height}
 		}

@@ -110,10 +110,8 @@ document:
           results: [{ id: 208f21b5ff2d93c47320dc96cf64a647, revision: "17", shown: true }]
       BulkTarget: { required: [id, revision] }
       ApplyRecipeRequest: { required: [yaml, reason] }
-      RollbackRecipeRequest: { required: [base, reason], example: { base: 8, to: 6, by: eve, reason: ECO-113 } }
       RetireRecipeRequest: { required: [base, reason] }
       SaveThresholdsRequest: { required: [digest, class, thresholds, reason] }
-      ActivateModelRequest: { required: [version], example: { version: "1", by: eve, reason: ECO-112 } }
       ActivateProposalRequest: { required: [version] }
       CreateFirstAdminRequest: { required: [token, name, password] }
       LoginRequest: { required: [name, password] }
@@ -400,11 +398,10 @@ operations:
         description: The entries, one on each line.
         content:
           application/x-ndjson: *binary
-  applyRecipe: &recipeChange
+  applyRecipe:
     responses:
       "409": { description: "The recipe cannot judge, for example without its model.", content: *error }
       "412": &staleRecipe { description: The change is not based on the active revision., content: *error }
-  rollbackRecipe: *recipeChange
   retireRecipe:
     responses:
       "409": { description: The recipe is in use., content: *error }
@@ -442,12 +439,6 @@ operations:
         multipart/form-data: { schema: { $ref: "#/components/schemas/UploadModelForm" } }
     responses:
       "409": { description: The version exists with other files., content: *error }
-  activateModel:
-    responses:
-      "409": { description: The version fails its golden check., content: *error }
-  rollbackModel:
-    responses:
-      "409": { description: "No other version was active before, or it fails its golden check.", content: *error }
   removeModel:
     responses:
       "409": { description: "The version is active, named by a recipe, judging, or was not pushed.", content: *error }
@@ -584,7 +575,6 @@ neverNull:
   TeachingCandidate: [partTime]
   TeachingReport: [budget]
   TryImageResponse: [judgement, budget]
-  ActivateModelResponse: [activation]
   ActivateProposalResponse: [activation]
   CheckInterlockResponse: [checkedAt]
   ClaimResponse: [claim, result]
@@ -621,7 +611,6 @@ neverNull:
   ReplayScore: [escapes, falseCalls]
   ReplaySide: [recipe, model]
   Result: [key, effective, frame, image]
-  RollbackModelResponse: [activation]
   RuleChange: [from, to]
   SaveDraftResponse: [draft]
   SetJobResponse: [job]

@@ -25,7 +25,8 @@ export function Refusal({
     15_000,
   )
   const objections = check.value?.objections ?? []
-  const why = gateError.byRule ? text.byRule : text.passesDefects(gateError.lost)
+  let why = gateError.byRule ? text.byRule : text.passesDefects(gateError.lost)
+  if (objections.some((it) => it.cause === 'OBJECTION_CAUSE_OTHER_PREPROCESSING')) why = ''
   return (
     <div role="alert">
       <p className="error">

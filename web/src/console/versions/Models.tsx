@@ -10,7 +10,7 @@ import { href } from '../../app/route.ts'
 import { ChangeWarnings } from '../../problems/Warnings.tsx'
 import { Dialog } from '../../ui/Dialog.tsx'
 import { useRequest } from '../../ui/hooks.ts'
-import type { Activation, ListModelsResponse, Model, ModelRef } from '../../wire.gen.ts'
+import type { ListModelsResponse, Model, ModelRef } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Card, ErrorText, Loaded, Note, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
@@ -55,43 +55,67 @@ function ManifestDialog({ model, onClose }: { model: ModelRef; onClose(): void }
   )
 }
 
-interface Change {
-  action: 'activate' | 'rollback' | 'remove'
-  model: ModelRef
-  /** The revision of the activation that the user saw. */
-  base?: number
-}
-
-function ChangeDialog(props: Props & { change: Change; onClose(): void }) {
-  const { recipe, user, reload, onClose } = props
-  const { action, model, base } = props.change
+function RemoveDialog({
+  model,
+  user,
+  reload,
+  onClose,
+}: Props & { model: ModelRef; onClose(): void }) {
   const { t } = useApp()
   const text = useTexts(texts).models
   const submit = async (reason: string) => {
-    if (action === 'remove') {
-      await longCall('POST /v1/models/{name}/versions/{version}/remove', {
-        path: model,
-        body: { by: user.by, reason },
-      })
-      reload()
-    } else {
-      const version = action === 'activate' ? model.version : undefined
-      const body = { version, base, by: user.by, reason }
-      const change = longCall(`POST /v1/models/{name}/${action}`, { path: model, body })
-      reload(await throughGate(change, recipe?.name))
-    }
+    await longCall('POST /v1/models/{name}/versions/{version}/remove', {
+      path: model,
+      body: { by: user.by, reason },
+    })
+    reload()
   }
   return (
     <FormDialog
-      title={text.titles[action](formatModels(model, t))}
-      submit={text[action]}
+      title={text.removeTitle(formatModels(model, t))}
+      submit={text.remove}
       withReason
       onSubmit={submit}
       onClose={onClose}
     >
-      <p>{text.effects[action]}</p>
+      <p>{text.removeEffect}</p>
     </FormDialog>
   )
+}
+
+/** Activates a version of a model that no product follows, such as a model for Triton clients. */
+function ActivateDialog({
+  model,
+  user,
+  reload,
+  onClose,
+}: Props & { model: ModelRef; onClose(): void }) {
+  const { t } = useApp()
+  const text = useTexts(texts).models
+  const submit = async (reason: string) => {
+    const { id } = await saveDraft({ models: [labelOf(model)], by: user.by, reason })
+    const body = { by: user.by, reason }
+    const done = await throughGate(longCall('POST /v1/drafts/{id}/release', { path: { id }, body }))
+    reload({ revision: done })
+  }
+  return (
+    <FormDialog
+      title={text.activateTitle(formatModels(model, t))}
+      submit={text.activate}
+      withReason
+      onSubmit={submit}
+      onClose={onClose}
+    >
+      <p>{text.activateEffect}</p>
+    </FormDialog>
+  )
+}
+
+const dialogs = { activate: ActivateDialog, remove: RemoveDialog }
+
+interface Change {
+  action: keyof typeof dialogs
+  model: ModelRef
 }
 
 function VersionState({ model }: { model: Model }) {
@@ -120,11 +144,7 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
     apiURL('/v1/activations', { query: { name, with_versions: true, page_size: 1000 } }),
   )
   const entries = history.value?.activations ?? []
-  const is = (it: Activation, ...actions: string[]) =>
-    actions.includes(shortName(it.action, 'ACTIVATION_ACTION_'))
-  const activation = entries.find((it) => !is(it, 'add', 'remove'))
-  const rolledBack = activation && is(activation, 'rollback')
-  const previous = !rolledBack && versions.find((it) => it.ref.version === activation?.from)
+  const activation = entries.find((it) => !/_(ADD|REMOVE)$/.test(it.action))
   const users = (recipe ? [recipe] : (recipes ?? [])).filter((it) =>
     selectorsOf(it.active).some((selector) => modelOf(selector) === name),
   )
@@ -132,10 +152,7 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
   const inUse = users.flatMap((it) => modelLabels(it.active?.model))
 
   const ask = (action: Change['action'], { ref }: Model) => (
-    <Button
-      label={formatModels(ref, t)}
-      onClick={() => setChange({ action, model: ref, base: activation?.revision })}
-    >
+    <Button label={formatModels(ref, t)} onClick={() => setChange({ action, model: ref })}>
       {text[action]}
     </Button>
   )
@@ -171,7 +188,7 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
             {text.test}
           </Button>
         )}
-        {!it.active && ask('activate', it)}
+        {!it.active && !follower && !recipe && ask('activate', it)}
         {(!it.active || versions.length === 1) &&
           !inUse.includes(labelOf(it.ref)) &&
           ask('remove', it)}
@@ -196,8 +213,9 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
     history.reload()
     props.reload(done)
   }
+  const ChangeDialog = change && dialogs[change.action]
   return (
-    <Card title={name} actions={user.canChange && !recipe && previous && ask('rollback', previous)}>
+    <Card title={name}>
       <p className="muted">{facts.filter(Boolean).join(' · ')}</p>
       {recipe && !follower && <p>{text.pinned}</p>}
       <ChangeWarnings of={activation} />
@@ -215,10 +233,10 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
         ]}
       />
       <ErrorText error={saving.error} />
-      {change && (
+      {change && ChangeDialog && (
         <ChangeDialog
           {...props}
-          change={change}
+          model={change.model}
           reload={reload}
           onClose={() => setChange(undefined)}
         />

@@ -196,6 +196,7 @@ export function Release(props: Props) {
 
   const objections = check?.objections ?? []
   const needsAdmin = objections.some((it) => it.byRule) && user.identity.role !== 'admin'
+  const isFinal = objections.some((it) => it.cause === 'OBJECTION_CAUSE_OTHER_PREPROCESSING')
   const needsAuthor = !draft.authenticated && effects.some((it) => it.rule?.otherApprover)
   const needsReplay =
     Boolean(check?.pendingTestSets.length) ||
@@ -214,7 +215,7 @@ export function Release(props: Props) {
       <ErrorText error={error} />
       {check && <Answer {...props} check={check} />}
       {check && <ReleaseNotes notes={check.notes} />}
-      {check && user.canChange && (
+      {check && user.canChange && !isFinal && (
         <div className="button-row">
           <Button primary={needsReplay} onClick={props.onReplay}>
             {text.replays.start}

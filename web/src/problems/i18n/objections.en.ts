@@ -5,6 +5,12 @@ import type { Params, Sentences } from './sentences.ts'
 /** Names the check and the class of a threshold, unless the threshold applies to all that the product finds. */
 const ofClass = (p: Params) => (p.class === '*' ? '' : ` (${p.class.replace('/*', '')})`)
 
+const backgrounds: Params = {
+  visible: 'the background visible',
+  masked: 'everything outside the part’s outline hidden',
+  painted: 'the background hidden',
+}
+
 export const objections = {
   GATE_NO_REPORT: 'The release rule needs a replay of this draft on the product’s images.',
   GATE_NEEDS_PERSON: 'The product has a release rule, so a person must release this draft.',
@@ -40,6 +46,8 @@ export const objections = {
     `No part would pass at these cameras, because Assay cannot set their exposure or gain: ${p.cameras}`,
   GATE_NEEDS_KNOWN_PART: (p: Params) =>
     `After this change, no part passes at ${p.cameras} until you confirm the checks there with a known part. Have a good part ready before you release it.`,
+  GATE_OTHER_BACKGROUND: (p: Params) =>
+    `Version ${p.version} of the model ${p.model} was taught with ${backgrounds[p.taught]}, but would now see another background, and would stop good parts. Teach it again, or roll back to the product version that had this model.`,
   GATE_DROPS_TEST_SETS: (p: Params) =>
     `It would no longer replace ${p.recipes}, and so would lose the images that it inherits. Undo that edit.`,
   REJECTS_GOOD_PARTS: (p: Params) =>

@@ -242,23 +242,13 @@ export const en = {
     test: 'Test as draft',
     testReason: (model: string) => `Test of ${model}`,
     activate: 'Activate',
-    rollback: 'Roll back model',
+    activateTitle: (model: string) => `Activate ${model}`,
+    activateEffect:
+      'No product follows this model, so only Triton clients notice the change. ' +
+      'The version is loaded and checked first, which can take minutes.',
     remove: 'Remove',
-    titles: {
-      activate: (model: string) => `Activate ${model}`,
-      rollback: (model: string) => `Roll back to ${model}`,
-      remove: (model: string) => `Remove ${model}`,
-    },
-    effects: {
-      activate:
-        'Every product that follows this model switches to this version. ' +
-        'A version taught with decisions brings its proposed thresholds. With any other, the product keeps its own. ' +
-        'The version is loaded and checked first, which can take minutes. If the gate objects, it is kept as a draft.',
-      rollback:
-        'Every product that follows this model switches back. ' +
-        'Any change that was released together with the present version goes back too.',
-      remove: 'Its files are deleted on all nodes. To use it again, you must upload it again.',
-    },
+    removeTitle: (model: string) => `Remove ${model}`,
+    removeEffect: 'Its files are deleted on all nodes. To use it again, you must upload it again.',
   },
   upload: {
     labelsMissing: 'This file does not name its classes. Type their names.',

@@ -219,21 +219,12 @@ export const zh: typeof en = {
     test: '作为草稿测试',
     testReason: (model) => `测试 ${model}`,
     activate: '启用',
-    rollback: '回滚模型',
+    activateTitle: (model) => `启用 ${model}`,
+    activateEffect:
+      '没有产品跟随此模型，因此只有 Triton 客户端会受到影响。系统会先加载并检查该版本，可能需要几分钟。',
     remove: '删除',
-    titles: {
-      activate: (model) => `启用 ${model}`,
-      rollback: (model) => `回滚到 ${model}`,
-      remove: (model) => `删除 ${model}`,
-    },
-    effects: {
-      activate:
-        '跟随此模型的所有产品都会切换到该版本。' +
-        '用复判结果示教得到的版本会带上其建议阈值；其他版本沿用产品现有的阈值。' +
-        '系统会先加载并检查该版本，可能需要几分钟。若发布检查不通过，将保存为草稿。',
-      rollback: '跟随此模型的所有产品都会切换回去。与当前版本一同发布的产品也会回退。',
-      remove: '所有节点上的文件都将被删除。如需再次使用，必须重新上传。',
-    },
+    removeTitle: (model) => `删除 ${model}`,
+    removeEffect: '所有节点上的文件都将被删除。如需再次使用，必须重新上传。',
   },
   upload: {
     labelsMissing: '此文件没有类别名称。请输入类别名称。',
