@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
+	"slices"
 
 	"go.yaml.in/yaml/v3"
 
@@ -50,6 +51,9 @@ type Training struct {
 	// Whether the graph compares colours. Teaching again gives the next version the same value.
 	// Values: `compared`, `ignored`. Default: not compared.
 	Colour ColourUse `yaml:"colour,omitempty"`
+	// What a surface model saw around the part. A draft whose recipe shows the model another background cannot be
+	// released. Values: `visible`, `masked`, `painted`. Default: that of the recipe with which the version was released.
+	Background Background `yaml:"background,omitempty"`
 	// The number of bad parts that were detected in cross-validation, and that no model had selected.
 	FoundHeldOut int `yaml:"found_held_out,omitempty"`
 	// The results of cross-validation, at the score threshold that was used in training.
@@ -186,6 +190,9 @@ func (d *manifestParser) validateTraining(t Training) {
 	}
 	if t.Colour != "" && t.Colour != ColourCompared && t.Colour != ColourIgnored {
 		d.errorf("training.colour", "%q: want %s or %s", t.Colour, ColourCompared, ColourIgnored)
+	}
+	if !slices.Contains([]Background{"", BackgroundVisible, BackgroundMasked, BackgroundPainted}, t.Background) {
+		d.errorf("training.background", "%q: want visible, masked or painted", t.Background)
 	}
 	if h := t.HeldOut; min(h.Found, h.FalseCalls) < 0 || h.Found > h.BadParts || h.FalseCalls > h.GoodParts {
 		d.errorf("training.held_out", "want found from 0 to bad_parts, and false_calls from 0 to good_parts")

@@ -214,6 +214,10 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 		return out, err
 	}
 	training := models.Training{Ignore: models.CornersOf(t.Ignore)}
+	training.Background = models.BackgroundOf(out.Alignment.Reference)
+	if t.For != nil {
+		training.Background = models.BackgroundIn(t.For, t.Model)
+	}
 	if len(m.Frames) == 1 {
 		training.FrameSize = []int{m.Frames[0].Width, m.Frames[0].Height}
 	}
