@@ -94,7 +94,7 @@ func (m *lightingMonitor) warnings(now time.Time) (out []inspection.Problem) {
 		}
 		warning := inspection.Problemf("LIGHT_CHANGED",
 			"lighting differs at camera %s: its images are %s, which can cause false calls: "+
-				"check lamp and exposure, or add good parts in this light with assayd learn", name, h.latest).
+				"check lamp and exposure, or add good parts in this light and teach again", name, h.latest).
 			AtCamera(s.camera).With("view", s.view)
 		for _, change := range lightingChange.FindAllStringSubmatch(h.latest, -1) {
 			warning = warning.With(change[2], change[1])

@@ -87,10 +87,9 @@ func TestAHoldNeedsADecisionOnEachValue(t *testing.T) {
 
 func TestAClearedCallTeachesNoOtherTool(t *testing.T) {
 	j := judgeRing(t, 24, 0.8, speck)
-	j.Regions = append(j.Regions[:1], inspection.RegionResult{Name: "face", Tool: "surface"})
-	got := truth.Regions(decided(j, inspection.Disposition{Kind: inspection.FalseCall, DefectID: 1}))
-	if got[0].Truth != inspection.TruthGood || got[1].Truth != inspection.TruthUndecided {
-		t.Errorf("got %s for the gauge and %s for the surface, want good and undecided", got[0].Truth, got[1].Truth)
+	got := truth.Of(decided(j, inspection.Disposition{Kind: inspection.FalseCall, DefectID: 1}))
+	if !got.IsGoodFor(j.Defects[0].Tool) || got.IsGoodFor("surface") {
+		t.Errorf("got %+v, want a frame that is good for the gauge alone", got)
 	}
 }
 

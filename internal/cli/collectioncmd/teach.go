@@ -34,7 +34,7 @@ changes on the line until the draft is released, with --release or with 'assay r
 
 For a new product, give 20 or more images of good parts, all from the same view. The model flags
 anything that is unlike them, for a person to review. To teach a product again, give more images
-or none.
+or none. With --decisions, the model also learns what operators have decided on the review page.
 
 With 5 or more bad parts, the model also finds fine cracks and small pits. Give a folder that
 contains good/ and either defect/ or one subfolder for each defect class. To mark the defects with
@@ -63,13 +63,15 @@ type teaching struct {
 	recipe     *inspection.Recipe
 	recipeText string
 	isActive   bool // isActive is true if the product has an active version.
+	// mayMissDefects is true if a new model misses, in cross-validation, a defect that the active model finds.
+	mayMissDefects bool
 
 	// These fields contain the flags that the request does not take as they are.
 	recipeFile, reviewShare, levels, box, reason string
 	tools, pass                                  []string
 	cycleTime, wait                              time.Duration
 	recursive, classes, release, override        bool
-	ignoreColour, wholeCrop                      bool
+	ignoreColour, wholeCrop, acceptEscapes       bool
 	newProduct                                   *assayv1.NewProduct
 }
 
@@ -82,6 +84,7 @@ func TeachCommand(a *cli.App) *cobra.Command {
 		Long:  teachHelp,
 		Example: "  assay teach --name bottle --cycle-time 2s --release good-bottles/\n" +
 			"  assay teach --name bottle more-bottles/\n" +
+			"  assay teach --name bottle --decisions\n" +
 			"  assay teach --recipe my-recipes/housing.yaml labelled-housings/\n" +
 			"  assay teach --classes --name juice --pass banana,cherry juices/",
 		RunE: func(cmd *cobra.Command, paths []string) error {
@@ -119,6 +122,11 @@ func TeachCommand(a *cli.App) *cobra.Command {
 		"teach a classifier, which gives each image one class, from a subfolder for each class")
 	f.StringSliceVar(&t.pass, "pass", nil,
 		"for a new classifier: the classes that pass (default: those with a name such as good, ok or normal)")
+	f.BoolVar(&t.req.Decisions, "decisions", false, "also teach from the images that operators have decided")
+	f.BoolVar(&t.req.AcceptOutliers, "accept-outliers", false,
+		"with --decisions: save the draft even if images that are unlike the others were learned as good")
+	f.BoolVar(&t.acceptEscapes, "accept-escapes", false,
+		"with --release: release even if the model misses held-out defects that the active model finds")
 	f.BoolVar(&t.release, "release", false, "release the draft, if the gate allows it")
 	f.StringVar(&t.reason, "reason", "taught with assay teach", "why the change is made, for the audit log")
 	f.BoolVar(&t.override, "override", false, cli.OverrideHelp)
@@ -236,6 +244,10 @@ func (t *teaching) run(ctx context.Context, paths []string) error {
 		printDraft(t.remarks, draftID)
 		return nil
 	}
+	if t.mayMissDefects && !t.acceptEscapes {
+		return fmt.Errorf("draft %s is saved, but not released, because it may miss defects that the active model "+
+			"finds: weigh that against the gain, and run 'assay recipes release %[1]s --reason TEXT'", draftID)
+	}
 	return t.releaseDraft(ctx, draftID)
 }
 
@@ -320,6 +332,10 @@ func (t *teaching) teachTools(ctx context.Context) (draftID string, _ error) {
 		if err := printTaught(t.app, resp); err != nil {
 			return "", err
 		}
+		if len(resp.GetOutliers()) > 0 && !t.req.GetAcceptOutliers() {
+			return "", errOutliers
+		}
+		t.mayMissDefects = t.mayMissDefects || len(resp.GetComparison().GetMissedHeldOut()) > 0
 		t.req.Draft = resp.GetDraft()
 		if t.req.GetNoDraft() {
 			t.req.Edited.Yaml = resp.GetYaml()

@@ -43,7 +43,7 @@ func printTaught(a *cli.App, resp *assayv1.TeachCollectionResponse) (err error) 
 	for _, note := range resp.GetRejectNotes() {
 		fmt.Fprintln(a.Out, "Note:", cli.OneLine(note.GetText()))
 	}
-	return err
+	return cmp.Or(err, printComparison(a, resp))
 }
 
 // printChoice says which grade and size the model has, how fast it is, and which other models were tried.

@@ -160,14 +160,14 @@ func improveCovers(ctx context.Context, a *cli.App, dir string) error {
 	if err != nil {
 		return err
 	}
-	// Mark the second batch of covers as simulated, so that the retraining below does not learn from them.
+	// Mark the second batch of covers as simulated, so that the teaching below does not learn from them.
 	before, err := streamCovers(ctx, a, second, true)
 	if err != nil {
 		return err
 	}
-	// Retrain the model and activate the new version. Some good parts carry a stamp that the model has never seen, so
+	// Teach again, and release the new version. Some good parts carry a stamp that the model has never seen, so
 	// --accept-outliers is needed to learn from them.
-	if err := Teach(ctx, a, "--name", "cover", "--release"); err != nil {
+	if err := Teach(ctx, a, "--name", "cover", "--decisions", "--accept-outliers", "--release"); err != nil {
 		return err
 	}
 	after, err := streamCovers(ctx, a, second, false)

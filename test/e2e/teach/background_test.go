@@ -6,9 +6,6 @@ import (
 	"image/color"
 	"image/draw"
 	"image/jpeg"
-	"os"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -28,7 +25,7 @@ func overdrawn(file []byte, grey uint8, areas ...image.Rectangle) []byte {
 	return encodeJPEG(im)
 }
 
-func TestOnlyTeachingAgainHidesTheBeltFromAnOlderProduct(t *testing.T) {
+func TestTeachingAgainShowsOrHidesTheBelt(t *testing.T) {
 	t.Parallel()
 	e := newEngineer(t, renderTablet, "silhouette")
 	recipe := func() string { return e.MustAssay("recipes", "cover") }
@@ -37,12 +34,6 @@ func TestOnlyTeachingAgainHidesTheBeltFromAnOlderProduct(t *testing.T) {
 	e.teachAgain() // The draft remembers the choice.
 	e.release()
 	testutil.WantText(t, recipe(), "paint_background: false")
-
-	// Without the key, the product is like one of Assay 0.3.0.
-	file := filepath.Join(t.TempDir(), "cover.yaml")
-	e.MustAssay("recipes", "export", "cover", "--dir", filepath.Dir(file))
-	testutil.WriteFile(t, file, regexp.MustCompile(`.*paint_background.*\n`).ReplaceAll(must(os.ReadFile(file)), nil))
-	e.MustAssay("recipes", "apply", file, "--reason", "older", "--override")
 
 	good := renderTablet(0, false)
 	_, j := e.shoot(good)
@@ -66,11 +57,11 @@ func TestOnlyTeachingAgainHidesTheBeltFromAnOlderProduct(t *testing.T) {
 	}
 	wantDefectsFlagged()
 	if _, j := e.shoot(chips); j.Verdict != inspection.Review {
-		t.Errorf("got %s (%s), want the older product to see the chips", j.Verdict, j.Detail)
+		t.Errorf("got %s (%s), want the whole crop to show the chips", j.Verdict, j.Detail)
 	}
 
-	testutil.WantText(t, e.teachAgain(), "sees only the part", "--whole-crop")
-	if strings.Contains(recipe(), "paint_background") {
+	testutil.WantText(t, e.teachAgain("--whole-crop=false"), "sees only the part", "--whole-crop")
+	if strings.Contains(recipe(), "paint_background: true") {
 		t.Error("the recipe has changed before the release")
 	}
 	e.release()

@@ -118,6 +118,21 @@ func TestDecisionsAreTaughtAndCheckedAgainAtTheRelease(t *testing.T) {
 	l.waitForWarning("cover@2 learned result "+learned, "It has been replaced", parts.Serial(105))
 }
 
+func TestCommandStopsForOutliersAndWarnsOfOldThresholds(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	l.teach()
+	empty := l.decide(100, parts.MissingPlate, "judged_good")
+	out, errs, _ := testutil.Assay(t, "teach", "--name=cover", "--decisions", "--release", "--addr", l.Addr())
+	testutil.WantText(t, out, "good images flagged", "parts like them would pass:\n  "+empty)
+	testutil.WantText(t, errs, "no draft is saved", "--accept-outliers")
+	if got := l.product().GetModel().GetVersion(); got != "1" {
+		t.Errorf("version %s is active, want 1", got)
+	}
+	l.MustAssay("recipes", "release", "cover@2", "--reason", "without its thresholds")
+	l.waitForWarning("the thresholds of recipe cover were set before cover@2")
+}
+
 // waitForWarning waits until one warning of the node's status has all the texts.
 func (l line) waitForWarning(texts ...string) {
 	l.t.Helper()

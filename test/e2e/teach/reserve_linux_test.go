@@ -265,7 +265,7 @@ func TestTemporaryFilesCostNoImage(t *testing.T) {
 		}
 		spare.Stop()
 	}
-	n.run("assayd learn", 40, n.assayd("learn", "cover", moreCoversDir))
+	n.run("assay teach again", 40, n.assay("teach", "--name=cover", moreCoversDir))
 
 	_, stderr, _ := testutil.Run(t, n.assayd("backup", n.disk.Dir+"/backup"))
 	testutil.WantText(t, stderr, "would displace images", "another disk")

@@ -182,8 +182,8 @@ func (e *engineer) drag() {
 }
 
 // teachAgain returns what the command has printed.
-func (e *engineer) teachAgain() string {
-	out := e.MustAssay("teach", "--name", "cover", "--draft", e.draft)
+func (e *engineer) teachAgain(flags ...string) string {
+	out := e.MustAssay(append([]string{"teach", "--name", "cover", "--draft", e.draft}, flags...)...)
 	e.draft = draftIn(out)
 	summary, images := e.images(e.draft)
 	labels := map[string]bool{}
