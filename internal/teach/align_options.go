@@ -2,7 +2,6 @@ package teach
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"image"
 	"iter"
@@ -27,16 +26,6 @@ const (
 	boxTool   = "surface"
 	boxRegion = "box"
 )
-
-// ParseBox reads AlignOptions.Box from a text such as "40,20,600,440".
-func ParseBox(text string) (box image.Rectangle, _ error) {
-	const minSide, maxCoordinate = 16, 100_000
-	_, err := fmt.Sscanf(text+"\n", "%d,%d,%d,%d\n", &box.Min.X, &box.Min.Y, &box.Max.X, &box.Max.Y)
-	if err != nil || min(box.Dx(), box.Dy()) < minSide || !box.In(image.Rect(0, 0, maxCoordinate, maxCoordinate)) {
-		return box, errors.New("want left,top,right,bottom in whole px, with sides of at least 16 px")
-	}
-	return box, nil
-}
 
 // boxAlignment returns the alignment for o.Box. The error wraps inspection.ErrInvalid.
 func boxAlignment(good iter.Seq2[GoodImage, error], o AlignOptions) (Alignment, error) {
@@ -64,15 +53,6 @@ func boxAlignment(good iter.Seq2[GoodImage, error], o AlignOptions) (Alignment, 
 		}
 	}
 	return Alignment{Box: o.Box, Note: "Only the box is inspected, so each part must lie as in these images."}, nil
-}
-
-// BoxOf returns the box of a recipe that was written for AlignOptions.Box, or else an empty rectangle.
-func BoxOf(r *inspection.Recipe) image.Rectangle {
-	if len(r.Regions) != 1 || r.Reference.Align != inspection.AlignNone ||
-		r.Regions[0].Name != boxRegion || r.Regions[0].Tool != boxTool {
-		return image.Rectangle{}
-	}
-	return r.Regions[0].Rect()
 }
 
 // anyAngle is the value of max_angle_deg that accepts every angle.

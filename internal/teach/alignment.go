@@ -426,7 +426,6 @@ func (c *cropper) good(frames iter.Seq2[GoodImage, error]) iter.Seq2[GoodImage, 
 		c.mu.Lock()
 		c.facts[im.Name] = facts
 		c.mu.Unlock()
-		im.File = im.Image.Data.Bytes()
 		im.Image, err = c.crop(c.cutter, im.Name, im.Image)
 		return im, err
 	})
@@ -434,7 +433,6 @@ func (c *cropper) good(frames iter.Seq2[GoodImage, error]) iter.Seq2[GoodImage, 
 
 func (c *cropper) defects(cutter *Cutter, frames []DefectImage) (crops []DefectImage) {
 	crop := func(_ int, d DefectImage) (_ DefectImage, err error) {
-		d.File = d.Image.Data.Bytes()
 		d.Image, err = c.crop(cutter, d.Name, d.Image)
 		return d, err
 	}

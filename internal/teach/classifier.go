@@ -43,7 +43,6 @@ type Example struct {
 	// out all examples of a part together. An example without a Part is held out alone.
 	Part  string
 	Image inspection.Image
-	File  []byte // File contains the original file from which Image was cropped. It is nil if Image is not a crop.
 	// Load may be set instead of Image, so that large images need not all be in memory. It is called several times,
 	// and concurrently with the Load of other examples. If it fails, the example is skipped.
 	Load func() (inspection.Image, error)
@@ -68,9 +67,7 @@ type SortedExample struct {
 	Name, Class string
 	Answer      string // the name of a class, or inspection.ClassUnsure
 	Nearest     string // the class with the highest score, even if the answer is unsure
-	// Stray is true if the example is so unlike the rest of its class that similar images will stay unsure.
-	Stray   bool
-	Resized *image.NRGBA
+	Resized     *image.NRGBA
 
 	source Example
 	facts  inspection.ImageFacts
@@ -80,7 +77,6 @@ type SortedExample struct {
 type SortModel struct {
 	Grade    taught.Grade
 	Size     taught.Size
-	Pooling  taught.Pooling
 	Classes  []inspection.SortClass
 	Examples []SortedExample
 	Skipped  []SkippedImage
@@ -212,13 +208,11 @@ func (m *SortModel) group(i int) int {
 
 // summarize copies the results of the cross-validation into m's exported fields.
 func (m *SortModel) summarize() {
-	m.Pooling = m.classifier.Pooling
 	rivals := map[[2]int]int{} // how often an example of the first class was taken for the second, or nearly so
 	for i, a := range m.classifier.HeldOut {
 		x := &m.Examples[i]
 		x.Nearest = m.Classes[a.Best].Name
 		x.Answer = x.Nearest
-		x.Stray = a.Stray
 		if a.IsClose() || a.Novel {
 			x.Answer = inspection.ClassUnsure
 		}
@@ -249,13 +243,6 @@ func (m *SortModel) Count(class string) (n int) {
 		}
 	}
 	return n
-}
-
-// Cell returns one cell of the confusion matrix: the examples of a class that got the given held-out answer.
-func (m *SortModel) Cell(class, answer string) []SortedExample {
-	return slices.DeleteFunc(slices.Clone(m.Examples), func(x SortedExample) bool {
-		return x.Class != class || x.Answer != answer
-	})
 }
 
 // LessAccurate reports whether the user should be told that the grade fine would give a better classifier.

@@ -88,7 +88,9 @@ func TestClassifierTellsColoursAndSidesApartAndIsUnsureOfTheRest(t *testing.T) {
 		for _, kind := range slices.Concat(kinds, untaught) {
 			images = append(images, marked(kind, 99))
 		}
-		files[models.ManifestFile] = m.classifier.Manifest(m.Classes) // without the golden set, whose files are not loaded
+		files[models.ManifestFile] = m.classifier.Manifest(
+			m.Classes,
+		) // without the golden set, whose files are not loaded
 		scores, err := sortScores(t.Context(), Config{}, files, images)
 		if err != nil {
 			t.Fatal(err)
@@ -110,8 +112,8 @@ func TestClassifierStaysUnsureOfAMisfiledKind(t *testing.T) {
 	m, files := trainClassifier(t, req)
 	files[models.ManifestFile] = m.classifier.Manifest(m.Classes)
 	scores, err := sortScores(t.Context(), Config{}, files, []*image.NRGBA{marked("blue left", 1)})
-	if stray := m.Examples[12].Stray; err != nil || !stray || scores[0][2] < models.UnsureAt {
-		t.Errorf("got the scores %v, stray %v and error %v, want an unsure answer", scores, stray, err)
+	if err != nil || scores[0][2] < models.UnsureAt {
+		t.Errorf("got the scores %v and error %v, want an unsure answer", scores, err)
 	}
 }
 
@@ -128,8 +130,12 @@ func TestClassifierHoldsOutWholePartsAndNamesConfusedClasses(t *testing.T) {
 		)
 	}
 	m, _ := trainClassifier(t, req)
-	if !slices.Equal(m.Confused, [][2]string{{"red", "red too"}}) || len(m.Cell("blue", "blue")) != 12 {
-		t.Errorf("got the confused pairs %v and %d right blue parts", m.Confused, len(m.Cell("blue", "blue")))
+	right := slices.DeleteFunc(
+		m.Examples,
+		func(x SortedExample) bool { return x.Class != "blue" || x.Answer != "blue" },
+	)
+	if !slices.Equal(m.Confused, [][2]string{{"red", "red too"}}) || len(right) != 12 {
+		t.Errorf("got the confused pairs %v and %d right blue parts", m.Confused, len(right))
 	}
 }
 

@@ -9,15 +9,14 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
-	"strings"
 
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
 
-// ExamplesFolder is the subfolder of a taught classifier's version that contains its examples.
-const ExamplesFolder = "examples"
+// examplesFolder is the subfolder of a taught classifier's version that contains its examples.
+const examplesFolder = "examples"
 
 // Version packages m as a model version. It returns the files by path, and a copy of t that lists the examples in the
 // order of m.Examples. The map origins may give the source of each example, by name.
@@ -36,11 +35,8 @@ func (m *SortModel) Version(
 	}
 	var images []*image.NRGBA
 	for i, x := range m.Examples {
-		entry, known := origins[x.Name]
-		if !known {
-			entry.Part = x.source.partKeys()
-		}
-		entry.File = fmt.Sprintf("%s/%04d.png", ExamplesFolder, i+1)
+		entry := origins[x.Name]
+		entry.File = fmt.Sprintf("%s/%04d.png", examplesFolder, i+1)
 		entry.Class = x.Class
 		entry.HeldOutClass = x.Answer
 		images = append(images, x.Resized)
@@ -55,21 +51,6 @@ func (m *SortModel) Version(
 	}
 	files[models.ManifestFile], err = models.WithTraining(fmt.Append(files[models.ManifestFile], "\n", set.Text()), t)
 	return files, t, err
-}
-
-// partKeys returns the keys by which later tests recognise that the model was taught with this image or part.
-func (x Example) partKeys() (keys []string) {
-	if x.Part != "" {
-		keys = models.PartKeys(inspection.Frame{Serial: x.Part}, inspection.ImageInfo{})
-	}
-	if x.File == nil {
-		im, err := x.image()
-		if err != nil {
-			return keys
-		}
-		x.File = im.Data.Bytes()
-	}
-	return append(keys, models.ImageKeys(models.Checksums(x.File))...)
 }
 
 // quickPNG compresses lightly, because the default level would take as long as running the model.
@@ -169,30 +150,4 @@ func withFaintNoise(im *image.NRGBA, seed uint64) *image.NRGBA {
 		}
 	}
 	return &noisy
-}
-
-const classifierRecipeText = `# The recipe of a taught classifier. docs/reference/recipe.md explains each line.
-name: %[1]q
-model: %[1]q
-sort:
-%[2]sunsure: REVIEW
-plc_values: [{region: ` + inspection.WholeImage + `, value: ` + inspection.ValueClassNumber + `}]
-image: {refuse_repeated: true}
-budget: %[3]s
-fallback: REVIEW
-keep: {pass: 1/100, reduced: true}
-spot_check: ` + inspection.TaughtSpotCheck + "\n"
-
-// RecipeText returns the YAML of a first recipe, in which the named model sorts whole images.
-func (m *SortModel) RecipeText(name string) string {
-	return fmt.Sprintf(classifierRecipeText, name, m.SortYAML(), m.Budget)
-}
-
-// SortYAML returns the entries of a recipe's list "sort" for the model's classes.
-func (m *SortModel) SortYAML() string {
-	var lines strings.Builder
-	for _, c := range m.Classes {
-		fmt.Fprintf(&lines, "  - {name: %q, number: %d, pass: %t}\n", c.Name, c.Number, c.Pass)
-	}
-	return lines.String()
 }

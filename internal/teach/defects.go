@@ -19,7 +19,6 @@ type DefectImage struct {
 	// Part optionally identifies the physical part, so that cross-validation keeps the part's images together.
 	Part string
 	Cell string // Cell names the cell that Image shows, if the inspected region is divided into a grid of cells.
-	File []byte // File is the original file from which Image was cropped, or nil if Image is not a crop.
 }
 
 // LearnedDefect is a DefectImage resized to the model's input. It is stored for training the next version.
@@ -60,7 +59,6 @@ func (m *Model) loadDefects(ctx context.Context, l *loader, images []DefectImage
 			m.Skipped = append(m.Skipped, SkippedImage{d.Name, err})
 		default:
 			m.Defects = append(m.Defects, learned)
-			m.noteFile(d.Name, d.Image, d.File)
 		}
 	}
 	return nil

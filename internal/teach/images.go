@@ -152,7 +152,6 @@ func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[Good
 		set.colours = append(set.colours, im.colour)
 		set.facts = append(set.facts, im.facts)
 		set.parts = append(set.parts, p.Part)
-		m.noteFile(p.Name, p.Image, p.File)
 		set.names = append(set.names, p.Name)
 		set.images = append(set.images, im.resized)
 	}

@@ -59,17 +59,6 @@ type ThresholdRise struct {
 	Factor float64
 }
 
-// Note returns a warning that faint defects may be missed, with advice for the user. It returns "" if r is the zero
-// value.
-func (r ThresholdRise) Note() string {
-	if r.Regions == 0 {
-		return ""
-	}
-	return fmt.Sprintf("Each of a part's %d regions or views can cause a false call, which pushes the threshold up.\n"+
-		"A defect must stand out %.1f times as much as with a single region, so faint defects may pass.\n"+
-		"Add images of bad parts, raise --review-share, or use fewer regions.", r.Regions, r.Factor)
-}
-
 // thresholdRise measures how much higher the model's threshold is than it would be with only one region per part. Each
 // extra region is another chance of a false call, which forces the threshold up. Only good images are used.
 //

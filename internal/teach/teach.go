@@ -13,7 +13,6 @@ import (
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
@@ -42,8 +41,6 @@ type GoodImage struct {
 	// cells. Also leave it empty for an image reused from an earlier model version, because its pixels already identify
 	// the cell.
 	Cell string
-	// File contains the original file from which Image was cropped. It is nil if Image is not a crop.
-	File []byte
 	// FromBase is true if the image is inherited from the model's previous ("base") version. Such an image is already
 	// resized, so the new version keeps the same input size.
 	FromBase bool
@@ -176,17 +173,12 @@ type Model struct {
 	Rise ThresholdRise
 	// Classes lists the defect classes that the model can recognise, sorted. Any other defect is reported as "anomaly".
 	Classes []string
-	// NearDuplicates counts the training images that seem to show the same part as another one.
-	NearDuplicates int
-	// Grouped counts the images that cross-validation has held out together with their near duplicates.
-	Grouped int
 	// Hidden is the fraction of the images that is masked by Request.Ignore. It is measured both by area and by the
 	// amount of edge detail, and the larger value is used.
 	Hidden float64
 
 	// facts maps the name of each new good training image to its size, brightness and other properties.
-	facts    map[string]inspection.ImageFacts
-	fileKeys map[string][]string // fileKeys maps each image's name to the models.ImageKeys of its whole frame.
+	facts map[string]inspection.ImageFacts
 	// basePNGs contains the file of each resized image that is inherited from the previous version.
 	basePNGs    map[*image.NRGBA][]byte
 	cells       models.Cells
@@ -339,7 +331,6 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 	}
 	good := falseIndices(excluded)
 	t.groupDuplicates(ctx)
-	m.Grouped = len(t.duplicates)
 	scorer, e, err := t.fit(ctx, good)
 	if err != nil {
 		return err
@@ -391,7 +382,6 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 		m.Defects[k].peak = m.Size.PeakBox(patches, inspection.Size{Width: 1, Height: 1})
 	}
 	m.independent = t.independent
-	m.NearDuplicates = taught.NearDuplicates(pick(t.set.images, good))
 	m.Manifest = taught.WithLighting(t.extractor.Manifest(m.Decode, len(good), len(m.Defects), m.Classes),
 		lighting.Brightness, lighting.RedToBlue)
 	m.float = graphSource{t.extractor, scorer}
@@ -423,41 +413,4 @@ func (m *Model) Limits() inspection.ImageLimits {
 		limits.Size = map[string]inspection.Size{"*": {}}
 	}
 	return limits
-}
-
-// CheckRecipe checks that an existing recipe file suits the trained model. The recipe must name the model without
-// pinning a version, allow it enough time, and accept all good training images.
-func (m *Model) CheckRecipe(file, model string) error {
-	r, _, err := recipe.Load(file)
-	if err != nil {
-		return err
-	}
-	if !BoxOf(r).Empty() {
-		r.Model = r.Tools[boxTool].Model
-	}
-	if r.Model.Name != model {
-		return fmt.Errorf("%w: it names the model %s: write model: %s", inspection.ErrInvalid, r.Model, model)
-	}
-	if r.Model.Version != "" {
-		return fmt.Errorf("%w: it names version %s of the model: write model: %s to follow the active one",
-			inspection.ErrInvalid, r.Model.Version, model)
-	}
-	if r.Budget < m.Choice.PartTime {
-		return fmt.Errorf("%w: its budget is shorter than the model's %s: write budget: %s",
-			inspection.ErrInvalid, m.Choice.PartTime.Round(time.Millisecond), m.Choice.Budget)
-	}
-	want, limited := r.SizeOf("")
-	for _, frame := range m.Frames {
-		if limited && want != (inspection.Size{}) && frame != want {
-			return fmt.Errorf("%w: it accepts only frames of %s, but a good image has %s: correct image.size",
-				inspection.ErrInvalid, want, frame)
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(m.facts)) {
-		if violation := r.Image.Violation(m.facts[name]); violation != "" {
-			return fmt.Errorf("%w: it refuses the good image %s: %s: widen that limit",
-				inspection.ErrInvalid, name, violation)
-		}
-	}
-	return nil
 }

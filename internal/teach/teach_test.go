@@ -10,8 +10,6 @@ import (
 	"image/png"
 	"iter"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -132,30 +130,6 @@ func TestTrainReportsSkippedImages(t *testing.T) {
 		_, err := Train(t.Context(), Config{}, Request{Good: readable(inputImages)}, slog.New(slog.DiscardHandler))
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "at least 3") {
 			t.Errorf("%s: %v, want to be told how many are needed", name, err)
-		}
-	}
-}
-
-func TestCheckRecipe(t *testing.T) {
-	m := Model{Frames: []inspection.Size{{Width: 640, Height: 480}}}
-	for text, want := range map[string]string{
-		"model: a":                            "",
-		"model: a\nimage: {size: [640, 480]}": "",
-		"model: a\nimage: {size: any}":        "",
-		"model: b":                            "names the model b",
-		"model: a@1":                          "names version 1",
-		"model: a\nimage: {size: [320, 240]}": "320 x 240 px, but a good image has 640 x 480 px",
-		"model: a\nmodels: 3":                 "models",
-	} {
-		file := filepath.Join(t.TempDir(), "a.yaml")
-		err := os.WriteFile(file, []byte("name: a\nclasses: {anomaly: {review_at: 0.5}}\nbudget: 1s\n"+text+"\n"),
-			0o600)
-		if err != nil {
-			t.Fatal(err)
-		}
-		err = m.CheckRecipe(file, "a")
-		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
-			t.Errorf("%q: %v, want %q", text, err, want)
 		}
 	}
 }

@@ -25,10 +25,6 @@ func TestAddedImagesDoNotRaiseTheThreshold(t *testing.T) {
 			t.Fatal(err)
 		}
 		kept, _, _ := BaseImages(training.Images, files)
-		file := models.ImageKeys(models.Checksums(covers(t, 1)[0].Image.Data.Bytes()))
-		if got := training.Images[0].Part; i == 0 && !slices.Equal(got, file) {
-			t.Errorf("the first image has the keys %q, want those of its file, %s", got, file)
-		}
 		hard := cover(t, 50+i, kind)
 		m = must(trainSmall(t.Context(), Request{BaseDecode: models.DecodeFull, Good: readable(append(kept, hard))}))
 		if score := engineScore(t, m, hard); m.Threshold > first || score >= 0.5 {

@@ -59,12 +59,7 @@ func (v Validation) At(threshold float64) (falseCalls, escapes int) {
 
 // Parts counts the model's errors per physical part rather than per image. A part is flagged if any of its images
 // scores at least ProposedScore.
-func (v Validation) Parts() models.HeldOut {
-	return v.PartsBy(func(score float64) bool { return score >= ProposedScore })
-}
-
-// PartsBy is like Parts, but flags an image if calls(score) returns true.
-func (v Validation) PartsBy(calls func(score float64) bool) (counts models.HeldOut) {
+func (v Validation) Parts() (counts models.HeldOut) {
 	good := map[string]bool{} // These two maps record, for each good or bad part, whether the model has flagged it.
 	bad := map[string]bool{}
 	for _, s := range v.Scores {
@@ -73,10 +68,11 @@ func (v Validation) PartsBy(calls func(score float64) bool) (counts models.HeldO
 			called, count = bad, &counts.Found
 		}
 		part := cmp.Or(s.Part, s.Name)
-		if !called[part] && calls(s.Score) {
+		isCalled := s.Score >= ProposedScore
+		if !called[part] && isCalled {
 			*count++
 		}
-		called[part] = called[part] || calls(s.Score)
+		called[part] = called[part] || isCalled
 	}
 	counts.GoodParts = len(good)
 	counts.BadParts = len(bad)

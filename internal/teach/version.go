@@ -46,7 +46,7 @@ func (m *Model) Version(
 		heldOut[s.Name] = max(math.Floor(s.Score*1e4), 1) / 1e4
 	}
 	entryOf := func(file, name, part string) models.TrainingImage {
-		origin, known := origins[name]
+		origin := origins[name]
 		entry := models.TrainingImage{
 			File:         file,
 			Result:       origin.Result,
@@ -60,9 +60,6 @@ func (m *Model) Version(
 		// cross-validation.
 		if len(entry.Part) == 0 && part != "" {
 			entry.Part = models.PartKeys(inspection.Frame{Serial: part}, inspection.ImageInfo{})
-		}
-		if !known {
-			entry.Part = append(entry.Part, m.fileKeys[name]...)
 		}
 		return entry
 	}
@@ -132,18 +129,6 @@ func (m *Model) independentParts() models.HeldOut {
 		parts.Found = 0
 	}
 	return parts
-}
-
-// noteFile records the keys of a training image's whole frame. Later tests of the model use the keys to recognise
-// images that it was trained on.
-func (m *Model) noteFile(name string, im inspection.Image, file []byte) {
-	if file == nil {
-		file = im.Data.Bytes()
-	}
-	if m.fileKeys == nil {
-		m.fileKeys = map[string][]string{}
-	}
-	m.fileKeys[name] = models.ImageKeys(models.Checksums(file))
 }
 
 // goldenSet creates the model's self-test by recording its outputs for two good training images. The maps `files` and

@@ -50,8 +50,6 @@ type HeldOutAnswer struct {
 	Lead         float64
 	// Novel is true if the image is unlike the examples of Best. Classifier.Calibrate sets this field.
 	Novel bool
-	// Stray is true if the image is so unlike the rest of its own class that similar images will stay unsure.
-	Stray bool
 }
 
 // IsClose reports whether the two best classes are too close for a clear answer.

@@ -101,7 +101,6 @@ func (s *Classifier) Calibrate(ctx context.Context) error {
 			}
 			a.Novel = a.Novel || distance >= t.limit(a.Best, x.Group)
 			strays[i] = t.distances[i] >= t.limit(x.Class, noGroup)
-			a.Stray = a.Stray || strays[i]
 		}
 		// Forget the strays. Otherwise one misfiled image of an empty belt would make every empty belt pass.
 		chooseMembers()

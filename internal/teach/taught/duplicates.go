@@ -24,15 +24,10 @@ const (
 	duplicateWindow = 40
 )
 
-// NearDuplicates counts the images that seem to be repeat shots of the same physical part, differing only in sensor
-// noise, exposure and a shift of about a pixel. All images must have the same size.
+// NearDuplicateIndices returns the indices of the images that seem to be repeat shots of the same physical part,
+// differing only in sensor noise, exposure and a shift of about a pixel. All images must have the same size.
 //
 // It compares pixels rather than neural network features, which cannot tell a repeat shot from a very similar part.
-func NearDuplicates(images []*image.NRGBA) int {
-	return len(NearDuplicateIndices(images))
-}
-
-// NearDuplicateIndices returns the indices of the images that NearDuplicates counts.
 func NearDuplicateIndices(images []*image.NRGBA) map[int]bool {
 	thumbnails := parallel.Map(images, newThumbnail)
 	duplicate := map[int]bool{}

@@ -36,7 +36,7 @@ type frameCrops struct {
 func (t *TrainTask) cut(ctx context.Context, e Example, images Source) (inspection.Image, []inspection.Box, error) {
 	boxes := models.Boxes(e.Origin.Defects)
 	r := t.Recipes[e.Recipe]
-	if r == nil || e.Region == "" && !seesWholeTemplate(r) {
+	if r == nil || e.Region == "" && !r.Reference.Align.Locates() {
 		im, err := images(ctx, string(e.ID))
 		return im, boxes, err
 	}
@@ -129,12 +129,6 @@ func (t *TrainTask) regionOf(f Frame) inspection.Region {
 		}
 	}
 	return inspection.Region{}
-}
-
-// seesWholeTemplate reports whether the recipe crops each frame to the whole located part, in which case training
-// images need the same crop. It is false for a tiled recipe, whose training images are already cut into tiles.
-func seesWholeTemplate(r *inspection.Recipe) bool {
-	return r.Reference.Align.Locates() && r.Tiling == (inspection.Tiling{})
 }
 
 // boxesInCrop converts boxes from frame coordinates to the coordinates of a cropped image. Boxes are clipped to the

@@ -5,26 +5,10 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"strconv"
 	"syscall"
 )
 
 const lowestPriority = 19 // as a nice value
-
-// LowerPriority gives the calling process the priority and the cores of a training process.
-func LowerPriority() {
-	limitCores()
-	// Linux priorities are per thread, and new threads inherit them. The second pass finds the threads that were
-	// started during the first.
-	for range 2 {
-		threads, _ := os.ReadDir("/proc/self/task")
-		for _, thread := range threads {
-			if id, err := strconv.Atoi(thread.Name()); err == nil {
-				_ = syscall.Setpriority(syscall.PRIO_PROCESS, id, lowestPriority)
-			}
-		}
-	}
-}
 
 // executable returns a path to the running program. The path works even after an upgrade has replaced the program's
 // file.

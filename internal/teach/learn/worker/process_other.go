@@ -13,6 +13,3 @@ func executable() string {
 }
 
 func startInBackground(cmd *exec.Cmd) error { return cmd.Start() }
-
-// LowerPriority does nothing, because nodes run only on Linux.
-func LowerPriority() {}
