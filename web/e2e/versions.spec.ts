@@ -184,7 +184,7 @@ test('a rule needs a replay and a second person, and a viewer only looks', async
   await expect(main).toContainText('Ready to release')
   await expect(main.getByRole('figure', { name: 'After: Draft' })).toBeVisible()
   await expect(controls).toHaveCount(0)
-  // These are the links of Assay 0.2.0.
+  // A link can name a card within a tab.
   for (const [tab, text] of [
     ['revisions', 'approver'],
     ['replays', 'Done'],
@@ -247,7 +247,7 @@ test('test images are added and removed, and models are uploaded', async ({
   review,
 }) => {
   const main = page.getByRole('main')
-  await openAs(review, node, 'ann', `versions/${recipe}/tests`) // a link of release 0.1.0
+  await openAs(review, node, 'ann', `products/${recipe}/tests`)
   const [board] = readBoards(node)
   await page.getByText('More ways to add').click()
   await review.button('Add decided parts or separate images').click()

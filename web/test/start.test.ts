@@ -4,14 +4,8 @@ import { lastMeasured } from '../src/console/products/quality.ts'
 import { proposeThreshold } from '../src/console/start/api.ts'
 import type { Recipe, Replay } from '../src/wire.gen.ts'
 
-test.each([
-  ['#start?token=abc', '#products?new&token=abc'],
-  ['#versions', '#products'],
-  ['#versions?models', '#products?models'],
-  ['#versions/lid?draft=3f9a', '#products/lid/revisions?draft=3f9a'],
-  ['#versions/lid/tests', '#products/lid/tests'],
-])('the link %s opens %s', (old, now) => {
-  expect(parseRoute(old)).toEqual(parseRoute(now))
+test('the link in the log opens New product', () => {
+  expect(parseRoute('#start?token=abc')).toEqual(parseRoute('#products?new&token=abc'))
 })
 
 test('the quality of a product is that of a released revision on independent defects', () => {

@@ -41,8 +41,7 @@ func Kinds() []Kind {
 // alarm rule.
 func (k Kind) OfChallenge() bool { return k == ChallengeOverdue || k == ChallengeFailed }
 
-// Bit returns the kind's mask in a PLC's alarm register. An unknown kind, raised by a node with a newer version, maps
-// to the highest bit.
+// Bit returns the kind's mask in a PLC's alarm register. An unknown kind maps to the highest bit.
 func (k Kind) Bit() uint16 {
 	if i := slices.Index(Kinds(), k); i >= 0 {
 		return 1 << i

@@ -39,13 +39,10 @@ export function parseRoute(fragment: string): Route {
   })
 }
 
-/** "#start" is New product. "#versions" was a page of release 0.1.0, whose links to drafts people have sent each other. */
+/** "#start", to which the node's log links, is New product. */
 function followMove(route: Route): Route {
-  const { view, params } = route
-  if (view === 'start') return { view: 'products', path: '', params: { ...params, new: '' } }
-  if (view !== 'versions') return route
-  const [name, tab = 'revisions'] = route.path.split('/')
-  return { view: 'products', path: name && `${name}/${tab}`, params }
+  if (route.view !== 'start') return route
+  return { view: 'products', path: '', params: { ...route.params, new: '' } }
 }
 
 function safeDecode(text: string): string {

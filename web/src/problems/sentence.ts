@@ -4,7 +4,7 @@ import { texts } from './i18n/index.ts'
 import type { Params, Sentences } from './i18n/sentences.ts'
 import { inPageWords } from './pageWords.ts'
 
-/** The fields of the API's Problem that the page needs. An older node gives only the text. */
+/** The fields of the API's Problem that the page needs. An older result has only the text. */
 export interface Problem {
   code?: string
   params?: Params

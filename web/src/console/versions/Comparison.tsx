@@ -14,7 +14,7 @@ import { changedReferences, diffHunks, type ReferenceChange } from './changes.ts
 import { texts } from './i18n/index.ts'
 import { Button } from './parts.tsx'
 
-/** A release as in "v3", a draft's id, or "none". A link of Assay 0.2.0 has a revision's number instead. */
+/** A release as in "v3", a draft's id, or "none". */
 type Key = string
 
 export const keyOf = ({ number }: Release) => `v${number}`
@@ -22,7 +22,7 @@ export const keyOf = ({ number }: Release) => `v${number}`
 export const modelsOf = ({ models }: Release) => models.flatMap(modelLabels).sort().join(', ')
 
 const releaseOf = ({ releases }: RecipeHistory, key: Key) =>
-  releases?.find((it) => key === keyOf(it) || key === `${it.revision}`)
+  releases?.find((it) => key === keyOf(it))
 
 interface Content {
   yaml: string
@@ -35,7 +35,7 @@ const rarely = 60_000
 
 function useContent(recipe: RecipeHistory, key: Key): { content?: Content; error?: string } {
   const release = releaseOf(recipe, key)
-  const isDraft = !/^(none|v?\d{1,9})$/.test(key)
+  const isDraft = !/^(none|v\d{1,9})$/.test(key)
   const draft = useResource(isDraft ? apiURL('/v1/drafts/{id}', { path: { id: key } }) : undefined)
   const proposed = draft.value?.draft.recipes.find((it) => it.name === recipe.name)
   // A draft of model versions alone leaves the recipe as it is.
