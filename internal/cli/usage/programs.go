@@ -12,8 +12,8 @@ func Programs() map[string][]string {
 	return map[string][]string{
 		"assay": {
 			"alarms", "audit", "bench", "cameras", "certs", "challenges", "cluster", "collection", "containments",
-			"deliveries", "demo", "drafts", "eval", "export", "hermes", "interlock", "job", "keys", "models", "parts",
-			"products", "receive", "recipes", "release", "render", "replay", "results", "settings", "stations",
+			"deliveries", "demo", "drafts", "eval", "export", "free", "hermes", "interlock", "job", "keys", "models",
+			"parts", "products", "receive", "recipes", "render", "replay", "results", "settings", "stations",
 			"status", "stream", "takeover", "teach", "template", "testsets", "thresholds", "users", "version",
 		},
 		"assayd": {
