@@ -92,7 +92,7 @@ func TestProposalPassesTheGoodPartAndFailsABadOne(t *testing.T) {
 		{"a short pin", firstCount, `"min":2`, dark(pins...), dark(pins[0], bar(70, 60, 10, 45))},
 		{"a diameter", firstDiameter, `"nominal":4,`, scaled(dark(disc(80, 60, 40))), scaled(dark(disc(80, 60, 41)))},
 		{"a burr", firstDiameter, `"px"`, bright(disc(80, 60, 40)), bright(disc(80, 60, 40), disc(121, 60, 4))},
-		{"a lying bar", firstWidth, `"direction_deg":90`, bright(bar(80, 60, 999, 40)), bright(bar(80, 60, 999, 42))},
+		{"a lying bar", firstWidth, `"direction_deg":270`, bright(bar(80, 60, 999, 40)), bright(bar(80, 60, 999, 42))},
 		{"a distance", "gauge: {measure: distance" + twoBoxes, `"nominal":80`, bright(wedge(0)), bright(bar(80, 0, 83, 999))},
 		{"a mirrored wedge", "gauge: {measure: angle" + twoBoxes, `"side"`, dark(wedge(0.2)), dark(wedge(-0.2))},
 		{"the other wedge", "gauge: {measure: angle" + twoBoxes, `"side"`, dark(wedge(-0.2)), dark(wedge(0.2))},

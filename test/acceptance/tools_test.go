@@ -60,16 +60,17 @@ func gaugeBars(t *testing.T, data string, isStrict bool) {
 	t.Run("located", func(t *testing.T) { locatedGauges(t, isStrict) })
 }
 
-// strictKeys returns the optional keys that the editor proposes for a circle of the part, each followed by a comma.
+// strictKeys returns the keys that the editor proposes for a circle of the part, each followed by a comma.
 func (p knownPart) strictKeys(t *testing.T, object string) string {
 	size := inspection.Size{Width: p.pixels.Rect.Dx(), Height: p.pixels.Rect.Dy()}
 	frame := tooltest.Frame{Pixels: inspection.Pixels{Size: size, Channels: 1, Bytes: p.pixels.Pix}}
 	tool, err := frame.Propose(t, fmt.Sprintf("box: [0, 0, %d, %d]", size.Width, size.Height),
-		"gauge: {measure: diameter, unit: px, max: 1, max_deviation: 1, object: "+object+"}")
+		"gauge: {measure: diameter, unit: px, max: 1, max_deviation: 1, grey_outside: [0, 255], "+
+			"caliper: {min_contrast: 20}, object: "+object+"}")
 	testutil.NoError(t, err)
-	keys := regexp.MustCompile(`"(two_point_px|edges|grey_\w+)":(\d+|\[.*?\]),`).FindAllString(tool, -1)
-	if t.Log("proposed:", keys); len(keys) != 4 {
-		t.Fatalf("got %s, want four optional keys", tool)
+	keys := regexp.MustCompile(`"(two_point_px|edges|grey_\w+|caliper)":(\d+|\[.*?\]|\{.*?\}),`).FindAllString(tool, -1)
+	if t.Log("proposed:", keys); len(keys) != 5 {
+		t.Fatalf("got %s, want five keys", tool)
 	}
 	return strings.Join(keys, " ")
 }
@@ -141,7 +142,7 @@ var withParticle = []string{"12.png dark", "14.png dark", "15.png bright"}
 // standard deviation and the maximum of the errors, in micrometres. It also checks each verdict at 0.8, 1 and 1.2 times
 // the original brightness.
 func diameterErrors(t *testing.T, scale, object string, isStrict bool, masters, parts []knownPart) (sd, worst float64) {
-	keys := ""
+	keys := "caliper: {pick: strongest}, grey_outside: [0, 255],"
 	if isStrict {
 		keys = parts[0].strictKeys(t, object)
 	}
@@ -250,12 +251,14 @@ func locatedGauges(t *testing.T, isStrict bool) {
 	recipe := `reference: {folder: plate, align: rigid}
 image: {size: [2448, 2048]}
 tools:
-  bore: {gauge: {measure: diameter, object: bright, unit: px, nominal: 200, tolerance: 1, max_deviation: 2}}
-  slot: {gauge: {measure: width, object: bright, unit: px, nominal: 80, tolerance: 1, max_deviation: 2}}
+  bore: {gauge: {measure: diameter, object: bright, unit: px, nominal: 200, tolerance: 1, max_deviation: 2,
+                 caliper: {pick: first}, grey_outside: [0, 60]}}
+  slot: {gauge: {measure: width, object: bright, unit: px, nominal: 80, tolerance: 1, max_deviation: 2,
+                 caliper: {pick: first}, grey_outside: [0, 60]}}
 regions:
 `
 	if isStrict {
-		const keys = ", two_point_px: 25, grey_inside: [150, 255], grey_outside: [0, 60]"
+		const keys = ", two_point_px: 25, grey_inside: [150, 255]"
 		recipe = strings.NewReplacer("diameter", "diameter, edges: 1"+keys, "width", "width, edges: 2"+keys).
 			Replace(recipe)
 	}

@@ -324,14 +324,14 @@ test('each kind of check passes the template at once, and shows why a bad part f
     await unfold(page)
     await review.button('Box 1').click()
     await canvas(page).press('Shift+ArrowRight')
-    await page.getByLabel('Box 2: Which edge').selectOption('inner')
+    await page.getByRole('group', { name: 'Box 2' }).getByLabel('Which edge').selectOption('last')
     await page.getByLabel('Side of a good part').selectOption('behind')
     await expect(bar(page, 'Distance')).toContainText('Distance -')
     expect(await cutOffOptions(page)).toEqual([])
     await auditConsole(review, 'product-distance', { quick: true })
     const text = await openYaml(review)
     await text.press('Control+End') // only the lines near the visible ones are rendered
-    await expect(text).toContainText(/box: \[37[789], .*edge: inner.*side: behind/s)
+    await expect(text).toContainText(/box: \[37[789], .*pick: last.*side: behind/s)
     await review.button('Undo').click()
   })
 

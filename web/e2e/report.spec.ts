@@ -37,7 +37,7 @@ test('a part says why it did not pass, and its report has every run', async ({
     mkdirSync(node.path(name))
     const file = node.path(name, `${serial}.png`)
     writeFileSync(file, await page.evaluate(drawCircles, circles), 'base64')
-    const isJudged = name === 'large' || name === 'good'
+    const isJudged = name !== 'dark'
     await node.stream([file], { recipe: 'washer', run: name }, isJudged ? 0 : notJudged)
     return (await node.result(serial)).id
   }
@@ -45,7 +45,7 @@ test('a part says why it did not pass, and its report has every run', async ({
   const answer = page.getByRole('region', { name: 'May this part pass now?' })
 
   await review.open(node, { hash: `results?id=${await inspect('empty', [], 'W0')}` })
-  await expect(review.details).toContainText('W0rim: No clear edge was found.')
+  await expect(review.details).toContainText(/W0.*Edge not found/)
   await review.navigate(`results?id=${await inspect('dark', [[16, 12, 99]])}`)
   await expect(review.details).toContainText(/W1The image is too dark: brightness 34, limit 80/)
   await expect(page.getByText('No defect was found')).toHaveCount(0)

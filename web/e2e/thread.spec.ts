@@ -41,7 +41,7 @@ test('a proposed thread check fails a blank', async ({ node, page, review }) => 
   await field(page, 'Lower limit').fill('5.8')
   await field(page, 'Upper limit').fill('')
   await expect(bar(page, 'Largest width').getByRole('img')).toHaveAccessibleName(/^Pass.*5\.8\)$/)
-  await field(page, 'Number of edges').fill('4')
+  await field(page, 'Least number of edges').fill('4')
   await expectVerdict(page, 'REVIEW')
   await review.button('Take the edges from the template').click()
   await expectVerdict(page, 'PASS')

@@ -36,7 +36,7 @@ func exportProduct(n *testutil.Node, name string) string {
 func TestAnImportedGaugeMustBeSetAgain(t *testing.T) {
 	t.Parallel()
 	s := newGaugeStation(t)
-	reading := *s.disc(24).Primary().Regions[0].Values[0].Number
+	reading := *s.disc(24).Primary().Regions[0].Values[1].Number
 	s.a.WriteRecipe("disc.yaml", discRecipe(0.5, fmt.Sprintf("{size: 24, reading: %g}", reading))+
 		fmt.Sprintf("px_per_mm: %g\nnumber: 7\n", reading/24))
 	s.until("a good part", func(r inspection.Result) bool { return r.Effective.Verdict == inspection.Pass })

@@ -115,7 +115,7 @@ func TestFramesKeepTheirOwnCalibration(t *testing.T) {
 	master := s.calibrate(2)
 	masters := fmt.Sprintf(
 		"{size: 24, reading: %g, %v}",
-		*master.MeasuredRegions()[0].Values[2].Number,
+		*master.MeasuredRegions()[0].Values[3].Number,
 		master.Frame.Optics(),
 	)
 	s.a.WriteRecipe("disc.yaml", discRecipe(0.05, masters))
@@ -129,7 +129,7 @@ func TestFramesKeepTheirOwnCalibration(t *testing.T) {
 	}
 	var charts assayv1.ListCharacteristicsResponse
 	s.b.MustCall("GET", "/v1/characteristics?line=line-1", "", &charts)
-	if c := charts.GetCharacteristics(); len(c) != 3 || c[0].Outside != 1 {
+	if c := charts.GetCharacteristics(); len(c) != 4 || c[0].Outside != 1 {
 		t.Errorf("got the characteristics %v", c)
 	}
 	testutil.WantText(t, s.b.MustAssay("export", "values", "--format", "dfq", "--out", "-"), "K2111/1 24.05\r\n")

@@ -67,6 +67,7 @@ func TestTheDataOfEveryReleaseOpens(t *testing.T) {
 				f.Start().WaitReady()
 				f.checkAnswers()
 				f.checkProduction()
+				f.convertGauge()
 				f.judgeToolSamples("UPGRADED-")
 				f.judgeBottles("UPGRADED-")
 			})
@@ -81,6 +82,9 @@ func TestTheDataOfEveryReleaseOpens(t *testing.T) {
 			f.checkAnswers()
 			status, _, _ := f.Assay("status")
 			testutil.WantText(t, status, "light at line-1/final/top", "may have been moved or calibrated")
+			if f.hasOutdatedGauge() {
+				f.convertedDraft("washer")
+			}
 		})
 	}
 }

@@ -19,7 +19,7 @@ regions: [{name: rim, tool: outer, box: [40, 40, 600, 600]}]
 tools:
   outer:
     gauge: {measure: diameter, object: dark, unit: mm, nominal: 24, tolerance: 0.1, max_deviation: 0.2,
-            masters: [{size: 24, reading: 478.4}]}
+            caliper: {pick: strongest}, grey_outside: [0, 255], masters: [{size: 24, reading: 478.4}]}
 `
 
 // toolSamples lists images whose verdicts must survive an upgrade. The "cover" images test a trained model. The

@@ -140,7 +140,7 @@ export const en = (part: string) => ({
     text_lines: 'Missing, further or misplaced line',
     text_wrong: 'Wrong or missing print',
     wrong_lot_or_date: 'Wrong lot or date',
-    rough_patch: 'Rough patch at the edge',
+    rough_patch: 'Rough patch at the edge', // only in results of version 0.4
     wrong_feature: 'Edges unlike those of the good part',
     more_defects: 'More defects than are marked',
     edge_not_found: 'Edge not found',

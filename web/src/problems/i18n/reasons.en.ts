@@ -41,7 +41,6 @@ export const reasons = {
   UNKNOWN_CHARACTER:
     'The text model does not know a character of the expected text. Correct the lot or serial, or choose another model.',
   FEATURE_OUTSIDE: 'The edge or circle lies outside the box. Draw the box around it.',
-  WRONG_POLARITY: 'The object lies outside its two edges. Swap dark and bright, or move the box.',
   SCALE_MISSING: 'Millimetres need a scale. Calibrate the camera, or measure a master with it.',
   MASTERS_IMPLAUSIBLE:
     'The masters contradict each other or the scale. Check their sizes, and measure them again.',
@@ -51,12 +50,13 @@ export const reasons = {
     'The camera’s crop or binning has changed since its calibration. Set it back, or calibrate again.',
   OUTSIDE_CALIBRATION:
     'An edge lies outside the calibrated area. Move the part, or calibrate with a dot grid that fills the image.',
-  SEVERAL_EDGES:
-    'Several edges run along the feature, as at a chamfer. Choose the inner or the outer edge, or draw the box tighter.',
-  NO_CLEAR_EDGE:
-    'No clear edge was found. Check the box, the light, and whether the object is dark or bright.',
-  RAGGED_EDGE:
-    'A second, ragged edge runs along the feature. Look for flash, or draw the box tighter.',
+  GAUGE_OUTDATED:
+    'A dimension was set up with an earlier version, so no part passes. Edit the product’s converted draft, measure any master again, and release the draft.',
+  // Only results of version 0.4 have the next four causes.
+  WRONG_POLARITY: 'The object lay outside its two edges.',
+  SEVERAL_EDGES: 'Several edges ran along the feature.',
+  NO_CLEAR_EDGE: 'No clear edge was found.',
+  RAGGED_EDGE: 'A second, ragged edge ran along the feature.',
   EDGE_TOO_SHORT:
     'Too little of the edge was found for a two-point size. Check the part, or measure more of its edge.',
   NO_WHOLE_PITCH:

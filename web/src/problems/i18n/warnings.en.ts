@@ -172,6 +172,8 @@ export const warnings = {
     `The thresholds of ${p.recipe} were set for an earlier model. Check them, and save them again.`,
   RISK_EMPTY_POCKET: (p: Params) =>
     `The check ${p.tool} can count an empty pocket as an object. Take the objects’ grey levels from the template.`,
+  RISK_MASTER_UNMEASURED: (p: Params) =>
+    `The check ${p.tool} passes no part until its master has been measured. Show the master’s image in the editor, and enter its true size.`,
   RISK_MIRROR_IMAGE: (p: Params) =>
     `The check ${p.tool} would pass the mirror image of a good part. Choose the side on which a good part has a positive value.`,
   CHALLENGE_PART_WITHOUT_VALUE: (p: Params) =>

@@ -1,5 +1,6 @@
-// The forms of a gauge in the caliper mode, which measures and does not look for burrs.
+// The forms of a gauge. If the gauge looks for burrs, its scale comes first, and its search is folded away.
 import { useApp } from '../../../../../app/context.ts'
+import { formatReading } from '../../../../../details/values.ts'
 import { valueName } from '../../../../../i18n/index.ts'
 import { Field } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
@@ -7,40 +8,15 @@ import { useEditing } from '../../context.ts'
 import { ChoiceSetting, NumberSetting } from '../../controls.tsx'
 import { boundsOf, textAt, type Recipe } from '../../recipe.ts'
 import type { ToolFormProps } from '../../toolKinds.ts'
-import { setValue, valueAt, type Path } from '../../yamlEdit.ts'
-import { features, firstFeatures, ShapeChoices, SideChoice, widths } from './Features.tsx'
+import { removeValue, setValue, valueAt, type Path } from '../../yamlEdit.ts'
+import { features, ShapeChoices, SideChoice } from './Features.tsx'
+import { InsideShade, TakeAppearance } from './GaugeAppearance.tsx'
 import { GaugeLimits, LimitsChoice } from './GaugeLimits.tsx'
 import { texts } from './i18n/index.ts'
+import { bore, chosenMeasure, inspects, measuresOf, ofCircle, ofPair } from './measures.ts'
+import { thread, withMeasure } from './measures.ts'
 import { Profile } from './Profile.tsx'
 import { Scale, UnitChoice } from './Scale.tsx'
-
-const ofCircle = ['diameter', 'centre_x', 'centre_y']
-const ofPair = ['distance', 'angle']
-const ofEdge = ['position', 'edge_angle']
-const measures = [...ofEdge, ...ofCircle, ...widths, ...ofPair]
-
-/** The settings from which a proposal starts. Without `min_contrast`, the node tries all directions and polarities. */
-export function firstCalipers(measure: string, bounds: number[], ring = 0.6): Recipe {
-  const start = () => ({ object: 'dark', grey_outside: [0, 255] })
-  const common = { measure, unit: 'px', nominal: 0, tolerance: 0.1, caliper: { pick: 'first' } }
-  if (ofCircle.includes(measure)) return { ...common, ...start(), caliper: { pick: 'first', ring } }
-  if (!ofPair.includes(measure)) return { ...common, ...start(), direction_deg: 90 }
-  const { from, to } = firstFeatures(bounds)
-  const side = measure === 'angle' && { side: 'clockwise' }
-  return { ...common, ...side, from: { ...from, ...start() }, to: { ...to, ...start() } }
-}
-
-/** The settings for another measure. The search stays as it is if both measures use the same edge or circle. */
-function withMeasure(now: Recipe, measure: string, bounds: number[]): Recipe {
-  const first = firstCalipers(measure, bounds)
-  const related = [ofEdge, ofCircle].find((it) => it.includes(measure))
-  if (!related?.includes(String(now.measure))) return first
-  const { object, direction_deg, arc_deg, grey_outside } = now
-  const caliper = { ...(now.caliper as Recipe), datum: undefined }
-  return JSON.parse(
-    JSON.stringify({ ...first, object, direction_deg, arc_deg, grey_outside, caliper }),
-  )
-}
 
 const isRound = (feature: Recipe) =>
   ofCircle.includes(textAt(feature, ['measure'])) || textAt(feature, ['shape']) === 'circle'
@@ -48,8 +24,9 @@ const isRound = (feature: Recipe) =>
 /** See ToolKind.ringOf. */
 export function ringOf(gauge: Recipe, box?: Path): Path | undefined {
   const feature = box?.slice(0, -1) ?? []
-  const hasRing = valueAt(gauge, ['caliper']) && isRound(valueAt(gauge, feature) as Recipe)
-  return hasRing ? [...feature, 'caliper', 'ring'] : undefined
+  const ring = [...feature, 'caliper', 'ring']
+  const usesBox = inspects(gauge) && !valueAt(gauge, ring)
+  return !usesBox && isRound(valueAt(gauge, feature) as Recipe) ? ring : undefined
 }
 
 export function CaliperSettings(props: ToolFormProps) {
@@ -60,41 +37,64 @@ export function CaliperSettings(props: ToolFormProps) {
   const settings = valueAt(useEditing().recipe, gauge) as Recipe
   const measure = textAt(settings, ['measure'])
   const isPair = ofPair.includes(measure)
-  const threshold = [...gauge, 'caliper', 'min_contrast']
   return (
     <>
       <div className={measure === 'distance' ? 'triple' : 'beside'}>
         <Field label={text.measure}>
           <select
-            value={measure}
+            value={chosenMeasure(settings)}
             onChange={({ target: { value } }) =>
               repurpose((yaml) =>
                 setValue(yaml, gauge, withMeasure(settings, value, boundsOf(region!))),
               )
             }
           >
-            {measures.map((it) => (
+            {measuresOf(settings).map((it) => (
               <option key={it} value={it}>
-                {valueName(it, t)}
+                {it === bore || it === thread ? text[it] : valueName(it, t)}
               </option>
             ))}
           </select>
         </Field>
         {measure === 'distance' && <ShapeChoices {...props} />}
       </div>
-      {isPair ? (
-        <p className="muted">{text.featuresHint}</p>
+      {isPair && <p className="muted">{text.featuresHint}</p>}
+      {inspects(settings) ? (
+        <Inspection {...props} />
       ) : (
-        <Search {...props} feature={gauge} />
+        <>
+          {!isPair && <Search {...props} feature={gauge} />}
+          <Profile result={result} />
+          <GaugeLimits gauge={gauge}>{!isPair && <Threshold feature={gauge} />}</GaugeLimits>
+        </>
       )}
-      <Profile result={result} />
-      <GaugeLimits gauge={gauge}>
-        {!isPair && (
-          <NumberSetting label={text.threshold} path={threshold} placeholder="20" required />
-        )}
-      </GaugeLimits>
     </>
   )
+}
+
+function Inspection(props: ToolFormProps) {
+  const text = useTexts(texts)
+  const gauge = [...props.path, 'gauge']
+  const measure = chosenMeasure(valueAt(useEditing().recipe, gauge) as Recipe)
+  const [smallest, largest] = ['smallest_two_point', 'largest_two_point'].map((name) =>
+    props.result?.values.find((value) => value.name === name),
+  )
+  return (
+    <>
+      <GaugeLimits gauge={gauge} />
+      {measure.endsWith('_width') && <p className="muted">{text.profileHint}</p>}
+      {smallest && largest && (
+        <p className="muted">{text.twoPointRange(smallest.number!, formatReading(largest))}</p>
+      )}
+      <Scale {...props} />
+    </>
+  )
+}
+
+function Threshold({ feature }: { feature: Path }) {
+  const { threshold } = useTexts(texts)
+  const path = [...feature, 'caliper', 'min_contrast']
+  return <NumberSetting label={threshold} path={path} placeholder="20" required />
 }
 
 /** Where the calipers of one feature scan, and which edge they take. */
@@ -113,6 +113,7 @@ function Search({ feature, follow }: ToolFormProps & { feature: Path }) {
           label={text.ring}
           path={[...feature, 'caliper', 'ring']}
           step={0.01}
+          placeholder="0"
           required
         />
       ) : (
@@ -135,34 +136,74 @@ function Search({ feature, follow }: ToolFormProps & { feature: Path }) {
 export function AdvancedCalipers(props: ToolFormProps) {
   const text = useTexts(texts)
   const gauge = [...props.path, 'gauge']
-  const measure = textAt(useEditing().recipe, [...gauge, 'measure'])
+  const settings = valueAt(useEditing().recipe, gauge) as Recipe
+  const measure = textAt(settings, ['measure'])
+  const isInspecting = inspects(settings)
+  const hasLength = isInspecting || !measure.endsWith('angle')
   return (
     <>
-      {!measure.endsWith('angle') && (
-        <>
-          <Scale {...props} />
-          <UnitChoice {...props} />
-        </>
-      )}
+      <BurrChoice {...props} />
+      {hasLength && !isInspecting && <Scale {...props} />}
+      {hasLength && <UnitChoice {...props} />}
       <LimitsChoice gauge={gauge} />
+      {['diameter', 'width'].includes(measure) && <TwoPoint path={[...gauge, 'two_point_px']} />}
       <SideChoice {...props} />
+      {isInspecting && <Profile result={props.result} />}
       {ofPair.includes(measure) ? (
         features.map((key, i) => (
           <fieldset key={key}>
             <legend>{text.box(i + 1)}</legend>
             <Search {...props} feature={[...gauge, key]} />
-            <NumberSetting
-              label={text.threshold}
-              path={[...gauge, key, 'caliper', 'min_contrast']}
-              required
-            />
+            <Threshold feature={[...gauge, key]} />
             <Tuning feature={[...gauge, key]} />
           </fieldset>
         ))
       ) : (
-        <Tuning feature={gauge} />
+        <>
+          {isInspecting && <Search {...props} feature={gauge} />}
+          {isInspecting && <Threshold feature={gauge} />}
+          <Tuning feature={gauge} />
+        </>
       )}
+      <NumberSetting label={text.edgeCount} hint={text.edgeCountHint} path={[...gauge, 'edges']} />
+      {isInspecting && <TakeAppearance {...props} />}
     </>
+  )
+}
+
+function BurrChoice({ path, follow }: ToolFormProps) {
+  const { burrs } = useTexts(texts)
+  const gauge = valueAt(useEditing().recipe, [...path, 'gauge']) as Recipe
+  const limit = [...path, 'gauge', 'max_deviation']
+  const toggle = (yaml: string) =>
+    inspects(gauge)
+      ? removeValue(yaml, limit)
+      : setValue(yaml, limit, gauge.unit === 'px' ? 3 : 0.2)
+  return (
+    <label className="check">
+      <input type="checkbox" checked={inspects(gauge)} onChange={() => follow(toggle)} />
+      {burrs}
+    </label>
+  )
+}
+
+function TwoPoint({ path }: { path: Path }) {
+  const text = useTexts(texts)
+  const { recipe, changeText } = useEditing()
+  const isOn = typeof valueAt(recipe, path) === 'number'
+  return (
+    <div className="pair">
+      <Field label={text.judgedSize}>
+        <select
+          value={isOn ? 'two_point' : 'fitted'}
+          onChange={() => changeText((yaml) => setValue(yaml, path, isOn ? 'none' : 20))}
+        >
+          <option value="two_point">{text.twoPoint}</option>
+          <option value="fitted">{text.fitted}</option>
+        </select>
+      </Field>
+      {isOn && <NumberSetting label={text.medianLength} path={path} required />}
+    </div>
   )
 }
 
@@ -184,6 +225,7 @@ function Tuning({ feature }: { feature: Path }) {
           required
         />
       ))}
+      <InsideShade feature={feature} />
       <NumberSetting label={text.minAgreement} {...optional('min_agreement')} />
       <NumberSetting label={text.outlier} {...optional('outlier_px')} step={0.5} />
       <NumberSetting label={text.caliperCount} {...optional('count')} />

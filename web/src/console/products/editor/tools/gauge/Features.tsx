@@ -1,4 +1,4 @@
-// The two features of a distance or an angle, in both modes of the gauge.
+// The two features of a distance or an angle.
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
 import { ChoiceSetting } from '../../controls.tsx'

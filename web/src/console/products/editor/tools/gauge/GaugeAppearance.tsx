@@ -68,16 +68,12 @@ export function TakeAppearance({ path, region }: ToolFormProps) {
   )
 }
 
-/** The ranges of grey levels of a gauge, or of one of its two features. */
-export function GreyLevels({ path, prefix = '' }: { path: Path; prefix?: string }) {
+/** The grey levels behind the edge, if the gauge or feature states them. */
+export function InsideShade({ feature }: { feature: Path }) {
   const text = useTexts(texts)
-  const { recipe } = useEditing()
-  const stated = greyKeys.filter((key) => listAt(recipe, [...path, key]).length > 0)
-  return stated.map((key) => (
-    <div key={key} className="pair">
-      {text.greyLevels[key].map((label, end) => (
-        <NumberSetting key={label} label={prefix + label} path={[...path, key, end]} required />
-      ))}
-    </div>
+  const path = [...feature, 'grey_inside']
+  if (listAt(useEditing().recipe, path).length === 0) return null
+  return text.insideShade.map((label, end) => (
+    <NumberSetting key={label} label={label} path={[...path, end]} required />
   ))
 }

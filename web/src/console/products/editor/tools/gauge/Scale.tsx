@@ -122,7 +122,14 @@ export function Scale({ path, result }: ToolFormProps) {
         )
       }
       if (!optics) next = addToolOrigin(next, path, origin) // otherwise the master names its camera
-      return setValue(next, at('masters', masters.length), master)
+      // A converted gauge lists the masters that must be measured again without their readings.
+      const awaited = masters.findIndex(
+        (_, i) =>
+          !of(i, 'reading') &&
+          Number(of(i, 'size')) === master.size &&
+          ['', optics?.camera].includes(of(i, 'camera')),
+      )
+      return setValue(next, at('masters', awaited < 0 ? masters.length : awaited), master)
     })
     setSize('')
   }
@@ -189,8 +196,14 @@ export function Scale({ path, result }: ToolFormProps) {
       {masters.map((_, i) => (
         <div key={i} className="master">
           <div className="grow">
-            {text.master(`${of(i, 'size')} ${unit}`, of(i, 'reading'))}
-            {isVoid(i) && <p className="muted">{text.otherOptics}</p>}
+            {of(i, 'reading') ? (
+              <>
+                {text.master(`${of(i, 'size')} ${unit}`, of(i, 'reading'))}
+                {isVoid(i) && <p className="muted">{text.otherOptics}</p>}
+              </>
+            ) : (
+              <b>{text.measureAgain(`${of(i, 'size')} ${unit}`, of(i, 'camera'))}</b>
+            )}
           </div>
           <IconButton
             title={text.removeMaster}

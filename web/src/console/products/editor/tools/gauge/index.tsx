@@ -1,189 +1,35 @@
 // The form of a tool that measures a dimension.
-import { useApp } from '../../../../../app/context.ts'
-import { formatReading, isOutside } from '../../../../../details/values.ts'
-import { valueName } from '../../../../../i18n/index.ts'
-import { Field } from '../../../../ui/layout.tsx'
+import { isOutside } from '../../../../../details/values.ts'
+import { Note } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
-import { ChoiceSetting, NumberSetting } from '../../controls.tsx'
-import { AdvancedCalipers, CaliperSettings, firstCalipers, ringOf } from './Calipers.tsx'
-import { features, firstFeatures, ShapeChoices, SideChoice, widths } from './Features.tsx'
-import { GreyLevels, greyPaths, TakeAppearance } from './GaugeAppearance.tsx'
-import { GaugeLimits, LimitsChoice, setLimit } from './GaugeLimits.tsx'
-import { texts as editorTexts } from '../../i18n/index.ts'
-import { boundsOf, isMapping, textAt, type NewTool } from '../../recipe.ts'
-import { Scale, UnitChoice } from './Scale.tsx'
+import { AdvancedCalipers, CaliperSettings, ringOf } from './Calipers.tsx'
+import { features } from './Features.tsx'
+import { greyPaths } from './GaugeAppearance.tsx'
+import { setLimit } from './GaugeLimits.tsx'
+import { firstCalipers, firstInspection, inspects, thread } from './measures.ts'
+import type { NewTool, Recipe } from '../../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
-import { setValue, valueAt, type Path } from '../../yamlEdit.ts'
+import { valueAt } from '../../yamlEdit.ts'
 import { disc } from '../pictures.ts'
 import { texts } from './i18n/index.ts'
 
-/** The diameter of the inner edge. */
-const bore = 'bore'
-/** The largest width, with the key `thread`. */
-const thread = 'thread'
-/** The keys of the choices that are no value of `measure`. */
-const variants: Record<string, object> = {
-  [bore]: { measure: 'diameter', edge: 'inner' },
-  [thread]: {
-    measure: 'largest_width',
-    thread: { pitch: 10, pitch_tolerance: 1, max_root: 1, crests: 3 },
-  },
-}
-const twoPointSizes = ['smallest_two_point', 'largest_two_point']
 /** The panel has no room for a bar of every value, so these values get one only when they fail. */
-const localSizes = [...twoPointSizes, 'lowest_crest', 'highest_crest', 'pitch', 'crests']
-const measures = ['diameter', bore, ...widths, thread, 'distance', 'angle', 'centre_x', 'centre_y']
+const localSizes = [
+  'smallest_two_point',
+  'largest_two_point',
+  'lowest_crest',
+  'highest_crest',
+  'pitch',
+  'crests',
+]
 
-/** The settings from which a proposal starts. If nothing can be proposed, no part passes with them. */
-const firstSettings = (measure: string, bounds: number[]) => ({
-  ...(variants[measure] ?? { measure }),
-  ...(['distance', 'angle'].includes(measure) ? firstFeatures(bounds) : { object: 'dark' }),
-  ...(measure === 'angle' && { side: 'clockwise' }),
-  unit: 'px',
-  nominal: 0,
-  tolerance: 0.1,
-  max_deviation: 0.1,
-})
-
-function GaugeSettings(props: ToolFormProps) {
-  const { path, region, result, repurpose } = props
-  const { t } = useApp()
-  const text = useTexts(texts)
-  const { recipe } = useEditing()
-  const at = (...keys: string[]) => [...path, 'gauge', ...keys]
-  const measure = textAt(recipe, at('measure'))
-  const hasThread = isMapping(valueAt(recipe, at('thread')))
-  const [smallest, largest] = twoPointSizes.map((name) =>
-    result?.values.find((value) => value.name === name),
-  )
-  const isBore = measure === 'diameter' && textAt(recipe, at('edge')) === 'inner'
-  return (
-    <>
-      <div className={measure === 'distance' ? 'triple' : 'beside'}>
-        <Field label={text.measure}>
-          <select
-            value={(isBore && bore) || (hasThread && thread) || measure}
-            onChange={({ target: { value } }) =>
-              repurpose((yaml) => setValue(yaml, at(), firstSettings(value, boundsOf(region!))))
-            }
-          >
-            {measures.map((it) => (
-              <option key={it} value={it}>
-                {it === bore || it === thread ? text[it] : valueName(it, t)}
-              </option>
-            ))}
-          </select>
-        </Field>
-        {measure === 'distance' && <ShapeChoices {...props} />}
-      </div>
-      {valueAt(recipe, at('from')) !== undefined && <p className="muted">{text.featuresHint}</p>}
-      <GaugeLimits gauge={at()} />
-      {measure.endsWith('_width') && !hasThread && <p className="muted">{text.profileHint}</p>}
-      {smallest && largest && (
-        <p className="muted">{text.twoPointRange(smallest.number!, formatReading(largest))}</p>
-      )}
-      <Scale {...props} />
-    </>
-  )
-}
-
-function EdgeSettings(props: ToolFormProps) {
-  const { path } = props
-  const text = useTexts(texts)
-  const { object, objects } = useTexts(editorTexts)
-  const { recipe } = useEditing()
-  const at = (...keys: string[]) => [...path, 'gauge', ...keys]
-  const measure = textAt(recipe, at('measure'))
-  const hasFeatures = valueAt(recipe, at('from')) !== undefined
-  return (
-    <>
-      <LimitsChoice gauge={at()} />
-      {['diameter', 'width'].includes(measure) && <TwoPoint path={at('two_point_px')} />}
-      <div className="pair">
-        <UnitChoice {...props} />
-        {!hasFeatures && (
-          <ChoiceSetting label={object} path={at('object')} options={Object.entries(objects)} />
-        )}
-        {widths.includes(measure) && (
-          <NumberSetting
-            label={text.direction}
-            hint={text.directionHint}
-            path={at('direction_deg')}
-            placeholder="0"
-          />
-        )}
-        <NumberSetting label={text.minContrast} path={at('min_contrast')} placeholder="20" />
-      </div>
-      <ChoiceSetting
-        label={text.edge}
-        hint={text.edgeHint}
-        path={at('edge')}
-        options={[['', text.onlyEdge], ...Object.entries(text.edges)]}
-      />
-      <SideChoice {...props} />
-      {hasFeatures && features.map((key, i) => <Feature key={key} path={at(key)} number={i + 1} />)}
-      <NumberSetting label={text.edgeCount} hint={text.appearanceHint} path={at('edges')} />
-      <GreyLevels path={at()} />
-      {features.map((key, i) => (
-        <GreyLevels key={key} path={at(key)} prefix={`${text.box(i + 1)}: `} />
-      ))}
-      <TakeAppearance {...props} />
-    </>
-  )
-}
-
-function TwoPoint({ path }: { path: Path }) {
-  const text = useTexts(texts)
-  const { recipe, changeText } = useEditing()
-  const isOn = typeof valueAt(recipe, path) === 'number'
-  return (
-    <div className="pair">
-      <Field label={text.judgedSize}>
-        <select
-          value={isOn ? 'two_point' : 'fitted'}
-          onChange={() => changeText((yaml) => setValue(yaml, path, isOn ? 'none' : 20))}
-        >
-          <option value="two_point">{text.twoPoint}</option>
-          <option value="fitted">{text.fitted}</option>
-        </select>
-      </Field>
-      {isOn && <NumberSetting label={text.medianLength} path={path} required />}
-    </div>
-  )
-}
-
-function Feature(props: { path: Path; number: number }) {
-  const text = useTexts(texts)
-  const { object, objects } = useTexts(editorTexts)
-  const { recipe } = useEditing()
-  const at = (key: string) => [...props.path, key]
-  const named = (label: string) => `${text.box(props.number)}: ${label}`
-  return (
-    <div className="pair">
-      <ChoiceSetting label={named(object)} path={at('object')} options={Object.entries(objects)} />
-      <ChoiceSetting
-        label={named(text.edge)}
-        path={at('edge')}
-        options={[['', text.edgeAsAbove], ...Object.entries(text.edges)]}
-      />
-      {textAt(recipe, at('shape')) === 'edge' && (
-        <NumberSetting
-          label={named(text.direction)}
-          hint={text.directionHint}
-          path={at('direction_deg')}
-          placeholder="0"
-        />
-      )}
-    </div>
-  )
-}
-
-/** Shows one of two forms, according to the gauge's mode. */
-const byMode = (Inspecting: ToolKind['Form'], Measuring: ToolKind['Form']) =>
+/** A gauge of version 0.4 without calipers has no form, because an edit would bypass its conversion. */
+const unlessOutdated = (Current: ToolKind['Form']) =>
   function Form(props: ToolFormProps) {
+    const { outdated } = useTexts(texts)
     const hasCalipers = valueAt(useEditing().recipe, [...props.path, 'gauge', 'caliper'])
-    return hasCalipers ? <Measuring {...props} /> : <Inspecting {...props} />
+    return hasCalipers ? <Current {...props} /> : <Note tone="warning">{outdated}</Note>
   }
 
 const caliperPreset = (name: string, measure: string, ring?: number): NewTool => ({
@@ -194,13 +40,12 @@ const caliperPreset = (name: string, measure: string, ring?: number): NewTool =>
 export default {
   name: 'gauge',
   margin: 0.1,
-  Form: byMode(GaugeSettings, CaliperSettings),
+  Form: unlessOutdated(CaliperSettings),
   ringOf,
-  notVerified: (gauge, language) =>
-    valueAt(gauge, ['caliper']) ? texts[language].noBurrs : undefined,
+  notVerified: (gauge, language) => (inspects(gauge) ? undefined : texts[language].noBurrs),
   boxes: (language) =>
     features.map((key, i) => ({ path: [key, 'box'], label: texts[language].box(i + 1) })),
-  Advanced: byMode(EdgeSettings, AdvancedCalipers),
+  Advanced: unlessOutdated(AdvancedCalipers),
   hasConstants: true,
   proposed: [
     'nominal',
@@ -209,11 +54,11 @@ export default {
     'thread',
     ...greyPaths.map((it) => it.join('.')),
   ],
-  faults: (tool) =>
-    valueAt(tool, ['gauge', 'caliper'])
-      ? ['too_low', 'too_high', 'not_found']
-      : ['too_low', 'too_high'],
-  values: ({ values }) => values.filter((it) => !localSizes.includes(it.name) || isOutside(it)),
+  faults: () => ['too_low', 'too_high', 'not_found'],
+  values: ({ values }, tool) => {
+    const hidden = inspects(tool.gauge as Recipe) ? [...localSizes, 'agreement'] : localSizes
+    return values.filter((it) => !hidden.includes(it.name) || isOutside(it))
+  },
   setLimit,
   texts,
   cards: [
@@ -250,7 +95,7 @@ export default {
     caliperPreset('circle', 'diameter', 0.2), // for a box that was drawn far too large
     ...['diameter', thread, 'width'].map((measure): NewTool => ({
       name: 'dimension',
-      settings: (_, bounds) => ({ gauge: firstSettings(measure, bounds) }),
+      settings: (_, bounds) => ({ gauge: firstInspection(measure, bounds) }),
     })),
   ],
 } satisfies ToolKind

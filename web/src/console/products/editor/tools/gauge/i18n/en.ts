@@ -58,21 +58,17 @@ export const en = {
   pitchTolerance: (unit: string) => `Each pitch within ± ${unit}`,
   maxRoot: (unit: string) => `Highest root, ${unit}`,
   crests: 'Crests, ± 1',
-  edgeCount: 'Number of edges',
-  appearanceHint:
-    'A part with other edges or grey levels, such as a bore that is closed by flash, goes to review.',
-  greyLevels: {
-    grey_inside: ['Grey level inside, from', 'Grey level inside, to'],
-    grey_outside: ['Grey level outside, from', 'Grey level outside, to'],
-  },
+  edgeCount: 'Least number of edges',
+  edgeCountHint: 'A part with fewer edges, such as a washer without its bore, goes to review.',
+  insideShade: ['Grey behind the edge, from', 'Grey behind the edge, to'],
+  burrs: 'Look for burrs and chips',
+  outdated:
+    'This check comes from an earlier version, so no part passes. Edit the converted draft, and release it.',
+  measureAgain: (size: string, camera: string) =>
+    `Show the master of ${size}${camera && ` from ${camera}`}, and enter its true size again.`,
   takeAppearance: 'Take the edges from the template',
   profileHint: 'Allow for the depth of the thread or neck.',
-  minContrast: 'Lowest edge contrast',
   edge: 'Which edge',
-  edgeHint: 'A chamfer or a tube has several edges. Burrs count on all of them.',
-  onlyEdge: 'There is only one',
-  edgeAsAbove: 'As above',
-  edges: { inner: 'Inner', outer: 'Outer' },
   side: 'Side of a good part',
   sideHint:
     'If a good part has a negative value, choose the other side. Its mirror image then fails.',
