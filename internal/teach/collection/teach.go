@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/eval"
 	"github.com/assay-vision/assay/internal/teach/learn"
 	"github.com/assay-vision/assay/internal/teach/trial"
 	"github.com/assay-vision/assay/models"
@@ -263,7 +264,7 @@ func (d Deps) saveDraft(ctx context.Context, req draft.Request, made learn.Taugh
 	req.Reason = fmt.Sprintf("taught from %d images", len(made.Items))
 	if r := made.Report; r.BadParts > 0 {
 		req.Reason += fmt.Sprintf("; found %d of %d bad parts, so up to %s could be missed",
-			r.Found, r.BadParts, teach.UpperLimit(r.BadParts-r.Found, r.BadParts))
+			r.Found, r.BadParts, eval.UpperLimit(r.BadParts-r.Found, r.BadParts))
 	}
 	if made.Hidden > 0 {
 		req.Reason += fmt.Sprintf("; accepted that regions hide %.0f %% of them", 100*made.Hidden)
