@@ -19,7 +19,6 @@ type DefectImage struct {
 	// Part optionally identifies the physical part, so that cross-validation keeps the part's images together.
 	Part string
 	Cell string // Cell names the cell that Image shows, if the inspected region is divided into a grid of cells.
-	File []byte // File is the original file from which Image was cropped, or nil if Image is not a crop.
 	// Selected is true if the part comes from production. The defects that a model has found there tend to be easy to
 	// find, so they are not a fair test of the new model.
 	Selected bool
@@ -65,7 +64,6 @@ func (m *Model) loadDefects(ctx context.Context, l *loader, images []DefectImage
 			m.Skipped = append(m.Skipped, SkippedImage{d.Name, err})
 		default:
 			m.Defects = append(m.Defects, learned)
-			m.noteFile(d.Name, d.Image, d.File)
 		}
 	}
 	return nil

@@ -8,7 +8,6 @@ import (
 
 	"github.com/assay-vision/assay/internal/synthetic/parts"
 	"github.com/assay-vision/assay/internal/teach/taught"
-	"github.com/assay-vision/assay/models"
 )
 
 func TestAddedImagesDoNotRaiseTheThreshold(t *testing.T) {
@@ -17,11 +16,6 @@ func TestAddedImagesDoNotRaiseTheThreshold(t *testing.T) {
 	}
 	good := covers(t, 6)
 	first := must(trainSmall(t.Context(), Request{Good: readable(good)}))
-	_, training := filesOf(t, first)
-	file := models.ImageKeys(models.Checksums(good[0].Image.Data.Bytes()))
-	if got := training.Images[0].Part; !slices.Equal(got, file) {
-		t.Errorf("the first image has the keys %q, want those of its file, %s", got, file)
-	}
 	for i, kind := range []parts.Defect{parts.MissingPlate, parts.Stamped} {
 		hard := cover(t, 50+i, kind)
 		hard.Added = true
