@@ -88,14 +88,10 @@ func TeachCommand(a *cli.App) *cobra.Command {
 			if err := t.parseFlags(cmd.Flags()); err != nil {
 				return err
 			}
-			if t.wait > 0 { // A node without a product is never ready, so any answer will do.
-				if _, err := a.AwaitStatus(
-					cmd,
-					t.wait,
-					func(*assayv1.GetStatusResponse) bool { return true },
-				); err != nil {
-					return err
-				}
+			// A node without a product is never ready, so any answer will do.
+			answers := func(*assayv1.GetStatusResponse) bool { return true }
+			if _, err := a.AwaitStatus(cmd, t.wait, answers); err != nil {
+				return err
 			}
 			t.remarks = a.Out
 			if a.JSON {
@@ -329,7 +325,11 @@ func (t *teaching) teachTools(ctx context.Context) (draftID string, _ error) {
 	if !t.isActive || t.app.JSON {
 		return resp.GetDraft(), nil
 	}
-	return resp.GetDraft(), t.compare(ctx, base, resp)
+	// The comparison only informs, and the gate decides on a release, so an untestable version is no error here.
+	if err := t.compare(ctx, base, resp); err != nil {
+		fmt.Fprintln(t.app.Out, "Warning:", t.app.WrapError("compare the versions", err))
+	}
+	return resp.GetDraft(), nil
 }
 
 // teachWithProgress makes the call, and meanwhile shows the progress of each candidate model on a terminal.

@@ -57,9 +57,12 @@ func (t *teaching) addImages(ctx context.Context, paths []string) (_ []upload.Fi
 		}
 	}
 	var selection upload.Selection
-	if t.classes {
+	switch {
+	case t.classes:
 		selection, err = t.classFolders(paths)
-	} else {
+	case t.recipe != nil && t.recipe.Classifier != nil:
+		err = fmt.Errorf("%w: %s is a classifier: add --classes, or choose another --name", usage.Err, t.recipe.Name)
+	default:
 		selection, err = upload.Label(paths, t.recursive)
 	}
 	if err != nil {
@@ -135,7 +138,9 @@ func (t *teaching) classFolders(paths []string) (s upload.Selection, err error) 
 		names = append(names, filepath.Base(f.Path))
 	}
 	if t.recipe == nil {
-		return s, t.writeClassifierRecipe(names)
+		if err := t.writeClassifierRecipe(names); err != nil {
+			return s, err
+		}
 	}
 	tools := t.chooseTools()
 	if len(tools) > 1 || t.recipe.Tool(tools[0]).Classifier == nil {

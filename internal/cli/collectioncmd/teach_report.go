@@ -273,7 +273,7 @@ func (t *teaching) compare(ctx context.Context, base string, resp *assayv1.Teach
 	for _, side := range []struct{ title, draftID string }{{"Before", base}, {"After", resp.GetDraft()}} {
 		tested, err := test(ctx, c, t.req.GetRecipe(), side.draftID)
 		if err != nil {
-			return fmt.Errorf("draft %s is saved, but the collection could not be tested: %w", resp.GetDraft(), err)
+			return err
 		}
 		summary = tested.GetSummary()
 		summary.Notes = slices.DeleteFunc(summary.Notes, func(note *assayv1.Problem) bool {

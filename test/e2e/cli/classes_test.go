@@ -53,6 +53,11 @@ func TestClassifierIsTaughtFromFoldersAndItsClassIsRecorded(t *testing.T) {
 	}
 	testutil.WantText(t, n.Teach("--name=caps", "--classes", "--pass=red", caps),
 		`"red", number: 2, pass: true`, "UNSURE", "assay models install backbone", "never shown", "caps@1 is active")
+	testutil.WantText(
+		t,
+		assay("teach", "--name=caps", filepath.Join(caps, "red/all")),
+		"is a classifier: add --classes",
+	)
 	halves := testutil.WriteFile(t, filepath.Join(dir, "two halves.yaml"), halvesRecipe)
 	testutil.WantText(t, n.Teach("--classes", "--recipe", halves, caps), "Each of the 16 examples")
 
