@@ -191,6 +191,24 @@ test('an abandoned attempt is neither taught nor kept silently', async ({ node, 
   expect(await node.cli(['models'])).not.toMatch(/\blid\b/)
 })
 
+test('a product is created although it misses a bad part that the form has shown', async ({
+  node,
+  page,
+  review,
+}) => {
+  const good = covers(node, 'good')
+  await review.open(node, { hash: teachingHash('lid') })
+  await chooseGrade(review, 'fast')
+  await dropImages(review, good.slice(0, 6))
+  await page.getByLabel('Images of bad parts').setInputFiles(good[6])
+  await expect(page.getByText('7 of 7 chosen')).toBeVisible()
+  await submit(review, 'Teach')
+  await review.button('No box').click()
+  await expect(review.section('What the model finds')).toContainText('Missed 1 of 1')
+  await submit(review, 'Create product')
+  expect(await node.cli(['recipes', 'versions', 'lid'])).toContain('found 0 of 1 bad parts')
+})
+
 test('a product is taught from the next 20 frames of a camera', async ({ node, page, review }) => {
   const good = covers(node, 'good')
   const captureButton = review.button('Take the next 20 images')

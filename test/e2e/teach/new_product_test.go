@@ -9,7 +9,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-func TestNewProductIsReleasedWithItsMissesAndIgnoresTheOrderOfUploads(t *testing.T) {
+func TestNewProductPassesTheGateAndIgnoresTheOrderOfUploads(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
 	files := goodCovers(7)
@@ -33,7 +33,11 @@ func TestNewProductIsReleasedWithItsMissesAndIgnoresTheOrderOfUploads(t *testing
 		t.Error("teaching has released a product")
 	}
 	release := &assayv1.ReleaseDraftRequest{Id: made.GetDraft(), By: "eve", Reason: "new product"}
-	must(assayv1.NewDraftServiceClient(l.Conn()).ReleaseDraft(t.Context(), release))
+	drafts := assayv1.NewDraftServiceClient(l.Conn())
+	_, err := drafts.ReleaseDraft(t.Context(), release)
+	wantError(t, err, "would pass 1 confirmed defect (6)")
+	release.Override = true
+	must(drafts.ReleaseDraft(t.Context(), release))
 	if a := l.inspect(20, parts.MissingPlate); a.Verdict == inspection.Pass || made.GetReport().GetFound() != 0 {
 		t.Errorf("got %s for a bad cover, and the report %v", a.Verdict, made.GetReport())
 	}

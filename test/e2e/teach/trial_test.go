@@ -162,7 +162,7 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 			"model: cover\nclasses: {\"*\": {review_at: 0.5}}\nbudget: 2s\n",
 	}}
 	check(l.postForm(teachCover, plain, taught, template))
-	testutil.WantText(t, strings.Join(taught.GetNotes(), " "), "was not given this time: 4, 5, 6")
+	testutil.WantText(t, strings.Join(taught.GetNotes(), " "), "was not given this time: 6, 5, 4")
 	if taught.GetModel().GetVersion() != "2" || len(taught.GetImages()) != 4 {
 		t.Errorf("got %v, want version 2, and one crop of each image", taught)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/assay-vision/assay/internal/datadir"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/internal/testutil"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // workerPID returns the PID of the training worker that the test process has started, or 0 if there is none.
@@ -50,9 +51,10 @@ func TestShutdownAbortsTraining(t *testing.T) {
 	// This test is not parallel, because workerPID could find another test's worker.
 	l := startLine(t)
 	ended := make(chan error, 1)
-	go func() {
-		_, err := l.create(goodCovers(8))
-		ended <- err
+	l.uploadGood("cover", goodCovers(8))
+	go func() { // This uses HTTP, because Stop first closes the test's gRPC connection.
+		req := &assayv1.TeachCollectionRequest{NewProduct: &assayv1.NewProduct{}, By: "eve"}
+		ended <- l.postForm(teachCover, req, &assayv1.TeachCollectionResponse{})
 	}()
 	testutil.Eventually(t, "training has begun", func() error {
 		if pid := workerPID(); pid != 0 {

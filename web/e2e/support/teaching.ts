@@ -34,17 +34,25 @@ export async function dropImages({ page }: ReviewPage, paths: string[]): Promise
 
 /** Presses a button, and fails at once if the node refuses the request. */
 export async function submit(review: ReviewPage, button: string | RegExp): Promise<void> {
-  const creates = typeof button === 'string' && button.startsWith('Create')
-  const last = creates ? /\/release$/ : /\/(teach|release)$/
+  if (typeof button === 'string' && button.startsWith('Create')) {
+    // The form may release twice, because it overrides the gate for the misses that it has shown.
+    const form = review.page.locator('.teach')
+    await review.button(button).click()
+    const refusal = form.locator('.actions').getByRole('alert').filter({ hasText: /./ })
+    await expect
+      .poll(async () => (await form.isHidden()) || (await refusal.isVisible()), { timeout: 0 })
+      .toBe(true)
+    expect(await refusal.allInnerTexts()).toEqual([])
+    return
+  }
   const answered = review.page.waitForResponse(
     (response) =>
-      response.request().method() === 'POST' && (!response.ok() || last.test(response.url())),
+      response.request().method() === 'POST' &&
+      (!response.ok() || /\/(teach|release)$/.test(response.url())),
   )
   await review.button(button).click()
   const response = await answered
   expect(response.ok(), response.ok() ? undefined : await response.text()).toBe(true)
-  // The form closes once it has given the product to the station.
-  if (creates) await expect(review.button(button)).toBeHidden()
 }
 
 /** Answers "Where is the defect?" for each bad part, and returns how many guesses lay on the background. */

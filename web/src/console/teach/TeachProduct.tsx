@@ -1,11 +1,13 @@
 import { ImagePlus } from 'lucide-react'
 import { useEffect, useRef, useState, type DragEvent, type ReactNode } from 'react'
+import { gateErrorOf } from '../../api/http.ts'
 import { call, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { NodeText } from '../../problems/NodeText.tsx'
 import type { Work } from '../../ui/hooks.ts'
 import { droppedFiles, imageTypes } from '../products/try/files.ts'
 import { SkippedFiles, useImageSelection } from '../products/try/SkippedFiles.tsx'
+import { releaseWith } from '../thresholds/api.ts'
 import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
 import { UploadSteps } from '../ui/Steps.tsx'
 import { useTexts } from '../ui/useTexts.ts'
@@ -54,6 +56,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
   const cameras = useCameras(station)
   const [chosenCamera, setChosenCamera] = useState<string>()
   const [acceptedKey, setAcceptedKey] = useState('')
+  const [overriddenKey, setOverriddenKey] = useState('')
   const [nextTab, setNextTab] = useState<Tab>('run')
   const [notes, setNotes] = useState<string[]>()
 
@@ -80,6 +83,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
   const hidden = (isCurrent && answer?.hiddenShare) || 0
   const acceptHidden = hidden > 0 && acceptedKey === teaching.key
   const mustAccept = hidden > 0 && !acceptHidden
+  const acceptsObjections = overriddenKey === teaching.key
   const complete = teaching.hasEnough
   const pxPerMm = useScale(camera, good[0])
 
@@ -109,15 +113,28 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
       it.status === 'rejected' ? (it.reason as Error).message : [],
     )
   }
+  // The gate objects to each bad image that passes. The form has shown the misses, so creating the product accepts them.
+  const release = async (id: string) => {
+    const { images, items } = answer!
+    const misses = images.filter((it) => it.defective && (!it.learned || it.score < 0.5))
+    const consent = acceptsObjections ? 'any' : misses.map(({ image }) => items[image])
+    const path = { id }
+    const { draft } = await call('GET /v1/drafts/{id}', { path })
+    const body = { by: operator, reason: `new product, ${draft!.reason}` }
+    try {
+      await releaseWith(consent, (override) =>
+        longCall('POST /v1/drafts/{id}/release', { path, body: { ...body, override } }),
+      )
+    } catch (error) {
+      if (gateErrorOf(error)) await call('POST /v1/drafts/{id}/discard', { path, body })
+      throw error
+    }
+  }
   const create = (tab: Tab) =>
     request.run(async (work) => {
       // With the same job, the node answers with the version whose result the form shows.
       const { draft: id } = await post(answer!.lesson, work, settings, false)
-      const { draft } = await call('GET /v1/drafts/{id}', { path: { id } })
-      await longCall('POST /v1/drafts/{id}/release', {
-        path: { id },
-        body: { by: operator, reason: `new product, ${draft!.reason}` },
-      })
+      await release(id)
       const problems = await tidyUp()
       setNextTab(tab)
       if (problems.length > 0) setNotes(problems)
@@ -258,6 +275,16 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
       </div>
       {request.busy && !teaching.running && request.uploaded !== undefined && (
         <UploadSteps uploaded={request.uploaded} steps={[text.steps.load]} />
+      )}
+      {request.gateError && (
+        <label className="check hint">
+          <input
+            type="checkbox"
+            checked={acceptsObjections}
+            onChange={(event) => setOverriddenKey(event.target.checked ? teaching.key : '')}
+          />
+          {text.acceptObjections}
+        </label>
       )}
       <div className="actions">
         <ErrorText error={request.error} />
