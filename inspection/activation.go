@@ -2,26 +2,22 @@ package inspection
 
 import "time"
 
-// ActivationKind says how a model's versions were changed, for example by activating or removing a version.
+// ActivationKind says how a model's active version was changed.
 type ActivationKind string
 
-// The values of ActivationKind. These strings are stored in the database and sent over the API.
+// The values of ActivationKind. These strings are stored in the database, and name actions in the audit log.
 const (
 	ActivationSet      ActivationKind = "activate"
 	ActivationRollback ActivationKind = "rollback"
 	// ActivationDeactivate means that the model's only version was removed, so that no version is active.
 	ActivationDeactivate ActivationKind = "deactivate"
-	// ActivationAdd means that the version in Activation.To was added, but not activated.
-	ActivationAdd ActivationKind = "add"
-	// ActivationRemove means that the version in Activation.From was removed.
-	ActivationRemove ActivationKind = "remove"
 )
 
 // Activation records a change to a model, usually a switch to another version. It is stored as JSON, in a Revision of
 // kind RevisionActivation.
 //
 // Callers also use an Activation to add or remove a version. They set Model to the model's name and To to the version,
-// identify themselves in By and Peer, and give a Reason.
+// name themselves in By, and give a Reason.
 type Activation struct {
 	Model      string         `json:"-"`
 	Act        ActivationKind `json:"act"`
@@ -29,12 +25,8 @@ type Activation struct {
 	FromDigest string         `json:"from_digest"` // digest of From
 	To         string         `json:"to"`          // the newly active version, if any
 	Digest     string         `json:"digest"`      // digest of To
-	Peer       string         `json:"peer"`        // the requester's network address
 	// Warning names any running nodes that were not yet ready to run the model version when it was activated.
 	Warning string `json:"warning,omitempty"`
-	// Recipes lists the recipes that were updated together with the model version. All other recipes kept their
-	// thresholds.
-	Recipes []string `json:"recipes,omitempty"`
 
 	// Base is the revision that this entry replaces, and guards against concurrent changes.
 	Base     int       `json:"-"`
@@ -42,7 +34,4 @@ type Activation struct {
 	At       time.Time `json:"-"`
 	By       string    `json:"-"` // the requester's name
 	Reason   string    `json:"-"`
-	// Override requests that the model version be activated even if the release gate blocks it. It is set only in
-	// requests.
-	Override bool `json:"-"`
 }

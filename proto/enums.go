@@ -24,11 +24,6 @@ func ToDispositionKind(k assayv1.DispositionKind) inspection.DispositionKind {
 	return inspection.DispositionKind(EnumName(k))
 }
 
-// FromActivationKind converts the kind of a model version change to its protobuf enum.
-func FromActivationKind(k inspection.ActivationKind) assayv1.ActivationAction {
-	return EnumByName[assayv1.ActivationAction](k)
-}
-
 // EnumName returns an enum value's name in lower case and without its prefix. For example, DISPOSITION_KIND_FALSE_CALL
 // gives "false_call". The enum's zero value must be UNSPECIFIED. Zero and unknown numbers give "".
 func EnumName(e protoreflect.Enum) string {

@@ -12,7 +12,4 @@ func TestStringSetsMatchTheirEnums(t *testing.T) {
 	prototest.CheckEnum(t, proto.FromDispositionKind,
 		inspection.RealDefect, inspection.FalseCall, inspection.Escape, inspection.Withdrawn,
 		inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad, inspection.Contained)
-	prototest.CheckEnum(t, proto.FromActivationKind,
-		inspection.ActivationSet, inspection.ActivationRollback, inspection.ActivationDeactivate,
-		inspection.ActivationAdd, inspection.ActivationRemove)
 }

@@ -6309,58 +6309,6 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Remove model
-  /v1/activations:
-    get:
-      tags:
-        - Models
-      description: Returns a page of the history of model activations, newest first.
-      operationId: listActivations
-      parameters:
-        - name: name
-          in: query
-          description: The model whose history to list. Empty means all models.
-          schema:
-            type: string
-        - name: page_size
-          in: query
-          description: 1 to 1000; 0 means 100.
-          schema:
-            type: integer
-            format: int32
-            minimum: 0
-            maximum: 1000
-        - name: page_token
-          in: query
-          description: The previous page's next_page_token.
-          schema:
-            type: string
-        - name: with_versions
-          in: query
-          description: Also list when versions were added and removed.
-          schema:
-            type: boolean
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/ListActivationsResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-      summary: List activations
   /v1/models/golden:
     post:
       tags:
@@ -9234,81 +9182,6 @@ components:
           description: The requested alarms that are still active, with their acknowledgements. Cleared and unknown alarms are omitted.
       required:
         - alarms
-    Activation:
-      type: object
-      properties:
-        name:
-          type: string
-        action:
-          $ref: '#/components/schemas/ActivationAction'
-        from:
-          type: string
-          description: The previously active version, or empty if there was none. For a removal, this is the removed version.
-        to:
-          type: string
-          description: The version that was activated or added, if any.
-        digest:
-          type: string
-          description: The digest of the version that was activated or added.
-        time:
-          type: string
-          format: date-time
-          nullable: true
-        by:
-          type: string
-          description: The requester's name.
-        peer:
-          type: string
-          description: The requester's network address.
-        reason:
-          type: string
-        revision:
-          type: integer
-          description: The entry's sequence number. Activations are numbered per model. Additions and removals are numbered per version.
-          format: int32
-        warning:
-          type: string
-          description: Lists the running nodes that were not ready for the version. They return the fallback verdict until they are ready.
-        nodesBehind:
-          allOf:
-            - $ref: '#/components/schemas/Problem'
-          description: The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent.
-          nullable: true
-        recipes:
-          type: array
-          items:
-            type: string
-          description: The recipes that were changed in the same step, for example to set the thresholds for a retrained model.
-      description: One entry of a model's history.
-      required:
-        - name
-        - action
-        - from
-        - to
-        - digest
-        - time
-        - by
-        - peer
-        - reason
-        - revision
-        - warning
-        - nodesBehind
-        - recipes
-    ActivationAction:
-      description: |-
-        The kind of event in a model's history.
-
-        - `ACTIVATION_ACTION_DEACTIVATE`: The only version was removed, so none is active.
-        - `ACTIVATION_ACTION_ADD`: A version was added, without being activated.
-        - `ACTIVATION_ACTION_REMOVE`: A version was removed.
-      enum:
-        - ACTIVATION_ACTION_UNSPECIFIED
-        - ACTIVATION_ACTION_ACTIVATE
-        - ACTIVATION_ACTION_ROLLBACK
-        - ACTIVATION_ACTION_DEACTIVATE
-        - ACTIVATION_ACTION_ADD
-        - ACTIVATION_ACTION_REMOVE
-      type: string
     ActivityInterval:
       type: object
       properties:
@@ -14183,19 +14056,6 @@ components:
             $ref: '#/components/schemas/Account'
       required:
         - accounts
-    ListActivationsResponse:
-      type: object
-      properties:
-        activations:
-          type: array
-          items:
-            $ref: '#/components/schemas/Activation'
-        nextPageToken:
-          type: string
-          description: Empty on the last page.
-      required:
-        - activations
-        - nextPageToken
     ListActivityResponse:
       type: object
       properties:
@@ -15022,6 +14882,11 @@ components:
           items:
             type: string
           description: The devices on which the model is loaded, such as cpu or cuda:0. The preferred device comes first.
+        added:
+          allOf:
+            - $ref: '#/components/schemas/Revision'
+          description: Who added the version, when and why. Absent if the plant has not accepted the version's folder.
+          nullable: true
       description: One version of a model.
       required:
         - ref
@@ -15035,6 +14900,7 @@ components:
         - state
         - message
         - devices
+        - added
     ModelInput:
       type: object
       properties:
@@ -19517,9 +19383,9 @@ components:
           type: string
           description: The suggested time limit for inspecting a frame, given the model's speed and the cycle time.
           example: 1.5s
-        classifier:
+        defectHead:
           type: boolean
-          description: True if the model includes a classifier that was trained on defects. Without one, the user's boxes serve only to identify the defective regions.
+          description: True if the model has a defect head, which was trained on the marked defects. Without one, the user's boxes serve only to identify the defective regions.
         pixelSize:
           type: number
           description: The factor by which images are shrunk for the model. If width and height shrink differently, this is the larger factor.
@@ -19575,7 +19441,7 @@ components:
         - partsPerSecond
         - fallback
         - budget
-        - classifier
+        - defectHead
         - pixelSize
         - pixelSizeMm
         - inputImage

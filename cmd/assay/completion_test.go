@@ -62,6 +62,6 @@ func TestCompletionListsNamesOrNothing(t *testing.T) {
 	expect("recipes cap ", "")
 	expect("stream --recipe b", "bottle\n")
 	expect("models activate ", "net@1\nnet@2\n")
-	expect("models history n", "net\n")
+	expect("models profile n", "net\nnet@1\nnet@2\n")
 	expect("results --model-version ", "1\n2\n")
 }

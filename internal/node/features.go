@@ -93,7 +93,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		addons.Feature(),
 		learner.Feature(),
 		trials.Feature(),
-		draftservice.Feature(n.store, n.catalog, n.versions),
+		draftservice.Feature(n.store, n.catalog),
 		n.alarms.Feature(n.store, alarmRules{n}, n.cameras),
 		n.takeover.Delay(n.outbox.Feature()),
 		containment.New(n.store, replays, n.log).Feature(),

@@ -65,7 +65,7 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		addon.New(addon.Deps{Plant: plant}).Feature(),
 		learn.New(learn.Deps{Models: noModels}).Feature(),
 		trial.New(trial.Deps{}).Feature(),
-		draftservice.Feature(st, nil, nil),
+		draftservice.Feature(st, nil),
 		thresholds.New(thresholds.Deps{Parts: echoService{}, Catalog: echo}).Feature(),
 		collection.Feature(collection.Deps{Catalog: noVersions{}, Sets: sets}),
 		alarmFeature(t, st),

@@ -67,7 +67,7 @@ func TestOnlyKnownHostsAreServed(t *testing.T) {
 			t.Errorf("Host %q: got %d, want %d", host, got, want)
 		}
 	}
-	for _, path := range []string{"/readyz", "/metrics", "/v1/results", "/v1/models", "/v1/activations", "/nowhere"} {
+	for _, path := range []string{"/readyz", "/metrics", "/v1/results", "/v1/models", "/v1/drafts", "/nowhere"} {
 		got, header := ts.requestWithHost(t, "GET", path, "evil.example", "")
 		if got != 421 || header.Get("X-Content-Type-Options") != "nosniff" {
 			t.Errorf("%s of a foreign host: got %d with %v, want 421 and the headers of every answer",

@@ -1,15 +1,12 @@
 package server_test
 
 import (
-	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 	"testing"
 
 	"google.golang.org/protobuf/encoding/protojson"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/report/alarm"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -36,38 +33,9 @@ func TestAlarmEventsArePaged(t *testing.T) {
 	}
 }
 
-func TestActivationPagesDoNotShiftWhenOneIsAdded(t *testing.T) {
-	ts := startServer(t, nil)
-	activate := func(version int) {
-		ts.versions.activations = slices.Insert(ts.versions.activations, 0,
-			inspection.Activation{To: strconv.Itoa(version)})
-	}
-	for version := 1; version <= 4; version++ {
-		activate(version)
-	}
-
-	client := assayv1.NewModelServiceClient(ts.conn)
-	req := &assayv1.ListActivationsRequest{PageSize: 2}
-	var got []string
-	for i := range 2 {
-		page, err := client.ListActivations(testContext(t), req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, activation := range page.GetActivations() {
-			got = append(got, activation.GetTo())
-		}
-		req.PageToken = page.GetNextPageToken()
-		activate(5 + i)
-	}
-	if fmt.Sprint(got) != "[4 3 2 1]" || req.GetPageToken() != "" {
-		t.Errorf("got %v and the token %q, want [4 3 2 1] and none", got, req.GetPageToken())
-	}
-}
-
 func TestListsRefuseInvalidPaging(t *testing.T) {
 	ts := startServerWith(t, nil, nil, alarmFeature(t, openTestStore(t)))
-	for _, path := range []string{"/v1/results", "/v1/alarms/events", "/v1/activations"} {
+	for _, path := range []string{"/v1/results", "/v1/alarms/events"} {
 		for _, query := range []string{"?page_size=-1", "?page_size=1001", "?page_token=x"} {
 			if resp, body := ts.get(t, path+query); resp.StatusCode != http.StatusBadRequest {
 				t.Errorf("%s%s: got %d %s, want 400", path, query, resp.StatusCode, body)

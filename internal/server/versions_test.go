@@ -24,11 +24,10 @@ import (
 type fakeVersions struct {
 	ingest.Models // The embedded interface is nil, because these tests do not transfer models between nodes.
 
-	mu          sync.Mutex
-	err         error
-	activations []inspection.Activation
-	removed     []inspection.Activation
-	uploads     []*fakeUpload
+	mu      sync.Mutex
+	err     error
+	removed []inspection.Activation
+	uploads []*fakeUpload
 }
 
 type fakeUpload struct {
@@ -70,16 +69,6 @@ func (v *fakeVersions) NextVersion(string) string { return "2" }
 func (v *fakeVersions) RemoveModel(_ context.Context, by inspection.Activation) error {
 	v.removed = append(v.removed, by)
 	return v.err
-}
-
-func (v *fakeVersions) Activations(name string, _ bool) []inspection.Activation {
-	var out []inspection.Activation
-	for _, a := range v.activations {
-		if name == "" || a.Model == name {
-			out = append(out, a)
-		}
-	}
-	return out
 }
 
 func pushHeader(name, version string) *assayv1.PushModelRequest {
@@ -213,24 +202,8 @@ func TestRemovalCarriesAuthorAndReason(t *testing.T) {
 		t.Fatalf("got %v and the removals %v, want only the valid one", err, ts.versions.removed)
 	}
 	if got := ts.versions.removed[0]; got.Model != "pair" || got.To != "2" || got.By != "ann" ||
-		got.Reason != "worse" ||
-		!strings.HasPrefix(got.Peer, "127.0.0.1:") {
-		t.Errorf("got %+v, want %v from this machine", got, req)
-	}
-}
-
-func TestActivationsAreListedLatestFirst(t *testing.T) {
-	ts := startServer(t, nil)
-	client := assayv1.NewModelServiceClient(ts.conn)
-	ts.versions.activations = append([]inspection.Activation{{Model: "pair", By: "ann"}, {Model: "pair", By: "bob"}},
-		make([]inspection.Activation, 1000)...)
-	resp, err := client.ListActivations(testContext(t), &assayv1.ListActivationsRequest{Name: "pair"})
-	if err != nil || len(resp.GetActivations()) != 2 || resp.GetActivations()[1].GetBy() != "bob" {
-		t.Errorf("got %v, %v", resp, err)
-	}
-	resp, err = client.ListActivations(testContext(t), &assayv1.ListActivationsRequest{PageSize: 1000})
-	if err != nil || len(resp.GetActivations()) != 1000 || resp.GetActivations()[0].GetBy() != "ann" {
-		t.Errorf("got %d activations, %v; want the latest 1000", len(resp.GetActivations()), err)
+		got.Reason != "worse" {
+		t.Errorf("got %+v, want %v", got, req)
 	}
 }
 
@@ -263,11 +236,6 @@ func TestVersionsOverHTTP(t *testing.T) {
 	code, text := ts.do(t, "POST", remove, "{}")
 	if code != 200 || ts.versions.removed[0].Model != "pair" || ts.versions.removed[0].To != "1" {
 		t.Errorf("remove: got %d %s", code, text)
-	}
-	ts.versions.activations = []inspection.Activation{{Model: "pair", Act: inspection.ActivationRollback}}
-	code, text = ts.do(t, "GET", "/v1/activations?name=pair", "")
-	if code != 200 || !strings.Contains(text, `"name":"pair","action":"ACTIVATION_ACTION_ROLLBACK"`) {
-		t.Errorf("history: got %d %s", code, text)
 	}
 	if code, text := ts.do(t, "GET", "/v1/models", ""); code != 200 || !strings.Contains(text, `"models":[`) {
 		t.Errorf("models: got %d %s", code, text)

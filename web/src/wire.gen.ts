@@ -2314,26 +2314,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/activations": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * List activations
-         * @description Returns a page of the history of model activations, newest first.
-         */
-        get: operations["listActivations"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/models/golden": {
         parameters: {
             query?: never;
@@ -3576,44 +3556,6 @@ export interface components {
             /** @description The requested alarms that are still active, with their acknowledgements. Cleared and unknown alarms are omitted. */
             alarms: components["schemas"]["Alarm"][];
         };
-        /** @description One entry of a model's history. */
-        Activation: {
-            name: string;
-            action: components["schemas"]["ActivationAction"];
-            /** @description The previously active version, or empty if there was none. For a removal, this is the removed version. */
-            from: string;
-            /** @description The version that was activated or added, if any. */
-            to: string;
-            /** @description The digest of the version that was activated or added. */
-            digest: string;
-            /** Format: date-time */
-            time: string | null;
-            /** @description The requester's name. */
-            by: string;
-            /** @description The requester's network address. */
-            peer: string;
-            reason: string;
-            /**
-             * Format: int32
-             * @description The entry's sequence number. Activations are numbered per model. Additions and removals are numbered per version.
-             */
-            revision: number;
-            /** @description Lists the running nodes that were not ready for the version. They return the fallback verdict until they are ready. */
-            warning: string;
-            /** @description The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent. */
-            nodesBehind: components["schemas"]["Problem"] | null;
-            /** @description The recipes that were changed in the same step, for example to set the thresholds for a retrained model. */
-            recipes: string[];
-        };
-        /**
-         * @description The kind of event in a model's history.
-         *
-         *     - `ACTIVATION_ACTION_DEACTIVATE`: The only version was removed, so none is active.
-         *     - `ACTIVATION_ACTION_ADD`: A version was added, without being activated.
-         *     - `ACTIVATION_ACTION_REMOVE`: A version was removed.
-         * @enum {string}
-         */
-        ActivationAction: "ACTIVATION_ACTION_UNSPECIFIED" | "ACTIVATION_ACTION_ACTIVATE" | "ACTIVATION_ACTION_ROLLBACK" | "ACTIVATION_ACTION_DEACTIVATE" | "ACTIVATION_ACTION_ADD" | "ACTIVATION_ACTION_REMOVE";
         /** @description The work of one node during about one second. */
         ActivityInterval: {
             /** Format: date-time */
@@ -6300,11 +6242,6 @@ export interface components {
         ListAccountsResponse: {
             accounts: components["schemas"]["Account"][];
         };
-        ListActivationsResponse: {
-            activations: components["schemas"]["Activation"][];
-            /** @description Empty on the last page. */
-            nextPageToken: string;
-        };
         ListActivityResponse: {
             /** @description The answering node first, then the other running nodes. */
             nodes: components["schemas"]["NodeActivity"][];
@@ -6677,6 +6614,8 @@ export interface components {
             message: string;
             /** @description The devices on which the model is loaded, such as cpu or cuda:0. The preferred device comes first. */
             devices: string[];
+            /** @description Who added the version, when and why. Absent if the plant has not accepted the version's folder. */
+            added: components["schemas"]["Revision"] | null;
         };
         /** @description One input tensor of a model. */
         ModelInput: {
@@ -9237,8 +9176,8 @@ export interface components {
              * @example 1.5s
              */
             budget: string;
-            /** @description True if the model includes a classifier that was trained on defects. Without one, the user's boxes serve only to identify the defective regions. */
-            classifier: boolean;
+            /** @description True if the model has a defect head, which was trained on the marked defects. Without one, the user's boxes serve only to identify the defective regions. */
+            defectHead: boolean;
             /**
              * Format: double
              * @description The factor by which images are shrunk for the model. If width and height shrink differently, this is the larger factor.
@@ -9987,8 +9926,6 @@ export interface components {
 export type Account = components['schemas']['Account'];
 export type AcknowledgeAlarmsRequest = components['schemas']['AcknowledgeAlarmsRequest'];
 export type AcknowledgeAlarmsResponse = components['schemas']['AcknowledgeAlarmsResponse'];
-export type Activation = components['schemas']['Activation'];
-export type ActivationAction = components['schemas']['ActivationAction'];
 export type ActivityInterval = components['schemas']['ActivityInterval'];
 export type AdapterLink = components['schemas']['AdapterLink'];
 export type AdapterPort = components['schemas']['AdapterPort'];
@@ -10179,7 +10116,6 @@ export type LimitReading = components['schemas']['LimitReading'];
 export type LineEvent = components['schemas']['LineEvent'];
 export type LineRates = components['schemas']['LineRates'];
 export type ListAccountsResponse = components['schemas']['ListAccountsResponse'];
-export type ListActivationsResponse = components['schemas']['ListActivationsResponse'];
 export type ListActivityResponse = components['schemas']['ListActivityResponse'];
 export type ListAdapterPortsResponse = components['schemas']['ListAdapterPortsResponse'];
 export type ListAddonsResponse = components['schemas']['ListAddonsResponse'];
@@ -15402,42 +15338,6 @@ export interface operations {
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
             507: components["responses"]["DiskFull"];
-        };
-    };
-    listActivations: {
-        parameters: {
-            query?: {
-                /** @description The model whose history to list. Empty means all models. */
-                name?: string;
-                /** @description 1 to 1000; 0 means 100. */
-                page_size?: number;
-                /** @description The previous page's next_page_token. */
-                page_token?: string;
-                /** @description Also list when versions were added and removed. */
-                with_versions?: boolean;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["ListActivationsResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
         };
     };
     recordGolden: {

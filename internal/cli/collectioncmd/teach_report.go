@@ -211,7 +211,7 @@ func printCounts(out io.Writer, r *assayv1.TeachingReport) {
 		fmt.Fprintf(out, "A model had already flagged %d of the bad parts. Those are the easy ones, so it may miss "+
 			"more than this says.\n", r.GetSelected())
 	}
-	if r.GetClassifier() {
+	if r.GetDefectHead() {
 		fmt.Fprintf(out, "It has learned from the bad parts, and from %d boxes.\n", r.GetBoxes())
 	} else if bad > 0 {
 		fmt.Fprintln(out, "The bad parts only test the model. With more of them, it may also learn from them.")

@@ -77,7 +77,6 @@ func (c completer) register(cmd *cobra.Command) {
 		"assay models profile":   modelNames(name, both),
 		"assay models activate":  modelNames(both),
 		"assay models rm":        modelNames(both),
-		"assay models history":   modelNames(name),
 	}
 	if source, ok := arguments[cmd.CommandPath()]; ok {
 		cmd.ValidArgsFunction = firstArgOnly(c.completionFunc(source))

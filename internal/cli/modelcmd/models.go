@@ -67,7 +67,6 @@ func Command(a *cli.App) *cobra.Command {
 		pushCommand(a),
 		activateCommand(a),
 		removeCommand(a),
-		historyCommand(a),
 	)
 	return cmd
 }

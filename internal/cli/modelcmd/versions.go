@@ -250,117 +250,16 @@ func removeCommand(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return withModels(
-				cmd.Context(),
-				a,
-				time.Minute,
+			req := &assayv1.RemoveModelRequest{Name: name, Version: version, By: s.by, Reason: s.reason}
+			return cli.Call(a, cmd, "remove", assayv1.NewModelServiceClient,
 				func(ctx context.Context, c assayv1.ModelServiceClient) error {
-					_, err := c.RemoveModel(ctx, &assayv1.RemoveModelRequest{
-						Name:    name,
-						Version: version,
-						By:      s.by,
-						Reason:  s.reason,
-					})
-					if err != nil {
-						return a.WrapError("remove", err)
-					}
-					return nil
-				},
-			)
+					_, err := c.RemoveModel(ctx, req)
+					return err
+				})
 		},
 	}
 	s.register(cmd)
 	return cmd
-}
-
-func historyCommand(a *cli.App) *cobra.Command {
-	return &cobra.Command{
-		Use:   "history [name]",
-		Short: "Show who added, activated and removed model versions, when and why",
-		Long: "Show who added, activated and removed the versions of a model, or of all, the latest first.\n\n" +
-			cli.ExitStatusHelp,
-		Args: cli.Args(0, 1, "at most one"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return withModels(
-				cmd.Context(),
-				a,
-				time.Minute,
-				func(ctx context.Context, c assayv1.ModelServiceClient) error {
-					resp, err := c.ListActivations(
-						ctx,
-						&assayv1.ListActivationsRequest{
-							Name:         strings.Join(args, ""),
-							PageSize:     1000,
-							WithVersions: true,
-						},
-					)
-					if err != nil {
-						return a.WrapError("list activations", err)
-					}
-					return printHistory(a, resp.GetActivations())
-				},
-			)
-		},
-	}
-}
-
-func printHistory(a *cli.App, all []*assayv1.Activation) error {
-	var rows [][]string
-	for _, x := range all {
-		if a.JSON {
-			if err := a.PrintProto(x); err != nil {
-				return err
-			}
-			continue
-		}
-		rows = append(rows, []string{
-			cli.FormatTime(x.GetTime().AsTime()),
-			cli.Sanitize(x.GetName()),
-			proto.EnumName(x.GetAction()),
-			cli.OrDash(x.GetFrom()),
-			cli.OrDash(x.GetTo()),
-			fmt.Sprintf("%.12s", x.GetDigest()),
-			cli.Sanitize(x.GetBy()),
-			cli.Sanitize(x.GetPeer()),
-			cli.Sanitize(x.GetReason()),
-		})
-	}
-	if a.JSON {
-		return nil
-	}
-	if len(rows) == 0 {
-		_, err := fmt.Fprintln(a.Out, "There is no such model: 'assay models' lists them.")
-		return err
-	}
-	return a.PrintGrid([]cli.Column{
-		{Name: "TIME"},
-		{Name: "MODEL", Width: 32},
-		{Name: "ACTION"},
-		{Name: "FROM"},
-		{Name: "TO"},
-		{Name: "DIGEST", DropPriority: 1},
-		{Name: "BY", Width: 32},
-		{Name: "PEER", DropPriority: 2},
-		{Name: "REASON"},
-	}, rows)
-}
-
-// withModels connects to the node and passes a ModelService client to the callback. The callback's context expires
-// after limit.
-func withModels(
-	ctx context.Context,
-	a *cli.App,
-	limit time.Duration,
-	do func(context.Context, assayv1.ModelServiceClient) error,
-) error {
-	conn, err := a.Dial()
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	return do(ctx, assayv1.NewModelServiceClient(conn))
 }
 
 // splitNameVersion splits "name@version". It returns a usage error if the name or the version is missing.

@@ -80,7 +80,7 @@ func selectorsOf(rev inspection.ConfigRevision) []inspection.ModelSelector {
 
 func (c *Catalog) activatedVersions(model string) map[int]inspection.ModelRef {
 	refs := map[int]inspection.ModelRef{}
-	for _, a := range c.versions.Activations(model, false) {
+	for _, a := range c.versions.Activations(model) {
 		refs[a.Revision] = inspection.ModelRef{Name: model, Version: a.To, Digest: a.Digest}
 	}
 	return refs
@@ -124,7 +124,7 @@ func (c *Catalog) RestoreRelease(
 	target := all[to-1]
 	latest := all[base-1]
 	req.Reason = fmt.Sprintf("back to release %d: %s", to, req.Reason)
-	r := releaseAttempt{ReleaseRequest: req, rollback: true, peer: inspection.ActorOf(ctx).From}
+	r := releaseAttempt{ReleaseRequest: req, rollback: true}
 	if to == base-1 {
 		// This also finds the other recipes that were released together with the model.
 		if err := c.undo(&r, latest.Change); err != nil {

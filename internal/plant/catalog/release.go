@@ -38,8 +38,7 @@ const commitAttempts = 5
 type releaseAttempt struct {
 	draft draft.Draft
 	draft.ReleaseRequest
-	peer     string // the requester's network address
-	rollback bool   // rollback is true for a return to any earlier state.
+	rollback bool // rollback is true for a return to any earlier state.
 	// undoes is nil unless a rollback undoes just the latest release.
 	undoes *undoneRelease
 	// waits, if not nil, is called when the release is about to block for a long time. That happens before the draft is
@@ -106,7 +105,7 @@ func (c *Catalog) Release(
 	if err := c.Sync(ctx); err != nil {
 		return nil, err
 	}
-	return c.release(ctx, releaseAttempt{draft: d, ReleaseRequest: req, peer: inspection.ActorOf(ctx).From})
+	return c.release(ctx, releaseAttempt{draft: d, ReleaseRequest: req})
 }
 
 // release checks and commits a draft. All recipe edits, model activations and rollbacks go through it. The caller must
@@ -206,14 +205,8 @@ func (c *Catalog) changes(r *releaseAttempt) (all []inspection.ConfigChange, _ e
 		by := inspection.Activation{
 			Act:     r.act(),
 			By:      r.By,
-			Peer:    r.peer,
 			Reason:  r.Reason,
 			Warning: r.warnings[ref.Name],
-		}
-		for _, change := range all {
-			if change.Kind == inspection.RevisionRecipe {
-				by.Recipes = append(by.Recipes, change.Name)
-			}
 		}
 		changes, err := c.versions.registry.ActivationChanges(r.bases[ref.Name], ref, by)
 		if err != nil {

@@ -277,7 +277,9 @@ func (c *Catalog) Models() []inspection.ModelStatus {
 	}
 	var list []inspection.ModelStatus
 	for _, e := range c.models.List() {
-		list = append(list, modelStatus(e, loaded))
+		status := modelStatus(e, loaded)
+		status.Added = c.plant.Active(inspection.RevisionModel, e.Name+"@"+e.Version)
+		list = append(list, status)
 	}
 
 	return list

@@ -102,9 +102,9 @@ func (v *Versions) BeginUpload(by inspection.Activation) (inspection.ModelUpload
 	return v.registry.BeginUpload(by)
 }
 
-// Activations implements api.Versions.
-func (v *Versions) Activations(name string, withVersions bool) []inspection.Activation {
-	return v.registry.Activations(name, withVersions)
+// Activations returns a model's activation history, newest first.
+func (v *Versions) Activations(name string) []inspection.Activation {
+	return v.registry.Activations(name)
 }
 
 // NextVersion returns a version number higher than any that the model has ever had.

@@ -185,10 +185,10 @@ func TestActivateRollsBackWhenOneRecipeFails(t *testing.T) {
 		t.Errorf("got %v, want the reason", err)
 	}
 	got := s.engine.pinned(1)
-	if got != 3 || s.version("a")+s.version("b")+s.version("c") != "111" || len(s.Activations("m", false)) != 1 ||
+	if got != 3 || s.version("a")+s.version("b")+s.version("c") != "111" || len(s.Activations("m")) != 1 ||
 		s.engine.held.Load() != 0 {
 		t.Errorf("%d pins, %d held, versions %s %s %s, record %v; want as before",
-			got, s.engine.held.Load(), s.version("a"), s.version("b"), s.version("c"), s.Activations("m", false))
+			got, s.engine.held.Load(), s.version("a"), s.version("b"), s.version("c"), s.Activations("m"))
 	}
 }
 
@@ -291,8 +291,8 @@ func TestShutdownCancelsActivation(t *testing.T) {
 	}()
 	<-loading
 	stop()
-	if err := <-failed; !errors.Is(err, context.Canceled) || len(s.Activations("m", false)) != 1 {
-		t.Errorf("got %v, record %v; want it given up", err, s.Activations("m", false))
+	if err := <-failed; !errors.Is(err, context.Canceled) || len(s.Activations("m")) != 1 {
+		t.Errorf("got %v, record %v; want it given up", err, s.Activations("m"))
 	}
 	if err := s.releaseTwo(t.Context()); !errors.Is(err, inspection.ErrClosed) {
 		t.Errorf("after the end: got %v, want ErrClosed", err)

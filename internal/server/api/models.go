@@ -30,7 +30,7 @@ type ModelCatalog interface {
 }
 
 // Versions uploads and removes model versions. In each change, by.Model is the model and by.To is the
-// version, while by.By, by.Peer and by.Reason are for the audit log. The errors are documented in
+// version, while by.By and by.Reason are for the audit log. The errors are documented in
 // proto/assay/v1/models.proto.
 type Versions interface {
 	// BeginUpload starts the upload of a version.
@@ -39,9 +39,6 @@ type Versions interface {
 	NextVersion(name string) string
 	// RemoveModel removes an unused version.
 	RemoveModel(ctx context.Context, by inspection.Activation) error
-	// Activations returns a model's history, newest first, or the history of all models if name is empty. If
-	// withVersions is true, uploads and removals of versions are included.
-	Activations(name string, withVersions bool) []inspection.Activation
 }
 
 // ModelService lists, profiles, uploads and removes models.
@@ -175,6 +172,9 @@ func fromModel(m inspection.ModelStatus) *assayv1.Model {
 		State:       fromModelState(m.State),
 		Message:     m.Message,
 		Devices:     m.Devices,
+	}
+	if m.Added.Number != 0 {
+		out.Added = proto.FromRevision(m.Added)
 	}
 	for _, n := range m.BatchSizes {
 		out.BatchSizes = append(out.BatchSizes, int32(n))

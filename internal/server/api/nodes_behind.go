@@ -43,12 +43,3 @@ func (b NodesBehind) revision(ctx context.Context, r inspection.ConfigRevision) 
 	}
 	return m
 }
-
-// Activation converts a model activation to its API message. It adds a warning if some nodes have not seen the
-// activation yet.
-func (b NodesBehind) Activation(ctx context.Context, a inspection.Activation) *assayv1.Activation {
-	m := fromActivation(a)
-	m.NodesBehind = b.Warning(ctx)
-	m.Warning = strings.Trim(a.Warning+"; "+m.GetNodesBehind().GetText(), "; ")
-	return m
-}

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -74,7 +73,7 @@ func (s *ModelService) addVersion(
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
 	s.Log.InfoContext(ctx, "model version is pushed",
-		"model", ref.Name, "version", ref.Version, "digest", ref.Digest, "existed", existed, "peer", by.Peer)
+		"model", ref.Name, "version", ref.Version, "digest", ref.Digest, "existed", existed)
 	return &assayv1.PushModelResponse{Model: proto.FromModelRef(ref), Existed: existed}, nil
 }
 
@@ -93,7 +92,6 @@ func versionChange(ctx context.Context, r versionRequest) (inspection.Activation
 		Model:  r.GetName(),
 		To:     r.GetVersion(),
 		By:     cmp.Or(AuthorName(ctx, r.GetBy()), "a local caller"),
-		Peer:   transport.PeerAddress(ctx),
 		Reason: r.GetReason(),
 	}
 	return by, errors.Join(ValidateVersion(by.Model, by.To), ValidateAuthor(by.By, by.Reason))
@@ -139,49 +137,6 @@ func (s *ModelService) RemoveModel(
 		return nil, fmt.Errorf("remove model %s@%s: %w", by.Model, by.To, err)
 	}
 	return &assayv1.RemoveModelResponse{}, nil
-}
-
-// ListActivations lists the history of model activations. Page tokens are positions counted from the oldest entry, so
-// that new entries do not shift the pages.
-func (s *ModelService) ListActivations(
-	_ context.Context,
-	r *assayv1.ListActivationsRequest,
-) (*assayv1.ListActivationsResponse, error) {
-	size, before, err := ParsePage(r)
-	if err != nil {
-		return nil, err
-	}
-	rest := s.Versions.Activations(r.GetName(), r.GetWithVersions())
-	if before > 0 && before < uint64(len(rest)) {
-		rest = rest[len(rest)-int(before):]
-	}
-
-	resp := &assayv1.ListActivationsResponse{}
-	if len(rest) > size {
-		resp.NextPageToken = PageToken(uint64(len(rest) - size))
-		rest = rest[:size]
-	}
-	for _, a := range rest {
-		resp.Activations = append(resp.Activations, fromActivation(a))
-	}
-	return resp, nil
-}
-
-func fromActivation(a inspection.Activation) *assayv1.Activation {
-	return &assayv1.Activation{
-		Name:     a.Model,
-		Action:   proto.FromActivationKind(a.Act),
-		From:     a.From,
-		To:       a.To,
-		Digest:   a.Digest,
-		Time:     proto.FromTime(a.At),
-		By:       a.By,
-		Peer:     a.Peer,
-		Reason:   a.Reason,
-		Revision: int32(a.Revision),
-		Warning:  a.Warning,
-		Recipes:  a.Recipes,
-	}
 }
 
 // ValidateVersion is like ValidateName, but rejects an empty version.

@@ -46,7 +46,6 @@ func (s handlers) teach(ctx context.Context, r *teachRequest, files api.FormFile
 		DryRun:       r.GetDryRun(),
 		Job:          r.GetJob(),
 		By:           api.AuthorName(ctx, r.GetBy()),
-		Peer:         inspection.ActorOf(ctx).From,
 	}
 	if err := api.ValidateAuthor(req.By, ""); err != nil {
 		return nil, err

@@ -61,7 +61,7 @@ func FromTaughtProduct(p TaughtProduct) *assayv1.TeachCollectionResponse {
 			GoodParts:      int32(r.GoodParts),
 			FalseCalls:     int32(r.FalseCalls),
 			Boxes:          int32(r.Boxes),
-			Classifier:     r.Classifier,
+			DefectHead:     r.DefectHead,
 			Candidates:     proto.MapSlice(r.Choice.Candidates, fromTeachingCandidate),
 			PartsPerSecond: r.Choice.PartsPerSecond(),
 			Fallback:       string(r.Choice.Fallback),

@@ -26,7 +26,6 @@ func (s handlers) recordGolden(
 	by := inspection.Activation{
 		Model:  m.GetName(),
 		By:     api.AuthorName(r.Context(), m.GetBy()),
-		Peer:   r.RemoteAddr,
 		Reason: fmt.Sprintf("version %s with a golden set of %d images", m.GetVersion(), len(files.Images)),
 	}
 	images, err := s.goldenImages(r.Context(), files)

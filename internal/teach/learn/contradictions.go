@@ -94,7 +94,7 @@ func (s *Service) watchedVersions() (watched []watchedVersion) {
 		// inUse lists the model versions to check. The value is true for a version that a recipe uses, and false for a
 		// recently replaced version.
 		inUse := map[string]bool{}
-		for _, a := range s.deps.Versions.Activations(name, false) {
+		for _, a := range s.deps.Versions.Activations(name) {
 			if a.From != "" && time.Since(a.At) < replacedWatchPeriod {
 				inUse[a.From] = false
 			}

@@ -71,8 +71,7 @@ func TestAJobOutlivesItsRequestAndRunsOnce(t *testing.T) {
 		region = "right"
 		send(req)
 		want("the same key with another region", nil, 8)
-		req.Peer = "another connection"
 		send(req)
-		want("repeated on another connection", nil, 8)
+		want("repeated", nil, 8)
 	})
 }

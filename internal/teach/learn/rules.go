@@ -74,7 +74,7 @@ func (p product) newRules(rejectAt float64, namesClasses bool) (changes []inspec
 func (s *Service) staleThresholds() (warnings []inspection.Problem) {
 	statuses := s.deps.Catalog.Recipes()
 	for _, p := range s.products() {
-		history := s.deps.Versions.Activations(p.model.Ref.Name, false)
+		history := s.deps.Versions.Activations(p.model.Ref.Name)
 		if len(history) == 0 {
 			continue
 		}

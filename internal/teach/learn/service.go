@@ -51,7 +51,7 @@ type Catalog interface {
 // Versions adds model versions on all nodes. See catalog.Versions, which implements it.
 type Versions interface {
 	BeginUpload(by inspection.Activation) (inspection.ModelUpload, error)
-	Activations(name string, withVersions bool) []inspection.Activation
+	Activations(name string) []inspection.Activation
 	NextVersion(name string) string
 }
 

@@ -123,7 +123,6 @@ func (s *Service) trainAndStore(
 		Model:  req.Name,
 		To:     s.deps.Versions.NextVersion(req.Name),
 		By:     req.By,
-		Peer:   req.Peer,
 		Reason: fmt.Sprintf("taught for recipe %s from %d images", r.Name, len(req.items)),
 	}, trained)
 	if err == nil && out.Comparison != nil {

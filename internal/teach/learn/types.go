@@ -39,8 +39,8 @@ type NewProduct struct {
 	// Job is an optional idempotency key. Repeating a request with the same key does not train again.
 	Job string
 	// DryRun only checks the images for problems such as outliers, and saves nothing.
-	DryRun   bool
-	By, Peer string // the requester's name and network address
+	DryRun bool
+	By     string // the requester's name
 }
 
 // TaughtProduct is the response to NewProduct.

@@ -84,68 +84,6 @@ func (ModelState) EnumDescriptor() ([]byte, []int) {
 	return file_assay_v1_models_proto_rawDescGZIP(), []int{0}
 }
 
-// The kind of event in a model's history.
-type ActivationAction int32
-
-const (
-	ActivationAction_ACTIVATION_ACTION_UNSPECIFIED ActivationAction = 0
-	ActivationAction_ACTIVATION_ACTION_ACTIVATE    ActivationAction = 1
-	ActivationAction_ACTIVATION_ACTION_ROLLBACK    ActivationAction = 2
-	// The only version was removed, so none is active.
-	ActivationAction_ACTIVATION_ACTION_DEACTIVATE ActivationAction = 3
-	// A version was added, without being activated.
-	ActivationAction_ACTIVATION_ACTION_ADD ActivationAction = 4
-	// A version was removed.
-	ActivationAction_ACTIVATION_ACTION_REMOVE ActivationAction = 5
-)
-
-// Enum value maps for ActivationAction.
-var (
-	ActivationAction_name = map[int32]string{
-		0: "ACTIVATION_ACTION_UNSPECIFIED",
-		1: "ACTIVATION_ACTION_ACTIVATE",
-		2: "ACTIVATION_ACTION_ROLLBACK",
-		3: "ACTIVATION_ACTION_DEACTIVATE",
-		4: "ACTIVATION_ACTION_ADD",
-		5: "ACTIVATION_ACTION_REMOVE",
-	}
-	ActivationAction_value = map[string]int32{
-		"ACTIVATION_ACTION_UNSPECIFIED": 0,
-		"ACTIVATION_ACTION_ACTIVATE":    1,
-		"ACTIVATION_ACTION_ROLLBACK":    2,
-		"ACTIVATION_ACTION_DEACTIVATE":  3,
-		"ACTIVATION_ACTION_ADD":         4,
-		"ACTIVATION_ACTION_REMOVE":      5,
-	}
-)
-
-func (x ActivationAction) Enum() *ActivationAction {
-	p := new(ActivationAction)
-	*p = x
-	return p
-}
-
-func (x ActivationAction) String() string {
-	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
-}
-
-func (ActivationAction) Descriptor() protoreflect.EnumDescriptor {
-	return file_assay_v1_models_proto_enumTypes[1].Descriptor()
-}
-
-func (ActivationAction) Type() protoreflect.EnumType {
-	return &file_assay_v1_models_proto_enumTypes[1]
-}
-
-func (x ActivationAction) Number() protoreflect.EnumNumber {
-	return protoreflect.EnumNumber(x)
-}
-
-// Deprecated: Use ActivationAction.Descriptor instead.
-func (ActivationAction) EnumDescriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{1}
-}
-
 // One version of a model.
 type Model struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -163,7 +101,9 @@ type Model struct {
 	// Explains why the model failed to load, or why it cannot run on one of the devices.
 	Message string `protobuf:"bytes,10,opt,name=message,proto3" json:"message,omitempty"`
 	// The devices on which the model is loaded, such as cpu or cuda:0. The preferred device comes first.
-	Devices       []string `protobuf:"bytes,11,rep,name=devices,proto3" json:"devices,omitempty"`
+	Devices []string `protobuf:"bytes,11,rep,name=devices,proto3" json:"devices,omitempty"`
+	// Who added the version, when and why. Absent if the plant has not accepted the version's folder.
+	Added         *Revision `protobuf:"bytes,12,opt,name=added,proto3" json:"added,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -271,6 +211,13 @@ func (x *Model) GetMessage() string {
 func (x *Model) GetDevices() []string {
 	if x != nil {
 		return x.Devices
+	}
+	return nil
+}
+
+func (x *Model) GetAdded() *Revision {
+	if x != nil {
+		return x.Added
 	}
 	return nil
 }
@@ -1447,286 +1394,11 @@ func (*RemoveModelResponse) Descriptor() ([]byte, []int) {
 	return file_assay_v1_models_proto_rawDescGZIP(), []int{16}
 }
 
-type ListActivationsRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The model whose history to list. Empty means all models.
-	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// 1 to 1000; 0 means 100.
-	PageSize int32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// The previous page's next_page_token.
-	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Also list when versions were added and removed.
-	WithVersions  bool `protobuf:"varint,4,opt,name=with_versions,json=withVersions,proto3" json:"with_versions,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ListActivationsRequest) Reset() {
-	*x = ListActivationsRequest{}
-	mi := &file_assay_v1_models_proto_msgTypes[17]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ListActivationsRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ListActivationsRequest) ProtoMessage() {}
-
-func (x *ListActivationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[17]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ListActivationsRequest.ProtoReflect.Descriptor instead.
-func (*ListActivationsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{17}
-}
-
-func (x *ListActivationsRequest) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *ListActivationsRequest) GetPageSize() int32 {
-	if x != nil {
-		return x.PageSize
-	}
-	return 0
-}
-
-func (x *ListActivationsRequest) GetPageToken() string {
-	if x != nil {
-		return x.PageToken
-	}
-	return ""
-}
-
-func (x *ListActivationsRequest) GetWithVersions() bool {
-	if x != nil {
-		return x.WithVersions
-	}
-	return false
-}
-
-type ListActivationsResponse struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	Activations []*Activation          `protobuf:"bytes,1,rep,name=activations,proto3" json:"activations,omitempty"`
-	// Empty on the last page.
-	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ListActivationsResponse) Reset() {
-	*x = ListActivationsResponse{}
-	mi := &file_assay_v1_models_proto_msgTypes[18]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ListActivationsResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ListActivationsResponse) ProtoMessage() {}
-
-func (x *ListActivationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[18]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ListActivationsResponse.ProtoReflect.Descriptor instead.
-func (*ListActivationsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{18}
-}
-
-func (x *ListActivationsResponse) GetActivations() []*Activation {
-	if x != nil {
-		return x.Activations
-	}
-	return nil
-}
-
-func (x *ListActivationsResponse) GetNextPageToken() string {
-	if x != nil {
-		return x.NextPageToken
-	}
-	return ""
-}
-
-// One entry of a model's history.
-type Activation struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Name   string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Action ActivationAction       `protobuf:"varint,2,opt,name=action,proto3,enum=assay.v1.ActivationAction" json:"action,omitempty"`
-	// The previously active version, or empty if there was none. For a removal, this is the removed version.
-	From string `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`
-	// The version that was activated or added, if any.
-	To string `protobuf:"bytes,4,opt,name=to,proto3" json:"to,omitempty"`
-	// The digest of the version that was activated or added.
-	Digest string                 `protobuf:"bytes,5,opt,name=digest,proto3" json:"digest,omitempty"`
-	Time   *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=time,proto3" json:"time,omitempty"`
-	// The requester's name.
-	By string `protobuf:"bytes,7,opt,name=by,proto3" json:"by,omitempty"`
-	// The requester's network address.
-	Peer   string `protobuf:"bytes,8,opt,name=peer,proto3" json:"peer,omitempty"`
-	Reason string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
-	// The entry's sequence number. Activations are numbered per model. Additions and removals are numbered per version.
-	Revision int32 `protobuf:"varint,10,opt,name=revision,proto3" json:"revision,omitempty"`
-	// Lists the running nodes that were not ready for the version. They return the fallback verdict until they are ready.
-	Warning string `protobuf:"bytes,11,opt,name=warning,proto3" json:"warning,omitempty"`
-	// The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent.
-	NodesBehind *Problem `protobuf:"bytes,13,opt,name=nodes_behind,json=nodesBehind,proto3" json:"nodes_behind,omitempty"`
-	// The recipes that were changed in the same step, for example to set the thresholds for a retrained model.
-	Recipes       []string `protobuf:"bytes,12,rep,name=recipes,proto3" json:"recipes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Activation) Reset() {
-	*x = Activation{}
-	mi := &file_assay_v1_models_proto_msgTypes[19]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Activation) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Activation) ProtoMessage() {}
-
-func (x *Activation) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[19]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Activation.ProtoReflect.Descriptor instead.
-func (*Activation) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{19}
-}
-
-func (x *Activation) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *Activation) GetAction() ActivationAction {
-	if x != nil {
-		return x.Action
-	}
-	return ActivationAction_ACTIVATION_ACTION_UNSPECIFIED
-}
-
-func (x *Activation) GetFrom() string {
-	if x != nil {
-		return x.From
-	}
-	return ""
-}
-
-func (x *Activation) GetTo() string {
-	if x != nil {
-		return x.To
-	}
-	return ""
-}
-
-func (x *Activation) GetDigest() string {
-	if x != nil {
-		return x.Digest
-	}
-	return ""
-}
-
-func (x *Activation) GetTime() *timestamppb.Timestamp {
-	if x != nil {
-		return x.Time
-	}
-	return nil
-}
-
-func (x *Activation) GetBy() string {
-	if x != nil {
-		return x.By
-	}
-	return ""
-}
-
-func (x *Activation) GetPeer() string {
-	if x != nil {
-		return x.Peer
-	}
-	return ""
-}
-
-func (x *Activation) GetReason() string {
-	if x != nil {
-		return x.Reason
-	}
-	return ""
-}
-
-func (x *Activation) GetRevision() int32 {
-	if x != nil {
-		return x.Revision
-	}
-	return 0
-}
-
-func (x *Activation) GetWarning() string {
-	if x != nil {
-		return x.Warning
-	}
-	return ""
-}
-
-func (x *Activation) GetNodesBehind() *Problem {
-	if x != nil {
-		return x.NodesBehind
-	}
-	return nil
-}
-
-func (x *Activation) GetRecipes() []string {
-	if x != nil {
-		return x.Recipes
-	}
-	return nil
-}
-
 var File_assay_v1_models_proto protoreflect.FileDescriptor
 
 const file_assay_v1_models_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/models.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdc\x02\n" +
+	"\x15assay/v1/models.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x86\x03\n" +
 	"\x05Model\x12$\n" +
 	"\x03ref\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x03ref\x12\x12\n" +
 	"\x04task\x18\x02 \x01(\tR\x04task\x12 \n" +
@@ -1740,7 +1412,8 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\x05state\x18\t \x01(\x0e2\x14.assay.v1.ModelStateR\x05state\x12\x18\n" +
 	"\amessage\x18\n" +
 	" \x01(\tR\amessage\x12\x18\n" +
-	"\adevices\x18\v \x03(\tR\adevices\"\x96\x01\n" +
+	"\adevices\x18\v \x03(\tR\adevices\x12(\n" +
+	"\x05added\x18\f \x01(\v2\x12.assay.v1.RevisionR\x05added\"\x96\x01\n" +
 	"\n" +
 	"ModelInput\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -1826,46 +1499,14 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x15\n" +
-	"\x13RemoveModelResponse\"\x8d\x01\n" +
-	"\x16ListActivationsRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
-	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
-	"\n" +
-	"page_token\x18\x03 \x01(\tR\tpageToken\x12#\n" +
-	"\rwith_versions\x18\x04 \x01(\bR\fwithVersions\"y\n" +
-	"\x17ListActivationsResponse\x126\n" +
-	"\vactivations\x18\x01 \x03(\v2\x14.assay.v1.ActivationR\vactivations\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x82\x03\n" +
-	"\n" +
-	"Activation\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x122\n" +
-	"\x06action\x18\x02 \x01(\x0e2\x1a.assay.v1.ActivationActionR\x06action\x12\x12\n" +
-	"\x04from\x18\x03 \x01(\tR\x04from\x12\x0e\n" +
-	"\x02to\x18\x04 \x01(\tR\x02to\x12\x16\n" +
-	"\x06digest\x18\x05 \x01(\tR\x06digest\x12.\n" +
-	"\x04time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x0e\n" +
-	"\x02by\x18\a \x01(\tR\x02by\x12\x12\n" +
-	"\x04peer\x18\b \x01(\tR\x04peer\x12\x16\n" +
-	"\x06reason\x18\t \x01(\tR\x06reason\x12\x1a\n" +
-	"\brevision\x18\n" +
-	" \x01(\x05R\brevision\x12\x18\n" +
-	"\awarning\x18\v \x01(\tR\awarning\x124\n" +
-	"\fnodes_behind\x18\r \x01(\v2\x11.assay.v1.ProblemR\vnodesBehind\x12\x18\n" +
-	"\arecipes\x18\f \x03(\tR\arecipes*\x8b\x01\n" +
+	"\x13RemoveModelResponse*\x8b\x01\n" +
 	"\n" +
 	"ModelState\x12\x1b\n" +
 	"\x17MODEL_STATE_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14MODEL_STATE_UNLOADED\x10\x01\x12\x17\n" +
 	"\x13MODEL_STATE_LOADING\x10\x02\x12\x15\n" +
 	"\x11MODEL_STATE_READY\x10\x03\x12\x16\n" +
-	"\x12MODEL_STATE_FAILED\x10\x04*\xd0\x01\n" +
-	"\x10ActivationAction\x12!\n" +
-	"\x1dACTIVATION_ACTION_UNSPECIFIED\x10\x00\x12\x1e\n" +
-	"\x1aACTIVATION_ACTION_ACTIVATE\x10\x01\x12\x1e\n" +
-	"\x1aACTIVATION_ACTION_ROLLBACK\x10\x02\x12 \n" +
-	"\x1cACTIVATION_ACTION_DEACTIVATE\x10\x03\x12\x19\n" +
-	"\x15ACTIVATION_ACTION_ADD\x10\x04\x12\x1c\n" +
-	"\x18ACTIVATION_ACTION_REMOVE\x10\x052\xbd\x05\n" +
+	"\x12MODEL_STATE_FAILED\x10\x042\xc4\x04\n" +
 	"\fModelService\x12c\n" +
 	"\n" +
 	"ListModels\x12\x1b.assay.v1.ListModelsRequest\x1a\x1c.assay.v1.ListModelsResponse\"\x1a\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02\f\x12\n" +
@@ -1873,8 +1514,7 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\bGetModel\x12\x19.assay.v1.GetModelRequest\x1a\x1a.assay.v1.GetModelResponse\"4\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02&\x12$/v1/models/{name}/versions/{version}\x12{\n" +
 	"\fProfileModel\x12\x1d.assay.v1.ProfileModelRequest\x1a\x1e.assay.v1.ProfileModelResponse\",\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x1e:\x01*\"\x19/v1/models/{name}/profile\x12N\n" +
 	"\tPushModel\x12\x1a.assay.v1.PushModelRequest\x1a\x1b.assay.v1.PushModelResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12\x88\x01\n" +
-	"\vRemoveModel\x12\x1c.assay.v1.RemoveModelRequest\x1a\x1d.assay.v1.RemoveModelResponse\"<\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x020:\x01*\"+/v1/models/{name}/versions/{version}/remove\x12w\n" +
-	"\x0fListActivations\x12 .assay.v1.ListActivationsRequest\x1a!.assay.v1.ListActivationsResponse\"\x1f\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02\x11\x12\x0f/v1/activationsB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\vRemoveModel\x12\x1c.assay.v1.RemoveModelRequest\x1a\x1d.assay.v1.RemoveModelResponse\"<\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x020:\x01*\"+/v1/models/{name}/versions/{version}/removeB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_models_proto_rawDescOnce sync.Once
@@ -1888,78 +1528,69 @@ func file_assay_v1_models_proto_rawDescGZIP() []byte {
 	return file_assay_v1_models_proto_rawDescData
 }
 
-var file_assay_v1_models_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_models_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_assay_v1_models_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_assay_v1_models_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_assay_v1_models_proto_goTypes = []any{
-	(ModelState)(0),                 // 0: assay.v1.ModelState
-	(ActivationAction)(0),           // 1: assay.v1.ActivationAction
-	(*Model)(nil),                   // 2: assay.v1.Model
-	(*ModelInput)(nil),              // 3: assay.v1.ModelInput
-	(*ListModelsRequest)(nil),       // 4: assay.v1.ListModelsRequest
-	(*ListModelsResponse)(nil),      // 5: assay.v1.ListModelsResponse
-	(*GetModelRequest)(nil),         // 6: assay.v1.GetModelRequest
-	(*GetModelResponse)(nil),        // 7: assay.v1.GetModelResponse
-	(*ProfileModelRequest)(nil),     // 8: assay.v1.ProfileModelRequest
-	(*ProfileModelResponse)(nil),    // 9: assay.v1.ProfileModelResponse
-	(*ProfilePoint)(nil),            // 10: assay.v1.ProfilePoint
-	(*RunEstimate)(nil),             // 11: assay.v1.RunEstimate
-	(*PushModelRequest)(nil),        // 12: assay.v1.PushModelRequest
-	(*PushHeader)(nil),              // 13: assay.v1.PushHeader
-	(*PushFile)(nil),                // 14: assay.v1.PushFile
-	(*PushModelResponse)(nil),       // 15: assay.v1.PushModelResponse
-	(*ImportModelResponse)(nil),     // 16: assay.v1.ImportModelResponse
-	(*RemoveModelRequest)(nil),      // 17: assay.v1.RemoveModelRequest
-	(*RemoveModelResponse)(nil),     // 18: assay.v1.RemoveModelResponse
-	(*ListActivationsRequest)(nil),  // 19: assay.v1.ListActivationsRequest
-	(*ListActivationsResponse)(nil), // 20: assay.v1.ListActivationsResponse
-	(*Activation)(nil),              // 21: assay.v1.Activation
-	(*ModelRef)(nil),                // 22: assay.v1.ModelRef
-	(*timestamppb.Timestamp)(nil),   // 23: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 24: google.protobuf.Duration
-	(*Problem)(nil),                 // 25: assay.v1.Problem
+	(ModelState)(0),               // 0: assay.v1.ModelState
+	(*Model)(nil),                 // 1: assay.v1.Model
+	(*ModelInput)(nil),            // 2: assay.v1.ModelInput
+	(*ListModelsRequest)(nil),     // 3: assay.v1.ListModelsRequest
+	(*ListModelsResponse)(nil),    // 4: assay.v1.ListModelsResponse
+	(*GetModelRequest)(nil),       // 5: assay.v1.GetModelRequest
+	(*GetModelResponse)(nil),      // 6: assay.v1.GetModelResponse
+	(*ProfileModelRequest)(nil),   // 7: assay.v1.ProfileModelRequest
+	(*ProfileModelResponse)(nil),  // 8: assay.v1.ProfileModelResponse
+	(*ProfilePoint)(nil),          // 9: assay.v1.ProfilePoint
+	(*RunEstimate)(nil),           // 10: assay.v1.RunEstimate
+	(*PushModelRequest)(nil),      // 11: assay.v1.PushModelRequest
+	(*PushHeader)(nil),            // 12: assay.v1.PushHeader
+	(*PushFile)(nil),              // 13: assay.v1.PushFile
+	(*PushModelResponse)(nil),     // 14: assay.v1.PushModelResponse
+	(*ImportModelResponse)(nil),   // 15: assay.v1.ImportModelResponse
+	(*RemoveModelRequest)(nil),    // 16: assay.v1.RemoveModelRequest
+	(*RemoveModelResponse)(nil),   // 17: assay.v1.RemoveModelResponse
+	(*ModelRef)(nil),              // 18: assay.v1.ModelRef
+	(*Revision)(nil),              // 19: assay.v1.Revision
+	(*timestamppb.Timestamp)(nil), // 20: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 21: google.protobuf.Duration
 }
 var file_assay_v1_models_proto_depIdxs = []int32{
-	22, // 0: assay.v1.Model.ref:type_name -> assay.v1.ModelRef
-	3,  // 1: assay.v1.Model.inputs:type_name -> assay.v1.ModelInput
+	18, // 0: assay.v1.Model.ref:type_name -> assay.v1.ModelRef
+	2,  // 1: assay.v1.Model.inputs:type_name -> assay.v1.ModelInput
 	0,  // 2: assay.v1.Model.state:type_name -> assay.v1.ModelState
-	2,  // 3: assay.v1.ListModelsResponse.models:type_name -> assay.v1.Model
-	2,  // 4: assay.v1.GetModelResponse.model:type_name -> assay.v1.Model
-	22, // 5: assay.v1.ProfileModelResponse.model:type_name -> assay.v1.ModelRef
-	10, // 6: assay.v1.ProfileModelResponse.points:type_name -> assay.v1.ProfilePoint
-	10, // 7: assay.v1.ProfileModelResponse.throughput:type_name -> assay.v1.ProfilePoint
-	10, // 8: assay.v1.ProfileModelResponse.idle:type_name -> assay.v1.ProfilePoint
-	23, // 9: assay.v1.ProfileModelResponse.measured:type_name -> google.protobuf.Timestamp
-	24, // 10: assay.v1.ProfileModelResponse.elapsed:type_name -> google.protobuf.Duration
-	11, // 11: assay.v1.ProfileModelResponse.single_threaded:type_name -> assay.v1.RunEstimate
-	11, // 12: assay.v1.ProfileModelResponse.multi_threaded:type_name -> assay.v1.RunEstimate
-	24, // 13: assay.v1.ProfilePoint.median:type_name -> google.protobuf.Duration
-	24, // 14: assay.v1.ProfilePoint.p99:type_name -> google.protobuf.Duration
-	24, // 15: assay.v1.RunEstimate.mean:type_name -> google.protobuf.Duration
-	24, // 16: assay.v1.RunEstimate.p99:type_name -> google.protobuf.Duration
-	13, // 17: assay.v1.PushModelRequest.header:type_name -> assay.v1.PushHeader
-	14, // 18: assay.v1.PushModelRequest.file:type_name -> assay.v1.PushFile
-	22, // 19: assay.v1.PushModelResponse.model:type_name -> assay.v1.ModelRef
-	21, // 20: assay.v1.ListActivationsResponse.activations:type_name -> assay.v1.Activation
-	1,  // 21: assay.v1.Activation.action:type_name -> assay.v1.ActivationAction
-	23, // 22: assay.v1.Activation.time:type_name -> google.protobuf.Timestamp
-	25, // 23: assay.v1.Activation.nodes_behind:type_name -> assay.v1.Problem
-	4,  // 24: assay.v1.ModelService.ListModels:input_type -> assay.v1.ListModelsRequest
-	6,  // 25: assay.v1.ModelService.GetModel:input_type -> assay.v1.GetModelRequest
-	8,  // 26: assay.v1.ModelService.ProfileModel:input_type -> assay.v1.ProfileModelRequest
-	12, // 27: assay.v1.ModelService.PushModel:input_type -> assay.v1.PushModelRequest
-	17, // 28: assay.v1.ModelService.RemoveModel:input_type -> assay.v1.RemoveModelRequest
-	19, // 29: assay.v1.ModelService.ListActivations:input_type -> assay.v1.ListActivationsRequest
-	5,  // 30: assay.v1.ModelService.ListModels:output_type -> assay.v1.ListModelsResponse
-	7,  // 31: assay.v1.ModelService.GetModel:output_type -> assay.v1.GetModelResponse
-	9,  // 32: assay.v1.ModelService.ProfileModel:output_type -> assay.v1.ProfileModelResponse
-	15, // 33: assay.v1.ModelService.PushModel:output_type -> assay.v1.PushModelResponse
-	18, // 34: assay.v1.ModelService.RemoveModel:output_type -> assay.v1.RemoveModelResponse
-	20, // 35: assay.v1.ModelService.ListActivations:output_type -> assay.v1.ListActivationsResponse
-	30, // [30:36] is the sub-list for method output_type
-	24, // [24:30] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	19, // 3: assay.v1.Model.added:type_name -> assay.v1.Revision
+	1,  // 4: assay.v1.ListModelsResponse.models:type_name -> assay.v1.Model
+	1,  // 5: assay.v1.GetModelResponse.model:type_name -> assay.v1.Model
+	18, // 6: assay.v1.ProfileModelResponse.model:type_name -> assay.v1.ModelRef
+	9,  // 7: assay.v1.ProfileModelResponse.points:type_name -> assay.v1.ProfilePoint
+	9,  // 8: assay.v1.ProfileModelResponse.throughput:type_name -> assay.v1.ProfilePoint
+	9,  // 9: assay.v1.ProfileModelResponse.idle:type_name -> assay.v1.ProfilePoint
+	20, // 10: assay.v1.ProfileModelResponse.measured:type_name -> google.protobuf.Timestamp
+	21, // 11: assay.v1.ProfileModelResponse.elapsed:type_name -> google.protobuf.Duration
+	10, // 12: assay.v1.ProfileModelResponse.single_threaded:type_name -> assay.v1.RunEstimate
+	10, // 13: assay.v1.ProfileModelResponse.multi_threaded:type_name -> assay.v1.RunEstimate
+	21, // 14: assay.v1.ProfilePoint.median:type_name -> google.protobuf.Duration
+	21, // 15: assay.v1.ProfilePoint.p99:type_name -> google.protobuf.Duration
+	21, // 16: assay.v1.RunEstimate.mean:type_name -> google.protobuf.Duration
+	21, // 17: assay.v1.RunEstimate.p99:type_name -> google.protobuf.Duration
+	12, // 18: assay.v1.PushModelRequest.header:type_name -> assay.v1.PushHeader
+	13, // 19: assay.v1.PushModelRequest.file:type_name -> assay.v1.PushFile
+	18, // 20: assay.v1.PushModelResponse.model:type_name -> assay.v1.ModelRef
+	3,  // 21: assay.v1.ModelService.ListModels:input_type -> assay.v1.ListModelsRequest
+	5,  // 22: assay.v1.ModelService.GetModel:input_type -> assay.v1.GetModelRequest
+	7,  // 23: assay.v1.ModelService.ProfileModel:input_type -> assay.v1.ProfileModelRequest
+	11, // 24: assay.v1.ModelService.PushModel:input_type -> assay.v1.PushModelRequest
+	16, // 25: assay.v1.ModelService.RemoveModel:input_type -> assay.v1.RemoveModelRequest
+	4,  // 26: assay.v1.ModelService.ListModels:output_type -> assay.v1.ListModelsResponse
+	6,  // 27: assay.v1.ModelService.GetModel:output_type -> assay.v1.GetModelResponse
+	8,  // 28: assay.v1.ModelService.ProfileModel:output_type -> assay.v1.ProfileModelResponse
+	14, // 29: assay.v1.ModelService.PushModel:output_type -> assay.v1.PushModelResponse
+	17, // 30: assay.v1.ModelService.RemoveModel:output_type -> assay.v1.RemoveModelResponse
+	26, // [26:31] is the sub-list for method output_type
+	21, // [21:26] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_models_proto_init() }
@@ -1968,6 +1599,7 @@ func file_assay_v1_models_proto_init() {
 		return
 	}
 	file_assay_v1_options_proto_init()
+	file_assay_v1_revisions_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_models_proto_msgTypes[10].OneofWrappers = []any{
 		(*PushModelRequest_Header)(nil),
@@ -1979,8 +1611,8 @@ func file_assay_v1_models_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_models_proto_rawDesc), len(file_assay_v1_models_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   20,
+			NumEnums:      1,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

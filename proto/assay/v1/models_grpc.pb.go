@@ -19,12 +19,11 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	ModelService_ListModels_FullMethodName      = "/assay.v1.ModelService/ListModels"
-	ModelService_GetModel_FullMethodName        = "/assay.v1.ModelService/GetModel"
-	ModelService_ProfileModel_FullMethodName    = "/assay.v1.ModelService/ProfileModel"
-	ModelService_PushModel_FullMethodName       = "/assay.v1.ModelService/PushModel"
-	ModelService_RemoveModel_FullMethodName     = "/assay.v1.ModelService/RemoveModel"
-	ModelService_ListActivations_FullMethodName = "/assay.v1.ModelService/ListActivations"
+	ModelService_ListModels_FullMethodName   = "/assay.v1.ModelService/ListModels"
+	ModelService_GetModel_FullMethodName     = "/assay.v1.ModelService/GetModel"
+	ModelService_ProfileModel_FullMethodName = "/assay.v1.ModelService/ProfileModel"
+	ModelService_PushModel_FullMethodName    = "/assay.v1.ModelService/PushModel"
+	ModelService_RemoveModel_FullMethodName  = "/assay.v1.ModelService/RemoveModel"
 )
 
 // ModelServiceClient is the client API for ModelService service.
@@ -49,8 +48,6 @@ type ModelServiceClient interface {
 	// Removes a version from all nodes. Returns FAILED_PRECONDITION if the version is active, used by a recipe, judging
 	// frames, or bundled with Assay.
 	RemoveModel(ctx context.Context, in *RemoveModelRequest, opts ...grpc.CallOption) (*RemoveModelResponse, error)
-	// Returns a page of the history of model activations, newest first.
-	ListActivations(ctx context.Context, in *ListActivationsRequest, opts ...grpc.CallOption) (*ListActivationsResponse, error)
 }
 
 type modelServiceClient struct {
@@ -114,16 +111,6 @@ func (c *modelServiceClient) RemoveModel(ctx context.Context, in *RemoveModelReq
 	return out, nil
 }
 
-func (c *modelServiceClient) ListActivations(ctx context.Context, in *ListActivationsRequest, opts ...grpc.CallOption) (*ListActivationsResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ListActivationsResponse)
-	err := c.cc.Invoke(ctx, ModelService_ListActivations_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 // ModelServiceServer is the server API for ModelService service.
 // All implementations must embed UnimplementedModelServiceServer
 // for forward compatibility.
@@ -146,8 +133,6 @@ type ModelServiceServer interface {
 	// Removes a version from all nodes. Returns FAILED_PRECONDITION if the version is active, used by a recipe, judging
 	// frames, or bundled with Assay.
 	RemoveModel(context.Context, *RemoveModelRequest) (*RemoveModelResponse, error)
-	// Returns a page of the history of model activations, newest first.
-	ListActivations(context.Context, *ListActivationsRequest) (*ListActivationsResponse, error)
 	mustEmbedUnimplementedModelServiceServer()
 }
 
@@ -172,9 +157,6 @@ func (UnimplementedModelServiceServer) PushModel(grpc.ClientStreamingServer[Push
 }
 func (UnimplementedModelServiceServer) RemoveModel(context.Context, *RemoveModelRequest) (*RemoveModelResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveModel not implemented")
-}
-func (UnimplementedModelServiceServer) ListActivations(context.Context, *ListActivationsRequest) (*ListActivationsResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ListActivations not implemented")
 }
 func (UnimplementedModelServiceServer) mustEmbedUnimplementedModelServiceServer() {}
 func (UnimplementedModelServiceServer) testEmbeddedByValue()                      {}
@@ -276,24 +258,6 @@ func _ModelService_RemoveModel_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
-func _ModelService_ListActivations_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ListActivationsRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ModelServiceServer).ListActivations(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: ModelService_ListActivations_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ModelServiceServer).ListActivations(ctx, req.(*ListActivationsRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 // ModelService_ServiceDesc is the grpc.ServiceDesc for ModelService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -316,10 +280,6 @@ var ModelService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RemoveModel",
 			Handler:    _ModelService_RemoveModel_Handler,
-		},
-		{
-			MethodName: "ListActivations",
-			Handler:    _ModelService_ListActivations_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -785,9 +785,9 @@ type TeachingReport struct {
 	Fallback string `protobuf:"bytes,9,opt,name=fallback,proto3" json:"fallback,omitempty"`
 	// The suggested time limit for inspecting a frame, given the model's speed and the cycle time.
 	Budget *durationpb.Duration `protobuf:"bytes,10,opt,name=budget,proto3" json:"budget,omitempty"`
-	// True if the model includes a classifier that was trained on defects. Without one, the user's boxes serve only to
-	// identify the defective regions.
-	Classifier bool `protobuf:"varint,11,opt,name=classifier,proto3" json:"classifier,omitempty"`
+	// True if the model has a defect head, which was trained on the marked defects. Without one, the user's boxes serve
+	// only to identify the defective regions.
+	DefectHead bool `protobuf:"varint,11,opt,name=defect_head,json=defectHead,proto3" json:"defect_head,omitempty"`
 	// The factor by which images are shrunk for the model. If width and height shrink differently, this is the larger
 	// factor.
 	PixelSize float64 `protobuf:"fixed64,12,opt,name=pixel_size,json=pixelSize,proto3" json:"pixel_size,omitempty"`
@@ -919,9 +919,9 @@ func (x *TeachingReport) GetBudget() *durationpb.Duration {
 	return nil
 }
 
-func (x *TeachingReport) GetClassifier() bool {
+func (x *TeachingReport) GetDefectHead() bool {
 	if x != nil {
-		return x.Classifier
+		return x.DefectHead
 	}
 	return false
 }
@@ -1762,7 +1762,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x06height\x18\b \x01(\rR\x06height\x12\x16\n" +
 	"\x06stride\x18\t \x01(\rR\x06stride\x12\x16\n" +
 	"\x06serial\x18\n" +
-	" \x01(\tR\x06serial\"\xe0\x06\n" +
+	" \x01(\tR\x06serial\"\xe1\x06\n" +
 	"\x0eTeachingReport\x12\x1b\n" +
 	"\tbad_parts\x18\x01 \x01(\x05R\bbadParts\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x12\x1a\n" +
@@ -1778,10 +1778,9 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x10parts_per_second\x18\b \x01(\x01R\x0epartsPerSecond\x12\x1a\n" +
 	"\bfallback\x18\t \x01(\tR\bfallback\x121\n" +
 	"\x06budget\x18\n" +
-	" \x01(\v2\x19.google.protobuf.DurationR\x06budget\x12\x1e\n" +
-	"\n" +
-	"classifier\x18\v \x01(\bR\n" +
-	"classifier\x12\x1d\n" +
+	" \x01(\v2\x19.google.protobuf.DurationR\x06budget\x12\x1f\n" +
+	"\vdefect_head\x18\v \x01(\bR\n" +
+	"defectHead\x12\x1d\n" +
 	"\n" +
 	"pixel_size\x18\f \x01(\x01R\tpixelSize\x12\"\n" +
 	"\rpixel_size_mm\x18\r \x01(\x01R\vpixelSizeMm\x12\x1f\n" +

@@ -52,13 +52,12 @@ func TestModelsPushesActivatesAndRollsBack(t *testing.T) {
 		{"models rm pcb-pair@2", 1, []string{"is the active version"}},
 		{"recipes restore boards --by bob --reason worse", 0, []string{"release 1 are active"}},
 		{"recipes restore boards --reason worse", 1, []string{"bob has gone back already"}},
-		{"models history pcb-pair", 0, []string{"rollback", "bob", "activate", "ann", "new-lot", "add"}},
-		{"models history nobody", 0, []string{"There is no such model"}},
+		{"recipes versions boards", 0, []string{"bob", "back to release 1: worse", "pcb-pair@2", "ann", "new-lot"}},
 		{"models activate pcb-pair", 2, []string{"write name@version"}},
 		// No recipe uses this model, so it needs no release of a product.
 		{"models push " + dir + " --name served@1", 0, nil},
 		{"models activate served@1", 0, []string{"served@1 is active"}},
-		{"models history served", 0, []string{"activate"}},
+		{"models served", 0, []string{"served@1  yes"}},
 	} {
 		out, errs, status := n.Assay(strings.Fields(step.args)...)
 		if status != step.status {

@@ -78,7 +78,7 @@ func (p *fakeMember) join(t *testing.T, n *testutil.Node, creds credentials.Tran
 func (p *fakeMember) reached(t *testing.T) bool {
 	t.Helper()
 	before := p.calls.Load()
-	_, err := testutil.ReleaseModel(t.Context(), p.admin, fmt.Sprint("tiny@", 1+p.activations%2))
+	_, err := releaseModel(t.Context(), p.admin, fmt.Sprint("tiny@", 1+p.activations%2))
 	p.activations++
 	testutil.NoError(t, err)
 	return p.calls.Load() > before

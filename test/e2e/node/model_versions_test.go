@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -25,7 +26,6 @@ import (
 	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/modeltest"
-	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -85,8 +85,30 @@ func mustPush(n *testutil.Node, version, note string) *assayv1.ModelRef {
 	return resp.GetModel()
 }
 
+// releaseModel saves a model version, such as "tiny@2", as a draft, and releases that draft in the name of "ann".
+func releaseModel(
+	ctx context.Context,
+	conn grpc.ClientConnInterface,
+	version string,
+) (*assayv1.ReleaseDraftResponse, error) {
+	drafts := assayv1.NewDraftServiceClient(conn)
+	stream, err := drafts.SaveDraft(ctx)
+	if err == nil {
+		err = stream.Send(&assayv1.SaveDraftRequest{Models: []string{version}, By: "ann"})
+	}
+	if err != nil && !errors.Is(err, io.EOF) { // After EOF, CloseAndRecv returns the real error.
+		return nil, err
+	}
+	saved, err := stream.CloseAndRecv()
+	if err != nil {
+		return nil, err
+	}
+	req := &assayv1.ReleaseDraftRequest{Id: saved.GetDraft().GetId(), By: "ann", Reason: "a test"}
+	return drafts.ReleaseDraft(ctx, req)
+}
+
 func activate(n *testutil.Node, version string) (*assayv1.ReleaseDraftResponse, error) {
-	return testutil.ReleaseModel(n.Context(), n.Conn(), "pcb-pair@"+version)
+	return releaseModel(n.Context(), n.Conn(), "pcb-pair@"+version)
 }
 
 func mustActivate(n *testutil.Node, version string) {
@@ -96,11 +118,29 @@ func mustActivate(n *testutil.Node, version string) {
 	}
 }
 
-func activations(n *testutil.Node) []*assayv1.Activation {
+// activation is an entry of the audit log, with the versions that were active before and after it.
+type activation struct {
+	*assayv1.AuditEntry
+	before, after string
+}
+
+// activations returns the switches of the built-in model's version, the latest first.
+func activations(n *testutil.Node) (all []activation) {
 	n.T.Helper()
-	resp, err := n.Models().ListActivations(n.Context(), &assayv1.ListActivationsRequest{Name: "pcb-pair"})
+	audit := assayv1.NewAuditServiceClient(n.AdminConn())
+	list, err := audit.ListAuditEntries(n.Context(),
+		&assayv1.ListAuditEntriesRequest{Action: "model", Subject: "pcb-pair"})
 	testutil.NoError(n.T, err)
-	return resp.GetActivations()
+	version := func(text string) string {
+		line, _, _ := strings.Cut(text, "\n")
+		return strings.TrimPrefix(line, "version: ")
+	}
+	for _, entry := range list.GetEntries() {
+		whole, err := audit.GetAuditEntry(n.Context(), &assayv1.GetAuditEntryRequest{Seq: entry.GetSeq()})
+		testutil.NoError(n.T, err)
+		all = append(all, activation{entry, version(whole.GetBefore()), version(whole.GetAfter())})
+	}
+	return all
 }
 
 // judgingVersion sends a frame, and returns the model version that inspected it.
@@ -121,6 +161,10 @@ func TestModelVersionIsPushedActivatedAndRolledBack(t *testing.T) {
 	n := testutil.StartNode(t, withoutModelsDir)
 	s := n.NewCamera("cam-1")
 	two := mustPush(n, "2", "two")
+	listed, err := n.Models().GetModel(n.Context(), &assayv1.GetModelRequest{Name: "pcb-pair", Version: "2"})
+	if added := listed.GetModel().GetAdded(); err != nil || added.GetAuthor() != "a local caller" {
+		t.Errorf("got %v, %v; want who has added the version", added, err)
+	}
 	if got := judgingVersion(n, s); got != "1" {
 		t.Errorf("after the push version %s judges, want 1: a push activates nothing", got)
 	}
@@ -143,22 +187,19 @@ func TestModelVersionIsPushedActivatedAndRolledBack(t *testing.T) {
 	}
 	var history []string
 	for _, a := range activations(n) {
-		history = append(
-			history,
-			fmt.Sprintf("%s %s>%s %s %s",
-				proto.EnumName(a.GetAction()), a.GetFrom(), a.GetTo(), a.GetBy(), a.GetReason()),
-		)
+		history = append(history,
+			fmt.Sprintf("%s %s>%s %s %s", a.GetAction(), a.before, a.after, a.GetActor(), a.GetReason()))
 	}
 	want := []string{
-		"rollback 2>1 bob back to release 1: worse",
-		"activate 1>2 ann a test",
-		"activate >1 node node-under-test the model's first active version, bundled with Assay",
+		"model.rollback 2>1 bob back to release 1: worse",
+		"model.activate 1>2 ann a test",
+		"model.activate >1 node node-under-test the model's first active version, bundled with Assay",
 	}
 	if !slices.Equal(history, want) {
 		t.Errorf("the record says %q, want %q", history, want)
 	}
-	if a := activations(n)[0]; !strings.HasPrefix(a.GetPeer(), "127.0.0.1:") || a.GetTime().AsTime().IsZero() {
-		t.Errorf("the record says from %q at %v", a.GetPeer(), a.GetTime())
+	if a := activations(n)[0]; a.GetFrom() != "127.0.0.1" || a.GetTime().AsTime().IsZero() {
+		t.Errorf("the record says from %q at %v", a.GetFrom(), a.GetTime())
 	}
 }
 
@@ -311,7 +352,7 @@ func TestConcurrentActivationsAreSerialized(t *testing.T) {
 	var work sync.WaitGroup
 	for i := range 5 {
 		work.Go(func() {
-			_, err := testutil.ReleaseModel(ctx, conn, fmt.Sprint("pcb-pair@", 1+i%3))
+			_, err := releaseModel(ctx, conn, fmt.Sprint("pcb-pair@", 1+i%3))
 			if err != nil && status.Code(err) != codes.Aborted {
 				t.Error(err)
 			}
@@ -323,12 +364,12 @@ func TestConcurrentActivationsAreSerialized(t *testing.T) {
 		t.Fatal("no release has succeeded")
 	}
 	for i := range all[:len(all)-1] {
-		if all[i].GetFrom() != all[i+1].GetTo() {
-			t.Errorf("line %d comes from %s, and %s was active", i, all[i].GetFrom(), all[i+1].GetTo())
+		if all[i].before != all[i+1].after {
+			t.Errorf("line %d comes from %s, and %s was active", i, all[i].before, all[i+1].after)
 		}
 	}
-	if got := judgingVersion(n, n.NewCamera("cam-1")); got != all[0].GetTo() {
-		t.Errorf("version %s judges, the record says %s", got, all[0].GetTo())
+	if got := judgingVersion(n, n.NewCamera("cam-1")); got != all[0].after {
+		t.Errorf("version %s judges, the record says %s", got, all[0].after)
 	}
 }
 

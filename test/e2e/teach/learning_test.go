@@ -234,8 +234,8 @@ func TestDoubtfulImagesAreNamedBeforeTheyAreLearned(t *testing.T) {
 		_, err := l.create(files[:3], field)
 		wantError(t, err, want)
 	}
-	left := must(l.Models().ListActivations(l.Context(),
-		&assayv1.ListActivationsRequest{Name: "cover", WithVersions: true})).GetActivations()
+	left := slices.DeleteFunc(must(l.Models().ListModels(l.Context(), &assayv1.ListModelsRequest{})).GetModels(),
+		func(m *assayv1.Model) bool { return m.GetRef().GetName() != "cover" })
 	if len(left) > 0 || !testutil.AnyContains(l.Status().GetReasons(), "there is no recipe") {
 		t.Errorf("refused requests left %v, or a recipe", left)
 	}

@@ -52,7 +52,7 @@ func (u upload) Commit(ctx context.Context) (ref inspection.ModelRef, existed bo
 		return ref, false, err
 	}
 	if !existed {
-		body := versionBody{Files: u.Files(), Peer: u.by.Peer}
+		body := versionBody{Files: u.Files()}
 		_, err = r.deps.Plant.Submit(ctx, change(v.ConfigRevision, ref.Digest, body, u.by))
 		v = r.latest(ref.Name, ref.Version)
 	}
@@ -74,7 +74,7 @@ func existsError(v version, pushed inspection.ModelRef) error {
 }
 
 // ActivationChanges returns the configuration changes that make ref the active version on all nodes, replacing the
-// activation base. They record who acted and why, from by.Act, by.By, by.Peer, by.Reason and by.Warning.
+// activation base. They record who acted and why, from by.Act, by.By, by.Reason and by.Warning.
 //
 // A concurrent activation or removal causes inspection.ErrStale, either here or when the changes are submitted.
 func (r *Registry) ActivationChanges(
@@ -94,7 +94,7 @@ func (r *Registry) ActivationChanges(
 		return nil, fmt.Errorf("%w: %s was removed meanwhile: push it again", inspection.ErrStale, v.Name)
 	case r.Active(ref.Name).Revision != base.Revision:
 		return nil, fmt.Errorf("%w: somebody changed the versions of %s at the same time: "+
-			"see 'assay models history %[2]s'", inspection.ErrStale, ref.Name)
+			"see 'assay models', and try again", inspection.ErrStale, ref.Name)
 	}
 	// Guard against a concurrent removal of the version. stillThere rewrites the version's record unchanged. It is
 	// normally a no-op, but fails with ErrStale if the version has been removed.
@@ -122,7 +122,7 @@ func (r *Registry) Remove(ctx context.Context, by inspection.Activation) error {
 		return fmt.Errorf("%w: %s is part of the program: it cannot be removed", inspection.ErrRefused, v.Name)
 	}
 	changes := []inspection.ConfigChange{
-		change(r.latest(by.Model, by.To).ConfigRevision, "", versionBody{Peer: by.Peer}, by),
+		change(r.latest(by.Model, by.To).ConfigRevision, "", versionBody{}, by),
 	}
 	if active.To == by.To {
 		by.Act = inspection.ActivationDeactivate

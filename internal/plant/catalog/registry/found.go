@@ -178,7 +178,7 @@ func (r *Registry) Notes() (notes []string) {
 		if !known {
 			continue
 		}
-		wasActive := slices.ContainsFunc(r.Activations(e.Name, false), func(a inspection.Activation) bool {
+		wasActive := slices.ContainsFunc(r.Activations(e.Name), func(a inspection.Activation) bool {
 			return a.To == e.Version
 		})
 		same := v.Digest == e.Digest

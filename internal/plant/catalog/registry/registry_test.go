@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 	"testing/fstest"
 
@@ -214,12 +213,8 @@ func TestRemovalReachesAllNodes(t *testing.T) {
 	noError(t, b.Remove(t.Context(), request("2")))
 	b.mustPush("2", "two")
 	a.start().catchUp().wantMissing("", inspection.ErrUnknownModel, "no version is active")
-	var history []string
-	for _, e := range a.Activations("m", true)[:3] {
-		history = append(history, fmt.Sprintf("%s %s>%s %s", e.Act, e.From, e.To, e.By))
-	}
-	if slices.Sort(history); !slices.Equal(history, []string{"add >2 ann", "deactivate 2> ann", "remove 2> ann"}) {
-		t.Errorf("the history says %q", history)
+	if e := a.Activations("m")[0]; e.Act != inspection.ActivationDeactivate || e.From != "2" || e.By != "ann" {
+		t.Errorf("the history ends with %+v, want that ann has deactivated version 2", e)
 	}
 	if got := a.NextVersion("m"); got != "6" {
 		t.Errorf("the next version is %s, want 6", got)

@@ -18,8 +18,7 @@ const noDigest = inspection.NoModelDigest
 
 // versionBody is the JSON content of a revision that adds or removes a model version.
 type versionBody struct {
-	Files []models.FileInfo `json:"files"`          // empty if the revision removes the version
-	Peer  string            `json:"peer,omitempty"` // the requester's network address
+	Files []models.FileInfo `json:"files"` // empty if the revision removes the version
 }
 
 // version is a revision that adds or removes a model version.
@@ -74,11 +73,7 @@ func activationOf(r inspection.ConfigRevision) inspection.Activation {
 	if json.Unmarshal(r.Body, &a) != nil {
 		a = inspection.Activation{}
 	}
-	return withOrigin(a, r.Name, r)
-}
-
-func withOrigin(a inspection.Activation, model string, r inspection.ConfigRevision) inspection.Activation {
-	a.Model = model
+	a.Model = r.Name
 	a.Revision = r.Number
 	a.At = r.At
 	a.By = r.Author
@@ -147,51 +142,10 @@ func (r *Registry) NextVersion(model string) string {
 	return strconv.Itoa(highest + 1)
 }
 
-// Activations returns a model's activation history, newest first, or the history of all models if model is "". If
-// withVersions is set, it includes additions and removals of versions.
-func (r *Registry) Activations(model string, withVersions bool) (history []inspection.Activation) {
-	kinds := []inspection.RevisionKind{inspection.RevisionActivation}
-	if withVersions {
-		kinds = append(kinds, inspection.RevisionModel)
-	}
-	var all []inspection.ConfigRevision
-	for _, kind := range kinds {
-		for _, active := range r.deps.Plant.AllActive(kind) {
-			if name, _, _ := strings.Cut(active.Name, "@"); model == "" || name == model {
-				revisions := slices.Clone(r.deps.Plant.History(kind, active.Name))
-				slices.Reverse(revisions)
-				all = append(all, revisions...)
-			}
-		}
-	}
-	slices.SortStableFunc(all, func(a, b inspection.ConfigRevision) int {
-		return cmp.Compare(b.Since, a.Since)
-	})
-	for _, revision := range all {
-		if revision.Kind == inspection.RevisionActivation {
-			history = append(history, activationOf(revision))
-		} else {
-			history = append(history, version{revision}.historyEntry())
-		}
+// Activations returns a model's activation history, newest first.
+func (r *Registry) Activations(model string) (history []inspection.Activation) {
+	for _, revision := range slices.Backward(r.deps.Plant.History(inspection.RevisionActivation, model)) {
+		history = append(history, activationOf(revision))
 	}
 	return history
-}
-
-func (v version) historyEntry() inspection.Activation {
-	ref := v.ref()
-	body, _ := v.body() // Ignore the error, because an unreadable body only leaves the field Peer empty.
-	a := inspection.Activation{
-		Act:    inspection.ActivationAdd,
-		To:     ref.Version,
-		Digest: ref.Digest,
-		Peer:   body.Peer,
-	}
-	if !v.exists() {
-		a = inspection.Activation{
-			Act:  inspection.ActivationRemove,
-			From: ref.Version,
-			Peer: body.Peer,
-		}
-	}
-	return withOrigin(a, ref.Name, v.ConfigRevision)
 }

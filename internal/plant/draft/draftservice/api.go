@@ -36,9 +36,9 @@ type Catalog interface {
 }
 
 // Feature returns the API feature that serves drafts over gRPC and HTTP.
-func Feature(st *store.Store, drafts Catalog, versions api.Versions) api.Feature {
+func Feature(st *store.Store, drafts Catalog) api.Feature {
 	return api.Feature{Mount: func(host *api.Host) {
-		h := handlers{Host: host, store: SQLStore{st}, drafts: drafts, versions: versions}
+		h := handlers{Host: host, store: SQLStore{st}, drafts: drafts}
 		assayv1.RegisterDraftServiceServer(h.GRPC, h)
 		h.HTTP.Handle("POST /v1/drafts", api.WithForm(h.Errors, 0, h.handleSave))
 	}}
@@ -47,9 +47,8 @@ func Feature(st *store.Store, drafts Catalog, versions api.Versions) api.Feature
 type handlers struct {
 	assayv1.UnsafeDraftServiceServer
 	*api.Host
-	store    SQLStore
-	drafts   Catalog
-	versions api.Versions
+	store  SQLStore
+	drafts Catalog
 }
 
 // maxDraftParts is how many recipes and model versions a draft may have.
@@ -327,15 +326,10 @@ func (s handlers) release(
 			resp.Recipes = append(resp.Recipes, proto.FromRevision(rev))
 			continue
 		}
-		for _, done := range s.versions.Activations(rev.Name, false) {
-			if done.Revision != rev.Number {
-				continue
-			}
-			resp.Models = append(resp.Models,
-				&assayv1.ModelRef{Name: done.Model, Version: done.To, Digest: done.Digest})
-			if done.Warning != "" {
-				resp.Warnings = append(resp.Warnings, done.Warning)
-			}
+		done := rev.Activation()
+		resp.Models = append(resp.Models, &assayv1.ModelRef{Name: rev.Name, Version: done.To, Digest: done.Digest})
+		if done.Warning != "" {
+			resp.Warnings = append(resp.Warnings, done.Warning)
 		}
 	}
 	return resp, nil

@@ -28,9 +28,8 @@ type Report struct {
 	// overstate the new model's accuracy.
 	Selected int
 	Boxes    int
-	// Classifier is true if the model includes a defect classifier. Only a classifier makes use of the boxes that users
-	// drew around defects.
-	Classifier bool
+	// DefectHead is true if the model has a defect head, which alone makes use of the boxes around defects.
+	DefectHead bool
 	Choice     teach.Choice
 	Rise       teach.ThresholdRise
 
@@ -218,7 +217,7 @@ func (t *TrainTask) report(m *teach.Model, set trainingSet) (images []ScreenedIm
 	r.HeldOut = m.Validation.Parts()
 	r.Selected = t.markMisjudged(images)
 	r.Boxes = m.Boxes()
-	r.Classifier = m.Validation.DefectHead
+	r.DefectHead = m.Validation.DefectHead
 	r.Choice = m.Choice
 	r.Rise = m.Rise
 	return images, r

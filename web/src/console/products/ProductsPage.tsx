@@ -52,7 +52,7 @@ function useProducts(canChange: boolean) {
     changed,
     warnings: recipes.value?.codedProblems ?? [],
     reload(change?: Change) {
-      setChanged(change?.revision ?? change?.activation)
+      setChanged(change?.revision)
       for (const it of [...lists, taught]) it.reload()
     },
   }

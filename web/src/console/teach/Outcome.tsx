@@ -146,7 +146,7 @@ function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingRepor
             {badParts > 0 && (
               <p>
                 {text.boxes(report.boxes)}{' '}
-                {report.boxes > 0 && !report.classifier && text.noClassifier}
+                {report.boxes > 0 && !report.defectHead && text.noDefectHead}
               </p>
             )}
           </Fold>

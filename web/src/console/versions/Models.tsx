@@ -7,7 +7,6 @@ import { shortName } from '../../api/enums.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { href } from '../../app/route.ts'
-import { ChangeWarnings } from '../../problems/Warnings.tsx'
 import { Dialog } from '../../ui/Dialog.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import type { ListModelsResponse, Model, ModelRef } from '../../wire.gen.ts'
@@ -140,11 +139,6 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
   const [change, setChange] = useState<Change>()
   const [manifest, setManifest] = useState<ModelRef>()
   const saving = useRequest()
-  const history = useResource(
-    apiURL('/v1/activations', { query: { name, with_versions: true, page_size: 1000 } }),
-  )
-  const entries = history.value?.activations ?? []
-  const activation = entries.find((it) => !/_(ADD|REMOVE)$/.test(it.action))
   const users = (recipe ? [recipe] : (recipes ?? [])).filter((it) =>
     selectorsOf(it.active).some((selector) => modelOf(selector) === name),
   )
@@ -199,26 +193,17 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
       {formatModels(ref, t)}
     </button>
   )
-  const lastOf = ({ ref }: Model) => entries.find((it) => it.to === ref.version)
-  const stamp = (model: Model) => {
-    const last = lastOf(model)
-    return last && <Stamp by={last.by} at={last.time} />
-  }
+  const stamp = ({ added }: Model) => added && <Stamp by={added.author} at={added.time} />
   const { task, inputs, labels } = versions.find((it) => it.active) ?? versions[0]
   const facts = [task, inputs[0] && `${inputs[0].width} × ${inputs[0].height} px`]
   facts.push(text.classes(labels.length))
   const userNames = users.map((it) => it.name).join(', ')
   if (recipes) facts.push(userNames ? text.usedBy(userNames) : text.unused)
-  const reload: Props['reload'] = (done) => {
-    history.reload()
-    props.reload(done)
-  }
   const ChangeDialog = change && dialogs[change.action]
   return (
     <Card title={name}>
       <p className="muted">{facts.filter(Boolean).join(' · ')}</p>
       {recipe && !follower && <p>{text.pinned}</p>}
-      <ChangeWarnings of={activation} />
       <Table
         label={name}
         rows={versions}
@@ -227,19 +212,14 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
         columns={[
           { title: text.version, cell: version },
           { title: all.state, cell: (it) => <VersionState model={it} /> },
-          { title: text.lastChange, cell: stamp },
-          { title: all.reason, cell: (it) => withoutKeys(lastOf(it)?.reason ?? '') },
+          { title: text.addedBy, cell: stamp },
+          { title: all.reason, cell: (it) => withoutKeys(it.added?.reason ?? '') },
           { title: all.actions, cell: actions, kind: 'actions' },
         ]}
       />
       <ErrorText error={saving.error} />
       {change && ChangeDialog && (
-        <ChangeDialog
-          {...props}
-          model={change.model}
-          reload={reload}
-          onClose={() => setChange(undefined)}
-        />
+        <ChangeDialog {...props} model={change.model} onClose={() => setChange(undefined)} />
       )}
       {manifest && <ManifestDialog model={manifest} onClose={() => setManifest(undefined)} />}
     </Card>

@@ -45,7 +45,7 @@ export interface TabProps {
 }
 
 /** The response to a change. Its warning names the nodes that have not got it. */
-export type Change = Partial<Record<'revision' | 'activation', Changed | null>>
+export type Change = { revision?: Changed | null }
 
 /** The four tabs of a product's page. A link opens a tab by its first name, and a card within the tab by a further name. */
 export const sections = {

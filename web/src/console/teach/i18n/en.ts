@@ -119,7 +119,7 @@ export const en = {
   tooSlow: 'Too slow',
   speed: (n: number) => `The model allows about ${n} parts a second on one core.`,
   boxes: (n: number) => `Boxes: ${n}.`,
-  noClassifier: 'The model does not use them yet. More bad parts may change that.',
+  noDefectHead: 'The model does not use them yet. More bad parts may change that.',
   fallback:
     'This is the simpler model, which can miss twice as many defects as the more accurate one.',
   backboneArrived: 'The more accurate model is installed now. Teach again to use it.',

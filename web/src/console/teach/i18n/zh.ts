@@ -107,7 +107,7 @@ export const zh: typeof en = {
   tooSlow: '过慢',
   speed: (n) => `该模型在单个核心上每秒约可检测 ${n} 件。`,
   boxes: (n) => `缺陷框：${n} 个。`,
-  noClassifier: '模型尚未用到它们。增加不良品后可能见效。',
+  noDefectHead: '模型尚未用到它们。增加不良品后可能见效。',
   fallback: '当前使用较简单的模型，其漏检可能是更准确模型的两倍。',
   backboneArrived: '更准确的模型现已安装。请重新示教以使用它。',
   noBackbone: '更准确的模型尚未安装。',

@@ -230,7 +230,7 @@ export const en = {
     none: 'This product uses no model.',
     version: 'Version',
     manifest: 'Show the manifest',
-    lastChange: 'Last added or activated by',
+    addedBy: 'Added by',
     classes: (n: number) => count(n, 'class', 'classes'),
     usedBy: (names: string) => `used by ${names}`,
     unused: 'used by no product',

@@ -208,7 +208,7 @@ export const zh: typeof en = {
     none: '此产品不使用模型。',
     version: '版本',
     manifest: '显示模型清单',
-    lastChange: '最近添加或启用',
+    addedBy: '添加人',
     classes: (n) => `${n} 个类别`,
     usedBy: (names) => `用于 ${names}`,
     unused: '没有产品使用',
