@@ -44,7 +44,11 @@ type rake struct {
 
 // layOut returns the middle lines of the calipers, the distance between them, and rake.spanPx.
 func (f feature) layOut(area inspection.Area) (scans []scan, pitch, span float64) {
-	const usualPitchPx, mostOnLine, mostOnCircle = 5, 32, 72
+	const usualPitchPx = 5
+	mostOnLine, mostOnCircle := 32, 72
+	if f.isTraced { // This rake only has to show the way, because the shape is fitted to the traced points.
+		mostOnLine, mostOnCircle = 12, 24
+	}
 	countFor := func(extent float64, most int) int {
 		if f.isContour {
 			return cmp.Or(f.count, max(int(extent/pitchPx), fewestCalipers))
@@ -68,13 +72,16 @@ func (f feature) layOut(area inspection.Area) (scans []scan, pitch, span float64
 
 // readRake samples the calipers of a feature.
 func (f feature) readRake(tool *scanner, region inspection.Region) (rake, error) {
-	const widestPx, shortestPx = 12, 8
+	const widestPx, widestIfTracedPx, shortestPx = 12, 3, 8
 	area, err := f.areaWithin(region)
 	if err != nil {
 		return rake{}, err
 	}
 	scans, pitch, span := f.layOut(area)
 	lines := min(max(int(pitch), 1), widestPx)
+	if f.isTraced {
+		lines = min(lines, widestIfTracedPx)
+	}
 	half := float64(lines-1) / 2
 	r := rake{spanPx: span}
 	for _, s := range scans {
@@ -133,15 +140,26 @@ func (r rake) smoothed(sigma float64) rake {
 		weights[k] = float64(k) * math.Exp(-float64(k*k)/(2*sigma*sigma))
 		sum += weights[k]
 	}
+	reach := len(weights) - 1
+	var padded []float64
 	r.calipers = slices.Clone(r.calipers)
 	for n := range r.calipers {
 		p := &r.calipers[n]
 		p.smoothingPx = sigma
 		p.contrast = make([]float64, len(p.grey))
-		for i := range p.grey {
-			for k, weight := range weights {
-				p.contrast[i] += weight * (p.grey[min(i+k, len(p.grey)-1)] - p.grey[max(i-k, 0)])
+		// Repeat the first and the last sample, so that the inner loop needs no bounds.
+		padded = padded[:0]
+		for i := -reach; i < len(p.grey)+reach; i++ {
+			padded = append(padded, p.grey[min(max(i, 0), len(p.grey)-1)])
+		}
+		for k, weight := range weights[1:] {
+			ahead := padded[reach+k+1:][:len(p.contrast)]
+			behind := padded[reach-k-1:][:len(p.contrast)]
+			for i := range p.contrast {
+				p.contrast[i] += weight * (ahead[i] - behind[i])
 			}
+		}
+		for i := range p.contrast {
 			p.contrast[i] /= sum
 		}
 		p.peaks = peaksOf(p.contrast)
@@ -310,17 +328,22 @@ func (f feature) fittedEdge(c consensus) *edge {
 		e.found = append(e.found, v.found)
 		e.points = append(e.points, v.inPlane)
 	}
-	e.inliers = e.points
-	if !f.isContour { // On a long and clean edge, a speck can agree and yet be an outlier.
-		const leastKept = 0.7
-		if kept := inliers(e.points, f.fit); float64(len(kept)) >= leastKept*float64(len(e.points)) {
-			e.inliers = kept
-		}
-	}
-	e.shape = f.fitExactly(e.inliers)
+	f.fitShape(e)
 	e.seen = f.fit(e.found)
 	for i, p := range [...]projection{c.calipers[0], c.calipers[len(c.calipers)-1]} {
 		e.ends[i] = p.at(e.seen.crossing(p.scan))
 	}
 	return e
+}
+
+// fitShape fits e.shape to e.points. On a long and clean edge, a speck can agree and yet be an outlier, so it is left out.
+func (f feature) fitShape(e *edge) {
+	const leastKept = 0.7
+	e.inliers = e.points
+	if !f.isContour {
+		if kept := inliers(e.points, f.fit); float64(len(kept)) >= leastKept*float64(len(e.points)) {
+			e.inliers = kept
+		}
+	}
+	e.shape = f.fitExactly(e.inliers)
 }

@@ -21,9 +21,10 @@ type caliperKeys struct {
 	// The inner radius of the ring in which a circle is searched, as a fraction of the outer radius. The outer circle
 	// is the largest that fits the box of the region or feature. Values: 0 to 0.98. Default: 0, the whole disc.
 	Ring float64 `yaml:"ring"`
-	// The number of calipers along each edge. Each caliper averages over its share of the edge, but over no more than
-	// 12 px. Values: 6 to 2000. Default: one for each 5 px, up to 32 for a line and 72 for a circle. A largest or
-	// smallest width has one for each 2 px. The calipers that trace an edge do not depend on this key.
+	// The number of calipers that search for each edge. Each caliper averages over its share of the edge, but over no
+	// more than 12 px, or 3 px if the edge is then traced for `max_deviation`, `two_point_px` or `thread`. Values: 6 to
+	// 2000. Default: one for each 5 px, up to 32 for a line and 72 for a circle, or up to 12 and 24 if the edge is
+	// traced. A largest or smallest width has one for each 2 px.
 	Count int `yaml:"count"`
 	// The standard deviation of the Gaussian filter along each caliper. Raise it for a blurred edge. Values: px, 0.5 to
 	// 20. Default: 1.5.

@@ -65,8 +65,6 @@ type edge struct {
 const (
 	// pitchPx is the width of the calipers that lie side by side. A burr that is twice as wide fills at least one.
 	pitchPx = 2
-	// reachPx is how far such a caliper searches at first on each side of the fitted shape.
-	reachPx = 8
 	// minArcDeg is the shortest arc of a circle that may be measured. It leaves at least 90 degrees after outliers are
 	// removed. Shorter arcs are imprecise: with 0.2 px of noise, the radius varies by 0.3 px on a 90-degree arc, but by
 	// 6 px on a 20-degree arc.
@@ -109,6 +107,7 @@ func (f feature) fitExactly(points []point) shape {
 // scans returns up to n scan lines through an area. For a straight edge, they are parallel. For a circle, they point
 // towards expected.centre. The other fields of `expected` are optional.
 func (f feature) scans(area inspection.Area, expected shape, n int) []scan {
+	const roomPx = 8
 	scans := make([]scan, n)
 	from, to := project(area, f.direction*1i)
 	most := 0.0
@@ -129,7 +128,7 @@ func (f feature) scans(area inspection.Area, expected shape, n int) []scan {
 			return false
 		}
 		at := expected.crossing(s)
-		return expected.normal == 0 || at < s.from+reachPx || at > s.to-reachPx
+		return expected.normal == 0 || at < s.from+roomPx || at > s.to-roomPx
 	})
 }
 

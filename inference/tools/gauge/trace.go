@@ -14,9 +14,8 @@ import (
 // They use that level instead of a peak of the derivative, because a caliper that runs along the flank of a burr or a
 // thread sees a long ramp without a clear peak. A faint mark, such as lint, never reaches the level. See ADR 0150.
 
-// trace replaces the points of e by those of the narrow calipers, and records where these find no edge. It returns
-// false if hardly any of them finds the edge. Only a contour's shape is fitted again, so that tracing does not change
-// a diameter or a width.
+// trace replaces the points of e by those of the narrow calipers, fits the shape again, and records where the calipers
+// find no edge. It returns false if hardly any of them finds the edge.
 func (f feature) trace(tool *scanner, area inspection.Area, c consensus, e *edge) bool {
 	lines := pitchPx
 	if f.isContour { // A wider caliper would cut off the crests of a thread.
@@ -38,9 +37,9 @@ func (f feature) trace(tool *scanner, area inspection.Area, c consensus, e *edge
 		for nearest+1 < len(levels) && length(clearest[nearest+1].found-at) < length(clearest[nearest].found-at) {
 			nearest++
 		}
-		// For speed, read the whole caliper only if its edge is not close to the fitted shape.
+		// For speed, read further from the fitted shape only while no edge has been found.
 		offset := math.Inf(1)
-		for _, reach := range [...]float64{reachPx, longest} {
+		for _, reach := range [...]float64{3, 16, longest} {
 			part := s
 			part.from = max(s.from+0.5, expected-reach)
 			part.to = min(s.to, expected+reach)
@@ -58,11 +57,10 @@ func (f feature) trace(tool *scanner, area inspection.Area, c consensus, e *edge
 	if len(e.found) < fewestCalipers {
 		return false
 	}
+	last := scans[len(scans)-1]
+	e.ends = [2]point{scans[0].at(e.seen.crossing(scans[0])), last.at(e.seen.crossing(last))}
 	e.points = tool.rectify(e.found)
-	if f.isContour {
-		e.inliers = e.points
-		e.shape = f.fit(e.points)
-	}
+	f.fitShape(e)
 	return true
 }
 
@@ -73,18 +71,22 @@ func (c consensus) clearest() []edgePoint {
 	return slices.DeleteFunc(slices.Clone(c.agreeing), func(v edgePoint) bool { return v.contrast < full/2 })
 }
 
-// edgeLevels returns the grey level of the edge at each caliper. It is a running median over a quarter of the edge, so
-// that the level follows uneven light and soft shadows, but not a small burr.
+// edgeLevels returns the grey level of the edge at each caliper, which is halfway between the edge's dark and bright
+// sides. It is a running median over at least five calipers, so that the level follows uneven light and soft shadows,
+// but not a small burr.
 func edgeLevels(picks []edgePoint) []float64 {
 	own := make([]float64, len(picks))
 	for i, v := range picks {
-		before, share := math.Modf(v.offset)
-		own[i] = mix(v.by.grey[int(before)], v.by.grey[int(before)+1], share)
+		reach := 2.5 * v.by.smoothingPx
+		around := v.by.grey[max(int(math.Round(v.offset-reach)), 0):min(int(v.offset+reach+1.5), len(v.by.grey))]
+		own[i] = (slices.Min(around) + slices.Max(around)) / 2
 	}
-	half := max(len(own)/8, 1)
+	half := max(len(own)/8, 2)
 	levels := make([]float64, len(own))
+	var window []float64
 	for i := range levels {
-		levels[i] = vision.Median(own[max(i-half, 0):min(i+half+1, len(own))])
+		window = append(window[:0], own[max(i-half, 0):min(i+half+1, len(own))]...)
+		levels[i] = vision.Linear.QuantileInPlace(window, 0.5)
 	}
 	return levels
 }

@@ -136,12 +136,3 @@ func TestBacklitParts(t *testing.T) {
 		})
 	}
 }
-
-func TestTracingChangesNoDiameterOrWidth(t *testing.T) {
-	for measure, p := range map[string]part{diameter: round(30), width: strip(30)} {
-		f := darkPart(withFlaw(p, 1, 20, 0))
-		want := f.Judge(t, sceneRegion, withCalipers(measure, 60, "", onGround)).Number(measure)
-		f.Judge(t, sceneRegion, withCalipers(measure, 60, "", onGround+", max_deviation: 3")).
-			WantNear(t, measure, want, 0)
-	}
-}

@@ -31,34 +31,42 @@ func Fills(frame inspection.Pixels) bool {
 	if frame.Width < 2 || frame.Height < 2 {
 		return false
 	}
+	// Almost every frame is far from noise, which a small sample already shows.
+	const firstSamples, obviousCorrelation = 128, 0.8
+	if _, _, correlation := sample(frame, firstSamples); correlation > obviousCorrelation {
+		return false
+	}
+	mean, variance, correlation := sample(frame, samples)
+	return variance >= minDeviation*minDeviation && correlation <= maxCorrelation &&
+		!hasObject(frame, mean, math.Sqrt(variance))
+}
+
+// sample returns the statistics of n fixed places. The correlation is that with the right, lower or diagonal neighbour,
+// whichever is strongest.
+func sample(frame inspection.Pixels, n float64) (mean, variance, correlation float64) {
 	green := func(x, y int) float64 {
 		_, g, _ := frame.RGB(x, y)
 		return float64(g)
 	}
-	var mean, meanSquare float64
+	var meanSquare float64
 	// semivariances measures how much pixels differ from their right, lower and diagonal neighbours.
 	var semivariances [3]float64
 	places := rand.New(rand.NewPCG(1, 1))
-	for range samples {
+	for range int(n) {
 		x := places.IntN(frame.Width - 1)
 		y := places.IntN(frame.Height - 1)
 		v := green(x, y)
 		for i, neighbour := range [...]float64{green(x+1, y), green(x, y+1), green(x+1, y+1)} {
-			semivariances[i] += (v - neighbour) * (v - neighbour) / (2 * samples)
-			mean += (v + neighbour) / (6 * samples)
-			meanSquare += (v*v + neighbour*neighbour) / (6 * samples)
+			semivariances[i] += (v - neighbour) * (v - neighbour) / (2 * n)
+			mean += (v + neighbour) / (6 * n)
+			meanSquare += (v*v + neighbour*neighbour) / (6 * n)
 		}
 	}
-	variance := meanSquare - mean*mean
-	if variance < minDeviation*minDeviation {
-		return false
-	}
+	variance = meanSquare - mean*mean
 	for _, semivariance := range semivariances {
-		if correlation := 1 - semivariance/variance; math.Abs(correlation) > maxCorrelation {
-			return false
-		}
+		correlation = max(correlation, math.Abs(1-semivariance/variance))
 	}
-	return !hasObject(frame, mean, math.Sqrt(variance))
+	return mean, variance, correlation
 }
 
 // hasObject reports whether the frame shows anything but noise. It looks for a block of 8 x 8 pixels whose average
