@@ -253,8 +253,7 @@ func describeObjects(p locate.Proposal) (note string) {
 // located are listed in Model.Skipped. The model's Frames and Limits describe the full frames, not the crops.
 // Request.Ignore must be empty.
 func (a Alignment) Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Model, error) {
-	// Never lower req.Turns, the number of rotations to train on. When a model is retrained, that number may come from
-	// the previous version.
+	// Never lower req.Turns, because that number of rotations may come from the recipe for which the model is taught.
 	req.Turns = max(req.Turns, a.Turns)
 	if !a.Crops() {
 		return Train(ctx, cfg, req, log)
@@ -426,7 +425,6 @@ func (c *cropper) good(frames iter.Seq2[GoodImage, error]) iter.Seq2[GoodImage, 
 		c.mu.Lock()
 		c.facts[im.Name] = facts
 		c.mu.Unlock()
-		im.File = im.Image.Data.Bytes()
 		im.Image, err = c.crop(c.cutter, im.Name, im.Image)
 		return im, err
 	})
@@ -434,7 +432,6 @@ func (c *cropper) good(frames iter.Seq2[GoodImage, error]) iter.Seq2[GoodImage, 
 
 func (c *cropper) defects(cutter *Cutter, frames []DefectImage) (crops []DefectImage) {
 	crop := func(_ int, d DefectImage) (_ DefectImage, err error) {
-		d.File = d.Image.Data.Bytes()
 		d.Image, err = c.crop(cutter, d.Name, d.Image)
 		return d, err
 	}

@@ -179,6 +179,7 @@ const (
 
 	ObjectionCameraNotSettable ObjectionCause = "camera_not_settable"
 	ObjectionChangesClasses    ObjectionCause = "changes_classes"
+	ObjectionMislabelled       ObjectionCause = "mislabelled"
 	// ObjectionOtherPreprocessing is the only objection that nobody can override.
 	ObjectionOtherPreprocessing ObjectionCause = "other_preprocessing"
 )
